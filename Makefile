@@ -76,7 +76,7 @@ coverage: setup ## Line coverage by the tests: TESTS=//engine/...
 	@BAZEL='$(BAZEL)' tools/build/coverage.sh $(TESTS)
 
 compdb: setup ## compile_commands.json, for clangd and other editors.
-	@BAZEL='$(BAZEL)' python3 tools/build/compile_commands.py $(FLAGS)
+	@BAZEL='$(BAZEL)' python3 tools/build/compile_commands.py --config=apart $(FLAGS)
 
 format: setup ## Format every C++ file.
 	@git ls-files -z '*.cc' '*.h' | xargs -0 clang-format -i

@@ -1,6 +1,7 @@
 #ifndef STRATA_BASE_BYTES_H_
 #define STRATA_BASE_BYTES_H_
 
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <string>
@@ -50,9 +51,20 @@ void AppendLittle64(std::string* out, uint64_t v);
 void AppendBig64(std::string* out, uint64_t v);
 // Protobuf's varint.
 void AppendVarint64(std::string* out, uint64_t v);
+constexpr size_t VarintSize(uint64_t v) {
+  return (static_cast<size_t>(std::bit_width(v | 1)) + 6) / 7;
+}
 // Takes a varint off the front of `in`; false if there is none or it is longer
 // than 10 bytes.
 bool ConsumeVarint64(std::string_view* in, uint64_t* value);
+
+constexpr size_t RoundUpTo8(size_t bytes) { return (bytes + 7) & ~size_t{7}; }
+
+inline bool AllZero(std::string_view bytes) {
+  return bytes.empty() ||
+         (bytes[0] == '\0' &&
+          std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
+}
 
 // "6b6579" of "key", and back; false if it is not hexadecimal.
 std::string ToHex(std::string_view bytes);

@@ -1,5 +1,6 @@
 #include "engine/key_value.h"
 
+#include "base/bytes.h"
 #include "base/wire.h"
 
 namespace strata {
@@ -14,11 +15,6 @@ enum Field : uint32_t {
   kValue = 5,
   kLease = 6,
 };
-
-size_t VarintSize(uint64_t v) {
-  // 1 byte for each started group of 7 bits.
-  return (70 - static_cast<size_t>(__builtin_clzll(v | 1))) / 7;
-}
 
 size_t BytesFieldSize(std::string_view bytes) {
   return bytes.empty() ? 0 : 1 + VarintSize(bytes.size()) + bytes.size();

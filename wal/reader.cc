@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/bytes.h"
 #include "base/crc32c.h"
 
 namespace strata::wal {
@@ -9,10 +10,6 @@ namespace {
 
 // No segment is larger: it is closed at the first batch that fills it.
 constexpr uint64_t kMaxSegmentBytes = uint64_t{1} << 30;
-
-bool AllZero(std::string_view bytes) {
-  return bytes.find_first_not_of('\0') == std::string_view::npos;
-}
 
 }  // namespace
 

@@ -10,13 +10,6 @@
 namespace strata::wal {
 namespace {
 
-// As quick as memcmp: nearly all of a segment is zeros, and a start waits.
-bool AllZero(std::string_view bytes) {
-  return bytes.empty() ||
-         (bytes[0] == '\0' &&
-          std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
-}
-
 // Where the zeros begin with which it ends.
 size_t EndOfData(std::string_view segment) {
   constexpr size_t kBlock = 4096;

@@ -14,7 +14,7 @@ namespace {
 constexpr size_t kMapBytes = size_t{64} << 30;
 constexpr unsigned kReaders = 256;
 
-void Expect(int result) { CHECK_EQ(result, 0) << mdb_strerror(result); }
+void ExpectSuccess(int result) { CHECK_EQ(result, 0) << mdb_strerror(result); }
 
 MDB_val ToVal(std::string_view bytes) {
   return {bytes.size(), const_cast<char*>(bytes.data())};
@@ -26,20 +26,20 @@ std::string_view FromVal(const MDB_val& value) {
 class LmdbReader : public Engine::Reader {
  public:
   LmdbReader(MDB_env* env, MDB_dbi table) : table_(table) {
-    Expect(mdb_txn_begin(env, nullptr, MDB_RDONLY, &txn_));
+    ExpectSuccess(mdb_txn_begin(env, nullptr, MDB_RDONLY, &txn_));
   }
   ~LmdbReader() override { mdb_txn_abort(txn_); }
 
   std::string_view Get(std::string_view key) override {
     MDB_val name = ToVal(key);
     MDB_val value;
-    Expect(mdb_get(txn_, table_, &name, &value));
+    ExpectSuccess(mdb_get(txn_, table_, &name, &value));
     return FromVal(value);
   }
 
   void Scan(const Row& row) override {
     MDB_cursor* cursor = nullptr;
-    Expect(mdb_cursor_open(txn_, table_, &cursor));
+    ExpectSuccess(mdb_cursor_open(txn_, table_, &cursor));
     MDB_val key;
     MDB_val value;
     int result = mdb_cursor_get(cursor, &key, &value, MDB_FIRST);
@@ -65,7 +65,7 @@ class LmdbEngine : public Engine {
 
   void Commit(std::span<const Change> changes) override;
 
-  void Finish() override { Expect(mdb_env_sync(env_, 1)); }
+  void Finish() override { ExpectSuccess(mdb_env_sync(env_, 1)); }
 
   std::unique_ptr<Reader> NewReader() override {
     return std::make_unique<LmdbReader>(env_, table_);
@@ -78,7 +78,7 @@ class LmdbEngine : public Engine {
     const std::string copy = file + ".copy";
     const int fd = open(copy.c_str(), O_RDWR | O_CREAT | O_TRUNC, 0600);
     CHECK_GE(fd, 0);
-    Expect(mdb_env_copyfd2(env_, fd, MDB_CP_COMPACT));
+    ExpectSuccess(mdb_env_copyfd2(env_, fd, MDB_CP_COMPACT));
     CHECK_EQ(fsync(fd), 0);
     close(fd);
     mdb_env_close(env_);
@@ -89,23 +89,23 @@ class LmdbEngine : public Engine {
 
  private:
   void Open() {
-    Expect(mdb_env_create(&env_));
-    Expect(mdb_env_set_mapsize(env_, kMapBytes));
-    Expect(mdb_env_set_maxreaders(env_, kReaders));
+    ExpectSuccess(mdb_env_create(&env_));
+    ExpectSuccess(mdb_env_set_mapsize(env_, kMapBytes));
+    ExpectSuccess(mdb_env_set_maxreaders(env_, kReaders));
     // A thread may have several readers; pages are used one by one, as in ours.
     unsigned flags = MDB_NOTLS | MDB_NORDAHEAD;
     if (!options_.sync_commits) flags |= MDB_NOSYNC;
-    Expect(mdb_env_open(env_, options_.directory.c_str(), flags, 0600));
+    ExpectSuccess(mdb_env_open(env_, options_.directory.c_str(), flags, 0600));
     MDB_txn* txn = nullptr;
-    Expect(mdb_txn_begin(env_, nullptr, 0, &txn));
-    Expect(mdb_dbi_open(txn, nullptr, 0, &table_));
+    ExpectSuccess(mdb_txn_begin(env_, nullptr, 0, &txn));
+    ExpectSuccess(mdb_dbi_open(txn, nullptr, 0, &table_));
     FindLast(txn);
-    Expect(mdb_txn_commit(txn));
+    ExpectSuccess(mdb_txn_commit(txn));
   }
 
   void FindLast(MDB_txn* txn) {
     MDB_cursor* cursor = nullptr;
-    Expect(mdb_cursor_open(txn, table_, &cursor));
+    ExpectSuccess(mdb_cursor_open(txn, table_, &cursor));
     MDB_val key;
     MDB_val value;
     if (mdb_cursor_get(cursor, &key, &value, MDB_LAST) == 0) {
@@ -122,21 +122,21 @@ class LmdbEngine : public Engine {
 
 void LmdbEngine::Commit(std::span<const Change> changes) {
   MDB_txn* txn = nullptr;
-  Expect(mdb_txn_begin(env_, nullptr, 0, &txn));
+  ExpectSuccess(mdb_txn_begin(env_, nullptr, 0, &txn));
   for (const Change& change : changes) {
     MDB_val key = ToVal(change.key);
     MDB_val value = ToVal(change.value);
     if (change.erase) {
-      Expect(mdb_del(txn, table_, &key, nullptr));
+      ExpectSuccess(mdb_del(txn, table_, &key, nullptr));
       continue;
     }
     // Filled pages stay full when the key is known to be the last: LMDB's
     // own way for such keys.
     const bool append = change.key > last_;
-    Expect(mdb_put(txn, table_, &key, &value, append ? MDB_APPEND : 0));
+    ExpectSuccess(mdb_put(txn, table_, &key, &value, append ? MDB_APPEND : 0));
     if (append) last_ = change.key;
   }
-  Expect(mdb_txn_commit(txn));
+  ExpectSuccess(mdb_txn_commit(txn));
 }
 
 }  // namespace

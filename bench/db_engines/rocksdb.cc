@@ -13,13 +13,13 @@
 namespace strata::bench {
 namespace {
 
-void Expect(const rocksdb::Status& status) {
+void ExpectOk(const rocksdb::Status& status) {
   CHECK(status.ok()) << status.ToString();
 }
-rocksdb::Slice ToSlice(std::string_view bytes) {
+rocksdb::Slice ToRocks(std::string_view bytes) {
   return {bytes.data(), bytes.size()};
 }
-std::string_view FromSlice(const rocksdb::Slice& slice) {
+std::string_view FromRocks(const rocksdb::Slice& slice) {
   return {slice.data(), slice.size()};
 }
 
@@ -32,9 +32,9 @@ class RocksDbReader : public Engine::Reader {
 
   std::string_view Get(std::string_view key) override {
     value_.Reset();
-    Expect(
-        db_->Get(options_, db_->DefaultColumnFamily(), ToSlice(key), &value_));
-    return FromSlice(value_);
+    ExpectOk(
+        db_->Get(options_, db_->DefaultColumnFamily(), ToRocks(key), &value_));
+    return FromRocks(value_);
   }
 
   void Scan(const Row& row) override {
@@ -42,9 +42,9 @@ class RocksDbReader : public Engine::Reader {
     options.fill_cache = false;
     const std::unique_ptr<rocksdb::Iterator> at(db_->NewIterator(options));
     for (at->SeekToFirst(); at->Valid(); at->Next()) {
-      row(FromSlice(at->key()), FromSlice(at->value()));
+      row(FromRocks(at->key()), FromRocks(at->value()));
     }
-    Expect(at->status());
+    ExpectOk(at->status());
   }
 
  private:
@@ -62,7 +62,7 @@ class RocksDbEngine : public Engine {
     table.block_cache = rocksdb::NewLRUCache(options.cache_bytes);
     open.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
     rocksdb::DB* db = nullptr;
-    Expect(rocksdb::DB::Open(open, options.directory, &db));
+    ExpectOk(rocksdb::DB::Open(open, options.directory, &db));
     db_.reset(db);
     write_.sync = options.sync_commits;
   }
@@ -70,21 +70,21 @@ class RocksDbEngine : public Engine {
   void Commit(std::span<const Change> changes) override {
     rocksdb::WriteBatch batch;
     for (const Change& change : changes) {
-      Expect(change.erase
-                 ? batch.Delete(ToSlice(change.key))
-                 : batch.Put(ToSlice(change.key), ToSlice(change.value)));
+      ExpectOk(change.erase
+                   ? batch.Delete(ToRocks(change.key))
+                   : batch.Put(ToRocks(change.key), ToRocks(change.value)));
     }
-    Expect(db_->Write(write_, &batch));
+    ExpectOk(db_->Write(write_, &batch));
   }
 
-  void Finish() override { Expect(db_->FlushWAL(/*sync=*/true)); }
+  void Finish() override { ExpectOk(db_->FlushWAL(/*sync=*/true)); }
 
   std::unique_ptr<Reader> NewReader() override {
     return std::make_unique<RocksDbReader>(db_.get());
   }
 
   bool Shrink() override {
-    Expect(db_->CompactRange({}, nullptr, nullptr));
+    ExpectOk(db_->CompactRange({}, nullptr, nullptr));
     return true;
   }
 

@@ -19,7 +19,7 @@ namespace {
 
 // A member that takes nothing for so long is cut off, and dials again.
 constexpr Duration kWriteTimeout = std::chrono::seconds(5);
-constexpr Duration kGrace = std::chrono::seconds(1);
+constexpr Duration kPeerGrace = std::chrono::seconds(1);
 // A snapshot's sender may have to read for long before the next piece.
 constexpr Duration kBodyTimeout = std::chrono::seconds(60);
 
@@ -179,7 +179,7 @@ Status PeerPort::Serve(const std::vector<ListenUrl>& urls, Node* node,
 
 void PeerPort::Shutdown() {
   if (front_ != nullptr) front_->Shutdown();
-  if (server_ != nullptr) server_->Shutdown(kGrace);
+  if (server_ != nullptr) server_->Shutdown(kPeerGrace);
   front_ = nullptr;
   server_ = nullptr;
 }

@@ -10,7 +10,7 @@ namespace strata {
 namespace {
 
 // Of each DNS server, each time it is asked.
-constexpr Duration kDnsTimeout = std::chrono::seconds(2);
+constexpr Duration kEndpointsDnsTimeout = std::chrono::seconds(2);
 
 StatusOr<std::vector<FoundEndpoint>> Discover(const DiscoveryFlags& discovery,
                                               const std::string& ca_file,
@@ -32,7 +32,7 @@ StatusOr<std::vector<FoundEndpoint>> Discover(const DiscoveryFlags& discovery,
 }  // namespace
 
 StatusOr<std::unique_ptr<Dns>> NewProxyDns(const DiscoveryFlags& discovery) {
-  return Dns::New(discovery.dns_servers, kDnsTimeout);
+  return Dns::New(discovery.dns_servers, kEndpointsDnsTimeout);
 }
 
 StatusOr<std::vector<FoundEndpoint>> ProxyEndpoints(

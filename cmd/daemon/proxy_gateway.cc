@@ -58,7 +58,8 @@ Status CheckNotSelf(const client::Endpoint& endpoint,
                               listen_address);
 }
 
-Status Serve(GatewayFlags* flags, const ProxyProcess& process, Logger* logger) {
+Status ServeGateway(GatewayFlags* flags, const ProxyProcess& process,
+                    Logger* logger) {
   TcpGatewayOptions* const options = &flags->options;
   options->logger = logger;
   options->random_seed = Random::SeedFromSystem();
@@ -101,7 +102,7 @@ int RunGateway(const std::vector<std::string>& arguments,
     std::cerr << logger.status().message() << "\n";
     return EXIT_FAILURE;
   }
-  const Status served = Serve(&flags, process, logger->get());
+  const Status served = ServeGateway(&flags, process, logger->get());
   if (served.ok()) return EXIT_SUCCESS;
   std::cerr << served.message() << "\n";
   return EXIT_FAILURE;

@@ -26,7 +26,7 @@ namespace strata {
 namespace {
 
 // Calls that have not ended this long after the signal are cut off.
-constexpr Duration kGrace = std::chrono::seconds(10);
+constexpr Duration kProxyGrace = std::chrono::seconds(10);
 
 struct GrpcProxyFlags {
   GrpcProxyFlags();
@@ -226,8 +226,8 @@ TlsOptions MemberTlsOptions(const ClientTlsOptions& tls) {
           .client_only = true};
 }
 
-Status Serve(GrpcProxyFlags* flags, const ProxyProcess& process,
-             Logger* logger) {
+Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
+                      Logger* logger) {
   GrpcProxyOptions* const options = &flags->options;
   options->logger = logger;
   for (const std::string& warning : flags->warnings) logger->Warn(warning);
@@ -264,7 +264,7 @@ Status Serve(GrpcProxyFlags* flags, const ProxyProcess& process,
                 {"endpoints", JoinCommas(options->cluster.endpoints)}});
   NotifyReady(process.notify_socket).IgnoreError();  // it is not waited for
   process.wait(logger);
-  proxy->Shutdown(kGrace);
+  proxy->Shutdown(kProxyGrace);
   return Status::Ok();
 }
 
@@ -283,7 +283,7 @@ int RunGrpcProxy(const std::vector<std::string>& arguments,
     std::cerr << logger.status().message() << "\n";
     return EXIT_FAILURE;
   }
-  const Status served = Serve(&flags, process, logger->get());
+  const Status served = ServeGrpcProxy(&flags, process, logger->get());
   if (served.ok()) return EXIT_SUCCESS;
   std::cerr << served.message() << "\n";
   return EXIT_FAILURE;

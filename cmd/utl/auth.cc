@@ -14,7 +14,7 @@
 namespace strata::utl {
 namespace {
 
-struct Options {
+struct AuthArguments {
   Target target;
   std::string user;
   std::string name;  // the user too, as an option
@@ -68,7 +68,7 @@ std::string Joined(const authpb::User& user) {
   return text;
 }
 
-Status ListUsers(const Context& context, const Options& options) {
+Status ListUsers(const Context& context, const AuthArguments& options) {
   ASSIGN_OR_RETURN(const AuthTables tables,
                    ReadTables(context, options.target));
   Rows rows(context, {{"user", 12}, {"logs_in_by", 12}, {"roles", 0}});
@@ -127,7 +127,7 @@ Rows PermissionRows(const Context& context) {
   return Rows(context, {{"role", 12}, {"may", 14}, {"keys", 0}});
 }
 
-Status ListRoles(const Context& context, const Options& options) {
+Status ListRoles(const Context& context, const AuthArguments& options) {
   ASSIGN_OR_RETURN(const AuthTables tables,
                    ReadTables(context, options.target));
   Rows rows = PermissionRows(context);
@@ -137,7 +137,7 @@ Status ListRoles(const Context& context, const Options& options) {
 }
 
 // What --name says has no place among the arguments: the first is the file.
-Status PlaceArguments(Options* options) {
+Status PlaceArguments(AuthArguments* options) {
   if (options->name.empty()) {
     return options->user.empty() ? InvalidArgumentError("which user? Name one")
                                  : Status::Ok();
@@ -149,8 +149,8 @@ Status PlaceArguments(Options* options) {
   return Status::Ok();
 }
 
-Status ShowUser(const Context& context, const Options& given) {
-  Options options = given;
+Status ShowUser(const Context& context, const AuthArguments& given) {
+  AuthArguments options = given;
   RETURN_IF_ERROR(PlaceArguments(&options));
   ASSIGN_OR_RETURN(const AuthTables tables,
                    ReadTables(context, options.target));
@@ -176,18 +176,18 @@ void AddAuth(CLI::App* app, Action* chosen) {
   const struct {
     const char* name;
     const char* about;
-    Status (*run)(const Context&, const Options&);
+    Status (*run)(const Context&, const AuthArguments&);
   } lists[] = {{"users", "All users and their roles", ListUsers},
                {"roles", "All roles and their permissions", ListRoles}};
   for (const auto& [name, about, run] : lists) {
-    auto options = std::make_shared<Options>();
+    auto options = std::make_shared<AuthArguments>();
     CLI::App* const command = AddCommand(auth, name, about);
     AddTarget(command, &options->target, "FILE");
     SetNotes(command, std::string("Example:\n\n  stratautl auth ") + name +
                           " data/member/snap/db");
     Choose(command, options, run, chosen);
   }
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<AuthArguments>();
   CLI::App* const command =
       AddCommand(auth, "user", "What one user may do, role by role");
   AddOption(command, "USER", &options->user, "the user");

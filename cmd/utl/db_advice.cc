@@ -15,7 +15,7 @@
 namespace strata::utl {
 namespace {
 
-struct Options {
+struct AdviceArguments {
   Target target;
   std::string snapshots;
 };
@@ -236,7 +236,7 @@ void Print(const Context& context, const Facts& facts,
   }
 }
 
-Status GiveAdvice(const Context& context, const Options& options) {
+Status GiveAdvice(const Context& context, const AdviceArguments& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    DatabasePath(context.env, options.target));
   Facts facts;
@@ -259,7 +259,7 @@ Status GiveAdvice(const Context& context, const Options& options) {
 }  // namespace
 
 void AddDbAdvice(CLI::App* db, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<AdviceArguments>();
   CLI::App* command = AddCommand(
       db, "advice", "What can be done about damage, without surgery");
   AddTarget(command, &options->target, "FILE");

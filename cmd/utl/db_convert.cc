@@ -7,13 +7,13 @@
 namespace strata::utl {
 namespace {
 
-struct Options {
+struct ConvertArguments {
   std::string data_dir;
   std::string to;
   bool keep_old = false;
 };
 
-Status Convert(const Context& context, const Options& options) {
+Status Convert(const Context& context, const ConvertArguments& options) {
   ConvertOptions convert;
   convert.to.kind =
       options.to == "btree" ? BackendKind::kBtree : BackendKind::kLevelDb;
@@ -37,7 +37,7 @@ Status Convert(const Context& context, const Options& options) {
 }  // namespace
 
 void AddDbConvert(CLI::App* db, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<ConvertArguments>();
   CLI::App* command = AddCommand(
       db, "convert", "CHANGES THE DIRECTORY: keep the store another way");
   AddOption(command, "--data-dir", &options->data_dir, "not in use by a server",

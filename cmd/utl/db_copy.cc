@@ -9,7 +9,7 @@
 namespace strata::utl {
 namespace {
 
-struct Options {
+struct CopyArguments {
   Target target;
   std::string out;
 };
@@ -97,7 +97,7 @@ StatusOr<Sizes> Copy(Env* env, const std::string& from, bool accept_one_meta,
   return sizes;
 }
 
-Status CopyFile(const Context& context, const Options& options) {
+Status CopyFile(const Context& context, const CopyArguments& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    DatabasePath(context.env, options.target));
   Env* const env = context.env;
@@ -112,7 +112,7 @@ Status CopyFile(const Context& context, const Options& options) {
   return Status::Ok();
 }
 
-Status Defrag(const Context& context, const Options& options) {
+Status Defrag(const Context& context, const CopyArguments& options) {
   const std::string& data_dir = options.target.data_dir;
   const std::string path = DatabaseIn(data_dir);
   const std::string copy = path + ".tmp";
@@ -138,7 +138,7 @@ Status Defrag(const Context& context, const Options& options) {
 }  // namespace
 
 void AddDbCopy(CLI::App* db, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<CopyArguments>();
   CLI::App* command =
       AddCommand(db, "copy", "Write what a db file has to a new file, packed");
   AddTarget(command, &options->target, "FILE");
@@ -154,7 +154,7 @@ void AddDbCopy(CLI::App* db, Action* chosen) {
 }
 
 void AddDefrag(CLI::App* app, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<CopyArguments>();
   CLI::App* command = AddCommand(
       app, "defrag",
       "CHANGES THE FILE: write the db file anew, without free space");

@@ -9,7 +9,7 @@
 namespace strata::utl {
 namespace {
 
-struct Options {
+struct DumpArguments {
   Target target;
   std::string bucket;
   bool secrets = false;
@@ -67,7 +67,7 @@ void DumpBucket(const Context& context, const std::string& bucket, bool secrets,
   });
 }
 
-Status DumpFile(const Context& context, const Options& options) {
+Status DumpFile(const Context& context, const DumpArguments& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    DatabasePath(context.env, options.target));
   ASSIGN_OR_RETURN(const auto reader, DbReader::Open(context, path));
@@ -86,7 +86,7 @@ Status DumpFile(const Context& context, const Options& options) {
 }  // namespace
 
 void AddDbDump(CLI::App* db, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<DumpArguments>();
   CLI::App* command = AddCommand(
       db, "dump", "Print every record: changes, leases, members, and the rest");
   AddTarget(command, &options->target, "FILE");

@@ -12,7 +12,7 @@
 namespace strata::utl {
 namespace {
 
-struct Options {
+struct KeysArguments {
   Target target;
   std::string key;
   std::string prefix;
@@ -90,7 +90,7 @@ Json LeaseCell(LeaseId lease) {
   return HexId(static_cast<uint64_t>(lease.value()));
 }
 
-Status ListKeys(const Context& context, const Options& options) {
+Status ListKeys(const Context& context, const KeysArguments& options) {
   ASSIGN_OR_RETURN(const auto reader, OpenReader(context, options.target));
   const auto wanted = [&](std::string_view key) {
     return key.starts_with(options.prefix) && key >= options.from;
@@ -114,7 +114,7 @@ Status ListKeys(const Context& context, const Options& options) {
   return reader->Finish();
 }
 
-Status GetKey(const Context& context, const Options& options) {
+Status GetKey(const Context& context, const KeysArguments& options) {
   ASSIGN_OR_RETURN(const auto reader, OpenReader(context, options.target));
   ASSIGN_OR_RETURN(
       const KeysAt::Keys keys,
@@ -135,7 +135,7 @@ Status GetKey(const Context& context, const Options& options) {
   return reader->Finish();
 }
 
-Status ShowHistory(const Context& context, const Options& options) {
+Status ShowHistory(const Context& context, const KeysArguments& options) {
   ASSIGN_OR_RETURN(const auto reader, OpenReader(context, options.target));
   Rows rows(context, {{"revision", 10},
                       {"change", 6},
@@ -162,13 +162,13 @@ Status ShowHistory(const Context& context, const Options& options) {
   return reader->Finish();
 }
 
-void AddRevision(CLI::App* command, Options* options) {
+void AddRevision(CLI::App* command, KeysArguments* options) {
   AddOption(command, "--rev", &options->revision,
             "as it was at this revision (default: the last)");
 }
 
 void AddKeys(CLI::App* db, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<KeysArguments>();
   CLI::App* command = AddCommand(db, "keys", "List the keys, in order");
   AddTarget(command, &options->target, "FILE");
   AddOption(command, "--prefix", &options->prefix, "only keys that begin so");
@@ -183,7 +183,7 @@ void AddKeys(CLI::App* db, Action* chosen) {
 }
 
 void AddGet(CLI::App* db, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<KeysArguments>();
   CLI::App* command =
       AddCommand(db, "get", "Show a key's value, as etcdctl get does");
   AddOption(command, "KEY", &options->key, "the key", Need::kRequired);
@@ -196,7 +196,7 @@ void AddGet(CLI::App* db, Action* chosen) {
 }
 
 void AddHistory(CLI::App* db, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<KeysArguments>();
   CLI::App* command = AddCommand(
       db, "history", "List all changes of a key that are not compacted");
   AddOption(command, "KEY", &options->key, "the key", Need::kRequired);

@@ -10,7 +10,7 @@ namespace {
 using btree::PageRole;
 using btree::PageUse;
 
-struct Options {
+struct PageArguments {
   Target target;
   uint64_t page = 0;
   bool hex = false;
@@ -113,7 +113,7 @@ void PrintRanges(const Context& context, const btree::Inspection& file,
   rows.Finish();
 }
 
-Status ShowPage(const Context& context, const Options& options) {
+Status ShowPage(const Context& context, const PageArguments& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    DatabasePath(context.env, options.target));
   FaultLog faults(context);
@@ -139,7 +139,7 @@ Status ShowPage(const Context& context, const Options& options) {
 }  // namespace
 
 void AddDbPage(CLI::App* db, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<PageArguments>();
   CLI::App* command = AddCommand(db, "page", "Explain every byte of one page");
   AddOption(command, "N", &options->page, "the page's number", Need::kRequired);
   AddTarget(command, &options->target, "FILE");

@@ -187,13 +187,13 @@ Json Stats::ToJson(const DbReader& reader) const {
   return all;
 }
 
-struct Options {
+struct StatsArguments {
   Target target;
   uint64_t top = 3;
   bool only_buckets = false;
 };
 
-Status ShowStats(const Context& context, const Options& options) {
+Status ShowStats(const Context& context, const StatsArguments& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    DatabasePath(context.env, options.target));
   ASSIGN_OR_RETURN(const auto reader, DbReader::Open(context, path));
@@ -217,7 +217,7 @@ Status ShowStats(const Context& context, const Options& options) {
 }
 
 void AddOne(CLI::App* db, Action* chosen, bool only_buckets) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<StatsArguments>();
   options->only_buckets = only_buckets;
   CLI::App* command =
       only_buckets

@@ -6,13 +6,13 @@
 namespace strata::utl {
 namespace {
 
-struct Options {
+struct HashArguments {
   Target target;
   int64_t revision = 0;
   std::string level;
 };
 
-Status ShowHash(const Context& context, const Options& options) {
+Status ShowHash(const Context& context, const HashArguments& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    DatabasePath(context.env, options.target));
   ASSIGN_OR_RETURN(const auto offline,
@@ -40,7 +40,7 @@ Status ShowHash(const Context& context, const Options& options) {
 }  // namespace
 
 void AddHashKv(CLI::App* app, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<HashArguments>();
   CLI::App* command =
       AddCommand(app, "hashkv",
                  "The hash of the key-value history, as members compare it");

@@ -6,12 +6,12 @@
 namespace strata::utl {
 namespace {
 
-struct Options {
+struct RestoreArguments {
   RestoreOptions restore;
   uint64_t initial_mmap_bytes = 0;  // taken for etcdutl's sake
 };
 
-Status Restore(const Context& context, const Options& options) {
+Status Restore(const Context& context, const RestoreArguments& options) {
   ASSIGN_OR_RETURN(
       const RestoredMember made,
       RestoreSnapshot(context.env, options.restore, Logger::Null()));
@@ -38,7 +38,7 @@ constexpr char kNotes[] =
 }  // namespace
 
 void AddSnapshotRestore(CLI::App* snapshot, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<RestoreArguments>();
   RestoreOptions* const restore = &options->restore;
   restore->initial_cluster = "default=http://localhost:2380";
   restore->initial_advertise_peer_urls = {"http://localhost:2380"};

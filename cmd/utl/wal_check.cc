@@ -36,7 +36,7 @@ Json ToJson(const std::string& directory, const LogReport& report) {
           {"faults", report.faults.size()}};
 }
 
-Status Check(const Context& context, const Target& target) {
+Status CheckWal(const Context& context, const Target& target) {
   ASSIGN_OR_RETURN(const std::string path, WalPath(context.env, target));
   ASSIGN_OR_RETURN(const LogIndex applied,
                    AppliedBeside(context, target.data_dir));
@@ -76,7 +76,7 @@ void AddWalCheck(CLI::App* wal, Action* chosen) {
       "cannot be checked because it is in use, missing or cannot be read.\n"
       "Example:\n\n"
       "  stratautl wal check --data-dir /var/lib/etcd/default");
-  Choose(command, target, Check, chosen);
+  Choose(command, target, CheckWal, chosen);
 }
 
 }  // namespace strata::utl

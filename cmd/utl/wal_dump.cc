@@ -12,7 +12,7 @@ namespace {
 
 using Kind = LogPiece::Kind;
 
-struct Options {
+struct WalDumpArguments {
   Target target;
   std::string type;
   uint64_t from = 0;
@@ -97,7 +97,7 @@ Parts RecordParts(const wal::Record& record) {
 
 class Dumper {
  public:
-  Dumper(const Context& context, const Options& options)
+  Dumper(const Context& context, const WalDumpArguments& options)
       : options_(options),
         faults_(context),
         rows_(context, {{"segment", 7},
@@ -149,13 +149,13 @@ class Dumper {
                parts.index, parts.term, parts.meaning});
   }
 
-  const Options& options_;
+  const WalDumpArguments& options_;
   FaultLog faults_;
   Rows rows_;
   uint64_t shown_ = 0;
 };
 
-Status DumpLog(const Context& context, const Options& options) {
+Status DumpLog(const Context& context, const WalDumpArguments& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    WalPath(context.env, options.target));
   Dumper dumper(context, options);
@@ -167,7 +167,7 @@ Status DumpLog(const Context& context, const Options& options) {
 }  // namespace
 
 void AddWalDump(CLI::App* wal, Action* chosen) {
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<WalDumpArguments>();
   CLI::App* command = AddCommand(
       wal, "dump", "Print every record: where it is and what it says");
   AddTarget(command, &options->target, "DIRECTORY");

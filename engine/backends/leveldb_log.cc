@@ -22,10 +22,6 @@ enum FragmentType : uint8_t {
   kLast = 4,
 };
 
-bool AllZero(std::string_view bytes) {
-  return bytes.find_first_not_of('\0') == std::string_view::npos;
-}
-
 // Walks the fragments of one block after the other.
 class Measurer {
  public:

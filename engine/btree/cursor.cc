@@ -3,8 +3,6 @@
 namespace strata::btree {
 namespace {
 
-constexpr char kOutside[] = "an element leads outside the page";
-
 // Where `key` is on a leaf whose first key is `first`, if they are revisions
 // one after the other, as most are: then two looks at memory are enough, where
 // a search takes five. A guess.

@@ -15,8 +15,6 @@ constexpr uint64_t kIdsPerPage = 64;
 // Leaves are packed if at most this share of the pages is left.
 constexpr double kWorthPacking = 0.92;
 
-constexpr char kOutside[] = "an element leads outside the page";
-
 uint64_t PagesOf(const PageSource& source, PageId id) {
   return uint64_t{source.header(id).overflow} + 1;
 }

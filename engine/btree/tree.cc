@@ -16,8 +16,6 @@ constexpr double kSmall = 0.45;
 // What a split in the middle of a tree fills: both halves get room.
 constexpr double kMiddleFill = 0.5;
 
-constexpr char kOutside[] = "an element leads outside the page";
-
 Item ChildItem(std::string_view first_key, PageId child) {
   Item item;
   item.key = first_key;

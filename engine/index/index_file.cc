@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/crc32c.h"
 
 namespace strata {
@@ -27,8 +28,6 @@ constexpr size_t kPieceBytes = 1 << 20;
 
 // Of a file that is checked, in one read: it stays in the processor's cache.
 constexpr size_t kReadBytes = 1 << 18;
-
-constexpr size_t RoundUp(size_t bytes) { return (bytes + 7) & ~size_t{7}; }
 
 template <typename Value>
 std::string_view BytesOf(const Value& value) {
@@ -121,7 +120,7 @@ Status IndexFile::ReadDirectory(const std::string& path) {
          .live = entry.live,
          .settled = entry.settled != 0,
          .separator = {at + sizeof(entry), entry.separator_bytes}});
-    at += RoundUp(sizeof(entry) + entry.separator_bytes);
+    at += RoundUpTo8(sizeof(entry) + entry.separator_bytes);
   }
   if (leaves_.size() == footer_.leaves) return Status::Ok();
   return Useless(path, "its directory has " + std::to_string(leaves_.size()) +
@@ -149,7 +148,7 @@ IndexFileWriter::IndexFileWriter(std::unique_ptr<File> file, uint64_t id,
   footer_.revision = revision.value();
 }
 
-void IndexFileWriter::Align() { pending_.resize(RoundUp(pending_.size())); }
+void IndexFileWriter::Align() { pending_.resize(RoundUpTo8(pending_.size())); }
 
 void IndexFileWriter::BeginLeaf(std::string_view first_key) {
   leaf_place_ = bytes();
@@ -167,7 +166,7 @@ uint32_t IndexFileWriter::EndLeaf(size_t size, uint64_t live, bool settled,
       .settled = settled ? 1u : 0u,
       .separator_bytes = static_cast<uint32_t>(separator_.size())};
   directory_.append(BytesOf(entry)).append(separator_);
-  directory_.resize(RoundUp(directory_.size()));
+  directory_.resize(RoundUpTo8(directory_.size()));
   footer_.keys += size;
   return static_cast<uint32_t>(footer_.leaves++);
 }

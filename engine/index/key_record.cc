@@ -3,12 +3,9 @@
 #include <cstring>
 #include <new>
 
+#include "base/bytes.h"
+
 namespace strata {
-namespace {
-
-constexpr size_t RoundUp(size_t bytes) { return (bytes + 7) & ~size_t{7}; }
-
-}  // namespace
 
 KeyRecord* KeyRecord::New(std::string_view key) {
   void* memory = ::operator new(sizeof(KeyRecord) + key.size());
@@ -30,12 +27,12 @@ void KeyRecord::Delete(KeyRecord* record) {
 
 // The object, the key, and what of the history lies outside.
 size_t KeyRecord::PackedBytes() const {
-  return RoundUp(sizeof(KeyRecord) + key_size_) + history.OutsideBytes();
+  return RoundUpTo8(sizeof(KeyRecord) + key_size_) + history.OutsideBytes();
 }
 
 void KeyRecord::Pack(char* to) const {
   static_assert(sizeof(KeyHistory) + sizeof(key_size_) == sizeof(KeyRecord));
-  history.Pack(to, to + RoundUp(sizeof(KeyRecord) + key_size_));
+  history.Pack(to, to + RoundUpTo8(sizeof(KeyRecord) + key_size_));
   std::memcpy(to + sizeof(KeyHistory), &key_size_, sizeof(key_size_));
   std::memcpy(to + sizeof(KeyRecord), key().data(), key_size_);
 }

@@ -1,9 +1,9 @@
 #include "rpc/api/encode.h"
 
-#include <bit>
 #include <cstring>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "rpc/proto/rpc.pb.h"
 
@@ -18,9 +18,6 @@ constexpr uint8_t BytesTag(int field) {
   return static_cast<uint8_t>(field << 3 | 2);
 }
 
-size_t VarintSize(uint64_t value) {
-  return (static_cast<size_t>(std::bit_width(value | 1)) + 6) / 7;
-}
 // Of a field that is left out if it is zero.
 size_t IntSize(uint64_t value) {
   return value == 0 ? 0 : 1 + VarintSize(value);

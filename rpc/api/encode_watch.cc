@@ -1,11 +1,11 @@
 #include "rpc/api/encode_watch.h"
 
 #include <algorithm>
-#include <bit>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/wire.h"
 #include "rpc/proto/rpc.pb.h"
 
@@ -24,9 +24,6 @@ constexpr size_t kReservedBytes = 4096;
 // A response that is copied together with others.
 constexpr size_t kSmallBytes = 4096;
 
-size_t VarintSize(uint64_t value) {
-  return (static_cast<size_t>(std::bit_width(value | 1)) + 6) / 7;
-}
 // Of a field whose tag is one byte.
 size_t BytesFieldSize(size_t size) { return 1 + VarintSize(size) + size; }
 

@@ -13,7 +13,7 @@ namespace strata {
 namespace {
 
 // As etcd's, which tools that show progress expect.
-constexpr size_t kPieceBytes = 32 << 10;
+constexpr size_t kBlobBytes = 32 << 10;
 constexpr auto kPatience = std::chrono::minutes(1);
 
 class SnapshotStream : public StreamHandler,
@@ -60,7 +60,7 @@ class SnapshotStream : public StreamHandler,
   Status Send(std::string_view bytes) {
     while (!bytes.empty()) {
       RETURN_IF_ERROR(AwaitRoom());
-      const std::string_view piece = bytes.substr(0, kPieceBytes);
+      const std::string_view piece = bytes.substr(0, kBlobBytes);
       bytes.remove_prefix(piece.size());
       sent_bytes_ += piece.size();
       etcdserverpb::SnapshotResponse response;

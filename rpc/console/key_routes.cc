@@ -23,7 +23,7 @@ namespace {
 constexpr size_t kHistoryChanges = 50;
 
 // The largest request has a few keys in base64.
-constexpr uint64_t kMaxBodyBytes =
+constexpr uint64_t kMaxKeyBodyBytes =
     2 * (limits::kMaxRequestBytes + limits::kGrpcOverheadBytes);
 
 // What is asked, with its numbers and bytes decoded. Fields that are missing
@@ -167,7 +167,7 @@ StatusOr<Json> Answer(Understand understand, const HttpRequest& request,
 HttpRoute Route(std::string path, Understand understand, Node* node,
                 Loop* worker) {
   return WholeBodyRoute(
-      std::move(path), kMaxBodyBytes,
+      std::move(path), kMaxKeyBodyBytes,
       [=](const HttpRequest& request, const std::string& body,
           const HttpReply& reply) {
         worker->Post([=] {

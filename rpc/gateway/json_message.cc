@@ -29,7 +29,7 @@ Status CannotUnmarshal(std::string_view what, std::string_view type) {
 }
 
 // "(line 1:8)", of what is written in the text of `rules`.
-std::string Place(const JsonRules& rules, std::string_view written) {
+std::string LineAndColumn(const JsonRules& rules, std::string_view written) {
   const std::string_view before =
       rules.text.substr(0, written.data() - rules.text.data());
   const auto line = std::ranges::count(before, '\n') + 1;
@@ -41,7 +41,8 @@ std::string Place(const JsonRules& rules, std::string_view written) {
 }
 
 Status UnexpectedToken(const JsonRules& rules, const JsonValue& value) {
-  return InvalidArgumentError("proto: syntax error " + Place(rules, value.raw) +
+  return InvalidArgumentError("proto: syntax error " +
+                              LineAndColumn(rules, value.raw) +
                               ": unexpected token " + std::string(value.raw));
 }
 
@@ -183,7 +184,7 @@ class FieldWriter {
 
 // As protojson says it.
 Status FieldWriter::Invalid(const JsonValue& value) const {
-  return InvalidArgumentError("proto: " + Place(rules_, value.raw) +
+  return InvalidArgumentError("proto: " + LineAndColumn(rules_, value.raw) +
                               ": invalid value for " + field_->type_name() +
                               " field " + field_->json_name() + ": " +
                               std::string(value.raw));
@@ -309,12 +310,12 @@ Status FieldWriter::ReadMessage(const JsonValue& value) {
 Status CheckTwice(const JsonRules& rules, const JsonValue& name,
                   const FieldDescriptor& field, std::set<const void*>* seen) {
   if (!seen->insert(&field).second) {
-    return InvalidArgumentError("proto: " + Place(rules, name.raw) +
+    return InvalidArgumentError("proto: " + LineAndColumn(rules, name.raw) +
                                 ": duplicate field " + std::string(name.raw));
   }
   const auto* const choice = field.containing_oneof();
   if (choice == nullptr || seen->insert(choice).second) return Status::Ok();
-  return InvalidArgumentError("proto: " + Place(rules, name.raw) +
+  return InvalidArgumentError("proto: " + LineAndColumn(rules, name.raw) +
                               ": error parsing " + std::string(name.raw) +
                               ", oneof " + choice->full_name() +
                               " is already set");

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/wire.h"
 #include "rpc/members/join.h"
+#include "rpc/members/member_routes.h"
 #include "rpc/members/members_json.h"
 #include "rpc/proto/rpc.pb.h"
 #include "server/errors.h"
@@ -15,7 +16,6 @@
 namespace strata::peer {
 namespace {
 
-constexpr uint32_t kTimeToLiveField = 1;
 // As long as etcd's server waits before it gives up on a request.
 constexpr Duration kTimeout = std::chrono::seconds(5);
 

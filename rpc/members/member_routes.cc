@@ -15,9 +15,6 @@ namespace {
 
 constexpr std::string_view kPromote = "/members/promote/";
 constexpr uint64_t kMaxBodyBytes = 64 << 10;
-// In etcd's messages between members: what wraps a LeaseTimeToLiveRequest and
-// its answer.
-constexpr uint32_t kTimeToLiveField = 1;
 
 HttpResponse Text(int status, std::string_view text) {
   return {.status = status,

@@ -8,6 +8,10 @@
 
 namespace strata::peer {
 
+// In etcd's messages between members: what wraps a LeaseTimeToLiveRequest and
+// its answer.
+inline constexpr uint32_t kTimeToLiveField = 1;
+
 // The paths of the peer port beside raft's, as etcd has them: /version,
 // /members, /members/promote/ID, /members/hashkv,
 // /downgrade/enabled, /leases and /leases/internal.

@@ -1,6 +1,7 @@
 #ifndef STRATA_RPC_NET_OPENSSL_H_
 #define STRATA_RPC_NET_OPENSSL_H_
 
+#include <arpa/inet.h>
 #include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -13,6 +14,13 @@
 
 // OpenSSL's objects, owned. Only for .cc files.
 namespace strata {
+
+// A certificate names an IP address in another way than a host.
+inline bool IsAddress(const std::string& host) {
+  in6_addr address;
+  return inet_pton(AF_INET, host.c_str(), &address) == 1 ||
+         inet_pton(AF_INET6, host.c_str(), &address) == 1;
+}
 
 template <auto kFree>
 struct OpensslFree {

@@ -19,12 +19,6 @@ using OwnedExtension =
     std::unique_ptr<X509_EXTENSION, OpensslFree<X509_EXTENSION_free>>;
 using OwnedNumber = std::unique_ptr<BIGNUM, OpensslFree<BN_free>>;
 
-bool IsAddress(const std::string& host) {
-  std::array<unsigned char, sizeof(in6_addr)> address;
-  return inet_pton(AF_INET, host.c_str(), address.data()) == 1 ||
-         inet_pton(AF_INET6, host.c_str(), address.data()) == 1;
-}
-
 bool AddExtension(X509* certificate, int kind, const std::string& value) {
   X509V3_CTX context;
   X509V3_set_ctx(&context, certificate, certificate, nullptr, nullptr, 0);

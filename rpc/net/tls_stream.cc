@@ -15,12 +15,6 @@ namespace {
 
 using OwnedSsl = std::unique_ptr<SSL, OpensslFree<SSL_free>>;
 
-bool IsAddress(const std::string& host) {
-  std::array<unsigned char, sizeof(in6_addr)> address;
-  return inet_pton(AF_INET, host.c_str(), address.data()) == 1 ||
-         inet_pton(AF_INET6, host.c_str(), address.data()) == 1;
-}
-
 // OpenSSL on the socket itself, which does not block.
 class OpensslStream : public TlsStream {
  public:

@@ -15,6 +15,8 @@ namespace strata::peer {
 
 // A frame that says it is longer is taken for damage.
 inline constexpr uint64_t kMaxFrameBytes = 128 << 20;
+// The HTTP status of a message that a member has taken.
+inline constexpr int kNoContent = 204;
 
 // Whether this only keeps a connection alive.
 bool IsLinkHeartbeat(const raft::Message& message);

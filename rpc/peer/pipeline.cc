@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "rpc/peer/codec.h"
+
 namespace strata::peer {
 namespace {
 
@@ -9,7 +11,6 @@ namespace {
 constexpr int kConnections = 4;
 constexpr size_t kMaxQueued = 64;
 
-constexpr int kNoContent = 204;
 constexpr int kForbidden = 403;
 
 }  // namespace

@@ -14,7 +14,6 @@ namespace {
 
 // The receiver makes all of it durable before it answers.
 constexpr Duration kIdleTimeout = std::chrono::seconds(60);
-constexpr int kNoContent = 204;
 
 Status Cut() { return UnavailableError("the transport has stopped"); }
 

@@ -54,7 +54,7 @@ bool IsValid(const KeyRange& range) {
          (range.single() || range.open_ended() || range.key < range.end);
 }
 
-KeyRange RangeOf(const authpb::Permission& permission) {
+KeyRange PermittedRange(const authpb::Permission& permission) {
   return {.key = permission.key(), .end = permission.range_end()};
 }
 
@@ -363,7 +363,8 @@ Status AuthStore::GrantPermission(
     const etcdserverpb::AuthRoleGrantPermissionRequest& request, Store* store) {
   if (!request.has_perm()) return errors::PermissionNotGiven();
   const authpb::Permission& permission = request.perm();
-  if (!IsValid(RangeOf(permission))) return errors::InvalidAuthManagement();
+  if (!IsValid(PermittedRange(permission)))
+    return errors::InvalidAuthManagement();
   const auto found = roles_.find(request.name());
   if (found == roles_.end()) return errors::RoleNotFound();
   authpb::Role role = found->second;
@@ -480,10 +481,10 @@ std::shared_ptr<const Account> AuthStore::MakeAccount(
       const int type = each.permtype();  // another one grants nothing
       const bool both = type == authpb::Permission::READWRITE;
       if (both || type == authpb::Permission::READ) {
-        account->read.Grant(RangeOf(each));
+        account->read.Grant(PermittedRange(each));
       }
       if (both || type == authpb::Permission::WRITE) {
-        account->write.Grant(RangeOf(each));
+        account->write.Grant(PermittedRange(each));
       }
     }
   }

@@ -155,7 +155,7 @@ bool IsKnown(const InternalRaftRequest& request) {
          request.has_downgrade_version_test() || AuthStore::Takes(request);
 }
 
-Status CheckVersion(std::string_view version) {
+Status CheckVersionIsKnown(std::string_view version) {
   const Status known = Level::OfClusterVersion(version).status();
   // What is no version is refused when it is applied.
   return known.code() == Code::kFailedPrecondition ? known : Status::Ok();
@@ -164,7 +164,7 @@ Status CheckVersion(std::string_view version) {
 Status CheckV2(const etcdserverpb::Request& request) {
   const auto put = ParseV2Put(request);
   if (put.ok() && put->kind == V2Put::Kind::kClusterVersion) {
-    return CheckVersion(put->value);
+    return CheckVersionIsKnown(put->value);
   }
   const Status& status = put.status();
   return status.code() == Code::kUnimplemented ? status : Status::Ok();
@@ -177,7 +177,7 @@ Status CheckV2(const etcdserverpb::Request& request) {
 Status CheckRequest(const InternalRaftRequest& request) {
   if (request.has_v2()) return CheckV2(request.v2());
   if (request.has_cluster_version_set()) {
-    return CheckVersion(request.cluster_version_set().ver());
+    return CheckVersionIsKnown(request.cluster_version_set().ver());
   }
   if (IsKnown(request)) return Status::Ok();
   const Fields kinds = KindsOf(request);

@@ -10,7 +10,7 @@ namespace {
 // Leases of one entry with checkpoints, as etcd's.
 constexpr size_t kCheckpointLeases = 1000;
 // Checkpoints that the log has not taken are tried again after it.
-constexpr Duration kRetry = std::chrono::seconds(1);
+constexpr Duration kCheckpointRetry = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -92,7 +92,7 @@ void Lessor::EndCheckpoint(const LeftOf& leases, const Status& status) {
     if (at == leases_.end()) continue;
     at->second.checkpointing = false;
     if (status.ok() || at->second.checkpoint_at != Time()) continue;
-    SetCheckpoint(&at->second, kRetry);
+    SetCheckpoint(&at->second, kCheckpointRetry);
   }
   ScheduleWork();
 }

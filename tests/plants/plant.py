@@ -106,9 +106,8 @@ def main() -> None:
             if place.path not in copies:
                 sys.exit(f"{mistake.name}: {place.path} is not among the sources that are copied")
             copies[place.path].plant(mistake, place)
-    for path, copy in copies.items():
-        if not copy.before and not copy.gone:
-            sys.exit(f"{path} is copied, but has no mistake")
+    if not mistakes:
+        sys.exit(f"{sys.argv[1]} has no mistake")
     texts = {path: copy.text() for path, copy in copies.items()}
     texts["mistakes.cc"] = table(mistakes)
     for name, text in texts.items():

@@ -65,7 +65,7 @@ class PlantTest(unittest.TestCase):
                 ("  return y;", "- int y = 2 * x;", "sums/nothing: another mistake"),
                 ("@ twice.cc", "@ once.cc", "sums/thrice: once.cc"),
                 ("thrice: ", "thrice ", "sums.txt:2"),
-                (MISTAKES, "# None.\n", "twice.cc is copied")):
+                (MISTAKES, "# None.\n", "sums.txt has no mistake")):
             with self.subTest(why):
                 self.assertIn(why, self.plant(MISTAKES.replace(old, new))[1])
 

@@ -1,39 +1,38 @@
-"""Files of the product with mistakes planted in them."""
+"""Libraries of the product with mistakes planted in them."""
 
-def planted(name, srcs, deps, private_hdrs = []):
-    """A module's files with the mistakes of `name`.txt, in place of its own.
+def planted(name, libraries, private_hdrs = []):
+    """Copies of libraries with the mistakes of `name`.txt, in place of the real ones.
 
-    They come before the module's archive when a test is linked, so that nothing
-    is left to be taken from there: they must therefore be whole files, and the
-    module's library among `deps`.
+    They come before the libraries' archives when a test is linked, so that nothing
+    is left to be taken from there.
 
     Args:
       name: a cc_library.
-      srcs: the files that have a mistake, as "//package:path".
-      deps: what they include.
-      private_hdrs: headers that no library gives to others.
+      libraries: those whose files have a mistake, as "//package:name".
+      private_hdrs: headers that they do not give to others.
     """
-    paths = [src[2:].replace(":", "/") for src in srcs]
-    copies = [name + "/" + path for path in paths + ["mistakes.cc"]]
+    sources = [library + "_sources" for library in libraries]
     native.genrule(
         name = name + "_copies",
         testonly = True,
-        srcs = [name + ".txt"] + srcs,
-        outs = copies,
-        cmd = "/usr/bin/python3 $(location plant.py) $(location {}.txt) $(RULEDIR)/{} {}".format(
-            name,
-            name,
-            " ".join(paths),
-        ),
+        srcs = [name + ".txt", "plant.py", "//tools/build:unit.py"] + sources,
+        outs = [name + ".unit.cc"],
+        cmd = " && ".join([
+            "/usr/bin/python3 $(location plant.py) $(location {}.txt) $@.copies {}".format(
+                name,
+                " ".join(["$(locations {})".format(group) for group in sources]),
+            ),
+            "/usr/bin/python3 $(location //tools/build:unit.py) $@ $$(find $@.copies -name '*.cc' | sort)",
+            "rm -r $@.copies",
+        ]),
         message = "Planting mistakes in",
-        tools = ["plant.py"],
     )
     native.cc_library(
         name = name,
         testonly = True,
-        srcs = copies + private_hdrs,
+        srcs = [name + ".unit.cc"] + private_hdrs,
         # The originals are compiled with all warnings.
-        copts = ["-w"],
-        deps = deps + [":planted"],
+        copts = ["-w", "-O1"],
+        deps = libraries + [":planted"],
         alwayslink = True,
     )

@@ -11,7 +11,7 @@
 namespace strata::sim {
 namespace {
 
-constexpr size_t kLines = 60;
+constexpr size_t kFaultLines = 60;
 constexpr size_t kMaxMembers = 5;
 
 constexpr std::array<std::string_view, kFaults> kNames = {
@@ -58,7 +58,7 @@ void Nemesis::Tell(const std::string& line) {
        << line;
   if (on_line_) on_line_(cluster_->world().Now(), line);
   lines_.push_back(text.str());
-  if (lines_.size() > kLines) lines_.erase(lines_.begin());
+  if (lines_.size() > kFaultLines) lines_.erase(lines_.begin());
 }
 
 std::string Nemesis::LastLines() const {

@@ -53,7 +53,7 @@ std::optional<authpb::Permission::Type> ParseType(const std::string& word) {
   return std::nullopt;
 }
 
-Outcome Add(Context& context) {
+Outcome CreateRole(Context& context) {
   if (context.arguments.size() != 1) {
     return Outcome::BadArguments(
         "role add command requires role name as its argument");
@@ -67,7 +67,7 @@ Outcome Add(Context& context) {
   return context.output->RoleAdd(role, answer);
 }
 
-Outcome Delete(Context& context) {
+Outcome DeleteRole(Context& context) {
   if (context.arguments.size() != 1) {
     return Outcome::BadArguments(
         "role delete command requires role name as its argument");
@@ -81,7 +81,7 @@ Outcome Delete(Context& context) {
   return context.output->RoleDelete(role, answer);
 }
 
-Outcome Get(Context& context) {
+Outcome GetRole(Context& context) {
   if (context.arguments.size() != 1) {
     return Outcome::BadArguments(
         "role get command requires role name as its argument");
@@ -95,7 +95,7 @@ Outcome Get(Context& context) {
   return context.output->RoleGet(role, answer);
 }
 
-Outcome List(Context& context) {
+Outcome ListRoles(Context& context) {
   if (!context.arguments.empty()) {
     return Outcome::BadArguments("role list command requires no arguments");
   }
@@ -171,10 +171,11 @@ void AddRole(Command* root) {
   Command* const role = root->Add(
       "role <command>", "Says what the holders of a role may read and write",
       Group::kAccess);
-  role->Add("add <role>", "Adds a role, which may do nothing yet")->run = Add;
-  role->Add("delete <role>", "Deletes a role")->run = Delete;
-  role->Add("get <role>", "Shows what a role may do")->run = Get;
-  role->Add("list", "Lists all roles")->run = List;
+  role->Add("add <role>", "Adds a role, which may do nothing yet")->run =
+      CreateRole;
+  role->Add("delete <role>", "Deletes a role")->run = DeleteRole;
+  role->Add("get <role>", "Shows what a role may do")->run = GetRole;
+  role->Add("list", "Lists all roles")->run = ListRoles;
   AddRangeCommand(role, "grant-permission <role> <type> <key> [range_end]",
                   "Lets a role read or write keys",
                   "The type is read, write or readwrite. Examples\n"

@@ -59,7 +59,7 @@ Outcome FillIn(Context& context, const AddOptions& options,
   return {};
 }
 
-Outcome Add(Context& context, const AddOptions& options) {
+Outcome CreateUser(Context& context, const AddOptions& options) {
   if (context.arguments.size() != 1) {
     return Outcome::BadArguments(
         "user add command requires user name as its argument");
@@ -73,7 +73,7 @@ Outcome Add(Context& context, const AddOptions& options) {
   return context.output->UserAdd(request.name(), answer);
 }
 
-Outcome Delete(Context& context) {
+Outcome DeleteUser(Context& context) {
   if (context.arguments.size() != 1) {
     return Outcome::BadArguments(
         "user delete command requires user name as its argument");
@@ -104,7 +104,7 @@ Outcome ShowDetail(Context& context, const std::string& user,
   return {};
 }
 
-Outcome Get(Context& context, bool detail) {
+Outcome GetUser(Context& context, bool detail) {
   if (context.arguments.size() != 1) {
     return Outcome::BadArguments(
         "user get command requires user name as its argument");
@@ -119,7 +119,7 @@ Outcome Get(Context& context, bool detail) {
                 : context.output->UserGet(user, answer);
 }
 
-Outcome List(Context& context) {
+Outcome ListUsers(Context& context) {
   if (!context.arguments.empty()) {
     return Outcome::BadArguments("user list command requires no arguments");
   }
@@ -191,14 +191,16 @@ void AddUserAdd(Command* user) {
       "Examples\n"
       "  user add alice\n"
       "  user add alice --interactive=false < password.txt";
-  add->run = [options](Context& context) { return Add(context, *options); };
+  add->run = [options](Context& context) {
+    return CreateUser(context, *options);
+  };
 }
 
 void AddUserGet(Command* user) {
   const auto detail = std::make_shared<bool>(false);
   Command* const get = user->Add("get <user>", "Shows a user's roles");
   get->flags.Add("detail", detail.get(), "And what they may do");
-  get->run = [detail](Context& context) { return Get(context, *detail); };
+  get->run = [detail](Context& context) { return GetUser(context, *detail); };
 }
 
 void AddUserPasswd(Command* user) {
@@ -219,9 +221,9 @@ void AddUser(Command* root) {
       root->Add("user <command>", "Says who there is, and with which roles",
                 Group::kAccess);
   AddUserAdd(user);
-  user->Add("delete <user>", "Deletes a user")->run = Delete;
+  user->Add("delete <user>", "Deletes a user")->run = DeleteUser;
   AddUserGet(user);
-  user->Add("list", "Lists all users")->run = List;
+  user->Add("list", "Lists all users")->run = ListUsers;
   AddUserPasswd(user);
   Command* const grant =
       user->Add("grant-role <user> <role>", "Gives a user a role");

@@ -9,7 +9,7 @@ using etcdserverpb::AlarmResponse;
 
 constexpr std::string_view kAlarm = "/etcdserverpb.Maintenance/Alarm";
 
-Outcome List(Context& context) {
+Outcome ListAlarms(Context& context) {
   if (!context.arguments.empty()) {
     return Outcome::BadArguments("alarm list command accepts no arguments");
   }
@@ -50,7 +50,7 @@ void AddAlarm(Command* root) {
   list->notes =
       "NOSPACE: a member's quota is used up, and the cluster takes no more\n"
       "writes. CORRUPT: a member's data differs from the others'.";
-  list->run = List;
+  list->run = ListAlarms;
   Command* const disarm = alarm->Add("disarm", "Clears all alarms");
   disarm->notes =
       "Free the space first: compaction, then defrag. Example, after that\n"

@@ -23,10 +23,10 @@ constexpr std::pair<std::string_view, RangeRequest::SortOrder> kOrders[] = {
     {"", RangeRequest::NONE},
     {"ASCEND", RangeRequest::ASCEND},
     {"DESCEND", RangeRequest::DESCEND}};
-constexpr std::pair<std::string_view, RangeRequest::SortTarget> kTargets[] = {
-    {"", RangeRequest::KEY},          {"KEY", RangeRequest::KEY},
-    {"CREATE", RangeRequest::CREATE}, {"MODIFY", RangeRequest::MOD},
-    {"VALUE", RangeRequest::VALUE},   {"VERSION", RangeRequest::VERSION}};
+constexpr std::pair<std::string_view, RangeRequest::SortTarget> kSortTargets[] =
+    {{"", RangeRequest::KEY},          {"KEY", RangeRequest::KEY},
+     {"CREATE", RangeRequest::CREATE}, {"MODIFY", RangeRequest::MOD},
+     {"VALUE", RangeRequest::VALUE},   {"VERSION", RangeRequest::VERSION}};
 
 Outcome BadFeature(std::string message) {
   return {InvalidArgumentError(std::move(message)), Exit::kBadFeature};
@@ -48,7 +48,7 @@ const Value* FindWord(const std::pair<std::string_view, Value> (&words)[kCount],
 Outcome SetOrder(const GetOptions& options, RangeRequest* request) {
   const auto* const order = FindWord(kOrders, options.order);
   if (order == nullptr) return BadFeature("bad sort order " + options.order);
-  const auto* const target = FindWord(kTargets, options.sort_by);
+  const auto* const target = FindWord(kSortTargets, options.sort_by);
   if (target == nullptr) {
     return BadFeature("bad sort target " + options.sort_by);
   }

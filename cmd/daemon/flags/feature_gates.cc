@@ -38,7 +38,7 @@ void Switch(const Gate& gate, bool on, StratadOptions* options) {
   if (gate.target != nullptr) *gate.target(options) = on;
 }
 
-Status Take(const std::string& name, bool on, StratadOptions* options) {
+Status TakeGate(const std::string& name, bool on, StratadOptions* options) {
   if (name == "AllAlpha" || name == "AllBeta") {
     for (const Gate& gate : kGates) {
       if (gate.alpha == (name == "AllAlpha")) Switch(gate, on, options);
@@ -68,7 +68,7 @@ Status TakeFeatureGates(const std::string& gates, StratadOptions* options) {
     if (!SwitchFlag("", &on, "").set(value).ok()) {
       return InvalidArgumentError("invalid value of " + name + "=" + value);
     }
-    RETURN_IF_ERROR(Take(name, on, options));
+    RETURN_IF_ERROR(TakeGate(name, on, options));
   }
   return Status::Ok();
 }

@@ -7,16 +7,16 @@
 namespace strata::utl {
 namespace {
 
-std::string Number(LogIndex index) { return std::to_string(index.value()); }
-std::string Number(Revision revision) {
+std::string Decimal(LogIndex index) { return std::to_string(index.value()); }
+std::string Decimal(Revision revision) {
   return std::to_string(revision.value());
 }
 
 std::string StateText(int slot, const StateFacts& state) {
   return "meta " + std::to_string(slot) + " names transaction " +
          std::to_string(state.transaction) + ", a whole tree: revision " +
-         Number(state.revision) + ", the log applied up to entry " +
-         Number(state.applied);
+         Decimal(state.revision) + ", the log applied up to entry " +
+         Decimal(state.applied);
 }
 
 // A state that is whole where the file is not.
@@ -29,7 +29,7 @@ void AdviseState(const Facts& facts, int slot, std::vector<Advice>* all) {
   advice.why = StateText(slot, state);
   if (facts.log.GoesOnFrom(state.applied)) {
     advice.why += "; the log has all that follows, up to entry " +
-                  Number(facts.log.last_index);
+                  Decimal(facts.log.last_index);
     advice.loses = "nothing";
     all->insert(all->begin(), std::move(advice));
     return;
@@ -50,7 +50,7 @@ void AdviseReplay(const Facts& facts, std::vector<Advice>* all) {
   }
   all->push_back({.action = "move away " + files + ", then start the member",
                   .why = "the log has every entry from the first to " +
-                         Number(facts.log.last_index) +
+                         Decimal(facts.log.last_index) +
                          ": a start makes the db file from it",
                   .loses = "nothing"});
 }
@@ -80,9 +80,9 @@ void AdviseDbAlone(const Facts& facts, std::vector<Advice>* all) {
       {.action = "cp " + facts.db.path +
                  " COPY, then etcdctl snapshot restore COPY "
                  "--skip-hash-check --data-dir NEW",
-       .why = "the db file is whole: revision " + Number(state.revision) +
-              ", the log applied up to entry " + Number(state.applied),
-       .loses = "what the log had after entry " + Number(state.applied)});
+       .why = "the db file is whole: revision " + Decimal(state.revision) +
+              ", the log applied up to entry " + Decimal(state.applied),
+       .loses = "what the log had after entry " + Decimal(state.applied)});
 }
 
 void AdviseBackups(const Facts& facts, std::vector<Advice>* all) {

@@ -7,22 +7,22 @@
 namespace strata::utl {
 namespace {
 
-constexpr size_t kShown = 32;
+constexpr size_t kFieldBytesShown = 32;
 
-std::string Quoted(std::string_view bytes) {
-  return '"' + Printable(bytes, kShown) + '"';
+std::string QuotedField(std::string_view bytes) {
+  return '"' + Printable(bytes, kFieldBytesShown) + '"';
 }
-
-std::string Number(int64_t number) { return std::to_string(number); }
 
 std::string DescribeKeyValue(std::string_view value) {
   const StatusOr<KeyValue> kv = DecodeKeyValue(value);
-  if (!kv.ok()) return "no KeyValue: " + Printable(value, kShown);
-  std::string text = Quoted(kv->key);
+  if (!kv.ok()) return "no KeyValue: " + Printable(value, kFieldBytesShown);
+  std::string text = QuotedField(kv->key);
   if (kv->mod_revision == Revision()) return text + " deleted";
-  text += " = " + Quoted(kv->value) + " (" + std::to_string(kv->value.size()) +
-          " bytes), create " + Number(kv->create_revision.value()) + ", mod " +
-          Number(kv->mod_revision.value()) + ", version " + Number(kv->version);
+  text += " = " + QuotedField(kv->value) + " (" +
+          std::to_string(kv->value.size()) + " bytes), create " +
+          std::to_string(kv->create_revision.value()) + ", mod " +
+          std::to_string(kv->mod_revision.value()) + ", version " +
+          std::to_string(kv->version);
   if (kv->lease != LeaseId()) {
     text += ", lease " + HexId(static_cast<uint64_t>(kv->lease.value()));
   }
@@ -36,10 +36,12 @@ std::string DescribeLease(std::string_view value) {
   std::string text;
   while (reader.Next(&field)) {
     if (field.number == 1) text += "lease " + HexId(field.varint);
-    if (field.number == 2) text += ", TTL " + Number(field.varint) + " s";
-    if (field.number == 3) text += ", remaining " + Number(field.varint) + " s";
+    if (field.number == 2)
+      text += ", TTL " + std::to_string(field.varint) + " s";
+    if (field.number == 3)
+      text += ", remaining " + std::to_string(field.varint) + " s";
   }
-  return reader.ok() ? text : "no lease: " + Printable(value, kShown);
+  return reader.ok() ? text : "no lease: " + Printable(value, kFieldBytesShown);
 }
 
 // authpb.User: 1 name, 2 the password's hash, which is not shown, 3 roles.
@@ -48,8 +50,8 @@ std::string DescribeUser(std::string_view value) {
   wire::Field field;
   std::string text = "user";
   while (reader.Next(&field)) {
-    if (field.number == 1) text += " " + Quoted(field.bytes);
-    if (field.number == 3) text += ", role " + Quoted(field.bytes);
+    if (field.number == 1) text += " " + QuotedField(field.bytes);
+    if (field.number == 3) text += ", role " + QuotedField(field.bytes);
   }
   return reader.ok() ? text : "no user";
 }
@@ -63,13 +65,13 @@ std::string DescribeMetaValue(std::string_view key, std::string_view value) {
   if (key.ends_with("CompactRev") && ParseRevisionKey(value, &id, &tombstone)) {
     return "revision " + RevisionText(id, tombstone);
   }
-  return Printable(value, 4 * kShown);
+  return Printable(value, 4 * kFieldBytesShown);
 }
 
 }  // namespace
 
 std::string RevisionText(ChangeId id, bool tombstone) {
-  return Number(id.main.value()) + "." + std::to_string(id.sub) +
+  return std::to_string(id.main.value()) + "." + std::to_string(id.sub) +
          (tombstone ? "t" : "");
 }
 
@@ -83,7 +85,7 @@ std::string DescribeKey(std::string_view bucket, std::string_view key) {
   if (bucket == TableName(Table::kLease) && key.size() == sizeof(uint64_t)) {
     return "lease " + HexId(LoadBig64(key.data()));
   }
-  return Quoted(key);
+  return QuotedField(key);
 }
 
 std::string DescribeValue(std::string_view bucket, std::string_view key,
@@ -92,7 +94,7 @@ std::string DescribeValue(std::string_view bucket, std::string_view key,
   if (bucket == TableName(Table::kLease)) return DescribeLease(value);
   if (bucket == TableName(Table::kAuthUsers)) return DescribeUser(value);
   if (bucket == TableName(Table::kMeta)) return DescribeMetaValue(key, value);
-  return Printable(value, 4 * kShown);
+  return Printable(value, 4 * kFieldBytesShown);
 }
 
 }  // namespace strata::utl

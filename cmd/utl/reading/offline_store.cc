@@ -35,8 +35,8 @@ class FrozenBackend : public Backend {
   const std::unique_ptr<Backend> backend_;
 };
 
-StatusOr<std::optional<uint64_t>> Number(const View& view,
-                                         std::string_view name) {
+StatusOr<std::optional<uint64_t>> MetaNumber(const View& view,
+                                             std::string_view name) {
   ASSIGN_OR_RETURN(const auto value, view.Get(Table::kMeta, name));
   if (!value || value->size() != sizeof(uint64_t)) {
     return std::optional<uint64_t>();
@@ -50,7 +50,7 @@ StatusOr<Level> LevelOf(const View& view, const std::string& wanted) {
   ASSIGN_OR_RETURN(const auto version,
                    view.Get(Table::kMeta, meta::kStorageVersion));
   if (version) return Level::OfClusterVersion(*version);
-  ASSIGN_OR_RETURN(const auto term, Number(view, meta::kTerm));
+  ASSIGN_OR_RETURN(const auto term, MetaNumber(view, meta::kTerm));
   return term ? Level::V3_5() : Level::V3_4();
 }
 
@@ -95,7 +95,7 @@ StatusOr<std::unique_ptr<OfflineStore>> OfflineStore::Open(
   {
     ASSIGN_OR_RETURN(const auto view, backend->NewView());
     ASSIGN_OR_RETURN(options.level, LevelOf(*view, level));
-    ASSIGN_OR_RETURN(const auto term, Number(*view, meta::kTerm));
+    ASSIGN_OR_RETURN(const auto term, MetaNumber(*view, meta::kTerm));
     offline->term_ = Term(term.value_or(0));
   }
   if (use == Use::kRead) {

@@ -63,6 +63,8 @@ inline constexpr uint32_t kMinPageSize = 1024;
 inline constexpr uint32_t kMaxPageSize = 64 << 10;
 // Deeper is damage: a loop.
 inline constexpr int kMaxDepth = 48;
+// The damage that every reader of elements looks for.
+inline constexpr char kOutside[] = "an element leads outside the page";
 
 template <typename T>
 T Load(const char* p) {

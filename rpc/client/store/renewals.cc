@@ -12,7 +12,7 @@
 namespace strata::client {
 namespace {
 
-constexpr Duration kAgainAfter = std::chrono::milliseconds(50);
+constexpr Duration kRenewAgainAfter = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -100,7 +100,7 @@ void Renewals::Ended(const Status& status) {
                        status.code() == Code::kInvalidArgument ||
                        status.code() == Code::kUnimplemented ||
                        status.code() == Code::kNotFound;
-  OpenSoon(kAgainAfter);
+  OpenSoon(kRenewAgainAfter);
   if (refused) Finish(waiting_.begin(), status);
 }
 

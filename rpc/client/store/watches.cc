@@ -13,7 +13,7 @@
 namespace strata::client {
 namespace {
 
-constexpr Duration kAgainAfter = std::chrono::milliseconds(50);
+constexpr Duration kWatchAgainAfter = std::chrono::milliseconds(50);
 // Streams that are refused for what no other member would take either.
 constexpr int kRefusalsMax = 3;
 
@@ -66,7 +66,7 @@ WatchBatch::Event DecodeEvent(std::string_view bytes) {
   return event;
 }
 
-Response Decode(std::string_view message) {
+Response DecodeResponse(std::string_view message) {
   Response response;
   wire::Reader reader(message);
   wire::Field field;
@@ -184,7 +184,7 @@ void Watches::GoOn(const Watcher* watcher) {
 
 void Watches::OpenSoon() {
   if (std::exchange(opening_, true)) return;
-  const Duration delay = refusals_ == 0 ? Duration::zero() : kAgainAfter;
+  const Duration delay = refusals_ == 0 ? Duration::zero() : kWatchAgainAfter;
   loop_->After(delay, [this, alive = alive_] {
     if (!*alive) return;
     opening_ = false;
@@ -221,7 +221,7 @@ Watches::Watch* Watches::Find(int64_t id) {
 void Watches::Take(std::string_view message) {
   refusals_ = 0;
   const auto bytes = std::make_shared<const std::string>(message);
-  Response response = Decode(*bytes);
+  Response response = DecodeResponse(*bytes);
   if (response.created && !creating_.empty()) {
     // Answers to these come in the order of the requests; a refusal may name no
     // watch.

@@ -19,8 +19,6 @@ constexpr Duration kMaxPause = std::chrono::seconds(1);
 constexpr Duration kProgressPause = std::chrono::milliseconds(100);
 // Three election timeouts, as members wait before they tell their clients.
 constexpr Duration kLeaderPatience = std::chrono::seconds(3);
-// In a response that is about no single watcher.
-constexpr int64_t kNoWatcher = -1;
 
 // Whether a member refuses a token that was good once: it has forgotten it, or
 // users have changed since.

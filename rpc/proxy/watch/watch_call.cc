@@ -13,9 +13,6 @@ using etcdserverpb::ResponseHeader;
 using etcdserverpb::WatchCreateRequest;
 using etcdserverpb::WatchResponse;
 
-// Of what is about no watcher, or about one that there is not.
-constexpr int64_t kNoWatcher = -1;
-
 WatcherForm FormOf(const WatchCreateRequest& request, int64_t id) {
   const auto leaves_out = [&](int what) {
     return std::ranges::count(request.filters(), what) > 0;

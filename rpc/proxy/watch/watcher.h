@@ -11,6 +11,9 @@
 
 namespace strata::proxy {
 
+// The id in a response that is about no single watcher, or an unknown one.
+inline constexpr int64_t kNoWatcher = -1;
+
 class Group;
 struct Watcher;
 

@@ -1,0 +1,41 @@
+"""Bazel's rules for C++, with the files of a target compiled as one unit (unit.py).
+
+With --config=apart each file is compiled alone: slower for a whole build, quicker after
+a change to one file, and it shows an include that a file lacks.
+"""
+
+_APART = "//tools/build:apart"
+_SCRIPT = "//tools/build:unit.py"
+
+# gcc takes every file of a unit for a header.
+_COPTS = ["-Wno-subobject-linkage"]
+
+def _sources(name, srcs):
+    """What is compiled for `srcs`. `name`_sources is the filegroup of the .cc files."""
+    files = [src for src in srcs if src.endswith(".cc")]
+    if files:
+        native.filegroup(name = name + "_sources", srcs = files, visibility = ["//tests:__subpackages__"])
+    if len(files) < 2:
+        return srcs
+    native.genrule(
+        name = name + "_unit",
+        srcs = [_SCRIPT, name + "_sources"],
+        outs = [name + ".unit.cc"],
+        cmd = "/usr/bin/python3 $(location {}) $@ $(locations {}_sources)".format(_SCRIPT, name),
+        message = "Joining",
+    )
+    return select({
+        _APART: srcs,
+        "//conditions:default": [name + "_unit"] + [src for src in srcs if src not in files],
+    })
+
+def cc_library(name, srcs = [], **kwargs):
+    native.cc_library(name = name, srcs = _sources(name, srcs), copts = _COPTS, **kwargs)
+
+def cc_binary(name, srcs, **kwargs):
+    native.cc_binary(name = name, srcs = _sources(name, srcs), copts = _COPTS, **kwargs)
+
+def cc_test(name, srcs, size = "medium", **kwargs):
+    # Optimizing a test's own code takes longer than it saves. What it tests is as shipped.
+    effort = ["-O0"] if size == "small" else ["-O1", "-Wno-maybe-uninitialized"]
+    native.cc_test(name = name, srcs = _sources(name, srcs), size = size, copts = _COPTS + effort, **kwargs)
