@@ -32,6 +32,9 @@ class Mapping {
   virtual ~Mapping() = default;
   virtual const char* data() const = 0;
   virtual size_t size() const = 0;
+  // A hint that these bytes will be read soon: the disk begins to fetch what is
+  // not in memory, in large pieces. Does not wait for it.
+  virtual void Prefetch(size_t /*offset*/, size_t /*bytes*/) const {}
 };
 
 struct MapOptions {

@@ -1,16 +1,12 @@
 #include "rpc/front.h"
 
-#include <sys/socket.h>
-
 #include <array>
-#include <cerrno>
 #include <functional>
 #include <map>
 #include <utility>
 
 #include "base/check.h"
 #include "rpc/net/rare_log.h"
-#include "rpc/net/relay.h"
 #include "rpc/net/tls_stream.h"
 #include "rpc/preface.h"
 
@@ -89,10 +85,7 @@ class FrontImpl : public Front {
 
   std::vector<int> ports() const override { return ports_; }
 
-  ~FrontImpl() override {
-    Shutdown();
-    thread_->Run([this] { relays_.clear(); });
-  }
+  ~FrontImpl() override { Shutdown(); }
 
   void Shutdown() override {
     thread_->Run([this] {
@@ -105,31 +98,6 @@ class FrontImpl : public Front {
   const FrontOptions& options() const { return options_; }
   // Destroys it.
   void Remove(Newcomer* newcomer) { newcomers_.erase(newcomer); }
-
-  // gRPC gets one end of a pair, of which the other has what is inside of TLS.
-  void RelayToGrpc(std::unique_ptr<ByteStream> stream,
-                   const FrontAddress& address, ConnectionInfo info,
-                   std::string_view first_bytes) {
-    std::array<int, 2> ends;
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0,
-                   ends.data()) != 0) {
-      return LogRejected("", ErrnoError("socketpair", errno));
-    }
-    const auto key = ++last_relay_;
-    auto relay = std::make_unique<Relay>(thread_, std::move(stream),
-                                         NewPlainStream(thread_, ends[0]),
-                                         [this, key] { relays_.erase(key); });
-    Relay* const started = relay.get();
-    relays_[key] = std::move(relay);
-    Adopt(ends[1], address, std::move(info));
-    started->Start(first_bytes);
-  }
-
-  static void Adopt(int fd, const FrontAddress& address, ConnectionInfo info) {
-    address.grpc->Adopt(
-        fd, std::move(info),
-        address.http == nullptr ? nullptr : address.http->site());
-  }
 
   void LogRejected(const std::string& peer, const Status& why) {
     uint64_t more = 0;
@@ -155,8 +123,6 @@ class FrontImpl : public Front {
   // Bound to the thread.
   Listeners listeners_;
   std::map<Newcomer*, std::unique_ptr<Newcomer>> newcomers_;
-  std::map<uint64_t, std::unique_ptr<Relay>> relays_;
-  uint64_t last_relay_ = 0;
   RareLog rejected_{kLogInterval};
 };
 
@@ -244,11 +210,11 @@ ConnectionInfo Newcomer::Info() const {
 
 void Newcomer::GiveToGrpc() {
   ConnectionInfo info = Info();
-  if (tls_ != nullptr) {
-    front_->RelayToGrpc(std::move(tls_), *address_, std::move(info), read_);
-  } else {
-    front_->Adopt(plain_->Release(), *address_, std::move(info));
-  }
+  address_->grpc->Adopt(
+      tls_ != nullptr ? tls_->Release(std::move(read_))
+                      : std::make_unique<Socket>(plain_->Release()),
+      std::move(info),
+      address_->http == nullptr ? nullptr : address_->http->site());
   Leave();
 }
 

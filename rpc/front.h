@@ -39,9 +39,8 @@ struct FrontOptions {
 
 using Listeners = std::vector<std::unique_ptr<Listener>>;
 
-// Listens, and gives each connection to the server it is for. One of gRPC's
-// without TLS is gRPC's alone from then on: nothing of it comes through here.
-// TLS ends here; gRPC then has one end of a socket pair.
+// Listens, makes the handshake of TLS, and gives each connection to the server
+// it is for. Nothing of it comes through here after that.
 class Front {
  public:
   // Listens and serves when it returns. `thread` must outlive it, and be the
@@ -50,7 +49,7 @@ class Front {
   static StatusOr<std::unique_ptr<Front>> Start(
       IoThread* thread, const FrontOptions& options,
       const std::vector<FrontAddress>& addresses, Listeners listeners = {});
-  // Cuts the connections off that have TLS and are gRPC's. Not on the thread.
+  // Not on the thread.
   virtual ~Front() = default;
 
   // The port of each address, in their order; 0 of a unix socket.

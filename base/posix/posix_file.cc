@@ -24,6 +24,16 @@ class PosixMapping : public Mapping {
   const char* data() const override { return data_; }
   size_t size() const override { return size_; }
 
+  void Prefetch(size_t offset, size_t bytes) const override {
+    // Linux cuts one request down to the disk's read-ahead, by default this.
+    constexpr size_t kRequestBytes = 128 << 10;
+    const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+    const size_t end = std::min(size_, offset + bytes);
+    for (size_t at = offset / page * page; at < end; at += kRequestBytes) {
+      madvise(data_ + at, std::min(kRequestBytes, end - at), MADV_WILLNEED);
+    }
+  }
+
  private:
   char* const data_;
   const size_t size_;

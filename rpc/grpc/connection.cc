@@ -1,11 +1,7 @@
 #include "rpc/grpc/connection.h"
 
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <chrono>
 #include <iterator>
 #include <string>
@@ -150,17 +146,14 @@ GrpcConnection::GrpcConnection(GrpcWorker* worker, GrpcShared* shared,
       begun_(now),
       info_(std::move(socket.info)),
       http_(socket.http),
-      fd_(socket.fd),
+      socket_(std::move(socket.socket)),
       session_(Callbacks::NewSession(this)),
       head_(shared),
       ping_guard_(shared->options.keepalive_min_time),
       settings_guard_(kSettingsAtOnce, kSettingsInterval),
       now_(now) {}
 
-GrpcConnection::~GrpcConnection() {
-  nghttp2_session_del(session_);
-  if (fd_ >= 0) close(fd_);
-}
+GrpcConnection::~GrpcConnection() { nghttp2_session_del(session_); }
 
 void GrpcConnection::Start() {
   const Hold hold(this);
@@ -178,29 +171,30 @@ void GrpcConnection::Start() {
 
 GrpcConnection::ReadOutcome GrpcConnection::Read(
     char* buffer, size_t size, Time now, std::vector<CallEvent>* events) {
-  const ssize_t got = recv(fd(), buffer, size, MSG_DONTWAIT);
-  if (got < 0 && errno == EINTR) return ReadOutcome::kMore;
-  if (got < 0 && errno == EAGAIN) return ReadOutcome::kAll;
-  if (got <= 0) return ReadOutcome::kEnd;
+  bool more = false;
+  const ByteStream::Result got = socket_->Read(buffer, size, &more);
+  if (got.outcome == ByteStream::Outcome::kWait) return ReadOutcome::kAll;
+  if (got.outcome != ByteStream::Outcome::kDone) return ReadOutcome::kEnd;
   const MutexLock lock(&mutex_);
   now_ = now;
   awaits_pong_ = false;
   const ssize_t taken = nghttp2_session_mem_recv(
-      session_, reinterpret_cast<uint8_t*>(buffer), static_cast<size_t>(got));
+      session_, reinterpret_cast<uint8_t*>(buffer), got.bytes);
   std::move(events_.begin(), events_.end(), std::back_inserter(*events));
   events_.clear();
-  if (taken != got || over_) {
+  if (taken != static_cast<ssize_t>(got.bytes) || over_) {
     FlushHeld();  // why
     return ReadOutcome::kEnd;
   }
   SendSoon(/*now=*/false);
-  return static_cast<size_t>(got) < size ? ReadOutcome::kAll
-                                         : ReadOutcome::kMore;
+  return more ? ReadOutcome::kMore : ReadOutcome::kAll;
 }
 
-void GrpcConnection::CanWrite() {
+bool GrpcConnection::CanWrite() {
   const Hold hold(this);
-  if (std::exchange(blocked_, false)) FlushHeld();
+  if (!std::exchange(blocked_, false)) return false;
+  FlushHeld();
+  return true;
 }
 
 void GrpcConnection::Flush() {
@@ -274,13 +268,7 @@ void GrpcConnection::Close(std::vector<CallEvent>* events) {
   waiting_.clear();
   nghttp2_session_del(std::exchange(session_, nullptr));
   out_ = {};
-  // What is still unread would have the kernel tell the client of an error
-  // before it has read our last words.
-  std::array<char, 4096> unread;
-  for (int i = 0; i < 16; ++i) {
-    if (recv(fd_, unread.data(), unread.size(), MSG_DONTWAIT) <= 0) break;
-  }
-  close(std::exchange(fd_, -1));
+  socket_->Close();
 }
 
 void GrpcConnection::Received(const nghttp2_frame* frame) {

@@ -51,9 +51,8 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   };
   PollState poll = {};
 
-  // -1 once it is closed, which only the poller does: it needs no lock to read
-  // this, and the analysis knows no threads.
-  int fd() const NO_THREAD_SAFETY_ANALYSIS { return fd_; }
+  // -1 once it is closed.
+  int fd() const { return socket_->fd(); }
   void Start();
   enum class ReadOutcome { kAll, kMore, kEnd };
   // Reads what has come, up to `size` bytes by way of `buffer`; what happened
@@ -67,8 +66,8 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   // Whether a single call is to be served now: its client reads its answers. If
   // not, the event will come again, unless the call is over.
   bool MayServe(GrpcCall* call, std::string* request);
-  // The socket takes bytes again.
-  void CanWrite();
+  // The socket takes bytes. True if it had refused some.
+  bool CanWrite();
   // Takes no more calls, and says so to the client.
   void GoAway();
   // Whether no call is left, and all was sent.
@@ -180,9 +179,11 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   const Time begun_;
   const ConnectionInfo info_;
   const HttpSite* const http_;  // none: gRPC alone
+  // Written and closed under the mutex. The poller, which alone closes it,
+  // reads without.
+  const std::unique_ptr<Socket> socket_;
 
   mutable Mutex mutex_;
-  int fd_ GUARDED_BY(mutex_);
   nghttp2_session* session_ GUARDED_BY(mutex_);  // none: closed
   std::vector<std::shared_ptr<GrpcCall>> calls_ GUARDED_BY(mutex_);
   HeadReader head_ GUARDED_BY(mutex_);           // whose headers are coming in

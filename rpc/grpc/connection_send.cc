@@ -1,8 +1,5 @@
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <string>
 #include <utility>
 
@@ -348,23 +345,19 @@ void GrpcConnection::FlushHeld() {
   failed_ |= nghttp2_session_want_read(session_) == 0 &&
              nghttp2_session_want_write(session_) == 0;
   // The poller will read the end.
-  if (failed_) shutdown(fd_, SHUT_RDWR);
+  if (failed_) socket_->Shutdown();
 }
 
 size_t GrpcConnection::WriteOut() {
-  const ssize_t sent =
-      send(fd_, out_.data(), out_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-  if (sent >= 0) {
-    out_.erase(0, static_cast<size_t>(sent));
-    return static_cast<size_t>(sent);
-  }
-  if (errno == EAGAIN) {
+  const ByteStream::Result sent = socket_->Write(out_);
+  out_.erase(0, sent.bytes);
+  if (sent.outcome == ByteStream::Outcome::kWait) {
     blocked_ = true;
-  } else if (errno != EINTR) {
+  } else if (sent.outcome != ByteStream::Outcome::kDone) {
     failed_ = true;
     out_.clear();
   }
-  return 0;
+  return sent.bytes;
 }
 
 }  // namespace strata

@@ -31,9 +31,10 @@ class GrpcServerImpl : public GrpcServer {
     return Status::Ok();
   }
 
-  void Adopt(int fd, ConnectionInfo info, const HttpSite* http) override {
+  void Adopt(std::unique_ptr<Socket> socket, ConnectionInfo info,
+             const HttpSite* http) override {
     workers_[adopted_++ % workers_.size()]->Adopt(
-        {.fd = fd, .info = std::move(info), .http = http});
+        {.socket = std::move(socket), .info = std::move(info), .http = http});
   }
 
   void FinishStreamsForLeader() override {

@@ -12,6 +12,7 @@
 #include "rpc/http/server.h"
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/node_loops.h"
+#include "rpc/net/socket.h"
 
 namespace strata {
 
@@ -27,11 +28,12 @@ class GrpcServer {
       std::vector<StreamMethod> streams = {}, const NodeLoops& loops = {});
   virtual ~GrpcServer() = default;  // REQUIRES: Shutdown has returned
 
-  // Serves a connected socket, non-blocking, of which nothing has been read; it
-  // is the server's from now on. After Shutdown it is closed, by the
-  // destructor at the latest. What is asked on it that is no call of gRPC is
-  // served from `http`, if there is one, which outlives the server's Shutdown.
-  virtual void Adopt(int fd, ConnectionInfo info, const HttpSite* http) = 0;
+  // Serves a connection from its first byte on. After Shutdown it is closed, by
+  // the destructor at the latest. What is asked on it that is no call of gRPC
+  // is served from `http`, if there is one, which outlives the server's
+  // Shutdown.
+  virtual void Adopt(std::unique_ptr<Socket> socket, ConnectionInfo info,
+                     const HttpSite* http) = 0;
 
   // Ends the streams that ask for a leader: there has been none for long.
   virtual void FinishStreamsForLeader() = 0;

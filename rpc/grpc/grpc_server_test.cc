@@ -240,7 +240,8 @@ TEST_F(GrpcServerTest, ClosesWhatItAdoptsAfterItsEnd) {
   server_->Shutdown(std::chrono::seconds(10));
   std::array<int, 2> ends;
   ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()), 0);
-  server_->Adopt(ends[0], /*info=*/{}, /*http=*/nullptr);
+  server_->Adopt(std::make_unique<Socket>(ends[0]), /*info=*/{},
+                 /*http=*/nullptr);
   server_.reset();
   char byte = 0;
   EXPECT_EQ(read(ends[1], &byte, 1), 0);

@@ -17,6 +17,7 @@
 #include "rpc/http/server.h"
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/node_loops.h"
+#include "rpc/net/socket.h"
 
 namespace strata {
 
@@ -33,7 +34,7 @@ struct GrpcMethod {
 
 // A connected socket.
 struct GrpcSocket {
-  int fd = -1;
+  std::unique_ptr<Socket> socket = nullptr;
   ConnectionInfo info = {};
   const HttpSite* http = nullptr;  // what else is served on it
 };

@@ -44,7 +44,6 @@ GrpcWorker::GrpcWorker(GrpcShared* shared)
 GrpcWorker::~GrpcWorker() {
   if (epoll_ >= 0) close(epoll_);
   if (wake_ >= 0) close(wake_);
-  for (const GrpcSocket& socket : mail_.sockets) close(socket.fd);
 }
 
 Status GrpcWorker::Open() {
@@ -251,7 +250,8 @@ void GrpcWorker::Wait(int timeout_ms) {
     auto* const connection = static_cast<GrpcConnection*>(events[i].data.ptr);
     if (connection == nullptr) continue;  // mail
     const uint32_t what = events[i].events;
-    if ((what & EPOLLOUT) != 0) connection->CanWrite();
+    // TLS reads nothing while a message of its own is half written.
+    if ((what & EPOLLOUT) != 0 && connection->CanWrite()) Queue(connection);
     connection->poll.ending |= (what & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
     if ((what & ~EPOLLOUT) != 0 || connection->poll.jammed) Queue(connection);
   }
@@ -301,14 +301,14 @@ void GrpcWorker::FlushLeft() {
 
 void GrpcWorker::Begin(GrpcSocket socket) {
   const Time now = clock_->Now();
-  const int fd = socket.fd;
   auto connection =
       std::make_shared<GrpcConnection>(this, shared_, std::move(socket), now);
   if (stopping_) return;  // closes it
   epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
                        .data = {.ptr = connection.get()}};
-  if (epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &event) != 0) return;
+  if (epoll_ctl(epoll_, EPOLL_CTL_ADD, connection->fd(), &event) != 0) return;
   connection->Start();
+  Queue(connection.get());  // TLS may have read ahead
   Time again = Time::max();
   connection->Tick(now, &again);
   next_tick_ = std::min(next_tick_, again);

@@ -16,7 +16,7 @@ HttpExchange::HttpExchange(IoThread* thread, ByteStream* stream,
                            const ResponseForm& form,
                            uint64_t write_buffer_bytes,
                            std::function<void()> wake)
-    : stream_(stream->any_thread_writes() ? stream : nullptr),
+    : stream_(stream),
       write_buffer_bytes_(write_buffer_bytes),
       wake_(std::move(wake)),
       thread_(thread),
@@ -66,8 +66,7 @@ void HttpExchange::Write(std::string bytes) {
 // Nothing queued: the connection has sent all, the head too, and writes nothing
 // before it is woken. If writing fails it will find the same.
 std::string HttpExchange::WriteNow(std::string bytes) {
-  if (stream_ == nullptr || queued_bytes_ > 0 || output_.aborted ||
-      bytes.size() > kWrittenAtOnce) {
+  if (queued_bytes_ > 0 || output_.aborted || bytes.size() > kWrittenAtOnce) {
     return bytes;
   }
   const ByteStream::Result sent = stream_->Write(bytes);

@@ -39,10 +39,9 @@ class ByteStream {
   virtual ~ByteStream() = default;
 
   virtual Result Read(char* into, size_t size) = 0;
+  // Any thread may write, one at a time, while others read and await; not while
+  // it is closed. The next call must begin with all that this one did not take.
   virtual Result Write(std::string_view bytes) = 0;
-  // Whether any thread may write, one at a time, while others read and await;
-  // not while it is closed.
-  virtual bool any_thread_writes() const { return false; }
 
   // Calls `ready`, once and never at once, when reading (writing) is worth
   // another try. One of each may be awaited. It is dropped by Close.
@@ -67,6 +66,10 @@ class PlainStream : public ByteStream {
 
 // A connected socket of any family, owned from now on. Made non-blocking.
 std::unique_ptr<PlainStream> NewPlainStream(IoThread* thread, int fd);
+
+// One try on a bare socket. Neither blocks, nor raises a signal.
+ByteStream::Result ReadSocket(int fd, char* into, size_t size);
+ByteStream::Result WriteSocket(int fd, std::string_view bytes);
 
 }  // namespace strata
 

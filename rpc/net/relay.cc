@@ -11,18 +11,15 @@ constexpr int kPiecesAtOnce = 4;
 }  // namespace
 
 Relay::Relay(IoThread* thread, std::unique_ptr<ByteStream> a,
-             std::unique_ptr<ByteStream> b, std::function<void()> done,
-             Duration linger)
+             std::unique_ptr<ByteStream> b, std::function<void()> done)
     : thread_(thread),
       a_(std::move(a)),
       b_(std::move(b)),
       done_(std::move(done)),
       there_{.from = a_.get(), .to = b_.get()},
-      back_{.from = b_.get(), .to = a_.get()},
-      linger_for_(linger) {}
+      back_{.from = b_.get(), .to = a_.get()} {}
 
-void Relay::Start(std::string_view first_bytes) {
-  there_.waiting = std::string(first_bytes);
+void Relay::Start() {
   if (Move(&back_)) Move(&there_);
 }
 
@@ -45,13 +42,7 @@ bool Relay::Move(Way* way) {
       Done();
       return false;
     }
-    if (way->ended) {
-      if (way == &back_ && linger_for_ != kForEver) {
-        linger_ = std::make_unique<Deadline>(thread_, done_);
-        linger_->Set(linger_for_);
-      }
-      return true;
-    }
+    if (way->ended) return true;
     if (!Write(way, {scratch, got.bytes})) return false;
   }
   Continue(way);

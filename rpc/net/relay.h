@@ -1,37 +1,27 @@
 #ifndef STRATA_RPC_NET_RELAY_H_
 #define STRATA_RPC_NET_RELAY_H_
 
-#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
 
-#include "base/loop.h"
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/io_thread.h"
 
 namespace strata {
 
 // Joins two streams: what one end reads the other writes, both ways, until both
-// have ended, `b` has for so long as `linger` says, or one has failed. What a
-// slow end does not take is not read from the other: at most
-// IoThread::kScratchBytes wait, each way. Bound to the thread; closes both when
-// destroyed.
+// have ended or one has failed. What a slow end does not take is not read from
+// the other: at most IoThread::kScratchBytes wait, each way. Bound to the
+// thread; closes both when destroyed.
 class Relay {
  public:
-  // The client of a server that has closed still gets what it has sent.
-  static constexpr Duration kLinger = std::chrono::seconds(1);
-  // `b` may end long before `a`: a half-closed connection is one.
-  static constexpr Duration kForEver = Duration::max();
-
   // `done` is called once, when it is of no more use; it may destroy the relay.
   Relay(IoThread* thread, std::unique_ptr<ByteStream> a,
-        std::unique_ptr<ByteStream> b, std::function<void()> done,
-        Duration linger = kLinger);
+        std::unique_ptr<ByteStream> b, std::function<void()> done);
 
-  // `first_bytes` have been read from `a` already.
-  void Start(std::string_view first_bytes);
+  void Start();
 
  private:
   // One way.
@@ -54,8 +44,6 @@ class Relay {
   const std::function<void()> done_;
   Way there_;
   Way back_;
-  const Duration linger_for_;
-  std::unique_ptr<Deadline> linger_;
 };
 
 }  // namespace strata

@@ -204,8 +204,8 @@ Status TlsConfig::MakeServer() {
   // certificates.
   SSL_CTX_set_session_cache_mode(server_, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(server_, 0);
-  SSL_CTX_set_options(server_, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION |
-                                   SSL_OP_CIPHER_SERVER_PREFERENCE);
+  SSL_CTX_set_options(server_,
+                      SSL_OP_NO_TICKET | SSL_OP_CIPHER_SERVER_PREFERENCE);
   if (!options_.client_cert_auth && options_.trusted_ca_file.empty()) {
     return Status::Ok();
   }
@@ -236,6 +236,7 @@ Status TlsConfig::MakeClient() {
 Status TlsConfig::SetCommon(ssl_ctx_st* context) const {
   SSL_CTX_set_min_proto_version(context, ProtocolVersion(options_.min_version));
   SSL_CTX_set_max_proto_version(context, ProtocolVersion(options_.max_version));
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
   // Whoever writes tries the same bytes again, maybe from another place; an
   // idle connection holds no buffers.
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |

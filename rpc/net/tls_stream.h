@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/io_thread.h"
+#include "rpc/net/socket.h"
 #include "rpc/net/tls.h"
 
 namespace strata {
@@ -34,6 +35,9 @@ class TlsStream : public ByteStream {
 
   // After it. The other end's, verified; empty: it has none.
   virtual std::string certificate_name() const = 0;
+  // Gives the connection away, with what has been read of it. Nothing else may
+  // be called after it.
+  virtual std::unique_ptr<Socket> Release(std::string first_bytes) = 0;
 };
 
 }  // namespace strata

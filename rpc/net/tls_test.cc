@@ -179,16 +179,47 @@ TEST_F(TlsTest, ManyBytesBothWaysThroughARelay) {
     relay_ = std::make_unique<Relay>(&thread_, std::move(server_),
                                      NewPlainStream(&thread_, inside[0]),
                                      [&] { done.set_value(); });
-    relay_->Start("first ");
+    relay_->Start();
     talkers_.push_back(
         std::make_unique<Talker>(NewPlainStream(&thread_, inside[1])));
     talkers_.push_back(std::make_unique<Talker>(std::move(client_)));
-    talkers_[0]->Start(back, there.size() + 6, &heard_there);
+    talkers_[0]->Start(back, there.size(), &heard_there);
     talkers_[1]->Start(there, back.size(), &heard_back);
   });
-  EXPECT_EQ(heard_there.get_future().get(), "first " + there);
+  EXPECT_EQ(heard_there.get_future().get(), there);
   EXPECT_EQ(heard_back.get_future().get(), back);
   EXPECT_EQ(done.get_future().wait_for(5s), std::future_status::ready);
+}
+
+// Its new owner polls by edges: a read must say if it has left something.
+TEST_F(TlsTest, AReleasedSocketLosesNothingThatWasReadAhead) {
+  ASSERT_EQ(Shake(Config(SelfSigned()), "localhost"), "OK, OK");
+  const std::string large(40'000, 'x');
+  std::unique_ptr<Socket> socket;
+  thread_.Run([&] {
+    client_->Write("one ");
+    client_->Write("two ");
+    std::string first(2, ' ');
+    EXPECT_EQ(server_->Read(first.data(), first.size()).bytes, first.size());
+    socket = server_->Release(first);
+    EXPECT_EQ(client_->Write(large).bytes, large.size());
+    client_->EndWrite();
+  });
+  std::string heard;
+  std::array<char, 30'000> buffer;
+  ByteStream::Result got;
+  for (bool more = true; more; heard.append(buffer.data(), got.bytes)) {
+    got = socket->Read(buffer.data(), buffer.size(), &more);
+  }
+  EXPECT_EQ(heard, "one two " + large);
+  EXPECT_EQ(got.outcome, ByteStream::Outcome::kEnd);
+}
+
+// This thread does not block SIGPIPE, as those of a node do not.
+TEST_F(TlsTest, AWriteToAClientThatIsGoneFailsWithoutASignal) {
+  ASSERT_EQ(Shake(Config(SelfSigned()), "localhost"), "OK, OK");
+  thread_.Run([&] { client_->Close(); });
+  EXPECT_EQ(server_->Write("hello").outcome, ByteStream::Outcome::kFailed);
 }
 
 // Nobody reads at the other end: what waits in the relay is bounded.
@@ -198,7 +229,7 @@ TEST_F(TlsTest, ARelayDoesNotTakeWhatItCannotGive) {
   thread_.Run([&] {
     relay_ = std::make_unique<Relay>(&thread_, NewPlainStream(&thread_, in[0]),
                                      NewPlainStream(&thread_, out[0]), [] {});
-    relay_->Start("");
+    relay_->Start();
   });
   const std::string piece(10'000, 'x');
   size_t sent = 0;

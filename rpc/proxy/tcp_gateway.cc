@@ -103,8 +103,8 @@ class TcpGatewayImpl : public TcpGateway {
     Connection& connection = connections_.at(id);
     connection.relay = std::make_unique<Relay>(
         &thread_, std::move(connection.client), std::move(member),
-        [this, id] { connections_.erase(id); }, Relay::kForEver);
-    connection.relay->Start({});
+        [this, id] { connections_.erase(id); });
+    connection.relay->Start();
   }
 
   void Rest(size_t endpoint, const Status& why) {

@@ -1,0 +1,46 @@
+#ifndef STRATA_RPC_NET_SOCKET_H_
+#define STRATA_RPC_NET_SOCKET_H_
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "rpc/net/byte_stream.h"
+#include "rpc/net/tls_session.h"
+
+namespace strata {
+
+// An established connection, plain or TLS, for an owner that polls it by
+// itself. Nothing blocks. One thread may read while another writes.
+class Socket {
+ public:
+  // Takes `fd`. `tls` is on it, past its handshake, and has given `first_bytes`
+  // already: they are read again.
+  explicit Socket(int fd, std::unique_ptr<TlsSession> tls = nullptr,
+                  std::string first_bytes = {});
+  ~Socket() { Close(); }
+  Socket(const Socket&) = delete;
+  Socket& operator=(const Socket&) = delete;
+
+  // -1 once it is closed.
+  int fd() const { return fd_; }
+
+  // `*more`: another read may give something, of which no poll would tell.
+  ByteStream::Result Read(char* into, size_t size, bool* more);
+  // The next call must begin with all the bytes that this one did not take.
+  ByteStream::Result Write(std::string_view bytes);
+
+  // Both ends read what has come, and then the end.
+  void Shutdown();
+  // REQUIRES: no other thread uses it. Reads and writes fail from now on.
+  void Close();
+
+ private:
+  int fd_;
+  std::unique_ptr<TlsSession> tls_;
+  std::string first_bytes_;
+};
+
+}  // namespace strata
+
+#endif  // STRATA_RPC_NET_SOCKET_H_

@@ -1,0 +1,75 @@
+#ifndef STRATA_RPC_NET_TLS_SESSION_H_
+#define STRATA_RPC_NET_TLS_SESSION_H_
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/mutex.h"
+#include "base/status.h"
+#include "rpc/net/byte_stream.h"
+#include "rpc/net/tls.h"
+
+struct ssl_st;
+
+namespace strata {
+
+// One end of TLS on a socket that it borrows. It never blocks and waits for
+// nothing, so one thread may shake hands and others serve the connection.
+// Thread-safe.
+class TlsSession {
+ public:
+  using Result = ByteStream::Result;
+
+  // The server's end.
+  TlsSession(int fd, std::shared_ptr<const TlsConfig> config,
+             const TlsProtocols& protocols);
+  // The end of a client that means to reach `host`, a name or an address.
+  TlsSession(int fd, std::shared_ptr<const TlsConfig> config,
+             const TlsProtocols& protocols, const std::string& host);
+  ~TlsSession();
+  TlsSession(const TlsSession&) = delete;
+  TlsSession& operator=(const TlsSession&) = delete;
+
+  // Goes on with the handshake as far as it can: true once that is done. An
+  // error says why the two do not talk.
+  StatusOr<bool> Handshake();
+  // The other end's, verified; empty: it has none.
+  std::string certificate_name() const;
+
+  // Fewer than `size` bytes are all that had come.
+  Result Read(char* into, size_t size);
+  // The next call must begin with all the bytes that this one did not take: a
+  // part of them may be encrypted already.
+  Result Write(std::string_view bytes);
+
+  // What the next Handshake or Read has to wait for. kNothing: it has bytes, or
+  // the end, of which the socket shows nothing any more.
+  enum class Need { kNothing, kReadable, kWritable };
+  Need need() const;
+
+  // Tells the other end that nothing follows, if the socket has room for that.
+  void EndWrite();
+  // The socket is not touched any more, and every call fails.
+  void Detach();
+
+ private:
+  struct Wire;
+
+  void Attach(ssl_ctx_st* context) REQUIRES(mutex_);
+  // What it means that a call of OpenSSL gave `result`, and no success.
+  ByteStream::Outcome Judge(int result) REQUIRES(mutex_);
+
+  const std::shared_ptr<const TlsConfig> config_;
+  const TlsProtocols protocols_;
+
+  mutable Mutex mutex_;
+  const std::unique_ptr<Wire> wire_;  // under the mutex, as OpenSSL uses it
+  ssl_st* ssl_ GUARDED_BY(mutex_) = nullptr;
+  bool dead_ GUARDED_BY(mutex_) = false;  // OpenSSL must not be asked again
+  Need need_ GUARDED_BY(mutex_) = Need::kReadable;
+};
+
+}  // namespace strata
+
+#endif  // STRATA_RPC_NET_TLS_SESSION_H_
