@@ -112,7 +112,27 @@ __attribute__((target("sse4.2"))) uint32_t ExtendHardware(
 
 #endif
 
+// Of two polynomials, modulo Castagnoli's. The highest bit is x^0.
+uint32_t Product(uint32_t a, uint32_t b) {
+  uint32_t product = 0;
+  for (; a != 0; a <<= 1) {
+    if (a >> 31 != 0) product ^= b;
+    b = (b & 1) != 0 ? b >> 1 ^ kPolynomial : b >> 1;
+  }
+  return product;
+}
+
 }  // namespace
+
+// Each byte that follows multiplies a sum by x^8.
+uint32_t Combine(uint32_t first, uint32_t second, uint64_t second_bytes) {
+  uint32_t power = uint32_t{1} << (31 - 8);
+  for (; second_bytes != 0; second_bytes >>= 1) {
+    if ((second_bytes & 1) != 0) first = Product(first, power);
+    power = Product(power, power);
+  }
+  return first ^ second;
+}
 
 uint32_t ExtendPortable(uint32_t crc, std::string_view data) {
   uint32_t sum = ~crc;

@@ -69,5 +69,15 @@ TEST(Crc32c, ExtendContinues) {
   }
 }
 
+TEST(Crc32cCombineTest, IsTheSumOfBothParts) {
+  std::string all;
+  for (int i = 0; i < 300; ++i) all += std::to_string(i * i);
+  for (size_t cut = 0; cut <= all.size(); ++cut) {
+    ASSERT_EQ(crc32c::Combine(crc32c::Value(all.substr(0, cut)),
+                              crc32c::Value(all.substr(cut)), all.size() - cut),
+              crc32c::Value(all));
+  }
+}
+
 }  // namespace
 }  // namespace strata::crc32c

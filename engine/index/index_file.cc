@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstring>
+#include <future>
 #include <utility>
 
 #include "base/bytes.h"
@@ -28,6 +29,8 @@ constexpr size_t kPieceBytes = 1 << 20;
 
 // Of a file that is checked, in one read: it stays in the processor's cache.
 constexpr size_t kReadBytes = 1 << 18;
+// A smaller file is not worth a second thread.
+constexpr size_t kHalvedBytes = 4 << 20;
 
 template <typename Value>
 std::string_view BytesOf(const Value& value) {
@@ -43,17 +46,32 @@ Status Useless(const std::string& path, const std::string& why) {
   return DataLossError(path + ": " + why);
 }
 
-// Of the first `size` bytes. To copy them costs less than to touch each page of
-// a mapping for the first time.
-StatusOr<uint32_t> ChecksumOf(const File& file, uint64_t size) {
+// Of the bytes from `begin` to `end`. They are copied: a disk that cannot read
+// one would end the process that touches it in a mapping.
+StatusOr<uint32_t> ChecksumOf(const File& file, uint64_t begin, uint64_t end) {
   std::vector<char> piece(kReadBytes);
   uint32_t sum = 0;
-  for (uint64_t at = 0; at < size; at += piece.size()) {
-    const size_t bytes = std::min<uint64_t>(piece.size(), size - at);
+  for (uint64_t at = begin; at < end; at += piece.size()) {
+    const size_t bytes = std::min<uint64_t>(piece.size(), end - at);
     RETURN_IF_ERROR(file.ReadAt(at, bytes, piece.data()));
     sum = crc32c::Extend(sum, {piece.data(), bytes});
   }
   return sum;
+}
+
+StatusOr<uint32_t> ChecksumInHalves(const File& file, uint64_t size,
+                                    Loop* helper) {
+  if (helper == nullptr || size < kHalvedBytes)
+    return ChecksumOf(file, 0, size);
+  const uint64_t half = size / 2 / kReadBytes * kReadBytes;
+  const auto helped = std::make_shared<std::promise<StatusOr<uint32_t>>>();
+  auto future = helped->get_future();
+  helper->Post(
+      [&, helped] { helped->set_value(ChecksumOf(file, half, size)); });
+  const StatusOr<uint32_t> first = ChecksumOf(file, 0, half);
+  ASSIGN_OR_RETURN(const uint32_t second, future.get());
+  RETURN_IF_ERROR(first.status());
+  return crc32c::Combine(*first, second, size - half);
 }
 
 // Whether all the places are inside the file and in order.
@@ -68,17 +86,17 @@ bool IsSound(const IndexFileFooter& footer, uint64_t content_bytes) {
 // --- reading ---
 
 StatusOr<std::shared_ptr<const IndexFile>> IndexFile::Open(
-    Env* env, const std::string& path) {
-  return Open(env, path, /*check=*/true);
+    Env* env, const std::string& path, Loop* helper) {
+  return Open(env, path, /*check=*/true, helper);
 }
 
 StatusOr<std::shared_ptr<const IndexFile>> IndexFile::OpenOwn(
     Env* env, const std::string& path) {
-  return Open(env, path, /*check=*/false);
+  return Open(env, path, /*check=*/false, /*helper=*/nullptr);
 }
 
 StatusOr<std::shared_ptr<const IndexFile>> IndexFile::Open(
-    Env* env, const std::string& path, bool check) {
+    Env* env, const std::string& path, bool check, Loop* helper) {
   ASSIGN_OR_RETURN(const auto file, env->Open(path, OpenMode::kReadOnly));
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   std::shared_ptr<IndexFile> index(new IndexFile);
@@ -96,7 +114,8 @@ StatusOr<std::shared_ptr<const IndexFile>> IndexFile::Open(
   }
   if (!IsSound(*footer, content_bytes)) return Useless(path, "bad footer");
   if (check) {
-    ASSIGN_OR_RETURN(const uint32_t sum, ChecksumOf(*file, content_bytes));
+    ASSIGN_OR_RETURN(const uint32_t sum,
+                     ChecksumInHalves(*file, content_bytes, helper));
     if (sum != footer->checksum) return Useless(path, "its checksum is wrong");
   }
   // Leaves are read here and there. With its neighbours each would be half a
@@ -125,6 +144,13 @@ Status IndexFile::ReadDirectory(const std::string& path) {
   if (leaves_.size() == footer_.leaves) return Status::Ok();
   return Useless(path, "its directory has " + std::to_string(leaves_.size()) +
                            " leaves, not " + std::to_string(footer_.leaves));
+}
+
+void IndexFile::ReadAhead(const void* address) const {
+  const size_t piece =
+      (static_cast<const char*>(address) - mapping_->data()) / kReadBytes;
+  if (walk_at_.exchange(piece, std::memory_order_relaxed) == piece) return;
+  mapping_->Prefetch(piece * kReadBytes, 3 * kReadBytes);
 }
 
 std::string_view IndexFile::notes() const {

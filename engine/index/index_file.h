@@ -1,6 +1,7 @@
 #ifndef STRATA_ENGINE_INDEX_INDEX_FILE_H_
 #define STRATA_ENGINE_INDEX_INDEX_FILE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/loop.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/index/packed_leaf.h"
@@ -62,9 +64,9 @@ static_assert(sizeof(IndexFileFooter) == 72);
 class IndexFile {
  public:
   // NotFound if there is none; DataLoss, naming the file, for one that is of no
-  // use.
+  // use. `helper`, another thread, checks one half of a large file.
   static StatusOr<std::shared_ptr<const IndexFile>> Open(
-      Env* env, const std::string& path);
+      Env* env, const std::string& path, Loop* helper = nullptr);
   // The same for a file that this process has just written: its content is not
   // read again.
   static StatusOr<std::shared_ptr<const IndexFile>> OpenOwn(
@@ -81,16 +83,22 @@ class IndexFile {
     return at >= mapping_->data() && at < mapping_->data() + mapping_->size();
   }
   uint64_t bytes() const { return mapping_->size(); }
+  // For a walk through the file that has come to `address`: what follows is
+  // fetched meanwhile. Else each page that is not in memory would be a read of
+  // its own, under the lock of the index. REQUIRES: Has(address)
+  void ReadAhead(const void* address) const;
 
  private:
   IndexFile() = default;
   static StatusOr<std::shared_ptr<const IndexFile>> Open(
-      Env* env, const std::string& path, bool check);
+      Env* env, const std::string& path, bool check, Loop* helper);
   Status ReadDirectory(const std::string& path);
 
   std::unique_ptr<Mapping> mapping_;
   IndexFileFooter footer_;
   std::vector<PackedLeafEntry> leaves_;
+  mutable std::atomic<size_t> walk_at_ =
+      SIZE_MAX;  // in which piece of the file
 };
 
 // Writes such a file from front to back. Used by one thread.

@@ -228,5 +228,43 @@ TEST(IndexFileTest, TheFormatIsThatOfItsVersion) {
   EXPECT_EQ(crc32c::Value(*content), 4209329750u);
 }
 
+TEST(IndexFileTest, OnlyWhatHasChangedSinceItWasPackedStaysInMemory) {
+  FakeEnv env;
+  KeyIndex index;
+  int64_t now = 1;
+  for (int i = 0; i < 5000; ++i) index.Put(Key(i), {Revision(++now), 0});
+  const auto file = Write(&index, &env, "index", 1);
+  // Old keys in every leaf, and new ones that split some.
+  for (int i = 0; i < 5000; i += 10) index.Put(Key(i), {Revision(++now), 0});
+  for (int i = 10'000; i < 11'000; ++i) index.Put(Key(i), {Revision(++now), 0});
+  const std::string before = Dump(index);
+  std::string resume;
+  Files released;
+  ASSERT_TRUE(index.AdoptStep(file, SIZE_MAX, &resume, &released));
+  EXPECT_EQ(Dump(index), before);
+  int in_memory = 0;
+  for (KeyIndex::Cursor at = index.First(); at.Valid(); at.Next()) {
+    if (!file->Has(&*at)) ++in_memory;
+  }
+  EXPECT_EQ(in_memory, 500 + 1000);
+}
+
+TEST(IndexFileTest, TwoThreadsFindDamageInEitherHalf) {
+  FakeEnv env({.file_bytes_max = 16 << 20});
+  KeyIndex index;
+  for (int i = 0; i < 500; ++i) {
+    index.Put(Key(i) + std::string(10'000, 'x'), {Revision(i + 2), 0});
+  }
+  const uint64_t bytes = Write(&index, &env, "index", 1)->bytes();
+  const auto helper = NewThreadedLoop("helper");
+  for (const uint64_t offset : {bytes / 4, bytes / 4 * 3}) {
+    EXPECT_TRUE(IndexFile::Open(&env, "index", helper.get()).ok());
+    env.FlipBit("index", offset, 0);
+    EXPECT_EQ(IndexFile::Open(&env, "index", helper.get()).status().message(),
+              "index: its checksum is wrong");
+    env.FlipBit("index", offset, 0);
+  }
+}
+
 }  // namespace
 }  // namespace strata

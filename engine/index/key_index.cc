@@ -30,9 +30,7 @@ KeyIndex::~KeyIndex() { DeleteNode(root_, 0); }
 void KeyIndex::DeleteNode(Node* node, size_t level) {
   if (level == height_) {
     auto* leaf = static_cast<Leaf*>(node);
-    for (size_t i = 0; leaf->packed == nullptr && i < leaf->size(); ++i) {
-      DeleteRecord(static_cast<OpenLeaf*>(leaf)->records[i]);
-    }
+    DeleteRecords(*leaf);
     return DeleteLeaf(leaf);
   }
   auto* inner = static_cast<Inner*>(node);
@@ -56,8 +54,17 @@ bool KeyIndex::InFile(const KeyRecord* record) const {
       files_, [record](const auto& file) { return file->Has(record); });
 }
 
-void KeyIndex::DeleteRecord(KeyRecord* record) {
-  if (!InFile(record)) KeyRecord::Delete(record);
+void KeyIndex::DeleteRecord(const KeyRecord* record) {
+  if (!InFile(record)) KeyRecord::Delete(const_cast<KeyRecord*>(record));
+}
+
+// Does not touch the file.
+void KeyIndex::DeleteRecords(const Leaf& leaf) {
+  for (int i = 0; i < std::popcount(leaf.patched); ++i) {
+    KeyRecord::Delete(leaf.patches[i]);
+  }
+  if (leaf.packed != nullptr) return;
+  for (size_t i = 0; i < leaf.size(); ++i) DeleteRecord(leaf.record(i));
 }
 
 // --- searching ---
@@ -161,7 +168,7 @@ uint64_t KeyIndex::CountLive(const KeyRange& range) const {
 
 KeyState KeyIndex::Put(std::string_view key, ChangeId id) {
   Path path;
-  OpenLeaf* leaf;
+  Leaf* leaf;
   size_t slot;
   KeyRecord* record = FindOrAdd(key, &path, &leaf, &slot);
   newest_ = id.main;
@@ -172,19 +179,19 @@ KeyState KeyIndex::Put(std::string_view key, ChangeId id) {
 
 void KeyIndex::Delete(std::string_view key, ChangeId id) {
   Path path;
-  OpenLeaf* const leaf = Open(Descend(key, &path), path);
-  bool found;
-  const size_t slot = leaf->records.LowerBound(key, &found);
-  CHECK(found) << "delete of a key that is not known";
+  Leaf* leaf;
+  size_t slot;
+  KeyRecord* record = FindOrAdd(key, &path, &leaf, &slot);
+  CHECK(!record->history.empty()) << "delete of a key that is not known";
   newest_ = id.main;
-  Own(leaf, slot)->history.Delete(id);
+  record->history.Delete(id);
   UpdateLive(leaf, slot, path);
 }
 
 void KeyIndex::Restore(std::string_view key, ChangeId id,
                        Revision create_revision, int64_t version) {
   Path path;
-  OpenLeaf* leaf;
+  Leaf* leaf;
   size_t slot;
   KeyRecord* record = FindOrAdd(key, &path, &leaf, &slot);
   newest_ = std::max(newest_, id.main);
@@ -207,34 +214,41 @@ bool KeyIndex::RestoreTombstone(std::string_view key, ChangeId id) {
   }
   if (known != nullptr) return false;
   Path path;
-  OpenLeaf* leaf;
+  Leaf* leaf;
   size_t slot;
   FindOrAdd(key, &path, &leaf, &slot)->history.RestoreTombstone(id);
   return true;
 }
 
-KeyRecord* KeyIndex::FindOrAdd(std::string_view key, Path* path,
-                               OpenLeaf** leaf, size_t* slot) {
-  *leaf = Open(Descend(key, path), *path);
-  bool found;
-  *slot = (*leaf)->records.LowerBound(key, &found);
-  if (found) return Own(*leaf, *slot);
-  if ((*leaf)->records.full()) {
-    SplitLeaf(*leaf, *slot, key, *path);
-    *leaf = Open(Descend(key, path), *path);
-    *slot = (*leaf)->records.LowerBound(key, &found);
+KeyRecord* KeyIndex::FindOrAdd(std::string_view key, Path* path, Leaf** leaf,
+                               size_t* slot) {
+  *leaf = Descend(key, path);
+  if ((*leaf)->packed != nullptr &&
+      std::popcount((*leaf)->patched) < kMaxPatches) {
+    *slot = (*leaf)->Find(key);
+    if (*slot != PackedLeaf::kNowhere) return Patch(*leaf, *slot);
   }
+  OpenLeaf* open = Open(*leaf, *path);
+  bool found;
+  *slot = open->records.LowerBound(key, &found);
+  if (!found && open->records.full()) {
+    SplitLeaf(open, *slot, key, *path);
+    open = Open(Descend(key, path), *path);
+    *slot = open->records.LowerBound(key, &found);
+  }
+  *leaf = open;
+  if (found) return Own(open, *slot);
   KeyRecord* record = KeyRecord::New(key);
-  (*leaf)->records.Insert(*slot, record);
-  const uint64_t below = (*leaf)->live & BitsBelow(*slot);
-  (*leaf)->live = below | ((*leaf)->live & ~BitsBelow(*slot)) << 1;
+  open->records.Insert(*slot, record);
+  const uint64_t below = open->live & BitsBelow(*slot);
+  open->live = below | (open->live & ~BitsBelow(*slot)) << 1;
   ++size_;
   return record;
 }
 
-void KeyIndex::UpdateLive(OpenLeaf* leaf, size_t slot, const Path& path) {
+void KeyIndex::UpdateLive(Leaf* leaf, size_t slot, const Path& path) {
   const uint64_t bit = uint64_t{1} << slot;
-  const bool now = leaf->records[slot]->history.live();
+  const bool now = leaf->record(slot)->history.live();
   if (now == ((leaf->live & bit) != 0)) return;
   leaf->live ^= bit;
   const uint64_t change = now ? 1 : ~uint64_t{0};
@@ -257,6 +271,9 @@ void KeyIndex::SplitLeaf(OpenLeaf* leaf, size_t slot, std::string_view key,
   leaf->records.MoveTail(from, &right->records);
   right->live = append ? 0 : leaf->live >> from;
   leaf->live &= BitsBelow(from);
+  right->changed = true;
+  right->file_leaf = leaf->file_leaf;
+  right->file_id = leaf->file_id;
   right->next = leaf->next;
   right->prev = leaf;
   if (leaf->next != nullptr) leaf->next->prev = right;
@@ -324,6 +341,7 @@ bool KeyIndex::CompactStep(Revision at, bool keep_tombstone, size_t max_keys,
   while (keys < max_keys) {
     Path path;
     Leaf* const leaf = Descend(*resume, &path);
+    ReadAhead(*leaf);
     const bool end = leaf->next == nullptr;
     if (!end) *resume = leaf->next->record(0)->key();
     if (IsCompact(*leaf, at, keep_tombstone)) {

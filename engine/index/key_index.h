@@ -84,7 +84,7 @@ class KeyIndex {
   // thread at a time, which may share the owner's lock. What changes between
   // the steps may be in the file or not; no compaction may come between.
   bool PackStep(size_t max_bytes, std::string* resume, IndexFileWriter* to);
-  // Lets leaves that have not changed since they were added to `file` lie
+  // Lets records that have not changed since they were added to `file` lie
   // there, some at a time as above; the same file until it returns true. Then
   // nothing lies in the files before it, which are moved to `released`. Records
   // do not stay where they were.
@@ -98,6 +98,9 @@ class KeyIndex {
  private:
   static constexpr size_t kFanout = PackedLeaf::kMaxRecords;
   static constexpr size_t kMaxDepth = 16;
+  // A leaf stays in its file while so few of its records have changed: to open
+  // it takes as much memory as ten of them.
+  static constexpr int kMaxPatches = 4;
 
   struct Node;
   struct Leaf;
@@ -117,14 +120,17 @@ class KeyIndex {
   void Replace(Leaf* old, Leaf* leaf, const Path& path);
   // The record in memory of its own, to be changed.
   KeyRecord* Own(OpenLeaf* leaf, size_t slot);
+  // The same in a leaf that stays in its file.
+  static KeyRecord* Patch(Leaf* leaf, size_t slot);
   bool InFile(const KeyRecord* record) const;
-  void DeleteRecord(KeyRecord* record);
+  void DeleteRecord(const KeyRecord* record);
+  void DeleteRecords(const Leaf& leaf);
   void DeleteLeaf(Leaf* leaf);
   // Finds the key's record, or makes one, and says where it is.
-  KeyRecord* FindOrAdd(std::string_view key, Path* path, OpenLeaf** leaf,
+  KeyRecord* FindOrAdd(std::string_view key, Path* path, Leaf** leaf,
                        size_t* slot);
   // Brings the bit and the counts up to date with the record's history.
-  void UpdateLive(OpenLeaf* leaf, size_t slot, const Path& path);
+  void UpdateLive(Leaf* leaf, size_t slot, const Path& path);
   void SplitLeaf(OpenLeaf* leaf, size_t slot, std::string_view key,
                  const Path& path);
   void AddChild(const Path& path, size_t level, Separator* separator,
@@ -137,6 +143,9 @@ class KeyIndex {
                    std::vector<RemovedChange>* removed);
   void TidyLeaf(OpenLeaf* leaf, const Path& path);
   void AdoptLeaf(const IndexFile& file, Leaf* leaf, const Path& path);
+  void AdoptRecords(const IndexFile& file, OpenLeaf* leaf);
+  // For a walk through all leaves, which has come to this one.
+  void ReadAhead(const Leaf& leaf) const;
   uint64_t LiveBefore(std::string_view key) const;
   // Both return the live keys below.
   uint64_t CheckNode(const Node* node, size_t level, uint64_t* keys) const;

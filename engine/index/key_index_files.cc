@@ -9,18 +9,33 @@
 #include "engine/index/key_index_nodes.h"
 
 namespace strata {
+namespace {
+
+// The copy of `record` in a leaf that was packed earlier, unless the record has
+// changed since: a history grows at its end alone, and shrinks at its front.
+const KeyRecord* TwinIn(const PackedLeaf& leaf, const KeyRecord& record) {
+  const size_t slot = leaf.Find(record.key());
+  if (slot == PackedLeaf::kNowhere) return nullptr;
+  const KeyRecord* const twin = leaf.record(slot);
+  const bool same = twin->history.last() == record.history.last() &&
+                    twin->history.size() == record.history.size();
+  return same ? twin : nullptr;
+}
+
+}  // namespace
 
 // --- from a file into memory ---
 
 KeyIndex::OpenLeaf* KeyIndex::Open(Leaf* leaf, const Path& path) {
-  leaf->file_id = 0;
+  leaf->changed = true;
   if (leaf->packed == nullptr) return static_cast<OpenLeaf*>(leaf);
   auto* const open = new OpenLeaf;
-  const PackedLeaf* const packed = leaf->packed;
-  open->records.Assign(packed->size(), [packed](size_t i) {
-    // Not to be changed there: see Own().
-    return const_cast<KeyRecord*>(packed->record(i));
-  });
+  const PackedLeaf& packed = *leaf->packed;
+  open->records.Assign(packed.size(), packed.common(), packed.heads(),
+                       [leaf](size_t i) {
+                         // Not to be changed in a file: see Own().
+                         return const_cast<KeyRecord*>(leaf->record(i));
+                       });
   Replace(leaf, open, path);
   return open;
 }
@@ -28,6 +43,9 @@ KeyIndex::OpenLeaf* KeyIndex::Open(Leaf* leaf, const Path& path) {
 // `leaf` has the same records as `old`, which goes.
 void KeyIndex::Replace(Leaf* old, Leaf* leaf, const Path& path) {
   leaf->live = old->live;
+  leaf->changed = old->changed;
+  leaf->file_leaf = old->file_leaf;
+  leaf->file_id = old->file_id;
   leaf->next = old->next;
   leaf->prev = old->prev;
   if (leaf->next != nullptr) leaf->next->prev = leaf;
@@ -47,6 +65,26 @@ KeyRecord* KeyIndex::Own(OpenLeaf* leaf, size_t slot) {
   KeyRecord* const own = KeyRecord::Copy(*record);
   leaf->records.Replace(slot, own);
   return own;
+}
+
+KeyRecord* KeyIndex::Patch(Leaf* leaf, size_t slot) {
+  leaf->changed = true;
+  leaf->settled = false;
+  if (leaf->patches == nullptr)
+    leaf->patches = std::make_unique<KeyRecord*[]>(kMaxPatches);
+  KeyRecord** const at = leaf->patches.get() + leaf->PatchesBefore(slot);
+  if (leaf->IsPatched(slot)) return *at;
+  std::shift_right(at, leaf->patches.get() + kMaxPatches, 1);
+  leaf->patched |= uint64_t{1} << slot;
+  return *at = KeyRecord::Copy(*leaf->packed->record(slot));
+}
+
+void KeyIndex::ReadAhead(const Leaf& leaf) const {
+  const void* place = leaf.packed;
+  if (place == nullptr && leaf.size() > 0) place = leaf.record(0);
+  for (const auto& file : files_) {
+    if (file->Has(place)) file->ReadAhead(place);
+  }
 }
 
 void KeyIndex::Load(std::shared_ptr<const IndexFile> file) {
@@ -116,10 +154,12 @@ bool KeyIndex::PackStep(size_t max_bytes, std::string* resume,
       *resume = leaf->record(0)->key();
       return false;
     }
+    ReadAhead(*leaf);
     if (leaf->size() == 0) continue;
     leaf->file_leaf = to->AddLeaf(leaf->size(), leaf->live,
                                   [leaf](size_t i) { return leaf->record(i); });
     leaf->file_id = to->id();
+    leaf->changed = false;
   }
   return true;
 }
@@ -132,6 +172,7 @@ bool KeyIndex::AdoptStep(
   for (size_t i = 0; i < max_leaves; ++i) {
     Path path;
     Leaf* const leaf = Descend(*resume, &path);
+    ReadAhead(*leaf);
     const bool end = leaf->next == nullptr;
     if (!end) *resume = leaf->next->record(0)->key();
     AdoptLeaf(*file, leaf, path);
@@ -144,25 +185,38 @@ bool KeyIndex::AdoptStep(
 }
 
 void KeyIndex::AdoptLeaf(const IndexFile& file, Leaf* leaf, const Path& path) {
-  if (leaf->file_id != file.id()) {
-    // Changed since: what still lies in an older file comes into memory.
-    OpenLeaf* const open = Open(leaf, path);
-    for (size_t i = 0; i < open->size(); ++i) {
-      if (!file.Has(open->records[i])) Own(open, i);
-    }
-    return;
+  if (leaf->file_id != file.id() || leaf->changed) {
+    return AdoptRecords(file, Open(leaf, path));
   }
   const PackedLeafEntry& entry = file.leaves()[leaf->file_leaf];
+  file.ReadAhead(entry.leaf);
   CHECK_EQ(entry.leaf->size(), leaf->size());
-  if (leaf->packed == nullptr) {
-    for (size_t i = 0; i < leaf->size(); ++i) {
-      DeleteRecord(static_cast<OpenLeaf*>(leaf)->records[i]);
-    }
-  }
+  DeleteRecords(*leaf);
   auto* const packed = new Leaf;
   packed->packed = entry.leaf;
   packed->settled = entry.settled;
   Replace(leaf, packed, path);
+}
+
+// Under writes to random keys nearly every leaf changes while a file is
+// written, but few of its records do.
+void KeyIndex::AdoptRecords(const IndexFile& file, OpenLeaf* leaf) {
+  const PackedLeaf* const packed = leaf->file_id == file.id()
+                                       ? file.leaves()[leaf->file_leaf].leaf
+                                       : nullptr;
+  if (packed != nullptr) file.ReadAhead(packed);
+  for (size_t i = 0; i < leaf->size(); ++i) {
+    const KeyRecord* const record = leaf->records[i];
+    if (file.Has(record)) continue;
+    const KeyRecord* const twin =
+        packed == nullptr ? nullptr : TwinIn(*packed, *record);
+    if (twin == nullptr) {
+      Own(leaf, i);  // an older file is about to go
+    } else {
+      leaf->records.Replace(i, const_cast<KeyRecord*>(twin));
+      DeleteRecord(record);
+    }
+  }
 }
 
 // Changes are redone in their order, so that the last one tells.

@@ -1,6 +1,8 @@
 #ifndef STRATA_ENGINE_INDEX_KEY_INDEX_NODES_H_
 #define STRATA_ENGINE_INDEX_KEY_INDEX_NODES_H_
 
+#include <bit>
+#include <memory>
 #include <string>
 
 #include "engine/index/key_index.h"
@@ -19,20 +21,30 @@ struct KeyIndex::Leaf : Node {
   // As KeySlots has them.
   size_t LowerBound(std::string_view key, bool* equal) const;
   size_t Find(std::string_view key) const;
+  bool IsPatched(size_t slot) const { return (patched >> slot & 1) != 0; }
+  size_t PatchesBefore(size_t slot) const {
+    return std::popcount(patched & ((uint64_t{1} << slot) - 1));
+  }
 
   uint64_t live = 0;  // bit i: record i exists now
   Leaf* next = nullptr;
   Leaf* prev = nullptr;
   // Where the records are; null: it is an OpenLeaf, which has them.
   const PackedLeaf* packed = nullptr;
+  // Of a packed leaf. Bit i: record i has changed, and is one of `patches`,
+  // which are in the order of their slots.
+  uint64_t patched = 0;
+  std::unique_ptr<KeyRecord*[]> patches;
   // Of a packed leaf: each record is one put.
   bool settled = false;
-  // The file that has the leaf as it is, and its number there; 0: none has.
+  // The file to which the leaf, or the one that it was split from, was added
+  // last (0: none), its number there, and whether it has changed since.
+  bool changed = false;
   uint32_t file_leaf = 0;
   uint64_t file_id = 0;
 };
 
-// A leaf that can be changed. Its records are its own or lie in a file.
+// A leaf whose keys can change. Its records are its own or lie in a file.
 struct KeyIndex::OpenLeaf : Leaf {
   KeySlots<KeyRecord, kFanout> records;
 };
@@ -58,8 +70,9 @@ inline size_t KeyIndex::Leaf::size() const {
 }
 
 inline const KeyRecord* KeyIndex::Leaf::record(size_t slot) const {
-  return packed != nullptr ? packed->record(slot)
-                           : static_cast<const OpenLeaf*>(this)->records[slot];
+  if (packed == nullptr)
+    return static_cast<const OpenLeaf*>(this)->records[slot];
+  return IsPatched(slot) ? patches[PatchesBefore(slot)] : packed->record(slot);
 }
 
 inline size_t KeyIndex::Leaf::LowerBound(std::string_view key,

@@ -121,6 +121,16 @@ class KeySlots {
     Rehead();
   }
 
+  // The same where their heads are known: only the first key is looked at.
+  template <typename ItemAt>
+  void Assign(size_t size, size_t common, const uint64_t* heads,
+              const ItemAt& item_at) {
+    size_ = static_cast<uint32_t>(size);
+    for (size_t i = 0; i < size; ++i) items_[i] = item_at(i);
+    std::copy_n(heads, size, heads_);
+    SetCommon(common);
+  }
+
   // REQUIRES: the keys are equal
   void Replace(size_t slot, T* item) { items_[slot] = item; }
 
@@ -158,14 +168,18 @@ class KeySlots {
     return key.size() < common_ ? -1 : 0;
   }
 
-  void Rehead() {
-    if (size_ == 0) return;
-    common_ = static_cast<uint32_t>(
-        size_ == 1 ? items_[0]->key().size()
-                   : CommonOfKeys(items_[0]->key(), items_[size_ - 1]->key()));
+  void SetCommon(size_t common) {
+    common_ = static_cast<uint32_t>(common);
     if (common_ <= kInline) {
       std::memcpy(inline_, items_[0]->key().data(), common_);
     }
+  }
+
+  void Rehead() {
+    if (size_ == 0) return;
+    SetCommon(size_ == 1
+                  ? items_[0]->key().size()
+                  : CommonOfKeys(items_[0]->key(), items_[size_ - 1]->key()));
     for (size_t i = 0; i < size_; ++i)
       heads_[i] = HeadOfKey(items_[i]->key(), common_);
   }

@@ -37,11 +37,12 @@ class PackedLeaf {
   // As KeySlots has them.
   size_t LowerBound(std::string_view key, bool* equal) const;
   size_t Find(std::string_view key) const;
-
- private:
+  size_t common() const { return common_; }
   const uint64_t* heads() const {
     return reinterpret_cast<const uint64_t*>(this + 1);
   }
+
+ private:
   const uint32_t* places() const {
     return reinterpret_cast<const uint32_t*>(heads() + size_);
   }

@@ -60,7 +60,7 @@ Status RestoreLeases(const View& view, LeaseTable* leases) {
 // The file that the backend names, if it is of use.
 std::shared_ptr<const IndexFile> FindIndexFile(const IndexFileOptions& options,
                                                const IndexFileRecord& record,
-                                               Revision compacted,
+                                               Revision compacted, Loop* helper,
                                                Logger* logger) {
   const std::string path = JoinPath(options.directory, record.FileName());
   const auto useless = [&](std::string_view why) {
@@ -71,7 +71,7 @@ std::shared_ptr<const IndexFile> FindIndexFile(const IndexFileOptions& options,
   if (compacted > record.revision) {
     return useless("a compaction has erased changes after it");
   }
-  auto file = IndexFile::Open(options.env, path);
+  auto file = IndexFile::Open(options.env, path, helper);
   if (!file.ok()) return useless(file.status().message());
   if ((*file)->id() != record.id || (*file)->revision() != record.revision) {
     return useless("it is another one");
@@ -79,14 +79,15 @@ std::shared_ptr<const IndexFile> FindIndexFile(const IndexFileOptions& options,
   return *std::move(file);
 }
 
-Status LoadIndex(const View& view, const IndexFileOptions& options,
-                 Keyspace* keyspace, LeaseTable* leases, Restored* restored,
-                 Logger* logger) {
+Status LoadIndex(const View& view, Loop* helper,
+                 const IndexFileOptions& options, Keyspace* keyspace,
+                 LeaseTable* leases, Restored* restored, Logger* logger) {
   if (options.env == nullptr) return Status::Ok();
   ASSIGN_OR_RETURN(const auto named, view.Get(Table::kMeta, meta::kIndexFile));
   const auto record = IndexFileRecord::Decode(named.value_or(""));
   if (!record) return Status::Ok();
-  auto file = FindIndexFile(options, *record, restored->compacted(), logger);
+  auto file =
+      FindIndexFile(options, *record, restored->compacted(), helper, logger);
   if (file == nullptr) return Status::Ok();
   // The file's checksum is right, so the notes are as they were written.
   ASSIGN_OR_RETURN(IndexNotes notes, DecodeNotes(file->notes()));
@@ -122,7 +123,6 @@ void RestoreRows(const RestoreBatch& batch, bool in_file, Keyspace* keyspace,
 // All changes, or those after the revision of the file.
 Status RestoreIndex(const View& view, Loop* helper, Keyspace* keyspace,
                     LeaseTable* leases, Restored* restored) {
-  CHECK(helper == nullptr || !helper->InLoop());
   auto iterator = view.NewIterator(Table::kKey);
   const bool in_file = restored->index_file.has_value();
   if (in_file) {
@@ -154,6 +154,7 @@ StatusOr<Restored> Restore(const View& view, Loop* helper,
                            const IndexFileOptions& index_file,
                            Keyspace* keyspace, LeaseTable* leases,
                            Logger* logger) {
+  CHECK(helper == nullptr || !helper->InLoop());
   Restored restored;
   ASSIGN_OR_RETURN(restored.finished_compaction,
                    ReadCompaction(view, meta::kFinishedCompact));
@@ -164,7 +165,7 @@ StatusOr<Restored> Restore(const View& view, Loop* helper,
   restored.applied = LogIndex(applied);
   RETURN_IF_ERROR(RestoreLeases(view, leases));
   RETURN_IF_ERROR(
-      LoadIndex(view, index_file, keyspace, leases, &restored, logger));
+      LoadIndex(view, helper, index_file, keyspace, leases, &restored, logger));
   RETURN_IF_ERROR(RestoreIndex(view, helper, keyspace, leases, &restored));
   // The changes of the newest revisions may all have been compacted away, so
   // the watermarks count too.
