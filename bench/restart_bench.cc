@@ -59,11 +59,12 @@ void InProcess(const std::function<void()>& work) {
   CHECK(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
 }
 
-std::unique_ptr<Db> Open(const std::string& directory) {
+// It is never closed: its process is killed.
+Db* Open(const std::string& directory) {
   auto db = Db::Open(directory, {.durability = {.mode = DurabilityMode::kNone},
                                  .quota_bytes = -1});
   CHECK_OK(db);
-  return *std::move(db);
+  return db->release();
 }
 
 // Random keys, as many as it takes for the index to be written to a file, which
@@ -86,20 +87,20 @@ void PutUntilIndexed(Db* db, const std::string& directory,
 }
 
 void Fill(const std::string& directory, const Options& options) {
-  const auto db = Open(directory);
+  Db* const db = Open(directory);
   const std::string value(256, 'v');
   for (uint64_t i = 0; i < options.keys; ++i) {
     CHECK_OK(db->Put(Key(i * 7919 % options.keys), value));
   }
   Random random(1);
   // The first file may have been begun while the store was filled.
-  PutUntilIndexed(db.get(), directory, options, &random);
-  PutUntilIndexed(db.get(), directory, options, &random);
+  PutUntilIndexed(db, directory, options, &random);
+  PutUntilIndexed(db, directory, options, &random);
 }
 
 // Almost as many changes as the next file of the index would wait for.
 void Change(const std::string& directory, const Options& options) {
-  const auto db = Open(directory);
+  Db* const db = Open(directory);
   const std::string value(256, 'v');
   Random random(2);
   for (uint64_t i = 0; i < std::max(options.keys / 120, kLeastChanges / 2);
@@ -135,7 +136,7 @@ void Start(const char* name, const std::string& directory,
            const Options& options, uint64_t seed) {
   Random random(seed);
   const Clock::time_point begin = Clock::now();
-  const auto db = Open(directory);
+  Db* const db = Open(directory);
   const auto read = db->Get(Key(random.Below(options.keys)));
   const std::chrono::duration<double, std::milli> took = Clock::now() - begin;
   CHECK_OK(read);

@@ -62,9 +62,18 @@ Status InstallDatabase(const NodeOptions& options, const NodeWorld& world,
   return OpenDatabase(options, world, paths, dir);
 }
 
+// The log is to be read from this raft snapshot on.
+Status StartAt(const RaftSnapshot& snapshot, DataDir* dir) {
+  ASSIGN_OR_RETURN(dir->snapshot_membership, DecodeV2Store(snapshot.data));
+  dir->snapshot_conf_state = snapshot.conf_state;
+  dir->snapshot_index = snapshot.index;
+  dir->snapshot_term = snapshot.term;
+  return Status::Ok();
+}
+
 // The newest raft snapshot that the log knows of and that is not damaged.
 Status LoadSnapshot(const NodeOptions& options, const NodeWorld& world,
-                    const DataPaths& paths, DataDir* dir, WalSnapshot* start,
+                    const DataPaths& paths, DataDir* dir,
                     std::vector<DamagedSnapFile>* damaged) {
   if (!world.env->Exists(paths.snap)) return Status::Ok();
   using Records = StatusOr<std::vector<WalSnapshot>>;
@@ -84,12 +93,7 @@ Status LoadSnapshot(const NodeOptions& options, const NodeWorld& world,
                    LoadNewestSnapFile(world.env, paths.snap, known, damaged));
   if (records) RETURN_IF_ERROR(records->status());
   if (!snapshot) return Status::Ok();
-  ASSIGN_OR_RETURN(dir->snapshot_membership, DecodeV2Store(snapshot->data));
-  dir->snapshot_conf_state = snapshot->conf_state;
-  dir->snapshot_index = snapshot->index;
-  dir->snapshot_term = snapshot->term;
-  start->index = snapshot->index;
-  start->term = snapshot->term;
+  RETURN_IF_ERROR(StartAt(*snapshot, dir));
   if (dir->applied < snapshot->index) {
     RETURN_IF_ERROR(
         InstallDatabase(options, world, paths, snapshot->index, dir));
@@ -191,33 +195,69 @@ Status CreateLog(const NodeOptions& options, const NodeWorld& world,
       .status();
 }
 
+// Nearly always the log knows of the newest `.snap` file, and the database has
+// all of it. To ask the log first would be to read it twice. If it is not so,
+// nothing is changed, and `dir` has no log.
+Status OpenAtNewestSnapshot(const NodeWorld& world, const DataPaths& paths,
+                            const WalOptions& wal, DataDir* dir,
+                            WalContent* content) {
+  std::vector<DamagedSnapFile> damaged;
+  const auto newest = LoadNewestSnapFile(
+      world.env, paths.snap, [](Term, LogIndex) { return true; }, &damaged);
+  if (!newest.ok() || !*newest || !damaged.empty()) return Status::Ok();
+  const RaftSnapshot& snapshot = **newest;
+  if (dir->applied < snapshot.index) return Status::Ok();
+  bool known = false;
+  WalOptions trial = wal;
+  trial.accept = [&](const WalContent& log) -> Status {
+    known = log.hard_state.commit >= snapshot.index;
+    if (!known) return NotFoundError("the snapshot is not committed");
+    RETURN_IF_ERROR(StartAt(snapshot, dir));
+    return wal.accept(log);
+  };
+  auto log = Wal::Open(world.env, paths.wal, {snapshot.index, snapshot.term},
+                       dir->applied, trial, world.logger, content);
+  if (!known) return Status::Ok();
+  ASSIGN_OR_RETURN(dir->wal, std::move(log));
+  return Status::Ok();
+}
+
+Status OpenAtKnownSnapshot(const NodeOptions& options, const NodeWorld& world,
+                           const DataPaths& paths, const WalOptions& wal,
+                           DataDir* dir, WalContent* content) {
+  std::vector<DamagedSnapFile> damaged;
+  RETURN_IF_ERROR(LoadSnapshot(options, world, paths, dir, &damaged));
+  auto log =
+      Wal::Open(world.env, paths.wal, {dir->snapshot_index, dir->snapshot_term},
+                dir->applied, wal, world.logger, content);
+  if (!log.ok() && !damaged.empty()) {
+    // Nothing was changed: what is mended can be started on.
+    return DataLossError(damaged.front().error.message() +
+                         "; without it: " + log.status().message());
+  }
+  ASSIGN_OR_RETURN(dir->wal, std::move(log));
+  return SetAside(world.env, damaged, world.logger);
+}
+
 Status OpenLog(const NodeOptions& options, const NodeWorld& world,
                const DataPaths& paths, DataDir* dir) {
-  WalSnapshot start;
-  std::vector<DamagedSnapFile> damaged;
-  RETURN_IF_ERROR(LoadSnapshot(options, world, paths, dir, &start, &damaged));
   WalOptions wal = MakeWalOptions(options, world);
   std::optional<Departure> departure;
   wal.accept = [&](const WalContent& log) {
     return CheckLog(options, world, log, dir, &departure);
   };
   WalContent content;
-  StatusOr<std::unique_ptr<Wal>> log = Wal::Open(
-      world.env, paths.wal, start, dir->applied, wal, world.logger, &content);
-  if (!log.ok() && !damaged.empty()) {
-    // Nothing was changed: what is mended can be started on.
-    return DataLossError(damaged.front().error.message() +
-                         "; without it: " + log.status().message());
+  RETURN_IF_ERROR(OpenAtNewestSnapshot(world, paths, wal, dir, &content));
+  if (dir->wal == nullptr) {
+    RETURN_IF_ERROR(
+        OpenAtKnownSnapshot(options, world, paths, wal, dir, &content));
   }
-  RETURN_IF_ERROR(log.status());
-  dir->wal = *std::move(log);
-  RETURN_IF_ERROR(SetAside(world.env, damaged, world.logger));
   dir->hard_state = content.hard_state;
   dir->entries = std::move(content.entries);
   if (departure) {
     RETURN_IF_ERROR(Depart(std::move(*departure), world, dir));
   }
-  const bool empty = dir->entries.empty() && start.index == LogIndex();
+  const bool empty = dir->entries.empty() && dir->snapshot_index == LogIndex();
   if (empty && options.join) {
     dir->alone = false;
   } else if (empty) {
@@ -231,8 +271,9 @@ Status OpenLog(const NodeOptions& options, const NodeWorld& world,
     RETURN_IF_ERROR(WriteFirstLog(std::move(flags.members), dir));
   }
   dir->last_index =
-      dir->entries.empty() ? start.index : dir->entries.back().index;
-  dir->last_term = dir->entries.empty() ? start.term : dir->entries.back().term;
+      dir->entries.empty() ? dir->snapshot_index : dir->entries.back().index;
+  dir->last_term =
+      dir->entries.empty() ? dir->snapshot_term : dir->entries.back().term;
   return Status::Ok();
 }
 
