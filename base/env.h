@@ -80,6 +80,10 @@ class File {
   // etcd's log is.
   virtual Status Lock() = 0;
 
+  // Whether the file has no name left, and no process has it open or mapped
+  // but through this File. False where that cannot be known.
+  virtual bool IsLastReference() const { return false; }
+
   virtual const std::string& path() const = 0;
 };
 

@@ -10,6 +10,8 @@ namespace {
 
 // No segment is larger: it is closed at the first batch that fills it.
 constexpr uint64_t kMaxSegmentBytes = uint64_t{1} << 30;
+// To copy a larger one takes as long as to check it.
+constexpr uint64_t kMappedBytes = 8 << 20;
 
 }  // namespace
 
@@ -67,7 +69,8 @@ StatusOr<std::vector<Segment>> OpenSegments(
   for (const SegmentName& name : names) {
     Segment segment{.name = name, .path = JoinPath(directory, name.ToString())};
     ASSIGN_OR_RETURN(segment.file, env->Open(segment.path, mode));
-    if (mode != OpenMode::kReadOnly) RETURN_IF_ERROR(segment.file->Lock());
+    segment.locked = mode != OpenMode::kReadOnly;
+    if (segment.locked) RETURN_IF_ERROR(segment.file->Lock());
     segments.push_back(std::move(segment));
   }
   return segments;
@@ -79,7 +82,8 @@ WalReader::WalReader(std::vector<Segment> segments)
 }
 
 std::string_view WalReader::segment() const {
-  return std::string_view(content_.get(), content_bytes_);
+  return {mapped_ != nullptr ? mapped_->data() : content_.get(),
+          content_bytes_};
 }
 
 bool WalReader::Stop(Status status) {
@@ -104,11 +108,19 @@ Status WalReader::LoadSegment() {
                  std::to_string(content_bytes_) + " bytes");
   }
   content_.reset();
+  mapped_.reset();
+  if (segment.locked && content_bytes_ >= kMappedBytes) {
+    // What the disk cannot read fails this too, and the copy then says where.
+    auto mapped =
+        segment.file->Map(content_bytes_, {.populate = true, .random = false});
+    if (mapped.ok()) {
+      mapped_ = *std::move(mapped);
+      return Status::Ok();
+    }
+  }
   content_ = NewLargeBuffer(content_bytes_);
   if (content_ == nullptr) return Fault("no memory to read the segment");
-  RETURN_IF_ERROR(segment.file->ReadAt(0, content_bytes_, content_.get()));
-  loaded_ = true;
-  return Status::Ok();
+  return segment.file->ReadAt(0, content_bytes_, content_.get());
 }
 
 bool WalReader::Next() {
@@ -116,6 +128,7 @@ bool WalReader::Next() {
   for (;;) {
     if (!loaded_) {
       if (Status status = LoadSegment(); !status.ok()) return Stop(status);
+      loaded_ = true;
     } else {
       offset_ += frame_.bytes;
     }

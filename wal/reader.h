@@ -19,6 +19,7 @@ struct Segment {
   SegmentName name = {};
   std::string path = {};
   std::unique_ptr<File> file = {};  // null if it need not be read
+  bool locked = false;              // by us, so that nobody makes it shorter
 };
 
 // The names of the segments in `directory`, in sequence order. DataLoss for a
@@ -83,7 +84,9 @@ class WalReader {
 
   std::vector<Segment> segments_;
   size_t current_ = 0;
-  LargeBuffer content_;  // of the current segment
+  // The current segment is in one of the two.
+  std::unique_ptr<Mapping> mapped_;
+  LargeBuffer content_;
   uint64_t content_bytes_ = 0;
   bool loaded_ = false;
   bool stopped_ = false;

@@ -67,8 +67,8 @@ struct WalContent {
 // `%016x-%016x.wal` (sequence, first index) of length-framed records with a
 // rolling CRC-32C.
 //
-// Bound to one thread; the background loop only prepares segments. Append only
-// gathers; Sync makes all that was appended durable with one write and one
+// Bound to one thread; the background loop prepares and frees segments. Append
+// only gathers; Sync makes all that was appended durable with one write and one
 // fdatasync: that is the group commit. After a Sync that failed the Wal is
 // dead: every call gives the same error (but a full disk, ResourceExhausted, is
 // found before anything is written over and leaves the log usable: what was

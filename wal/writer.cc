@@ -19,7 +19,8 @@ Writer::Writer(Env* env, std::string directory, std::string metadata,
       end_(end),
       written_(point),
       gathered_(point),
-      preparer_(env, directory_, options, logger) {}
+      preparer_(env, directory_, options, logger),
+      reclaimer_(options.background) {}
 
 Writer::~Writer() {
   if (fill_ != nullptr) fill_->Stop();
@@ -256,8 +257,14 @@ Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
   RETURN_IF_ERROR(dead_);
   if (keep == 0) return Status::Ok();
   while (segments_.size() > keep && segments_[1].name.first_index <= index) {
-    RETURN_IF_ERROR(env_->Remove(segments_.front().path));
+    Segment& oldest = segments_.front();
+    if (oldest.file == nullptr) {
+      auto opened = env_->Open(oldest.path, OpenMode::kReadWrite);
+      if (opened.ok()) oldest.file = *std::move(opened);
+    }
+    RETURN_IF_ERROR(env_->Remove(oldest.path));
     if (options_.fsync) RETURN_IF_ERROR(env_->SyncDir(directory_));
+    if (oldest.file != nullptr) reclaimer_.Add(std::move(oldest.file));
     segments_.erase(segments_.begin());
   }
   return Status::Ok();

@@ -10,6 +10,7 @@
 
 #include "base/env.h"
 #include "base/logger.h"
+#include "base/loop/reclaimer.h"
 #include "base/status.h"
 #include "raft/types.h"
 #include "wal/reader.h"
@@ -95,6 +96,7 @@ class Writer final : public Wal {
   Status dead_;
   Stats stats_;
   SegmentPreparer preparer_;
+  Reclaimer reclaimer_;
 };
 
 }  // namespace strata::wal

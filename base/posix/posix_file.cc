@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
 #include <utility>
 #include <vector>
 
@@ -69,6 +70,7 @@ class PosixFile : public File {
   StatusOr<std::unique_ptr<Mapping>> Map(size_t size,
                                          const MapOptions& options) override;
   Status Lock() override { return LockDescriptor(descriptor_, path_); }
+  bool IsLastReference() const override;
   const std::string& path() const override { return path_; }
 
  private:
@@ -154,6 +156,16 @@ StatusOr<uint64_t> PosixFile::Size() const {
   struct stat info;
   if (fstat(descriptor_, &info) != 0) return ErrnoError(What("stat"), errno);
   return static_cast<uint64_t>(info.st_size);
+}
+
+// Linux grants a write lease only on a file that is not open elsewhere. An open
+// in the moment of the lease is told by a signal, and SIGURG ends no process.
+bool PosixFile::IsLastReference() const {
+  struct stat info;
+  return fstat(descriptor_, &info) == 0 && info.st_nlink == 0 &&
+         fcntl(descriptor_, F_SETSIG, SIGURG) == 0 &&
+         fcntl(descriptor_, F_SETLEASE, F_WRLCK) == 0 &&
+         fcntl(descriptor_, F_SETLEASE, F_UNLCK) == 0;
 }
 
 StatusOr<std::unique_ptr<Mapping>> PosixFile::Map(size_t size,

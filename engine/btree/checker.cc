@@ -174,26 +174,27 @@ bool Checker::CheckItems(PageId id, const Page& page, const Bounds& bounds,
   size_t next = kHeaderBytes + page.count() * kElementBytes;
   std::string_view last;
   for (int i = 0; i < page.count(); ++i) {
-    const std::string where = "element " + std::to_string(i) + ": ";
+    const auto where = [i] { return "element " + std::to_string(i) + ": "; };
     Item item;
-    if (!page.Get(i, &item)) return Fault(id, where + "leads outside the page");
-    if (item.flags > kBucketFlag) return Fault(id, where + "unknown flags");
-    if (item.key.empty()) return Fault(id, where + "an empty key");
+    if (!page.Get(i, &item))
+      return Fault(id, where() + "leads outside the page");
+    if (item.flags > kBucketFlag) return Fault(id, where() + "unknown flags");
+    if (item.key.empty()) return Fault(id, where() + "an empty key");
     if (page.PositionOf(item) != next) {
-      return Fault(id, where + "not behind the one before");
+      return Fault(id, where() + "not behind the one before");
     }
     next += item.key.size() + item.value.size();
     if (i > 0 && item.key <= last) {
-      return Fault(id, where + "key " + Printable(item.key) +
+      return Fault(id, where() + "key " + Printable(item.key) +
                            " is not above the one before");
     }
     if (i == 0 && item.key < bounds.low) {
-      return Fault(id, where + "key " + Printable(item.key) +
+      return Fault(id, where() + "key " + Printable(item.key) +
                            " is below the branch's " + Printable(bounds.low));
     }
     if (i == 0 && depth_ == CheckDepth::kStrict && !bounds.low.empty() &&
         item.key != bounds.low) {
-      return Fault(id, where + "key " + Printable(item.key) +
+      return Fault(id, where() + "key " + Printable(item.key) +
                            " is not the branch's " + Printable(bounds.low));
     }
     last = item.key;

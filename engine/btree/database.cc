@@ -22,11 +22,13 @@ namespace {
 constexpr uint64_t kSnapshotPiece = 1 << 20;
 // A file is cut while it shrinks once so much is to be won, as a cut is synced.
 constexpr uint64_t kWorthCutting = 4 << 20;
+// And by no more at a time: a disk may sync nothing while it frees blocks.
+constexpr uint64_t kLongestCut = 8 << 20;
 // A state so many commits back is old for a shrinking: what it pins would else
 // be free by now.
 constexpr uint64_t kOldCommits = 3;
 
-uint64_t PagesOf(const std::vector<DirtyRun>& dirty, uint32_t page_size) {
+uint64_t CountPages(const std::vector<DirtyRun>& dirty, uint32_t page_size) {
   uint64_t bytes = 0;
   for (const DirtyRun& run : dirty) bytes += run.bytes.size();
   return bytes / page_size;
@@ -111,6 +113,7 @@ class Database : public Backend {
   Status failed_;                       // what ended writing for good
   std::unique_ptr<Shrinker> shrinker_;  // while shrinking
   uint64_t shrink_written_ = 0;         // pages, since it began
+  bool cut_goes_on_ = false;            // the last one has left some
 
   mutable Mutex mutex_;
   // The current state at the back, before it those that views pin.
@@ -316,7 +319,7 @@ Status Database::TryCommit(const Changes& changes, bool shrink, bool* decided) {
     *decided = false;
     MakeNotes(tx.meta().high_water);
     scrubber_.Commit(tx, notes_.get());
-    if (shrink) shrink_written_ += PagesOf(tx.dirty(), tx.meta().page_size);
+    if (shrink) shrink_written_ += CountPages(tx.dirty(), tx.meta().page_size);
     return Publish(tx.meta(), mark, rule);
   };
   Status status = run();
@@ -365,6 +368,10 @@ StatusOr<ShrinkProgress> Database::ShrinkStep(uint64_t max_bytes) {
     SearchFreePages(max_bytes / Current().meta().page_size + 1);
     if (searching()) return ProgressOfShrinking();
     if (search_ != nullptr) return search_->faults().front();
+  }
+  if (cut_goes_on_) {
+    RETURN_IF_ERROR(CutFile(/*least_bytes=*/1));
+    return ProgressOfShrinking();
   }
   if (shrinker_ == nullptr) {
     shrinker_ = std::make_unique<Shrinker>();
@@ -434,7 +441,11 @@ Status Database::CutFile(uint64_t least_bytes) {
     }
     bytes = pages * states_.back()->meta().page_size;
   }
+  cut_goes_on_ = bytes + kLongestCut < file_->file_bytes();
   if (bytes + least_bytes > file_->file_bytes()) return Status::Ok();
+  if (cut_goes_on_) {
+    pages = (file_->file_bytes() - kLongestCut) / Current().meta().page_size;
+  }
   Status status = file_->Cut(pages);
   if (!status.ok() && status.code() != Code::kResourceExhausted) {
     failed_ = status;

@@ -32,7 +32,8 @@ IndexKeeper::IndexKeeper(Worker* worker, Backend* backend, Keyspace* keyspace,
       flusher_(flusher),
       compactor_(compactor),
       options_(std::move(options)),
-      logger_(logger) {}
+      logger_(logger),
+      reclaimer_(worker->loop()) {}
 
 Status IndexKeeper::Open(const std::optional<IndexFileRecord>& loaded) {
   if (options_.env == nullptr) return Status::Ok();
@@ -147,7 +148,6 @@ Status IndexKeeper::Record() {
   RETURN_IF_ERROR(WriteMeta(coming_));
   current_ = coming_;
   awaited_ = false;
-  RemoveAllBut(coming_);
   ASSIGN_OR_RETURN(file_, IndexFile::OpenOwn(options_.env, PathOf(coming_)));
   const Duration took = worker_->loop()->Now() - began_;
   next_ =
@@ -171,6 +171,8 @@ void IndexKeeper::Adopt() {
     end = keyspace_->index.AdoptStep(file_, kAdoptLeaves, &resume_, &released);
   });
   if (!end) return PostStep(kAdoptPause);
+  released.clear();  // what is mapped cannot be freed in pieces
+  RemoveAllBut(current_);
   file_ = nullptr;
   phase_ = Phase::kIdle;
   GoOn();
@@ -212,13 +214,15 @@ std::string IndexKeeper::PathOf(const IndexFileRecord& record) const {
 }
 
 // What stays of them is removed by a later call.
-void IndexKeeper::RemoveAllBut(
-    const std::optional<IndexFileRecord>& kept) const {
+void IndexKeeper::RemoveAllBut(const std::optional<IndexFileRecord>& kept) {
   const auto names = options_.env->List(options_.directory);
   if (!names.ok()) return;  // there are none
   for (const std::string& name : *names) {
     if (kept && name == kept->FileName()) continue;
-    options_.env->Remove(JoinPath(options_.directory, name)).IgnoreError();
+    const std::string path = JoinPath(options_.directory, name);
+    auto file = options_.env->Open(path, OpenMode::kReadWrite);
+    if (options_.env->Remove(path).ok() && file.ok())
+      reclaimer_.Add(*std::move(file));
   }
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/logger.h"
+#include "base/loop/reclaimer.h"
 #include "engine/backend.h"
 #include "engine/index/index_file.h"
 #include "engine/keyspace/keyspace.h"
@@ -28,8 +29,8 @@ namespace strata {
 //           file gets of those does not matter, as a start redoes all changes
 //           after the revision at which it was begun
 //   wait    until the backend has all that the file may have
-//   record  the file in the backend (meta::kIndexFile); the one before goes
-//   adopt   the file as the place where unchanged leaves lie
+//   record  the file in the backend (meta::kIndexFile)
+//   adopt   the file as the place of unchanged keys; the one before goes
 //
 // A file is of use as long as no compaction erases changes after its revision;
 // whoever does, us or etcd, has said so in the backend before. So one of ours
@@ -77,7 +78,7 @@ class IndexKeeper {
   Status WriteMeta(const std::optional<IndexFileRecord>& record)
       REQUIRES(kWork);
   std::string PathOf(const IndexFileRecord& record) const;
-  void RemoveAllBut(const std::optional<IndexFileRecord>& kept) const;
+  void RemoveAllBut(const std::optional<IndexFileRecord>& kept);
 
   Worker* const worker_;
   Backend* const backend_;
@@ -87,6 +88,7 @@ class IndexKeeper {
   Compactor* const compactor_;
   const IndexFileOptions options_;
   Logger* const logger_;
+  Reclaimer reclaimer_;
 
   Phase phase_ GUARDED_BY(kWork) = Phase::kIdle;
   std::optional<Time> posted_for_ GUARDED_BY(kWork);

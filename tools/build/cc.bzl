@@ -39,3 +39,13 @@ def cc_test(name, srcs, size = "medium", **kwargs):
     # Optimizing a test's own code takes longer than it saves. What it tests is as shipped.
     effort = ["-O0"] if size == "small" else ["-O1", "-Wno-maybe-uninitialized"]
     native.cc_test(name = name, srcs = _sources(name, srcs), size = size, copts = _COPTS + effort, **kwargs)
+
+def all_cc():
+    """The last line of a package with C++: declares :all_cc, which clang-tidy reads."""
+    native.filegroup(
+        name = "all_cc",
+        testonly = True,
+        srcs = [name for name, rule in native.existing_rules().items() if rule["kind"].startswith("cc_")],
+        tags = ["manual"],
+        visibility = ["//tests/checks:__pkg__"],
+    )
