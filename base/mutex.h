@@ -4,6 +4,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
+#include <shared_mutex>
 
 #include "base/thread_annotations.h"
 
@@ -54,6 +55,34 @@ class SCOPED_CAPABILITY MutexLock {
  private:
   Mutex* const mutex_;
   bool held_ = true;
+};
+
+// std::shared_mutex in the same way, held to the end of a block by one of its
+// two guards.
+class CAPABILITY("mutex") SharedMutex {
+ public:
+  class SCOPED_CAPABILITY Exclusive {
+   public:
+    explicit Exclusive(SharedMutex* mutex) ACQUIRE(mutex)
+        : lock_(mutex->mutex_) {}
+    ~Exclusive() RELEASE() {}
+
+   private:
+    const std::lock_guard<std::shared_mutex> lock_;
+  };
+
+  class SCOPED_CAPABILITY Shared {
+   public:
+    explicit Shared(SharedMutex* mutex) ACQUIRE_SHARED(mutex)
+        : lock_(mutex->mutex_) {}
+    ~Shared() RELEASE() {}
+
+   private:
+    const std::shared_lock<std::shared_mutex> lock_;
+  };
+
+ private:
+  std::shared_mutex mutex_;
 };
 
 // Waits free the mutex and take it again. They may end without a reason, so ask

@@ -22,13 +22,6 @@ namespace {
 constexpr int kServedDirectly = 2;
 // So are messages of streams that come sooner after the one before.
 constexpr Duration kBurst = std::chrono::microseconds(50);
-// Once a call was seen to wait for a log that it does not need, so many rounds'
-// calls for the log are left to the node's own thread; and at most as many
-// where the log is so slow that the poller is replaced each time.
-constexpr int kSparedRounds = 64;
-// A poller that has not come back after one to two of these is replaced. Other
-// calls may wait for it so long, once.
-constexpr Duration kCheckInterval = std::chrono::milliseconds(2);
 constexpr size_t kReadBytes = 64 << 10;
 constexpr int kSocketEvents = 64;
 // While it stops, a worker looks this often whether all was sent.
@@ -60,13 +53,7 @@ Status GrpcWorker::Open() {
 
 void GrpcWorker::Run(Loop* poller, Loop* standby) {
   clock_ = poller;
-  has_standby_ = standby != nullptr;
-  {
-    const MutexLock lock(&turn_mutex_);
-    poller_ = poller;
-    standby_ = standby;
-  }
-  poller->Post([this] { Poll(/*turn=*/0); });
+  turns_.Start(poller, standby, [this](uint64_t turn) { Poll(turn); });
 }
 
 // --- What other threads ask for ---
@@ -117,10 +104,7 @@ void GrpcWorker::Shutdown(Duration grace) {
   });
 }
 
-void GrpcWorker::WaitUntilDone() {
-  const MutexLock lock(&turn_mutex_);
-  while (!done_) done_changed_.Wait(&turn_mutex_);
-}
+void GrpcWorker::WaitUntilDone() { done_.wait(); }
 
 void GrpcWorker::Post(std::vector<CallEvent> events) {
   Leave([&](Mail* mail) {
@@ -133,16 +117,9 @@ void GrpcWorker::AskFlush(std::shared_ptr<GrpcConnection> connection) {
   Leave([&](Mail* mail) { mail->flushes.push_back(std::move(connection)); });
 }
 
-bool GrpcWorker::InRound() const {
-  return thread_.load(std::memory_order_relaxed) ==
-             std::this_thread::get_id() &&
-         !in_carried_call_.load(std::memory_order_relaxed);
-}
-
 bool GrpcWorker::FlushesNow() const {
   if (InRound()) return false;
-  return !awake_.load(std::memory_order_relaxed) ||
-         in_carried_call_.load(std::memory_order_relaxed);
+  return !awake_.load(std::memory_order_relaxed) || turns_.carrying();
 }
 
 bool GrpcWorker::SendsNow() {
@@ -152,26 +129,21 @@ bool GrpcWorker::SendsNow() {
 }
 
 bool GrpcWorker::FlushesAnswers() const {
-  return !gathers_answers_.load(std::memory_order_relaxed) ||
-         thread_.load(std::memory_order_relaxed) != std::this_thread::get_id();
+  return !turns_.several() || !turns_.OnPoller();
 }
 
 bool GrpcWorker::AnswersNow() const {
   return serving_.load(std::memory_order_relaxed) <= kServedDirectly ||
-         thread_.load(std::memory_order_relaxed) == std::this_thread::get_id();
+         turns_.OnPoller();
 }
 
 // --- Polling ---
 
 void GrpcWorker::Poll(uint64_t turn) {
-  thread_ = std::this_thread::get_id();
-  in_carried_call_ = false;
   while (!HasEnded()) {
     if (!Round(turn)) return;
   }
-  const MutexLock lock(&turn_mutex_);
-  done_ = true;
-  done_changed_.NotifyAll();
+  done_.count_down();
 }
 
 bool GrpcWorker::Round(uint64_t turn) {
@@ -193,12 +165,12 @@ bool GrpcWorker::Round(uint64_t turn) {
   }
   Tick();
   if (!for_log_.empty()) ServeForLog();
-  return turn_.load(std::memory_order_relaxed) == turn;
+  return turns_.IsCurrent(turn);
 }
 
 void GrpcWorker::WaitForWork() {
   kept_waiting_ = false;
-  if (std::exchange(has_carried_, false)) {
+  if (turns_.TakeCameBack()) {
     Wait(/*timeout_ms=*/0);
     kept_waiting_ = !readable_.empty();
     if (kept_waiting_) return;
@@ -383,10 +355,10 @@ void GrpcWorker::Closed(const GrpcCall* stream) {
 void GrpcWorker::Serve(GrpcUnaryCall* call) {
   shared_->idle_poll.Touch();
   serving_.fetch_add(1, std::memory_order_relaxed);
-  if (has_standby_ && !stopping_ && call->through_log()) {
+  if (turns_.has_standby() && !stopping_ && call->through_log()) {
     return for_log_.push_back(call);
   }
-  if (kept_waiting_) spared_rounds_ = kSparedRounds;
+  if (kept_waiting_) turns_.Spare();
   call->Serve();
 }
 
@@ -395,56 +367,13 @@ void GrpcWorker::ServeForLog() {
   const auto serve = [&calls] {
     for (GrpcUnaryCall* const call : calls) call->Serve();
   };
-  if (spared_rounds_ == 0) return Carry(serve, /*several=*/calls.size() > 1);
-  --spared_rounds_;
-  serve();
-}
-
-void GrpcWorker::Carry(const std::function<void()>& serve, bool several) {
-  uint64_t turn = 0;
-  {
-    const MutexLock lock(&turn_mutex_);
-    turn = turn_;
-    carrying_ = true;
-    in_carried_call_ = true;
-    gathers_answers_ = several;
-    ++carried_;
-    if (!checking_) CheckLater(carried_);
-  }
+  if (!turns_.MayCarry()) return serve();
+  const bool several = calls.size() > 1;
   // The answers go first, then the events.
-  shared_->loops.Carry(serve, [this, several] {
+  const auto applied = [this, several] {
     if (several) FlushLeft();
-  });
-  const MutexLock lock(&turn_mutex_);
-  if (turn_ != turn) return;
-  carrying_ = false;
-  in_carried_call_ = false;
-  has_carried_ = true;
-  slow_rounds_ = 0;
-}
-
-void GrpcWorker::CheckLater(uint64_t carried) {
-  checking_ = true;
-  standby_->After(kCheckInterval, [this, carried] { CheckOnPoller(carried); });
-}
-
-void GrpcWorker::CheckOnPoller(uint64_t carried) {
-  uint64_t turn = 0;
-  {
-    const MutexLock lock(&turn_mutex_);
-    checking_ = false;
-    // As long as there are such calls this goes on, so that none has to wake
-    // us.
-    if (carried_ != carried) return CheckLater(carried_);
-    if (!carrying_) return;
-    carrying_ = false;
-    std::swap(poller_, standby_);
-    turn = ++turn_;
-  }
-  // Twice as many each time, if it happens again and again.
-  spared_rounds_ = std::exchange(slow_rounds_,
-                                 std::min(2 * slow_rounds_ + 1, kSparedRounds));
-  Poll(turn);
+  };
+  turns_.Carry([&] { shared_->loops.Carry(serve, applied); }, several);
 }
 
 }  // namespace strata

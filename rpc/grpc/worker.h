@@ -6,10 +6,10 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <latch>
 #include <map>
 #include <memory>
 #include <set>
-#include <thread>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -19,6 +19,7 @@
 #include "base/status.h"
 #include "rpc/grpc/call.h"
 #include "rpc/grpc/connection.h"
+#include "rpc/grpc/poller_turns.h"
 #include "rpc/grpc/shared.h"
 #include "rpc/grpc/unary_call.h"
 
@@ -31,11 +32,7 @@ namespace strata {
 // finds in a round make one batch, for which it runs the node's loops, sync and
 // all. What comes meanwhile is the next batch. That saves the wake-ups of other
 // threads, which take as long as the rest of a call.
-//
-// While it does so nobody polls, so a second thread stands by: if it does not
-// come back soon, the second is the poller from then on, and the first one
-// stands by. Where that happens again and again, or other calls were found to
-// wait for the log, the node's loop has its own thread for a while.
+// PollerTurns says who polls meanwhile.
 //
 // A wake-up of the poller is what a reply costs most. So when few calls are
 // being served, the replying thread sends; when many are, their replies come in
@@ -78,7 +75,7 @@ class GrpcWorker {
   void AskFlush(std::shared_ptr<GrpcConnection> connection);
   // Whether the caller is the poller, which will flush when it has done what it
   // is at.
-  bool InRound() const;
+  bool InRound() const { return turns_.InRound(); }
   // Whether the calling thread should itself send a message of a stream; or the
   // answer of a call.
   bool SendsNow();
@@ -140,17 +137,10 @@ class GrpcWorker {
   // Serves the round's calls for the log. The last of a round: another thread
   // may be the poller afterwards.
   void ServeForLog();
-  // Calls `serve`, and runs the node's loops for what it brings them.
-  void Carry(const std::function<void()>& serve, bool several);
-  // On the standby: becomes the poller if the carried call number `carried`
-  // still goes on.
-  void CheckOnPoller(uint64_t carried);
-  void CheckLater(uint64_t carried) REQUIRES(turn_mutex_);
 
   GrpcShared* const shared_;
   // Constant once it runs.
   Loop* clock_ = nullptr;
-  bool has_standby_ = false;
 
   int epoll_ = -1;
   int wake_ = -1;  // an eventfd
@@ -170,30 +160,14 @@ class GrpcWorker {
   std::set<std::pair<Time, const GrpcCall*>> deadlines_;  // of streams_
   Time next_tick_ = Time::max();                          // of idle connections
   std::vector<GrpcUnaryCall*> for_log_;                   // this round's
-  bool has_carried_ = false;                              // in the round before
-  bool kept_waiting_ = false;  // what this round reads came while it did
-  int spared_rounds_ = 0;      // whose calls will not be carried through
-  int slow_rounds_ = 0;        // so many, once the poller is replaced again
+  // What this round reads came while the poller carried calls.
+  bool kept_waiting_ = false;
   bool finish_streams_ = false;
   bool stopping_ = false;
   Time cut_off_ = Time::max();
 
-  Mutex turn_mutex_;
-  Loop* poller_ GUARDED_BY(turn_mutex_) = nullptr;
-  Loop* standby_ GUARDED_BY(turn_mutex_) = nullptr;
-  uint64_t carried_ GUARDED_BY(turn_mutex_) = 0;  // begun
-  // The poller runs the node's loop.
-  bool carrying_ GUARDED_BY(turn_mutex_) = false;
-  // CheckOnPoller is to be called.
-  bool checking_ GUARDED_BY(turn_mutex_) = false;
-  bool done_ GUARDED_BY(turn_mutex_) = false;
-  CondVar done_changed_;
-
-  std::atomic<uint64_t> turn_ = 0;       // how often the poller has changed
-  std::atomic<std::thread::id> thread_;  // the poller
-  std::atomic<bool> in_carried_call_ =
-      false;  // the poller carries a call through
-  std::atomic<bool> gathers_answers_ = false;  // of what it carries through
+  PollerTurns turns_;
+  std::latch done_{1};
   std::atomic<int> serving_ = 0;  // single calls whose answer is not yet sent
   std::atomic<Time> sent_now_ = Time();  // when a thread last sent by itself
 

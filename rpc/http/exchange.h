@@ -73,7 +73,6 @@ class HttpExchange : public HttpSink {
   void Queue(std::string bytes) REQUIRES(mutex_);
   void Wake() REQUIRES(mutex_);
 
-  // Null: only the connection writes to it.
   ByteStream* const stream_;
   const uint64_t write_buffer_bytes_;
   const std::function<void()> wake_;

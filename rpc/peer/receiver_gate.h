@@ -1,11 +1,10 @@
 #ifndef STRATA_RPC_PEER_RECEIVER_GATE_H_
 #define STRATA_RPC_PEER_RECEIVER_GATE_H_
 
-#include <mutex>
-#include <shared_mutex>
 #include <utility>
 #include <vector>
 
+#include "base/mutex.h"
 #include "server/replication/transport.h"
 
 namespace strata::peer {
@@ -15,30 +14,30 @@ namespace strata::peer {
 class ReceiverGate {
  public:
   void Open(Receiver* receiver) {
-    const std::lock_guard lock(mutex_);
+    const SharedMutex::Exclusive lock(&mutex_);
     receiver_ = receiver;
   }
   void Shut() {
-    const std::lock_guard lock(mutex_);
+    const SharedMutex::Exclusive lock(&mutex_);
     receiver_ = nullptr;
   }
 
   // `use(receiver)`, or `otherwise` if the gate is shut.
   template <typename Use, typename Result>
   Result With(Use use, Result otherwise) const {
-    const std::shared_lock lock(mutex_);
+    const SharedMutex::Shared lock(&mutex_);
     if (receiver_ == nullptr) return otherwise;
     return use(receiver_);
   }
   template <typename Use>
   void With(Use use) const {
-    const std::shared_lock lock(mutex_);
+    const SharedMutex::Shared lock(&mutex_);
     if (receiver_ != nullptr) use(receiver_);
   }
 
  private:
-  mutable std::shared_mutex mutex_;
-  Receiver* receiver_ = nullptr;  // guarded by mutex_
+  mutable SharedMutex mutex_;
+  Receiver* receiver_ GUARDED_BY(mutex_) = nullptr;
 };
 
 }  // namespace strata::peer

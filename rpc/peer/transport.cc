@@ -3,11 +3,10 @@
 #include <algorithm>
 #include <future>
 #include <map>
-#include <mutex>
-#include <shared_mutex>
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/mutex.h"
 #include "rpc/peer/peer.h"
 #include "rpc/peer/raft_routes.h"
 #include "rpc/peer/receiver_gate.h"
@@ -68,7 +67,7 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
   void Deliver(std::vector<raft::Message> messages) override;
 
   std::shared_ptr<Peer> MakePeer(MemberId member, std::vector<std::string> urls,
-                                 bool stranger);
+                                 bool stranger) REQUIRES(mutex_);
   // Of a stream, on its reader's thread.
   void DeliverAndRun(bool appends, std::vector<raft::Message> messages);
   void Tick();
@@ -84,13 +83,13 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
   const std::unique_ptr<Loop> disk_;
   RaftRoutes routes_;
 
-  mutable std::shared_mutex mutex_;
-  // guarded by mutex_:
-  std::optional<PeerIdentity> self_;
-  std::map<MemberId, std::vector<std::string>> unmade_;  // before Identify
-  Peers peers_;
-  size_t strangers_ = 0;
-  bool stopped_ = false;
+  mutable SharedMutex mutex_;
+  std::optional<PeerIdentity> self_ GUARDED_BY(mutex_);
+  // Before Identify.
+  std::map<MemberId, std::vector<std::string>> unmade_ GUARDED_BY(mutex_);
+  Peers peers_ GUARDED_BY(mutex_);
+  size_t strangers_ GUARDED_BY(mutex_) = 0;
+  bool stopped_ GUARDED_BY(mutex_) = false;
 };
 
 std::shared_ptr<Peer> HttpTransport::MakePeer(MemberId member,
@@ -129,7 +128,7 @@ std::shared_ptr<Peer> HttpTransport::MakePeer(MemberId member,
 }
 
 void HttpTransport::Identify(const PeerIdentity& self) {
-  const std::lock_guard lock(mutex_);
+  const SharedMutex::Exclusive lock(&mutex_);
   self_ = self;
   for (auto& [member, urls] : std::exchange(unmade_, {})) {
     if (member == self.member) continue;
@@ -138,18 +137,18 @@ void HttpTransport::Identify(const PeerIdentity& self) {
 }
 
 std::optional<PeerIdentity> HttpTransport::Self() const {
-  const std::shared_lock lock(mutex_);
+  const SharedMutex::Shared lock(&mutex_);
   return stopped_ ? std::nullopt : self_;
 }
 
 std::shared_ptr<Peer> HttpTransport::FindPeer(MemberId member) const {
-  const std::shared_lock lock(mutex_);
+  const SharedMutex::Shared lock(&mutex_);
   const auto found = peers_.find(member);
   return found == peers_.end() ? nullptr : found->second;
 }
 
 void HttpTransport::MeetStranger(const Sender& sender) {
-  const std::lock_guard lock(mutex_);
+  const SharedMutex::Exclusive lock(&mutex_);
   if (stopped_ || strangers_ >= kMaxStrangers ||
       sender.member == self_->member || peers_.contains(sender.member)) {
     return;
@@ -210,7 +209,7 @@ void HttpTransport::SendSnapshot(OutgoingSnapshot snapshot) {
 
 void HttpTransport::SetPeer(MemberId member, std::vector<std::string> urls) {
   std::shared_ptr<Peer> old;
-  const std::lock_guard lock(mutex_);
+  const SharedMutex::Exclusive lock(&mutex_);
   if (stopped_) return;
   if (!self_.has_value()) {
     unmade_[member] = std::move(urls);
@@ -227,7 +226,7 @@ void HttpTransport::SetPeer(MemberId member, std::vector<std::string> urls) {
 }
 
 void HttpTransport::RemovePeer(MemberId member) {
-  const std::lock_guard lock(mutex_);
+  const SharedMutex::Exclusive lock(&mutex_);
   unmade_.erase(member);
   const auto found = peers_.find(member);
   if (stopped_ || found == peers_.end()) return;
@@ -238,7 +237,7 @@ void HttpTransport::RemovePeer(MemberId member) {
 
 std::vector<PeerStats> HttpTransport::Stats() const {
   std::vector<PeerStats> stats;
-  const std::shared_lock lock(mutex_);
+  const SharedMutex::Shared lock(&mutex_);
   for (const auto& [member, peer] : peers_) {
     if (!peer->stranger()) stats.push_back(peer->stats());
   }
@@ -248,7 +247,7 @@ std::vector<PeerStats> HttpTransport::Stats() const {
 void HttpTransport::Tick() {
   Peers peers;
   {
-    const std::shared_lock lock(mutex_);
+    const SharedMutex::Shared lock(&mutex_);
     peers = peers_;
   }
   for (const auto& [member, peer] : peers) peer->Tick();
@@ -258,7 +257,7 @@ void HttpTransport::Tick() {
 void HttpTransport::Stop() {
   Peers peers;
   {
-    const std::lock_guard lock(mutex_);
+    const SharedMutex::Exclusive lock(&mutex_);
     if (std::exchange(stopped_, true)) return;
     peers = std::exchange(peers_, {});
   }

@@ -80,7 +80,7 @@ class RaftShell {
   // Writes what the log still has to write. Blocks; not on one of the loops.
   void StopLog();
 
-  // As it was after the last Pump. Any thread.
+  // As it was after the last HandleOutputs. Any thread.
   ReplicatorStatus status() const;
 
  private:

@@ -1,0 +1,87 @@
+#ifndef STRATA_RPC_GRPC_POLLER_TURNS_H_
+#define STRATA_RPC_GRPC_POLLER_TURNS_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <thread>
+
+#include "base/loop.h"
+#include "base/mutex.h"
+
+namespace strata {
+
+// Which of a worker's two threads is its poller.
+//
+// Nobody polls while the poller carries calls through the log, so a second
+// thread stands by. If the poller does not come back soon, the second takes the
+// next turn, and the first one stands by. Where that happens again and again,
+// the poller is spared the carrying for a while.
+class PollerTurns {
+ public:
+  // Polls for as long as IsCurrent(turn).
+  using Poll = std::function<void(uint64_t turn)>;
+
+  // Once, first. `standby` may be null. Both loops end before this does.
+  void Start(Loop* poller, Loop* standby, Poll poll);
+
+  // --- Any thread ---
+
+  bool has_standby() const { return has_standby_; }
+  bool IsCurrent(uint64_t turn) const {
+    return turn_.load(std::memory_order_relaxed) == turn;
+  }
+  bool OnPoller() const {
+    return thread_.load(std::memory_order_relaxed) ==
+           std::this_thread::get_id();
+  }
+  // Whether the caller is the poller, and not in Carry. BeginTurn sets the
+  // thread before it clears the flag, so a poller that was just replaced sees
+  // one of the two.
+  bool InRound() const { return !in_carry_.load() && OnPoller(); }
+  // Whether the poller is in Carry; and whether its last was of several calls.
+  bool carrying() const { return in_carry_.load(std::memory_order_relaxed); }
+  bool several() const { return several_.load(std::memory_order_relaxed); }
+
+  // --- The poller ---
+
+  // Asked once in a round that has calls for the log.
+  bool MayCarry();
+  // A call has waited for a log that it does not need.
+  void Spare();
+  // Runs `work`, which may wait for the disk. Afterwards the caller's turn may
+  // be over, and it must touch nothing of the poller's. REQUIRES: has_standby()
+  void Carry(const std::function<void()>& work, bool several);
+  // Whether the poller has come back from a Carry since this was last asked.
+  bool TakeCameBack();
+
+ private:
+  void BeginTurn(uint64_t turn);
+  // On the standby: takes over if Carry number `carried` still goes on.
+  void CheckOnPoller(uint64_t carried);
+  void CheckLater(uint64_t carried) REQUIRES(mutex_);
+
+  // Constant once started.
+  Poll poll_;
+  bool has_standby_ = false;
+
+  // The poller's.
+  bool came_back_ = false;
+  int spared_rounds_ = 0;  // whose calls will not be carried through
+  int slow_rounds_ = 0;    // so many, once the poller is replaced again
+
+  Mutex mutex_;
+  Loop* poller_ GUARDED_BY(mutex_) = nullptr;
+  Loop* standby_ GUARDED_BY(mutex_) = nullptr;
+  uint64_t carried_ GUARDED_BY(mutex_) = 0;   // begun
+  bool checking_ GUARDED_BY(mutex_) = false;  // CheckOnPoller is to be called
+
+  std::atomic<uint64_t> turn_ = 0;
+  std::atomic<std::thread::id> thread_;  // the poller
+  std::atomic<bool> in_carry_ = false;
+  std::atomic<bool> several_ = false;
+};
+
+}  // namespace strata
+
+#endif  // STRATA_RPC_GRPC_POLLER_TURNS_H_

@@ -1,0 +1,47 @@
+#include "rpc/grpc/poller_turns.h"
+
+#include <gtest/gtest.h>
+
+#include <future>
+#include <vector>
+
+#include "base/testing/sim_loop.h"
+
+namespace strata {
+namespace {
+
+TEST(PollerTurnsTest, APollerThatComesBackKeepsItsTurn) {
+  PollerTurns turns;
+  SimWorld world;
+  const auto first = world.NewLoop("first");
+  const auto second = world.NewLoop("second");
+  std::vector<uint64_t> polled;
+  turns.Start(first.get(), second.get(), [&](uint64_t turn) {
+    polled.push_back(turn);
+    turns.Carry([&] { EXPECT_FALSE(turns.InRound()); }, /*several=*/false);
+    EXPECT_TRUE(turns.InRound());
+  });
+  world.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(polled, std::vector<uint64_t>{0});
+  EXPECT_TRUE(turns.TakeCameBack());
+  EXPECT_TRUE(turns.MayCarry());
+  turns.Spare();
+  EXPECT_FALSE(turns.MayCarry());
+}
+
+TEST(PollerTurnsTest, TheStandbyTakesOverFromOneThatWaitsForTheDisk) {
+  PollerTurns turns;
+  std::promise<void> taken_over;
+  const auto second = NewThreadedLoop("second");
+  const auto first = NewThreadedLoop("first");  // joined before the second
+  turns.Start(first.get(), second.get(), [&](uint64_t turn) {
+    EXPECT_TRUE(turns.InRound());
+    if (turn == 1) return taken_over.set_value();
+    turns.Carry([&] { taken_over.get_future().wait(); }, /*several=*/false);
+    EXPECT_FALSE(turns.IsCurrent(turn));
+    EXPECT_FALSE(turns.InRound());
+  });
+}
+
+}  // namespace
+}  // namespace strata
