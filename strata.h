@@ -37,6 +37,8 @@
 //
 // docs/examples/embedded.cc is a whole program; watch.cc, lease.cc, snapshot.cc
 // and shrink.cc beside it show the rest.
+// Programs rely on the default arguments of these interfaces.
+// NOLINTBEGIN(google-default-arguments)
 namespace strata {
 
 struct DbOptions {
@@ -229,5 +231,6 @@ class Db {
 };
 
 }  // namespace strata
+// NOLINTEND(google-default-arguments)
 
 #endif  // STRATA_STRATA_H_

@@ -20,6 +20,8 @@
 //
 // Its header and its code know no gRPC and no protobuf, so it can be linked
 // beside any version of either. docs/examples/client.cc is a whole program.
+// Programs rely on the default arguments of these interfaces.
+// NOLINTBEGIN(google-default-arguments)
 namespace strata {
 
 // On what terms calls are made.
@@ -115,5 +117,6 @@ class Client : public Db {
 };
 
 }  // namespace strata
+// NOLINTEND(google-default-arguments)
 
 #endif  // STRATA_STRATA_CLIENT_H_

@@ -1,127 +1,56 @@
-// A bare gRPC server that sends back what it gets: the floor under every figure
-// of a server on this machine. Two ways of writing one: with completion queues
-// (--api=cq, --threads of them) and with callbacks (--api=callback).
+// Sends back what it gets, by the server's own code for sockets, TLS, HTTP/2
+// and gRPC: the floor under every figure of a member on this machine.
+//
+//   echo_server HOST:PORT [DIRECTORY]
+//
+// With a directory it speaks TLS too, and keeps its certificate there.
 
-#include <grpcpp/grpcpp.h>
+#include <unistd.h>
 
-#include <CLI/CLI.hpp>
-#include <csignal>
-#include <iostream>
+#include <cstdio>
 #include <memory>
 #include <string>
-#include <thread>
-#include <vector>
 
-#include "bench/echo.grpc.pb.h"
+#include "base/check.h"
+#include "rpc/front.h"
 
+namespace strata {
 namespace {
 
-using strata::bench::Echo;
-using strata::bench::EchoMessage;
-
-class CallbackEcho : public Echo::CallbackService {
-  grpc::ServerUnaryReactor* Echo(grpc::CallbackServerContext* context,
-                                 const EchoMessage* request,
-                                 EchoMessage* response) override {
-    response->set_payload(request->payload());
-    grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-    reactor->Finish(grpc::Status::OK);
-    return reactor;
-  }
-};
-
-// One call after another on a completion queue; never freed.
-class QueuedCall {
- public:
-  QueuedCall(Echo::AsyncService* service, grpc::ServerCompletionQueue* queue)
-      : service_(service), queue_(queue) {
-    Await();
-  }
-
-  void Happened() {
-    if (answered_) {
-      Await();
-      return;
-    }
-    answered_ = true;
-    response_.set_payload(rpc_->request.payload());
-    rpc_->responder.Finish(response_, grpc::Status::OK, this);
-  }
-
- private:
-  struct Rpc {
-    grpc::ServerContext context;
-    EchoMessage request;
-    grpc::ServerAsyncResponseWriter<EchoMessage> responder{&context};
-  };
-
-  void Await() {
-    answered_ = false;
-    rpc_ = std::make_unique<Rpc>();
-    service_->RequestEcho(&rpc_->context, &rpc_->request, &rpc_->responder,
-                          queue_, queue_, this);
-  }
-
-  Echo::AsyncService* const service_;
-  grpc::ServerCompletionQueue* const queue_;
-  bool answered_ = false;
-  std::unique_ptr<Rpc> rpc_;
-  EchoMessage response_;
-};
-
-void ServeQueue(Echo::AsyncService* service,
-                grpc::ServerCompletionQueue* queue) {
-  constexpr int kCalls = 1024;
-  std::vector<std::unique_ptr<QueuedCall>> calls;
-  for (int i = 0; i < kCalls; ++i) {
-    calls.push_back(std::make_unique<QueuedCall>(service, queue));
-  }
-  void* tag = nullptr;
-  bool ok = false;
-  while (queue->Next(&tag, &ok)) {
-    if (ok) static_cast<QueuedCall*>(tag)->Happened();
-  }
+void Echo(const Credentials&, std::string_view request,
+          google::protobuf::Arena*, const Reply& reply) {
+  reply(std::string(request));
 }
 
-// Both end by a signal, which ends the process.
-void ServeCallbacks(grpc::ServerBuilder* builder) {
-  CallbackEcho service;
-  builder->RegisterService(&service);
-  builder->BuildAndStart()->Wait();
+std::unique_ptr<TlsContext> SelfSigned(const char* directory, int64_t now) {
+  TlsOptions options;
+  CHECK_OK(UseSelfSigned(Env::Posix(), directory, {"localhost"}, /*years=*/1,
+                         now, Logger::Null(), &options));
+  return TlsContext::Make(options, Env::Posix(), Logger::Null()).value();
 }
 
-void ServeQueues(grpc::ServerBuilder* builder, int threads) {
-  Echo::AsyncService service;
-  builder->RegisterService(&service);
-  std::vector<std::unique_ptr<grpc::ServerCompletionQueue>> queues;
-  for (int i = 0; i < threads; ++i) {
-    queues.push_back(builder->AddCompletionQueue());
-  }
-  const std::unique_ptr<grpc::Server> server = builder->BuildAndStart();
-  std::vector<std::thread> workers;
-  for (const auto& queue : queues) {
-    workers.emplace_back(ServeQueue, &service, queue.get());
-  }
-  for (std::thread& worker : workers) worker.join();
+// Until a signal ends the process.
+void ServeEcho(const char* address, const char* directory) {
+  IoThread thread("front");
+  const auto tls =
+      directory == nullptr ? nullptr : SelfSigned(directory, thread.WallNow());
+  const auto grpc = GrpcServer::Start(
+      {}, {{.path = "/strata.bench.Echo/Echo", .call = Echo}});
+  CHECK_OK(grpc);
+  const auto front = Front::Start(
+      &thread, {},
+      {{.address = address, .grpc = grpc->get(), .tls = tls.get()}});
+  CHECK_OK(front);
+  for (;;) pause();
 }
 
 }  // namespace
+}  // namespace strata
 
 int main(int argc, char** argv) {
-  CLI::App app("A gRPC server that echoes.");
-  std::string api = "cq", listen = "127.0.0.1:23690";
-  int threads = 1;
-  app.add_option("--api", api)->check(CLI::IsMember({"cq", "callback"}));
-  app.add_option("--threads", threads, "Completion queues, each with a thread");
-  app.add_option("--listen", listen);
-  CLI11_PARSE(app, argc, argv);
-
-  grpc::ServerBuilder builder;
-  builder.AddListeningPort(listen, grpc::InsecureServerCredentials());
-  if (api == "callback") {
-    ServeCallbacks(&builder);
-  } else {
-    ServeQueues(&builder, threads);
+  if (argc < 2 || argc > 3 || argv[1][0] == '-') {
+    std::fputs("usage: echo_server HOST:PORT [DIRECTORY, for TLS]\n", stderr);
+    return 2;
   }
-  return 0;
+  strata::ServeEcho(argv[1], argv[2]);
 }

@@ -21,7 +21,7 @@ namespace {
 constexpr int kKeys = 200000;
 constexpr int kValueBytes = 256;
 
-std::string RevisionKey(uint64_t revision) {
+std::string KeyOfRevision(uint64_t revision) {
   std::string key;
   AppendBig64(&key, revision);
   key += '_';
@@ -65,7 +65,7 @@ class Subject {
     const std::string value(kValueBytes, 'v');
     Batch batch;
     for (int i = 0; i < keys; ++i) {
-      batch.Put(Table::kKey, RevisionKey(++revision_), value);
+      batch.Put(Table::kKey, KeyOfRevision(++revision_), value);
       if (static_cast<int>(batch.changes().size()) < batch_keys) continue;
       CHECK_OK(backend_->Write(batch));
       batch.Clear();
@@ -130,7 +130,7 @@ void BM_Get(benchmark::State& state) {
   auto view = subject.NewView();
   Random random(1);
   for (auto _ : state) {
-    auto got = view->Get(Table::kKey, RevisionKey(random.Between(1, kKeys)));
+    auto got = view->Get(Table::kKey, KeyOfRevision(random.Between(1, kKeys)));
     benchmark::DoNotOptimize(got);
     CHECK(got.ok() && got->has_value());
   }
@@ -150,7 +150,7 @@ void BM_OpenAndGet(benchmark::State& state) {
     subject.Reopen();
     auto view = subject.NewView();
     for (int i = 1; i <= kKeys; i += step) {
-      auto got = view->Get(Table::kKey, RevisionKey(i));
+      auto got = view->Get(Table::kKey, KeyOfRevision(i));
       CHECK(got.ok() && got->has_value());
     }
   }
@@ -187,7 +187,7 @@ void BM_EraseAndPut(benchmark::State& state) {
   for (auto _ : state) {
     Batch batch;
     for (int i = 0; i < kStep; ++i) {
-      batch.Erase(Table::kKey, RevisionKey(first++));
+      batch.Erase(Table::kKey, KeyOfRevision(first++));
     }
     CHECK_OK(subject.backend()->Write(batch));
     subject.Append(kStep, kStep);

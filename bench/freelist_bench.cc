@@ -59,6 +59,7 @@ class Store {
     const std::string value(value_bytes, 'v');
     const std::string large(4 * kPageSize, 'v');
     std::vector<Change> list;
+    list.reserve(changes);
     for (int i = 0; i < changes; ++i) {
       list.push_back({.key = keys[i], .value = i % 10 == 9 ? large : value});
     }

@@ -22,7 +22,7 @@ constexpr int kKeys = 200000;
 constexpr int kBatchKeys = 1000;
 constexpr int kValueBytes = 256;
 
-std::string RevisionKey(uint64_t revision) {
+std::string KeyOfRevision(uint64_t revision) {
   std::string key;
   AppendBig64(&key, revision);
   key += '_';
@@ -57,7 +57,7 @@ class Subject {
     const std::string value(kValueBytes, 'v');
     Batch batch;
     for (int i = 1; i <= keys; ++i) {
-      batch.Put(Table::kKey, RevisionKey(++revision_), value);
+      batch.Put(Table::kKey, KeyOfRevision(++revision_), value);
       if (i % kBatchKeys == 0) Write(&batch);
     }
     Write(&batch);
@@ -66,7 +66,7 @@ class Subject {
   void EraseMost(int n) {
     Batch batch;
     for (uint64_t i = 1; i <= revision_; ++i) {
-      if (i % n != 0) batch.Erase(Table::kKey, RevisionKey(i));
+      if (i % n != 0) batch.Erase(Table::kKey, KeyOfRevision(i));
       if (batch.changes().size() == kBatchKeys) Write(&batch);
     }
     Write(&batch);
@@ -195,7 +195,7 @@ void BM_FillAtRandom(benchmark::State& state) {
   for (auto _ : state) {
     Batch batch;
     for (int i = 0; i < kBatchKeys; ++i) {
-      batch.Put(Table::kLease, RevisionKey(random.Next()), value);
+      batch.Put(Table::kLease, KeyOfRevision(random.Next()), value);
     }
     subject.Write(&batch);
     keys += kBatchKeys;
@@ -224,7 +224,7 @@ void BM_Shrink(benchmark::State& state) {
       auto progress = subject.backend()->ShrinkStep(1 << 20);
       CHECK_OK(progress);
       done = progress->done;
-      const double live = kKeys / n * (kValueBytes + 17.0);
+      const double live = kKeys * (kValueBytes + 17.0) / n;
       share = static_cast<double>(progress->file_bytes) / live;
       written = static_cast<double>(progress->written_bytes) / live;
     }

@@ -174,8 +174,8 @@ BENCHMARK(BM_RevisionReplaceable)->ArgName("replaceable")->Arg(0)->Arg(1);
 void BM_GetRandom(benchmark::State& state) {
   Bed* bed = Filled(static_cast<BackendKind>(state.range(0)), kMillion);
   Random random(3);
-  std::vector<std::string> keys;
-  for (int i = 0; i < 100000; ++i) keys.push_back(Key(random.Below(kMillion)));
+  std::vector<std::string> keys(100000);
+  for (std::string& key : keys) key = Key(random.Below(kMillion));
   size_t i = 0;
   for (auto _ : state) {
     auto result = bed->store->Range({.range = {keys[i], {}}});

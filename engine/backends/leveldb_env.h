@@ -40,8 +40,6 @@ Status FromLeveldb(const leveldb::Status& status);
 // After a change of the disk has failed every later one fails too.
 //
 // Thread-safe, but for ReserveLog, FlushLog and RunDue, which are the writer's.
-// It has more than 40 methods because leveldb::Env has 17, which one class has
-// to override.
 class LeveldbEnv : public leveldb::Env {
  public:
   LeveldbEnv(strata::Env* env, std::string directory,

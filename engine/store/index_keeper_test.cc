@@ -7,6 +7,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <csignal>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -17,6 +19,7 @@
 #include "engine/store/store_impl.h"
 #include "engine/testing/disk_bed.h"
 #include "engine/testing/store_testing.h"
+#include "tests/plants/planted.h"
 
 namespace strata {
 namespace {
@@ -128,8 +131,12 @@ bool NamesFile(Env* env) {
 void Live(Bed* bed, uint64_t seed) {
   Random random(seed);
   for (int round = 0; round < 50; ++round) {
-    bed->Change(&random, static_cast<int>(random.Below(20)));
-    bed->Work(milliseconds(random.Below(30)));
+    // Changes come between the steps in which a file is written, too.
+    for (uint64_t left = random.Below(20); left > 0; --left) {
+      bed->Change(&random, 1);
+      bed->Work(milliseconds(1));
+    }
+    bed->Work(milliseconds(random.Below(10)));
     if (random.OneIn(15)) bed->Compact(static_cast<int64_t>(random.Below(90)));
   }
 }
@@ -159,30 +166,51 @@ void ExpectSame(const FakeEnv& disk, uint64_t seed) {
   ASSERT_EQ(Rows(with.get()), Rows(without.get()));
 }
 
-TEST(IndexKeeperTest, AStartFromAFileIsAsOneWithout) {
+// Loses power at every `stride`th operation of the disk in a store's life.
+void ExpectSameAfterPowerLosses(uint64_t seed, uint64_t stride) {
   uint64_t points = 0;
   uint64_t named = 0;
-  for (uint64_t seed = 1; seed <= 3; ++seed) {
-    for (uint64_t point = 1;; point += 7, ++points) {
-      FakeEnv env({.file_bytes_max = 16 << 20});
-      env.PowerOffAt(point);
-      {
-        Bed bed(&env, true);
-        if (bed.open()) Live(&bed, seed);
-      }
-      if (!env.powered_off()) break;
-      SCOPED_TRACE("seed " + std::to_string(seed) + " point " +
-                   std::to_string(point));
-      const auto after = env.AfterPowerLoss(
-          point % 2 == 0 ? PowerLoss::Nothing() : PowerLoss::Random(point));
-      if (!after->Exists("db")) continue;
-      ExpectSame(*after, seed);
-      if (HasFatalFailure()) return;
-      if (NamesFile(after.get())) ++named;
+  for (uint64_t point = 1;; point += stride, ++points) {
+    FakeEnv env({.file_bytes_max = 16 << 20});
+    env.PowerOffAt(point);
+    {
+      Bed bed(&env, true);
+      if (bed.open()) Live(&bed, seed);
     }
+    if (!env.powered_off()) break;
+    SCOPED_TRACE("seed " + std::to_string(seed) + " point " +
+                 std::to_string(point));
+    const auto after = env.AfterPowerLoss(
+        point % 2 == 0 ? PowerLoss::Nothing() : PowerLoss::Random(point));
+    if (!after->Exists("db")) continue;
+    ASSERT_NO_FATAL_FAILURE(ExpectSame(*after, seed));
+    if (NamesFile(after.get())) ++named;
   }
-  EXPECT_GT(points, 100u);
+  EXPECT_GT(points * stride, 250u);
   EXPECT_GT(named, points / 3) << "too few starts had a file";
+}
+
+TEST(IndexKeeperTest, AStartFromAFileIsAsOneWithout) {
+  ExpectSameAfterPowerLosses(/*seed=*/1, /*stride=*/1);
+  for (const uint64_t seed : {2, 3}) ExpectSameAfterPowerLosses(seed, 7);
+}
+
+// By a comparison or by a CHECK of the store, so in a process of its own.
+void ExpectFound(const char* name, const std::function<void()>& test) {
+  const planted::Scope mistake(name);
+  const auto run = [&] {
+    test();
+    CHECK(!::testing::Test::HasFatalFailure());
+  };
+  EXPECT_EXIT(run(), ::testing::KilledBySignal(SIGABRT), "") << name;
+}
+
+TEST(IndexKeeperTest, PlantedMistakesAreFound) {
+  for (const char* name : {"index/record_early", "index/forget_leases",
+                           "index/redo_too_few", "index/redo_twice"}) {
+    ExpectFound(name,
+                [] { ExpectSameAfterPowerLosses(/*seed=*/1, /*stride=*/3); });
+  }
 }
 
 class IndexFilesTest : public ::testing::Test {
@@ -234,6 +262,7 @@ TEST_F(IndexFilesTest, AFileBehindAnothersCompactionIsOfNoUse) {
     bed.Work(seconds(10));
   }
   ExpectSameAsWithout();
+  ExpectFound("index/trust_old_file", [this] { ExpectSameAsWithout(); });
   const Bed bed(&env_, true);
   EXPECT_TRUE(Names().empty());
 }

@@ -53,7 +53,7 @@ std::shared_ptr<const View> ViewOf(Backend* backend) {
 }
 
 // 17 bytes, as revisions are.
-std::string RevisionKey(uint64_t major, uint64_t sub = 0) {
+std::string KeyOfRevision(uint64_t major, uint64_t sub = 0) {
   std::string key;
   AppendBig64(&key, major);
   key += '_';
@@ -168,17 +168,17 @@ TEST_P(BackendSuite, AViewStaysAsItWas) {
 TEST_P(BackendSuite, SeekFindsTheNextKey) {
   Batch batch;
   for (int i = 0; i < 2000; i += 2) {
-    batch.Put(Table::kKey, RevisionKey(i), std::string(100, 'v'));
+    batch.Put(Table::kKey, KeyOfRevision(i), std::string(100, 'v'));
   }
   ASSERT_TRUE(backend_->Write(batch).ok());
   auto view = ViewOf(backend_.get());
   auto it = view->NewIterator(Table::kKey);
   for (int i = 0; i < 1999; ++i) {
-    it->Seek(RevisionKey(i));
+    it->Seek(KeyOfRevision(i));
     ASSERT_TRUE(it->Valid()) << i;
-    EXPECT_EQ(it->key(), RevisionKey((i + 1) / 2 * 2));
+    EXPECT_EQ(it->key(), KeyOfRevision((i + 1) / 2 * 2));
   }
-  it->Seek(RevisionKey(1999));
+  it->Seek(KeyOfRevision(1999));
   EXPECT_FALSE(it->Valid());
 }
 
@@ -252,13 +252,13 @@ TEST_P(BackendSuite, ABadBatchChangesNothing) {
 TEST_P(BackendSuite, EverythingErasedAgain) {
   Batch batch;
   for (int i = 0; i < 3000; ++i) {
-    batch.Put(Table::kKey, RevisionKey(i), std::string(100, 'v'));
+    batch.Put(Table::kKey, KeyOfRevision(i), std::string(100, 'v'));
   }
   ASSERT_TRUE(backend_->Write(batch).ok());
   for (int from = 0; from < 3000; from += 500) {
     batch.Clear();
     for (int i = from; i < from + 500; ++i) {
-      batch.Erase(Table::kKey, RevisionKey(i));
+      batch.Erase(Table::kKey, KeyOfRevision(i));
     }
     ASSERT_TRUE(backend_->Write(batch).ok());
     EXPECT_EQ(Scan(*ViewOf(backend_.get()), Table::kKey).size(), 2500u - from);
@@ -270,8 +270,8 @@ TEST_P(BackendSuite, ReopenKeepsWhatWasSynced) {
   Batch batch;
   Pairs expected;
   for (int i = 0; i < 500; ++i) {
-    batch.Put(Table::kKey, RevisionKey(i), std::to_string(i));
-    expected.emplace_back(RevisionKey(i), std::to_string(i));
+    batch.Put(Table::kKey, KeyOfRevision(i), std::to_string(i));
+    expected.emplace_back(KeyOfRevision(i), std::to_string(i));
   }
   batch.Put(Table::kMeta, "consistent_index", "7");
   ASSERT_TRUE(backend_->Write(batch).ok());
@@ -288,14 +288,14 @@ TEST_P(BackendSuite, SizesFollowTheContent) {
   BackendSizes before = backend_->Sizes();
   Batch batch;
   for (int i = 0; i < 1000; ++i) {
-    batch.Put(Table::kKey, RevisionKey(i), std::string(1000, 'v'));
+    batch.Put(Table::kKey, KeyOfRevision(i), std::string(1000, 'v'));
   }
   ASSERT_TRUE(backend_->Write(batch).ok());
   BackendSizes full = backend_->Sizes();
   EXPECT_GE(full.in_use_bytes, before.in_use_bytes + 1000 * 1000);
   EXPECT_GE(full.file_bytes, full.in_use_bytes);
   batch.Clear();
-  for (int i = 0; i < 1000; ++i) batch.Erase(Table::kKey, RevisionKey(i));
+  for (int i = 0; i < 1000; ++i) batch.Erase(Table::kKey, KeyOfRevision(i));
   ASSERT_TRUE(backend_->Write(batch).ok());
   for (int i = 0; i < 4; ++i) {
     batch.Clear();
@@ -309,15 +309,15 @@ TEST_P(BackendSuite, SnapshotIsADatabase) {
   Batch batch;
   Model model;
   for (int i = 0; i < 3000; ++i) {
-    batch.Put(Table::kKey, RevisionKey(i), std::string(i, 'v'));
-    RowsOf(&model, Table::kKey)[RevisionKey(i)] = std::string(i, 'v');
+    batch.Put(Table::kKey, KeyOfRevision(i), std::string(i, 'v'));
+    RowsOf(&model, Table::kKey)[KeyOfRevision(i)] = std::string(i, 'v');
   }
   batch.Put(Table::kMeta, "consistent_index", "7");
   RowsOf(&model, Table::kMeta)["consistent_index"] = "7";
   ASSERT_TRUE(backend_->Write(batch).ok());
   auto view = ViewOf(backend_.get());
   batch.Clear();
-  for (int i = 0; i < 2000; ++i) batch.Erase(Table::kKey, RevisionKey(i));
+  for (int i = 0; i < 2000; ++i) batch.Erase(Table::kKey, KeyOfRevision(i));
   ASSERT_TRUE(backend_->Write(batch).ok());
 
   std::string copy;
@@ -360,9 +360,9 @@ class RandomRun {
     uint64_t changes = random_.Below(shape == 0 ? 600 : 30);
     for (uint64_t i = 0; i < changes; ++i) {
       if (shape < 4) {
-        Put(&batch, Table::kKey, RevisionKey(++revision_));
+        Put(&batch, Table::kKey, KeyOfRevision(++revision_));
       } else if (shape < 6) {
-        Erase(&batch, Table::kKey, RevisionKey(random_.Below(revision_ + 1)));
+        Erase(&batch, Table::kKey, KeyOfRevision(random_.Below(revision_ + 1)));
       } else if (shape == 6) {
         EraseFirst(&batch);
       } else {

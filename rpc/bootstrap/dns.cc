@@ -3,6 +3,7 @@
 #include <ares.h>
 #include <arpa/inet.h>
 #include <arpa/nameser.h>
+#undef DELETE  // its macro, and a name in etcd's messages
 #include <poll.h>
 
 #include <algorithm>

@@ -31,7 +31,7 @@ std::optional<Duration> UnitOf(char letter) {
 }
 
 // "3S"; what would be longer than a Duration can tell is as long as that.
-std::optional<Duration> ParseTimeout(std::string_view text) {
+std::optional<Duration> ParseTimeoutHeader(std::string_view text) {
   const std::optional<Duration> unit =
       text.empty() ? std::nullopt : UnitOf(text.back());
   if (!unit) return std::nullopt;
@@ -51,7 +51,7 @@ StatusOr<CallTerms> ReadCallTerms(const HttpRequest& request) {
   CallTerms terms;
   if (const std::string* const text = request.Find("Grpc-Timeout");
       text != nullptr && !text->empty()) {
-    terms.timeout = ParseTimeout(*text);
+    terms.timeout = ParseTimeoutHeader(*text);
     if (!terms.timeout) {
       return InvalidArgumentError("invalid grpc-timeout: " + *text);
     }

@@ -116,7 +116,7 @@ class FakeLeaderClient final : public LeaderClient {
 };
 
 // Knows whose connections work, and carries nothing.
-class FakeTransport final : public Transport {
+class FakePeers final : public Transport {
  public:
   void Start(Receiver*) override {}
   void Stop() override {}
@@ -181,7 +181,7 @@ class FakeMember {
   SimWorld sim;
   std::unique_ptr<SimLoop> loop = sim.NewLoop("member");
   std::unique_ptr<SimLoop> flusher = sim.NewLoop("flusher");
-  FakeTransport transport;
+  FakePeers transport;
   FakeLeaderClient client;
   Status fatal;
   std::unique_ptr<Store> store;

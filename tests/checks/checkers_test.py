@@ -5,6 +5,7 @@ import tempfile
 import unittest
 
 import ban_check
+import class_check
 import console
 import docs_check
 import format_check
@@ -12,6 +13,7 @@ import layering_check
 import length_check
 import python_check
 import source
+import tidy_check
 import tree
 
 
@@ -76,6 +78,31 @@ class Format(Planted):
 def function_of(lines, name="Long"):
     """A function of so many lines."""
     return f"int {name}() {{\n" + "  Step();\n" * (lines - 2) + "}\n"
+
+
+class Classes(Planted):
+
+    def plant_class(self, methods: int, fields: int) -> None:
+        self.plant("base/a.h", "class Big final : public Base {\n public:\n" + "  int Get() const { return 1; }\n" * methods
+                   + "  std::function<void()> done_ GUARDED_BY(mutex_) = {};\n" * fields + "};\n")
+
+    def test_too_many_methods_or_fields(self) -> None:
+        for methods, fields in ((41, 25), (40, 26)):
+            self.plant_class(methods, fields)
+            self.assert_found(class_check.problems(self.top, {}), f"Big has {methods} methods and {fields} fields")
+            self.assertEqual(class_check.problems(self.top, {"Big": "why"}), [])
+
+    def test_a_reason_that_is_not_needed(self) -> None:
+        self.plant_class(40, 25)
+        self.assert_found(class_check.problems(self.top, {"Big": "why"}), "take its reason out")
+
+
+class Tidy(Planted):
+
+    def test_a_file_that_is_not_read(self) -> None:
+        self.plant("base/a.cc", "")
+        self.plant("base/a_test.cc", "")
+        self.assert_found(tidy_check.problems(self.top, ["base/a.cc"]), "base/a_test.cc")
 
 
 class Length(Planted):

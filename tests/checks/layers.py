@@ -50,7 +50,7 @@ FORWARDS = ["engine/backend_dir.h", "engine/store.h", "engine/watch_hub.h"]
 # Of files beside tests, in a folder of FOLDERS: more are two jobs.
 FILES_MAX = 30
 # Mains and tests may see all.
-SEE_ALL = ("cmd", "bench", "tests", "docs")
+SEE_ALL = ("cmd", "bench", "tests", "docs", "tools")
 
 # Libraries of others that only some folders may know.
 LIBRARIES = {

@@ -14,14 +14,12 @@
 namespace strata::testing {
 namespace {
 
-using etcdserverpb::WatchRequest;
-using etcdserverpb::WatchResponse;
 using google::protobuf::TextFormat;
 
 constexpr auto kPatience = std::chrono::seconds(20);
 constexpr auto kQuiet = std::chrono::milliseconds(300);
 
-size_t Count(const WatchResponse& response) {
+size_t Count(const etcdserverpb::WatchResponse& response) {
   return std::max(1, response.events_size());
 }
 
@@ -38,7 +36,7 @@ class WatchCalls::Stream {
   }
 
   bool Send(const std::string& text) {
-    WatchRequest request;
+    etcdserverpb::WatchRequest request;
     if (!TextFormat::ParseFromString(text, &request)) return false;
     stream_->Write(request);
     return true;
@@ -68,7 +66,7 @@ class WatchCalls::Stream {
 
  private:
   void Read() {
-    WatchResponse response;
+    etcdserverpb::WatchResponse response;
     while (stream_->Read(&response)) {
       const std::lock_guard lock(mutex_);
       received_.push_back(response);
@@ -81,18 +79,20 @@ class WatchCalls::Stream {
 
   size_t Waiting() const {
     size_t count = 0;
-    for (const WatchResponse& response : received_) count += Count(response);
+    for (const etcdserverpb::WatchResponse& response : received_)
+      count += Count(response);
     return count;
   }
 
   // The order between watchers is the server's choice.
   std::string Take() {
     std::stable_sort(received_.begin(), received_.end(),
-                     [](const WatchResponse& a, const WatchResponse& b) {
+                     [](const etcdserverpb::WatchResponse& a,
+                        const etcdserverpb::WatchResponse& b) {
                        return a.watch_id() < b.watch_id();
                      });
     std::string out;
-    for (const WatchResponse& response : received_) {
+    for (const etcdserverpb::WatchResponse& response : received_) {
       std::string text;
       TextFormat::PrintToString(response, &text);
       out += "response\n" + text;
@@ -102,12 +102,13 @@ class WatchCalls::Stream {
   }
 
   grpc::ClientContext context_;
-  const std::unique_ptr<grpc::ClientReaderWriter<WatchRequest, WatchResponse>>
+  const std::unique_ptr<grpc::ClientReaderWriter<etcdserverpb::WatchRequest,
+                                                 etcdserverpb::WatchResponse>>
       stream_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::vector<WatchResponse> received_;  // guarded by mutex_
-  bool ended_ = false;                   // guarded by mutex_
+  std::vector<etcdserverpb::WatchResponse> received_;  // guarded by mutex_
+  bool ended_ = false;                                 // guarded by mutex_
   std::thread reader_;
 };
 

@@ -354,6 +354,20 @@ class TlsTest(unittest.TestCase):
         shutil.copy(renewed.key, live.key)
         self.assertNotEqual(handshake(subject.client_port, self.ca)[2], before)
 
+    def test_no_session_goes_around_the_check_of_a_certificate(self) -> None:
+        subject = self.start(STRATAD, flags_of(self.server, self.ca), as_client(self.ca, self.client))
+        for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+            context = ssl.create_default_context(cafile=self.ca.cert)
+            context.load_cert_chain(*self.client)
+            context.maximum_version, session = version, None
+            for _ in range(2):
+                with context.wrap_socket(socket.create_connection(("127.0.0.1", subject.client_port), WAIT_S),
+                                         server_hostname="localhost", session=session) as secure:
+                    secure.sendall(b"GET /version HTTP/1.0\r\n\r\n")
+                    self.assertIn(b"200 OK", secure.recv(4096))
+                    self.assertFalse(secure.session_reused)
+                    session = secure.session
+
     def test_many_bytes(self):
         """More than any buffer on the way, both ways at once."""
         subject = self.start(STRATAD, flags_of(self.server), as_client(self.ca))

@@ -36,7 +36,7 @@ class Scope {
 bool Is(std::string_view name);
 // and which there are.
 struct Linked {
-  explicit Linked(std::initializer_list<Mistake> mistakes);
+  Linked(std::initializer_list<Mistake> mistakes);
 };
 
 }  // namespace strata::planted

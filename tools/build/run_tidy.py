@@ -1,9 +1,9 @@
-"""Writes what clang-tidy finds in some C++ files: run_tidy.py REPORT SOURCE... -- FLAG...
+"""Writes what clang-tidy finds in some C++ files: run_tidy.py REPORT PLUGIN SOURCE... -- FLAG...
 
 Most of clang-tidy's time goes into headers. The files are therefore read together, as
 one that includes them all; those that can't stand beside the others (two may give the
-same name to their own) are read together in their turn, or, if that is most of them,
-alone. A finding is no failure here, so that one run reports all files.
+same name to their own) are read together in their turn. A finding is no failure here,
+so that one run reports all files.
 """
 import os
 import pathlib
@@ -12,14 +12,40 @@ import subprocess
 import sys
 import tempfile
 
+import unit
+
 # "In file included from all.cc:2:" or, in the same compiler's words, a line of all.cc itself.
 INCLUDED = re.compile(r"^In file included from (\S+?):(\d+):$")
 ERROR = re.compile(r"^\S+?:\d+:\d+: (fatal )?error: ")
+REFUSED = re.compile(r"^.*\[clang-diagnostic-error\]$", re.MULTILINE)
+FINDING = re.compile(r"^(?=\S+?:\d+:\d+: error: )", re.MULTILINE)
+# A needless copy in a test is no fault.
+HARMLESS = re.compile(r"(tests/\S+|\S+/testing/\S+|\S+_test\.cc):\d+:\d+: error: .*\[performance-")
+ENTRY = re.compile(r"\bint (main|LLVMFuzzerTestOneInput)\(")
+# Our namespace of this name must not hide googletest's from the files that follow it.
+FIRST = "namespace testing {} namespace strata::testing { using namespace ::testing; }  // NOLINT\n"
 
 
 def write_together(path: str, sources: list[str]) -> None:
+    """Includes copies that lie beside `path`, each as it would stand in a unit."""
+    for source in sources:
+        copy = pathlib.Path(path).parent / source
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        copy.write_text(unit.text_of(source), encoding="utf-8")
     lines = [f'#include "{source}"  // NOLINT\n' for source in sources]
-    pathlib.Path(path).write_text("".join(lines), encoding="utf-8")
+    pathlib.Path(path).write_text(FIRST + "".join(lines), encoding="utf-8")
+
+
+def without_clashes(sources: list[str]) -> list[str]:
+    """Those that define no name of one before them, which takes no compiler to find."""
+    taken: set[str] = set()
+    kept = []
+    for source in sources:
+        names = unit.own_names(source) | set(ENTRY.findall(unit.text_of(source).replace("BENCHMARK_MAIN", "int main")))
+        if not names & taken:
+            taken |= names
+            kept.append(source)
+    return kept
 
 
 def misfits(together: str, sources: list[str], flags: list[str]) -> set[str]:
@@ -27,19 +53,20 @@ def misfits(together: str, sources: list[str], flags: list[str]) -> set[str]:
     write_together(together, sources)
     command = ["clang++", "-fsyntax-only", "-ferror-limit=0", "-w", *flags, together]
     said = subprocess.run(command, capture_output=True, text=True, check=False).stderr
-    refused, at = set(), 0
+    refused, at = set(), 1
     for line in said.splitlines():
         included = INCLUDED.match(line)
         if included and included[1] == together:
             at = int(included[2])
         elif ERROR.match(line):
-            refused.add(sources[at - 1])
+            refused.add(sources[at - 2])
     return refused
 
 
-def findings(path: str, flags: list[str]) -> str:
+def findings(path: str, plugin: str, flags: list[str]) -> str:
     """What clang-tidy says of one file and those that it includes."""
-    done = subprocess.run(["clang-tidy", "--quiet", path, "--", *flags], capture_output=True, text=True, check=False)
+    command = ["clang-tidy", "--quiet", f"--load={plugin}", path, "--", *flags]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode != 0 and not done.stdout:  # a failure that explains itself nowhere else
         return f"{path}: clang-tidy ended with {done.returncode}\n{done.stderr}"
     return done.stdout
@@ -52,29 +79,34 @@ def fit(together: str, sources: list[str], flags: list[str]) -> list[str]:
     return sources
 
 
-def read(sources: list[str], flags: list[str]) -> str:
+def read(sources: list[str], plugin: str, flags: list[str]) -> str:
     """The findings of all sources."""
     said = ""
     # Here, as clang-tidy looks for its configuration from the file upwards.
     with tempfile.TemporaryDirectory(dir=".") as scratch:
         together = os.path.join(scratch, "all.cc")
         while sources:
-            fitting = fit(together, sources, flags)
+            fitting = without_clashes(sources)
             write_together(together, fitting)
-            said += findings(together, flags)
-            if 2 * len(fitting) < len(sources):
-                return said + "".join(findings(source, flags) for source in sources if source not in fitting)
+            found = findings(together, plugin, flags)
+            if len(fitting) > 1 and (errors := REFUSED.findall(found)):
+                print("clang-tidy takes four times as long, as it must read these apart:", *errors, sep="\n")
+                fitting = fit(together, fitting, flags)
+                write_together(together, fitting)
+                found = findings(together, plugin, flags)
+            said += found.replace(os.path.basename(scratch) + "/", "")
             sources = [source for source in sources if source not in fitting]
     return said
 
 
 def main() -> None:
-    report, *rest = sys.argv[1:]
+    report, plugin, *rest = sys.argv[1:]
     split = rest.index("--")
-    said = read(rest[:split], rest[split + 1:])
+    said = read(rest[:split], plugin, rest[split + 1:])
     # The sandbox is gone when this is read: name files from the root of the tree.
     said = re.sub(r"^\./", "", said.replace(os.getcwd() + "/", ""), flags=re.MULTILINE)
-    pathlib.Path(report).write_text(said, encoding="utf-8")
+    kept = dict.fromkeys(finding for finding in FINDING.split(said) if not HARMLESS.match(finding))
+    pathlib.Path(report).write_text("".join(kept), encoding="utf-8")
 
 
 if __name__ == "__main__":

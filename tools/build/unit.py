@@ -13,20 +13,18 @@ import sys
 
 # These rely on clang-format, which indents no namespace and all that is inside a definition.
 UNNAMED = re.compile(r"^namespace \{$(.*?)^\}  // namespace$", re.MULTILINE | re.DOTALL)
+# A file with one unnamed namespace, and nothing after it that could use its names.
+ALL_UNNAMED = re.compile(r"(?:(?!\}  // namespace\n).*\n)*(?:\}  // namespace.*\n+)+")
 DEFINED = re.compile(
     r"""^(?:(?:class|struct|enum\ class|enum)\ (\w+)\ (?:\{|:|final)
           | (?!template|namespace|static_assert|using)[A-Za-z\[](?:[^=({<;\n]|<[^=;{]*?>)*?
             [\s*&](\w+)(?:\(|\ =|\[|\{|;))""", re.MULTILINE | re.VERBOSE)
 
 
-def is_test(source: str) -> bool:
-    return source.endswith("_test.cc")
-
-
 def text_of(source: str) -> str:
     """What stands for a file in a unit, line for line."""
     text = pathlib.Path(source).read_text(encoding="utf-8")
-    if not is_test(source):
+    if not source.endswith("_test.cc") or not ALL_UNNAMED.fullmatch(text):
         return text
     name = re.sub(r"\W", "_", source.removesuffix(".cc"))
     return UNNAMED.sub(lambda found: f"namespace {name} {{ namespace {{{found[1]}}} }}", text)

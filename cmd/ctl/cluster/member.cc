@@ -126,7 +126,7 @@ Outcome Promote(Context& context) {
   return context.output->MemberPromote(id, answer);
 }
 
-Outcome List(Context& context, const std::string& consistency) {
+Outcome ListMembers(Context& context, const std::string& consistency) {
   if (consistency != "l" && consistency != "s") {
     return {
         InvalidArgumentError("unknown consistency flag " + Quoted(consistency)),
@@ -179,7 +179,7 @@ void AddList(Command* member) {
       "learner. Example\n"
       "  member list -w table";
   list->run = [consistency](Context& context) {
-    return List(context, *consistency);
+    return ListMembers(context, *consistency);
   };
 }
 

@@ -79,7 +79,7 @@ Outcome TimeToLive(Context& context, bool keys) {
   return context.output->TimeToLive(*answer, keys);
 }
 
-Outcome List(Context& context) {
+Outcome ListLeases(Context& context) {
   const auto answer = Call<etcdserverpb::LeaseLeasesResponse>(
       context, "/etcdserverpb.Lease/LeaseLeases",
       etcdserverpb::LeaseLeasesRequest(), {.is_read = true});
@@ -139,7 +139,7 @@ void AddLease(Command* root) {
       lease->Add("timetolive <id>", "Says how long it has to live");
   time->flags.Add("keys", keys.get(), "And which keys it holds");
   time->run = [keys](Context& context) { return TimeToLive(context, *keys); };
-  lease->Add("list", "Lists all leases")->run = List;
+  lease->Add("list", "Lists all leases")->run = ListLeases;
   const auto once = std::make_shared<bool>(false);
   Command* const keep = lease->Add(
       "keep-alive <id>", "Renews a lease again and again, until interrupted");

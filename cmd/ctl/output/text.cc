@@ -54,7 +54,7 @@ uint32_t CodeOf(std::string_view text) {
 }
 
 template <typename... Arguments>
-std::string Format(const char* format, Arguments... arguments) {
+std::string Printed(const char* format, Arguments... arguments) {
   char text[64];
   std::snprintf(text, sizeof text, format, arguments...);
   return text;
@@ -84,7 +84,7 @@ std::string Quoted(std::string_view bytes) {
     const std::string_view character = bytes.substr(0, size);
     const uint32_t code = CodeOf(character);
     if (IsIn(kInvisible, code)) {
-      text += Format(code < 0x10000 ? "\\u%04" PRIx32 : "\\U%08" PRIx32, code);
+      text += Printed(code < 0x10000 ? "\\u%04" PRIx32 : "\\U%08" PRIx32, code);
     } else {
       text += character;
     }
@@ -100,11 +100,11 @@ std::string HexEscaped(std::string_view bytes) {
 }
 
 std::string LeaseText(int64_t lease) {
-  if (lease >= 0) return Format("%016" PRIx64, lease);
-  return Format("-%015" PRIx64, -static_cast<uint64_t>(lease));
+  if (lease >= 0) return Printed("%016" PRIx64, lease);
+  return Printed("-%015" PRIx64, -static_cast<uint64_t>(lease));
 }
 
-std::string PaddedId(uint64_t id) { return Format("%16" PRIx64, id); }
+std::string PaddedId(uint64_t id) { return Printed("%16" PRIx64, id); }
 
 size_t DisplayWidth(std::string_view text) {
   size_t width = 0;
@@ -125,8 +125,8 @@ std::string HumanBytes(uint64_t bytes) {
   const double unit = std::floor(std::log(size) / std::log(1000.0));
   const double value =
       std::floor(size / std::pow(1000.0, unit) * 10 + 0.5) / 10;
-  return Format(value < 10 ? "%.1f %s" : "%.0f %s", value,
-                kUnits[static_cast<size_t>(unit)]);
+  return Printed(value < 10 ? "%.1f %s" : "%.0f %s", value,
+                 kUnits[static_cast<size_t>(unit)]);
 }
 
 std::string DurationText(std::chrono::nanoseconds duration) {

@@ -7,7 +7,7 @@ namespace strata::ctl {
 namespace {
 
 // The one in use has a star.
-Outcome List(Context& context) {
+Outcome ListContexts(Context& context) {
   for (const NamedContext& named : context.contexts.contexts) {
     const bool current = named.name == context.contexts.current;
     *context.out << (current ? "* " : "  ") << named.name;
@@ -57,7 +57,7 @@ void AddContext(Command* root) {
       "another one\nfor one command.";
   Command* const list = family->Add("list", "Lists them");
   list->offline = true;
-  list->run = List;
+  list->run = ListContexts;
   Command* const use =
       family->Add("use [name]",
                   "Takes one for all commands from now on; without a name, "
