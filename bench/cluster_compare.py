@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Loads three members of stratad and three of Debian's etcd in turn, each on
-fresh directories, several rounds interleaved; prints the figures (the median of
+"""Loads three members of stratad and three of etcd in turn, plain and with TLS, each
+on fresh directories, several rounds interleaved; prints the figures (the median of
 the rounds) beside the targets.
 
   bazel build -c opt //cmd:stratad //bench:server_bench
@@ -31,7 +31,9 @@ sys.path[:0] = [str(TOP / "tests/harness")]
 import cluster
 import server
 from processor_time import cpu_seconds
+from tables import table
 
+ETCD = server.ETCD_3_5
 LOADS = [(1, 1), (64, 8), (512, 32)]  # calls outstanding, connections
 PUT_EVERY_S = 0.02
 
@@ -41,11 +43,14 @@ class Run:
 
     def __init__(self, args, some):
         self.args, self.some = args, some
+        self.tls = some.scheme == "https"
 
     def bench(self, member, op, outstanding, connections):
         command = [self.args.bench, f"--op={op}", f"--target={member.endpoint}", f"--outstanding={outstanding}",
                    f"--connections={connections}", f"--keys={self.args.keys}", "--warm-up-ms=0",
                    f"--duration-ms={int(self.args.seconds * 1000)}"]
+        if self.tls:
+            command[2:3] = [f"--target={member.tls_endpoint}", "--tls"]
         done = subprocess.run(command, capture_output=True, text=True)
         if done.returncode:
             raise SystemExit(f"{' '.join(command)}: {done.stderr}")
@@ -68,6 +73,9 @@ class Run:
         leader = self.some.leader()
         found = {}
         self.load("put", [leader], 64, 8)  # files and caches are there afterwards
+        if self.tls:
+            return {"put to the leader, 64, TLS": self.load("put", [leader], 64, 8),
+                    "get of all, 64, TLS": self.load("get", self.some.members, 64, 8)}
         for outstanding, connections in LOADS:
             found[f"put to the leader, {outstanding}"] = self.load("put", [leader], outstanding, connections)
             if outstanding > 1:
@@ -201,9 +209,44 @@ def targets(found):
         theirs = found["etcd"][what]
         median = lambda side, key: statistics.median(sample[key] for sample in side)
         if what.startswith("put"):
-            yield f"{what}: CPU us of all members, <= 0.5 of etcd's", median(samples, "cpu_us"), 0.5 * median(theirs, "cpu_us")
+            share = 0.25 if what.startswith("put to the leader, 64") else 0.5
+            yield (f"{what}: CPU us of all members, <= {share} of etcd's", median(samples, "cpu_us"),
+                   share * median(theirs, "cpu_us"))
         if what == "put to the leader, 1":
             yield f"{what}: p50 us, <= 0.6 of etcd's", median(samples, "p50_us"), 0.6 * median(theirs, "p50_us")
+
+
+def three(binary: str, tls: bool) -> cluster.Cluster:
+    """With TLS between the members, and on a second port for the load."""
+    some = cluster.Cluster([binary] * 3, flags=["--log-level=error"], scheme="https" if tls else "http")
+    for member in some.members if tls else []:
+        member.tls_endpoint = f"127.0.0.1:{server.free_port()}"
+        member.flags = [*member.flags, "--auto-tls", "--peer-auto-tls",
+                        f"--listen-client-urls=http://{member.endpoint},https://{member.tls_endpoint}"]
+    return some
+
+
+def measure(args: argparse.Namespace) -> dict:
+    """The results of all rounds, by server and by load."""
+    found = {"strata": {}, "etcd": {}}
+    for number in range(args.rounds):
+        for tls in (False, True):
+            for name, binary in (("strata", args.stratad), ("etcd", args.etcd)):
+                with three(binary, tls) as some:
+                    for what, result in Run(args, some).all().items():
+                        found[name].setdefault(what, []).append(result)
+        print(f"three members: round {number + 1} of {args.rounds} done", file=sys.stderr)
+    return found
+
+
+def report(found: dict) -> str:
+    figures = [[what] + [f"{statistics.median(sample[key] for sample in found[name][what]):,.0f}"
+                         for key in ("per_second", "p50_us", "p99_us", "cpu_us") for name in found]
+               for what in found["strata"]]
+    verdicts = [(what, f"{ours:.1f}", f"{allowed:.1f}", "PASS" if ours <= allowed else "MISS")
+                for what, ours, allowed in targets(found)]
+    header = ["", "calls/s", "etcd", "p50, us", "etcd", "p99, us", "etcd", "processor time, us", "etcd"]
+    return table(verdicts, ["target", "ours", "allowed", ""]) + "\n\n" + table(figures, header) + "\n"
 
 
 def main():
@@ -215,33 +258,23 @@ def main():
     parser.add_argument("--join", type=int, default=0, metavar="MB")
     parser.add_argument("--bench", default=str(TOP / "bazel-bin/bench/server_bench"))
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
+    parser.add_argument("--etcd", default=ETCD, help="or another build of stratad")
     args = parser.parse_args()
     if args.join:
         sys.exit(not joins(args))
-    binaries = {"strata": args.stratad, "etcd": server.ETCD}
-    found = {name: {} for name in binaries}
+    binaries = {"strata": args.stratad, "etcd": args.etcd}
+    found = measure(args)
     gaps = {name: [] for name in binaries}
-    for _ in range(args.rounds):
-        for name, binary in binaries.items():
-            with cluster.Cluster([binary] * 3, flags=["--log-level=error"]) as some:
-                for what, result in Run(args, some).all().items():
-                    found[name].setdefault(what, []).append(result)
     for name, binary in binaries.items():
         if args.deaths:
             with cluster.Cluster([binary] * 3, flags=["--log-level=error"]) as some:
                 gaps[name] = sorted(death(some) for _ in range(args.deaths))
-    for what in found["strata"]:
-        for name in binaries:
-            middle = {key: statistics.median(sample[key] for sample in found[name][what]) for key in found[name][what][0]}
-            print(f"{name:7} {what:25} " + "  ".join(f"{key} {value:10.1f}" for key, value in middle.items()))
+    print(report(found))
     for name, times in gaps.items():
         if times:
             print(f"{name:7} without puts after a leader's death: median {statistics.median(times):.2f} s, "
                   f"longest {times[-1]:.2f} s")
-    missed = 0
-    for what, ours, allowed in targets(found):
-        missed += ours > allowed
-        print(f"{'ok    ' if ours <= allowed else 'MISSED'} {what}: {ours:.1f} of {allowed:.1f}")
+    missed = sum(ours > allowed for _, ours, allowed in targets(found))
     if gaps["strata"]:
         ours, theirs = gaps["strata"], gaps["etcd"]
         for what, value, allowed in (("median", statistics.median(ours), 2), ("longest", ours[-1], min(4, theirs[-1]))):

@@ -91,7 +91,7 @@ class Load {
     if (!counting_) {
       if (now < begin_) return;
       counting_ = true;
-      begin_ = now;
+      result_.began = begin_ = now;
       return ReadCpu(&client_before_, &server_before_);
     }
     if (counted_) return;

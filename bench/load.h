@@ -44,6 +44,7 @@ struct LoadOptions {
 struct LoadResult {
   uint64_t calls = 0;   // answered within the time that counts
   uint64_t failed = 0;  // of all, if the load keeps going
+  std::chrono::steady_clock::time_point began;  // to count
   double seconds = 0;
   Histogram latency;
   // The slowest call that was answered in each stretch of time; 0: none was.

@@ -21,7 +21,7 @@ COLOURS = {
     "strata-leveldb": "#56b4e9", "strata-mem": "#8c8fa8",
     "strata": "#0072b2", "stratad": "#0072b2",
     "lmdb": "#d55e00", "leveldb": "#e69f00", "rocksdb": "#009e73",
-    "etcd": "#d55e00", "echo-cq": "#8c8fa8", "disk": "#5d4037",
+    "etcd": "#d55e00", "echo": "#8c8fa8", "disk": "#5d4037",
 }
 OTHER_COLOURS = ["#cc79a7", "#f0e442", "#7a5195", "#2f4b7c", "#a05195", "#665191"]
 

@@ -53,6 +53,7 @@ StatusOr<Json> LoadServer(const LoadOptions& options,
   json["client_cpu_us"] = Microseconds(result.client_cpu) / calls;
   if (options.keep_going) json["failed"] = result.failed;
   if (options.timeline.count() > 0) {
+    json["began_monotonic_us"] = Microseconds(result.began.time_since_epoch());
     Json& slowest = json["slowest_us"] = Json::array();
     for (const auto& took : result.slowest) {
       slowest.push_back(Microseconds(took));

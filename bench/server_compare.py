@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Loads stratad, Debian's etcd and a bare gRPC echo server in turn, each on a
-fresh directory, several rounds interleaved; prints the ratios and the targets,
-and writes .cache/bench/DATE-server.{md,json}. stratad is loaded by gRPC's own
-client too, to compare that with ours.
+"""Loads stratad, etcd and a bare echo over stratad's HTTP/2 in turn, plain and with
+TLS, each on a fresh directory, several rounds interleaved; then three members of each
+(cluster_compare.py). Prints the figures and the targets, and writes
+.cache/bench/DATE-server.{md,json}. stratad is loaded by gRPC's own client too, to
+compare that with ours.
 
   bazel build -c opt //cmd:stratad //bench:echo_server //bench:server_bench
   bench/server_compare.py            # --rounds 5 --seconds 3 for a steadier one
@@ -23,10 +24,16 @@ import sys
 import tempfile
 import time
 
+import cluster_compare
+from tables import table
+
 TOP = pathlib.Path(__file__).resolve().parents[1]
 SETTLE_SECONDS = 2  # after much was written, for the disk to become quiet
 LOADS = [(1, 1), (64, 8), (512, 32)]  # calls outstanding, connections
 OPS = ["put", "get-serializable", "get"]
+# The most of etcd's processor time that a call may take.
+OF_ETCD = [("put", 64, 0.12), ("put", 512, 0.5), ("get", 64, 0.15), ("get", 512, 0.5),
+           ("get-serializable", 64, 0.5), ("get-serializable", 512, 0.5)]
 BY_GRPC = "strata, loaded by gRPC's client"
 
 
@@ -89,19 +96,19 @@ class Comparison:
     def load(self, server, name, op, outstanding, connections, *flags):
         result = self.bench(*flags, f"--op={op}", f"--target={server.address}", f"--outstanding={outstanding}",
                             f"--connections={connections}", f"--keys={self.args.keys}",
-                            f"--duration-ms={int(self.args.seconds * 1000)}",
+                            f"--duration-ms={int(self.args.seconds * 1000)}", "--warm-up-ms=200",
                             f"--server-pid={server.process.pid}")
         self.samples.setdefault((name, op, outstanding), []).append(result)
 
     def directory(self):
         return tempfile.mkdtemp(prefix="strata-bench-", dir=self.args.scratch)
 
-    def echo(self, name, *flags):
-        address = f"127.0.0.1:{free_port()}"
-        command = [self.args.echo, f"--listen={address}", *flags]
-        with Process(command, address, self.directory()) as server:
+    def echo(self):
+        address, directory = f"127.0.0.1:{free_port()}", self.directory()
+        with Process([self.args.echo, address, directory], address, directory) as server:
             for outstanding, connections in LOADS:
-                self.load(server, name, "echo", outstanding, connections)
+                self.load(server, "echo", "echo", outstanding, connections)
+            self.load(server, "echo-tls", "echo", *LOADS[1], "--tls")
 
     def member(self, name, binary, *flags, ops=OPS, loads=LOADS, tls=False):
         address, directory = f"127.0.0.1:{free_port()}", self.directory()
@@ -114,7 +121,7 @@ class Comparison:
             for op in ops:
                 for outstanding, connections in loads:
                     self.load(server, name, op, outstanding, connections, *client)
-                    if name == "strata":
+                    if name == "strata" and outstanding == 64:
                         self.load(server, BY_GRPC, op, outstanding, connections, "--grpc")
 
     def disk(self):
@@ -126,8 +133,7 @@ class Comparison:
 
     def round(self):
         self.disk()
-        self.echo("echo-cq", "--api=cq")
-        self.echo("echo-callback", "--api=callback")
+        self.echo()
         self.member("strata", self.args.stratad, "--log-level=error")
         self.member("strata-idle-poll", self.args.stratad, "--log-level=error", "--idle-poll-time=500us",
                     ops=("put",), loads=LOADS[:1])
@@ -142,27 +148,20 @@ class Comparison:
         found = self.samples.get((name, op, outstanding))
         return statistics.median(sample[what] for sample in found) if found else None
 
-    def floor(self, outstanding, what):
-        """The better of the two echo servers."""
-        return min(self.median(api, "echo", outstanding, what) for api in ("echo-cq", "echo-callback"))
-
     def targets(self):
         """(what, ours, allowed) of each target."""
         cpu = "server_cpu_us"
         rows = []
-
-        def against_etcd(op, outstanding):
-            if self.args.etcd:
-                rows.append((f"{op} at {outstanding}: server CPU, us, <= 0.5 of etcd's",
+        if self.args.etcd:
+            for op, outstanding, share in OF_ETCD:
+                rows.append((f"{op} at {outstanding}: server CPU, us, <= {share} of etcd's",
                              self.median("strata", op, outstanding, cpu),
-                             0.5 * self.median("etcd", op, outstanding, cpu)))
-
-        against_etcd("put", 512)
+                             share * self.median("etcd", op, outstanding, cpu)))
         for op, factor in (("get-serializable", 1.4), ("get", 1.5)):
             for outstanding in (64, 512):
                 rows.append((f"{op} at {outstanding}: server CPU, us, <= {factor} of the echo's",
-                             self.median("strata", op, outstanding, cpu), factor * self.floor(outstanding, cpu)))
-                against_etcd(op, outstanding)
+                             self.median("strata", op, outstanding, cpu),
+                             factor * self.median("echo", "echo", outstanding, cpu)))
         for op in ("put", "get"):
             rows.append((f"{op} at 64: client CPU, us, <= a third of gRPC's",
                          self.median("strata", op, 64, "client_cpu_us"),
@@ -170,24 +169,11 @@ class Comparison:
         rows.append(("get at 64 over TLS: server CPU, us, <= 1.3 of a plain one's",
                      self.median("strata-tls", "get", 64, cpu), 1.3 * self.median("strata", "get", 64, cpu)))
         sync = self.median("disk", "fdatasync", 1, "p50_us")
-        allowed = self.floor(1, "p50_us") + 1.3 * sync
+        allowed = self.median("echo", "echo", 1, "p50_us") + 1.3 * sync
         for name, how in (("strata", ""), ("strata-idle-poll", " with --idle-poll-time=500us")):
             rows.append((f"put at 1{how}: p50, us, <= echo's + 1.3 of fdatasync's",
                          self.median(name, "put", 1, "p50_us"), allowed))
         return rows
-
-
-def table(rows, header):
-    """Aligned Markdown; the first column to the left, the others to the right."""
-    rows = [header] + [[str(cell) for cell in row] for row in rows]
-    widths = [max(len(row[i]) for row in rows) for i in range(len(header))]
-
-    def line(row):
-        cells = [row[0].ljust(widths[0])] + [cell.rjust(width) for cell, width in zip(row[1:], widths[1:])]
-        return "| " + " | ".join(cells) + " |"
-
-    rule = "|" + "|".join(["-" * (widths[0] + 2)] + ["-" * (width + 1) + ":" for width in widths[1:]]) + "|"
-    return "\n".join([line(rows[0]), rule] + [line(row) for row in rows[1:]])
 
 
 def figures(comparison):
@@ -228,7 +214,7 @@ def parse():
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
     parser.add_argument("--bench", default=str(TOP / "bazel-bin/bench/server_bench"))
     parser.add_argument("--echo", default=str(TOP / "bazel-bin/bench/echo_server"))
-    parser.add_argument("--etcd", default=shutil.which("etcd"), help="'' to leave it out")
+    parser.add_argument("--etcd", default=cluster_compare.ETCD, help="'' to leave it out")
     parser.add_argument("--scratch", default=None, help="directory on the disk to be measured; default: TMPDIR")
     parser.add_argument("--note", default="", help="what a reader of the results should know")
     parser.add_argument("--out", type=pathlib.Path, default=TOP / ".cache/bench")
@@ -247,11 +233,13 @@ def main():
         print(f"round {number + 1} of {args.rounds} done", file=sys.stderr)
     sync = comparison.median("disk", "fdatasync", 1, "p50_us")
     text = "\n".join(
-        ["# Strata, etcd and a bare gRPC echo server", "",
+        ["# Strata, etcd and a bare echo", "",
          f"{args.keys:,} keys of 8 bytes, values of 256; medians of {args.rounds} rounds of {args.seconds:g} s. "
          f"512 bytes and fdatasync: p50 {sync:.0f} us.", ""]
         + [f"- {name}: {value}" for name, value in about.items()]
         + ["", verdicts(comparison), "", figures(comparison), ""])
+    if args.etcd:
+        text += "\n## Three members\n\n" + cluster_compare.report(cluster_compare.measure(args))
     print(text)
     args.out.mkdir(parents=True, exist_ok=True)
     stem = args.out / (about["date"][:10] + "-server")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Watches stratad and Debian's etcd in turn, each on a fresh directory, several
+"""Watches stratad and etcd in turn, each on a fresh directory, several
 rounds; prints the figures (the median of the rounds) beside the targets.
 
   bazel build -c opt //cmd:stratad //bench:watch_bench
@@ -14,6 +14,8 @@ import subprocess
 import sys
 
 import server_compare as common
+from cluster_compare import ETCD
+from tables import table
 
 BENCH = common.TOP / "bazel-bin/bench/watch_bench"
 STRATAD = common.TOP / "bazel-bin/cmd/stratad"
@@ -46,7 +48,7 @@ def verdicts(found):
     """(what, ours, allowed, whether that is enough)."""
     for case, (ours, theirs) in found.items():
         rate = "events_per_cpu_second"
-        yield f"{case}: events per CPU second, >= 3 of etcd's", ours[rate], 3 * theirs[rate], ours[rate] >= 3 * theirs[rate]
+        yield f"{case}: events per CPU second, >= 5 of etcd's", ours[rate], 5 * theirs[rate], ours[rate] >= 5 * theirs[rate]
         memory = ours["anon_kib"], 0.4 * theirs["anon_kib"]
         yield f"{case}: memory, KiB, <= 0.4 of etcd's", *memory, memory[0] <= memory[1]
         if "alone_put_p99_us" in ours:
@@ -58,7 +60,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--scale", type=float, default=1)
-    parser.add_argument("--etcd", default="/usr/bin/etcd")
+    parser.add_argument("--etcd", default=ETCD)
     parser.add_argument("--stratad", default=str(STRATAD))
     parser.add_argument("--cases", nargs="*")
     parser.add_argument("--json", help="a file for all figures")
@@ -80,7 +82,7 @@ def main():
                        for name in ("strata", "etcd")]
     rows = [(what, f"{ours:,.0f}", f"{allowed:,.0f}", "PASS" if good else "MISS")
             for what, ours, allowed, good in verdicts(found)]
-    print(common.table(rows, ["target", "ours", "allowed", ""]))
+    print(table(rows, ["target", "ours", "allowed", ""]))
     if args.json:
         with open(args.json, "w", encoding="utf-8") as out:
             json.dump(samples, out, indent=1)

@@ -1,0 +1,15 @@
+"""Tables of figures, for a terminal and for docs/figures.md."""
+from collections.abc import Iterable, Sequence
+
+
+def table(rows: Iterable[Sequence[object]], header: list[str]) -> str:
+    """Aligned Markdown; the first column to the left, the others to the right."""
+    body = [[str(cell) for cell in row] for row in rows]
+    widths = [max(len(row[i]) for row in [header, *body]) for i in range(len(header))]
+
+    def line(row: list[str]) -> str:
+        cells = [row[0].ljust(widths[0])] + [cell.rjust(width) for cell, width in zip(row[1:], widths[1:])]
+        return "| " + " | ".join(cells) + " |"
+
+    rule = "|" + "|".join(["-" * (widths[0] + 2)] + ["-" * (width + 1) + ":" for width in widths[1:]]) + "|"
+    return "\n".join([line(header), rule, *map(line, body)])
