@@ -14,6 +14,8 @@ constexpr size_t kPackBytes = 64 << 10;
 constexpr size_t kAdoptLeaves = 16;
 constexpr Duration kPause = std::chrono::milliseconds(1);
 constexpr Duration kAdoptPause = std::chrono::microseconds(200);
+// No change is applied during a step, so its pause is so many times as long.
+constexpr int kAdoptRest = 4;
 // How often it looks again whether a compaction has ended.
 constexpr Duration kRetry = std::chrono::milliseconds(200);
 // A file is written after a hundredth of the keys has changed.
@@ -76,6 +78,8 @@ bool IndexKeeper::MayCompact(Revision at) {
 }
 
 void IndexKeeper::Step() {
+  // A timer that an earlier one has replaced would cut every pause short.
+  if (!posted_for_ || worker_->loop()->Now() < *posted_for_) return;
   posted_for_.reset();
   TakeStep();
 }
@@ -166,11 +170,13 @@ Status IndexKeeper::Record() {
 void IndexKeeper::Adopt() {
   std::vector<std::shared_ptr<const IndexFile>> released;
   bool end = false;
+  const Time began = worker_->loop()->Now();
   flusher_->BetweenEntries([&]() REQUIRES(kWork) {
     const WriterLock lock(&keyspace_->lock);
     end = keyspace_->index.AdoptStep(file_, kAdoptLeaves, &resume_, &released);
   });
-  if (!end) return PostStep(kAdoptPause);
+  const Duration took = worker_->loop()->Now() - began;
+  if (!end) return PostStep(std::max(kAdoptPause, kAdoptRest * took));
   released.clear();  // what is mapped cannot be freed in pieces
   RemoveAllBut(current_);
   file_ = nullptr;
