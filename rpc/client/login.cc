@@ -13,6 +13,8 @@ constexpr std::string_view kNotEnabled =
 constexpr std::string_view kNobody = "etcdserver: user name is empty";
 constexpr std::string_view kOldRevision =
     "etcdserver: revision of auth store is old";
+// The calls of Maintenance say it so, with the code Unknown.
+constexpr std::string_view kInvalidToken = "auth: invalid auth token";
 
 // Field 2 of AuthenticateResponse.
 std::string TokenIn(std::string_view answer) {
@@ -76,7 +78,8 @@ void Login::Drop(uint64_t number) {
 bool Login::MayHelp(const Status& refusal) const {
   return !user_.empty() &&
          (refusal.code() == Code::kUnauthenticated ||
-          refusal.message() == kNobody || refusal.message() == kOldRevision);
+          refusal.message() == kInvalidToken || refusal.message() == kNobody ||
+          refusal.message() == kOldRevision);
 }
 
 }  // namespace strata::client

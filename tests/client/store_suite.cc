@@ -305,6 +305,14 @@ TEST_F(StoreTest, ASnapshotIsAFileOfItsOwn) {
   EXPECT_GT(shrunk->file_bytes, 0U);
 }
 
+// secured_test gives tokens one second.
+TEST_F(StoreTest, MaintenanceGoesOnWhenTheTokenHasRunOut) {
+  if (std::getenv("STRATA_USER") == nullptr) GTEST_SKIP() << "no user";
+  MustPut("a", "1");
+  std::this_thread::sleep_for(std::chrono::milliseconds(2500));
+  EXPECT_EQ(db_->Shrink().status(), Status::Ok());
+}
+
 TEST_F(StoreTest, ThreadsShareIt) {
   constexpr int kThreads = 8;
   constexpr int kPuts = 50;
