@@ -220,7 +220,8 @@ class Side(threading.Thread):
 
     def __init__(self, binary, client, calls, level):
         super().__init__()
-        self.server = Server(binary, level=level)
+        # etcdctl gives a login two seconds, which bcrypt's usual cost may take on a busy machine.
+        self.server = Server(binary, level=level, flags=["--bcrypt-cost=4"])
         self.client, self.calls = client, calls
         self.transcripts, self.error = [], None
 
