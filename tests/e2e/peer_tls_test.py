@@ -33,7 +33,9 @@ def use(some):
 
 def joins_late(some, binary):
     """After so much load that it needs a snapshot, over TLS."""
-    some.members[0].start()
+    for member in some.members:
+        if not member.running():
+            member.start()
     for number in range(60):
         some.members[0].must("put", f"late{number}", "x" * 100)
     joined = some.add(binary)
