@@ -21,7 +21,7 @@ class StrataTest : public testing::Test {
     Open();
   }
   void Open() {
-    auto db = Db::Open(directory_);
+    auto db = Db::Open(directory_, options_);
     ASSERT_TRUE(db.ok()) << db.status();
     db_ = std::move(*db);
   }
@@ -37,6 +37,7 @@ class StrataTest : public testing::Test {
   }
 
   std::string directory_;
+  DbOptions options_;
   std::unique_ptr<Db> db_;
 };
 
@@ -238,6 +239,23 @@ TEST_F(StrataWatchTest, GoesOnAfterReopening) {
   const auto reader =
       Watch({.range = {.key = "a", .end = {}}, .start = Revision(3)});
   EXPECT_EQ(Next(reader.get()), "put a=2");
+}
+
+// LevelDB frees each block of a table as soon as an iterator has left it.
+TEST_F(StrataWatchTest, ReadsThePastFromTablesOfLevelDb) {
+  directory_ += "-leveldb";
+  options_.backend = BackendKind::kLevelDb;
+  Reopen();
+  std::string expected;
+  for (char letter = 'a'; letter <= 'z'; ++letter) {
+    const std::string value(1000, letter);
+    ASSERT_TRUE(db_->Put("k", value).ok());
+    expected += (expected.empty() ? "put k=" : ", put k=") + value;
+  }
+  Reopen();
+  const auto reader =
+      Watch({.range = {.key = "k", .end = {}}, .start = Revision(2)});
+  EXPECT_TRUE(Next(reader.get()) == expected);
 }
 
 TEST_F(StrataWatchTest, RefusalsAndStop) {

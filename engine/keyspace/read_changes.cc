@@ -4,8 +4,10 @@
 #include <memory>
 #include <utility>
 
+#include "engine/arena.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
+#include "engine/keyspace/selection.h"
 
 // What is not in the backend yet is in the memtables, which are in
 // the order of revisions anyway.
@@ -26,10 +28,24 @@ struct ChangeSize {
   }
 };
 
+// A ChangeList's pin, where values of the backend had to be copied.
+struct CopiedChanges {
+  std::shared_ptr<const void> state;
+  Arena values;
+};
+
+// Memory that stays as long as the list does.
+Arena* AddArena(ChangeList* list) {
+  auto copied = std::make_shared<CopiedChanges>();
+  copied->state = std::exchange(list->pin, copied);
+  return &copied->values;
+}
+
 // Those before `end`; of the revisions between, most may have been compacted.
 Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
                   ChangeSize* size, ChangeList* list) {
   auto iterator = view.NewIterator(Table::kKey);
+  Arena* const copies = iterator->stays() ? nullptr : AddArena(list);
   const Revision from = std::max(request.from, Revision(0));
   Revision last;
   for (iterator->Seek(RevisionKey({from, 0}, /*tombstone=*/false).view());
@@ -47,6 +63,7 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
     }
     last = main;
     change.kv = iterator->value();
+    if (copies != nullptr) change.kv = copies->Copy(change.kv);
     RETURN_IF_ERROR(DecodeKeyValue(change.kv).status());
     size->Add(change.kv);
     list->changes.push_back(change);
@@ -72,6 +89,7 @@ StatusOr<ChangeList> ReadChanges(const Keyspace& keyspace,
   ChangeList list;
   ChangeSize size;
   list.next = request.from;
+  list.pin = state;
   const Revision in_memory = state->first_in_memtables();
   if (list.next < in_memory) {
     RETURN_IF_ERROR(ReadStored(request, *state->view, std::min(end, in_memory),
@@ -85,7 +103,6 @@ StatusOr<ChangeList> ReadChanges(const Keyspace& keyspace,
         });
     ++list.next;
   }
-  list.pin = std::move(state);
   return list;
 }
 
@@ -101,6 +118,7 @@ StatusOr<std::optional<std::string>> ReadBefore(const Keyspace& keyspace,
     if (!found.has_value()) return std::optional<std::string>();
     state = keyspace.state;
   }
+  state = ForOneRange(std::move(state));
   ASSIGN_OR_RETURN(const std::string_view value, state->Value(found->id));
   return std::optional<std::string>(value);
 }
