@@ -146,9 +146,9 @@ Status PageFile::Map(uint64_t bytes) {
   // is needed, so that mapping anew stays rare.
   uint64_t size = std::max(options_.initial_mmap_bytes, GrownSize(bytes));
   if (mapping_ != nullptr) size = std::max<uint64_t>(size, 2 * bytes);
-  const bool fits = file_bytes_ <= AvailableMemoryBytes() / 2;
   const bool populate = options_.mmap_populate == MmapPopulate::kOn ||
-                        (options_.mmap_populate == MmapPopulate::kAuto && fits);
+                        (options_.mmap_populate == MmapPopulate::kAuto &&
+                         file_bytes_ <= AvailableMemoryBytes() / 2);
   ASSIGN_OR_RETURN(mapping_, file_->Map(size, {.populate = populate,
                                                .lock = options_.mlock,
                                                .random = false}));
