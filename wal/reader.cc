@@ -13,6 +13,16 @@ constexpr uint64_t kMaxSegmentBytes = uint64_t{1} << 30;
 // To copy a larger one takes as long as to check it.
 constexpr uint64_t kMappedBytes = 8 << 20;
 
+// The processor's own guesses of what is read next end with each page of
+// memory. So as many bytes as a frame has are asked for a page ahead of it.
+void FetchAhead(std::string_view segment, uint64_t offset, uint64_t bytes) {
+  constexpr uint64_t kAhead = 4096;
+  const uint64_t end = std::min<uint64_t>(
+      segment.size(), offset + kAhead + std::min(bytes, kAhead));
+  for (uint64_t at = offset + kAhead; at < end; at += 64)
+    __builtin_prefetch(segment.data() + at);
+}
+
 }  // namespace
 
 StatusOr<std::vector<SegmentName>> ListSegments(Env* env,
@@ -135,6 +145,7 @@ bool WalReader::Next() {
     frame_ = ParseFrame(segment(), offset_);
     if (frame_.kind == Frame::Kind::kBroken) return Stop(Fault(frame_.fault));
     if (frame_.kind == Frame::Kind::kRecord) {
+      FetchAhead(segment(), offset_, frame_.bytes);
       Status status = CheckRecord();
       return status.ok() ? true : Stop(std::move(status));
     }

@@ -36,7 +36,7 @@ void KeyIndex::DeleteNode(Node* node, size_t level) {
   auto* inner = static_cast<Inner*>(node);
   for (size_t i = 0; i < inner->size(); ++i) {
     DeleteNode(inner->children[i], level + 1);
-    if (i > 0) delete inner->separators[i - 1];
+    if (i > 0) Separator::Delete(inner->separators[i - 1]);
   }
   delete inner;
 }
@@ -266,8 +266,8 @@ void KeyIndex::SplitLeaf(OpenLeaf* leaf, size_t slot, std::string_view key,
   const size_t from = append ? kFanout : kFanout / 2;
   auto* right = new OpenLeaf;
   auto* separator =
-      new Separator(Between(leaf->records[from - 1]->key(),
-                            append ? key : leaf->records[from]->key()));
+      Separator::New(Between(leaf->records[from - 1]->key(),
+                             append ? key : leaf->records[from]->key()));
   leaf->records.MoveTail(from, &right->records);
   right->live = append ? 0 : leaf->live >> from;
   leaf->live &= BitsBelow(from);
@@ -432,7 +432,7 @@ void KeyIndex::RemoveChild(const Path& path, size_t level, size_t slot) {
             inner->children + slot);
   std::copy(inner->live + slot + 1, inner->live + size, inner->live + slot);
   const size_t separator = slot == 0 ? 0 : slot - 1;
-  delete inner->separators[separator];
+  Separator::Delete(inner->separators[separator]);
   inner->separators.Erase(separator);
   while (height_ > 0 && static_cast<Inner*>(root_)->size() == 1) {
     auto* old = static_cast<Inner*>(root_);

@@ -130,7 +130,7 @@ void KeyIndex::Load(std::shared_ptr<const IndexFile> file) {
         live += children[i].live;
       }
       inner->separators.Assign(size - 1, [children](size_t i) {
-        return new Separator(children[i + 1].separator);
+        return Separator::New(children[i + 1].separator);
       });
       above.push_back({inner, live, children[0].separator});
     }

@@ -3,7 +3,8 @@
 
 #include <bit>
 #include <memory>
-#include <string>
+#include <new>
+#include <string_view>
 
 #include "engine/index/key_index.h"
 #include "engine/index/key_slots.h"
@@ -50,10 +51,22 @@ struct KeyIndex::OpenLeaf : Leaf {
 };
 
 // All keys of child i are < separator i <= all keys of child i + 1.
+// Its bytes lie behind it.
 struct KeyIndex::Separator {
-  explicit Separator(std::string_view key) : text(key) {}
-  std::string_view key() const { return text; }
-  const std::string text;
+  static Separator* New(std::string_view key) {
+    void* const memory = ::operator new(sizeof(Separator) + key.size());
+    auto* const made =
+        new (memory) Separator{static_cast<uint32_t>(key.size())};
+    key.copy(reinterpret_cast<char*>(made + 1), key.size());
+    return made;
+  }
+  static void Delete(Separator* separator) { ::operator delete(separator); }
+
+  std::string_view key() const {
+    return {reinterpret_cast<const char*>(this + 1), bytes};
+  }
+
+  const uint32_t bytes;
 };
 
 struct KeyIndex::Inner : Node {

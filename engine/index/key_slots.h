@@ -22,6 +22,30 @@ inline uint64_t HeadOfKey(std::string_view key, size_t common) {
   return LoadBig64(bytes);
 }
 
+// How many of `size` sorted heads are below `head`. It looks at one head of
+// each cache line, and then at those of one line. No look depends on another,
+// so the processor waits for memory once, and not at each step as in a binary
+// search.
+inline size_t CountHeadsBelow(const uint64_t* heads, size_t size,
+                              uint64_t head) {
+  constexpr size_t kLine = 8;
+  size_t lines = 0;
+  for (size_t i = kLine - 1; i < size; i += kLine)
+    lines += heads[i] < head ? 1 : 0;
+  size_t count = lines * kLine;
+  const size_t end = std::min(count + kLine - 1, size);
+  for (size_t i = count; i < end; ++i) count += heads[i] < head ? 1 : 0;
+  return count;
+}
+
+// Asks for the cache lines of these bytes, without waiting. It does no harm if
+// they are not mapped.
+inline void PrefetchLines(const void* begin, size_t bytes) {
+  for (size_t at = 0; at < bytes; at += 64) {
+    __builtin_prefetch(static_cast<const char*>(begin) + at);
+  }
+}
+
 // The first of `size` sorted keys that is >= `key`; `*equal` says whether it is
 // equal. `heads` are theirs, `head` is that of `key`; only ties look at the
 // keys themselves, which `key_at` gives.
@@ -29,8 +53,7 @@ template <typename KeyAt>
 size_t LowerBoundByHead(const uint64_t* heads, size_t size, uint64_t head,
                         std::string_view key, const KeyAt& key_at,
                         bool* equal) {
-  auto low =
-      static_cast<size_t>(std::lower_bound(heads, heads + size, head) - heads);
+  size_t low = CountHeadsBelow(heads, size, head);
   size_t high = low;
   while (high < size && heads[high] == head) ++high;
   while (low < high) {
@@ -152,6 +175,7 @@ class KeySlots {
  private:
   // Right as to `*equal`; as to the slot if `key` begins as all keys do.
   size_t LowerBoundAfterCommon(std::string_view key, bool* equal) const {
+    PrefetchLines(items_, size_ * sizeof(void*));
     return LowerBoundByHead(
         heads_, size_, HeadOfKey(key, common_), key,
         [this](size_t i) { return items_[i]->key(); }, equal);

@@ -18,6 +18,7 @@ size_t PackedLeaf::LowerBound(std::string_view key, bool* equal) const {
 }
 
 size_t PackedLeaf::Find(std::string_view key) const {
+  PrefetchLines(this, kMaxRecords * (sizeof(*heads()) + sizeof(*places())));
   if (key.size() < common_) return kNowhere;
   bool equal = false;
   const size_t slot = LowerBoundByHead(

@@ -79,25 +79,30 @@ std::shared_ptr<const IndexFile> FindIndexFile(const IndexFileOptions& options,
   return *std::move(file);
 }
 
-Status LoadIndex(const View& view, Loop* helper,
-                 const IndexFileOptions& options, Keyspace* keyspace,
-                 LeaseTable* leases, Restored* restored, Logger* logger) {
-  if (options.env == nullptr) return Status::Ok();
+// Opens the index's file and takes its notes; null if there is none of use.
+StatusOr<std::shared_ptr<const IndexFile>> OpenIndexFile(
+    const View& view, Loop* helper, const IndexFileOptions& options,
+    LeaseTable* leases, Restored* restored, Logger* logger) {
+  std::shared_ptr<const IndexFile> file;
+  if (options.env == nullptr) return file;
   ASSIGN_OR_RETURN(const auto named, view.Get(Table::kMeta, meta::kIndexFile));
   const auto record = IndexFileRecord::Decode(named.value_or(""));
-  if (!record) return Status::Ok();
-  auto file =
-      FindIndexFile(options, *record, restored->compacted(), helper, logger);
-  if (file == nullptr) return Status::Ok();
+  if (!record) return file;
+  file = FindIndexFile(options, *record, restored->compacted(), helper, logger);
+  if (file == nullptr) return file;
   // The file's checksum is right, so the notes are as they were written.
   ASSIGN_OR_RETURN(IndexNotes notes, DecodeNotes(file->notes()));
   restored->index_file = record;
   restored->orphans = std::move(notes.orphans);
   for (const auto& [lease, key] : notes.leased) leases->Attach(key, lease);
-  keyspace->newest.store(record->revision.value(), std::memory_order_relaxed);
+  return file;
+}
+
+void LoadIndex(const std::shared_ptr<const IndexFile>& file,
+               Keyspace* keyspace) {
+  keyspace->newest.store(file->revision().value(), std::memory_order_relaxed);
   const WriterLock lock(&keyspace->lock);
-  keyspace->index.Load(std::move(file));
-  return Status::Ok();
+  keyspace->index.Load(file);
 }
 
 void RestoreRows(const RestoreBatch& batch, bool in_file, Keyspace* keyspace,
@@ -120,11 +125,28 @@ void RestoreRows(const RestoreBatch& batch, bool in_file, Keyspace* keyspace,
   keyspace->newest.store(batch.newest().value(), std::memory_order_relaxed);
 }
 
-// All changes, or those after the revision of the file.
-Status RestoreIndex(const View& view, Loop* helper, Keyspace* keyspace,
-                    LeaseTable* leases, Restored* restored) {
+// Does `work`, and reads the next batch: meanwhile, if there is a helper.
+template <typename Work>
+Status ReadBeside(const Work& work, Loop* helper, View::Iterator* iterator,
+                  RestoreBatch* next) {
+  if (helper == nullptr || !iterator->Valid()) {
+    work();
+    return next->Read(iterator, kRestoreRows);
+  }
+  const auto read = std::make_shared<std::promise<Status>>();
+  auto future = read->get_future();
+  helper->Post([=] { read->set_value(next->Read(iterator, kRestoreRows)); });
+  work();
+  return future.get();
+}
+
+// From all changes, or from the file and those after its revision.
+Status RestoreIndex(const View& view,
+                    const std::shared_ptr<const IndexFile>& file, Loop* helper,
+                    Keyspace* keyspace, LeaseTable* leases,
+                    Restored* restored) {
   auto iterator = view.NewIterator(Table::kKey);
-  const bool in_file = restored->index_file.has_value();
+  const bool in_file = file != nullptr;
   if (in_file) {
     const ChangeId next{restored->index_file->revision + 1, 0};
     iterator->Seek(RevisionKey(next, /*tombstone=*/false).view());
@@ -133,17 +155,15 @@ Status RestoreIndex(const View& view, Loop* helper, Keyspace* keyspace,
   }
   // One goes into the index while the other is read.
   std::array<RestoreBatch, 2> batches;
-  RETURN_IF_ERROR(batches[0].Read(iterator.get(), kRestoreRows));
+  RETURN_IF_ERROR(in_file ? ReadBeside([&] { LoadIndex(file, keyspace); },
+                                       helper, iterator.get(), &batches[0])
+                          : batches[0].Read(iterator.get(), kRestoreRows));
   for (size_t turn = 0; !batches[turn].empty(); turn ^= 1) {
-    const auto read = std::make_shared<std::promise<Status>>();
-    const auto read_next = [read, &iterator, next = &batches[turn ^ 1]] {
-      read->set_value(next->Read(iterator.get(), kRestoreRows));
+    const auto restore = [&] {
+      RestoreRows(batches[turn], in_file, keyspace, leases, &restored->orphans);
     };
-    const bool help = helper != nullptr && iterator->Valid();
-    if (help) helper->Post(read_next);
-    RestoreRows(batches[turn], in_file, keyspace, leases, &restored->orphans);
-    if (!help) read_next();
-    RETURN_IF_ERROR(read->get_future().get());
+    RETURN_IF_ERROR(
+        ReadBeside(restore, helper, iterator.get(), &batches[turn ^ 1]));
   }
   return iterator->status();
 }
@@ -164,9 +184,10 @@ StatusOr<Restored> Restore(const View& view, Loop* helper,
                    ReadNumber(view, meta::kConsistentIndex));
   restored.applied = LogIndex(applied);
   RETURN_IF_ERROR(RestoreLeases(view, leases));
+  ASSIGN_OR_RETURN(const auto file, OpenIndexFile(view, helper, index_file,
+                                                  leases, &restored, logger));
   RETURN_IF_ERROR(
-      LoadIndex(view, helper, index_file, keyspace, leases, &restored, logger));
-  RETURN_IF_ERROR(RestoreIndex(view, helper, keyspace, leases, &restored));
+      RestoreIndex(view, file, helper, keyspace, leases, &restored));
   // The changes of the newest revisions may all have been compacted away, so
   // the watermarks count too.
   const Revision compacted = restored.compacted();
