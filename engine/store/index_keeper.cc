@@ -20,6 +20,9 @@ constexpr int kAdoptRest = 4;
 constexpr Duration kRetry = std::chrono::milliseconds(200);
 // A file is written after a hundredth of the keys has changed.
 constexpr uint64_t kShare = 100;
+// After so many times the changes that a file is worth, the rest between files
+// ends: each change holds memory until the next file, and a start redoes it.
+constexpr uint64_t kOverdue = 15;
 
 }  // namespace
 
@@ -47,12 +50,12 @@ Status IndexKeeper::Open(const std::optional<IndexFileRecord>& loaded) {
 
 // --- when ---
 
-bool IndexKeeper::IsWorthIt() const {
+bool IndexKeeper::IsWorthIt(uint64_t times) const {
   const Revision since = current_ ? current_->revision : Revision(0);
   const auto changes = static_cast<uint64_t>(keyspace_->revision() - since);
-  if (changes < options_.changes) return false;
+  if (changes / times < options_.changes) return false;
   const ReaderLock lock(&keyspace_->lock);
-  return changes >= keyspace_->index.size() / kShare;
+  return changes / times >= keyspace_->index.size() / kShare;
 }
 
 void IndexKeeper::PostStep(Duration delay) {
@@ -66,7 +69,9 @@ void IndexKeeper::GoOn() {
   if (options_.env == nullptr) return;
   if (phase_ == Phase::kWait) return PostStep(kPause);
   if (phase_ != Phase::kIdle || !IsWorthIt()) return;
-  PostStep(std::max(next_ - worker_->loop()->Now(), kPause));
+  const Time next =
+      IsWorthIt(kOverdue) ? pause_end_ : std::max(pause_end_, rest_end_);
+  PostStep(std::max(next - worker_->loop()->Now(), kPause));
 }
 
 bool IndexKeeper::MayCompact(Revision at) {
@@ -154,8 +159,8 @@ Status IndexKeeper::Record() {
   awaited_ = false;
   ASSIGN_OR_RETURN(file_, IndexFile::OpenOwn(options_.env, PathOf(coming_)));
   const Duration took = worker_->loop()->Now() - began_;
-  next_ =
-      worker_->loop()->Now() + std::max(options_.pause, took * options_.rest);
+  pause_end_ = worker_->loop()->Now() + options_.pause;
+  rest_end_ = worker_->loop()->Now() + took * options_.rest;
   logger_->Debug(
       "wrote the key index to a file",
       {{"revision", coming_.revision.value()},
@@ -191,7 +196,7 @@ void IndexKeeper::GiveUp(const Status& why) {
   phase_ = Phase::kIdle;
   if (awaited_) Drop();
   RemoveAllBut(current_);
-  next_ = worker_->loop()->Now() + options_.pause;
+  pause_end_ = worker_->loop()->Now() + options_.pause;
 }
 
 void IndexKeeper::Drop() {

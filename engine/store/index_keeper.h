@@ -64,8 +64,8 @@ class IndexKeeper {
   void Step() REQUIRES(kWork);
   void TakeStep() REQUIRES(kWork);
   // Whether a start would have to redo so many changes that a new file is worth
-  // its writing.
-  bool IsWorthIt() const REQUIRES(kWork);
+  // its writing, `times` over.
+  bool IsWorthIt(uint64_t times = 1) const REQUIRES(kWork);
   Status Begin() REQUIRES(kWork);
   Status Pack() REQUIRES(kWork);
   void AddNotes() REQUIRES(kWork);
@@ -94,7 +94,10 @@ class IndexKeeper {
   std::optional<Time> posted_for_ GUARDED_BY(kWork);
   bool awaited_ GUARDED_BY(kWork) = false;  // by a compaction
   std::optional<IndexFileRecord> current_ GUARDED_BY(kWork);
-  Time next_ GUARDED_BY(kWork) = {};  // none is begun before
+  // No file is begun before the first, and only an overdue one before the
+  // second.
+  Time pause_end_ GUARDED_BY(kWork) = {};
+  Time rest_end_ GUARDED_BY(kWork) = {};
 
   // Of the file that is being written.
   IndexFileRecord coming_ GUARDED_BY(kWork);

@@ -48,6 +48,7 @@ class Bed : public testing::DiskBed {
  public:
   Bed(Env* env, bool index_files)
       : DiskBed(env, MakeOptions(env, index_files)) {}
+  Bed(Env* env, const StoreOptions& options) : DiskBed(env, options) {}
 
   // Puts, deletes and leases; nothing fails of itself.
   void Change(Random* random, int changes) {
@@ -311,6 +312,22 @@ TEST_F(IndexFilesTest, ACompactionGoesOnWithoutAFile) {
   bed.Work(seconds(1));
   EXPECT_TRUE(done);
   EXPECT_TRUE(Names().empty());
+}
+
+TEST(IndexKeeperTest, ManyChangesEndTheRestBetweenFiles) {
+  FakeEnv env;
+  StoreOptions options = MakeOptions(&env, true);
+  options.index_file.rest = 1'000'000;
+  Bed bed(&env, options);
+  Random random(1);
+  const auto files_after = [&](int changes) {
+    bed.Change(&random, changes);
+    bed.Work(seconds(1));
+    return *env.List(kDirectory);
+  };
+  const std::vector<std::string> first = files_after(200);
+  EXPECT_EQ(files_after(200), first);
+  EXPECT_NE(files_after(400), first);
 }
 
 }  // namespace
