@@ -216,4 +216,10 @@ StatusOr<LogImage> ReadLog(std::vector<Segment> segments,
   return image;
 }
 
+Status CutTail(File* tail, const LogImage& image) {
+  if (image.torn_end == 0) return Status::Ok();
+  const std::string zeros(image.torn_end - image.end, '\0');
+  return tail->WriteAt(image.end, zeros);
+}
+
 }  // namespace strata::wal

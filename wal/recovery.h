@@ -62,6 +62,10 @@ StatusOr<LogImage> ReadLog(std::vector<Segment> segments,
                            const WalSnapshot& start, LogIndex durable_index,
                            uint64_t max_batch_bytes);
 
+// Everything behind the last record becomes zero; `tail` is the last segment.
+// Does not sync.
+Status CutTail(File* tail, const LogImage& image);
+
 }  // namespace strata::wal
 
 #endif  // STRATA_WAL_RECOVERY_H_

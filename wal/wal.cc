@@ -53,13 +53,6 @@ Status SettleRecords(Env* env, const std::string& directory, File* tail,
   return env->SyncDir(DirName(directory));
 }
 
-// Everything behind the last record becomes zero.
-Status CutTail(File* tail, const LogImage& image) {
-  if (image.torn_end == 0) return Status::Ok();
-  const std::string zeros(image.torn_end - image.end, '\0');
-  return tail->WriteAt(image.end, zeros);
-}
-
 // Those before the ones that are read, so that they can be released too.
 std::vector<Segment> WithOlder(const std::vector<SegmentName>& names,
                                const std::string& directory,

@@ -64,13 +64,9 @@ Status StoreImpl::Restore(const StoreOptions& options, Logger* logger) {
   ASSIGN_OR_RETURN(std::shared_ptr<const View> view, backend_->NewView());
   ASSIGN_OR_RETURN(Restored restored,
                    state_.Open(std::move(view), options, logger));
-  const Revision finished = restored.finished_compaction;
-  const Revision scheduled = restored.scheduled_compaction;
-  compactor_.Open(std::max(finished, Revision(0)), std::move(restored.orphans));
   RETURN_IF_ERROR(index_keeper_.Open(restored.index_file));
-  if (scheduled > finished) {
-    compactor_.Start(scheduled, /*sequence=*/0, nullptr, std::nullopt);
-  }
+  compactor_.Open(restored.finished_compaction, restored.scheduled_compaction,
+                  std::move(restored.orphans));
   scrub_.Start();
   return Status::Ok();
 }

@@ -46,10 +46,15 @@ Compactor::Compactor(Worker* worker, Backend* backend, Keyspace* keyspace,
       index_pause_ms_(kIndexPauseBounds),
       pause_ms_(kPauseBounds) {}
 
-void Compactor::Open(Revision finished, std::vector<RemovedChange> orphans) {
-  const WorkScope work(worker_);
-  swept_ = finished;
-  orphans_ = std::move(orphans);
+void Compactor::Open(Revision finished, Revision scheduled,
+                     std::vector<RemovedChange> orphans) {
+  {
+    const WorkScope work(worker_);
+    swept_ = std::max(finished, Revision(0));
+    orphans_ = std::move(orphans);
+  }
+  if (scheduled > finished)
+    Start(scheduled, /*sequence=*/0, nullptr, std::nullopt);
 }
 
 // One that waits is taken over: what it would free, this one frees too.

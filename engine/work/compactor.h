@@ -57,9 +57,12 @@ class Compactor {
             MemtableFlusher* flusher, ShrinkScheduler* shrinker,
             MayBegin may_begin, const StoreOptions& options, Logger* logger);
 
-  // Once, before any other call. All up to `finished` is compacted; `orphans`
-  // are the tombstones in the key table that no index entry leads to.
-  void Open(Revision finished, std::vector<RemovedChange> orphans);
+  // Once, before any other call. All up to `finished` is compacted. If
+  // `scheduled` is later, a crash has interrupted that compaction, and it is
+  // resumed. Either is -1 if there was none. `orphans` are the tombstones in
+  // the key table that no index entry leads to.
+  void Open(Revision finished, Revision scheduled,
+            std::vector<RemovedChange> orphans);
 
   // --- the apply thread ---
 
