@@ -70,7 +70,22 @@ StatusOr<Json> Deliver(const Options& options) {
   return json;
 }
 
-// A history, puts alone, then the same beside streams that read the history.
+// Events for each second of the server's processor time, while watchers read
+// `events` of the past and nothing is put.
+StatusOr<double> ReadPast(const WatchLoadOptions& past, uint64_t events,
+                          int server_pid) {
+  ASSIGN_OR_RETURN(const auto before, CpuTime(server_pid));
+  WatchLoad watchers(past);
+  RETURN_IF_ERROR(watchers.Start());
+  if (!watchers.WaitForEvents(events, kPatience))
+    return UnavailableError("events of the past are missing");
+  ASSIGN_OR_RETURN(const auto after, CpuTime(server_pid));
+  return static_cast<double>(watchers.events()) /
+         std::chrono::duration<double>(after - before).count();
+}
+
+// A history, puts alone, then the same beside streams that read the history,
+// and then such streams alone.
 StatusOr<Json> CatchUp(const Options& options) {
   WatchLoadOptions keys = options.watch;
   keys.distinct_keys = true;
@@ -97,9 +112,8 @@ StatusOr<Json> CatchUp(const Options& options) {
                    PutPaced(keys, options.rate, duration, options.value_bytes));
   // Puts go round the 1,000 keys: each watcher of one is told of its share.
   const auto total = static_cast<uint64_t>(filled) + alone.puts + beside.puts;
-  const uint64_t expected =
-      static_cast<uint64_t>(past.watchers) * (total / 1000) * 9 / 10;
-  const bool came = watchers.WaitForEvents(expected, kPatience);
+  const uint64_t all = static_cast<uint64_t>(past.watchers) * (total / 1000);
+  const bool came = watchers.WaitForEvents(all, kPatience);
   const double seconds =
       std::chrono::duration<double>(std::chrono::steady_clock::now() - begin)
           .count();
@@ -118,6 +132,8 @@ StatusOr<Json> CatchUp(const Options& options) {
   AddPuts(alone, "alone_", &json);
   AddPuts(beside, "", &json);
   json["anon_kib"] = kib;
+  ASSIGN_OR_RETURN(json["alone_events_per_cpu_second"],
+                   ReadPast(past, all, options.server_pid));
   return json;
 }
 

@@ -28,6 +28,8 @@ def cases(scale):
                   f"--duration-ms={milliseconds}"],
         "distinct keys": ["--op=deliver", "--distinct-keys", f"--watchers={int(10000 * scale)}", "--streams=100",
                           "--rate=4000", f"--duration-ms={milliseconds}"],
+        "distinct keys, full load": ["--op=deliver", "--distinct-keys", f"--watchers={int(10000 * scale)}",
+                                     "--streams=100", f"--rate={1 << 30}", "--duration-ms=3000"],
         "catch-up": ["--op=catch-up", "--streams=100", f"--history={int(500000 * scale)}", "--rate=4000",
                      f"--duration-ms={milliseconds}"],
     }
@@ -52,6 +54,8 @@ def verdicts(found):
         memory = ours["anon_kib"], 0.4 * theirs["anon_kib"]
         yield f"{case}: memory, KiB, <= 0.4 of etcd's", *memory, memory[0] <= memory[1]
         if "alone_put_p99_us" in ours:
+            alone = ours["alone_" + rate], 5 * theirs["alone_" + rate]
+            yield f"{case} without puts: events per CPU second, >= 5 of etcd's", *alone, alone[0] >= alone[1]
             p99 = ours["put_p99_us"], 1.5 * ours["alone_put_p99_us"]
             yield f"{case}: put p99, us, <= 1.5 of without", *p99, p99[0] <= p99[1]
 
