@@ -220,8 +220,7 @@ class Side(threading.Thread):
 
     def __init__(self, binary, client, calls, level):
         super().__init__()
-        # etcdctl gives a login two seconds, which bcrypt's usual cost may take on a busy machine.
-        self.server = Server(binary, level=level, flags=["--bcrypt-cost=4"])
+        self.server = Server(binary, level=level)
         self.client, self.calls = client, calls
         self.transcripts, self.error = [], None
 

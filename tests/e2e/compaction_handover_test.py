@@ -17,6 +17,7 @@ HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE.parent / "harness")]
 
 import server
+from gateway import encoded
 from server import ETCD, Server
 
 DB_STATUS = os.path.abspath(sys.argv.pop(2))
@@ -44,8 +45,8 @@ class CompactionHandover(unittest.TestCase):
         subject = Server(first, data_dir=data)
         with subject:
             for number in range(ROUNDS):
-                puts = "".join(f"put key/{key} {number}\n" for key in range(KEYS))
-                subject.must("txn", stdin=f"\n{puts}\n\n".encode())
+                puts = [{"key": encoded(f"key/{key}"), "value": encoded(str(number))} for key in range(KEYS)]
+                subject.ask("kv/txn", {"success": [{"request_put": put} for put in puts]})
             expected = read_all(subject)
             subject.must("compact", str(ROUNDS))
             time.sleep(wait_s)

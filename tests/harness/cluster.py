@@ -76,15 +76,17 @@ class Member(server.Server):
 
 
 def wait(what, condition, timeout_s=20, why=lambda: ""):
-    """Until `condition()` is true, looked at every 50 ms; returns it."""
-    deadline = time.monotonic() + timeout_s
+    """Until `condition()` is true; returns it. It is asked less and less often, as
+    that may take a process each time."""
+    began = time.monotonic()
     while True:
         value = condition()
         if value:
             return value
-        if time.monotonic() > deadline:
+        waited = time.monotonic() - began
+        if waited > timeout_s:
             raise server.ServerError(f"{what}: not within {timeout_s} s\n{why()}")
-        time.sleep(0.05)
+        time.sleep(min(0.05 + waited / 4, 0.5))
 
 
 class Cluster:

@@ -97,7 +97,8 @@ class Server:
         self.root = scratch("strata-server-")
         self.data_dir = pathlib.Path(data_dir) if data_dir else self.root / "data"
         self.log_path = self.root / "log"
-        self.flags = list(flags)
+        # etcdctl gives a login two seconds, which bcrypt's usual cost may take on a busy machine.
+        self.flags = ["--bcrypt-cost=4", *flags]
         if is_ours(binary) and level:
             self.flags.append("--etcd-level=" + level)
         self.process = None
