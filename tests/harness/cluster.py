@@ -41,6 +41,7 @@ class Member(server.Server):
             f"--initial-advertise-peer-urls={self.peer_url}",
             f"--initial-cluster={self.initial}",
             f"--initial-cluster-state={self.state}",
+            server.QUICK_LOGINS,
             *self.flags,
             *([f"--etcd-level={self.level}"] if server.is_ours(self.binary) and self.level else []),
         ]

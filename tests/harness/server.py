@@ -33,6 +33,9 @@ ETCDUTL_3_5 = str(_NEWER / "etcdutl")
 ADVERTISED_PEER = "http://127.0.0.1:2380"
 ADVERTISED_CLIENT = "http://127.0.0.1:2379"
 
+# etcdctl gives a login two seconds, which bcrypt's usual cost may take on a busy machine.
+QUICK_LOGINS = "--bcrypt-cost=4"
+
 
 class ServerError(Exception):
     """The server did not do what a test needs to go on; says why, with its log."""
@@ -97,8 +100,7 @@ class Server:
         self.root = scratch("strata-server-")
         self.data_dir = pathlib.Path(data_dir) if data_dir else self.root / "data"
         self.log_path = self.root / "log"
-        # etcdctl gives a login two seconds, which bcrypt's usual cost may take on a busy machine.
-        self.flags = ["--bcrypt-cost=4", *flags]
+        self.flags = list(flags)
         if is_ours(binary) and level:
             self.flags.append("--etcd-level=" + level)
         self.process = None
@@ -133,6 +135,7 @@ class Server:
             f"--listen-peer-urls=http://127.0.0.1:{peer_port}",
             f"--initial-advertise-peer-urls={ADVERTISED_PEER}",
             f"--initial-cluster=default={ADVERTISED_PEER}",
+            QUICK_LOGINS,
             *self.flags,
         ]
         with open(self.log_path, "ab") as log:
