@@ -82,10 +82,11 @@ class Store:
         """Measures a member's part in the work, or, of a tool that works by itself, the tool's."""
         def used() -> float:
             return tools_seconds() if tool else cpu_seconds(self.member.process.pid)
-        print(f"{self.keys:,} keys: {name}", file=sys.stderr)
+        print(f"{self.keys:,} keys: {name}", end="", file=sys.stderr, flush=True)
         before, start = used(), time.monotonic()
         result = work()
         self.found[name] = time.monotonic() - start, used() - before
+        print(": {:,.2f} s, {:,.2f} s of processor time".format(*self.found[name]), file=sys.stderr)
         return result
 
     def bench(self, op: str, *flags: str) -> None:
