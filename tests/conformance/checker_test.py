@@ -198,6 +198,7 @@ class Normalise(unittest.TestCase):
 
     def test_long_lines_stay_comparable(self):
         self.differ("a" * 1000 + "b", "a" * 1000 + "c")
+        self.differ("a" * 20000 + "b", "a" * 20000 + "c")
 
 
 class Script(unittest.TestCase):

@@ -34,11 +34,13 @@ DURATION = r"[0-9.]+(?:ns|\\xc2\\xb5s|ms|s)"
 TOOK = re.compile(r'(took = |"took":"|"Took" : |^\| ENDPOINT \| (?:true|false) \| )' + DURATION, re.M)
 LOG_LINE = re.compile(r'^\{"level":', re.M)
 CLIENT_ID = re.compile(r"client-[0-9a-f-]{36}")
+LONG_WORD = re.compile(r"\b\w{10000,}")
+ESCAPES = [chr(byte) if 32 <= byte < 127 or byte == 10 else f"\\x{byte:02x}" for byte in range(256)]
 
 
 def printable(data):
     """Text with every byte that is not printable ASCII or a newline escaped."""
-    return "".join(chr(byte) if 32 <= byte < 127 or byte == 10 else f"\\x{byte:02x}" for byte in data)
+    return data.decode("latin-1").translate(ESCAPES)
 
 
 def squeeze_table(line):
@@ -78,6 +80,7 @@ def time_left(left, granted):
 def text(data, endpoint):
     """An output of etcdctl in the form that is compared."""
     out = printable(data).replace(endpoint, "ENDPOINT")
+    out = LONG_WORD.sub(lambda m: shorten(m[0]), out)  # or each pattern below reads megabytes
     out = "\n".join(log_line(squeeze_table(line)) for line in out.split("\n"))
     out = CLIENT_ID.sub("client-ID", out)
     out = TOOK.sub(r"\1TIME", out)

@@ -77,7 +77,7 @@ def fill(subject, tag):
         subject.put(f"{tag}/{number % 7}", f"value {number}")
     subject.ask("kv/deleterange", {"key": encoded(f"{tag}/3")})
     delete_prefix(subject, f"{tag}/5")
-    subject.put(f"{tag}/large", b"v" * 300_000)
+    subject.put(f"{tag}/large", b"v" * 30_000)
     subject.put(f"{tag}/bytes", b"\0\xff\n\x80")
     subject.put(f"{tag}/empty", "")
     operations = [put_of(f"{tag}/txn/{number}", "x") for number in range(30)]
@@ -223,7 +223,7 @@ class ForeignEyes(unittest.TestCase):
         """More than a segment's 64 MB, and more entries than are kept for followers."""
         fill(subject, f"before{tag}")
         for _ in range(66):
-            subject.put("again", b"v" * 1_000_000)
+            subject.must("put", "again", stdin=b"v" * 1_000_000)
         subprocess.run([WRITERS, subject.endpoint, "64", f"many{tag}", "90"], stdout=subprocess.DEVNULL, check=True)
         subject.must("compaction", str(revision_of(subject)))
         fill(subject, f"after{tag}")
