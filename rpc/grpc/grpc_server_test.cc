@@ -248,11 +248,6 @@ TEST_F(GrpcServerTest, ClosesWhatItAdoptsAfterItsEnd) {
   close(ends[1]);
 }
 
-// A thread that is held up for some milliseconds leaves the next calls to
-// another. So calls are made until enough were carried through.
-constexpr int kCarriedEnough = 60;
-constexpr int kCallsForThem = 5000;
-
 // The thread that takes a call, and the one that does its work.
 TEST_F(GrpcServerTest, ACallThatIsAloneNeedsNoOtherThread) {
   std::thread::id worked, took;
@@ -267,18 +262,19 @@ TEST_F(GrpcServerTest, ACallThatIsAloneNeedsNoOtherThread) {
               },
           .through_log = true}});
   int carried_through = 0;
-  for (int i = 0; i < kCallsForThem && carried_through < kCarriedEnough; ++i) {
+  for (int i = 0; i < 100; ++i) {
     EXPECT_EQ(client_->Call("/test.Test/Put", "x"), "logged x");
     carried_through += worked == took;
   }
-  EXPECT_GE(carried_through, kCarriedEnough);
+  // A machine that stops for some milliseconds makes it a few less.
+  EXPECT_GT(carried_through, 20);
 }
 
 // Nor do several: what comes while the thread is at work is its next batch.
 TEST_F(GrpcServerTest, CallsThatComeTogetherNeedNoOtherThread) {
   std::mutex mutex;
   std::map<std::string, std::thread::id> took;
-  std::atomic<int> carried_through = 0;
+  int carried_through = 0;
   UnaryMethod put = ThroughLog("Put", [&](const std::string& text) {
     std::this_thread::sleep_for(std::chrono::microseconds(200));  // the disk
     const std::lock_guard lock(mutex);
@@ -299,30 +295,30 @@ TEST_F(GrpcServerTest, CallsThatComeTogetherNeedNoOtherThread) {
   for (int t = 0; t < 4; ++t) {
     threads.emplace_back([&, name = std::to_string(t)] {
       Client client(port_);
-      for (int i = 0; i < kCallsForThem && carried_through < 3 * kCarriedEnough;
-           ++i) {
+      for (int i = 0; i < 50; ++i) {
         EXPECT_EQ(client.Call("/test.Test/Put", name), "logged " + name);
       }
     });
   }
   for (std::thread& thread : threads) thread.join();
-  EXPECT_GE(carried_through, 3 * kCarriedEnough);
+  // All of 200, but for moments in which the machine stops.
+  EXPECT_GT(carried_through, 60);
 }
 
 // Nor do those who watch what was put.
 TEST_F(GrpcServerTest, WatchersAreFedByTheThreadThatLogged) {
-  std::atomic<int> fed_by_it = 0;
+  int fed_by_it = 0;  // touched on the feeder only
   Start({ThroughLog("Put", [&](auto&) {
     feeder_.Post([&fed_by_it, logged = std::this_thread::get_id()] {
       fed_by_it += logged == std::this_thread::get_id();
     });
   })});
-  for (int i = 0; i < kCallsForThem && fed_by_it < kCarriedEnough; ++i) {
+  for (int i = 0; i < 100; ++i) {
     EXPECT_EQ(client_->Call("/test.Test/Put", "x"), "logged x");
   }
   std::promise<int> all;
   feeder_.Post([&] { all.set_value(fed_by_it); });
-  EXPECT_GE(all.get_future().get(), kCarriedEnough);
+  EXPECT_GT(all.get_future().get(), 20);
 }
 
 // As with a disk that stalls: what does not need it is answered meanwhile, and

@@ -57,9 +57,7 @@ def deadlines(c):
     try:
         next(answers)
     except grpc.RpcError as error:
-        # etcd's own words come first if the client's timer is late.
-        if error.details() != "context deadline exceeded":
-            equal(error.code(), grpc.StatusCode.DEADLINE_EXCEEDED, "a watch with a deadline")
+        equal(error.code(), grpc.StatusCode.DEADLINE_EXCEEDED, "a watch with a deadline")
     else:
         raise Failed("a watch goes on after its deadline")
 

@@ -72,21 +72,14 @@ class DiskFull(unittest.TestCase):
         return done.stderr.decode() if done.returncode else ""
 
     def check(self):
-        """Everything acknowledged is there."""
-        got = self.subject.ctl("get", "", "--prefix", "--command-timeout=60s")
-        self.assertEqual(got.returncode, 0, got.stderr)
-        lines = got.stdout.split(b"\n")
-        there = dict(zip(lines[0::2], lines[1::2]))
-        for key, value in self.acked.items():
-            self.assertTrue(there.get(key.encode()) == value, key)
-        self.check_newest()
-
-    def check_newest(self):
-        """By a linearizable and by a local read."""
-        key = list(self.acked)[-1]
+        """Everything acknowledged is there, by linearizable and by local reads."""
         for level in ("l", "s"):
-            got = self.subject.must("get", key, "--print-value-only", f"--consistency={level}")
-            self.assertTrue(got.encode() == self.acked[key] + b"\n", f"{key} at {level}")
+            got = self.subject.ctl("get", "", "--prefix", f"--consistency={level}", "--command-timeout=60s")
+            self.assertEqual(got.returncode, 0, got.stderr)
+            lines = got.stdout.split(b"\n")
+            there = dict(zip(lines[0::2], lines[1::2]))
+            for key, value in self.acked.items():
+                self.assertTrue(there.get(key.encode()) == value, f"{key} at {level}")
 
     def put_until_refused(self):
         for number in range(DISK_MEGABYTES):
@@ -113,10 +106,10 @@ class DiskFull(unittest.TestCase):
         self.check()
         # Refused again, and still there.
         self.assertIn("space", self.put("again", b"v" * MEGABYTE))
-        self.check_newest()
+        self.check()
         self.disk.free()
         self.put_until_taken()
-        self.check_newest()
+        self.check()
         self.subject.kill()
         self.subject.start()
         self.check()

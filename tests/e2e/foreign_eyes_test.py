@@ -77,7 +77,7 @@ def fill(subject, tag):
         subject.put(f"{tag}/{number % 7}", f"value {number}")
     subject.ask("kv/deleterange", {"key": encoded(f"{tag}/3")})
     delete_prefix(subject, f"{tag}/5")
-    subject.put(f"{tag}/large", b"v" * 30_000)
+    subject.put(f"{tag}/large", b"v" * 300_000)
     subject.put(f"{tag}/bytes", b"\0\xff\n\x80")
     subject.put(f"{tag}/empty", "")
     operations = [put_of(f"{tag}/txn/{number}", "x") for number in range(30)]

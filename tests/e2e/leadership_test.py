@@ -37,7 +37,9 @@ def one_that_is_stopped_hands_over(stratad):
         check(leader.stop() == 0, "it did not end well")
         last = leader.log().split("received signal")[1]
         check('"role":"follower"' in last, f"it led to its end: {last}")
-        others[0].must("put", "after", "x", "--command-timeout=4s")  # less than an election timeout
+        began = time.monotonic()
+        others[0].must("put", "after", "x", "--command-timeout=2s")
+        check(time.monotonic() - began < 1, "a put waited, for an election timeout?")
 
 
 def an_alarm_holds_for_all(stratad):
