@@ -11,6 +11,7 @@ import sys
 import tempfile
 import unittest
 import urllib.request
+import uuid
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
@@ -57,7 +58,7 @@ class Surroundings(unittest.TestCase):
         root = tempfile.mkdtemp(prefix="strata-notify-", dir="/tmp")
         self.addCleanup(shutil.rmtree, root)
         path = f"{root}/s"
-        for address in (path, f"@strata-{os.getpid()}"):
+        for address in (path, f"@strata-{uuid.uuid4()}"):
             systemd = self.supervisor(address)
             subject = Server(STRATAD, wrap=systemd.wrap)
             self.addCleanup(subject.close)
@@ -67,7 +68,7 @@ class Surroundings(unittest.TestCase):
             subject.must("put", "a", "1")
 
     def test_is_ready_with_a_leader(self) -> None:
-        systemd = self.supervisor(f"@strata-two-{os.getpid()}")
+        systemd = self.supervisor(f"@strata-two-{uuid.uuid4()}")
         members = cluster.Cluster([STRATAD] * 2)
         self.addCleanup(members.close)
         first, second = members.members
