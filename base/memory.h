@@ -19,6 +19,15 @@ using LargeBuffer = std::unique_ptr<char[], FreeLargeBuffer>;
 // set.
 LargeBuffer NewLargeBuffer(size_t size);
 
+// Asks the processor to bring these bytes into its cache, without waiting. It
+// does no harm if they are not mapped.
+inline void PrefetchLines(const void* begin, size_t bytes) {
+  constexpr size_t kLineBytes = 64;
+  for (size_t at = 0; at < bytes; at += kLineBytes) {
+    __builtin_prefetch(static_cast<const char*>(begin) + at);
+  }
+}
+
 // Bytes of memory that the process could get now without swapping, caches that
 // can be dropped included: what the machine has, or what the limits of a
 // container leave, if that is less. 0 if the machine does not tell. `root` is

@@ -28,7 +28,7 @@ struct IndexFileOptions {
   // Written to a file at a time, while the log may wait for the disk.
   size_t piece_bytes = 512 << 10;
   // From the end of one file to the begin of the next, at least; and at least
-  // so many times as long as that one took.
+  // so many times as long as that one took, unless very many changes wait.
   Duration pause = std::chrono::seconds(5);
   int rest = 4;
 };

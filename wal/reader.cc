@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/memory.h"
 
 namespace strata::wal {
 namespace {
@@ -17,10 +18,8 @@ constexpr uint64_t kMappedBytes = 8 << 20;
 // memory. So as many bytes as a frame has are asked for a page ahead of it.
 void FetchAhead(std::string_view segment, uint64_t offset, uint64_t bytes) {
   constexpr uint64_t kAhead = 4096;
-  const uint64_t end = std::min<uint64_t>(
-      segment.size(), offset + kAhead + std::min(bytes, kAhead));
-  for (uint64_t at = offset + kAhead; at < end; at += 64)
-    __builtin_prefetch(segment.data() + at);
+  if (offset + 2 * kAhead > segment.size()) return;
+  PrefetchLines(segment.data() + offset + kAhead, std::min(bytes, kAhead));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 
 namespace strata {
 
@@ -36,14 +37,6 @@ inline size_t CountHeadsBelow(const uint64_t* heads, size_t size,
   const size_t end = std::min(count + kLine - 1, size);
   for (size_t i = count; i < end; ++i) count += heads[i] < head ? 1 : 0;
   return count;
-}
-
-// Asks for the cache lines of these bytes, without waiting. It does no harm if
-// they are not mapped.
-inline void PrefetchLines(const void* begin, size_t bytes) {
-  for (size_t at = 0; at < bytes; at += 64) {
-    __builtin_prefetch(static_cast<const char*>(begin) + at);
-  }
 }
 
 // The first of `size` sorted keys that is >= `key`; `*equal` says whether it is

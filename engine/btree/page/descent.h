@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/memory.h"
 #include "engine/btree/page/page.h"
 
 namespace strata::btree {
@@ -57,15 +58,13 @@ class Descent {
         static_cast<size_t>(share_ * static_cast<double>(page.size()));
     const size_t from =
         std::clamp(middle, kAround, page.size() - kAround) - kAround;
-    for (size_t at = 0; at < kAround; at += kLine)
-      __builtin_prefetch(page.data() + at);
-    for (size_t at = 0; at < 2 * kAround; at += kLine)
-      __builtin_prefetch(page.data() + from + at);
+    PrefetchLines(page.data(), kAround);
+    PrefetchLines(page.data() + from, 2 * kAround);
   }
 
  private:
-  static constexpr size_t kLine = 64;  // of the processor's cache
-  static constexpr size_t kAround = 4 * kLine;
+  // Bytes that are fetched of a page's head, and on each side of the guess.
+  static constexpr size_t kAround = 256;
   static_assert(2 * kAround <= kMinPageSize);
   // Elements that are tried, from the guessed one on.
   static constexpr int kTries = 4;
