@@ -129,6 +129,10 @@ TEST(CombiningLoop, RunOwnAfterLeavesToItselfOnlyWhatItPosts) {
     });
     EXPECT_NE(others.get_future().get(), self);
     other.join();
+    // The loop's own thread would run the next function if it were still in
+    // its batch. RunUntilDone returns only between batches.
+    const bool done = true;
+    loop.RunUntilDone(&done, [] {});
     loop.Post([&] { own = std::this_thread::get_id(); });
   }));
   EXPECT_EQ(own, self);

@@ -26,6 +26,9 @@ struct GrpcServerOptions {
   // Each with connections of its own. One serves with the least CPU time per
   // call; more serve more calls.
   int threads = 1;
+  // A poller that has waited for the log one to two times as long is replaced
+  // (poller_turns.h). Other calls may wait for it so long, once.
+  Duration poller_check_interval = std::chrono::milliseconds(2);
   // For so long after a call came in, two processors poll rather than sleep:
   // base/loop/idle_poll.h. 0: they sleep.
   Duration idle_poll_time = Duration::zero();

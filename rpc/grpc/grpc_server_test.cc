@@ -248,6 +248,11 @@ TEST_F(GrpcServerTest, ClosesWhatItAdoptsAfterItsEnd) {
   close(ends[1]);
 }
 
+// A busy machine would look like a slow disk, and the poller be replaced.
+GrpcServerOptions PollerIsNeverReplaced() {
+  return {.poller_check_interval = std::chrono::hours(1)};
+}
+
 // The thread that takes a call, and the one that does its work.
 TEST_F(GrpcServerTest, ACallThatIsAloneNeedsNoOtherThread) {
   std::thread::id worked, took;
@@ -260,14 +265,14 @@ TEST_F(GrpcServerTest, ACallThatIsAloneNeedsNoOtherThread) {
                 took = std::this_thread::get_id();
                 put.call(credentials, request, arena, std::move(reply));
               },
-          .through_log = true}});
+          .through_log = true}},
+        PollerIsNeverReplaced());
   int carried_through = 0;
   for (int i = 0; i < 100; ++i) {
     EXPECT_EQ(client_->Call("/test.Test/Put", "x"), "logged x");
     carried_through += worked == took;
   }
-  // A machine that stops for some milliseconds makes it a few less.
-  EXPECT_GT(carried_through, 20);
+  EXPECT_EQ(carried_through, 100);
 }
 
 // Nor do several: what comes while the thread is at work is its next batch.
@@ -290,7 +295,8 @@ TEST_F(GrpcServerTest, CallsThatComeTogetherNeedNoOtherThread) {
                 }
                 put.call(credentials, request, arena, std::move(reply));
               },
-          .through_log = true}});
+          .through_log = true}},
+        PollerIsNeverReplaced());
   std::vector<std::thread> threads;
   for (int t = 0; t < 4; ++t) {
     threads.emplace_back([&, name = std::to_string(t)] {
@@ -301,24 +307,26 @@ TEST_F(GrpcServerTest, CallsThatComeTogetherNeedNoOtherThread) {
     });
   }
   for (std::thread& thread : threads) thread.join();
-  // All of 200, but for moments in which the machine stops.
-  EXPECT_GT(carried_through, 60);
+  EXPECT_EQ(carried_through, 200);
 }
 
 // Nor do those who watch what was put.
 TEST_F(GrpcServerTest, WatchersAreFedByTheThreadThatLogged) {
   int fed_by_it = 0;  // touched on the feeder only
-  Start({ThroughLog("Put", [&](auto&) {
-    feeder_.Post([&fed_by_it, logged = std::this_thread::get_id()] {
-      fed_by_it += logged == std::this_thread::get_id();
-    });
-  })});
+  Start({ThroughLog("Put",
+                    [&](auto&) {
+                      feeder_.Post(
+                          [&fed_by_it, logged = std::this_thread::get_id()] {
+                            fed_by_it += logged == std::this_thread::get_id();
+                          });
+                    })},
+        PollerIsNeverReplaced());
   for (int i = 0; i < 100; ++i) {
     EXPECT_EQ(client_->Call("/test.Test/Put", "x"), "logged x");
   }
   std::promise<int> all;
   feeder_.Post([&] { all.set_value(fed_by_it); });
-  EXPECT_GT(all.get_future().get(), 20);
+  EXPECT_EQ(all.get_future().get(), 100);
 }
 
 // As with a disk that stalls: what does not need it is answered meanwhile, and

@@ -1,7 +1,6 @@
 #include "rpc/grpc/poller_turns.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 namespace strata {
@@ -11,9 +10,6 @@ namespace {
 // calls for the log are left to the node's own thread; and at most as many
 // where the log is so slow that the poller is replaced each time.
 constexpr int kSparedRounds = 64;
-// A poller that has not come back after one to two of these is replaced. Other
-// calls may wait for it so long, once.
-constexpr Duration kCheckInterval = std::chrono::milliseconds(2);
 
 }  // namespace
 
@@ -62,7 +58,7 @@ void PollerTurns::Carry(const std::function<void()>& work, bool several) {
 
 void PollerTurns::CheckLater(uint64_t carried) {
   checking_ = true;
-  standby_->After(kCheckInterval, [this, carried] { CheckOnPoller(carried); });
+  standby_->After(check_interval_, [this, carried] { CheckOnPoller(carried); });
 }
 
 void PollerTurns::CheckOnPoller(uint64_t carried) {

@@ -22,6 +22,10 @@ class PollerTurns {
   // Polls for as long as IsCurrent(turn).
   using Poll = std::function<void(uint64_t turn)>;
 
+  // The standby looks this often whether the poller has come back.
+  explicit PollerTurns(Duration check_interval)
+      : check_interval_(check_interval) {}
+
   // Once, first. `standby` may be null. Both loops end before this does.
   void Start(Loop* poller, Loop* standby, Poll poll);
 
@@ -61,6 +65,7 @@ class PollerTurns {
   void CheckOnPoller(uint64_t carried);
   void CheckLater(uint64_t carried) REQUIRES(mutex_);
 
+  const Duration check_interval_;
   // Constant once started.
   Poll poll_;
   bool has_standby_ = false;

@@ -11,7 +11,7 @@ namespace strata {
 namespace {
 
 TEST(PollerTurnsTest, APollerThatComesBackKeepsItsTurn) {
-  PollerTurns turns;
+  PollerTurns turns(std::chrono::milliseconds(2));
   SimWorld world;
   const auto first = world.NewLoop("first");
   const auto second = world.NewLoop("second");
@@ -30,7 +30,7 @@ TEST(PollerTurnsTest, APollerThatComesBackKeepsItsTurn) {
 }
 
 TEST(PollerTurnsTest, TheStandbyTakesOverFromOneThatWaitsForTheDisk) {
-  PollerTurns turns;
+  PollerTurns turns(std::chrono::milliseconds(2));
   std::promise<void> taken_over;
   const auto second = NewThreadedLoop("second");
   const auto first = NewThreadedLoop("first");  // joined before the second

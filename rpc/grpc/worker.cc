@@ -32,7 +32,9 @@ Status StoppedError() { return UnavailableError("etcdserver: server stopped"); }
 }  // namespace
 
 GrpcWorker::GrpcWorker(GrpcShared* shared)
-    : shared_(shared), buffer_(std::make_unique<char[]>(kReadBytes)) {}
+    : shared_(shared),
+      buffer_(std::make_unique<char[]>(kReadBytes)),
+      turns_(shared->options.poller_check_interval) {}
 
 GrpcWorker::~GrpcWorker() {
   if (epoll_ >= 0) close(epoll_);

@@ -38,7 +38,7 @@ def one_that_is_stopped_hands_over(stratad):
         last = leader.log().split("received signal")[1]
         check('"role":"follower"' in last, f"it led to its end: {last}")
         began = time.monotonic()
-        others[0].must("put", "after", "x", "--command-timeout=2s")
+        others[0].put("after", "x")  # not by etcdctl, whose own start would be timed too
         check(time.monotonic() - began < 1, "a put waited, for an election timeout?")
 
 
