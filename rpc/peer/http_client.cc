@@ -197,6 +197,9 @@ void Exchange::Connected(const error_code& error) {
   const int fd = url_.socket.empty() ? socket_.release(ignored)
                                      : unix_socket_.release(ignored);
   if (ignored) return Finish(NetworkError("connect", ignored));
+  // A busy member accepts at once and is slow to shake hands. To give up early
+  // would only bring it more handshakes, of which none ever ends in time.
+  deadline_.Set(request_.idle_timeout);
   if (url_.tls) return Secure(fd);
   stream_ = NewPlainStream(thread_, fd);
   Talk();

@@ -25,8 +25,9 @@ struct FetchRequest {
   std::string body = {};
   // The body follows through Fetch::Write, in chunks.
   bool streams_body = false;
-  // To be connected, and then without a byte from or to the other.
+  // For resolving the host and connecting the socket.
   Duration connect_timeout = std::chrono::seconds(2);
+  // For the TLS handshake, and then for each wait without a byte in or out.
   Duration idle_timeout = std::chrono::seconds(5);
 };
 

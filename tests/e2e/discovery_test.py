@@ -148,6 +148,8 @@ class DiscoveryTest(unittest.TestCase):
         # For the host, if one is; and whenever a member starts again.
         self.some.gone += self.some.members
         self.some.members = []
+        for member in self.some.gone:
+            member.kill()  # those that are refused would shake hands on and on
         named = self.secure_members(authority, "localhost", [f"--peer-trusted-ca-file={authority.cert}"])
         self.start(named)
         self.check_cluster(3)

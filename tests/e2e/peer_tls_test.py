@@ -4,11 +4,15 @@ Two members of etcd and one of ours with certificates of one authority, which
 they ask of each other; who has none is turned away. And three of ours with
 certificates that they make themselves. A member that joins late gets all over TLS.
 """
+import contextlib
 import os
 import pathlib
 import shutil
+import socketserver
 import ssl
 import sys
+import threading
+import time
 import urllib.error
 import urllib.request
 
@@ -55,6 +59,26 @@ def is_served(url, certificate=None):
         return False
 
 
+def waits_for_a_slow_handshake(stratad, flags, pair):
+    """The other member is so busy that its handshakes take longer than a connect may."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(pair.cert, pair.key)
+    requests = []
+
+    def serve_late(connection, *_):
+        time.sleep(2.5)
+        with contextlib.suppress(OSError), context.wrap_socket(connection, server_side=True) as secured:
+            requests.append(secured.recv(100))
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), serve_late) as slow:
+        threading.Thread(target=slow.serve_forever, daemon=True).start()
+        with contextlib.closing(cluster.Member(stratad, "quick", flags=flags, scheme="https")) as member:
+            member.initial = f"quick={member.peer_url},slow=https://127.0.0.1:{slow.server_address[1]}"
+            member.launch()
+            member.wait("a stream", lambda: any(b"/raft/stream/" in request for request in requests))
+        slow.shutdown()
+
+
 def main():
     stratad = sys.argv[1]
     directory = server.scratch("strata-peer-tls-")
@@ -64,6 +88,7 @@ def main():
         stranger = certificates.Authority(directory / "other").issue("stranger", hosts=["127.0.0.1"])
         flags = [f"--peer-cert-file={ours.cert}", f"--peer-key-file={ours.key}",
                  f"--peer-trusted-ca-file={authority.cert}", "--peer-client-cert-auth", "--snapshot-count=20"]
+        waits_for_a_slow_handshake(stratad, flags, ours)
         with cluster.Cluster([server.ETCD, server.ETCD, stratad], flags=flags, scheme="https") as some:
             url = some.members[2].peer_url + "/version"
             assert is_served(url, ours), "a member's certificate was refused"
