@@ -29,6 +29,7 @@ void AppendBig64(std::string* out, uint64_t v) {
 }
 
 void AppendVarint64(std::string* out, uint64_t v) {
+  if (v < 0x80) return out->push_back(static_cast<char>(v));
   char buffer[10];
   size_t n = 0;
   while (v >= 0x80) {
@@ -37,22 +38,6 @@ void AppendVarint64(std::string* out, uint64_t v) {
   }
   buffer[n++] = static_cast<char>(v);
   out->append(buffer, n);
-}
-
-bool ConsumeVarint64(std::string_view* in, uint64_t* value) {
-  uint64_t result = 0;
-  const size_t limit = in->size() < 10 ? in->size() : 10;
-  for (size_t i = 0; i < limit; ++i) {
-    const auto byte = static_cast<uint8_t>((*in)[i]);
-    // The tenth byte has one bit of use; as protobuf does, the rest is dropped.
-    result |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);
-    if (byte < 0x80) {
-      in->remove_prefix(i + 1);
-      *value = result;
-      return true;
-    }
-  }
-  return false;
 }
 
 std::string ToHex(std::string_view bytes) {

@@ -56,7 +56,27 @@ constexpr size_t VarintSize(uint64_t v) {
 }
 // Takes a varint off the front of `in`; false if there is none or it is longer
 // than 10 bytes.
-bool ConsumeVarint64(std::string_view* in, uint64_t* value);
+inline bool ConsumeVarint64(std::string_view* in, uint64_t* value) {
+  if (!in->empty() &&
+      static_cast<uint8_t>(in->front()) < 0x80) {  // as tags are
+    *value = static_cast<uint8_t>(in->front());
+    in->remove_prefix(1);
+    return true;
+  }
+  uint64_t result = 0;
+  const size_t limit = in->size() < 10 ? in->size() : 10;
+  for (size_t i = 0; i < limit; ++i) {
+    const auto byte = static_cast<uint8_t>((*in)[i]);
+    // The tenth byte has one bit of use; as protobuf does, the rest is dropped.
+    result |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);
+    if (byte < 0x80) {
+      in->remove_prefix(i + 1);
+      *value = result;
+      return true;
+    }
+  }
+  return false;
+}
 
 constexpr size_t RoundUpTo8(size_t bytes) { return (bytes + 7) & ~size_t{7}; }
 

@@ -5,12 +5,13 @@
 
 namespace strata::internal {
 
-CheckFailure::CheckFailure(const char* file, int line, const char* condition) {
-  stream_ << file << ":" << line << ": CHECK failed: " << condition << " ";
+CheckFailure::CheckFailure(const char* file, int line, const char* condition)
+    : stream_(std::make_unique<std::ostringstream>()) {
+  *stream_ << file << ":" << line << ": CHECK failed: " << condition << " ";
 }
 
 CheckFailure::~CheckFailure() {
-  const std::string text = stream_.str();
+  const std::string text = stream_->str();
   std::fprintf(stderr, "%s\n", text.c_str());
   std::fflush(stderr);
   std::abort();

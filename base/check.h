@@ -1,6 +1,7 @@
 #ifndef STRATA_BASE_CHECK_H_
 #define STRATA_BASE_CHECK_H_
 
+#include <memory>
 #include <sstream>
 #include <string>
 
@@ -17,15 +18,17 @@ namespace strata::internal {
 // Collects the message; its destructor prints it and aborts.
 class CheckFailure {
  public:
-  CheckFailure(const char* file, int line, const char* condition);
+  [[gnu::cold]] CheckFailure(const char* file, int line, const char* condition);
   [[noreturn]] ~CheckFailure();
   CheckFailure(const CheckFailure&) = delete;
   CheckFailure& operator=(const CheckFailure&) = delete;
 
-  std::ostream& stream() { return stream_; }
+  std::ostream& stream() { return *stream_; }
 
  private:
-  std::ostringstream stream_;
+  // Not a member by value: its 400 bytes in the frame of each function with a
+  // CHECK would keep the compiler from inlining that function.
+  const std::unique_ptr<std::ostringstream> stream_;
 };
 
 // Lower precedence than << and higher than ?:, so that CHECK is an expression.

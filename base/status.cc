@@ -29,24 +29,47 @@ std::string_view CodeName(Code code) {
   return i < kNames.size() ? kNames[i] : "Code(?)";
 }
 
-Status::Status(Code code, std::string message)
-    : code_(code), message_(std::move(message)) {
-  CHECK(code != Code::kOk || message_.empty()) << "OK has no message";
+Status::Status(Code code, std::string message) : code_(code) {
+  if (message.empty()) return;
+  CHECK(code != Code::kOk) << "OK has no message";
+  message_.reset(new std::string(std::move(message)));
+}
+
+void Status::DeleteMessage::operator()(const std::string* message) const {
+  delete message;
+}
+
+Status::Message Status::CopyMessage() const {
+  return Message(new std::string(*message_));
+}
+
+const std::string& Status::message() const {
+  static const auto* const kEmpty = new std::string;
+  return message_ == nullptr ? *kEmpty : *message_;
 }
 
 std::string Status::ToString() const {
   std::string text(CodeName(code_));
-  if (!message_.empty()) text.append(": ").append(message_);
+  if (message_ != nullptr) text.append(": ").append(*message_);
   return text;
 }
 
 Status Status::WithContext(std::string_view context) const {
   if (ok()) return *this;
-  return Status(code_, std::string(context) + ": " + message_);
+  return Status(code_, std::string(context) + ": " + message());
 }
 
 std::ostream& operator<<(std::ostream& out, const Status& status) {
   return out << status.ToString();
+}
+
+void internal::FailWithoutValue(const Status& status) {
+  CheckFailure(__FILE__, __LINE__, "ok()").stream() << status;
+}
+
+void internal::FailWithoutError() {
+  CheckFailure(__FILE__, __LINE__, "!status.ok()").stream()
+      << "a StatusOr without a value needs an error";
 }
 
 Status InvalidArgumentError(std::string message) {

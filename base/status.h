@@ -1,6 +1,7 @@
 #ifndef STRATA_BASE_STATUS_H_
 #define STRATA_BASE_STATUS_H_
 
+#include <memory>
 #include <optional>
 #include <ostream>
 #include <string>
@@ -40,12 +41,18 @@ class [[nodiscard]] Status {
  public:
   Status() = default;  // OK
   Status(Code code, std::string message);
+  Status(const Status& other)
+      : code_(other.code_),
+        message_(other.message_ == nullptr ? nullptr : other.CopyMessage()) {}
+  Status& operator=(const Status& other) { return *this = Status(other); }
+  Status(Status&&) noexcept = default;
+  Status& operator=(Status&&) noexcept = default;
 
   static Status Ok() { return Status(); }
 
   bool ok() const { return code_ == Code::kOk; }
   Code code() const { return code_; }
-  const std::string& message() const { return message_; }
+  const std::string& message() const;
 
   // "DataLoss: member/wal/0.wal offset 512: crc mismatch", or "OK".
   std::string ToString() const;
@@ -57,12 +64,19 @@ class [[nodiscard]] Status {
   void IgnoreError() const {}
 
   friend bool operator==(const Status& a, const Status& b) {
-    return a.code_ == b.code_ && a.message_ == b.message_;
+    return a.code_ == b.code_ && a.message() == b.message();
   }
 
  private:
+  // Nearly every Status is OK, so what an error needs is not inline.
+  struct DeleteMessage {
+    void operator()(const std::string* message) const;
+  };
+  using Message = std::unique_ptr<const std::string, DeleteMessage>;
+  Message CopyMessage() const;
+
   Code code_ = Code::kOk;
-  std::string message_;
+  Message message_;  // null: empty
 };
 
 std::ostream& operator<<(std::ostream& out, const Status& status);
@@ -82,12 +96,17 @@ Status DataLossError(std::string message);
 // kPermissionDenied, EIO kDataLoss, others kUnknown.
 Status ErrnoError(std::string_view what, int error_number);
 
+namespace internal {
+[[noreturn]] void FailWithoutValue(const Status& status);
+[[noreturn]] void FailWithoutError();
+}  // namespace internal
+
 // A value or the error that kept it from being made.
 template <typename T>
 class [[nodiscard]] StatusOr {
  public:
   StatusOr(Status status) : status_(std::move(status)) {  // NOLINT: implicit
-    CHECK(!status_.ok()) << "a StatusOr without a value needs an error";
+    if (status_.ok()) internal::FailWithoutError();
   }
   StatusOr(T value) : value_(std::move(value)) {}  // NOLINT: implicit
   // From what converts to T, such as unique_ptr<Derived>.
@@ -104,16 +123,16 @@ class [[nodiscard]] StatusOr {
 
   // REQUIRES: ok()
   T& value() & {
-    CHECK(ok()) << status_.ToString();
+    if (!ok()) internal::FailWithoutValue(status_);
     return *value_;
   }
   const T& value() const& {
-    CHECK(ok()) << status_.ToString();
+    if (!ok()) internal::FailWithoutValue(status_);
     return *value_;
   }
   // By value, so that `for (auto& x : F().value())` keeps what it walks.
   T value() && {
-    CHECK(ok()) << status_.ToString();
+    if (!ok()) internal::FailWithoutValue(status_);
     return std::move(*value_);
   }
   T& operator*() & { return value(); }

@@ -22,6 +22,19 @@ TEST(Status, OkAndErrors) {
   EXPECT_EQ("NotFound: x", out.str());
 }
 
+TEST(Status, ACopyHasAMessageOfItsOwn) {
+  Status first = NotFoundError("first");
+  Status copy = first;
+  first = DataLossError("second");
+  EXPECT_EQ(NotFoundError("first"), copy);
+  const Status& same = copy;
+  copy = same;
+  EXPECT_EQ("first", copy.message());
+  copy = Status::Ok();
+  EXPECT_EQ("", copy.message());
+  EXPECT_NE(NotFoundError(""), NotFoundError("x"));
+}
+
 TEST(Status, EveryMakerHasItsCode) {
   EXPECT_EQ(Code::kInvalidArgument, InvalidArgumentError("").code());
   EXPECT_EQ(Code::kNotFound, NotFoundError("").code());

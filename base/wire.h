@@ -24,6 +24,8 @@ enum class Type : uint8_t {
   kFixed32 = 5
 };
 
+inline constexpr uint64_t kMaxFieldNumber = (1 << 29) - 1;
+
 void AppendTag(std::string* out, uint32_t field, Type type);
 void AppendUint(std::string* out, uint32_t field, uint64_t value);
 // A negative int64 or int32 takes ten bytes, as protobuf has it.
@@ -44,10 +46,49 @@ struct Field {
 class Reader {
  public:
   explicit Reader(std::string_view bytes) : rest_(bytes) {}
-  bool Next(Field* field);
+  // Inline, so that a decoder keeps the reader and the field in registers: a
+  // start and a watch of the past do little else.
+  [[gnu::always_inline]] bool Next(Field* field) {
+    if (!ok_ || rest_.empty()) return false;
+    ok_ = ConsumeField(field);
+    return ok_;
+  }
   bool ok() const { return ok_; }
 
  private:
+  [[gnu::always_inline]] bool ConsumeField(Field* field) {
+    uint64_t tag = 0;
+    if (!ConsumeVarint64(&rest_, &tag)) return false;
+    if (tag >> 3 == 0 || tag >> 3 > kMaxFieldNumber) return false;
+    *field = Field{.number = static_cast<uint32_t>(tag >> 3),
+                   .type = static_cast<Type>(tag & 7)};
+    uint64_t size = 0;
+    switch (field->type) {
+      case Type::kVarint:
+        return ConsumeVarint64(&rest_, &field->varint);
+      case Type::kFixed64:
+        return ConsumeFixed(8, &field->varint);
+      case Type::kFixed32:
+        return ConsumeFixed(4, &field->varint);
+      case Type::kBytes:
+        return ConsumeVarint64(&rest_, &size) && Consume(size, &field->bytes);
+    }
+    return false;  // a group, or no type at all
+  }
+  bool ConsumeFixed(size_t size, uint64_t* value) {
+    std::string_view bytes;
+    if (!Consume(size, &bytes)) return false;
+    *value =
+        size == 8 ? LoadLittle64(bytes.data()) : LoadLittle32(bytes.data());
+    return true;
+  }
+  bool Consume(uint64_t size, std::string_view* bytes) {
+    if (size > rest_.size()) return false;
+    *bytes = rest_.substr(0, size);
+    rest_.remove_prefix(size);
+    return true;
+  }
+
   std::string_view rest_;
   bool ok_ = true;
 };

@@ -45,30 +45,29 @@ bool MayBeLong(const etcdserverpb::TxnRequest& txn) {
 
 }  // namespace
 
+template <typename Answer>
+void KvService::Read(bool serializable, bool may_be_long, Answer answer,
+                     Reply reply) {
+  if (!serializable && node_->is_learner())
+    return reply(errors::NotSupportedForLearner());
+  auto read = [this, may_be_long, answer,
+               reply = std::move(reply)](const Status& status) {
+    if (!status.ok()) return reply(status);
+    if (!may_be_long) return answer(reply);
+    worker_->Post([answer, reply] { answer(reply); });
+  };
+  serializable ? read(Status::Ok()) : node_->ReadIndex(std::move(read));
+}
+
 void KvService::Range(const Credentials& credentials,
                       etcdserverpb::RangeRequest* request, Reply reply) {
   if (Status status = CheckRange(*request); !status.ok()) {
     return reply(std::move(status));
   }
-  auto answer = [this, credentials, request, reply] {
-    AnswerRange(credentials, *request, reply);
+  const auto answer = [this, credentials, request](const Reply& send) {
+    AnswerRange(credentials, *request, send);
   };
-  Read(request->serializable(), MayBeLong(*request), std::move(answer),
-       std::move(reply));
-}
-
-void KvService::Read(bool serializable, bool may_be_long,
-                     std::function<void()> read, Reply reply) {
-  if (may_be_long) {
-    read = [worker = worker_, read = std::move(read)] { worker->Post(read); };
-  }
-  if (serializable) return read();
-  if (node_->is_learner()) return reply(errors::NotSupportedForLearner());
-  node_->ReadIndex(
-      [read = std::move(read), reply = std::move(reply)](const Status& status) {
-        if (!status.ok()) return reply(status);
-        read();
-      });
+  Read(request->serializable(), MayBeLong(*request), answer, std::move(reply));
 }
 
 void KvService::AnswerRange(const Credentials& credentials,
@@ -133,11 +132,10 @@ void KvService::Txn(const Credentials& credentials,
                                       node->slow_log()->Now() - began);
     reply(std::move(answer));
   };
-  auto answer = [this, credentials, request, reply] {
-    reply(ReadTxnFor(credentials, *request));
+  const auto answer = [this, credentials, request](const Reply& send) {
+    send(ReadTxnFor(credentials, *request));
   };
-  Read(IsSerializable(*request), MayBeLong(*request), std::move(answer),
-       std::move(reply));
+  Read(IsSerializable(*request), MayBeLong(*request), answer, std::move(reply));
 }
 
 StatusOr<std::string> KvService::ReadTxnFor(

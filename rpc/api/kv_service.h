@@ -45,9 +45,10 @@ class KvService {
   StatusOr<std::string> ReadTxnFor(
       const Credentials& credentials,
       const etcdserverpb::TxnRequest& request) const;
-  // Runs `read`, where it may run, when the store may be read.
-  void Read(bool serializable, bool may_be_long, std::function<void()> read,
-            Reply reply);
+  // Calls `answer(reply)` once the store may be read; on the worker if it may
+  // be long.
+  template <typename Answer>
+  void Read(bool serializable, bool may_be_long, Answer answer, Reply reply);
 
   Node* const node_;
   Loop* const worker_;

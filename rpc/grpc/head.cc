@@ -29,6 +29,15 @@ bool IsAllowed(std::string_view name, std::string_view value) {
          nghttp2_check_header_value(bytes(value), value.size()) != 0;
 }
 
+// Lines that all calls have. To compare them is quicker than to check each
+// byte.
+bool IsUsual(std::string_view name, std::string_view value) {
+  return (name == ":method" && value == "POST") ||
+         (name == ":scheme" && (value == "http" || value == "https")) ||
+         (name == "content-type" && value == kContentType) ||
+         (name == "te" && value == "trailers");
+}
+
 std::string Quoted(std::string_view text) {
   return "\"" + std::string(text) + "\"";
 }
@@ -74,7 +83,7 @@ void HeadReader::Begin() {
 }
 
 void HeadReader::Add(std::string_view name, std::string_view value) {
-  if (!IsAllowed(name, value)) {
+  if (!IsUsual(name, value) && !IsAllowed(name, value)) {
     malformed_ = true;
     return;
   }

@@ -2,7 +2,7 @@
 #define STRATA_RPC_GRPC_OUT_QUEUE_H_
 
 #include <cstddef>
-#include <deque>
+#include <list>
 #include <string>
 #include <string_view>
 
@@ -57,7 +57,8 @@ class OutQueue {
   void Advance(size_t count);
 
   const Framing framing_;
-  std::deque<Entry> entries_;
+  // Most calls have one entry, for which a deque would take 600 bytes.
+  std::list<Entry> entries_;
   size_t count_ = 0;
   size_t bytes_ = 0;
   // Where in the first entry: its head, which is made when it comes to the
