@@ -12,21 +12,24 @@ namespace {
 enum Field : uint32_t { kType = 1, kKv = 2 };
 constexpr uint64_t kDelete = 1;
 
+KeyValue Decoded(std::string_view bytes) {
+  const auto kv = DecodeKeyValue(bytes);
+  CHECK(kv.ok()) << "the store has checked it: " << kv.status();
+  return *kv;
+}
+
 }  // namespace
 
 WatchEvent::WatchEvent(const Change& change, bool live)
     : id_(change.id), tombstone_(change.tombstone), live_(live) {
-  auto kv = DecodeKeyValue(change.kv);
-  CHECK(kv.ok()) << "the store has checked it: " << kv.status();
   std::string tombstone;
   std::string_view bytes = change.kv;
   if (tombstone_) {
-    const KeyValue erased{.key = kv->key, .mod_revision = id_.main};
+    const KeyValue erased{.key = Decoded(change.kv).key,
+                          .mod_revision = id_.main};
     tombstone = EncodeKeyValue(erased);
     bytes = tombstone;
     wire::AppendUint(&encoded_, kType, kDelete);
-  } else {
-    created_ = kv->create_revision == kv->mod_revision;
   }
   encoded_.reserve(encoded_.size() + bytes.size() + 6);
   wire::AppendBytes(&encoded_, kKv, bytes);
@@ -44,7 +47,8 @@ void WatchEvent::ReadPrev(const Store& store) const {
 
 // What cannot be read is left out, as etcd does.
 std::string WatchEvent::FindPrev(const Store& store) const {
-  if (created_) return {};
+  const KeyValue now = Decoded(kv());
+  if (!tombstone_ && now.create_revision == now.mod_revision) return {};
   auto before = store.ReadBefore(key(), revision(), /*held=*/live_);
   if (!before.ok() || !before->has_value()) return {};
   return std::move(**before);

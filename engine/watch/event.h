@@ -58,7 +58,6 @@ class WatchEvent {
   uint32_t kv_at_ = 0;
   uint32_t key_at_ = 0;
   uint32_t key_size_ = 0;
-  bool created_ = false;  // it is the key's first put
 
   mutable std::once_flag read_prev_;
   mutable std::string prev_;

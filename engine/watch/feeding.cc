@@ -14,6 +14,12 @@ namespace {
 constexpr Revision kNoEnd(INT64_MAX);
 // With more streams to tell, others on the feeder have their turn before.
 constexpr size_t kToldAtOnce = 16;
+// A response costs as much as several events. So a step through the past takes
+// more than the usual changes, up to so many times more, until its watchers
+// have so many events each on average.
+constexpr uint64_t kUsualStep = ChangeRequest().max_changes;
+constexpr uint64_t kMaxStepFactor = 8;
+constexpr uint64_t kEventsEach = 8;
 
 }  // namespace
 
@@ -235,6 +241,8 @@ bool WatchHubImpl::FeedBehind() {
       request.from = std::min(request.from, watcher->next);
     }
     request.end = fed_ + 1;
+    request.max_changes *= step_factor_;
+    request.max_bytes *= (step_factor_ + 1) / 2;
   }
   const Revision now = store_->revision();
   const StatusOr<ChangeList> list = store_->ReadChanges(request);
@@ -260,7 +268,16 @@ void WatchHubImpl::DeliverBehind(const ChangeList& list, Revision from,
                                  Revision now, Fed* fed) {
   const std::vector<Watcher*> chosen = behind_.Choose(from, list.next);
   for (Watcher* watcher : chosen) watcher->chosen = true;
-  for (const Change& change : list.changes) {
+  const uint64_t enough = pending_events_ + kEventsEach * chosen.size();
+  Revision next = list.next;
+  size_t used = 0;
+  for (; used < list.changes.size(); ++used) {
+    const Change& change = list.changes[used];
+    if (used >= kUsualStep && pending_events_ >= enough &&
+        change.id.main != list.changes[used - 1].id.main) {
+      next = change.id.main;
+      break;
+    }
     Match(
         change, /*live=*/false, /*header=*/now,
         [&change](const Watcher* watcher) {
@@ -268,9 +285,12 @@ void WatchHubImpl::DeliverBehind(const ChangeList& list, Revision from,
         },
         fed);
   }
+  step_factor_ = std::clamp<uint64_t>(
+      used / kUsualStep + (pending_events_ < enough ? 1 : 0), 1,
+      kMaxStepFactor);
   for (Watcher* watcher : chosen) {
     watcher->chosen = false;
-    watcher->next = list.next;
+    watcher->next = std::max(watcher->next, next);
     if (watcher->next > fed_) behind_.Remove(watcher);
   }
 }

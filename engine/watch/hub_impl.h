@@ -136,6 +136,8 @@ class WatchHubImpl final : public WatchHub {
   // What synced watchers have been matched with; while awake.
   Revision fed_ GUARDED_BY(mutex_);
   BehindList behind_ GUARDED_BY(mutex_);
+  // The next step for those reads so many times the usual changes.
+  uint64_t step_factor_ GUARDED_BY(mutex_) = 1;
   std::set<std::shared_ptr<Stream>> streams_ GUARDED_BY(mutex_);
   // Streams of which a progress response was asked for.
   std::set<Stream*> progress_wanted_ GUARDED_BY(mutex_);

@@ -291,6 +291,33 @@ TEST(WatchHubTest, AClientThatDoesNotReadIsNotFedAgain) {
 }
 
 // Who cannot be told what comes next is told that, and nobody else.
+TEST(WatchHubTest, RareEventsOfThePastShareResponses) {
+  World world;
+  constexpr int64_t kRare = 40;  // one in a thousand changes
+  for (int64_t i = 0; i < 1000 * kRare; ++i)
+    world.Put(i % 1000 == 0 ? "rare" : "k", "v");
+  world.stream("rare")->Watch({.range = {.key = "rare"}, .start = Revision(2)});
+  const auto taken = world.TakeAll("rare");
+  int64_t events = 0;
+  for (const WatchResponse& response : taken) {
+    for (const auto& event : response.events)
+      EXPECT_EQ(event->revision(), Revision(2 + 1000 * events++));
+  }
+  EXPECT_EQ(events, kRare);
+  EXPECT_LE(std::ssize(taken), kRare / 4);
+  // The long step ends early for one who wants all, and before the place where
+  // another one begins.
+  WatchRequest request = All();
+  request.start = Revision(2);
+  world.stream("all")->Watch(request);
+  request.start = Revision(3000);
+  world.stream("later")->Watch(request);
+  world.Feed();
+  EXPECT_EQ(world.hub()->counters().pending_events_total, 2 * 1000);
+  ExpectRevisions(world.TakeAll("all"), 2, 1 + 1000 * kRare);
+  ExpectRevisions(world.TakeAll("later"), 3000, 1 + 1000 * kRare);
+}
+
 TEST(WatchHubTest, DamageEndsTheWatch) {
   World world;
   for (int i = 0; i < 4; ++i) world.Put("k", "v");
