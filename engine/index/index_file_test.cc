@@ -1,6 +1,7 @@
 #include "engine/index/index_file.h"
 
 #include <gtest/gtest.h>
+#include <malloc.h>
 
 #include <algorithm>
 #include <memory>
@@ -247,6 +248,32 @@ TEST(IndexFileTest, OnlyWhatHasChangedSinceItWasPackedStaysInMemory) {
     if (!file->Has(&*at)) ++in_memory;
   }
   EXPECT_EQ(in_memory, 500 + 1000);
+}
+
+// An open leaf would be 1,100 bytes more for the eight keys that change in it.
+TEST(IndexFileTest, ChangedKeysTakeNoMemoryForTheirLeaves) {
+  constexpr int kKeys = 64'000;
+  constexpr int kChanged = kKeys / 8;
+  const auto key = [](int i) { return std::to_string(1'000'000 + i); };
+  FakeEnv env;
+  KeyIndex first;
+  int64_t now = 1;
+  for (int i = 0; i < kKeys; ++i) first.Put(key(i), {Revision(++now), 0});
+  const auto older = Write(&first, &env, "older", 1);
+  KeyIndex index;
+  index.Load(older);
+  const auto file = Write(&index, &env, "index", 2);
+  const size_t before = mallinfo2().uordblks;
+  for (int i = 0; i < kChanged; ++i)
+    index.Put(key(8 * i), {Revision(++now), 0});
+  std::string resume;
+  Files released;
+  ASSERT_TRUE(index.AdoptStep(file, SIZE_MAX, &resume, &released));
+  EXPECT_EQ(std::ssize(Compact(&index, now)), kChanged);
+  index.Check();
+  const size_t bytes = mallinfo2().uordblks - before;
+  if (bytes == 0) GTEST_SKIP() << "this allocator does not count";
+  EXPECT_LE(bytes / kChanged, 80u);
 }
 
 TEST(IndexFileTest, TwoThreadsFindDamageInEitherHalf) {

@@ -223,10 +223,9 @@ bool KeyIndex::RestoreTombstone(std::string_view key, ChangeId id) {
 KeyRecord* KeyIndex::FindOrAdd(std::string_view key, Path* path, Leaf** leaf,
                                size_t* slot) {
   *leaf = Descend(key, path);
-  if ((*leaf)->packed != nullptr &&
-      std::popcount((*leaf)->patched) < kMaxPatches) {
+  if ((*leaf)->packed != nullptr) {
     *slot = (*leaf)->Find(key);
-    if (*slot != PackedLeaf::kNowhere) return Patch(*leaf, *slot);
+    if (*slot != PackedLeaf::kNowhere) return (*leaf)->Patch(*slot);
   }
   OpenLeaf* open = Open(*leaf, *path);
   bool found;
@@ -344,10 +343,8 @@ bool KeyIndex::CompactStep(Revision at, bool keep_tombstone, size_t max_keys,
     ReadAhead(*leaf);
     const bool end = leaf->next == nullptr;
     if (!end) *resume = leaf->next->record(0)->key();
-    if (IsCompact(*leaf, at, keep_tombstone)) {
-      ++keys;  // a look at the leaf alone
-    } else {
-      keys += leaf->size();
+    keys += leaf->settled ? 1 : leaf->size();
+    if (!CompactInFile(leaf, at, keep_tombstone, removed)) {
       OpenLeaf* const open = Open(leaf, path);
       CompactLeaf(open, at, keep_tombstone, removed);
       TidyLeaf(open, path);
@@ -357,13 +354,16 @@ bool KeyIndex::CompactStep(Revision at, bool keep_tombstone, size_t max_keys,
   return false;
 }
 
-// Whether a leaf in a file has nothing to forget; one in memory is not asked.
-bool KeyIndex::IsCompact(const Leaf& leaf, Revision at, bool keep_tombstone) {
-  if (leaf.packed == nullptr) return false;
-  if (leaf.settled) return true;
-  for (size_t i = 0; i < leaf.size(); ++i) {
-    const KeyHistory& history = leaf.record(i)->history;
-    if (history.CountForgettable(at, keep_tombstone) > 0) return false;
+// False if the leaf is open, or has to be because a key goes.
+bool KeyIndex::CompactInFile(Leaf* leaf, Revision at, bool keep_tombstone,
+                             std::vector<RemovedChange>* removed) {
+  if (leaf->packed == nullptr) return false;
+  if (leaf->settled) return true;
+  for (size_t i = 0; i < leaf->size(); ++i) {
+    const KeyHistory& history = leaf->record(i)->history;
+    const size_t count = history.CountForgettable(at, keep_tombstone);
+    if (count == history.size()) return false;
+    if (count > 0) leaf->Patch(i)->history.Compact(at, keep_tombstone, removed);
   }
   return true;
 }

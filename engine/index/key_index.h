@@ -98,9 +98,6 @@ class KeyIndex {
  private:
   static constexpr size_t kFanout = PackedLeaf::kMaxRecords;
   static constexpr size_t kMaxDepth = 16;
-  // A leaf stays in its file while so few of its records have changed: to open
-  // it takes as much memory as ten of them.
-  static constexpr int kMaxPatches = 4;
 
   struct Node;
   struct Leaf;
@@ -120,8 +117,6 @@ class KeyIndex {
   void Replace(Leaf* old, Leaf* leaf, const Path& path);
   // The record in memory of its own, to be changed.
   KeyRecord* Own(OpenLeaf* leaf, size_t slot);
-  // The same in a leaf that stays in its file.
-  static KeyRecord* Patch(Leaf* leaf, size_t slot);
   bool InFile(const KeyRecord* record) const;
   void DeleteRecord(const KeyRecord* record);
   void DeleteRecords(const Leaf& leaf);
@@ -138,7 +133,8 @@ class KeyIndex {
   void GrowRoot(Separator* separator, Node* child, uint64_t child_live);
   void RemoveChild(const Path& path, size_t level, size_t slot);
   void RemoveNext(OpenLeaf* leaf, const Path& path);
-  static bool IsCompact(const Leaf& leaf, Revision at, bool keep_tombstone);
+  static bool CompactInFile(Leaf* leaf, Revision at, bool keep_tombstone,
+                            std::vector<RemovedChange>* removed);
   void CompactLeaf(OpenLeaf* leaf, Revision at, bool keep_tombstone,
                    std::vector<RemovedChange>* removed);
   void TidyLeaf(OpenLeaf* leaf, const Path& path);

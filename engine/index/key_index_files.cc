@@ -11,15 +11,21 @@
 namespace strata {
 namespace {
 
-// The copy of `record` in a leaf that was packed earlier, unless the record has
-// changed since: a history grows at its end alone, and shrinks at its front.
+// Room for a leaf's patches is taken for so many at a time.
+constexpr size_t kPatchesAtOnce = 4;
+
+// Whether a record is as its copy that was packed earlier: a history grows at
+// its end alone, and shrinks at its front.
+bool IsUnchanged(const KeyRecord& record, const KeyRecord& copy) {
+  return copy.history.last() == record.history.last() &&
+         copy.history.size() == record.history.size();
+}
+
+// The copy of `record` in a leaf, unless the record has changed since.
 const KeyRecord* TwinIn(const PackedLeaf& leaf, const KeyRecord& record) {
   const size_t slot = leaf.Find(record.key());
   if (slot == PackedLeaf::kNowhere) return nullptr;
-  const KeyRecord* const twin = leaf.record(slot);
-  const bool same = twin->history.last() == record.history.last() &&
-                    twin->history.size() == record.history.size();
-  return same ? twin : nullptr;
+  return IsUnchanged(record, *leaf.record(slot)) ? leaf.record(slot) : nullptr;
 }
 
 }  // namespace
@@ -67,16 +73,24 @@ KeyRecord* KeyIndex::Own(OpenLeaf* leaf, size_t slot) {
   return own;
 }
 
-KeyRecord* KeyIndex::Patch(Leaf* leaf, size_t slot) {
-  leaf->changed = true;
-  leaf->settled = false;
-  if (leaf->patches == nullptr)
-    leaf->patches = std::make_unique<KeyRecord*[]>(kMaxPatches);
-  KeyRecord** const at = leaf->patches.get() + leaf->PatchesBefore(slot);
-  if (leaf->IsPatched(slot)) return *at;
-  std::shift_right(at, leaf->patches.get() + kMaxPatches, 1);
-  leaf->patched |= uint64_t{1} << slot;
-  return *at = KeyRecord::Copy(*leaf->packed->record(slot));
+KeyRecord* KeyIndex::Leaf::Patch(size_t slot) {
+  changed = true;
+  if (!IsPatched(slot)) AddPatch(slot, KeyRecord::Copy(*packed->record(slot)));
+  return patches[PatchesBefore(slot)];
+}
+
+void KeyIndex::Leaf::AddPatch(size_t slot, KeyRecord* record) {
+  const auto count = static_cast<size_t>(std::popcount(patched));
+  if (count % kPatchesAtOnce == 0) {
+    auto more = std::make_unique<KeyRecord*[]>(count + kPatchesAtOnce);
+    std::copy_n(patches.get(), count, more.get());
+    patches = std::move(more);
+  }
+  KeyRecord** const at = patches.get() + PatchesBefore(slot);
+  std::shift_right(at, patches.get() + count + 1, 1);
+  *at = record;
+  patched |= uint64_t{1} << slot;
+  settled = false;
 }
 
 void KeyIndex::ReadAhead(const Leaf& leaf) const {
@@ -184,27 +198,46 @@ bool KeyIndex::AdoptStep(
   return false;
 }
 
-void KeyIndex::AdoptLeaf(const IndexFile& file, Leaf* leaf, const Path& path) {
-  if (leaf->file_id != file.id() || leaf->changed) {
-    return AdoptRecords(file, Open(leaf, path));
+// REQUIRES: this leaf, or the one it was split from, was packed as `other`
+bool KeyIndex::Leaf::HasKeysOf(const PackedLeaf& other) const {
+  if (!changed || packed != nullptr) return true;
+  if (size() != other.size()) return false;
+  for (size_t i = 0; i < size(); ++i) {
+    if (record(i)->key() != other.record(i)->key()) return false;
   }
-  const PackedLeafEntry& entry = file.leaves()[leaf->file_leaf];
-  file.ReadAhead(entry.leaf);
-  CHECK_EQ(entry.leaf->size(), leaf->size());
-  DeleteRecords(*leaf);
-  auto* const packed = new Leaf;
-  packed->packed = entry.leaf;
-  packed->settled = entry.settled;
-  Replace(leaf, packed, path);
+  return true;
 }
 
 // Under writes to random keys nearly every leaf changes while a file is
-// written, but few of its records do.
+// written, but few of its records do: those become its patches.
+void KeyIndex::AdoptLeaf(const IndexFile& file, Leaf* leaf, const Path& path) {
+  if (leaf->file_id != file.id()) return AdoptRecords(file, Open(leaf, path));
+  const PackedLeafEntry& entry = file.leaves()[leaf->file_leaf];
+  file.ReadAhead(entry.leaf);
+  if (!leaf->HasKeysOf(*entry.leaf))
+    return AdoptRecords(file, Open(leaf, path));
+  CHECK_EQ(entry.leaf->size(), leaf->size());
+  auto* const packed = new Leaf;
+  packed->packed = entry.leaf;
+  packed->settled = entry.settled;
+  for (size_t i = 0, size = leaf->size(); i < size; ++i) {
+    if (leaf->packed != nullptr ? !leaf->IsPatched(i) : InFile(leaf->record(i)))
+      continue;
+    auto* const own = const_cast<KeyRecord*>(leaf->record(i));
+    if (!leaf->changed || IsUnchanged(*own, *entry.leaf->record(i))) {
+      KeyRecord::Delete(own);
+    } else {
+      packed->AddPatch(i, own);
+    }
+  }
+  Replace(leaf, packed, path);
+}
+
+// Of a leaf that has other keys than the file's.
 void KeyIndex::AdoptRecords(const IndexFile& file, OpenLeaf* leaf) {
   const PackedLeaf* const packed = leaf->file_id == file.id()
                                        ? file.leaves()[leaf->file_leaf].leaf
                                        : nullptr;
-  if (packed != nullptr) file.ReadAhead(packed);
   for (size_t i = 0; i < leaf->size(); ++i) {
     const KeyRecord* const record = leaf->records[i];
     if (file.Has(record)) continue;

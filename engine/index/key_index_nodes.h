@@ -15,7 +15,8 @@ namespace strata {
 // The height says whether a node is a leaf.
 struct KeyIndex::Node {};
 
-// Only the root may be empty.
+// Only the root may be empty. A leaf stays in its file until a key comes or
+// goes: to open it takes as much memory as ten changed records.
 struct KeyIndex::Leaf : Node {
   size_t size() const;
   const KeyRecord* record(size_t slot) const;
@@ -26,6 +27,11 @@ struct KeyIndex::Leaf : Node {
   size_t PatchesBefore(size_t slot) const {
     return std::popcount(patched & ((uint64_t{1} << slot) - 1));
   }
+  // Of a packed leaf: the record in memory of its own, to be changed.
+  KeyRecord* Patch(size_t slot);
+  // Takes the record over. REQUIRES: !IsPatched(slot)
+  void AddPatch(size_t slot, KeyRecord* record);
+  bool HasKeysOf(const PackedLeaf& other) const;
 
   uint64_t live = 0;  // bit i: record i exists now
   Leaf* next = nullptr;

@@ -163,43 +163,41 @@ void Compactor::BeginStage(Compaction* job) {
 // One step through the index; true once it is through, and `removed` is whole.
 bool Compactor::ForgetSome(Compaction* job) {
   const bool keep_tombstone = job->stage == job->at;
+  std::vector<RemovedChange> removed;
+  bool through = false;
   {
     const WriterLock lock(&keyspace_->lock);
-    if (!keyspace_->index.CompactStep(job->stage, keep_tombstone,
-                                      kIndexStepKeys, &job->resume,
-                                      &job->removed)) {
-      return false;
-    }
+    through = keyspace_->index.CompactStep(
+        job->stage, keep_tombstone, kIndexStepKeys, &job->resume, &removed);
   }
+  for (const RemovedChange& change : removed) job->removed.Add(change);
+  if (!through) return false;
   std::erase_if(orphans_, [job](const RemovedChange& orphan) {
     if (orphan.main > job->stage) return false;
-    job->removed.push_back(orphan);
+    job->removed.Add(orphan);
     return true;
   });
-  std::sort(job->removed.begin(), job->removed.end());
   return true;
 }
 
 // A batch has so many places in the key table; what follows each other there is
 // dropped by whole leaves, at the price of a few.
-size_t Compactor::EndOfBatch(const Compaction& job) const {
-  const std::vector<RemovedChange>& removed = job.removed;
-  size_t end = job.erased;
-  const size_t last =
-      std::min<size_t>(removed.size(), end + batch_ * kSideBySide);
+size_t Compactor::EndOfBatch(std::span<const RemovedChange> removed) const {
+  size_t end = 0;
+  const size_t last = std::min<size_t>(removed.size(), batch_ * kSideBySide);
   for (uint64_t places = 0; end < last; ++end) {
     const bool follows =
-        end > job.erased && removed[end].main - removed[end - 1].main <= 1;
+        end > 0 && removed[end].main - removed[end - 1].main <= 1;
     if (!follows && ++places > batch_) break;
   }
   return end;
 }
 
 Status Compactor::EraseBatch(Compaction* job) {
-  const size_t end = EndOfBatch(*job);
+  const std::span<const RemovedChange> next = job->removed.Front();
+  const size_t end = EndOfBatch(next);
   Batch batch;
-  for (size_t i = job->erased; i < end; ++i) {
-    const RemovedChange& change = job->removed[i];
+  for (const RemovedChange& change : next.first(end)) {
     batch.Erase(Table::kKey, RevisionKey(change.id(), change.tombstone).view());
   }
   if (end == job->removed.size() && job->stage == job->at) {
@@ -211,23 +209,23 @@ Status Compactor::EraseBatch(Compaction* job) {
     RETURN_IF_ERROR(flusher_->ShowBackend());
   }
   flusher_->ResetRetry();
-  Bump(&removed_changes_, end - job->erased);
-  job->erased = end;
+  Bump(&removed_changes_, end);
+  job->removed.Pop(end);
+  job->erased += end;
   return Status::Ok();
 }
 
 // True at the end of the last one.
 bool Compactor::EndStage(Compaction* job) {
-  if (job->erased < job->removed.size()) return false;
+  if (job->removed.size() > 0) return false;
   logger_->Debug("a stage of a compaction is done",
                  {{"revision", job->stage.value()},
                   {"of", job->at.value()},
-                  {"removed", uint64_t{job->removed.size()}}});
+                  {"removed", job->erased}});
   swept_ = job->stage;
   job->stage = Revision(0);
   job->resume.clear();
   job->index_done = false;
-  job->removed = {};
   job->erased = 0;
   return swept_ == job->at;
 }

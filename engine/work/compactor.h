@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "engine/store_options.h"
 #include "engine/store_stats.h"
 #include "engine/work/compaction_hasher.h"
+#include "engine/work/erase_queue.h"
 #include "engine/work/memtable_flusher.h"
 #include "engine/work/shrink_scheduler.h"
 #include "engine/work/worker.h"
@@ -106,8 +108,8 @@ class Compactor {
     Revision stage;
     std::string resume;  // the index is compacted before this key
     bool index_done = false;
-    std::vector<RemovedChange> removed;
-    size_t erased = 0;        // of `removed`
+    EraseQueue removed;
+    uint64_t erased = 0;
     bool erased_all = false;  // of all stages: only the hash is to be finished
   };
 
@@ -121,7 +123,7 @@ class Compactor {
   bool StageStep(Compaction* job, Duration* pause) REQUIRES(kWork);
   void BeginStage(Compaction* job) REQUIRES(kWork);
   bool ForgetSome(Compaction* job) REQUIRES(kWork);
-  size_t EndOfBatch(const Compaction& job) const;
+  size_t EndOfBatch(std::span<const RemovedChange> removed) const;
   Status EraseBatch(Compaction* job) REQUIRES(kWork);
   bool EndStage(Compaction* job) REQUIRES(kWork);
   void Finish(Compaction* job) REQUIRES(kWork);
