@@ -84,6 +84,7 @@ bool WatchHubImpl::FeedNew() {
       RefuseDamaged(list.status(), Watchers(), &fed);
     } else {
       for (const Change& change : list->changes) DeliverNew(change, &fed);
+      window_.EndStep();
       fed_ = list->next - 1;
     }
     TouchProgress(&fed);
@@ -253,6 +254,8 @@ bool WatchHubImpl::FeedBehind() {
       DeliverBehind(*list, request.from, now, &fed);
     } else if (list.status().code() == Code::kOutOfRange) {
       RefuseCompacted(&fed);
+    } else if (step_factor_ > 1) {
+      step_factor_ = 1;  // a short step may end before the damage
     } else {
       // Those further on may be spared.
       RefuseDamaged(list.status(),
@@ -285,8 +288,9 @@ void WatchHubImpl::DeliverBehind(const ChangeList& list, Revision from,
         },
         fed);
   }
+  window_.EndStep();
   step_factor_ = std::clamp<uint64_t>(
-      used / kUsualStep + (pending_events_ < enough ? 1 : 0), 1,
+      pending_events_ < enough ? step_factor_ + 1 : used / kUsualStep, 1,
       kMaxStepFactor);
   for (Watcher* watcher : chosen) {
     watcher->chosen = false;

@@ -290,7 +290,6 @@ TEST(WatchHubTest, AClientThatDoesNotReadIsNotFedAgain) {
   EXPECT_EQ(taken.size(), 3u);
 }
 
-// Who cannot be told what comes next is told that, and nobody else.
 TEST(WatchHubTest, RareEventsOfThePastShareResponses) {
   World world;
   constexpr int64_t kRare = 40;  // one in a thousand changes
@@ -318,6 +317,7 @@ TEST(WatchHubTest, RareEventsOfThePastShareResponses) {
   ExpectRevisions(world.TakeAll("later"), 3000, 1 + 1000 * kRare);
 }
 
+// Who cannot be told what comes next is told that, and nobody else.
 TEST(WatchHubTest, DamageEndsTheWatch) {
   World world;
   for (int i = 0; i < 4; ++i) world.Put("k", "v");
@@ -419,6 +419,29 @@ TEST(WatchHubTest, ALargeRevisionIsOneResponse) {
     }
     EXPECT_GE(deletes, 3000u) << name;
   }
+}
+
+TEST(WatchHubTest, ARevisionLargerThanTheWindowArrives) {
+  World world;
+  constexpr auto kKeys = static_cast<int64_t>(limits::kWatchWindowEvents) + 10;
+  for (int i = 0; i < kKeys; ++i) world.Put("k" + std::to_string(i), "v");
+  world.stream("live")->Watch(All());
+  world.TakeAll("live");
+  world.Put("before", "v");
+  CHECK_OK(world.store()->DeleteRange({.range = {.key = "k", .end = "l"}}));
+  world.Put("after", "v");
+  const auto events = [&](const char* name) {
+    int64_t count = 0;
+    for (const auto& response : world.TakeAll(name))
+      count += std::ssize(response.events);
+    return count;
+  };
+  EXPECT_EQ(events("live"), kKeys + 2);
+  WatchRequest past = All();
+  past.start = Revision(kKeys + 2);
+  world.stream("past")->Watch(past);
+  EXPECT_EQ(events("past"), kKeys + 2);
+  EXPECT_EQ(world.hub()->window_bytes(), 0u);
 }
 
 // A compaction removes nothing that the feeder has still to feed, nor what was

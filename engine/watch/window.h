@@ -17,22 +17,39 @@ namespace strata {
 // and reads the store. So what waits for slow clients, however many, is one
 // window.
 //
+// Events come in steps of whole revisions, and one revision can be larger than
+// the window. A watcher that lost a part of it would read it again and lose the
+// same part. So a step never evicts its own events, and the last step that
+// nearly filled the window does not count against the bound while it waits.
+//
 // Not thread-safe.
 class EventWindow {
  public:
   EventWindow(size_t max_events, size_t max_bytes)
-      : max_events_(max_events), max_bytes_(max_bytes) {}
+      : max_{max_events, max_bytes} {}
 
   // The number of the event, which is wanted by `takers`, at least one.
   uint64_t Add(std::shared_ptr<const WatchEvent> event, size_t takers) {
     CHECK_GT(takers, 0u);
     bytes_ += event->bytes();
+    ++step_.events;
+    step_.bytes += event->bytes();
     slots_.push_back({std::move(event), takers});
-    while (slots_.size() > max_events_ || bytes_ > max_bytes_) {
-      if (slots_.size() == 1) break;  // what is larger than all of it
+    while (slots_.size() > step_.events &&
+           (slots_.size() > max_.events + large_.events ||
+            bytes_ > max_.bytes + large_.bytes)) {
       PopFront();
     }
     return first_ + slots_.size() - 1;
+  }
+  // Follows the last Add of a step, before any Release.
+  void EndStep() {
+    if (step_.events > max_.events / 4 * 3 ||
+        step_.bytes > max_.bytes / 4 * 3) {
+      large_ = step_;
+      large_end_ = first_ + slots_.size();
+    }
+    step_ = {};
   }
 
   bool Has(uint64_t number) const { return number >= first_; }
@@ -53,6 +70,10 @@ class EventWindow {
   size_t bytes() const { return bytes_; }
 
  private:
+  struct Size {
+    size_t events = 0;
+    size_t bytes = 0;
+  };
   struct Slot {
     std::shared_ptr<const WatchEvent> event;
     size_t takers;
@@ -61,11 +82,13 @@ class EventWindow {
   void PopFront() {
     bytes_ -= slots_.front().event->bytes();
     slots_.pop_front();
-    ++first_;
+    if (++first_ == large_end_) large_ = {};
   }
 
-  const size_t max_events_;
-  const size_t max_bytes_;
+  const Size max_;
+  Size step_;               // added since EndStep
+  Size large_;              // the step that does not count
+  uint64_t large_end_ = 0;  // the number after its last event
   std::deque<Slot> slots_;
   uint64_t first_ = 0;
   size_t bytes_ = 0;

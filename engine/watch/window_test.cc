@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "engine/key_value.h"
 
@@ -21,10 +22,18 @@ std::shared_ptr<const WatchEvent> Event(int64_t revision,
       Change{{Revision(revision), 0}, false, kv}, /*live=*/true);
 }
 
+// Adds one event as a step of its own.
+uint64_t Step(EventWindow* window, std::shared_ptr<const WatchEvent> event,
+              size_t takers) {
+  const uint64_t number = window->Add(std::move(event), takers);
+  window->EndStep();
+  return number;
+}
+
 TEST(EventWindowTest, GoesWhenAllHaveTakenIt) {
   EventWindow window(100, 1 << 20);
-  const uint64_t first = window.Add(Event(2, "a"), 2);
-  const uint64_t second = window.Add(Event(3, "b"), 1);
+  const uint64_t first = Step(&window, Event(2, "a"), 2);
+  const uint64_t second = Step(&window, Event(3, "b"), 1);
   EXPECT_EQ(window.at(first)->revision(), Revision(2));
   window.Release(second);
   EXPECT_EQ(window.size(), 2u);  // behind one that is wanted
@@ -35,14 +44,14 @@ TEST(EventWindowTest, GoesWhenAllHaveTakenIt) {
   EXPECT_EQ(window.bytes(), 0u);
   EXPECT_FALSE(window.Has(first));
   window.Release(first);  // a late one does nothing
-  EXPECT_EQ(window.Add(Event(4, "c"), 1), second + 1);
+  EXPECT_EQ(Step(&window, Event(4, "c"), 1), second + 1);
 }
 
 TEST(EventWindowTest, TheOldestGoWhenThereAreTooMany) {
   EventWindow window(10, 1 << 20);
   uint64_t first = 0, last = 0;
   for (int64_t i = 0; i < 25; ++i) {
-    last = window.Add(Event(2 + i, "v"), 1);
+    last = Step(&window, Event(2 + i, "v"), 1);
     if (i == 0) first = last;
   }
   EXPECT_EQ(window.size(), 10u);
@@ -53,16 +62,27 @@ TEST(EventWindowTest, TheOldestGoWhenThereAreTooMany) {
 
 TEST(EventWindowTest, OrTooLarge) {
   EventWindow window(100, 10000);
-  const uint64_t first = window.Add(Event(2, std::string(6000, 'v')), 1);
-  const uint64_t second = window.Add(Event(3, std::string(6000, 'v')), 1);
+  const uint64_t first = Step(&window, Event(2, std::string(6000, 'v')), 1);
+  const uint64_t second = Step(&window, Event(3, std::string(6000, 'v')), 1);
   EXPECT_FALSE(window.Has(first));
   EXPECT_TRUE(window.Has(second));
-  // One that alone is more than all of it stays until the next.
-  const uint64_t huge = window.Add(Event(4, std::string(60000, 'v')), 1);
+  // One that alone is more than all of it stays.
+  const uint64_t huge = Step(&window, Event(4, std::string(60000, 'v')), 1);
   EXPECT_TRUE(window.Has(huge));
   EXPECT_FALSE(window.Has(second));
   window.Release(huge);
   EXPECT_EQ(window.bytes(), 0u);
+}
+
+TEST(EventWindowTest, ALargeStepStaysUntilAWindowOfOthersHasCome) {
+  EventWindow window(10, 1 << 20);
+  const uint64_t first = window.Add(Event(2, "v"), 1);
+  for (int i = 0; i < 24; ++i) window.Add(Event(3, "v"), 1);
+  window.EndStep();
+  for (int i = 0; i < 10; ++i) Step(&window, Event(4 + i, "v"), 1);
+  EXPECT_TRUE(window.Has(first));
+  for (int i = 10; i < 35; ++i) Step(&window, Event(4 + i, "v"), 1);
+  EXPECT_EQ(window.size(), 10u);
 }
 
 }  // namespace
