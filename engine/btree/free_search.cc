@@ -148,8 +148,8 @@ void FreeSearch::Finish(const PageSource& source) {
                                          " pages in use, but the trees have " +
                                          std::to_string(used_)));
   }
-  todo_ = {};
-  leaves_ = {};
+  todo_ = std::vector<Todo>();  // "= {}" would keep their memory
+  leaves_ = std::vector<bool>();
   done_ = true;
 }
 

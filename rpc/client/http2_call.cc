@@ -104,7 +104,7 @@ size_t Outgoing::Take(char* into, size_t size) {
       copy(message.body().substr(offset_ - head.size()));
     }
     if (offset_ < head.size() + message.body().size()) break;
-    message.own = {};
+    std::string().swap(message.own);  // an assignment would keep its memory
     offset_ = 0;
     ++next_;
   }

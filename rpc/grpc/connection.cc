@@ -267,7 +267,7 @@ void GrpcConnection::Close(std::vector<CallEvent>* events) {
   for (const CallEvent& event : waiting_) LetGo(event.call.get());
   waiting_.clear();
   nghttp2_session_del(std::exchange(session_, nullptr));
-  out_ = {};
+  std::string().swap(out_);
   socket_->Close();
 }
 

@@ -21,6 +21,8 @@ constexpr size_t kTurnBytes = 1 << 20;
 // calls, and on one without.
 constexpr size_t kKeptBytes = 16 << 10;
 constexpr size_t kKeptIdleBytes = 1 << 10;
+// The buffer begins with room for a usual batch of answers.
+constexpr size_t kFirstBytes = 4 << 10;
 // A larger message of a stream is left to the poller: the thread it comes from
 // may have a low priority, and would keep the poller waiting for the
 // connection.
@@ -331,6 +333,7 @@ void GrpcConnection::FlushHeld() {
       const ssize_t size = nghttp2_session_mem_send(session_, &bytes);
       failed_ |= size < 0;
       if (size <= 0) break;
+      if (out_.empty()) out_.reserve(kFirstBytes);
       out_.append(reinterpret_cast<const char*>(bytes),
                   static_cast<size_t>(size));
     }
@@ -339,7 +342,7 @@ void GrpcConnection::FlushHeld() {
   }
   if (!out_.empty()) return;
   if (out_.capacity() > (calls_.empty() ? kKeptIdleBytes : kKeptBytes)) {
-    out_ = {};
+    out_.shrink_to_fit();
   }
   // An end by either side's error.
   failed_ |= nghttp2_session_want_read(session_) == 0 &&

@@ -423,6 +423,18 @@ class IdleTest(Idle):
         self.idle(secure=False)
 
 
+class IdleAfterAnAnswerTest(Hostile):
+    def test_nothing_is_kept_of_a_large_answer(self):
+        size, count = 1 << 20, 400
+        self.subject.put("a", "v" * size)
+        wide = frame(4, struct.pack(">HI", 4, 1 << 30)) + frame(8, struct.pack(">I", 1 << 30))  # both windows
+        before = self.memory()
+        for _ in range(count):
+            one = self.connect(self.port, PREFACE + wide + call(b"/etcdserverpb.KV/Range", b"\x0a\x01a", 1))
+            self.assertEqual(len(one.makefile("rb").read(size)), size)
+        self.assertLess((self.memory() - before) / count, IDLE_BYTES[False])
+
+
 class IdleTlsTest(Idle):
     def test_idle(self):
         self.idle(secure=True)
