@@ -37,8 +37,9 @@ Status KeyIsGone() {
 
 }  // namespace
 
-// A call whose answer may come when nobody waits for it any more. Guarded by
-// the core's mutex until the answer is there.
+// A call whose answer may come when nobody waits for it any more. Until the
+// answer is there, only functions given to the core's Update and Await touch
+// it.
 struct QueuePlace::Call {
   std::optional<StatusOr<TxnResult>> result = std::nullopt;
   std::function<void()> then = nullptr;  // what was to wait for the answer
@@ -97,7 +98,7 @@ class QueuePlace::Removal : public std::enable_shared_from_this<Removal> {
   const std::string prefix_;
   const std::string key_;
   Revision created_;               // used by one step after the other
-  std::optional<Status> outcome_;  // guarded by the core's mutex
+  std::optional<Status> outcome_;  // set in Update, and awaited by Await
 };
 
 QueuePlace::QueuePlace(const Session& session, std::string_view name)

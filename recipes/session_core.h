@@ -23,8 +23,10 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // Who waits, until when, and whether somebody has put an end to it.
   struct Waiter {
     Time deadline = Time::max();
-    bool stopped = false;           // guarded by the core's mutex
-    WatchReader* reader = nullptr;  // the same; what it sleeps in
+    // The core's mutex guards these two. An annotation cannot name it, as a
+    // waiter does not know its core.
+    bool stopped = false;
+    WatchReader* reader = nullptr;  // what it sleeps in
   };
 
   // `db` and `loop` are not used after Close.

@@ -46,7 +46,8 @@ void IdlePoll::Run() {
     polling_.fetch_add(1);
     const uint32_t seen = Poll();
     polling_.fetch_sub(1);
-    // It is set before the last work: who has seen that sees this.
+    // The destructor sets stopping_ before its last Touch(), so a thread that
+    // saw the touch sees the flag.
     if (stopping_) return;
     work_.wait(seen);
   }

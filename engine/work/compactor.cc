@@ -10,7 +10,7 @@
 namespace strata {
 namespace {
 
-// Keys of the index in one step: some 50 microseconds with the lock held alone.
+// Keys of the index in one step, during which the lock is held alone.
 // Without a pause behind it who waits for the lock would find it taken again.
 constexpr size_t kIndexStepKeys = 256;
 constexpr Duration kIndexPause = std::chrono::microseconds(100);

@@ -64,7 +64,7 @@ class TlsSession {
   const TlsProtocols protocols_;
 
   mutable Mutex mutex_;
-  const std::unique_ptr<Wire> wire_;  // under the mutex, as OpenSSL uses it
+  const std::unique_ptr<Wire> wire_ PT_GUARDED_BY(mutex_);
   ssl_st* ssl_ GUARDED_BY(mutex_) = nullptr;
   bool dead_ GUARDED_BY(mutex_) = false;  // OpenSSL must not be asked again
   Need need_ GUARDED_BY(mutex_) = Need::kReadable;

@@ -99,7 +99,7 @@ bool Alarms::AnyOf(int type) const {
 
 Status Alarms::Refusal(const InternalRaftRequest& request) const {
   if (corrupt_ && IsRefusedWhenCorrupt(request)) return errors::Corrupt();
-  if (no_space_ && QuotaCost(request) > 0) return errors::NoSpace();
+  if (no_space_) return CheckWithoutSpace(request);
   return Status::Ok();
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "server/errors.h"
+
 namespace strata {
 namespace {
 
@@ -33,6 +35,10 @@ uint64_t QuotaCost(const etcdserverpb::InternalRaftRequest& request) {
                     BranchCost(request.txn().failure()));
   }
   return 0;
+}
+
+Status CheckWithoutSpace(const etcdserverpb::InternalRaftRequest& request) {
+  return QuotaCost(request) > 0 ? errors::NoSpace() : Status::Ok();
 }
 
 }  // namespace strata

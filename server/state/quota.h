@@ -3,6 +3,7 @@
 
 #include <cstdint>
 
+#include "base/status.h"
 #include "rpc/proto/raft_internal.pb.h"
 
 namespace strata {
@@ -13,6 +14,9 @@ inline constexpr int64_t kDefaultQuotaBytes = int64_t{2} << 30;
 // The bytes by which a request may make the data grow, as etcd counts them; 0
 // for one that adds nothing, and for puts nested in a transaction's own.
 uint64_t QuotaCost(const etcdserverpb::InternalRaftRequest& request);
+
+// While the alarm NOSPACE is raised: refuses a request that has such a cost.
+Status CheckWithoutSpace(const etcdserverpb::InternalRaftRequest& request);
 
 }  // namespace strata
 

@@ -1,4 +1,4 @@
-"""No class of the product has over 40 methods or 25 fields, unless REASONS says why."""
+"""No class or struct of the product has over 40 methods or 25 fields, unless REASONS says why."""
 import pathlib
 import re
 from collections.abc import Iterator
@@ -12,13 +12,15 @@ REASONS = {
     "SimpleOutput": "overrides Output",
     "StoreImpl": "overrides Store, and hands each call to one of its parts",
     "ReplaceableStore": "overrides Store, and hands each call on",
-    "LeveldbEnv": "leveldb::Env has 17 methods, which one class has to override",
+    "LeveldbEnv": "overrides the 17 methods of leveldb::Env; those of its own are within the limit",
+    "NodeOptions": "plain data with one field for each of a member's flags, and no invariant to keep",
+    "StratadOptions": "plain data too: the flags that are not the node's",
     "KeyIndex": "one B+tree with six fields: its private methods are steps that share its private types of node",
     "Raft": "one state machine, whose every rule reads term, vote and log; quorums, progress and the log are apart",
     "WatchHubImpl": "feeding and taking move the same watchers under one mutex; window and interests are apart",
     "GrpcConnection": "one nghttp2 session under one mutex, whose callbacks for reading and sending call each other",
 }
-CLASS = re.compile(r"(?<!enum )\bclass\s+([\w:]+)(?:\s+final)?\s*(?::[^{;()]*)?\{")
+CLASS = re.compile(r"(?<!enum )\b(?:class|struct)\s+([\w:]+)(?:\s+final)?\s*(?::[^{;()]*)?\{")
 NO_MEMBER = re.compile(r"^\s*(using|friend|class|struct|enum|static_assert|static constexpr)\b|= delete\s*$")
 # Labels, annotations of locks, and the innermost arguments of a template.
 NOISE = re.compile(r"\b(public|protected|private):|\b[A-Z_]{4,}\([^()]*\)|<[^<>]*>")

@@ -41,7 +41,9 @@ class AnswerCache {
 
     const std::string question_;
     const std::string key_, end_;
-    bool spoiled_ = false;  // its keys have changed: guarded by the cache
+    // Its keys have changed. The cache's mutex guards this; an annotation
+    // cannot name it, as a Read does not know its cache.
+    bool spoiled_ = false;
   };
 
   // Null: there is none.

@@ -55,7 +55,7 @@ class FakeCluster::Stream : public client::Stream {
     Post([this, status] { reader_->OnEnd(status); });
   }
   // Tells each watcher the next of what it has not heard.
-  void Pump() {
+  void Deliver() {
     Post([this] {
       bool more = false;
       for (auto watcher = watchers_.begin(); watcher != watchers_.end();) {
@@ -63,7 +63,7 @@ class FakeCluster::Stream : public client::Stream {
         more |= Tell(watcher->first, &watcher->second);
         watcher = next;
       }
-      if (more) Pump();
+      if (more) Deliver();
     });
   }
 
@@ -101,7 +101,7 @@ class FakeCluster::Stream : public client::Stream {
         .request = request,
         .next = start == 0 ? cluster_->revision_ + 1 : start};
     Say(response);
-    Pump();
+    Deliver();
   }
 
   // True: there is more.
@@ -157,7 +157,7 @@ void FakeCluster::Write(const std::vector<std::string>& keys,
     event.mutable_kv()->set_mod_revision(revision_);
     history_.push_back(std::move(event));
   }
-  for (Stream* const stream : streams_) stream->Pump();
+  for (Stream* const stream : streams_) stream->Deliver();
 }
 
 void FakeCluster::Compact(int64_t revision) {
