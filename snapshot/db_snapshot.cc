@@ -10,7 +10,7 @@ namespace strata {
 namespace {
 
 constexpr uint64_t kPieceBytes = 1 << 20;
-// A bbolt file is whole pages, so the sum is what is left over.
+// A bbolt file is whole pages, so the checksum is what is left over.
 constexpr uint64_t kSmallestPageBytes = 512;
 
 }  // namespace

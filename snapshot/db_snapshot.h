@@ -47,8 +47,8 @@ Status StreamDbSnapshot(const DatabaseWriter& database, const ByteSink& sink);
 Status WriteDbSnapshotFile(Env* env, const std::string& path,
                            const DatabaseWriter& database);
 
-// Checks the sum of such a file and returns the bytes of the database in it.
-// DataLoss if it does not match or is not there.
+// Checks the checksum of such a file and returns the bytes of the database in
+// it. DataLoss if it does not match or is not there.
 StatusOr<uint64_t> VerifyDbSnapshotFile(Env* env, const std::string& path);
 
 }  // namespace strata

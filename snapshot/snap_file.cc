@@ -91,7 +91,7 @@ Status DecodeMetadata(std::string_view bytes, RaftSnapshot* snapshot) {
   return Status::Ok();
 }
 
-// The message inside, once its sum is checked.
+// The message inside, once its checksum is checked.
 StatusOr<std::string_view> Unwrap(std::string_view file) {
   std::string_view message;
   uint64_t crc = 0;

@@ -276,7 +276,7 @@ TEST_F(DamageTest, ForeignFiles) {
   }
 }
 
-// Logs whose frames and sums are right but whose records are not.
+// Logs whose frames and checksums are right but whose records are not.
 class MeaningTest : public ::testing::Test {
  protected:
   void Add(RecordType type, std::string_view data) {
@@ -388,7 +388,7 @@ TEST_F(MeaningTest, ARecordThatIsNoEntry) {
   ExpectError(".wal offset " + std::to_string(offset) + ": ");
 }
 
-// The type is not part of the sum.
+// The type is not part of the checksum.
 TEST_F(MeaningTest, AStateWithTheTypeOfAnEntry) {
   for (const uint64_t term : {0, 1, 2, 3}) {
     bytes_.clear();

@@ -35,8 +35,8 @@ struct Record {
   std::string_view data;
 };
 
-// Appends a record of `data`; `*crc` is the sum before it and becomes the sum
-// after it. Allocates only to grow `out`.
+// Appends a record of `data`; `*crc` is the checksum before it and becomes the
+// checksum after it. Allocates only to grow `out`.
 void AppendRecord(std::string* out, RecordType type, std::string_view data,
                   uint32_t* crc);
 // The record that starts a segment.

@@ -174,8 +174,8 @@ Status WalReader::CheckRecord() {
   return Status::Ok();
 }
 
-// The sum goes on from the segment before; the first one read is believed, for
-// its next record proves it.
+// The checksum goes on from the segment before; the first one read is believed,
+// for its next record proves it.
 Status WalReader::CheckCrcRecord() {
   const Record& record = frame_.record;
   if (!record.data.empty()) return Fault("a crc record with data");

@@ -42,9 +42,9 @@ StatusOr<std::vector<Segment>> OpenSegments(
     Env* env, const std::string& directory,
     const std::vector<SegmentName>& names, OpenMode mode);
 
-// Walks the records of consecutive segments and checks frames and sums. Changes
-// nothing; a log that is being written may be read. Used by one thread; holds
-// one segment in memory.
+// Walks the records of consecutive segments and checks frames and checksums.
+// Changes nothing; a log that is being written may be read. Used by one thread;
+// holds one segment in memory.
 //
 //   WalReader reader(OpenSegments(...));
 //   while (reader.Next()) Show(reader.path(), reader.offset(),
@@ -61,7 +61,7 @@ class WalReader {
   // Where it is or, after Next() returned false, where reading stopped.
   const std::string& path() const { return segments_[current_].path; }
   uint64_t offset() const { return offset_; }
-  // The sum after the last record.
+  // The checksum after the last record.
   uint32_t crc() const { return chain_.value_or(0); }
 
   // After Next() returned false: DataLoss with file and offset if what stands
@@ -92,7 +92,7 @@ class WalReader {
   bool stopped_ = false;
   uint64_t offset_ = 0;
   Frame frame_;
-  std::optional<uint32_t> chain_;  // the sum so far; none before the first
+  std::optional<uint32_t> chain_;  // running checksum; none at the start
   Status status_;
 };
 

@@ -12,7 +12,7 @@
 
 namespace strata::wal {
 
-// Checks the meaning of records in their order (the frames and sums are
+// Checks the meaning of records in their order (the frames and checksums are
 // WalReader's) and collects what they say. DataLoss for what no member writes.
 class Replay {
  public:
@@ -53,7 +53,7 @@ struct LogImage {
   LogIndex last_index;
   uint64_t end = 0;       // of the last record, in the last segment
   uint64_t last = 0;      // its begin
-  uint32_t crc = 0;       // the sum there
+  uint32_t crc = 0;       // the checksum there
   uint64_t torn_end = 0;  // what is not zero from `end` to here is torn
 };
 

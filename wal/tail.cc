@@ -74,7 +74,7 @@ bool LooksTorn(std::string_view segment, uint64_t offset) {
 }
 
 // The offset of two records at or after `from` that follow one another by their
-// sums, or 0.
+// checksums, or 0.
 uint64_t FindLaterRecords(std::string_view segment, uint64_t from) {
   for (uint64_t at = from; at < segment.size(); at += kLengthBytes) {
     const Frame first = ParseFrame(segment, at);

@@ -19,7 +19,7 @@ using wal::SegmentName;
 using wal::SegmentPreparer;
 using wal::Writer;
 
-// The first records of a new log. `*crc` becomes their sum.
+// The first records of a new log. `*crc` becomes their checksum.
 std::string FirstHeader(std::string_view metadata, uint32_t* crc) {
   std::string header;
   wal::AppendCrcRecord(&header, 0);

@@ -238,7 +238,7 @@ void Writer::TrimLastSegment() {
   }
 }
 
-// The header changed the sum that the gathered records were made with.
+// The header changed the checksum that the gathered records were made with.
 void Writer::Reframe() {
   scratch_.clear();
   uint32_t crc = written_.crc;

@@ -21,7 +21,7 @@ namespace strata::wal {
 
 // What the records up to some place of the log amount to.
 struct LogPoint {
-  uint32_t crc = 0;  // the sum
+  uint32_t crc = 0;  // the checksum
   LogIndex last_index = {};
   raft::HardState hard_state = {};
 };

@@ -26,7 +26,7 @@ void CombiningLoop::Post(Function function) {
 }
 
 void CombiningLoop::FindRunner() {
-  // A runner looks again, and so does a caller that is awake.
+  // A runner, or a caller that is awake, will check posted_ again.
   if (posted_.empty() || !Nobody() || callers_ > 0) return mutex_.Unlock();
   if (sleepers_.empty()) {
     mutex_.Unlock();
@@ -61,7 +61,7 @@ void CombiningLoop::RunUntilDone(const bool* done,
   start();
   Sleepers finished;
   mutex_.Lock();
-  // What a runner does is seen only once it has ended: `done` needs no lock.
+  // `done` is read only while no batch runs, so it needs no lock of its own.
   while (!Nobody() || !*done) {
     if (Nobody() && !posted_.empty()) {
       Wake(&finished);
@@ -78,7 +78,7 @@ void CombiningLoop::RunUntilDone(const bool* done,
     mutex_.Lock();
   }
   --callers_;
-  // The next runner first: it has the disk to start.
+  // Wake the next runner first: it has disk I/O to start.
   FindRunner();
   Wake(&finished);
 }
@@ -133,7 +133,7 @@ bool CombiningLoop::RunPosted() {
   return runs;
 }
 
-// Until the end of its batch, when all are woken who have what they wait for.
+// Sleeps until the helper's batch ends, which wakes every sleeper that is done.
 void CombiningLoop::AwaitHelper() {
   static constexpr bool kDone = true;
   const auto self = std::make_shared<Sleeper>(&kDone);
@@ -158,7 +158,7 @@ void CombiningLoop::RunBatch(Sleepers* finished) {
   mutex_.Unlock();
   for (Function& function : batch_) {
     function();
-    function = nullptr;  // what it holds dies here, on the loop
+    function = nullptr;  // destroys its captures here, on the loop
   }
   batch_.clear();
   mutex_.Lock();

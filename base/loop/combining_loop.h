@@ -17,8 +17,8 @@ namespace strata {
 // runs the posted functions itself instead of waking a thread and waiting for
 // it, which saves two thread switches. With several waiting callers one runs
 // while the others sleep, and leaves as soon as it has its own answer. A thread
-// of the loop's own runs what nobody waits for, and timers. Who sleeps is woken
-// once: when it has its answer, or as the next to run.
+// of the loop's own, the helper, runs timers and what nobody waits for. A
+// sleeping caller is woken once: when it is done, or to be the next runner.
 //
 //   bool done = false;
 //   loop.RunUntilDone(&done, [&] { Start([&] { done = true; }); });
@@ -39,24 +39,23 @@ class CombiningLoop : public Loop {
 
   // Calls `start` on the caller's thread, then runs the loop's functions, or
   // sleeps while another caller does, until one of them or `start` has set
-  // `*done`. Not on the loop itself.
+  // `*done`. Must not be called on the loop.
   void RunUntilDone(const bool* done, const std::function<void()>& start);
 
-  // Calls `start` on the caller's thread, and then runs what it and others have
-  // posted, once, unless another thread runs the loop. Waits for nobody and
-  // leaves the rest to others. Returns whether it ran anything. Not on the loop
-  // itself.
+  // Calls `start` on the caller's thread, then runs one batch of posted
+  // functions unless another thread is running the loop. Never waits, and
+  // leaves later posts to other threads. Returns whether it ran anything. Must
+  // not be called on the loop.
   bool RunAfter(const std::function<void()>& start);
 
-  // The same, but if the loop's own thread is at work, waits until it has done
-  // what it is at, and takes over from it: else that thread would go on as long
-  // as there is always something posted. One caller at a time does so; the
-  // others do not wait.
+  // Like RunAfter, but if the helper is running a batch, waits for that batch
+  // to end and takes over. Otherwise the helper would keep running for as long
+  // as posts keep coming. Only one caller at a time waits to take over.
   bool TakeOverAfter(const std::function<void()>& start);
 
-  // As RunAfter, for a `start` that may wait for something else: only what it
-  // posts itself, on this thread, is left to the caller. What others post
-  // meanwhile is seen to.
+  // Like RunAfter, for a `start` that may block. Only the posts that `start`
+  // makes on this thread wait for the caller; posts from other threads find a
+  // runner as usual.
   bool RunOwnAfter(const std::function<void()>& start);
 
  private:
@@ -65,24 +64,24 @@ class CombiningLoop : public Loop {
     explicit Sleeper(const bool* awaited) : done(awaited) {}
 
     const bool* const done;
-    bool finished = false;  // of what it waits for; read after `woken`
+    bool finished = false;  // *done was seen true; read after `woken`
     std::binary_semaphore woken{0};
   };
-  // Shared, as one that has been woken does not wait for its waker to be done
-  // with it.
+  // Shared, because a woken caller may return while its waker still uses the
+  // Sleeper.
   using Sleepers = std::vector<std::shared_ptr<Sleeper>>;
 
-  // Takes all that is posted and runs it without the lock. Adds to `finished`
-  // those who then have what they waited for; they are to be woken.
+  // Runs all posted functions without the lock. Moves the sleepers that are
+  // then done to `finished`; the caller must wake them.
   // REQUIRES: nobody runs.
   void RunBatch(Sleepers* finished) REQUIRES(mutex_);
   static void Wake(Sleepers* sleepers);  // and clears them
   void RunRest();                        // on helper_
   bool RunAfter(const std::function<void()>& start, bool take_over);
   void AwaitHelper() REQUIRES(mutex_);
-  // Once, by one of callers_, who then leaves. Returns whether it ran anything.
+  // Runs at most one batch and decrements callers_. Returns whether it ran one.
   bool RunPosted() RELEASE(mutex_);
-  // Sees to it that somebody runs what is posted.
+  // Makes sure that some thread will run the posted functions.
   void FindRunner() RELEASE(mutex_);
   bool Nobody() const REQUIRES(mutex_) { return runner_ == std::thread::id(); }
 
@@ -90,20 +89,20 @@ class CombiningLoop : public Loop {
   std::vector<Function> posted_ GUARDED_BY(mutex_);
   std::vector<Function> batch_;                // the runner's, without the lock
   std::thread::id runner_ GUARDED_BY(mutex_);  // none: nobody runs
-  // They will look for what is posted: awake in RunUntilDone or RunAfter, or in
-  // AwaitHelper.
+  // Callers that will check posted_: those awake in RunUntilDone or RunAfter,
+  // and the one in AwaitHelper.
   int callers_ GUARDED_BY(mutex_) = 0;
   bool helper_runs_ GUARDED_BY(mutex_) = false;
   bool taken_over_ GUARDED_BY(mutex_) = false;  // somebody is in AwaitHelper
   Sleepers sleepers_ GUARDED_BY(mutex_);
   std::vector<std::thread::id> own_callers_ GUARDED_BY(mutex_);  // RunOwnAfter
 
-  // The last to be made and the first to end: it calls all of the above.
+  // Constructed last and destroyed first, because it uses all of the above.
   std::unique_ptr<Loop> helper_;
 };
 
-// For who has a loop of either kind: as RunAfter if `loop` is one that callers
-// run; if not, `start` is called and the loop's thread does the rest.
+// Calls loop->RunAfter(start) if `loop` is a CombiningLoop. Otherwise calls
+// `start` and leaves the posted functions to the loop's thread.
 bool RunAfter(Loop* loop, const std::function<void()>& start);
 
 }  // namespace strata

@@ -5,10 +5,9 @@
 
 namespace strata {
 
-// Runs `function` on a thread that nobody waits for, which ends with it. For
-// what may block for long and cannot be called off (a look-up of a name), and
-// for ending a loop from itself. What it uses must outlive it: the function
-// owns that, or shares it.
+// Runs `function` on a detached thread. Meant for calls that may block for long
+// and cannot be cancelled (a name lookup), and for destroying a loop from
+// within that loop. The function must own or share everything it uses.
 void RunDetached(std::function<void()> function);
 
 }  // namespace strata

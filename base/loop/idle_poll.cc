@@ -10,7 +10,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-// Between looks at the clock: short beside any time worth polling.
+// Polls between two clock reads; brief compared with any useful polling time.
 constexpr int kLooks = 64;
 
 }  // namespace
@@ -32,15 +32,15 @@ IdlePoll::~IdlePoll() {
 
 void IdlePoll::Touch() {
   if (threads_.empty()) return;
-  // With polling_ below: a thread that has ceased to poll sees the work before
-  // it waits, or is seen here.
+  // A thread that stops polling either sees this increment before it waits, or
+  // is missing from polling_ below and gets notified.
   work_.fetch_add(1);
   if (polling_.load() < static_cast<int>(threads_.size())) work_.notify_all();
 }
 
 void IdlePoll::Run() {
   const sched_param none = {};
-  // Polling at any other priority would take what it is meant to give.
+  // At any other priority, polling would take processor time from real work.
   if (sched_setscheduler(/*pid=*/0, SCHED_IDLE, &none) != 0) return;
   for (;;) {
     polling_.fetch_add(1);

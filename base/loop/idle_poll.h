@@ -11,11 +11,10 @@
 namespace strata {
 
 // Keeps processors awake for a while after there was work. A processor that
-// falls asleep while a thread waits for the disk or a client takes long to come
-// back, in a virtual machine as long as the disk; on one that polls, the thread
-// goes on at once. What it costs is the processor time, and that alone: the
-// threads that poll have the scheduler's idle class, so every other thread of
-// the machine goes before them.
+// falls asleep while a thread waits for the disk or a client is slow to wake:
+// in a virtual machine, as slow as the disk. On a polling processor the thread
+// resumes at once. The only cost is processor time: the polling threads are in
+// the scheduler's idle class, so every other thread takes precedence.
 class IdlePoll {
  public:
   // Polls for `time` after each Touch, on `threads` threads; 0: not at all.
@@ -25,7 +24,8 @@ class IdlePoll {
   IdlePoll(const IdlePoll&) = delete;
   IdlePoll& operator=(const IdlePoll&) = delete;
 
-  // There is work. Any thread; a system call only if they had ceased to poll.
+  // Reports work. Thread-safe; makes a system call only if a poller had
+  // stopped.
   void Touch();
 
   // Threads that poll now. Any thread.
@@ -33,14 +33,14 @@ class IdlePoll {
 
  private:
   void Run();
-  // Until there has been no work for the time; the last that there was.
+  // Spins until there has been no work for time_. Returns the last work_ seen.
   uint32_t Poll();
 
   const Duration time_;
-  std::atomic<uint32_t> work_ = 0;  // times that there was work; it wraps
+  std::atomic<uint32_t> work_ = 0;  // counts calls of Touch(); wraps
   std::atomic<int> polling_ = 0;
   std::atomic<bool> stopping_ = false;
-  std::vector<std::thread> threads_;  // the last to be made
+  std::vector<std::thread> threads_;  // constructed last
 };
 
 }  // namespace strata

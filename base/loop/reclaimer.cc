@@ -8,11 +8,11 @@
 namespace strata {
 namespace {
 
-// Between two pieces of one file. With more files it is as much shorter, so
-// that no writer outruns it.
+// The pause between two pieces. It is divided by the number of queued files, so
+// that no writer outruns the reclaimer.
 constexpr Duration kPiecePause = std::chrono::milliseconds(15);
 
-// What is left of it after the next piece. Nothing, too, if that is not known.
+// The size of `file` once the next piece is freed; 0 if the size is unknown.
 uint64_t BytesAfterPiece(const File& file) {
   const StatusOr<uint64_t> size = file.Size();
   return size.ok() && *size > Reclaimer::kPieceBytes

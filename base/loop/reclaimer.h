@@ -8,9 +8,9 @@
 
 namespace strata {
 
-// Gives the space of removed files back to the disk, a piece at a time. To
-// close a removed file frees all of it at once, and a disk that is told of
-// freed blocks (`discard`) syncs nothing meanwhile, a log's batch neither.
+// Frees the space of removed files a piece at a time. Closing a removed file
+// frees all of it at once, and a disk mounted with `discard` completes no sync
+// meanwhile, not even the log's.
 //
 // Thread-safe. A crash frees what is left, as the files have no names.
 class Reclaimer {
@@ -25,9 +25,9 @@ class Reclaimer {
   Reclaimer(const Reclaimer&) = delete;
   Reclaimer& operator=(const Reclaimer&) = delete;
 
-  // `file` is open for writing, and removed; unless that is durable, a crash
-  // may bring it back shorter. It is only closed if somebody else has it too,
-  // such as a backup that reads or has linked it.
+  // `file` must be removed and open for writing. If the removal is not durable,
+  // a crash may bring the file back shorter. A file that is open or linked
+  // elsewhere, say by a backup, is closed without being truncated.
   void Add(std::unique_ptr<File> file);
 
  private:

@@ -24,7 +24,7 @@ class ThreadedLoop : public Loop {
  public:
   ThreadedLoop(const std::string& name, ThreadPriority priority) {
     thread_ = std::thread([this, priority] {
-      // Of this thread alone, on Linux. That it fails changes nothing else.
+      // On Linux this affects only the calling thread. A failure is harmless.
       if (priority == ThreadPriority::kLow) setpriority(PRIO_PROCESS, 0, kNice);
       Run();
     });
@@ -61,7 +61,7 @@ class ThreadedLoop : public Loop {
   bool sleeping_ GUARDED_BY(mutex_) = false;
   bool stopping_ GUARDED_BY(mutex_) = false;
 
-  // The last to be made: it uses all of the above.
+  // Constructed last, because it uses all of the above.
   std::thread thread_;
 };
 
@@ -83,7 +83,8 @@ Loop::TimerId ThreadedLoop::After(Duration delay, Function function) {
   const Time due = Now() + delay;
   mutex_.Lock();
   const TimerId timer = timers_.Add(due, std::move(function));
-  // A sleeper that wakes for an earlier timer sees this one then.
+  // If an earlier timer exists, the thread sees this one when it wakes for
+  // that.
   if (timers_.NextDue() == due) {
     WakeAndUnlock();
   } else {
@@ -119,7 +120,7 @@ void ThreadedLoop::AwaitWork() {
 }
 
 void ThreadedLoop::RunDueTimers() {
-  // Timers added meanwhile wait for the next turn, so posts get theirs.
+  // Timers added meanwhile wait for the next turn, so posts are not starved.
   const Time now = Now();
   while (Function function = timers_.PopDue(now)) {
     mutex_.Unlock();
@@ -139,7 +140,7 @@ void ThreadedLoop::Run() {
     lock.Unlock();
     for (Function& function : batch) {
       function();
-      // What it holds dies here, not when the whole batch has run.
+      // Destroy its captures now, not after the whole batch.
       function = nullptr;
     }
     batch.clear();

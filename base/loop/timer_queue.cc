@@ -8,7 +8,7 @@
 namespace strata {
 namespace {
 
-// So many that were cancelled are not worth tidying.
+// Up to this many cancelled timers are not worth rebuilding the heap for.
 constexpr size_t kFewCancelled = 64;
 
 }  // namespace

@@ -9,13 +9,13 @@
 
 namespace strata {
 
-// The timers of a loop: due first, and of those due together the first added.
+// The timers of a loop, ordered by due time and then by insertion.
 // Used by one thread at a time. At most 16 million at once.
 class TimerQueue {
  public:
   Loop::TimerId Add(Time due, Loop::Function function);
-  // The function, or an empty one if the timer is unknown. It is handed back so
-  // that the caller can destroy it outside a lock.
+  // Returns the timer's function, so that the caller can destroy it outside a
+  // lock, or an empty function if the timer is unknown.
   Loop::Function Cancel(Loop::TimerId timer);
 
   bool empty() const { return heap_.empty(); }
@@ -25,7 +25,7 @@ class TimerQueue {
   Loop::Function PopDue(Time now);
 
  private:
-  // A timer's id is its number, from 1 on, and its place in slots_.
+  // A timer's id packs a sequence number, from 1, and its index in slots_.
   static constexpr int kSlotBits = 24;
   static constexpr uint64_t kSlotMask = (uint64_t{1} << kSlotBits) - 1;
 
@@ -37,7 +37,7 @@ class TimerQueue {
     Time due;
     Loop::TimerId timer;
 
-    // Of a heap whose first is due first.
+    // Reversed, so that the earliest timer is at the top of the heap.
     friend bool operator<(const Entry& a, const Entry& b) {
       return a.due != b.due ? a.due > b.due : a.timer > b.timer;
     }
@@ -48,12 +48,12 @@ class TimerQueue {
   }
   Loop::Function Take(Loop::TimerId timer);
   void DropFirst();
-  // The first of heap_ waits, and few others of it do not.
+  // Drops dead entries from the top of heap_, and all of them if they are many.
   void Tidy();
 
-  std::vector<Entry> heap_;  // with some that were cancelled
+  std::vector<Entry> heap_;  // may include cancelled timers
   std::vector<Slot> slots_;
-  std::vector<uint64_t> free_;  // of slots_
+  std::vector<uint64_t> free_;  // unused indexes of slots_
   uint64_t last_ = 0;
 };
 

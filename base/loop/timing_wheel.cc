@@ -66,8 +66,8 @@ void TimingWheel::Cancel(Timer* timer) {
   --size_;
 }
 
-// The lowest level with a timer has the next: slots of higher levels begin
-// where all lower ones have passed.
+// The next slot is in the lowest level that has a timer: slots of higher levels
+// begin only after all lower ones have passed.
 std::optional<TimingWheel::Slot> TimingWheel::NextSlot() const {
   for (size_t n = 0; n < kLevels; ++n) {
     const Level& level = levels_[n];

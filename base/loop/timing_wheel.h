@@ -24,7 +24,7 @@ class TimingWheel {
  public:
   static constexpr Duration kTick = std::chrono::milliseconds(100);
 
-  // Derive from it what is to be timed. Must not be set when it is destroyed.
+  // Base class of timed objects. A timer must not be set when it is destroyed.
   class Timer {
    public:
     Timer() = default;
@@ -52,9 +52,8 @@ class TimingWheel {
   // `max`; true if there are more to look at.
   bool Advance(Time now, size_t max, std::vector<Timer*>* due);
 
-  // A time at which Advance has something to do, and before which it has not;
-  // nothing if no timer is set. At most log(delay) of such times lie before a
-  // timer is due.
+  // Returns the earliest time at which Advance has work, or nullopt if no timer
+  // is set. A timer causes at most log(delay) such times before it is due.
   std::optional<Time> NextWork() const;
 
   size_t size() const { return size_; }
@@ -98,8 +97,8 @@ class TimingWheel {
   size_t size_ = 0;
   std::array<Level, kLevels> levels_;
   Timer* late_ = nullptr;  // set for a time that had passed
-  // The slot that begins at now_, whose timers are being looked at. No timer is
-  // put into it: it would differ from now_ in a lower byte.
+  // The slot being drained, which begins at now_. No timer is added to it: a
+  // tick in its range differs from now_ only in lower bytes.
   Slot draining_;
 };
 

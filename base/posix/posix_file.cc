@@ -26,7 +26,7 @@ class PosixMapping : public Mapping {
   size_t size() const override { return size_; }
 
   void Prefetch(size_t offset, size_t bytes) const override {
-    // Linux cuts one request down to the disk's read-ahead, by default this.
+    // Linux caps a request at the disk's read-ahead size; this is the default.
     constexpr size_t kRequestBytes = 128 << 10;
     const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
     const size_t end = std::min(size_, offset + bytes);
@@ -40,8 +40,8 @@ class PosixMapping : public Mapping {
   const size_t size_;
 };
 
-// Reads the first `size` bytes of a mapping in. A kernel that cannot do it at
-// once (before 5.14) gets each page touched.
+// Faults in the first `size` bytes of a mapping. Touches each page if the
+// kernel lacks MADV_POPULATE_READ (before 5.14).
 Status Populate(const std::string& path, char* data, size_t size) {
   if (size == 0 || madvise(data, size, MADV_POPULATE_READ) == 0) {
     return Status::Ok();
@@ -58,7 +58,7 @@ class PosixFile : public File {
  public:
   PosixFile(std::string path, int descriptor)
       : path_(std::move(path)), descriptor_(descriptor) {}
-  // What was not synced is not promised, so an error of close tells nothing.
+  // Errors of close are ignored: nothing is promised about unsynced data.
   ~PosixFile() override { close(descriptor_); }
 
   Status ReadAt(uint64_t offset, size_t size, char* out) const override;
@@ -159,7 +159,7 @@ StatusOr<uint64_t> PosixFile::Size() const {
 }
 
 // Linux grants a write lease only on a file that is not open elsewhere. An open
-// in the moment of the lease is told by a signal, and SIGURG ends no process.
+// during the lease raises a signal, so pick SIGURG, which kills no process.
 bool PosixFile::IsLastReference() const {
   struct stat info;
   return fstat(descriptor_, &info) == 0 && info.st_nlink == 0 &&

@@ -86,7 +86,7 @@ int LockWhole(int descriptor) {
   return 0;
 }
 
-// An open-file-description lock. One for writing needs a file open for writing.
+// Takes an open-file-description lock. A write lock needs a writable file.
 int LockRange(int descriptor) {
   const bool writable = (fcntl(descriptor, F_GETFL) & O_ACCMODE) != O_RDONLY;
   struct flock range = {};

@@ -11,7 +11,7 @@
 namespace strata {
 namespace {
 
-// Places in /proc/self/stat behind the name, which is in parentheses.
+// Field positions in /proc/self/stat, counted after the parenthesized name.
 constexpr int kUserTicks = 11;
 constexpr int kSystemTicks = 12;
 constexpr int kStartTicks = 19;

@@ -5,7 +5,7 @@
 
 namespace strata {
 
-// What the system says of this process. A value; 0 where it does not tell.
+// The system's statistics for this process. Unavailable fields are 0.
 struct ProcessStats {
   double cpu_seconds = 0;    // of all its threads, in the kernel and outside
   double start_seconds = 0;  // when it began, since 1970
@@ -14,12 +14,12 @@ struct ProcessStats {
   uint64_t max_virtual_bytes = 0;  // UINT64_MAX: no limit
   uint64_t open_files = 0;
   uint64_t max_open_files = 0;
-  // Over IP, with those of other processes in the same network namespace.
+  // IP traffic of the whole network namespace, other processes included.
   uint64_t received_bytes = 0;
   uint64_t sent_bytes = 0;
 };
 
-// Reads it anew; some ten system calls.
+// Reads the current statistics, in about ten system calls.
 ProcessStats ReadProcessStats();
 
 }  // namespace strata

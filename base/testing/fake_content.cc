@@ -11,7 +11,7 @@ namespace strata {
 
 namespace {
 
-// States kept of a sector or a length between two syncs.
+// The most states kept for one sector or file length between two syncs.
 constexpr size_t kMaxStates = 6;
 
 constexpr char kZeros[FakeContent::kBlockBytes] = {};
@@ -52,7 +52,7 @@ void FakeContent::Remember(uint64_t sector, Sectors::iterator place) {
     place = unsynced_.insert(place, Sector{.number = sector});
   }
   place->doomed = false;
-  // The synced state and the newest stay.
+  // Keep the synced state and the newest ones.
   if (place->states() >= kMaxStates) {
     place->older.erase(kSectorBytes, kSectorBytes);
   }
@@ -64,7 +64,7 @@ void FakeContent::WriteInSector(uint64_t offset, std::string_view data) {
   const auto place = Place(sector);
   const std::string_view now =
       SectorBytes(sector).substr(offset % kSectorBytes, data.size());
-  // The same bytes again leave nothing to lose.
+  // Rewriting the same bytes adds no state that could be lost.
   if (now == data) {
     if (IsUnsynced(place, sector)) place->doomed = false;
     return;
@@ -90,7 +90,7 @@ void FakeContent::Write(uint64_t offset, std::string_view data) {
 
 void FakeContent::SetSize(uint64_t size) {
   size_doomed_ = false;
-  // The synced one and the newest stay.
+  // Keep the synced size and the newest ones.
   if (sizes_.size() >= kMaxStates) sizes_.erase(sizes_.begin() + 1);
   sizes_.push_back(size);
 }

@@ -28,8 +28,8 @@ class FakeRegion {
   const size_t size_;
 };
 
-// What a file of the fake disk holds: its bytes as programs see them, and for
-// each sector and for the length what they were when last synced and since.
+// The content of a file on the fake disk: its bytes as programs see them, and
+// the states that each sector and the length have had since the last sync.
 // Not thread-safe; FakeEnv guards it.
 //
 // Bytes from size() on are zero.
@@ -55,20 +55,19 @@ class FakeContent {
   uint64_t block_count() const { return block_count_; }
 
   void Sync();
-  // As Linux has it: what could not be written stays in memory but counts as
-  // clean, so that a later Sync() does not write it either, unless it is
-  // written anew.
+  // As on Linux, unsynced data stays in memory but is marked clean, so a later
+  // Sync() skips it unless it has been written again.
   void FailSync();
   uint64_t failed_syncs() const { return failed_syncs_; }
 
-  // Turns a bit over on the medium; not a write.
+  // Flips a bit on the medium; does not count as a write.
   void FlipBit(uint64_t offset, int bit);
 
   size_t UnsyncedThings() const;
-  // A power loss: what is there then is all synced.
+  // Simulates a power loss. Whatever survives counts as synced.
   void LosePower(PowerLoss* loss);
   std::unique_ptr<FakeContent> Copy() const;
-  // Whether somebody else has its bytes, too: a mapping.
+  // Whether a mapping shares the bytes.
   bool shared() const { return region_.use_count() > 1; }
 
  private:
@@ -109,10 +108,10 @@ class FakeContent {
   bool size_doomed_ = false;
   uint64_t failed_syncs_ = 0;
   Sectors unsynced_;
-  // Synced content of sectors that an unsynced shrinking cut off. They come
-  // back, all of them, if the shrinking is lost, and else never.
+  // Synced content of sectors cut off by an unsynced truncation. All of them
+  // come back if the truncation is lost; otherwise none does.
   std::map<uint64_t, std::string> cut_;
-  std::vector<bool> blocks_;  // those that have space, as far as there are any
+  std::vector<bool> blocks_;  // true if allocated; grows on demand
   uint64_t block_count_ = 0;
 };
 

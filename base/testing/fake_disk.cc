@@ -36,7 +36,7 @@ FakeDisk::FakeDisk(uint64_t file_bytes_max)
     : file_bytes_max_(file_bytes_max), root_(NewDirectory()) {}
 
 FakeDisk::~FakeDisk() {
-  // A rename into its own subdirectory would be a circle of owners.
+  // A directory renamed into its own subdirectory forms an ownership cycle.
   for (const auto& node : Nodes()) {
     node->names.clear();
     node->synced_names.clear();
@@ -75,8 +75,8 @@ void FakeDisk::Apply(std::vector<Change> changes) {
 }
 
 void FakeDisk::SyncDirectory(const FakeNode* directory) {
-  // From the last to the first: a change takes those with it that its names
-  // depend on.
+  // Walk from newest to oldest: syncing a change also syncs the earlier changes
+  // to the same names.
   std::set<std::pair<const FakeNode*, std::string>> needed;
   std::vector<NameChange> synced;
   std::vector<NameChange> rest;
@@ -158,7 +158,7 @@ std::unique_ptr<FakeDisk> FakeDisk::After(const PowerLoss& loss) const {
 std::unique_ptr<FakeDisk> FakeDisk::After(std::unique_ptr<FakeDisk> disk,
                                           const PowerLoss& loss) {
   return disk->After(loss, [](FakeNode* node, PowerLoss* decides) {
-    // Who has it mapped goes on seeing what was there before.
+    // Existing mappings keep seeing the old content.
     auto content = node->content->shared() ? node->content->Copy()
                                            : std::move(node->content);
     content->LosePower(decides);

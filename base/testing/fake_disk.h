@@ -18,7 +18,7 @@ namespace strata {
 struct FakeNode {
   using Names = std::map<std::string, std::shared_ptr<FakeNode>, std::less<>>;
 
-  uint64_t id = 0;                       // in the order of making
+  uint64_t id = 0;                       // in creation order
   std::unique_ptr<FakeContent> content;  // a file; null for a directory
   Names names;                           // a directory, as programs see it
   Names synced_names;
@@ -38,7 +38,7 @@ class FakeDisk {
   FakeDisk(const FakeDisk&) = delete;
   FakeDisk& operator=(const FakeDisk&) = delete;
 
-  // Null if there is none. A relative path is one from the root.
+  // Returns null if `path` does not exist. Relative paths start at the root.
   std::shared_ptr<FakeNode> Find(std::string_view path) const;
 
   std::shared_ptr<FakeNode> NewFile();
@@ -49,8 +49,8 @@ class FakeDisk {
     std::string name;
     std::shared_ptr<FakeNode> node;  // null: the name goes away
   };
-  // Changes names now, and durably, all at once, when one of their directories
-  // is synced.
+  // Makes the changes visible now. They become durable, atomically, when one of
+  // their directories is synced.
   void Apply(std::vector<Change> changes);
   void SyncDirectory(const FakeNode* directory);
   // The changes not yet synced never will be, but may survive.
@@ -58,9 +58,9 @@ class FakeDisk {
 
   uint64_t UsedBytes() const;
   size_t UnsyncedThings() const;
-  // What is there after a power loss.
+  // Returns the disk as it would be after a power loss.
   std::unique_ptr<FakeDisk> After(const PowerLoss& loss) const;
-  // The same for a disk that is needed no more: little is copied.
+  // Like the above, but consumes `disk` to avoid most copying.
   static std::unique_ptr<FakeDisk> After(std::unique_ptr<FakeDisk> disk,
                                          const PowerLoss& loss);
 
@@ -74,7 +74,7 @@ class FakeDisk {
       FakeNode* node, PowerLoss* loss)>;
   std::unique_ptr<FakeDisk> After(PowerLoss loss,
                                   const ContentAfter& content_after) const;
-  // All that can be reached by a name, synced or not, in the order of making.
+  // All nodes reachable by a name, synced or not, in creation order.
   std::vector<std::shared_ptr<FakeNode>> Nodes() const;
 
   const uint64_t file_bytes_max_;

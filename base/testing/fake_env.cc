@@ -18,7 +18,7 @@ std::string BaseName(std::string_view path) {
   return std::string(slash == path.npos ? path : path.substr(slash + 1));
 }
 
-// What rename(2) answers when `to` is in the way, or 0.
+// The errno of rename(2) when `to` is in the way, or 0.
 int RenameError(const FakeNode& from, const FakeNode* to) {
   if (to == nullptr) return 0;
   if (from.is_directory() && !to->is_directory()) return ENOTDIR;

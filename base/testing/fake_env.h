@@ -19,13 +19,14 @@ struct FakeEnvOptions {
   // Space for files' blocks (of 4 KiB); a write that needs more gets as far as
   // there is room and fails as with ENOSPC.
   uint64_t capacity_bytes = UINT64_MAX;
-  // No file can grow beyond it; a multiple of 4096. Address space is reserved
-  // for each file, not memory; a test that makes thousands of disks is faster
-  // with less, above all under a sanitizer.
+  // The maximum file size; a multiple of 4096. Each file reserves this much
+  // address space, not memory. A lower value speeds up tests that make
+  // thousands of disks, especially under a sanitizer.
   uint64_t file_bytes_max = uint64_t{1} << 30;
 };
 
-// What is counted, can be made to fail, and changes the disk; and kRead.
+// Operations that can be made to fail. All but kRead change the disk and are
+// counted.
 enum class DiskOperation {
   kRead,
   kWrite,
@@ -41,20 +42,20 @@ enum class DiskOperation {
 
 struct DiskAccess {
   DiskOperation operation;
-  std::string path;  // of a rename, the old one
+  std::string path;  // for a rename, the old path
   uint64_t offset = 0;
   uint64_t size = 0;
 };
 
-// A failure to come. One of kSync and kSyncDir leaves what was not synced in
-// memory but marked as clean, as Linux does: it may be lost even if a later
+// A failure to inject. A failed kSync or kSyncDir leaves unsynced data in
+// memory but marked clean, as Linux does: the data may be lost even if a later
 // sync returns OK.
 struct DiskFault {
   DiskOperation operation;
-  std::string path_part = {};  // of the path; "" is every path
-  uint64_t skip = 0;           // so many operations work before
-  uint64_t count = 1;          // so many fail
-  uint64_t bytes = 0;          // of a failing write, the prefix that is written
+  std::string path_part = {};  // substring to match; "" matches every path
+  uint64_t skip = 0;           // matching operations that succeed first
+  uint64_t count = 1;          // matching operations that then fail
+  uint64_t bytes = 0;          // bytes that a failing write still writes
   Status status = ErrnoError("injected", 5);  // EIO: DataLoss
 };
 
@@ -91,7 +92,7 @@ class FakeEnv : public Env {
   explicit FakeEnv(const FakeEnvOptions& options);
   ~FakeEnv() override;
 
-  // env.h. A relative path starts at the root, which is there.
+  // See env.h. A relative path starts at the root, which always exists.
   StatusOr<std::unique_ptr<File>> Open(const std::string& path,
                                        OpenMode mode) override;
   bool Exists(const std::string& path) override;
@@ -102,13 +103,14 @@ class FakeEnv : public Env {
   Status RemoveAll(const std::string& path) override;
   Status SyncDir(const std::string& path) override;
 
-  // Power. The disk as it comes up after losing power now: everything on it is
-  // synced, nothing is locked, no fault is set. This one stays as it is.
+  // Returns a copy of the disk as it would come up after losing power now:
+  // everything is synced, nothing is locked, no fault is set.
   std::unique_ptr<FakeEnv> AfterPowerLoss(const PowerLoss& loss) const;
-  // The same in place: power is back at once; Files opened before fail with
-  // Unavailable, mappings made before show nothing new. Faults stay set.
+  // Like AfterPowerLoss, but in place; power is back at once. Files opened
+  // before fail with Unavailable, old mappings show nothing new, and faults
+  // stay set.
   void Crash(const PowerLoss& loss);
-  // Things for which PowerLoss decides.
+  // The number of things that a PowerLoss would keep or drop.
   size_t UnsyncedThings() const;
 
   // Power goes off in the middle of the n-th operation from now (all but reads
@@ -122,8 +124,8 @@ class FakeEnv : public Env {
   // Faults. Each operation takes the first one that fits it.
   void Inject(const DiskFault& fault);
   void ClearFaults();
-  // Called before each read and operation, without a lock: to be slow, or to
-  // look on. Set before use.
+  // `observer` is called without a lock before each operation, reads included,
+  // and may delay or record it. Set it before using the env.
   void SetObserver(std::function<void(const DiskAccess&)> observer);
 
   void SetCapacity(uint64_t bytes);
@@ -136,7 +138,7 @@ class FakeEnv : public Env {
  private:
   friend class FakeFile;
 
-  // Whether an operation goes on.
+  // Whether an operation takes effect, and what it returns.
   struct Verdict {
     Status status;
     bool acts = true;  // it changes the disk, whatever the status
@@ -146,7 +148,7 @@ class FakeEnv : public Env {
   Verdict Admit(const DiskAccess& access);
   Verdict TakeFault(const DiskAccess& access);
   void Observe(const DiskAccess& access) const;
-  // Bytes of [offset, offset + size) for which there is room, from the start.
+  // The length of the longest prefix of [offset, offset + size) that has room.
   uint64_t Room(const FakeContent& content, uint64_t offset,
                 uint64_t size) const;
   StatusOr<std::shared_ptr<FakeNode>> FindDirectory(

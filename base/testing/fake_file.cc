@@ -18,7 +18,7 @@ class FakeMapping : public Mapping {
   size_t size() const override { return size_; }
 
  private:
-  // Shared with the file, whose memory must outlive it.
+  // Shared with the file, so that the memory lasts as long as the mapping.
   const std::shared_ptr<FakeRegion> region_;
   const size_t size_;
 };

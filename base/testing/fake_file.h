@@ -32,10 +32,10 @@ class FakeFile : public File {
 
   std::string What(const char* operation) const;
   std::string What(const char* operation, uint64_t offset) const;
-  // With the env's mutex held: that there is power, and that the file is of
-  // this boot.
+  // Checks that the power is on and that the file was opened in this boot. The
+  // env's mutex must be held.
   Status CheckUsable() const;
-  // What write(2) answers to who may not write, or not up to `end`, or 0.
+  // The errno of write(2) if the file is read-only or cannot reach `end`, or 0.
   int WriteError(uint64_t end) const;
   FakeContent& content() const { return *node_->content; }
 
@@ -44,8 +44,8 @@ class FakeFile : public File {
   const std::string path_;
   const bool writable_;
   const uint64_t boot_;
-  // Of all that failed before: as on Linux, each is told once to every open
-  // file.
+  // Failed syncs that this file knows of. As on Linux, a failure is reported
+  // once to every open file.
   uint64_t failed_syncs_seen_ = 0;
 };
 

@@ -11,22 +11,22 @@ namespace strata {
 // Which of the things that were not synced survive a power loss. The fake disk
 // numbers them: first the changes of names, in the order they were made, then
 // for each file, in the order the files were made, its length and its sectors
-// in ascending order. A value; the same one gives the same disk.
+// in ascending order. Copyable; equal values give the same disk.
 class PowerLoss {
  public:
   // Only what was synced.
   static PowerLoss Nothing();
-  // All, as if the caches had been flushed in the last moment.
+  // Everything survives, as if the caches were flushed at the last moment.
   static PowerLoss Everything();
   // Thing i survives if bit i is set; things from 64 on do not. With n =
   // FakeEnv::UnsyncedThings() <= 64, the masks below 2^n are all the outcomes.
   static PowerLoss Mask(uint64_t mask);
-  // Any subset; few, half or most of them. A sector that was written several
-  // times may also come back with a content from between.
+  // A random subset survives: few, half or most things. A sector that was
+  // written several times may also come back in an intermediate state.
   static PowerLoss Random(uint64_t seed);
 
-  // The fate of the next thing, whose states since it was synced are 0 (synced)
-  // to `newest`. For the fake disk.
+  // Picks the state in which the next thing survives, from 0 (as synced) to
+  // `newest`. Called by the fake disk.
   size_t Pick(size_t newest);
 
  private:
@@ -37,7 +37,7 @@ class PowerLoss {
   Kind kind_;
   uint64_t mask_;
   strata::Random random_;
-  uint64_t eighths_ = 0;  // of the things survive, on average
+  uint64_t eighths_ = 0;  // chance that a thing survives, in eighths
   uint64_t next_ = 0;
 };
 

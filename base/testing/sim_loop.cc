@@ -32,7 +32,7 @@ Loop::TimerId SimLoop::After(Duration delay, Function function) {
   return timer;
 }
 
-// What it holds may call back while it is destroyed.
+// The function's captures may call back into the loop when they are destroyed.
 void SimLoop::Cancel(TimerId timer) {
   const Function function = timers_.Cancel(timer);
   TimersChanged();
@@ -42,7 +42,7 @@ bool SimLoop::InLoop() const { return world_->running_ == this; }
 
 void SimLoop::Halt() {
   halted_ = true;
-  // What they hold may call back while it is destroyed.
+  // The functions' captures may call back into the loop when destroyed.
   auto posted = std::exchange(posted_, {});
   auto timers = std::exchange(timers_, {});
   PostsChanged();

@@ -50,7 +50,7 @@ class SimLoop : public Loop {
   friend class SimWorld;
 
   struct Posted {
-    uint64_t order;  // of all posts in the world
+    uint64_t order;  // among all posts in the world
     Function function;
   };
 
@@ -65,7 +65,7 @@ class SimLoop : public Loop {
 
   SimWorld* const world_;
   uint64_t first_posted_ = UINT64_MAX;  // the order of the first of posted_
-  Time due_ = Time::max();              // the next of timers_
+  Time due_ = Time::max();              // when the next timer is due
   const std::string name_;
   std::deque<Posted> posted_;
   TimerQueue timers_;
@@ -93,7 +93,8 @@ struct SimOptions {
 //   a->After(std::chrono::milliseconds(10), [&] { b->Post(...); });
 //   world.RunFor(std::chrono::seconds(1));
 //
-// Its loops must go before it. Not to be run from a function that it runs.
+// Destroy the loops before the world. The Run methods and Step are not
+// reentrant.
 class SimWorld {
  public:
   SimWorld() : SimWorld(SimOptions{}) {}
@@ -110,21 +111,21 @@ class SimWorld {
 
   // Runs one function that is posted or due; false if there is none.
   bool Step();
-  // Runs until nothing is posted or due; the clock stands still. At most
-  // `max_steps` functions, to end what would go round for ever; returns whether
-  // it came to the end.
+  // Runs until nothing is posted or due, without advancing the clock. Stops
+  // after `max_steps` functions, to break endless cycles. Returns whether the
+  // world became idle.
   bool RunUntilIdle(uint64_t max_steps = 10'000'000);
-  // Runs all that happens in the next `duration`, after which Now() has grown
-  // by just that.
+  // Runs everything due in the next `duration`, and advances Now() by exactly
+  // that much.
   void RunFor(Duration duration);
-  // Runs until `done` says so, looking after each function; false if it does
-  // not within `duration`.
+  // Runs until `done` returns true, checking after each function. Returns false
+  // if `duration` passes first.
   bool RunUntil(const std::function<bool()>& done, Duration duration);
 
  private:
   friend class SimLoop;
 
-  // Moves the clock to the next timer, if there is one until `end`.
+  // Moves the clock to the next timer, if one is due by `end`.
   bool Advance(Time end);
   SimLoop* NextLoop();
   SimLoop* FirstInOrder() const;
@@ -135,8 +136,8 @@ class SimWorld {
   Time now_{0};
   uint64_t steps_ = 0;
   uint64_t last_order_ = 0;
-  std::vector<SimLoop*> loops_;  // in the order of making
-  std::vector<SimLoop*> ready_;  // of one step; its memory is used again
+  std::vector<SimLoop*> loops_;  // in creation order
+  std::vector<SimLoop*> ready_;  // scratch space of NextLoop()
   SimLoop* running_ = nullptr;
 };
 

@@ -43,7 +43,7 @@ std::string TakeWord(std::string_view* rest, bool* quoted) {
   return word;
 }
 
-// Walks the lines of a transcript and writes them down anew.
+// Copies a transcript line by line, with the handler's answers.
 class Scribe {
  public:
   Scribe(const std::string& text, const TranscriptHandler& handler)

@@ -18,9 +18,9 @@
 //   rev=2
 //   rev=3 deleted=1
 //
-// The answer of a block is those of its commands, one after the other. Lines
-// that begin with '#' are comments. An answer with empty lines inside stands
-// between two lines of dashes each, above and below.
+// A block's answer is its commands' answers, concatenated. Lines that begin
+// with '#' are comments. An answer that contains empty lines has two lines of
+// dashes above it and two below.
 //
 // For tests only. `bazel run //x:y_test -- --rewrite` puts the answers as they
 // are now into the file: read the diff before you commit it.
@@ -55,7 +55,7 @@ std::string AnswerTranscript(const std::string& text,
 void RewriteTranscripts(const std::string& root);
 
 // Runs the file at `path` (from the repository's root) and returns "" if all
-// answers are as written, else the first block that differs, both ways.
+// answers match, or else a diff of the first block that differs.
 std::string RunTranscript(const std::string& path,
                           const TranscriptHandler& handler);
 

@@ -16,7 +16,7 @@ namespace strata {
 class BackendHome {
  public:
   virtual ~BackendHome() = default;
-  // Opens the backend; again after the last one was destroyed.
+  // Opens the backend. May be called again once the previous one is destroyed.
   virtual StatusOr<std::unique_ptr<Backend>> Open() = 0;
   // Whether what was written is there after opening again.
   virtual bool durable() const = 0;
@@ -25,7 +25,7 @@ class BackendHome {
 struct BackendSetup {
   std::string name;
   std::function<std::unique_ptr<BackendHome>()> make_home;
-  // A cheaper random run, for backends on a slow disk.
+  // Steps of the random test; lower it for backends on a slow disk.
   int random_steps = 400;
 };
 inline void PrintTo(const BackendSetup& kind, std::ostream* out) {

@@ -15,7 +15,7 @@ namespace strata::testing {
 // virtual clock.
 class DiskBed {
  public:
-  // `options` without a flusher.
+  // The bed sets options.flusher itself.
   DiskBed(Env* env, StoreOptions options)
       : flusher_(world_.NewLoop("flusher")) {
     auto backend = OpenDatabase(env);
@@ -32,7 +32,7 @@ class DiskBed {
     store_.reset();
   }
 
-  // Where the store is, for a look at it while no bed is there.
+  // Opens the store's backend, so a test can inspect it while no bed is open.
   static StatusOr<std::unique_ptr<Backend>> OpenDatabase(Env* env) {
     BtreeOptions btree;
     btree.page_size = 1024;

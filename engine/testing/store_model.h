@@ -12,9 +12,9 @@
 
 namespace strata::testing {
 
-// The store as one would write it in an afternoon: every change ever made in a
-// list, and the whole state after each revision in a map. What the store is
-// compared with. A transaction is made of Begin, changes and End.
+// A naive model that tests compare the store with: a list of every change ever
+// made, and a map with the whole state after each revision. A transaction
+// consists of Begin, changes and End.
 class StoreModel {
  public:
   struct Pair {
@@ -30,7 +30,7 @@ class StoreModel {
 
   int64_t revision() const { return revision_; }
   int64_t compacted() const { return compacted_; }
-  // As a reader of the open transaction sees it.
+  // The revision that a read inside the open transaction sees.
   int64_t read_revision() const { return revision_ + (changed() ? 1 : 0); }
 
   void Begin() { open_ = states_[revision_]; }
@@ -38,11 +38,11 @@ class StoreModel {
   int64_t Delete(const KeyRange& range);
   void End();
 
-  // False if it must be refused.
+  // Returns false if the store must refuse the compaction.
   bool Compact(int64_t revision);
 
-  // As the store should print it (ToString of a RangeResult). `in_txn` reads
-  // the open transaction at its revision.
+  // Returns the expected ToString of the store's RangeResult. With `in_txn`,
+  // reads the open transaction at its revision.
   std::string Range(const RangeRequest& request, bool in_txn) const;
 
   // What HashKV at `at` should be when the last compaction was at `compacted`;

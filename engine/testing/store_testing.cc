@@ -33,7 +33,7 @@ bool Flag(const TranscriptCommand& command, const std::string& name) {
          command.args.end();
 }
 
-// "\x00" as an end is everything from the key on. A flag is no end.
+// end="\x00" means all keys from the key on. A flag is never taken as the end.
 KeyRange RangeOf(const TranscriptCommand& command) {
   KeyRange range{.key = command.args.at(0)};
   if (command.Has("end")) range.end = command.options.at("end");

@@ -23,17 +23,17 @@ std::string ToString(const TxnResult& result, int depth = 0);
 // Runs a command of a transcript against a store, as an entry of its own:
 //
 //   put k v [lease=] [prev] [ignore_value] [ignore_lease]
-//   get k [end] [limit=] [rev=] [order=asc|desc] [target=version|...]
+//   get k [end=] [limit=] [rev=] [order=asc|desc] [target=version|...]
 //       [keys_only] [count_only] [min_mod=] [max_mod=] [min_create=]
 //       [max_create=]
-//   del k [end] [prev]
+//   del k [end=] [prev]
 //   compact rev
 //   hash [rev=]
 //   grant id ttl | revoke id | checkpoint id seconds
 //   leases                   each with what is left of it and its keys
 //   record table k [put v | erase]   answers with the whole table
 //   txn                      until its end; may be nested
-//     if version a = 1 [end=]    or create, mod, value, lease; !=, <, >
+//     if version a is 1 [end=]   or create, mod, value, lease; not, <, >
 //     put, get, del, txn
 //   else
 //     ...
@@ -46,7 +46,7 @@ class StoreScript {
   void set_store(Store* store) { store_ = store; }
 
  private:
-  // A transaction that is being written down.
+  // A transaction that is still being parsed.
   struct Draft {
     std::unique_ptr<TxnRequest> txn;
     bool otherwise = false;  // past its `else`
@@ -73,7 +73,7 @@ RangeRequest ToRange(const TranscriptCommand& command);
 PutRequest ToPut(const TranscriptCommand& command);
 DeleteRangeRequest ToDelete(const TranscriptCommand& command);
 
-// Has the memtable written to the backend and waits for it.
+// Flushes the memtable to the backend and waits until that is done.
 void FlushAndWait(Store* store);
 
 }  // namespace strata::testing

@@ -12,11 +12,10 @@
 #include "engine/backends/mem_backend.h"
 #include "engine/work/memtable_flusher.h"
 
-// What the classes of engine/work need around them, in one thread on a virtual
-// clock.
+// A test bed for the classes of engine/work, in one thread on a virtual clock.
 namespace strata::testing {
 
-// A backend in memory that says and refuses what a test wants.
+// An in-memory backend whose results and failures the test sets.
 class ScriptedBackend : public Backend {
  public:
   StatusOr<std::shared_ptr<const View>> NewView() override {
@@ -59,15 +58,15 @@ class ScriptedBackend : public Backend {
     return rows;
   }
 
-  Status refusal;  // of all writes; OK: there is none
+  Status refusal;  // unless OK, every Write and Sync fails with it
   int writes = 0;
-  size_t largest = 0;  // changes in one of them
+  size_t largest = 0;  // most changes in one write
   BackendSizes sizes;
   ShrinkProgress shrink;
   int shrink_steps = 0;
   std::vector<OldView> old_views;
-  std::vector<std::string> faults;  // met by each step of a scrub
-  uint64_t file_bytes = 1 << 20;    // of a pass of the scrub
+  std::vector<std::string> faults;  // reported by each scrub step
+  uint64_t file_bytes = 1 << 20;    // bytes in one scrub pass
   uint64_t scrubbed = 0;
 
  private:
@@ -96,7 +95,7 @@ class WorkBed {
   }
   ~WorkBed() { worker.Stop(); }
 
-  // An entry of its own.
+  // Applies the put as a log entry of its own.
   void Put(std::string_view key, std::string_view value) {
     Memtable* const memtable = flusher.BeginEntry();
     const ChangeId id{keyspace.revision() + 1, 0};

@@ -109,7 +109,7 @@ Status Cluster::Propose(MemberId id, std::string data) {
 }
 
 Status Cluster::ProposeConfChange(MemberId id, const ConfChangeV2& change) {
-  // In the older form where it has one, as etcd does.
+  // Like etcd, use the older ConfChange if it can express the change.
   if (change.transition != ConfChangeTransition::kAuto ||
       change.changes.size() != 1) {
     return raft(id)->ProposeConfChange(change);
@@ -138,7 +138,7 @@ void Cluster::HandleOutputs(MemberId id) {
   Check();
 }
 
-// False if there was nothing.
+// Returns false if the member had no output.
 bool Cluster::TakeOutput(Node* node) {
   node->raft->TakeOutput(&output_);
   if (output_.empty()) return false;
@@ -185,8 +185,8 @@ void Cluster::AnswerReads(Node* node, const Output& output) {
   }
 }
 
-// The shell completes a snapshot: of the state as it is now, for the one that
-// it has may be older than the membership of the receiver.
+// The shell fills in a snapshot message. It sends the current state, because
+// the saved snapshot may predate the receiver's membership.
 void Cluster::Emit(Node* node, Message message) {
   Violated(invariants_.SeeMessage(message));
   if (message.type == MessageType::kSnapshot) {
@@ -232,7 +232,7 @@ bool Cluster::ApplyOne(Node* node) {
   ToApply& next = node->to_apply.front();
   if (next.snapshot) {
     const SnapshotMetadata& metadata = next.snapshot->metadata;
-    // It has to be on disk first.
+    // The snapshot must be on disk before it is applied.
     if (node->disk.snapshot().metadata.index < metadata.index) return false;
     node->machine = {.digest = LoadBig64(next.snapshot->data.data()),
                      .applied = metadata.index,
@@ -277,7 +277,7 @@ void Cluster::ApplyEntry(Node* node, const Entry& entry) {
 void Cluster::SaveSnapshot(MemberId id, uint64_t keep) {
   Node& it = node(id);
   const LogIndex applied = it.machine.applied;
-  // Only what the log on disk has too.
+  // Snapshot only entries that are also in the log on disk.
   if (applied > it.disk.LastIndex() || applied > it.raft->log().stable() ||
       applied <= it.disk.snapshot().metadata.index) {
     return;

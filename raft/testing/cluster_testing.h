@@ -22,12 +22,12 @@ namespace strata::raft {
 struct ClusterOptions {
   uint64_t voters = 3;
   uint64_t learners = 0;
-  uint64_t spares = 0;    // they run, but are no members yet
+  uint64_t spares = 0;    // running, but not members yet
   RaftOptions raft = {};  // id and seed are filled in
   uint64_t seed = 1;
-  bool auto_disk = true;       // what is taken is durable at once
+  bool auto_disk = true;       // outputs are durable at once
   bool auto_apply = true;      // what is committed is applied at once
-  bool check = true;           // the invariants, after every step
+  bool check = true;           // check the invariants after every step
   bool through_bytes = false;  // messages travel encoded
 };
 
@@ -64,7 +64,7 @@ class Cluster {
     std::deque<ToPersist> to_persist;
     std::deque<ToApply> to_apply;
     Machine machine;
-    std::map<ReadId, LogIndex> reads;  // what was committed when it was asked
+    std::map<ReadId, LogIndex> reads;  // commit index when each read began
     uint64_t lives = 0;
   };
 
@@ -74,38 +74,39 @@ class Cluster {
   Raft* raft(MemberId id) { return node(id).raft.get(); }
   std::vector<Node>& nodes() { return nodes_; }
   std::vector<Message>& network() { return network_; }
-  // Pairs that cannot hear: from, to.
+  // Links that drop all messages, as (from, to).
   std::set<std::pair<MemberId, MemberId>>& cuts() { return cuts_; }
   const std::string& violation() const { return violation_; }
   LogIndex committed() const { return invariants_.committed(); }
   // What happened since the last call, a line each.
   std::string TakeStory() { return std::exchange(story_, ""); }
   void Tell(const std::string& line) { story_ += line + "\n"; }
-  // The one that leads in the highest term; 0 if nobody does.
+  // The leader with the highest term; 0 if there is none.
   MemberId LeaderNow() const;
 
-  // Steps of a member that is up. What it gives is in the story.
+  // Steps of a running member. The results are recorded in the story.
   void Tick(MemberId id);
   void Campaign(MemberId id);
   Status Propose(MemberId id, std::string data);
   Status ProposeConfChange(MemberId id, const ConfChangeV2& change);
   void Read(MemberId id, ReadId read);
   void Transfer(MemberId id, MemberId to);
-  // Takes outputs until there is nothing to do but what is not automatic.
+  // Takes all outputs; persists and applies them if the options make that
+  // automatic.
   void HandleOutputs(MemberId id);
-  // The oldest outputs become durable, acknowledged or not yet.
+  // Makes the oldest `count` outputs durable; tells raft if `acknowledge`.
   void Persist(MemberId id, size_t count, bool acknowledge = true);
   void Apply(MemberId id, size_t count);
-  // A snapshot of the applied state; the log is let go but for `keep` entries.
+  // Snapshots the applied state and compacts all but `keep` applied entries.
   void SaveSnapshot(MemberId id, uint64_t keep);
   // What was not persisted is lost.
   void Crash(MemberId id);
   void Restart(MemberId id);
-  // Only before its first step: what its disk holds.
+  // Sets what the member's disk holds. Call only before its first step.
   void Preset(MemberId id, const std::vector<Term>& terms,
               const HardState& hard_state);
 
-  // Steps of the network; `at` is a place in network().
+  // Steps of the network; `at` is an index into network().
   void Deliver(size_t at);
   void Drop(size_t at);
   void Duplicate(size_t at) { network_.push_back(Message(network_[at])); }

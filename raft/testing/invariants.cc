@@ -42,7 +42,7 @@ std::string Invariants::Check(std::span<const MemberView> members) {
       RETURN_IF_VIOLATED(CheckMember(member));
     }
   }
-  // Who is leader is known of all before anything is said to be committed.
+  // A second pass, so that all leaders are known before commits are checked.
   for (const MemberView& member : members) {
     if (member.raft == nullptr) continue;
     Mirror& mirror = mirrors_[member.id];
@@ -113,7 +113,7 @@ std::string Invariants::CheckOrder(const Raft& raft) {
   return "";
 }
 
-// What it acknowledges and applies by: on its disk it has not been replaced.
+// The stable entry, on which acknowledging and applying rely, is still on disk.
 std::string Invariants::CheckDurable(const MemberView& member) {
   const Log& log = member.raft->log();
   const LogIndex stable = log.stable();
@@ -209,8 +209,8 @@ LogIndex FindChange(const Log& log, LogIndex low, LogIndex high) {
 
 }  // namespace
 
-// A leader appends a change only when it has applied those before it: so who
-// has two in its log knows that the first is committed.
+// A leader appends a change only after applying all earlier ones, so a member
+// with two changes in its log knows that the first is committed.
 std::string Invariants::CheckOneChange(const Raft& raft, LogIndex change) {
   const LogIndex other =
       FindChange(raft.log(), raft.log().applied() + 1, change);
@@ -219,7 +219,7 @@ std::string Invariants::CheckOneChange(const Raft& raft, LogIndex change) {
                      << " before it applied the one at " << other;
 }
 
-// Nobody asks for votes of members that it knows to be those of before.
+// No member campaigns under a configuration that it knows to be outdated.
 std::string Invariants::CheckCampaign(const Raft& raft, RoleName before) {
   const RoleName now = raft.role_name();
   const bool asks =
@@ -289,7 +289,7 @@ std::string Invariants::CheckCommit(const MemberView& member,
   return "";
 }
 
-// A crash of all cannot take back what was just committed.
+// A newly committed entry survives even if all members crash.
 std::string Invariants::CheckQuorumHas(const Raft& leader, LogIndex index,
                                        Term term,
                                        std::span<const MemberView> members) {
@@ -327,7 +327,8 @@ std::string Invariants::CheckLeader(const Raft& raft,
       return Violation() << raft.id() << ": impossible progress of " << peer.id
                          << ": " << ToString(progress);
     }
-    // What a deposed leader knew, the next one may have replaced since.
+    // A deposed leader's progress may refer to entries that were since
+    // replaced.
     if (leaders_.rbegin()->first > raft.term()) continue;
     for (const MemberView& member : members) {
       if (member.id != peer.id) continue;

@@ -24,14 +24,14 @@ struct MemberView {
   const LogStorage* storage = nullptr;  // what it would have after a crash
 };
 
-// Keeps what it has seen, so that each check costs what is new. Every method
-// gives "" or what is violated.
+// Remembers what it has seen, so that each check examines only what is new.
+// Checks return "" or a description of the violation.
 class Invariants {
  public:
-  // After every step.
+  // Call after every step.
   std::string Check(std::span<const MemberView> members);
 
-  // A message that has left a member: nobody votes twice in a term.
+  // Records a sent message, and checks that no member votes twice in a term.
   std::string SeeMessage(const Message& message);
   // A member's state machine has this digest after the entry at `index`, by
   // applying it or from a snapshot.
@@ -41,16 +41,16 @@ class Invariants {
   // The first members, before any change.
   void StartWith(const ConfState& members);
 
-  // A read must see what anyone had committed when it was asked for.
+  // The highest index that any member has committed. A later read must see it.
   LogIndex committed() const;
-  // It is served at `index`; `asked` is committed() then.
+  // Checks a read served at `index`; `asked` is committed() when it began.
   static std::string SeeRead(LogIndex asked, LogIndex index);
 
  private:
   // What a member's log was at the last check.
   struct Mirror {
     const Raft* life = nullptr;
-    LogIndex first;  // of terms
+    LogIndex first;  // the index of terms[0]
     std::vector<Term> terms;
     Term term;
     MemberId vote;
@@ -60,7 +60,7 @@ class Invariants {
     LogIndex last() const { return first + terms.size() - 1; }
   };
   struct Known {
-    Term before;  // of the entry before it
+    Term before;  // the term of the preceding entry
     uint64_t digest = 0;
   };
   struct Committed {

@@ -11,10 +11,10 @@
 #include "raft/message.h"
 #include "raft/types.h"
 
-// What tests of raft share: a log in memory, and words for people.
+// Helpers for raft tests: an in-memory log and readable descriptions.
 namespace strata::raft {
 
-// What a disk would hold of a raft member, in memory.
+// A raft member's durable state, kept in memory.
 class MemoryStorage : public LogStorage {
  public:
   LogIndex FirstIndex() const override { return compacted_ + 1; }
@@ -29,11 +29,11 @@ class MemoryStorage : public LogStorage {
   }
 
   const Snapshot& snapshot() const { return snapshot_; }
-  // They replace what is there from the first one's index on.
+  // Replaces the log from the index of the first of `entries` on.
   void Append(std::vector<Entry> entries);
   // Replaces log and snapshot.
   void Install(const Snapshot& snapshot);
-  // A snapshot of one's own; the log stays.
+  // Saves a snapshot that this member took; keeps the log.
   void Save(Snapshot snapshot) { snapshot_ = std::move(snapshot); }
   // Lets go of the entries up to `index`. REQUIRES: a snapshot at or after it
   void CompactTo(LogIndex index);

@@ -126,7 +126,7 @@ void RandomSchedule::StepMember() {
   if (draw < 15) {
     cluster_.Tick(node->id);
   } else if (draw < 40) {
-    // Refused or lost is as good as done.
+    // It does not matter if the proposal is refused or lost.
     cluster_.Propose(node->id, "x" + std::to_string(next_++)).IgnoreError();
     if (random_.OneIn(2)) cluster_.HandleOutputs(node->id);
   } else if (draw < 50) {
@@ -149,7 +149,7 @@ void RandomSchedule::StepFault() {
     cluster_.Restart(node->id);
   } else if (draw < 3) {
     ++counts_.crashes;
-    // Some of it may have reached the disk, though nobody was told.
+    // Some outputs may have reached the disk without being acknowledged.
     cluster_.Persist(node->id, random_.Below(3), /*acknowledge=*/false);
     cluster_.Crash(node->id);
   } else if (draw < 6) {
@@ -210,8 +210,8 @@ void RandomSchedule::ChangeMembers(MemberId at) {
   cluster_.HandleOutputs(at);
 }
 
-// All is well from now on: within a bounded time there is a leader, it ends
-// what joint configuration there is, and all its members apply what it has.
+// Ends all faults. Within a bounded time there must be a leader that has left
+// any joint configuration, and all members must have applied its whole log.
 std::string RandomSchedule::Recover() {
   cluster_.cuts().clear();
   for (Cluster::Node& node : cluster_.nodes()) {

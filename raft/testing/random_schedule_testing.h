@@ -18,7 +18,7 @@ class RandomSchedule {
  public:
   explicit RandomSchedule(uint64_t seed);
 
-  // "" or what is violated, and after which step.
+  // Returns "", or the violation and the step at which it occurred.
   std::string Run(int steps);
 
   // The last things that happened, a line each, and how the members are now.
@@ -55,15 +55,14 @@ class RandomSchedule {
   Counts counts_;
   std::deque<std::string> lines_;
   uint64_t next_ = 1;
-  // What happens often differs from seed to seed. In percent, of steps or of
-  // messages.
+  // Frequencies, chosen by the seed, in percent of steps or of messages.
   uint64_t network_ = 0;
   uint64_t faults_ = 0;
   uint64_t admin_ = 0;
   uint64_t loss_ = 0;
   uint64_t disorder_ = 0;
   bool apply_by_hand_ = false;
-  bool churn_ = false;  // elections, more than crashes and cuts
+  bool churn_ = false;  // faults are mostly elections
 };
 
 }  // namespace strata::raft

@@ -14,9 +14,9 @@
 
 namespace strata::raft {
 
-// Three members in one thread that do nothing but raft: messages are handed
-// over, disks are memory, what is committed is applied by saying so. The first
-// leads. For what the core costs.
+// Three members in one thread, for measuring the cost of the raft core.
+// Messages are passed directly, disks are in memory, and committed entries are
+// only marked as applied. The first member leads.
 class Trio {
  public:
   Trio() {
@@ -37,7 +37,7 @@ class Trio {
     for (uint64_t i = 0; i < count; ++i) CHECK_OK(leader()->Propose(data));
   }
 
-  // Until nobody has anything to do.
+  // Runs until no member has output.
   void Settle() {
     for (bool busy = true; busy;) {
       busy = false;
@@ -64,7 +64,7 @@ class Trio {
     return true;
   }
 
-  // As a member does: a snapshot now and then, and some entries behind it stay.
+  // Like a real member, snapshots periodically and keeps some older entries.
   void Compact(size_t i) {
     const LogIndex before = disk_[i].NewestSnapshot().index;
     if (applied(i) < before + limits::kSnapshotCount) return;

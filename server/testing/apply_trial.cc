@@ -18,7 +18,7 @@ namespace {
 constexpr char kLog[] = "data/member/wal";
 constexpr auto kFlushed = std::chrono::seconds(1);  // simulated
 
-// Why it may be left out: it names what this version does not have.
+// An entry may be rejected only for using a feature that this version lacks.
 bool CanBeApplied(const raft::Entry& entry) {
   Command command;
   Status status = DecodeCommand(entry, &command);
@@ -27,8 +27,8 @@ bool CanBeApplied(const raft::Entry& entry) {
   return status.ok();
 }
 
-// One that is alone sets the version back at its next start, by an entry that
-// the log of the other does not have.
+// A sole member resets the version at its next start, with an entry that the
+// other trial member's log does not have.
 bool SetsVersion(const raft::Entry& entry) {
   const auto command = DecodeCommand(entry);
   CHECK_OK(command);
@@ -86,7 +86,7 @@ TrialMember::TrialMember(Level level, bool of_two)
   NodeOptions& options = node_.options();
   options.level = level;
   options.btree.initial_mmap_bytes = 0;
-  options.min_lease_ttl_seconds = 1'000'000;  // none ends meanwhile
+  options.min_lease_ttl_seconds = 1'000'000;  // no lease expires in a trial
   CHECK_OK(node_.Open());
   node_.Kill();
   options.level.reset();  // what is logged may change the cluster's version

@@ -10,34 +10,34 @@
 #include "server/testing/random_entries.h"
 #include "server/testing/sim_node.h"
 
-// For tests: whatever the log says, all members that apply it are alike, and
-// live.
+// For tests: whatever a log holds, all members that apply it survive and reach
+// the same state.
 namespace strata::testing {
 
-// Another member of a cluster, whom nothing reaches.
+// A second member of the cluster, which no message reaches.
 inline constexpr MemberId kSilentMember(0x1234);
 
 // A node over a btree on a disk in memory, with a log that the test writes. A
 // failed CHECK says what ended it.
 class TrialMember {
  public:
-  // One of two, the other being silent: what is decided comes from its log
-  // through raft. Or the only one.
+  // If `of_two`, the cluster also has kSilentMember, and committed entries come
+  // from the log through raft. Otherwise this is the only member.
   TrialMember(Level level, bool of_two);
   ~TrialMember();
 
-  // As decided, into the log of a member that is down.
+  // Appends `entries` to the log as committed. The member must be stopped.
   void Log(const std::vector<raft::Entry>& entries);
-  // Applies all that is logged, and has a watcher look at it.
+  // Starts the member, applies the whole log, and opens a watcher on all keys.
   void Start();
-  // Asks a member that runs, and is alone.
+  // Proposes the entry's request. The member must be running and alone.
   void Ask(const raft::Entry& entry);
-  // All that is applied, compactions too, goes into the backend.
+  // Flushes everything applied, including compactions, to the backend.
   void Flush();
   // kill -9
   void Stop();
 
-  // All tables, and what it says of itself. While it runs.
+  // The member's tables and status as text. The member must be running.
   std::string State();
 
  private:
@@ -52,12 +52,12 @@ class TrialMember {
   LogIndex last_;
 };
 
-// Entries that can be applied, up to so many: what this version cannot honour,
-// and says so, is left out.
+// Returns up to `count` random entries, omitting those that this version
+// rejects as unimplemented.
 std::vector<raft::Entry> RandomEntries(const Chance& chance, size_t count);
 
-// The same entries in two ways, with restarts from the log and from the
-// backend; the states must be equal.
+// Applies the same entries in two ways, with restarts from the log and from the
+// backend, and checks that the states are equal.
 void RunApplyTrial(const Chance& chance, size_t entries);
 
 }  // namespace strata::testing

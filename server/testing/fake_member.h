@@ -22,10 +22,10 @@
 
 namespace strata {
 
-// Decides at once what is proposed, and remembers it.
+// Commits each proposal at once, and records it.
 class FakeConsensus final : public Consensus {
  public:
-  // What is decided changes the cluster of `member`, and the tables of `store`.
+  // Proposals are applied to the cluster of `member` and the tables of `store`.
   FakeConsensus(MemberContext* member, Store* store)
       : member_(member), store_(store) {}
 
@@ -61,12 +61,12 @@ class FakeConsensus final : public Consensus {
     return index <= last ? std::optional(Term(1)) : std::nullopt;
   }
 
-  // What it says.
+  // Results, set by the test.
   bool is_alone = false;
   MemberId leader_id;
   std::map<MemberId, LogIndex> matches;
   LogIndex last;
-  Status refusal;  // of everything, if it is not OK
+  Status refusal;  // unless OK, proposals and reads fail with it
   // What was proposed.
   std::vector<etcdserverpb::InternalRaftRequest> requests;
   std::vector<Term> terms;  // in which the requests may be logged
@@ -77,7 +77,7 @@ class FakeConsensus final : public Consensus {
   Store* const store_;
 };
 
-// Other members, as this one asks them. Who is not in `releases` is down.
+// Fakes requests to other members. A member missing from `releases` is down.
 class FakeLeaderClient final : public LeaderClient {
  public:
   void RenewLease(MemberId, LeaseId, Duration,
@@ -115,7 +115,7 @@ class FakeLeaderClient final : public LeaderClient {
   std::vector<std::vector<std::string>> looked_at;
 };
 
-// Knows whose connections work, and carries nothing.
+// A transport that tracks which peers are active, and sends nothing.
 class FakePeers final : public Transport {
  public:
   void Start(Receiver*) override {}
@@ -134,8 +134,9 @@ class FakePeers final : public Transport {
   std::set<MemberId> active;
 };
 
-// What a part of a member needs around it, without a node: member 1 of the
-// members that `ids` names, all started, at 3.5 and up.
+// The context for testing a component of a member without a Node. This is
+// member 1 of `ids`; all members have started and are reachable, at version
+// 3.5.
 class FakeMember {
  public:
   explicit FakeMember(const std::vector<uint64_t>& ids = {1, 2, 3},

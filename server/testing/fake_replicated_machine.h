@@ -13,15 +13,15 @@
 #include "server/replication/replicated_machine.h"
 #include "server/replication/transport.h"
 
-// What a raft member works with, for its tests: one of three, whose log and
-// state begin after kBefore.
+// Fakes for testing one raft member of three, whose log and state begin after
+// kBefore.
 namespace strata {
 
 inline constexpr MemberId kSelf(1);
 inline constexpr MemberId kOthers[] = {MemberId(2), MemberId(3)};
 inline constexpr LogIndex kBefore(10);
 
-// What was sent, for the test to look at.
+// Records what is sent, for the test to inspect.
 class FakeTransport final : public Transport {
  public:
   void Start(Receiver* receiver) override { receiver_ = receiver; }

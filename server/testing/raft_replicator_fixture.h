@@ -68,7 +68,7 @@ class RaftReplicatorTest : public testing::Test {
     ASSERT_TRUE(replicator_->leading());
     ASSERT_EQ(replicator_->last_index(), kBefore + 1);
   }
-  // Another one leads, and then this one again.
+  // Makes another member the leader, and then this one again.
   void LeadAgain() {
     const Term before = replicator_->GetStatus().term;
     transport_.receiver()->Receive({.type = MessageType::kHeartbeat,
@@ -81,7 +81,7 @@ class RaftReplicatorTest : public testing::Test {
     ASSERT_TRUE(replicator_->leading());
     ASSERT_GT(replicator_->GetStatus().term, before);
   }
-  // All that was said has been answered, and nothing is under way.
+  // Runs until every message has been answered and the loops are idle.
   void Settle() {
     int rounds = 0;
     do {
@@ -117,11 +117,11 @@ class RaftReplicatorTest : public testing::Test {
         answer.index = message.index + message.entries.size();
         break;
       default:
-        return;  // not a question
+        return;  // needs no response
     }
     transport_.receiver()->Receive(std::move(answer));
   }
-  // The entries of each append sent to `to` since the last Settle.
+  // The entry count of each nonempty append to `to` since the last Settle.
   std::vector<size_t> Appends(MemberId to) const {
     std::vector<size_t> sizes;
     for (const Message& message : transport_.sent) {
@@ -132,20 +132,20 @@ class RaftReplicatorTest : public testing::Test {
     }
     return sizes;
   }
-  // How many that only say what is committed.
+  // The number of empty appends sent, which only carry the commit index.
   size_t Notices() const {
     return std::ranges::count_if(transport_.sent, [](const Message& message) {
       return message.type == MessageType::kAppend && message.entries.empty();
     });
   }
-  // The same of both others.
+  // Expects Appends() to equal `sizes` for both other members.
   void ExpectAppends(const std::vector<size_t>& sizes) const {
     for (const MemberId to : kOthers) EXPECT_EQ(Appends(to), sizes);
   }
 
   // --- the log ---
 
-  // What is being written from now on does not end before ReleaseLog.
+  // Stalls log writes until ReleaseLog.
   void HoldLog() { log_waits_ = true; }
   void ReleaseLog() {
     log_waits_ = false;
@@ -163,15 +163,15 @@ class RaftReplicatorTest : public testing::Test {
 
   // --- clients ---
 
-  // One that is on its way from now on: with those that come after it, nothing
-  // is alone any more. Its id.
+  // Puts a first proposal in flight, so that later ones are not alone. Returns
+  // its id.
   uint64_t ProposeFirst() {
     const uint64_t id = Propose();
     world_.RunUntilIdle();
     world_.RunFor(std::chrono::microseconds(1));
     return id;
   }
-  // Its id.
+  // Returns the proposal's id.
   uint64_t Propose(uint64_t bytes = 10, uint64_t counted_as = 0) {
     const uint64_t id = ++last_id_;
     InternalRaftRequest& request = requests_[id];
@@ -191,7 +191,7 @@ class RaftReplicatorTest : public testing::Test {
     for (size_t i = 0; i < count; ++i) ids.push_back(Propose(bytes));
     return ids;
   }
-  // The same of a client of `from`, which sends it on.
+  // Like Propose, for a request that member `from` forwards.
   uint64_t ProposeThrough(MemberId from) {
     const uint64_t id = ++last_id_;
     transport_.receiver()->Receive(
@@ -219,7 +219,7 @@ class RaftReplicatorTest : public testing::Test {
 
   // --- snapshots ---
 
-  // kOthers[1] takes no appends, and then the log has no more what it needs.
+  // Makes kOthers[1] ignore appends, then compacts away the entries it needs.
   void FallBehind() {
     deaf_ = kOthers[1];
     Propose();
@@ -239,7 +239,7 @@ class RaftReplicatorTest : public testing::Test {
                                     .reject_hint = kBefore});
     Settle();
   }
-  // The log need not have what was before, says the machine.
+  // Reports a snapshot at the applied index, so the log may drop older entries.
   void TakeSnapshot() {
     Status taken = UnavailableError("not called");
     replicator_->SnapshotTaken(machine_.at, machine_.at.index,
@@ -253,7 +253,7 @@ class RaftReplicatorTest : public testing::Test {
       Settle();
     }
   }
-  // How many it was offered in each second, and took none of.
+  // Fails every snapshot offered to kOthers[1]; returns the count per second.
   std::vector<size_t> OffersBySecond(int seconds) {
     std::vector<size_t> offers;
     for (int i = 0; i < seconds; ++i) {
@@ -298,7 +298,7 @@ class RaftReplicatorTest : public testing::Test {
   std::map<uint64_t, Status> answers_;
   uint64_t last_id_ = 0;
   MemberId deaf_;
-  Message unheard_;  // the last append to it
+  Message unheard_;  // the last append to deaf_
   std::unique_ptr<RaftReplicator> replicator_;
 };
 

@@ -21,13 +21,13 @@ std::string OneOf(const Chance& chance, std::vector<std::string> words) {
   return words[chance(words.size())];
 }
 
-// Few, so that requests meet.
+// There are few keys, so that requests collide.
 std::string RandomKey(const Chance& chance) {
   return OneOf(chance, {"", "a", "b", "c", std::string(1, '\0'), "\xff", "b",
                         std::string(40'000, 'k')});
 }
 
-// What is a string in a request is a word of its own: by its field's name.
+// Picks a value for a string field from a vocabulary that suits its name.
 std::string RandomWord(const Chance& chance, const std::string& field) {
   if (field == "Method") {
     return OneOf(chance, {"PUT", "PUT", "QGET", "SYNC", "DELETE", "POST", ""});
@@ -119,7 +119,7 @@ class Setter {
     (reflection_->*(field->is_repeated() ? add : set))(message_, field, value);
   }
 
-  // Mostly one that is known.
+  // Usually returns a value that the enum defines.
   int RandomEnum(const FieldDescriptor* field) {
     const int known = field->enum_type()->value_count();
     const auto turn =
@@ -131,7 +131,7 @@ class Setter {
 
   void SetBytes(const FieldDescriptor* field) {
     std::string value = RandomWord(chance_, field->name());
-    // The library refuses to read it back.
+    // Protobuf refuses to parse a string field that is not valid UTF-8.
     const bool text = field->type() == FieldDescriptor::TYPE_STRING;
     if (text && value == "\xff") value = "text";
     if (field->is_repeated()) {
@@ -159,7 +159,7 @@ void Fill(const Chance& chance, Message* message, int depth) {
   }
 }
 
-// What is too deep stays empty.
+// Messages nested deeper than kMaxDepth stay empty.
 void Setter::SetMessage(const FieldDescriptor* field) {
   Message* const part = field->is_repeated()
                             ? reflection_->AddMessage(message_, field)
@@ -171,7 +171,7 @@ std::string RandomRequest(const Chance& chance) {
   etcdserverpb::InternalRaftRequest request;
   Setter setter(chance, &request, 0);
   const auto kinds = RequestKinds();
-  // Those of clients more often than the many of auth.
+  // Favour ordinary client requests over the many kinds of auth request.
   const uint64_t frequent = std::min<uint64_t>(kinds.size(), 10);
   uint64_t count = chance(8) == 7 ? chance(4) : 1;
   for (; count > 0; --count) {

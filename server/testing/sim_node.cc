@@ -57,7 +57,7 @@ void SimNode::Kill() {
 
 StatusOr<ApplyResult> SimNode::Propose(
     etcdserverpb::InternalRaftRequest request) {
-  // Shared, as an answer may come after this has given up waiting.
+  // Shared, because the response may come after Propose has stopped waiting.
   struct Call {
     etcdserverpb::InternalRaftRequest request;
     std::optional<StatusOr<ApplyResult>> answer;

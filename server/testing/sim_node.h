@@ -14,15 +14,15 @@
 namespace strata {
 
 // A whole node in the caller's thread, on simulated loops and any Env: for
-// tests. What is asked of it runs the loops until it is answered.
+// tests. Each request runs the loops until its response arrives.
 class SimNode {
  public:
-  // The directory is "data"; small segments, so that tests cross them.
+  // Uses the directory "data" and small log segments, so that tests cross them.
   explicit SimNode(Env* env);
   ~SimNode();
 
   NodeOptions& options() { return options_; }
-  // To the other members, from the next Open on.
+  // Sets the transport to the other members; takes effect at the next Open.
   void set_transport(Transport* transport) { transport_ = transport; }
   Status Open();
   // As a kill -9: what was posted is dropped, nothing is flushed.
