@@ -3,7 +3,7 @@
 
 #include <jemalloc/jemalloc.h>
 
-// Without a thread of its own jemalloc gives memory back to the system while
-// it serves a call, and an idle member would give back none.
+// Without a background thread, jemalloc returns memory to the system only
+// during allocator calls, so an idle member would never return any.
 const char* malloc_conf =
     "background_thread:true,max_background_threads:1,dirty_decay_ms:2000";

@@ -12,7 +12,7 @@
 namespace strata {
 namespace {
 
-// Of each DNS server, each time it is asked.
+// Timeout of one query to one DNS server.
 constexpr Duration kDnsTimeout = std::chrono::seconds(2);
 
 Status FindByDns(const BootstrapFlags& flags, NodeOptions* options,
@@ -29,8 +29,8 @@ Status FindByDns(const BootstrapFlags& flags, NodeOptions* options,
   ASSIGN_OR_RETURN(const auto members,
                    ParseInitialCluster(options->initial_cluster,
                                        options->initial_cluster_token));
-  // The URLs that we advertise are the same place; what DNS calls it counts,
-  // for the others know no other name.
+  // Both sets of URLs lead to this member. Advertise those from DNS, because
+  // the other members know no other name.
   const auto self =
       std::ranges::find(members, options->name, &MemberRecord::name);
   if (self != members.end()) {

@@ -11,16 +11,16 @@
 
 namespace strata {
 
-// Finds who a new member's cluster is, as the flags say, and puts it into
-// `options`: the initial cluster, and with discovery its token. Blocks until
-// the others have turned up too; `pause` says when to give up.
+// Finds a new member's cluster as the flags direct, and stores the initial
+// cluster (with discovery, its token too) in `options`. Blocks until the other
+// members have registered; `pause` says when to give up.
 Status FindCluster(const BootstrapFlags& flags, const Pause& pause,
                    NodeOptions* options, Logger* logger);
 
-// For whom the certificates of the other members have to be, as etcd has it:
-// for the domain of --discovery-srv while the cluster that it named is made, if
-// that has https and --peer-trusted-ca-file names nobody who vouches for them.
-// Empty: for the hosts of their URLs, as after a restart.
+// The name that other members' certificates must match. As in etcd, it is the
+// --discovery-srv domain while that cluster bootstraps, if the cluster uses
+// https and --peer-trusted-ca-file is not set. If empty, certificates must
+// match the hosts of the members' URLs, as after a restart.
 std::string PeerServerName(const BootstrapFlags& flags,
                            const std::string& initial_cluster,
                            const TlsOptions& tls);

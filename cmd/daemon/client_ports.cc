@@ -25,7 +25,7 @@ uint64_t FileLimit() {
   return limit.rlim_cur;
 }
 
-// The gateway and the console, if they are to be, and the plain paths.
+// The plain HTTP routes, plus the gateway and the console if enabled.
 std::vector<HttpRoute> ClientRoutes(const StratadOptions& options,
                                     const GatewayOptions& gateway,
                                     const ConsoleOptions& console,
@@ -115,8 +115,8 @@ Status ClientPorts::Start(const StratadOptions& options, Listeners listeners) {
   const auto has_leader = [node] {
     return node->replication().leader != MemberId();
   };
-  // etcd serves nobody before it has found a leader; who asks for one as soon
-  // as we serve is not to hear that there is none.
+  // etcd serves no client until it has found a leader, so a request that
+  // requires a leader must not get "no leader" right after we start.
   Loop* const timer = parts_.timer;
   const Time found_until =
       timer->Now() + LeaderMonitor::kTimeouts * options.node.election_timeout;
@@ -179,7 +179,7 @@ std::vector<FrontAddress> ClientPorts::Addresses(
   std::vector<FrontAddress> addresses;
   const auto add = [&](const ListenUrl& url, GrpcServer* grpc,
                        HttpServer* http) {
-    // As etcd: http and https of one address share it.
+    // As in etcd, http and https URLs with one address share a listener.
     for (FrontAddress& address : addresses) {
       if (address.address != url.address) continue;
       address.plain = address.plain || !url.tls;

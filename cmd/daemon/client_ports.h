@@ -27,32 +27,32 @@
 
 namespace strata {
 
-// All that clients connect to: the servers of gRPC and HTTP and, before them,
-// what listens.
+// Everything that clients connect to: the gRPC and HTTP servers, and the
+// listeners in front of them.
 class ClientPorts {
  public:
-  // What they need; all of it outlives them.
+  // Dependencies, which must all outlive the ports.
   struct Parts {
     Node* node = nullptr;
     NodeLoops loops = {};
     Services* services = nullptr;
     Loop* timer = nullptr;   // times checks, looks for a leader
     Loop* worker = nullptr;  // long reads
-    // Of the other members; null: there are none.
+    // Statistics of the other members; null if there are none.
     std::function<std::vector<peer::PeerStats>()> peers = nullptr;
     TlsContext* tls = nullptr;  // if a URL needs it
     Logger* logger = Logger::Null();
   };
 
-  // Takes the ports. Who connects from then on waits to be served.
+  // Binds the ports. Clients that connect wait until Open serves them.
   static StatusOr<Listeners> Listen(const StratadOptions& options,
                                     Logger* logger);
-  // Serves when it returns. `listeners` are of the same options.
+  // Starts serving. `listeners` must come from Listen with the same options.
   static StatusOr<std::unique_ptr<ClientPorts>> Open(
       const StratadOptions& options, const Parts& parts, Listeners listeners);
   ~ClientPorts();  // REQUIRES: Shutdown has returned
 
-  // Listens no more, and lets what is being served end.
+  // Stops listening and lets requests in flight finish.
   void Shutdown(Duration grace);
 
  private:
@@ -65,8 +65,8 @@ class ClientPorts {
   std::string MetricsPage() const;
 
   const Parts parts_;
-  const std::vector<FeatureGate> features_;  // that etcd of the level has
-  const bool handling_times_;                // are told in /metrics
+  const std::vector<FeatureGate> features_;  // as in etcd at this level
+  const bool handling_times_;                // reported in /metrics
   IoThread thread_{"front"};
   CallObserver calls_;
   ClientRequests client_requests_;

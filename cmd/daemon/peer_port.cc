@@ -17,15 +17,15 @@
 namespace strata {
 namespace {
 
-// A member that takes nothing for so long is cut off, and dials again.
+// A member that reads nothing for this long is disconnected, and dials again.
 constexpr Duration kWriteTimeout = std::chrono::seconds(5);
 constexpr Duration kPeerGrace = std::chrono::seconds(1);
-// A snapshot's sender may have to read for long before the next piece.
+// A snapshot's sender may spend a long time reading between two chunks.
 constexpr Duration kBodyTimeout = std::chrono::seconds(60);
 
-// Whether a member has joined a cluster and heard nothing of it yet: then its
-// log does not say where the others are, nor at which level. What cannot be
-// read is left for the node to tell.
+// Whether the member has joined a cluster but received nothing yet, so that its
+// log has neither the peers' URLs nor the level. Read errors are left for the
+// node to report.
 bool KnowsNothing(const std::string& directory) {
   const auto names = wal::ListSegments(Env::Posix(), directory);
   if (!names.ok() || names->size() != 1) return false;
@@ -42,7 +42,7 @@ bool KnowsNothing(const std::string& directory) {
          });
 }
 
-// Fills in who is in the cluster, for a member that has no directory yet.
+// Fills in the cluster's membership, for a member that has no directory yet.
 Status Join(peer::HttpClient* client, const Pause& pause, bool join_existing,
             NodeOptions* options, Logger* logger) {
   if (options->initial_cluster.empty()) return Status::Ok();
@@ -54,8 +54,8 @@ Status Join(peer::HttpClient* client, const Pause& pause, bool join_existing,
       &options->initial_advertise_peer_urls;
   const auto self =
       std::ranges::find(members, options->name, &MemberRecord::name);
-  // What the cluster was told when the member was added counts for one that
-  // joins, whatever the flag says.
+  // A joining member uses the URLs that it was added with, whatever
+  // --initial-advertise-peer-urls says.
   if (self != members.end() &&
       (join_existing || names.AreSame(self->peer_urls, *advertised))) {
     *advertised = self->peer_urls;
@@ -106,7 +106,7 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
                    JoinPath(options.node.data_dir, "fixtures/peer"),
                    Env::Posix(), node_loop->WallNow(), logger);
   };
-  // First: with files that are of no use nobody is told of this member.
+  // Load TLS first, so that a member with unusable files is never announced.
   ASSIGN_OR_RETURN(std::unique_ptr<TlsContext> tls, open_tls());
   const std::string log = DataPaths(*node).wal;
   const bool is_new = !Env::Posix()->Exists(log) ||

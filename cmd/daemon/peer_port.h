@@ -17,30 +17,30 @@
 
 namespace strata {
 
-// What makes a member one of several: the transport to the others, and the port
-// where they find us. Made before the node, served when it is open, ended
-// after it has stopped.
+// Connects a member to its cluster: the transport to the other members and the
+// port that they dial. Created before the node, serves once the node is open,
+// and is shut down after the node has stopped.
 class PeerPort {
  public:
-  // Whether the URLs for peers can be listened on. Until the node can answer,
-  // other members find nobody there, which tells them more than a long wait.
+  // Checks that the peer URLs can be bound, then releases them. Until the node
+  // can respond, a refused connection tells peers more than a long wait.
   static Status CheckFree(const StratadOptions& options);
-  // A new member finds its cluster first, asks it who is in it if it joins one,
-  // and puts what it has learned into `node`. Blocks; `pause` says when to give
-  // up. The node's loop outlives the port.
+  // A new member first finds its cluster, fetches the member list if it is
+  // joining, and stores the results in `node`. Blocks; `pause` says when to
+  // give up. `node_loop` must outlive the port.
   static StatusOr<std::unique_ptr<PeerPort>> Prepare(
       const StratadOptions& options, const Pause& pause,
       CombiningLoop* node_loop, NodeOptions* node, Logger* logger);
   ~PeerPort();
 
-  // Adds what the node needs of it.
+  // Adds the parts of the port that the node needs to `world`.
   void AddTo(NodeWorld* world);
 
-  // Before Serve, if asked for: whether the node has the keys that others have.
+  // Compares the node's hash with its peers'. Optional; call before Serve.
   Status CheckHashes(Node* node);
-  // Says who we are and listens. What takes long is done on the worker.
+  // Sets the transport's identity and listens. Slow requests run on `worker`.
   Status Serve(const std::vector<ListenUrl>& urls, Node* node, Loop* worker);
-  // Nobody is answered any more. Before the node is destroyed.
+  // Stops serving. Call before the node is destroyed.
   void Shutdown();
 
   // The log's loop, which AddTo gives to the node.

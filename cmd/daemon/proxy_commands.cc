@@ -74,13 +74,12 @@ void AddDiscoveryFlags(DiscoveryFlags* target, FlagSet* flags) {
                       "DNS domain whose SRV records name the members, instead "
                       "of --endpoints."));
   flags->Add(TextFlag("discovery-srv-name", &target->suffix,
-                      "What stands behind _etcd-client- in the names of those "
-                      "records."));
+                      "Suffix after _etcd-client- in the SRV record names."));
   flags->Add(SwitchFlag("insecure-discovery", &target->insecure,
                         "Also use members that show no certificate for the "
                         "domain."));
   flags->Add(TextFlag("discovery-dns-servers", &target->dns_servers,
-                      "Strata's own: DNS servers to ask for them, as "
+                      "Strata's own: DNS servers for SRV discovery, as "
                       "host:port,...; the system's if not given."));
 }
 

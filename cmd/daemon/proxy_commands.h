@@ -10,13 +10,13 @@
 #include "base/logger.h"
 #include "cmd/daemon/flags/flag_set.h"
 
-// `stratad gateway start` and `stratad grpc-proxy start`, which stand before a
-// cluster instead of being a member of one.
+// `stratad gateway start` and `stratad grpc-proxy start`, which run in front of
+// a cluster rather than as a member.
 namespace strata {
 
-// What the process gives them.
+// What the process provides to a proxy command.
 struct ProxyProcess {
-  std::string notify_socket = {};  // of systemd, as NOTIFY_SOCKET has it
+  std::string notify_socket = {};  // systemd's NOTIFY_SOCKET
   // Returns when the process is to end.
   std::function<void(Logger*)> wait;
 };
@@ -24,22 +24,22 @@ struct ProxyProcess {
 // Whether `arguments`, without the program's name, are one of these commands.
 bool IsProxyCommand(const std::vector<std::string>& arguments);
 
-// Serves until the process is to end. The exit code.
+// Serves until told to stop, and returns the exit code.
 // REQUIRES: IsProxyCommand(arguments)
 int RunProxyCommand(const std::vector<std::string>& arguments,
                     const ProxyProcess& process);
 
-// For the two commands.
+// Helpers shared by the two commands.
 
-// Reads the flags after "start". The exit code, if that is all there is to do:
-// help was asked for, or a flag is wrong. `command` is "gateway", `job` the
-// line that says what it does.
+// Parses the flags after "start". Returns an exit code if help was requested or
+// a flag is invalid. `command` is a name such as "gateway", and `job` is its
+// one-line description.
 std::optional<int> ParseProxyFlags(std::string_view command,
                                    std::string_view job,
                                    const std::vector<std::string>& arguments,
                                    FlagSet* flags);
 
-// Flags of --discovery-srv, which both have.
+// --discovery-srv and related flags, which both commands have.
 struct DiscoveryFlags {
   std::string domain = {};
   std::string suffix = {};

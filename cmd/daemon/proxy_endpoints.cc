@@ -9,7 +9,7 @@
 namespace strata {
 namespace {
 
-// Of each DNS server, each time it is asked.
+// Timeout of one query to one DNS server.
 constexpr Duration kEndpointsDnsTimeout = std::chrono::seconds(2);
 
 StatusOr<std::vector<FoundEndpoint>> Discover(const DiscoveryFlags& discovery,

@@ -12,11 +12,11 @@
 
 namespace strata {
 
-// For what is to be looked up.
+// Creates the resolver for a proxy's DNS lookups.
 StatusOr<std::unique_ptr<Dns>> NewProxyDns(const DiscoveryFlags& discovery);
 
-// Where the members are: what DNS says, if it is to be asked and says anything
-// that may be used, else `given`. Blocks. InvalidArgument if there is none.
+// Returns the members' endpoints: from DNS if discovery is on and finds usable
+// ones, else `given`. Blocks. InvalidArgument if there are none.
 StatusOr<std::vector<FoundEndpoint>> ProxyEndpoints(
     const DiscoveryFlags& discovery, const std::string& ca_file,
     const std::vector<std::string>& given, Logger* logger);

@@ -23,14 +23,14 @@ struct GatewayFlags {
     set.Add(
         TextFlag("listen-addr", &options.listen_address, "Where to listen."));
     Flag members = ListFlag("endpoints", &endpoints,
-                            "Comma-separated: where the members are.");
+                            "Comma-separated endpoints of the members.");
     members.shown_default = endpoints.front();
     set.Add(std::move(members));
     set.Add(DurationFlag("retry-delay", &options.retry_delay, "1m",
-                         "How long a member rests that could not be reached."));
+                         "Delay before retrying an unreachable member."));
     AddDiscoveryFlags(&discovery, &set);
     set.Add(TextFlag("trusted-ca-file", &ca_file,
-                     "Who signs the certificates of discovered members."));
+                     "CA file for verifying discovered members."));
   }
 
   std::vector<std::string> warnings;
@@ -41,7 +41,7 @@ struct GatewayFlags {
   FlagSet set;
 };
 
-// One that is the gateway itself would have it call itself for ever.
+// Rejects an endpoint that is the gateway itself, which would loop forever.
 Status CheckNotSelf(const client::Endpoint& endpoint,
                     const std::string& listen_address, Dns* dns) {
   const size_t colon = listen_address.rfind(':');
@@ -83,7 +83,7 @@ Status ServeGateway(GatewayFlags* flags, const ProxyProcess& process,
   logger->Info(
       "ready to proxy client requests",
       {{"address", options->listen_address}, {"endpoints", JoinCommas(names)}});
-  NotifyReady(process.notify_socket).IgnoreError();  // it is not waited for
+  NotifyReady(process.notify_socket).IgnoreError();  // best effort
   process.wait(logger);
   return Status::Ok();
 }

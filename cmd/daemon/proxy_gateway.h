@@ -12,7 +12,7 @@ namespace strata {
 inline constexpr std::string_view kGatewayJob =
     "Pass TCP connections on to the members of a cluster, in turn.";
 
-// `stratad gateway start`: serves until the process is to end. The exit code.
+// Runs `stratad gateway start` until told to stop. Returns the exit code.
 int RunGateway(const std::vector<std::string>& arguments,
                const ProxyProcess& process);
 

@@ -69,37 +69,37 @@ void GrpcProxyFlags::AddServing() {
   set.Group("Clients");
   set.Add(TextFlag("listen-addr", &options.listen_address, "Where to listen."));
   set.Add(TextFlag("advertise-client-url", &options.advertise.address,
-                   "What clients are told that the cluster's members are, so "
-                   "that they stay with the proxy; empty: the members."));
+                   "Address given to clients as the member list, so that they "
+                   "stay with the proxy; empty: the real members."));
   set.Add(TextFlag("resolver-prefix", &options.advertise.prefix,
-                   "Under which proxies register, so that clients are told of "
-                   "all of them."));
+                   "Key prefix under which proxies register, so that clients "
+                   "learn of all of them."));
   set.Add(NumberFlag("resolver-ttl", &options.advertise.ttl_seconds,
-                     "Seconds after which one that is gone is forgotten."));
+                     "TTL of a proxy's registration, in seconds."));
   set.Add(TextFlag("namespace", &options.key_prefix,
                    "A prefix that all keys get, and that clients do not see."));
   set.Add(TextFlag("metrics-addr", &metrics_url,
                    "A URL to serve /metrics and /health at, too."));
   set.Add(NumberFlag("max-send-bytes", &grpc->max_request_bytes,
-                     "Bytes of a request, at most."));
+                     "Maximum request size in bytes."));
   set.Add(NumberFlag("max-recv-bytes", &options.cluster.max_answer_bytes,
-                     "Bytes of an answer, at most."));
+                     "Maximum response size in bytes."));
   set.Add(NumberFlag("max-concurrent-streams", &grpc->max_concurrent_streams,
-                     "Calls at a time on one connection, at most."));
+                     "Maximum concurrent streams per connection."));
   set.Add(DurationFlag("grpc-keepalive-min-time", &grpc->keepalive_min_time,
                        "5s", "Clients that ping more often are closed."));
   set.Add(DurationFlag("grpc-keepalive-interval", &grpc->keepalive_interval,
                        "2h", "How often clients are pinged (0: never)."));
   set.Add(
       DurationFlag("grpc-keepalive-timeout", &grpc->keepalive_timeout, "20s",
-                   "A client that does not answer a ping is closed after."));
+                   "Time to wait for a ping response before disconnecting."));
   set.Add(SwitchFlag("debug", &debug, "Log more."));
 }
 
 void GrpcProxyFlags::AddCluster() {
   set.Group("Cluster");
   Flag members = ListFlag("endpoints", &endpoints,
-                          "Comma-separated: where the members are.");
+                          "Comma-separated endpoints of the members.");
   members.shown_default = endpoints.front();
   set.Add(std::move(members));
   set.Add(DurationFlag("endpoints-auto-sync-interval", &options.sync_interval,
@@ -108,14 +108,14 @@ void GrpcProxyFlags::AddCluster() {
                        "never)."));
   AddDiscoveryFlags(&discovery, &set);
   set.Add(DurationFlag("dial-keepalive-time", &dial_keepalive_time, "0s",
-                       "A member that is silent for so long is pinged (0: 10s, "
-                       "which is also the least)."));
-  set.Add(DurationFlag("dial-keepalive-timeout", &dial_keepalive_timeout, "20s",
-                       "One that does not answer is given up after; 3s if not "
-                       "given."));
+                       "Idle time before a member is pinged (0: 10s, which is "
+                       "also the minimum)."));
+  set.Add(DurationFlag(
+      "dial-keepalive-timeout", &dial_keepalive_timeout, "20s",
+      "Time to wait for a member's ping response; 3s if not given."));
   set.Add(SwitchFlag("experimental-serializable-ordering",
                      &options.ordered_reads,
-                     "No serializable read answers from before another one."));
+                     "Serializable reads never go back to an older revision."));
 }
 
 void GrpcProxyFlags::AddTls() {
@@ -124,30 +124,30 @@ void GrpcProxyFlags::AddTls() {
   set.Add(TextFlag("cert", &members->cert_file,
                    "Our certificate for the members; it must have no common "
                    "name, which they could take for a user's."));
-  set.Add(TextFlag("key", &members->key_file, "Its private key."));
+  set.Add(TextFlag("key", &members->key_file, "The private key."));
   set.Add(TextFlag("cacert", &members->ca_file,
-                   "Who signs the members' certificates."));
+                   "CA file for verifying the members."));
   set.Add(SwitchFlag("insecure-skip-tls-verify", &members->trust_any_server,
-                     "Take any certificate of a member: for tests alone."));
+                     "Do not verify members' certificates; for tests only."));
   set.Group("TLS to the clients");
   set.Add(TextFlag("cert-file", &tls.options.cert_file,
                    "Our certificate for clients."));
-  set.Add(TextFlag("key-file", &tls.options.key_file, "Its private key."));
+  set.Add(TextFlag("key-file", &tls.options.key_file, "The private key."));
   set.Add(TextFlag("trusted-ca-file", &tls.options.trusted_ca_file,
-                   "Let nobody in without a certificate signed by this one."));
+                   "Require client certificates signed by this CA."));
   set.Add(TextFlag("client-crl-file", &tls.options.crl_file,
                    "A list of revoked certificates."));
   set.Add(SwitchFlag("auto-tls", &tls.auto_tls,
-                     "Make a certificate that signs itself."));
-  set.Add(TextFlag("data-dir", &data_dir, "Where that certificate is kept."));
+                     "Generate a self-signed certificate."));
+  set.Add(TextFlag("data-dir", &data_dir, "Directory for --auto-tls files."));
   set.Add(NumberFlag("self-signed-cert-validity", &shared_tls.self_signed_years,
-                     "Years that it lasts."));
+                     "Validity of the --auto-tls certificate, in years."));
   set.Add(ListFlag("listen-cipher-suites", &shared_tls.cipher_suites,
                    "Comma-separated suites of TLS 1.2, by Go's names."));
   set.Add(TextFlag("tls-min-version", &shared_tls.min_version,
-                   "TLS1.2 or TLS1.3: the lowest that is spoken."));
+                   "Minimum TLS version: TLS1.2 or TLS1.3."));
   set.Add(TextFlag("tls-max-version", &shared_tls.max_version,
-                   "TLS1.2 or TLS1.3: the highest."));
+                   "Maximum TLS version: TLS1.2 or TLS1.3."));
 }
 
 void GrpcProxyFlags::AddIgnored() {
@@ -155,16 +155,16 @@ void GrpcProxyFlags::AddIgnored() {
   set.Add(SwitchFlag("enable-pprof", &ignored[0],
                      "Profiles of Go's runtime, which is not here."));
   set.Add(SwitchFlag("permit-without-stream", &ignored[1],
-                     "Members are always asked whether they live."));
+                     "Members are always pinged."));
   set.Add(SwitchFlag("experimental-enable-grpc-logging", &ignored[2],
                      "/proxy/metrics counts the calls."));
-  set.Add(TextFlag("experimental-leasing-prefix", &leasing_prefix,
-                   "Linearizable reads always ask the cluster. Not beside "
-                   "proxies of etcd with this flag: they would not hear of our "
-                   "writes."));
+  set.Add(TextFlag(
+      "experimental-leasing-prefix", &leasing_prefix,
+      "Linearizable reads always go to the cluster. Do not run beside etcd "
+      "proxies that use this flag: they would miss this proxy's writes."));
 }
 
-// In etcd's words.
+// Validates the flags, with etcd's error messages.
 Status CheckFlags(const GrpcProxyFlags& flags) {
   const proxy::AdvertiseOptions& advertise = flags.options.advertise;
   if (!advertise.prefix.empty() && advertise.ttl_seconds < 1) {
@@ -182,7 +182,7 @@ Status CheckFlags(const GrpcProxyFlags& flags) {
                       : proxy::CheckNamesNobody(Env::Posix(), cert);
 }
 
-// Where the members are, and how they are talked to.
+// Fills in the members' endpoints and the connection options.
 Status CompleteCluster(GrpcProxyFlags* flags, Logger* logger) {
   ClientOptions* const cluster = &flags->options.cluster;
   ASSIGN_OR_RETURN(const auto found,
@@ -202,7 +202,7 @@ Status CompleteCluster(GrpcProxyFlags* flags, Logger* logger) {
   return Status::Ok();
 }
 
-// The places to listen at. TLS, if there is any, is for the first one.
+// The URLs to listen on. The first uses TLS if TLS is configured.
 StatusOr<std::vector<ListenUrl>> ListenUrls(const GrpcProxyFlags& flags) {
   std::vector<ListenUrl> urls(1);
   ASSIGN_OR_RETURN(urls[0].address,
@@ -217,7 +217,7 @@ StatusOr<std::vector<ListenUrl>> ListenUrls(const GrpcProxyFlags& flags) {
   return urls;
 }
 
-// Of what is asked of a member beside its API.
+// TLS options for requests to a member outside its gRPC API.
 TlsOptions MemberTlsOptions(const ClientTlsOptions& tls) {
   return {.cert_file = tls.cert_file,
           .key_file = tls.key_file,
@@ -262,7 +262,7 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
   logger->Info("started gRPC proxy",
                {{"address", options->listen_address},
                 {"endpoints", JoinCommas(options->cluster.endpoints)}});
-  NotifyReady(process.notify_socket).IgnoreError();  // it is not waited for
+  NotifyReady(process.notify_socket).IgnoreError();  // best effort
   process.wait(logger);
   proxy->Shutdown(kProxyGrace);
   return Status::Ok();

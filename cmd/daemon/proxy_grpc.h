@@ -12,8 +12,7 @@ namespace strata {
 inline constexpr std::string_view kGrpcProxyJob =
     "Serve the API to clients, and have the members of a cluster answer.";
 
-// `stratad grpc-proxy start`: serves until the process is to end. The exit
-// code.
+// Runs `stratad grpc-proxy start` until told to stop. Returns the exit code.
 int RunGrpcProxy(const std::vector<std::string>& arguments,
                  const ProxyProcess& process);
 

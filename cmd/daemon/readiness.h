@@ -16,10 +16,11 @@ namespace strata {
 // the cluster knows where clients find it.
 class Readiness {
  public:
-  // `ready` is called once, on `loop`. Both outlive this, as the node does.
+  // `ready` is called once, on `loop`. `node`, `loop` and whatever `ready` uses
+  // must outlive this object.
   Readiness(const Node* node, std::vector<std::string> client_urls, Loop* loop,
             std::function<void()> ready);
-  // `ready` is not called after it has returned. Not on the loop.
+  // `ready` is not called after this returns. Must not run on the loop.
   ~Readiness();
 
  private:
@@ -28,8 +29,8 @@ class Readiness {
   const std::shared_ptr<State> state_;
 };
 
-// Tells systemd that a unit of Type=notify has started. `socket` is what it put
-// into NOTIFY_SOCKET; nobody is told if it is empty.
+// Tells systemd that a unit of Type=notify has started. `socket` is the value
+// of NOTIFY_SOCKET; does nothing if it is empty.
 Status NotifyReady(const std::string& socket);
 
 }  // namespace strata

@@ -37,7 +37,7 @@ void LogStart(const StratadOptions& options, Logger* logger) {
   }
 }
 
-// Read before anything of the directory is: an error in them changes nothing.
+// Runs before the data directory is opened, so a bad TLS file changes nothing.
 StatusOr<std::unique_ptr<TlsContext>> OpenClientTls(
     const StratadOptions& options, int64_t wall_now, Logger* logger) {
   std::vector<ListenUrl> urls = options.client_urls;
@@ -50,7 +50,7 @@ StatusOr<std::unique_ptr<TlsContext>> OpenClientTls(
                  Env::Posix(), wall_now, logger);
 }
 
-// Other members, if there are any.
+// Starts serving the other members, if there are any.
 Status ServePeers(const StratadOptions& options, PeerPort* peers, Node* node,
                   Loop* hasher) {
   if (peers == nullptr) return Status::Ok();
@@ -60,7 +60,7 @@ Status ServePeers(const StratadOptions& options, PeerPort* peers, Node* node,
   return peers->Serve(options.peer_urls, node, hasher);
 }
 
-// As --bootstrap-defrag-threshold-megabytes; it goes on while we serve.
+// Implements --bootstrap-defrag-threshold-megabytes, in the background.
 void ShrinkAtStart(const StratadOptions& options, Node* node, Logger* logger) {
   const BackendSizes sizes = node->store()->Sizes();
   const uint64_t least = options.defrag_at_start_megabytes << 20;
@@ -86,7 +86,7 @@ std::unique_ptr<Loop> NewCompactor(BackendKind backend) {
                                           : nullptr;
 }
 
-// Passwords take long on purpose, and so have all processors that others leave.
+// Password hashing is slow by design, so it may use every idle processor.
 std::vector<std::unique_ptr<Loop>> AddLoginThreads(NodeWorld* world) {
   std::vector<std::unique_ptr<Loop>> threads(
       std::max(1U, std::thread::hardware_concurrency()));
@@ -125,7 +125,7 @@ Status Serve(const StratadOptions& options, Logger* logger,
              const std::function<void()>& wait,
              const std::function<void(const Status&)>& on_fatal) {
   LogStart(options, logger);
-  // Before anything is made: a start that fails here leaves nothing behind.
+  // Bind the ports first, so that a failure here leaves nothing behind.
   ASSIGN_OR_RETURN(Listeners listeners, ClientPorts::Listen(options, logger));
   if (options.serve_peers) RETURN_IF_ERROR(PeerPort::CheckFree(options));
   CombiningLoop loop("node"), watch_feeder("watch-feeder");
@@ -139,9 +139,9 @@ Status Serve(const StratadOptions& options, Logger* logger,
   }
   const auto flusher = NewThreadedLoop("flusher");
   const auto background = NewThreadedLoop("background");
-  // Long reads, which are not to hold up the short ones and the writes.
+  // Runs long reads, so that they do not delay short reads and writes.
   auto worker = NewThreadedLoop("worker", ThreadPriority::kLow);
-  // Hashes of the whole store, which the long reads are not to wait for.
+  // Hashes the whole store, so that long reads do not wait for a hash.
   auto hasher = NewThreadedLoop("hasher", ThreadPriority::kLow);
   const auto compactor = NewCompactor(options.node.backend);
   NodeWorld world = {.env = Env::Posix(),
@@ -181,7 +181,7 @@ Status Serve(const StratadOptions& options, Logger* logger,
   }
   const Status stopped = node->Stop();
   if (peers != nullptr) peers->Shutdown();
-  // What they still have to do asks the node, which refuses.
+  // Tasks left on these loops call the stopped node, which rejects them.
   logins.clear();
   claims.reset();
   copier.reset();

@@ -10,10 +10,10 @@
 
 namespace strata {
 
-// Opens the directory and serves it until `wait` returns, then lets the calls
-// that are being served end, and closes. `wait` is called when all listens.
-// `pause` waits for so long, while the start waits for other members; true: the
-// process is to end. `on_fatal`: the node cannot go on; must end the process.
+// Opens the directory and serves until `wait` returns, then lets requests in
+// flight finish and closes. `wait` is called once all ports listen. `pause`
+// sleeps while startup waits for other members, and returns true to give up.
+// `on_fatal` is called if the node cannot go on, and must end the process.
 Status Serve(const StratadOptions& options, Logger* logger,
              const std::function<bool(Duration)>& pause,
              const std::function<void()>& wait,

@@ -69,7 +69,7 @@ Status ParseToken(const std::string& value, AuthOptions* auth,
   return Status::Ok();
 }
 
-// As etcd: what cannot be is the default.
+// As in etcd, a cost out of range selects the default.
 Status ParseCost(const std::string& value, int* cost,
                  std::vector<std::string>* warnings) {
   ASSIGN_OR_RETURN(const uint64_t number, ParseUnsigned(value));
@@ -87,22 +87,22 @@ Status ParseCost(const std::string& value, int* cost,
 
 void AddAuthFlags(AuthOptions* auth, std::vector<std::string>* warnings,
                   FlagSet* flags) {
-  flags->Add({.name = "auth-token",
-              .shown_default = "simple",
-              .help =
-                  "What users show once they have logged in: simple, or "
-                  "jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.",
-              .set = [=](const std::string& value) {
-                return ParseToken(value, auth, warnings);
-              }});
+  flags->Add(
+      {.name = "auth-token",
+       .shown_default = "simple",
+       .help = "Type of auth token: simple, or "
+               "jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.",
+       .set = [=](const std::string& value) {
+         return ParseToken(value, auth, warnings);
+       }});
   flags->Add({.name = "auth-token-ttl",
               .shown_default = "300",
-              .help = "Seconds after its last use that a simple token ends.",
+              .help = "Seconds until an unused simple token expires.",
               .set =
                   [=](const std::string& value) {
                     ASSIGN_OR_RETURN(const uint64_t seconds,
                                      ParseUnsigned(value));
-                    // None is the default, as in etcd.
+                    // 0 selects the default, as in etcd.
                     constexpr uint64_t kMaxSeconds = 4'000'000'000;
                     auth->token_ttl = std::chrono::seconds(
                         seconds == 0 ? 300 : std::min(seconds, kMaxSeconds));
@@ -111,9 +111,7 @@ void AddAuthFlags(AuthOptions* auth, std::vector<std::string>* warnings,
               .kind = FlagKind::kNumber});
   flags->Add({.name = "bcrypt-cost",
               .shown_default = std::to_string(kDefaultBcryptCost),
-              .help =
-                  "How long it takes to check a password: each more doubles "
-                  "it.",
+              .help = "Cost of hashing a password; each step doubles the time.",
               .set =
                   [=](const std::string& value) {
                     return ParseCost(value, &auth->bcrypt_cost, warnings);

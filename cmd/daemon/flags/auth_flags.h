@@ -9,7 +9,7 @@
 
 namespace strata {
 
-// How users log in. Both outlive the flags.
+// Adds the authentication flags. `auth` and `warnings` must outlive `flags`.
 void AddAuthFlags(AuthOptions* auth, std::vector<std::string>* warnings,
                   FlagSet* flags);
 

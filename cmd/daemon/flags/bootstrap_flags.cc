@@ -10,41 +10,41 @@ void AddBootstrapFlags(BootstrapFlags* target, FlagSet* flags) {
   DiscoveryOptions* const v3 = &target->discovery;
   flags->Add(TextFlag("discovery-srv", &target->srv_domain,
                       "DNS domain whose SRV records name the members of a new "
-                      "cluster; without --peer-trusted-ca-file also whom their "
-                      "certificates must be for while it is made."));
+                      "cluster. Without --peer-trusted-ca-file, their "
+                      "certificates must match this domain during bootstrap."));
   flags->Add(TextFlag("discovery-srv-name", &target->srv_name,
-                      "What stands behind _etcd-server- in the names of those "
-                      "records."));
+                      "Suffix after _etcd-server- in the SRV record names."));
   flags->Add(TextFlag("discovery-dns-servers", &target->dns_servers,
-                      "Strata's own: DNS servers to ask for them, as "
+                      "Strata's own: DNS servers for SRV discovery, as "
                       "host:port,...; the system's if not given."));
   flags->Add(TextFlag("discovery-token", &v3->token,
-                      "Under which the members of a new cluster meet in "
-                      "another cluster."));
+                      "Token under which a new cluster's members register in "
+                      "the discovery cluster."));
   flags->Add(ListFlag("discovery-endpoints", &v3->endpoints,
-                      "Of that other cluster."));
+                      "Endpoints of the discovery cluster."));
   flags->Add(DurationFlag("discovery-dial-timeout", &v3->dial_timeout, "2s",
-                          "For connecting to it."));
+                          "Timeout for connecting to the discovery cluster."));
   flags->Add(DurationFlag("discovery-request-timeout", &v3->request_timeout,
-                          "5s", "For a request to it."));
+                          "5s", "Timeout for a discovery request."));
   flags->Add(DurationFlag("discovery-keepalive-time", &v3->keepalive_time, "2s",
-                          "Between pings of it."));
+                          "Interval between pings of the discovery cluster."));
   flags->Add(DurationFlag("discovery-keepalive-timeout", &v3->keepalive_timeout,
                           "6s",
-                          "Without an answer to one the connection is given "
-                          "up."));
+                          "Time to wait for the discovery cluster's ping "
+                          "response before disconnecting."));
   flags->Add(SwitchFlag("discovery-insecure-transport", &v3->insecure_transport,
-                        "Without TLS."));
-  flags->Add(SwitchFlag("discovery-insecure-skip-tls-verify",
-                        &v3->insecure_skip_tls_verify,
-                        "Whoever it is: for tests alone."));
+                        "Connect to the discovery cluster without TLS."));
+  flags->Add(SwitchFlag(
+      "discovery-insecure-skip-tls-verify", &v3->insecure_skip_tls_verify,
+      "Do not verify the discovery cluster's certificate; for tests only."));
+  flags->Add(TextFlag("discovery-cert", &v3->cert,
+                      "Client certificate for the discovery cluster, in PEM."));
   flags->Add(
-      TextFlag("discovery-cert", &v3->cert, "Certificate to show it, PEM."));
-  flags->Add(TextFlag("discovery-key", &v3->key, "Its key."));
+      TextFlag("discovery-key", &v3->key, "Private key of --discovery-cert."));
   flags->Add(TextFlag("discovery-cacert", &v3->cacert,
-                      "Authorities that its certificate may be from."));
-  flags->Add(
-      TextFlag("discovery-user", &v3->user, "name[:password] to use it by."));
+                      "CA file for verifying the discovery cluster."));
+  flags->Add(TextFlag("discovery-user", &v3->user,
+                      "name[:password] for the discovery cluster."));
   flags->Add(TextFlag("discovery-password", &v3->password,
                       "The password, if it is not in --discovery-user."));
 }

@@ -23,7 +23,7 @@ struct BootstrapFlags {
 
 void AddBootstrapFlags(BootstrapFlags* target, FlagSet* flags);
 
-// What etcd refuses of them together.
+// Rejects the combinations of bootstrap flags that etcd rejects.
 Status CheckBootstrap(const BootstrapFlags& given, bool initial_cluster_given);
 
 }  // namespace strata

@@ -48,7 +48,7 @@ A flag wins over its variable. For a first try:
   etcdctl put greeting hello
 )";
 
-// The second line is etcd's, of what a new directory gets.
+// The second line is in etcd's format, with a new directory's version.
 std::string VersionText() {
   return std::string("strata Version: ") + kVersion +
          "\netcd Version: " + Level::V3_5().ServerVersion() +
@@ -58,36 +58,36 @@ std::string VersionText() {
 constexpr uint64_t kMinPageBytes = 1024;
 constexpr uint64_t kMaxPageBytes = 65536;
 
-// Of how calls are taken and answered.
+// Adds the gRPC server's flags.
 void AddGrpcFlags(GrpcServerOptions* grpc, FlagSet* flags) {
   flags->Add(NumberFlag("max-request-bytes", &grpc->max_request_bytes,
-                        "Bytes of a request, at most."));
+                        "Maximum request size in bytes."));
   flags->Add(NumberFlag("max-concurrent-streams", &grpc->max_concurrent_streams,
-                        "Calls at a time on one connection, at most."));
+                        "Maximum concurrent streams per connection."));
   flags->Add(DurationFlag("grpc-keepalive-min-time", &grpc->keepalive_min_time,
                           "5s", "Clients that ping more often are closed."));
   flags->Add(DurationFlag("grpc-keepalive-interval", &grpc->keepalive_interval,
                           "2h", "How often clients are pinged (0: never)."));
   flags->Add(
       DurationFlag("grpc-keepalive-timeout", &grpc->keepalive_timeout, "20s",
-                   "A client that does not answer a ping is closed after."));
-  Flag memory = NumberFlag("grpc-memory-bytes", &grpc->memory_bytes,
-                           "Strata's own: memory for requests and answers of "
-                           "calls together, above which calls are refused; 0: "
-                           "no bound.");
+                   "Time to wait for a ping response before disconnecting."));
+  Flag memory =
+      NumberFlag("grpc-memory-bytes", &grpc->memory_bytes,
+                 "Strata's own: total memory for requests and responses, above "
+                 "which requests are refused (0: no limit).");
   memory.shown_default = "a quarter of what is free at the start";
   flags->Add(std::move(memory));
   flags->Add(NumberFlag("grpc-threads", &grpc->threads,
                         "Strata's own: threads that serve calls; by default "
                         "one for every two processors."));
-  flags->Add(DurationFlag(
-      "idle-poll-time", &grpc->idle_poll_time, "0s",
-      "Strata's own: for so long after a call, two processors poll rather than "
-      "sleep (0: never), which takes their idle time and makes a single "
-      "client's calls quicker."));
+  flags->Add(
+      DurationFlag("idle-poll-time", &grpc->idle_poll_time, "0s",
+                   "Strata's own: how long two processors poll rather than "
+                   "sleep after a request (0: never). Spends idle processor "
+                   "time to lower a single client's latency."));
 }
 
-// The other members are told of it, in messages whose text is UTF-8.
+// The name is sent to other members in messages that require UTF-8.
 Flag NameFlag(StratadOptions* options) {
   auto set = [options](const std::string& value) {
     std::string* const name = &options->node.name;
@@ -113,13 +113,13 @@ void AddMemberFlags(StratadOptions* options, FlagSet* flags) {
   data_dir.shown_default = "${name}.etcd";
   flags->Add(std::move(data_dir));
   flags->Add(TextFlag("wal-dir", &node->wal_dir,
-                      "Directory of the log, if it is to be elsewhere."));
-  flags->Add(NumberFlag("snapshot-count", &node->snapshot_count,
-                        "Log entries between raft snapshots (0: as many as if "
-                        "not given)."));
-  flags->Add(NumberFlag("snapshot-bytes", &node->snapshot_bytes,
-                        "Strata's own: bytes of the log between raft "
-                        "snapshots, at most (0: any number)."));
+                      "Directory of the log, if not inside --data-dir."));
+  flags->Add(
+      NumberFlag("snapshot-count", &node->snapshot_count,
+                 "Log entries between raft snapshots (0: the default)."));
+  flags->Add(NumberFlag(
+      "snapshot-bytes", &node->snapshot_bytes,
+      "Strata's own: maximum log bytes between raft snapshots (0: no limit)."));
   for (const char* flag :
        {"experimental-snapshot-catch-up-entries",
         "experimental-snapshot-catchup-entries", "snapshot-catchup-entries"}) {
@@ -128,43 +128,43 @@ void AddMemberFlags(StratadOptions* options, FlagSet* flags) {
                           "followers that are slow."));
   }
   flags->Add(UrlsFlag("listen-client-urls", &options->listen_client_urls,
-                      "Comma-separated URLs to serve clients on: gRPC and, "
-                      "unless the next flag is given, HTTP."));
+                      "Comma-separated URLs to serve clients on: gRPC, and "
+                      "HTTP unless --listen-client-http-urls is given."));
   flags->Add(UrlsFlag("listen-client-http-urls",
                       &options->listen_client_http_urls,
                       "URLs for HTTP alone, which the client URLs then do not "
                       "serve."));
   flags->Add(UrlsFlag("listen-metrics-urls", &options->listen_metrics_urls,
-                      "URLs for /metrics and /health alone, besides."));
+                      "Additional URLs that serve only /metrics and /health."));
   flags->Add(NumberFlag("max-snapshots", &node->max_snapshots,
                         "Snapshot files kept (0 is all)."));
   flags->Add(
       NumberFlag("max-wals", &node->max_wals, "Log files kept (0 is all)."));
   flags->Add(NumberFlag("max-txn-ops", &options->kv.max_txn_ops,
-                        "Operations in a transaction, at most."));
+                        "Maximum number of operations in a transaction."));
   for (const char* flag : {"experimental-watch-progress-notify-interval",
                            "watch-progress-notify-interval"}) {
     flags->Add(DurationFlag(flag, &node->watch_progress_interval, "10m",
-                            "Between progress notices to watchers."));
+                            "Interval between watch progress notifications."));
   }
   flags->Add(SwitchFlag("socket-reuse-port", &options->reuse_port,
                         "Let other processes listen on our ports too."));
-  flags->Add({.name = "feature-gates",
-              .shown_default = "",
-              .help = "NAME=true or false, ...: of etcd's, "
-                      "InitialCorruptCheck, CompactHashCheck, LeaseCheckpoint "
-                      "and LeaseCheckpointPersist; its others are taken "
-                      "without effect.",
-              .set = [options](const std::string& value) {
-                return TakeFeatureGates(value, options);
-              }});
+  flags->Add(
+      {.name = "feature-gates",
+       .shown_default = "",
+       .help = "Comma-separated NAME=true or NAME=false. InitialCorruptCheck, "
+               "CompactHashCheck, LeaseCheckpoint and LeaseCheckpointPersist "
+               "take effect; etcd's other gates are ignored.",
+       .set = [options](const std::string& value) {
+         return TakeFeatureGates(value, options);
+       }});
   flags->Add(SwitchFlag("memory-mlock", &node->btree.mlock,
                         "Keep the backend's pages in memory."));
   flags->Add(SwitchFlag("experimental-memory-mlock", &node->btree.mlock,
                         "etcd 3.5's name of --memory-mlock."));
 }
 
-// Words of which etcd knows one or two, and takes any other for the default.
+// Like ChoiceFlag, but as in etcd an unknown word selects the default.
 Flag WordFlag(const std::string& name, const std::string& usual,
               const std::map<std::string, std::function<void()>>& choices,
               const std::string& help, std::vector<std::string>* warnings) {
@@ -180,7 +180,7 @@ Flag WordFlag(const std::string& name, const std::string& usual,
   return flag;
 }
 
-// A number of which only some are taken.
+// A numeric flag whose value `take` validates and stores.
 Flag CheckedFlag(std::string name, std::string shown, std::string help,
                  std::function<Status(uint64_t)> take) {
   auto set = [take = std::move(take)](const std::string& value) {
@@ -218,15 +218,15 @@ Status TakeShrinkPercent(uint64_t percent, ShrinkOptions* shrink) {
   return Status::Ok();
 }
 
-// The file of --backend=btree.
+// Adds the flags for the file of --backend=btree.
 void AddBtreeFlags(NodeOptions* node, FlagSet* flags) {
   BtreeOptions* const btree = &node->btree;
   flags->Add(SwitchFlag("backend-freelist-sync", &btree->freelist_sync,
-                        "Strata's own: store the list of free pages in each "
-                        "commit, for a start that need not look for them."));
+                        "Strata's own: store the freelist in each commit, so "
+                        "that startup need not scan for free pages."));
   flags->Add(CheckedFlag(
       "backend-page-size", "0",
-      "Strata's own: bytes of a page of a new file; 0 is the system's.",
+      "Strata's own: page size of a new file in bytes (0: the system's).",
       [btree](uint64_t bytes) { return TakePageSize(bytes, btree); }));
   flags->Add(CheckedFlag(
       "backend-fill-percent", "100",
@@ -245,15 +245,15 @@ void AddBtreeFlags(NodeOptions* node, FlagSet* flags) {
                         "Strata's own: read the file in at start: on, off, or "
                         "auto, if it is at most half of the free memory."));
   ShrinkOptions* const shrink = &node->shrink;
-  flags->Add(CheckedFlag(
-      "backend-auto-shrink-percent", "30",
-      "Strata's own: make the file shorter when so much of it is free (0: "
-      "only when asked to, by Defragment).",
-      [shrink](uint64_t percent) {
-        return TakeShrinkPercent(percent, shrink);
-      }));
-  flags->Add(NumberFlag("backend-auto-shrink-bytes", &shrink->free_bytes,
-                        "Strata's own: and at least so many bytes."));
+  flags->Add(CheckedFlag("backend-auto-shrink-percent", "30",
+                         "Strata's own: shrink the file when this percentage "
+                         "of it is free (0: only on Defragment).",
+                         [shrink](uint64_t percent) {
+                           return TakeShrinkPercent(percent, shrink);
+                         }));
+  flags->Add(
+      NumberFlag("backend-auto-shrink-bytes", &shrink->free_bytes,
+                 "Strata's own: minimum free bytes for an automatic shrink."));
 }
 
 void AddBackendFlags(StratadOptions* options, FlagSet* flags) {
@@ -261,11 +261,11 @@ void AddBackendFlags(StratadOptions* options, FlagSet* flags) {
   flags->Group("Backend");
   flags->Add(DurationFlag("backend-batch-interval", &node->batch_interval,
                           "100ms",
-                          "Changes are written to the backend after this."));
+                          "Time after which changes go to the backend."));
   Flag batch_limit =
       NumberFlag("backend-batch-limit", &node->batch_changes,
-                 "Changes are written to the backend after so many.");
-  // As etcd: below 0 each change is.
+                 "Number of changes that triggers a write to the backend.");
+  // As in etcd, a negative limit writes after every change.
   batch_limit.set = [exact = batch_limit.set](const std::string& value) {
     const auto number = ParseSigned(value);
     return exact(number.ok() && *number < 0 ? "1" : value);
@@ -279,7 +279,7 @@ void AddBackendFlags(StratadOptions* options, FlagSet* flags) {
                       "counts."));
   flags->Add(TextFlag("auto-compaction-retention",
                       &options->compaction_retention,
-                      "History kept without being asked: hours or a duration "
+                      "History that auto-compaction keeps: hours or a duration "
                       "(8, 90m), or a number of revisions; 0 keeps all."));
   const auto freelist = [node](FreelistType type) {
     return [node, type] { node->btree.freelist_type = type; };
@@ -295,23 +295,23 @@ void AddBackendFlags(StratadOptions* options, FlagSet* flags) {
   for (const char* flag : {"experimental-bootstrap-defrag-threshold-megabytes",
                            "bootstrap-defrag-threshold-megabytes"}) {
     flags->Add(NumberFlag(flag, &options->defrag_at_start_megabytes,
-                          "At the start, make the file shorter if so many "
-                          "megabytes of it are free (0: do not)."));
+                          "Shrink the file at startup if this many megabytes "
+                          "of it are free (0: never)."));
   }
   flags->Add(NumberFlag("scrub-bytes-per-second", &node->scrub.bytes_per_second,
                         "Strata's own: how fast the backend's checksums are "
                         "checked in the background; 0: not at all."));
-  flags->Add(DurationFlag("scrub-pause", &node->scrub.pause, "24h0m0s",
-                          "Strata's own: between two such passes through the "
-                          "file."));
+  flags->Add(DurationFlag(
+      "scrub-pause", &node->scrub.pause, "24h0m0s",
+      "Strata's own: pause between background checksum passes over the file."));
   AddBtreeFlags(node, flags);
   flags->Add(ChoiceFlag(
       "backend", "btree",
       {{"btree", [node] { node->backend = BackendKind::kBtree; }},
        {"leveldb", [node] { node->backend = BackendKind::kLevelDb; }},
        {"mem", [node] { node->backend = BackendKind::kMem; }}},
-      "Strata's own: btree, a file as etcd's; leveldb, which etcd "
-      "cannot read; or mem, nothing but the log on disk."));
+      "Strata's own: btree, etcd's file format; leveldb, which etcd cannot "
+      "read; or mem, which keeps only the log on disk."));
 }
 
 void AddClusteringFlags(StratadOptions* options, FlagSet* flags) {
@@ -319,15 +319,15 @@ void AddClusteringFlags(StratadOptions* options, FlagSet* flags) {
   flags->Group("Clustering");
   flags->Add(UrlsFlag("initial-advertise-peer-urls",
                       &node->initial_advertise_peer_urls,
-                      "Peer URLs of a new member; they make its id."));
-  flags->Add({.name = "initial-cluster",
-              .shown_default = "",
-              .help = "name=url,... of all members at first; without it this "
-                      "member alone.",
-              .set = [node](const std::string& value) {
-                node->initial_cluster = TidyInitialCluster(value);
-                return Status::Ok();
-              }});
+                      "Peer URLs of a new member; they determine its id."));
+  flags->Add(
+      {.name = "initial-cluster",
+       .shown_default = "",
+       .help = "Initial members, as name=url,...; by default only this member.",
+       .set = [node](const std::string& value) {
+         node->initial_cluster = TidyInitialCluster(value);
+         return Status::Ok();
+       }});
   flags->Add(TextFlag("initial-cluster-token", &node->initial_cluster_token,
                       "Makes the ids of one new cluster differ from "
                       "another's."));
@@ -335,15 +335,15 @@ void AddClusteringFlags(StratadOptions* options, FlagSet* flags) {
       ChoiceFlag("initial-cluster-state", "new",
                  {{"new", [options] { options->join_existing = false; }},
                   {"existing", [options] { options->join_existing = true; }}},
-                 "new; or existing, to join a cluster whose members have been "
-                 "told. Of no meaning once there are data."));
+                 "new, or existing to join a cluster that has added this "
+                 "member. Ignored once the member has data."));
   AddBootstrapFlags(&options->bootstrap, flags);
   flags->Add(UrlsFlag("advertise-client-urls", &node->advertise_client_urls,
                       "Client URLs that this member tells others."));
-  flags->Add(UrlsFlag("listen-peer-urls", &options->listen_peer_urls,
-                      "Comma-separated URLs to serve other members on. Neither "
-                      "this nor --initial-cluster: the member stays alone, and "
-                      "listens to none."));
+  flags->Add(UrlsFlag(
+      "listen-peer-urls", &options->listen_peer_urls,
+      "Comma-separated URLs to serve other members on. Without this or "
+      "--initial-cluster, the member runs alone and opens no peer port."));
   flags->Add(MillisecondsFlag("heartbeat-interval", &node->heartbeat_interval,
                               "Milliseconds between a leader's heartbeats."));
   flags->Add(MillisecondsFlag("election-timeout", &node->election_timeout,
@@ -359,9 +359,9 @@ void AddClusteringFlags(StratadOptions* options, FlagSet* flags) {
   flags->Add(SwitchFlag("strict-reconfig-check", &node->strict_reconfig_check,
                         "Refuse changes of members that could cost the "
                         "quorum."));
-  flags->Add(NumberFlag("max-learners", &node->max_learners,
-                        "Members that are learners, at most; the same on all "
-                        "members."));
+  flags->Add(NumberFlag(
+      "max-learners", &node->max_learners,
+      "Maximum number of learners; use the same value on all members."));
   for (const char* flag :
        {"experimental-downgrade-check-time", "downgrade-check-time"}) {
     flags->Add(DurationFlag(flag, &node->downgrade_check_period, "5s",
@@ -392,7 +392,7 @@ void AddSecurityFlags(StratadOptions* options, FlagSet* flags) {
   AddAuthFlags(&options->node.auth, &options->warnings, flags);
 }
 
-// A comma-separated set; "*" or nothing is all there is.
+// A comma-separated set; "*" or an empty value allows everything.
 Flag NamesFlag(std::string name, std::set<std::string>* target,
                std::string help) {
   auto set = [target](const std::string& value) {
@@ -406,7 +406,7 @@ Flag NamesFlag(std::string name, std::set<std::string>* target,
           .set = std::move(set)};
 }
 
-// As browsers name them: "HTTP://a/" is "http://a".
+// Normalizes origins as browsers do: "HTTP://a/" becomes "http://a".
 void TidyOrigins(std::set<std::string>* origins) {
   std::set<std::string> tidy;
   for (const std::string& origin : *origins) {
@@ -424,12 +424,12 @@ void AddHttpFlags(StratadOptions* options, FlagSet* flags) {
   flags->Add(SwitchFlag("console-writes", &http->console_writes,
                         "Let the page at /console change keys and leases, not "
                         "only show them."));
-  flags->Add(NamesFlag("cors", &http->access.origins,
-                       "Comma-separated origins whose web pages may ask (* "
-                       "or nothing: all)."));
+  flags->Add(
+      NamesFlag("cors", &http->access.origins,
+                "Comma-separated origins allowed by CORS (* or empty: all)."));
   flags->Add(NamesFlag("host-whitelist", &http->access.hosts,
-                       "Comma-separated names that clients without TLS may "
-                       "know us by (* or nothing: all)."));
+                       "Comma-separated host names accepted from clients "
+                       "without TLS (* or empty: all)."));
   flags->Group("Monitoring");
   bool* const times = &options->handling_times;
   flags->Add(WordFlag("metrics", "basic",
@@ -440,27 +440,26 @@ void AddHttpFlags(StratadOptions* options, FlagSet* flags) {
                       &options->warnings));
   for (const char* name :
        {"warning-apply-duration", "experimental-warning-apply-duration"}) {
-    flags->Add(DurationFlag(name, &options->node.warning_apply_duration,
-                            "100ms",
-                            "What takes longer to apply or to read is "
-                            "logged (0: nothing is)."));
+    flags->Add(DurationFlag(
+        name, &options->node.warning_apply_duration, "100ms",
+        "Log applies and reads that take longer than this (0: never)."));
   }
   for (const char* name : {"warning-unary-request-duration",
                            "experimental-warning-unary-request-duration"}) {
-    flags->Add(DurationFlag(name, &options->warning_unary_duration, "300ms",
-                            "Calls that take longer are logged (0: none "
-                            "is)."));
+    flags->Add(DurationFlag(
+        name, &options->warning_unary_duration, "300ms",
+        "Log unary requests that take longer than this (0: never)."));
   }
 }
 
 void AddSnapshotSendFlags(NodeOptions* node, FlagSet* flags) {
   flags->Add(NumberFlag(
       "snapshot-send-bytes-per-second", &node->snapshot_send.bytes_per_second,
-      "Of a snapshot to another member (0: no bound); one that "
-      "came too late is followed by one without."));
+      "Rate limit for sending a snapshot to a member (0: no limit). If a "
+      "snapshot arrives too late, the next is sent without the limit."));
   flags->Add(SwitchFlag("snapshot-send-compressed",
                         &node->snapshot_send.compress,
-                        "Send snapshots in zstd, to members of strata."));
+                        "Compress snapshots to strata members with zstd."));
 }
 
 void AddCorruptionFlags(StratadOptions* options, FlagSet* flags) {
@@ -481,27 +480,28 @@ void AddCorruptionFlags(StratadOptions* options, FlagSet* flags) {
                         "each compaction."));
   for (const char* name :
        {"compact-hash-check-time", "experimental-compact-hash-check-time"}) {
-    flags->Add(DurationFlag(name, &check->compaction_period, "1m0s",
-                            "How often it looks for new compactions."));
+    flags->Add(DurationFlag(
+        name, &check->compaction_period, "1m0s",
+        "How often the leader looks for new compactions to compare."));
   }
 }
 
 void AddLeaseFlags(StratadOptions* options, FlagSet* flags) {
-  flags->Add(SwitchFlag("experimental-enable-lease-checkpoint",
-                        &options->node.lease_checkpoints,
-                        "The leader tells the others every five minutes what "
-                        "is left of leases that last longer, so that they "
-                        "end however often it changes."));
-  flags->Add(SwitchFlag("experimental-enable-lease-checkpoint-persist",
-                        &options->node.persist_lease_checkpoints,
-                        "Keep that over restarts too, as from level 3.6 on is "
-                        "always done; needs the one above."));
+  flags->Add(SwitchFlag(
+      "experimental-enable-lease-checkpoint", &options->node.lease_checkpoints,
+      "The leader replicates the remaining TTL of long leases every five "
+      "minutes, so that they expire however often the leader changes."));
+  flags->Add(
+      SwitchFlag("experimental-enable-lease-checkpoint-persist",
+                 &options->node.persist_lease_checkpoints,
+                 "Keep lease checkpoints across restarts (always on from level "
+                 "3.6); requires --experimental-enable-lease-checkpoint."));
 }
 
 // As etcd.
 constexpr Duration kMinWatchProgressInterval = std::chrono::milliseconds(100);
 
-// As a Go server of gRPC.
+// As in Go's gRPC server.
 constexpr Duration kMinPingInterval = std::chrono::seconds(1);
 
 // As etcd.
@@ -536,11 +536,11 @@ Status CheckTimeouts(const NodeOptions& node) {
   return Status::Ok();
 }
 
-// What makes a member one that may have others.
+// Completes and validates the clustering options.
 Status CompleteCluster(const FlagSet& flags, StratadOptions* options) {
   NodeOptions* const node = &options->node;
   RETURN_IF_ERROR(CheckTimeouts(*node));
-  // As etcd's, in whole ticks and then in whole seconds.
+  // As in etcd, rounded to whole ticks and then to whole seconds.
   const int64_t ticks = node->election_timeout / node->heartbeat_interval;
   node->min_lease_ttl_seconds = std::chrono::ceil<std::chrono::seconds>(
                                     3 * ticks / 2 * node->heartbeat_interval)
@@ -578,8 +578,7 @@ Status CompleteClientTls(StratadOptions* options) {
   return Status::Ok();
 }
 
-// What can be known only when all flags are.
-// As in etcd, 0 is the default, or no bound.
+// Runs after all flags are parsed. As in etcd, 0 means the default or no limit.
 void TakeDefaults(StratadOptions* options) {
   NodeOptions* const node = &options->node;
   if (node->batch_interval == Duration::zero()) {
@@ -591,7 +590,7 @@ void TakeDefaults(StratadOptions* options) {
   if (options->grpc.max_concurrent_streams == 0) {
     options->grpc.max_concurrent_streams = UINT32_MAX;
   }
-  // A number without a unit is one of nanoseconds.
+  // In a configuration file, a number without a unit means nanoseconds.
   Duration* const ping = &options->grpc.keepalive_interval;
   if (*ping > Duration::zero()) *ping = std::max(*ping, kMinPingInterval);
 }
@@ -657,7 +656,7 @@ struct Flags {
   FlagSet set;
   bool no_fsync = false;
   std::string config_file;
-  bool from_file = false;  // and from nowhere else
+  bool from_file = false;  // all values come from the configuration file
   std::string log_rotation =
       R"({"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, )"
       R"("compress": false})";
@@ -690,9 +689,9 @@ Flags::Flags(StratadOptions* options) : set(&options->warnings) {
                    "variables are then ignored."));
   set.Group("Unsafe feature");
   set.Add(SwitchFlag("force-new-cluster", &options->node.force_new_cluster,
-                     "Make a cluster of this member alone from its data, when "
-                     "the others are lost for good: they are removed, and what "
-                     "may not have been agreed on is cut off."));
+                     "Form a one-member cluster from this member's data when "
+                     "the others are lost for good. Removes them, and drops "
+                     "log entries not known to be committed."));
   set.Add(SwitchFlag("unsafe-no-fsync", &no_fsync,
                      "Do not sync: a power loss loses data."));
 }
@@ -716,7 +715,7 @@ FlagError TakeConfigFile(const std::string& path, StratadOptions* options,
 
 Status CompleteAll(const Flags& flags, StratadOptions* options) {
   options->node.fsync = !flags.no_fsync;
-  // etcd asks for it on the command line and by variables, not in a file.
+  // etcd makes this check for flags and variables, but not for a file.
   if (!flags.from_file && flags.set.HasValue("listen-client-urls") &&
       !flags.set.Given("advertise-client-urls")) {
     return InvalidArgumentError(
@@ -731,7 +730,7 @@ Status CompleteAll(const Flags& flags, StratadOptions* options) {
   return Complete(flags.set, options);
 }
 
-// What ends the program before any flag is looked at.
+// Handles --help and --version, which exit before any flag is parsed.
 std::optional<CommandLine> TakeCommand(
     const std::vector<std::string>& arguments) {
   for (const std::string& argument : arguments) {

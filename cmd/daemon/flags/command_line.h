@@ -28,34 +28,34 @@ struct StratadOptions {
   GrpcServerOptions grpc;
   HttpOptions http;
   LogOptions log;
-  std::vector<std::string> command_line = {};  // as it was, for /debug/vars
+  std::vector<std::string> command_line = {};  // verbatim, for /debug/vars
   Duration warning_unary_duration = std::chrono::milliseconds(300);
   std::vector<std::string> listen_client_urls;
-  // With these the ones above are gRPC's alone.
+  // If set, listen_client_urls serve only gRPC.
   std::vector<std::string> listen_client_http_urls = {};
   std::vector<std::string> listen_metrics_urls = {};
-  std::vector<ListenUrl> client_urls = {};  // the same, to be listened on
+  std::vector<ListenUrl> client_urls = {};  // the lists above, parsed
   std::vector<ListenUrl> client_http_urls = {};
   std::vector<ListenUrl> metrics_urls = {};
   bool handling_times = false;  // in /metrics: --metrics=extensive
   TlsFlags client_tls = {};
   SharedTlsFlags tls = {};
   std::vector<std::string> listen_peer_urls;
-  // The keys are compared with the others' before anybody is served.
+  // Compare hashes with the other members before serving.
   bool initial_corrupt_check = false;
-  // Others are listened to: the flags say so.
+  // Whether to listen for other members; derived from the cluster flags.
   bool serve_peers = false;
-  std::vector<ListenUrl> peer_urls;  // of listen_peer_urls
+  std::vector<ListenUrl> peer_urls;  // listen_peer_urls, parsed
   TlsFlags peer_tls = {};
   std::string compaction_mode = "periodic";
   std::string compaction_retention = "0";
   bool reuse_port = false;  // --socket-reuse-port
-  // The file is made shorter at the start if that frees so many; 0: never.
+  // Shrink the file at startup if that frees this many megabytes; 0: never.
   uint64_t defrag_at_start_megabytes = 0;
   bool join_existing = false;  // --initial-cluster-state=existing
   BootstrapFlags bootstrap = {};
-  std::string notify_socket = {};  // of systemd, as NOTIFY_SOCKET has it
-  // Said when the log is open.
+  std::string notify_socket = {};  // systemd's NOTIFY_SOCKET
+  // Logged once the logger is open.
   std::vector<std::string> warnings;
 };
 
@@ -68,12 +68,12 @@ struct CommandLine {
   std::string error;       // for stderr
 };
 
-// Understands etcd's flags (-name x, --name x, --name=x) and, for those not
-// given, its variables (ETCD_NAME=x). As etcd's: an unknown flag or a value
-// that cannot be read exits 2, or 1 if it is a variable's; an unknown ETCD_
-// variable is a warning. With --config-file nothing else counts, and what is
-// wrong with the file exits 1; what etcd passes over in it, as a key that it
-// does not know, is a warning. `arguments` is without the program's name.
+// Parses etcd's flags (-name x, --name x, --name=x) and, for flags not given,
+// its variables (ETCD_NAME=x). As in etcd, an unknown flag or invalid value
+// exits 2, an invalid variable exits 1, and an unknown ETCD_ variable is a
+// warning. With --config-file all else is ignored, and an invalid file exits 1;
+// what etcd ignores in the file, such as an unknown key, is a warning.
+// `arguments` excludes the program's name.
 CommandLine ParseCommandLine(const std::vector<std::string>& arguments,
                              const std::map<std::string, std::string>& env);
 

@@ -18,8 +18,8 @@
 namespace strata {
 namespace {
 
-// Sections are those that etcd has, one in the other with a slash between.
-// Their keys are flags with a prefix, but for those below.
+// etcd's sections; a slash separates nested ones. A key's flag is the section's
+// prefix plus the key, except for the keys in kRenamed.
 struct Section {
   std::string_view path;
   std::string_view prefix;
@@ -53,7 +53,7 @@ const Section* FindSection(const std::string& path) {
   return found == std::end(kSections) ? nullptr : found;
 }
 
-// Everything of a list, or what stands for itself.
+// The elements of a list, or the value itself if it is not a list.
 std::vector<YAML::Node> Elements(const YAML::Node& value) {
   if (!value.IsSequence()) return {value};
   return {value.begin(), value.end()};
@@ -78,13 +78,13 @@ ConfigValue Read(const std::string& key, const std::string& flag,
   return read;
 }
 
-// Adds what a section has. `path` is where it is, `shown` its name in the file
-// and `prefix` that of its flags; all are empty at the top.
+// Appends a section's values. `path` locates the section, `shown` is its name
+// in the file and `prefix` starts its flags; all are empty at the top level.
 void ReadSection(const YAML::Node& section, const std::string& path,
                  const std::string& shown, std::string_view prefix,
                  std::vector<ConfigValue>* values) {
   for (const auto& entry : section) {
-    // YAML's merge: what it brings counts less than the keys beside it.
+    // Read YAML's merged keys first, so that the section's own override them.
     if (entry.first.Scalar() != "<<") continue;
     for (const YAML::Node& merged : Elements(entry.second)) {
       ReadSection(merged, path, shown, prefix, values);
@@ -92,7 +92,7 @@ void ReadSection(const YAML::Node& section, const std::string& path,
   }
   for (const auto& entry : section) {
     const std::string& key = entry.first.Scalar();
-    // As Go, which takes nothing for the default.
+    // As in Go, a null value keeps the default.
     if (key == "<<" || entry.second.IsNull()) continue;
     const std::string inner = path + Lower(key);
     const Section* const known = FindSection(inner);
@@ -117,8 +117,8 @@ std::vector<std::string> Lines(const std::string& text) {
   return lines;
 }
 
-// Whether a colon ends the key, as one with nothing or a blank behind it does.
-// Text of two bytes a letter has zeros.
+// Whether `line` has a colon followed by a blank or the line's end, which ends
+// a key. A zero byte counts as a blank, for UTF-16.
 bool EndsAKey(std::string_view line) {
   constexpr std::string_view kEnds(" \t\r\0", 4);
   line = line.substr(0, line.find(" #"));
@@ -131,14 +131,14 @@ bool EndsAKey(std::string_view line) {
   return false;
 }
 
-// What is wrong with a file that YAML's library takes.
+// An error in a file, which yaml-cpp may have accepted.
 struct Mistake {
   int line;  // from 0
   std::string what;
 };
 
-// The library takes the last line of a file for a key without a value if there
-// is no blank behind its colon. `path` as in ReadSection.
+// yaml-cpp reads a file's last line as a key without a value if no blank
+// follows the colon. `path` is as in ReadSection.
 // NOLINTNEXTLINE(misc-no-recursion)
 std::optional<Mistake> FindMistake(const YAML::Node& map,
                                    const std::string& path,
@@ -171,9 +171,9 @@ StatusOr<std::vector<ConfigValue>> FromRoot(const YAML::Node& root) {
   return values;
 }
 
-// Line ends of one kind; YAML's library does not know a lone \r. Text of other
-// encodings than UTF-8, in which the two may be parts of a character, has
-// zeros.
+// Replaces each lone \r, which yaml-cpp does not recognize, with \n. Text with
+// zero bytes is left alone: it is not UTF-8, so those bytes may be parts of
+// other characters.
 std::string WithNewlines(std::string text) {
   if (text.find('\0') != std::string::npos) return text;
   for (size_t i = 0; i < text.size(); ++i) {
@@ -184,7 +184,7 @@ std::string WithNewlines(std::string text) {
   return text;
 }
 
-// What is often wrong with a line and hard to see; empty if it is not.
+// Describes a common, hard-to-see mistake in `line`; empty if there is none.
 std::string_view OftenWrong(std::string_view line) {
   const size_t begin = std::min(line.find_first_not_of(" \t"), line.size());
   if (line.find("\u00a0") != std::string_view::npos) {
@@ -199,8 +199,8 @@ std::string_view OftenWrong(std::string_view line) {
   return "";
 }
 
-// Shows the line where YAML was at a loss, and says what may have led there: in
-// that line or the one before it, or a comment of another kind further up.
+// Quotes the line where parsing failed and hints at a cause: a mistake in that
+// line or the previous one, or a "//" comment further up.
 std::string Explain(const Mistake& mistake, const std::string& text) {
   std::istringstream lines(text);
   std::string hint, line;

@@ -9,14 +9,13 @@
 
 namespace strata {
 
-// etcd's configuration file, YAML or JSON, in UTF-8, -16 or -32: its keys are
-// the names of flags, in letters of any case. What is in one of its sections,
-// client-transport-security and so on, has the names of the flags for it; a
-// list is joined by commas. InvalidArgument, with the line, for what is no such
-// file.
+// Parses etcd's configuration file: YAML or JSON, in UTF-8, -16 or -32. Keys
+// are flag names, in any case. Keys in a section such as
+// client-transport-security map to the matching flags, and lists are joined by
+// commas. Returns InvalidArgument, with the line, for malformed input.
 StatusOr<std::vector<ConfigValue>> ParseConfig(const std::string& bytes);
 
-// The same of a file.
+// Like ParseConfig, but reads the file at `path`.
 StatusOr<std::vector<ConfigValue>> ReadConfigFile(const std::string& path);
 
 }  // namespace strata

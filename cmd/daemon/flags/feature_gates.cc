@@ -13,7 +13,7 @@ namespace {
 struct Gate {
   std::string_view name;
   bool alpha;  // else beta
-  // What it switches; null: nothing that is here.
+  // Returns the option that the gate sets; null if the gate has no effect.
   bool* (*target)(StratadOptions* options);
 };
 
@@ -26,7 +26,7 @@ constexpr Gate kGates[] = {
      [](StratadOptions* o) { return &o->node.lease_checkpoints; }},
     {"LeaseCheckpointPersist", true,
      [](StratadOptions* o) { return &o->node.persist_lease_checkpoints; }},
-    // Nothing stops while a file is made shorter.
+    // Shrinking the file never interrupts service.
     {"StopGRPCServiceOnDefrag", true, nullptr},
     {"TxnModeWriteWithSharedBuffer", false, nullptr},
     {"SetMemberLocalAddr", true, nullptr},

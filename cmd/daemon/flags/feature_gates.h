@@ -9,13 +9,13 @@
 
 namespace strata {
 
-// --feature-gates of etcd 3.6 and later: "LeaseCheckpoint=true,...". Those that
-// have something to switch here do; the others are taken. Unknown ones and
-// values that are no truth are refused, in etcd's words.
+// Applies --feature-gates of etcd 3.6 and later: "LeaseCheckpoint=true,...".
+// Gates with no counterpart here are ignored. Unknown gates and non-boolean
+// values are rejected with etcd's messages.
 Status TakeFeatureGates(const std::string& gates, StratadOptions* options);
 
-// Those that switch something here, as they are, whichever flag has set them.
-// By value: it looks through what can also change them.
+// The state of each gate that has an effect here, whichever flag set it. Takes
+// `options` by value because the gates' accessors are not const.
 std::vector<FeatureGate> FeatureGatesOf(StratadOptions options);
 
 }  // namespace strata

@@ -12,8 +12,8 @@
 #include "cmd/daemon/flags/flag_set.h"
 #include "cmd/daemon/flags/values.h"
 
-// Flags by what their values are. The target's value at the time is the default
-// that is shown.
+// Flag constructors, one per value type. The target's value at construction is
+// shown as the default.
 namespace strata {
 
 template <typename Number>
@@ -45,7 +45,7 @@ Flag TextFlag(std::string name, std::string* target, std::string help);
 // "a, b"; empty is none.
 Flag ListFlag(std::string name, std::vector<std::string>* target,
               std::string help);
-// What is below 0 is 0.
+// Negative values become 0.
 Flag DurationFlag(std::string name, Duration* target, std::string shown,
                   std::string help);
 // A number of milliseconds.
@@ -53,7 +53,7 @@ Flag MillisecondsFlag(std::string name, Duration* target, std::string help);
 // Empty leaves the default.
 Flag UrlsFlag(std::string name, std::vector<std::string>* target,
               std::string help);
-// Go's notation of a truth.
+// A boolean in Go's notation.
 Flag SwitchFlag(std::string name, bool* target, std::string help);
 // One of a few words.
 Flag ChoiceFlag(std::string name, std::string shown,

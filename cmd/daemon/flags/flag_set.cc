@@ -29,7 +29,7 @@ std::string DidYouMean(const std::string& nearest) {
   return nearest.empty() ? "" : "; did you mean " + nearest + "?";
 }
 
-// The number of what YAML takes for an integer: besides Go's notations, 8e9.
+// Parses a YAML integer: Go's notations, and forms such as 8e9.
 std::optional<int64_t> YamlInteger(std::string text) {
   if (const auto number = ParseSigned(text); number.ok()) return *number;
   std::erase(text, '_');
@@ -44,7 +44,7 @@ std::optional<int64_t> YamlInteger(std::string text) {
   return static_cast<int64_t>(number);
 }
 
-// As the value would be given on the command line.
+// Converts a YAML value to its command-line form.
 std::string FromYaml(const std::string& value, FlagKind kind) {
   if (kind == FlagKind::kSwitch) {
     const std::string word = Lower(value);
@@ -90,8 +90,8 @@ Status FlagSet::Set(Flag* flag, const std::string& what,
   return flag->set(value);
 }
 
-// Go's grammar: -name or --name, then =value or, but for a switch, the next
-// argument. "--" ends them.
+// Go's grammar: -name or --name, then =value or, except for a switch, the next
+// argument. "--" ends the flags.
 FlagError FlagSet::ParseArguments(const std::vector<std::string>& arguments) {
   for (size_t i = 0; i < arguments.size(); ++i) {
     if (arguments[i] == "--" && i + 1 == arguments.size()) break;

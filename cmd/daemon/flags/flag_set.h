@@ -11,12 +11,12 @@
 
 namespace strata {
 
-// What a flag's values are, as far as it matters before they are read.
+// The type of a flag's value, as far as it matters before parsing.
 enum class FlagKind {
-  kText,      // taken as it is; blanks around all others do not count
+  kText,      // used verbatim; all other kinds are trimmed
   kSwitch,    // may stand without a value, which is then "true"
-  kNumber,    // in a configuration file also as YAML writes one: 8e9
-  kDuration,  // there a plain number is of nanoseconds
+  kNumber,    // a configuration file may use YAML's notation: 8e9
+  kDuration,  // in a configuration file a plain number is nanoseconds
   kOther,
 };
 
@@ -29,17 +29,16 @@ struct Flag {
   FlagKind kind = FlagKind::kOther;
   bool hidden = false;  // neither shown nor suggested
   bool given = false;   // on the command line, by its variable or file
-  // Given, and not only as the empty text of a template that has nothing to
-  // say.
+  // Given a non-empty value. Templates pass empty text for unset values.
   bool has_value = false;
 };
 
 // A value of a configuration file.
 struct ConfigValue {
   std::string key;   // as the file has it, with its section: "auth: user"
-  std::string flag;  // the one that it sets, if there is one
+  std::string flag;  // the flag that the key sets, if any
   std::string value;
-  std::string problem = {};  // why no flag can take it; empty: one may
+  std::string problem = {};  // why the value is unusable; empty if usable
 };
 
 // What is wrong with a command line, and the exit code it deserves.
@@ -52,8 +51,8 @@ struct FlagError {
 // not given, and its words and exit codes for errors.
 class FlagSet {
  public:
-  // What does nothing, or not what one would think, is told to `warnings`,
-  // which outlives the set.
+  // Settings with no effect, or a surprising one, are reported in `warnings`,
+  // which must outlive the set.
   explicit FlagSet(std::vector<std::string>* warnings) : warnings_(warnings) {}
 
   // Flags added from now on are shown under `title`.
@@ -61,9 +60,9 @@ class FlagSet {
   void Add(Flag flag);
 
   FlagError ParseArguments(const std::vector<std::string>& arguments);
-  // For those that were not given.
+  // Sets the flags that were not given from their variables.
   FlagError ParseEnvironment(const std::map<std::string, std::string>& env);
-  // As etcd, passes over unknown keys; with a warning.
+  // Ignores unknown keys as etcd does, but warns about them.
   FlagError ParseConfig(const std::vector<ConfigValue>& values);
 
   bool Given(std::string_view name) const;
@@ -80,14 +79,14 @@ class FlagSet {
   Flag* Find(std::string_view name);
   const Flag* Find(std::string_view name) const;
   Status Set(Flag* flag, const std::string& what, const std::string& value);
-  std::vector<std::string> Names() const;  // of those that are shown
+  std::vector<std::string> Names() const;  // excludes hidden flags
   FlagError Unknown(const std::string& name) const;
 
   std::vector<std::string>* const warnings_;
   std::vector<Section> sections_;
 };
 
-// "ETCD_DATA_DIR" of "data-dir".
+// Maps "data-dir" to "ETCD_DATA_DIR".
 std::string VariableName(std::string_view flag);
 
 }  // namespace strata

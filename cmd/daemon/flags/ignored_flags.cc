@@ -8,14 +8,14 @@
 namespace strata {
 namespace {
 
-// What is said of a value that is not etcd's default.
+// How to react to a value other than etcd's default.
 enum class Say { kNothing, kWarning, kRefusal };
 
 struct IdleFlag {
   std::string_view name;
   std::string_view usual;  // etcd's default
   Say say;
-  std::string_view why;  // it does nothing
+  std::string_view why;  // why the flag has no effect
   bool is_switch = false;
 };
 
@@ -26,11 +26,11 @@ constexpr std::string_view kNoProxy =
     "'stratad grpc-proxy start' or 'stratad gateway start'";
 constexpr std::string_view kNoV2Discovery =
     "v2 discovery is not here; --discovery-token and --discovery-endpoints are";
-constexpr std::string_view kOwnPace = "compactions find their own pace";
+constexpr std::string_view kOwnPace = "compactions pace themselves";
 constexpr std::string_view kSilence = "it is always 5s";
 constexpr std::string_view kNoSan =
-    "where a member with a certificate calls from is never compared with it";
-constexpr std::string_view kNoOld = "it is of etcd 3.4 alone";
+    "a peer's address is never checked against its certificate";
+constexpr std::string_view kNoOld = "only etcd 3.4 has this flag";
 
 constexpr IdleFlag kFlags[] = {
     {"socket-reuse-address", "false", Say::kNothing, "it is always done", true},
@@ -81,7 +81,7 @@ constexpr IdleFlag kFlags[] = {
      "a directory of 3.5 is opened as one of 3.5", true},
 };
 
-// Of releases before 3.4, which etcd still takes, with any value or none.
+// Flags from before 3.4, which etcd still accepts with any value or none.
 constexpr std::string_view kRetired[] = {"cluster-active-size",
                                          "cluster-remove-delay",
                                          "cluster-sync-interval",

@@ -8,10 +8,10 @@
 
 namespace strata {
 
-// Adds the flags of any release of etcd that need nothing done here, so that a
-// command line, an environment or a file of its starts us too. A value that
-// asks for something that is not here is warned of; what cannot be passed over,
-// as another way to find a cluster, is refused. `warnings` outlives the set.
+// Adds the flags of any etcd release that have no effect here, so that etcd's
+// command lines, environments and files work. A value that asks for a missing
+// feature draws a warning, or an error if it cannot be ignored (such as v2
+// discovery). `warnings` must outlive the set.
 void AddIgnoredFlags(std::vector<std::string>* warnings, FlagSet* flags);
 
 }  // namespace strata

@@ -24,7 +24,7 @@ Flag LevelFlag(LogOptions* log) {
                           {"fatal", level(LogLevel::kError)}},
                          "debug, info, warn or error.");
   flag.set = [exact = flag.set](const std::string& value) {
-    // As zap reads them.
+    // Other spellings that zap accepts.
     static const std::map<std::string, std::string> kOthers = {
         {"", "info"}, {"warning", "warn"}, {"dpanic", "panic"}};
     const auto other = kOthers.find(Lower(value));
@@ -48,9 +48,9 @@ std::vector<std::string> LogOutputs(const std::string& value) {
 
 void AddLoggingFlags(LogOptions* log, std::string* rotation, FlagSet* flags) {
   flags->Group("Logging");
-  flags->Add(ChoiceFlag("logger", "zap", {{"zap", [] {}}, {"capnslog", [] {}}},
-                        "Lines in the shape of zap's, also if capnslog, etcd "
-                        "3.4's, is asked for."));
+  flags->Add(ChoiceFlag(
+      "logger", "zap", {{"zap", [] {}}, {"capnslog", [] {}}},
+      "Logs are in zap's format, even if etcd 3.4's capnslog is requested."));
   auto set_outputs = [log](const std::string& value) {
     log->outputs = LogOutputs(value);
     return Status::Ok();
@@ -62,7 +62,7 @@ void AddLoggingFlags(LogOptions* log, std::string* rotation, FlagSet* flags) {
                         "is the same), stdout, files.",
                 .set = set_outputs});
   }
-  // 3.4's way to ask for more.
+  // --debug is how etcd 3.4 enables debug logging.
   auto set_debug = [log](const std::string& value) {
     bool debug = false;
     RETURN_IF_ERROR(SwitchFlag("", &debug, "").set(value));
@@ -81,10 +81,10 @@ void AddLoggingFlags(LogOptions* log, std::string* rotation, FlagSet* flags) {
                   {"console", [log] { log->format = LogFormat::kConsole; }}},
                  "json, or console for people."));
   flags->Add(SwitchFlag("enable-log-rotation", &log->rotate,
-                        "Begin a new file when the log's only one is full."));
+                        "Rotate the single file in --log-outputs when full."));
   flags->Add(TextFlag("log-rotation-config-json", rotation,
-                      "How: maxsize in MB; maxbackups files are kept, 0 is "
-                      "1000; no ages, no compression."));
+                      "Rotation settings: maxsize in MB, and maxbackups files "
+                      "to keep (0: 1000); maxage and compress are ignored."));
 }
 
 }  // namespace strata

@@ -8,8 +8,8 @@
 
 namespace strata {
 
-// etcd's flags of its log. `rotation` gets the JSON of how to rotate it, which
-// etcd does not look at unless it is to.
+// Adds etcd's logging flags. `rotation` receives the rotation JSON unparsed,
+// because etcd parses it only if rotation is enabled.
 void AddLoggingFlags(LogOptions* log, std::string* rotation, FlagSet* flags);
 
 }  // namespace strata

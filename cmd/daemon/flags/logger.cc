@@ -61,7 +61,7 @@ class LevelName : public spdlog::custom_flag_formatter {
   }
 };
 
-// Bytes that are no UTF-8 become U+FFFD: a log line is always valid JSON.
+// Invalid UTF-8 becomes U+FFFD, so a log line is always valid JSON.
 std::string Dump(const Json& json) {
   return json.dump(-1, ' ', /*ensure_ascii=*/false,
                    Json::error_handler_t::replace);

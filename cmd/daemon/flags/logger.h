@@ -28,11 +28,11 @@ struct LogOptions {
   LogRotation rotation = {};
 };
 
-// Of etcd's JSON: {"maxsize": 100, "maxbackups": 5}. InvalidArgument for what
-// is no such thing, warnings of what does nothing here.
+// Parses etcd's JSON: {"maxsize": 100, "maxbackups": 5}. Returns
+// InvalidArgument if malformed, and warns about keys with no effect here.
 StatusOr<LogRotation> ParseLogRotation(const std::string& json,
                                        std::vector<std::string>* warnings);
-// Whether there is one file to be rotated, if any is to be.
+// If rotation is enabled, checks that exactly one output is a file.
 Status CheckLogRotation(const LogOptions& options);
 
 // Lines in the shape of etcd's logger, zap:

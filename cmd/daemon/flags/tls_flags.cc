@@ -23,7 +23,7 @@ constexpr std::string_view kOfGoAlone[] = {
     "TLS_ECDHE_ECDSA_WITH_RC4_128_SHA", "TLS_ECDHE_RSA_WITH_RC4_128_SHA",
     "TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA"};
 
-// What begins with TLS_AES_ or TLS_CHACHA20_; there is nothing to choose.
+// TLS 1.3 suites begin with TLS_AES_ or TLS_CHACHA20_ and are not configurable.
 bool IsTls13(const std::string& name) {
   return name.find("_WITH_") == std::string::npos;
 }
@@ -39,13 +39,14 @@ void AddTlsFlags(const std::string& prefix, TlsFlags* tls, FlagSet* flags) {
   flags->Add(TextFlag(prefix + "key-file", &options->key_file,
                       "The certificate's private key."));
   flags->Add(SwitchFlag(prefix + "client-cert-auth", &options->client_cert_auth,
-                        "Let nobody in without a certificate."));
-  flags->Add(TextFlag(prefix + "client-cert-file", &options->client_cert_file,
-                      "The certificate that we show as a client, if another."));
+                        "Require a client certificate."));
+  flags->Add(
+      TextFlag(prefix + "client-cert-file", &options->client_cert_file,
+               "Separate certificate for outgoing connections, if any."));
   flags->Add(TextFlag(prefix + "client-key-file", &options->client_key_file,
-                      "That certificate's private key."));
+                      "Private key for outgoing connections."));
   flags->Add(TextFlag(prefix + "trusted-ca-file", &options->trusted_ca_file,
-                      "Who signs the certificates of " + who + "."));
+                      "CA file for verifying " + who + "."));
   flags->Add(TextFlag(peer ? "peer-crl-file" : "client-crl-file",
                       &options->crl_file,
                       "A list of revoked certificates, in DER or PEM."));
@@ -59,9 +60,9 @@ void AddTlsFlags(const std::string& prefix, TlsFlags* tls, FlagSet* flags) {
       std::string(peer ? "" : "Strata's own (etcd has it in files alone): ") +
           "Comma-separated: a certificate must have one of these common "
           "names."));
-  flags->Add(SwitchFlag(prefix + "auto-tls", &tls->auto_tls,
-                        "Make a certificate that signs itself, if no files "
-                        "are given."));
+  flags->Add(
+      SwitchFlag(prefix + "auto-tls", &tls->auto_tls,
+                 "Generate a self-signed certificate if no files are given."));
 }
 
 void AddSharedTlsFlags(SharedTlsFlags* shared, FlagSet* flags) {
@@ -71,14 +72,14 @@ void AddSharedTlsFlags(SharedTlsFlags* shared, FlagSet* flags) {
                       "Comma-separated suites of TLS 1.2, by Go's names; "
                       "those of TLS 1.3 cannot be chosen."));
   flags->Add(TextFlag("tls-min-version", &shared->min_version,
-                      "TLS1.2 or TLS1.3: the lowest that is spoken."));
+                      "Minimum TLS version: TLS1.2 or TLS1.3."));
   flags->Add(TextFlag("tls-max-version", &shared->max_version,
-                      "TLS1.2 or TLS1.3: the highest."));
+                      "Maximum TLS version: TLS1.2 or TLS1.3."));
 }
 
 Status ChooseCipherSuites(SharedTlsFlags* shared,
                           std::vector<std::string>* warnings) {
-  // CompleteTls says what is wrong with that.
+  // CompleteTls rejects cipher suites when only TLS 1.3 is enabled.
   if (shared->min_version == "TLS1.3") return Status::Ok();
   std::vector<std::string> chosen;
   for (const std::string& name : shared->cipher_suites) {
@@ -118,7 +119,7 @@ Status CompleteTls(const SharedTlsFlags& shared, TlsFlags* tls) {
     return InvalidArgumentError(
         "cipher suites cannot be configured when only TLS1.3 is enabled");
   }
-  // As Go: nothing below 1.2 is spoken.
+  // As in Go, the minimum version defaults to 1.2.
   if (options->min_version == TlsVersion::kUnset) {
     options->min_version = TlsVersion::k12;
   }

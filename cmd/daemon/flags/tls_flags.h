@@ -33,21 +33,19 @@ struct SharedTlsFlags {
 void AddTlsFlags(const std::string& prefix, TlsFlags* tls, FlagSet* flags);
 void AddSharedTlsFlags(SharedTlsFlags* shared, FlagSet* flags);
 
-// Leaves the suites that can be chosen: of TLS 1.2, and known to OpenSSL. A
-// list of which nothing is left is refused, for none at all would leave all
-// open.
+// Keeps only the configurable suites: TLS 1.2 suites that OpenSSL knows.
+// Rejects a list that this empties, because an empty list allows all suites.
 Status ChooseCipherSuites(SharedTlsFlags* shared,
                           std::vector<std::string>* warnings);
-// What can be known only when all flags are.
+// Completes and validates `tls` once all flags are parsed.
 Status CompleteTls(const SharedTlsFlags& shared, TlsFlags* tls);
-// Whether a URL has the certificates that it needs; warns of those that it does
-// not use.
+// Checks that `url` has the certificates it needs, and warns about unused ones.
 Status CheckTlsFor(const ListenUrl& url, const TlsFlags& tls,
                    std::vector<std::string>* warnings);
 
-// The files, read; null: no URL needs them. With auto-TLS, made first if they
-// are missing, in `directory` (data-dir/fixtures/client), for the hosts of
-// `urls`.
+// Loads the TLS files; returns null if no URL needs them. With auto-TLS,
+// missing files are first generated in `directory` (data-dir/fixtures/client)
+// for the hosts of `urls`.
 StatusOr<std::unique_ptr<TlsContext>> OpenTls(
     const TlsFlags& tls, const SharedTlsFlags& shared,
     const std::vector<ListenUrl>& urls, const std::string& directory, Env* env,

@@ -56,7 +56,7 @@ StatusOr<double> TakeTerm(std::string_view* text) {
   return ParseError();
 }
 
-// Takes the "0x" off a number and tells the base that it stands for.
+// Strips a prefix such as "0x" and returns the base that it stands for.
 int TakeBase(std::string_view* text) {
   if (text->size() < 2 || text->front() != '0') return 10;
   const char letter = text->size() > 2 ? Lower(text->substr(1, 1))[0] : '0';
@@ -80,7 +80,7 @@ bool IsPort(std::string_view text) {
   return error == std::errc() && parsed == end;
 }
 
-// As it is kept, if etcd takes it.
+// Validates a URL by etcd's rules and returns its normalized form.
 StatusOr<std::string> ParseUrl(std::string_view text) {
   const size_t colon = text.find("://");
   const std::string scheme = Lower(text.substr(0, colon));
@@ -150,7 +150,7 @@ std::string Trimmed(std::string_view text) {
 std::string ToUtf8(std::string_view text) {
   std::string valid;
   while (!text.empty()) {
-    // The first byte says how many there are; the others are 10xxxxxx.
+    // The first byte gives the length; the others are 10xxxxxx.
     const int ones = std::countl_one(static_cast<unsigned char>(text[0]));
     const std::string_view character = text.substr(0, std::max(ones, 1));
     const bool whole =
@@ -197,7 +197,7 @@ StatusOr<uint64_t> ParseUnsigned(std::string_view text) {
   const std::string_view whole = text;
   const int base = TakeBase(&text);
   std::string digits;
-  // An underscore stands behind a digit, or behind the base, and before one.
+  // An underscore must follow a digit or the base prefix, and precede a digit.
   bool after_digit = text.size() < whole.size();
   for (const char c : text) {
     if (c == '_' && !after_digit) return ParseError();

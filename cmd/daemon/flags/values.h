@@ -13,42 +13,42 @@
 // what is wrong.
 namespace strata {
 
-// Without the blanks and line ends around it.
+// Strips leading and trailing whitespace.
 std::string Trimmed(std::string_view text);
-std::string Lower(std::string_view text);  // of ASCII
-// As Go writes text of another encoding: each byte that is of no character
-// becomes U+FFFD.
+std::string Lower(std::string_view text);  // ASCII only
+// Replaces each byte that is not part of a UTF-8 character with U+FFFD, as Go
+// does.
 std::string ToUtf8(std::string_view text);
 // "a, b," is {"a", "b"}.
 std::vector<std::string> ParseList(std::string_view text);
-// In quotes, on one line: "a\r" of a value whose file has Windows line ends.
+// Quotes and escapes `text`, so that a Windows line end shows as "a\r".
 std::string Quoted(std::string_view text);
 
 // 8, 0x10, 0b11, 0o7 or 07, 1_000.
 StatusOr<uint64_t> ParseUnsigned(std::string_view text);
-// The same with a sign, if it has one.
+// Like ParseUnsigned, with an optional sign.
 StatusOr<int64_t> ParseSigned(std::string_view text);
 
 // "5s", "1h30m", "1.5ms", "-5s", "0"; a number needs its unit.
 StatusOr<Duration> ParseDuration(std::string_view text);
 
-// Comma-separated URLs as etcd takes them: http or https with a host and a port
-// and nothing behind, or unix or unixs with the path of a socket. Sorted, each
-// once, with the scheme in small letters.
+// Parses comma-separated URLs as etcd does: http or https with only a host and
+// port, or unix or unixs with a socket path. The result is sorted and
+// deduplicated, with schemes in lower case.
 StatusOr<std::vector<std::string>> ParseUrls(std::string_view text);
 
-// --initial-cluster in UTF-8, with its URLs as ParseUrls has them and without
-// blanks or empty parts. What is no NAME=URL stays as it is, for it is of no
-// meaning to a member that has data.
+// Normalizes --initial-cluster: UTF-8, URLs as from ParseUrls, no blanks or
+// empty parts. Parts that are not NAME=URL are kept, because a member that has
+// data ignores the flag.
 std::string TidyInitialCluster(std::string_view text);
 
-// Where a URL has one listen.
+// A URL and the address to bind for it.
 struct ListenUrl {
   std::string url;
   std::string address;  // as rpc/net/listener.h takes it
   bool tls = false;
 };
-// A listener needs an IP address, not a name, but for localhost.
+// The host must be an IP address or localhost.
 StatusOr<ListenUrl> ParseListenUrl(const std::string& url);
 StatusOr<std::vector<ListenUrl>> ParseListenUrls(
     const std::vector<std::string>& urls);

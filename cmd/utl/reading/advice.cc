@@ -19,7 +19,7 @@ std::string StateText(int slot, const StateFacts& state) {
          Decimal(state.applied);
 }
 
-// A state that is whole where the file is not.
+// Advises copying an intact state out of a damaged file.
 void AdviseState(const Facts& facts, int slot, std::vector<Advice>* all) {
   const StateFacts& state = facts.db.states[slot];
   if (facts.db.whole() || !state.whole() || slot != facts.db.newest) return;
@@ -38,7 +38,7 @@ void AdviseState(const Facts& facts, int slot, std::vector<Advice>* all) {
   all->push_back(std::move(advice));
 }
 
-// The log from its very first entry makes any db file again.
+// A log that still has its first entry can rebuild the db file.
 void AdviseReplay(const Facts& facts, std::vector<Advice>* all) {
   if (facts.db.whole() || !facts.log.whole() ||
       facts.log.first_index != LogIndex(1)) {
@@ -72,7 +72,7 @@ void AdviseOtherMembers(const Facts& facts, std::vector<Advice>* all) {
        .loses = "nothing, while a majority of the others runs"});
 }
 
-// The db file is whole, the log behind it is not.
+// The db file is intact, but the log is not.
 void AdviseDbAlone(const Facts& facts, std::vector<Advice>* all) {
   if (!facts.db.whole() || facts.log.whole()) return;
   const StateFacts& state = facts.db.states[facts.db.newest];
@@ -101,7 +101,7 @@ void AdviseBackups(const Facts& facts, std::vector<Advice>* all) {
        .loses = "what came after revision " + std::to_string(best.revision)});
 }
 
-// What is left to read, when nothing else is.
+// The last resort: dump the records that are still readable.
 void AdviseDump(const Facts& facts, std::vector<Advice>* all) {
   if (facts.db.whole() || facts.db.newest < 0) return;
   const StateFacts& state = facts.db.states[facts.db.newest];

@@ -10,15 +10,15 @@
 
 namespace strata::utl {
 
-// What one meta page of a db file names.
+// The state that one meta page of a db file points to.
 struct StateFacts {
   std::string meta_fault = {};  // empty: the meta is sound
   uint64_t transaction = 0;
   uint64_t faults = 0;           // in its tree
   std::string first_fault = {};  // with file and offset
-  uint64_t records = 0;          // that can be read
+  uint64_t records = 0;          // readable records
   Revision revision = {};
-  LogIndex applied = {};  // the last log entry in it
+  LogIndex applied = {};  // the last log entry applied
 
   bool whole() const { return meta_fault.empty() && faults == 0; }
 };
@@ -45,7 +45,7 @@ struct LogFacts {
   std::string torn = {};
 
   bool whole() const { return exists && faults.empty(); }
-  // Whether it has all that comes after `applied`.
+  // Whether the log has every entry after `applied`.
   bool GoesOnFrom(LogIndex applied) const {
     return whole() && first_index != LogIndex() && first_index <= applied + 1 &&
            last_index >= applied;
@@ -55,15 +55,15 @@ struct LogFacts {
 // A file that a snapshot was saved to.
 struct BackupFacts {
   std::string path = {};
-  std::string fault = {};  // empty: whole
+  std::string fault = {};  // empty if intact
   uint64_t revision = 0;
 };
 
 struct Facts {
   DbFacts db = {};
-  LogFacts log = {};  // nothing of it without a data directory
+  LogFacts log = {};  // empty without a data directory
   bool has_data_dir = false;
-  std::vector<std::string> snap_files = {};  // that are whole
+  std::vector<std::string> snap_files = {};  // the intact ones
   std::vector<std::string> bad_snap_files = {};
   MemberId self = {};
   std::vector<MemberRecord> others = {};
@@ -72,14 +72,14 @@ struct Facts {
   bool whole() const { return db.whole() && (!has_data_dir || log.whole()); }
 };
 
-// One way out, without changing a byte of what is damaged.
+// One way to recover, which leaves the damaged files unmodified.
 struct Advice {
   std::string action = {};  // what to do, in one line
-  std::string why = {};     // why it works, and on what it rests
-  std::string loses = {};   // what is gone after it; "nothing"
+  std::string why = {};     // why it works, with the evidence
+  std::string loses = {};   // what is lost, or "nothing"
 };
 
-// All that can be done, that which loses least first; empty if nothing is
+// Returns every way to recover, least data loss first; empty if nothing is
 // damaged. A pure function of the facts.
 std::vector<Advice> Advise(const Facts& facts);
 

@@ -13,17 +13,17 @@ namespace CLI {
 class App;
 }
 
-// How the commands say what they take: the little of CLI11 that they need,
-// which only command.cc and utl.cc include.
+// Commands declare their arguments through this thin wrapper of CLI11, so that
+// only command.cc and utl.cc include the library.
 namespace strata::utl {
 
 // A command below `parent`.
 CLI::App* AddCommand(CLI::App* parent, const std::string& name,
                      const std::string& about);
-// One that has commands below it, of which one must be given.
+// Adds a command that requires one of its subcommands.
 CLI::App* AddFamily(CLI::App* parent, const std::string& name,
                     const std::string& about);
-// What stands at the end of its help: each has an example.
+// Sets the footer of the command's help. Every command has an example there.
 void SetNotes(CLI::App* command, const std::string& notes);
 
 enum class Need { kOptional, kRequired };
@@ -35,7 +35,7 @@ void AddOption(CLI::App* command, const std::string& name, uint64_t* value,
                const std::string& help, Need need = Need::kOptional);
 void AddOption(CLI::App* command, const std::string& name, int64_t* value,
                const std::string& help, Need need = Need::kOptional);
-// Separated by commas; given, it replaces what is there.
+// A comma-separated list. If given, it replaces `values`.
 void AddList(CLI::App* command, const std::string& name,
              std::vector<std::string>* values, const std::string& help);
 void AddSwitch(CLI::App* command, const std::string& name, bool* value,

@@ -16,7 +16,7 @@ enum class Format {
   kTable,   // in boxes, as etcdctl draws them
 };
 
-// The world of a command. Borrowed, but for the values.
+// A command's environment. The pointers are not owned.
 struct Context {
   Env* env = nullptr;
   std::ostream* out = nullptr;

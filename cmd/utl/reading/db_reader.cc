@@ -15,15 +15,15 @@ using btree::PageId;
 
 // Faults shown one by one; a ruined file has one for each page.
 constexpr uint64_t kFaultsShown = 100;
-// Of the bucket of buckets: there are ten of them.
+// Page limit for the root bucket, which holds only about ten buckets.
 constexpr uint64_t kNamePagesMax = 256;
 
-// Gives the records of a leaf to `visit`; false once it said so.
+// Passes a leaf's records to `visit`. Returns false as soon as `visit` does.
 bool VisitLeaf(PageId id, const btree::Page& leaf,
                const std::function<bool(const Record&)>& visit) {
   btree::Item item;
   for (int i = 0; i < leaf.count(); ++i) {
-    if (!leaf.Get(i, &item)) return true;  // the walk tells it
+    if (!leaf.Get(i, &item)) return true;  // the tree walk reports the fault
     if (item.flags != 0) continue;
     if (!visit({id, i, item.key, item.value})) return false;
   }
@@ -91,7 +91,7 @@ std::vector<std::string> DbReader::BucketNames() {
 
 void DbReader::AddNames(PageId id, uint64_t* pages_left,
                         std::vector<std::string>* names) {
-  if (*pages_left == 0) return;  // a damaged tree leads round and round
+  if (*pages_left == 0) return;  // a damaged tree may have a cycle
   --*pages_left;
   const auto page = tree_.raw.Read(id);
   if (!page.ok()) {

@@ -16,14 +16,13 @@
 
 namespace strata::utl {
 
-// The faults met on the way: each is said on stderr, up to a bound, and all are
-// counted. A value.
+// Counts all faults found and prints them to stderr, up to a limit. Copyable.
 class FaultLog {
  public:
   explicit FaultLog(const Context& context) : context_(&context) {}
   void Add(const Status& fault);
   uint64_t count() const { return count_; }
-  // DataLoss if there was one.
+  // Returns DataLoss if any fault was added.
   Status Result(const std::string& path) const;
 
  private:
@@ -31,7 +30,7 @@ class FaultLog {
   uint64_t count_ = 0;
 };
 
-// One record of a bucket. The bytes are the file's.
+// One record of a bucket. `key` and `value` point into the file.
 struct Record {
   btree::PageId page;
   int element;
@@ -46,8 +45,8 @@ struct ChangeRecord {
   KeyValue kv;
 };
 
-// Reads what is left of a db file: where a page is damaged its records are
-// missing, which Finish() makes an error of. Used by one thread.
+// Reads a possibly damaged db file. Records on damaged pages may be missing,
+// and Finish() then returns an error. Used by one thread.
 class DbReader {
  public:
   // Not OK if the file is missing, in use, or no meta is sound.
@@ -58,17 +57,17 @@ class DbReader {
   const btree::Tree& tree() const { return tree_; }
   FaultLog* faults() { return &faults_; }
 
-  // Those of the first level, in order.
+  // The names of the top-level buckets, in order.
   std::vector<std::string> BucketNames();
-  // All records of a bucket of the first level, in key order, until `visit`
-  // says false.
+  // Visits the records of a top-level bucket in key order, until `visit`
+  // returns false.
   void ForEach(std::string_view bucket,
                const std::function<bool(const Record&)>& visit);
-  // The key table. `visit` may not keep what it is shown.
+  // Visits the key table. `visit` must not retain its argument.
   void ForEachChange(const std::function<bool(const ChangeRecord&)>& visit);
   // A big-endian number of the meta table.
   std::optional<uint64_t> MetaNumber(std::string_view name);
-  // What reads may no longer see; 0: nothing was compacted.
+  // Reads below this revision fail; 0 if nothing was compacted.
   Revision CompactRevision();
 
   // DataLoss if any damage was met.
@@ -91,12 +90,12 @@ class DbReader {
   FaultLog faults_;
 };
 
-// btree::MapPages with progress, faults told.
+// Runs btree::MapPages, showing progress and reporting to `faults`.
 btree::PageMap MapTree(const Context& context, const btree::Tree& tree,
                        FaultLog* faults, const btree::Checker::Visitor& visit);
 
-// Opens the file and tells what is wrong with its metas and its length; a file
-// without a sound meta is fine too.
+// Opens the file and reports faults in its meta pages and its length. Succeeds
+// even if no meta page is valid.
 StatusOr<std::unique_ptr<btree::Inspection>> OpenInspection(
     const Context& context, const std::string& path, FaultLog* faults);
 

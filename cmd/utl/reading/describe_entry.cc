@@ -21,7 +21,7 @@ std::string Count(int count, const std::string& what) {
   return std::to_string(count) + " " + what;
 }
 
-// " "a" to "b""; etcd's "\0" is no end.
+// Formats a range: "a" to "b". In etcd, an end of "\0" means unbounded.
 std::string RangeText(const std::string& key, const std::string& end) {
   if (end.empty()) return Quoted(key);
   if (end == std::string(1, '\0')) return "from " + Quoted(key);
@@ -48,7 +48,7 @@ std::string V2Text(const etcdserverpb::Request& request) {
          " " + Printable(request.val(), 2 * kShown);
 }
 
-// What nobody should read by looking at a log.
+// Masks passwords and tokens, which a dump of the log must not reveal.
 void HideSecrets(InternalRaftRequest* request) {
   const auto hide = [](std::string* secret) {
     if (!secret->empty()) *secret = "(hidden)";
@@ -68,7 +68,7 @@ void HideSecrets(InternalRaftRequest* request) {
   }
 }
 
-// Any other request by its fields' names.
+// Describes any other request by its field names.
 std::string FieldsText(const InternalRaftRequest& request) {
   InternalRaftRequest rest = request;
   rest.clear_header();

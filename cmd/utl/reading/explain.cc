@@ -247,7 +247,7 @@ std::vector<ByteRange> PageExplainer::Explain(uint64_t page_id) {
   return Covered();
 }
 
-// The ranges in order, with what lies between them.
+// Returns the ranges in order, with the gaps filled as "unused".
 std::vector<ByteRange> PageExplainer::Covered() {
   std::stable_sort(
       ranges_.begin(), ranges_.end(),

@@ -18,13 +18,12 @@ struct ByteRange {
   std::string meaning = {};  // "key at 16702, 17 bytes, value of 24 bytes"
 };
 
-// Every byte of a page and of those that follow it, in order: no gap, and no
-// overlap unless the page is damaged, which the field then says. Bytes without
-// a meaning are "unused".
+// Describes every byte of a page and its overflow pages, in order. Ranges have
+// no gaps, and overlap only if the page is damaged, which `field` then notes.
+// Bytes without a meaning are "unused".
 class PageExplainer {
  public:
-  // `bytes` starts at `offset` of the file; `bucket` is the one whose keys it
-  // holds.
+  // `bytes` starts at `offset` in the file and holds keys of `bucket`.
   PageExplainer(std::string_view bytes, uint64_t offset, std::string bucket)
       : bytes_(bytes), offset_(offset), bucket_(std::move(bucket)) {}
 

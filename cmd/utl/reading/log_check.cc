@@ -26,7 +26,7 @@ Status LookAtBytes(const Context& context, const std::string& directory,
       if (snapshot.ok()) report->snapshots.push_back(std::move(*snapshot));
     } else if (piece.record->type == wal::RecordType::kEntry) {
       const auto entry = raft::DecodeEntry(piece.record->data);
-      if (!entry.ok()) return true;  // the second pass says so
+      if (!entry.ok()) return true;  // the second pass reports it
       if (report->first_index == LogIndex()) report->first_index = entry->index;
       report->last_index = entry->index;
     }
@@ -34,7 +34,7 @@ Status LookAtBytes(const Context& context, const std::string& directory,
   });
 }
 
-// That each entry is a request or a change of members.
+// Checks that each entry is a request or a membership change.
 void LookAtRequests(const std::string& directory, LogReport* report) {
   for (const raft::Entry& entry : report->entries) {
     const auto command = DecodeCommand(entry);
@@ -44,7 +44,7 @@ void LookAtRequests(const std::string& directory, LogReport* report) {
   }
 }
 
-// The oldest snapshot from which all that is there can be read.
+// The oldest snapshot from which the remaining log can be read.
 StatusOr<WalSnapshot> OldestStart(const std::string& directory,
                                   const wal::SegmentName& first,
                                   const LogReport& report) {

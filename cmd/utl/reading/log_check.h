@@ -16,8 +16,8 @@ struct LogReport {
   std::string metadata;   // of the first record
   uint64_t segments = 0;  // those that a start would read, and older ones
   uint64_t records = 0;
-  LogIndex first_index;  // of the entries that are there; 0: none
-  LogIndex last_index;   // also of a snapshot beyond them
+  LogIndex first_index;  // the first entry present; 0: none
+  LogIndex last_index;   // the last entry, or a later snapshot
   raft::HardState hard_state;
   std::vector<WalSnapshot> snapshots;
   std::vector<raft::Entry> entries;  // after the oldest snapshot
@@ -26,9 +26,9 @@ struct LogReport {
   bool whole() const { return faults.empty(); }
 };
 
-// Reads a log as a start would, and all of it: frames, sums, order, meaning,
-// tail. `applied` is what the db file has; a log that ends before it is
-// damaged. Not OK if the log is missing, in use or cannot be read.
+// Checks the whole log as startup would: frames, checksums, order, contents and
+// tail. `applied` is the db file's applied index; a log that ends before it is
+// damaged. Not OK if the log is missing, in use or unreadable.
 StatusOr<LogReport> CheckLog(const Context& context,
                              const std::string& directory, LogIndex applied);
 

@@ -11,7 +11,7 @@ namespace {
 
 using wal::SegmentName;
 
-// Segments without a gap between them.
+// Walks a run of consecutive segments.
 class RunWalk {
  public:
   RunWalk(const std::string& directory, std::vector<SegmentName> names,
@@ -38,7 +38,7 @@ class RunWalk {
   const bool last_run_;
   const std::function<bool(const LogPiece&)>& visit_;
   size_t current_ = 0;
-  uint64_t end_ = 0;  // of what was shown of the current segment
+  uint64_t end_ = 0;  // bytes of the current segment visited so far
 };
 
 bool RunWalk::ShowZeros() {
@@ -61,7 +61,7 @@ bool RunWalk::ShowRecord(const wal::WalReader& reader) {
   return true;
 }
 
-// What stands where reading stopped.
+// Visits the bytes where reading stopped: zeros, a torn write or damage.
 void RunWalk::ShowEnd(const wal::WalReader& reader) {
   wal::Tail tail;
   const bool last = last_run_ && reader.in_last_segment();
@@ -99,7 +99,7 @@ void RunWalk::ShowEnd(const wal::WalReader& reader) {
 StatusOr<size_t> RunWalk::Walk(std::vector<wal::Segment> segments,
                                Progress* progress) {
   wal::WalReader reader(std::move(segments));
-  const auto enter = [&] {  // the segment that the reader is in
+  const auto enter = [&] {  // advances to the reader's segment
     while (reader.path() != JoinPath(directory_, name().ToString())) {
       if (!ShowZeros()) return false;
       progress->Add(1);

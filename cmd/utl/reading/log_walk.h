@@ -27,14 +27,14 @@ struct LogPiece {
   Status fault = {};
 };
 
-// Walks all segments of a log that is not in use, from the first to the last.
-// Behind damage it goes on with the next segment. `visit` gets every byte in
-// order; false ends the walk. Not OK if the log cannot be read, is in use or
-// lacks a segment (which is told when all the others were shown).
+// Walks all segments of a log that is not in use, in order. After damage,
+// resumes at the next segment. `visit` gets every byte in order, and returns
+// false to stop. Not OK if the log is unreadable, in use, or lacks a segment
+// (reported after all other segments have been visited).
 Status WalkLog(const Context& context, const std::string& directory,
                const std::function<bool(const LogPiece&)>& visit);
 
-// All segments, locked: Unavailable, naming who holds one, if in use.
+// Opens and locks the segments. Unavailable, naming the holder, if in use.
 StatusOr<std::vector<wal::Segment>> OpenLog(
     Env* env, const std::string& directory,
     const std::vector<wal::SegmentName>& names);

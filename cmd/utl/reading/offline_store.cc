@@ -11,8 +11,8 @@
 namespace strata::utl {
 namespace {
 
-// Shows what the file has; what is written to it is dropped. A compaction that
-// a crash interrupted is then finished in the store's memory alone.
+// Reads from the file but drops all writes. A compaction that a crash
+// interrupted is then finished only in the store's memory.
 class FrozenBackend : public Backend {
  public:
   explicit FrozenBackend(std::unique_ptr<Backend> backend)
@@ -44,7 +44,7 @@ StatusOr<std::optional<uint64_t>> MetaNumber(const View& view,
   return std::optional<uint64_t>(LoadBig64(value->data()));
 }
 
-// By the records that came with each release.
+// Unless `wanted` is set, infers the level from the records each release added.
 StatusOr<Level> LevelOf(const View& view, const std::string& wanted) {
   if (!wanted.empty()) return Level::Parse(wanted);
   ASSIGN_OR_RETURN(const auto version,
@@ -56,7 +56,7 @@ StatusOr<Level> LevelOf(const View& view, const std::string& wanted) {
 
 }  // namespace
 
-// What the flusher tells the one who waits.
+// The result that the flusher passes to the thread waiting in Compact().
 struct OfflineStore::Outcome {
   Mutex mutex;
   CondVar changed;
@@ -77,7 +77,7 @@ struct OfflineStore::Outcome {
 OfflineStore::OfflineStore() : outcome_(std::make_unique<Outcome>()) {}
 
 OfflineStore::~OfflineStore() {
-  // What a failed write left is told by Compact().
+  // Compact() reports write failures.
   if (store_ != nullptr && !closed_) store_->Close().IgnoreError();
 }
 
@@ -115,7 +115,7 @@ Status OfflineStore::Compact(Revision revision) {
   Outcome* const outcome = outcome_.get();
   RETURN_IF_ERROR(
       store_->Compact(revision, [outcome] { outcome->Set(Status::Ok()); }));
-  // The record of it belongs to an entry: the last one again.
+  // The compaction's record must belong to an entry, so reuse the last one.
   store_->EndEntry(store_->applied(), term_);
   RETURN_IF_ERROR(outcome->Wait());
   closed_ = true;

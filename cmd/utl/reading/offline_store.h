@@ -20,7 +20,7 @@ class OfflineStore {
   };
 
   // Takes the file's lock. A damaged file is refused. `level` is "3.4" and so
-  // on, or empty for what the file looks like.
+  // on, or empty to infer the level from the file.
   static StatusOr<std::unique_ptr<OfflineStore>> Open(const Context& context,
                                                       const std::string& path,
                                                       const std::string& level,

@@ -39,11 +39,11 @@ class Rows {
 // One object: `name: value` lines, JSON, or a table of one row per field.
 void PrintFields(const Context& context, const Json& object);
 
-// As etcdctl draws it: headers centred and in capitals, cells to the right.
+// Draws a table as etcdctl does: centred capital headers, right-aligned cells.
 std::string DrawTable(const std::vector<std::string>& header,
                       const std::vector<std::vector<std::string>>& rows);
 
-// One line; bytes that are no UTF-8 are replaced.
+// Serializes `json` on one line, replacing invalid UTF-8.
 std::string Dump(const Json& json);
 // A cell as people see it.
 std::string CellText(const Json& cell);
@@ -55,8 +55,8 @@ Json Bytes(const Context& context, std::string_view bytes, size_t limit = 64);
 // "25 kB", as etcdctl shows a size.
 std::string HumanBytes(uint64_t bytes);
 
-// Lines of `bytes` in hexadecimal and as text; the first has number `offset`.
-// "*" stands for lines that are all as the one before.
+// Prints `bytes` in hexadecimal and as text, numbered from `offset`. "*" stands
+// for repeats of the previous line.
 void HexDump(std::ostream* out, uint64_t offset, std::string_view bytes);
 
 }  // namespace strata::utl

@@ -20,7 +20,7 @@ class Progress {
   Progress& operator=(const Progress&) = delete;
 
   void Add(uint64_t count);
-  // Shows a text of the caller's instead.
+  // Shows `text` instead of the counts.
   void Say(const std::string& text);
 
  private:

@@ -9,7 +9,7 @@ bool IsDirectory(Env* env, const std::string& path) {
   return env->List(path).ok();
 }
 
-// That the store is in a db file at all.
+// Returns the db file's path, or an error if the store uses LevelDB.
 StatusOr<std::string> DatabaseFileIn(Env* env, const std::string& data_dir) {
   const std::string path = DatabaseIn(data_dir);
   if (!env->Exists(path) &&

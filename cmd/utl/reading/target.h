@@ -23,11 +23,11 @@ std::string DatabaseIn(const std::string& data_dir);
 std::string SnapIn(const std::string& data_dir);
 std::string WalIn(const std::string& data_dir);
 
-// The db file: FILE itself, or that of the data directory, which FILE may be
-// too. InvalidArgument unless exactly one of both was given.
+// Returns FILE, or the db file of the data directory that FILE or --data-dir
+// names. InvalidArgument unless exactly one of the two was given.
 StatusOr<std::string> DatabasePath(Env* env, const Target& target);
 
-// The directory of the log, in the same way.
+// Like DatabasePath, but returns the log's directory.
 StatusOr<std::string> WalPath(Env* env, const Target& target);
 
 }  // namespace strata::utl
