@@ -8,7 +8,7 @@
 namespace strata {
 namespace {
 
-// One write of the copy.
+// Bytes of rows copied in one batch.
 constexpr uint64_t kCopyBatchBytes = 4 << 20;
 constexpr uint64_t kProgressRows = 10000;
 

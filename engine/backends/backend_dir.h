@@ -16,7 +16,7 @@
 
 namespace strata {
 
-// What a member's `snap` directory keeps the tables in:
+// Where a member's `snap` directory keeps the tables:
 //
 //   kBtree    snap/db        etcd's file
 //   kLevelDb  snap/leveldb/  a directory that only Strata knows
@@ -39,20 +39,19 @@ StatusOr<std::optional<BackendKind>> FindBackend(Env* env,
                                                  const std::string& snap);
 
 // Opens the backend in `snap`, or makes it if there is none.
-// FailedPrecondition, naming what is there and the command that converts it,
-// if another kind is.
+// If `snap` holds another kind, returns FailedPrecondition with that kind and
+// the command that converts it.
 StatusOr<std::unique_ptr<Backend>> OpenBackend(Env* env,
                                                const std::string& snap,
                                                const BackendOptions& options,
                                                Logger* logger);
 
 struct ConvertOptions {
-  // What it shall be, with the options of both kinds. REQUIRES: not kMem
+  // The target kind, with the options of both kinds. REQUIRES: not kMem
   BackendOptions to;
-  // Leave the old one beside the new as db.replaced or leveldb.replaced, which
-  // nobody reads.
+  // Keep the old backend as db.replaced or leveldb.replaced. It is never read.
   bool keep_old = false;
-  // Called now and then with the rows done and a word for what is being done.
+  // Called now and then with the rows done and the name of the current phase.
   std::function<void(std::string_view phase, uint64_t rows)> progress = nullptr;
 };
 
@@ -68,10 +67,10 @@ struct ConvertResult {
 // kept: buckets of other names and bbolt's bucket sequences (etcd has neither),
 // free pages, and LevelDB's older versions of rows.
 //
-// No process may have the backend open: Unavailable. The same kind already:
-// FailedPrecondition.
+// Returns Unavailable if a process has the backend open, and FailedPrecondition
+// if it is of the target kind already.
 //
-// At every moment of a crash, the old backend or the new one is there, whole:
+// A crash at any moment leaves the old backend or the new one intact:
 //
 //   1  the copy is made under a temporary name, synced, and read back against
 //      the original, row by row
@@ -79,8 +78,9 @@ struct ConvertResult {
 //      server starts on it
 //   3  the old one is renamed away, and removed unless `keep_old`
 //
-// Run again after a crash it does what is left: with two backends there, the
-// old one goes only if both have the same rows, else FailedPrecondition.
+// A second run after a crash finishes the job. If it finds two backends, it
+// drops the old one only if their rows are equal; otherwise it returns
+// FailedPrecondition.
 StatusOr<ConvertResult> ConvertBackend(Env* env, const std::string& snap,
                                        const ConvertOptions& options,
                                        Logger* logger);

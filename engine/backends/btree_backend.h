@@ -19,10 +19,10 @@ namespace strata {
 // nothing left to do. Opening takes the file's lock (Unavailable if another
 // process holds it) and makes the file if it is missing, with all tables; an
 // empty file is a damaged one. Damage is DataLoss with path and offset, and is
-// left as it was. An open finds all that is wrong with the structure of a file
-// that etcd wrote or that has at most 16 MiB. Any other one is opened in less
-// than a millisecond, and damage is found by what meets it first: a read, a
-// commit, the search for free pages, the scrub.
+// left as it was. Opening checks the whole structure of a file that etcd wrote
+// or that has at most 16 MiB. Any other file opens in less than a millisecond,
+// and its damage is found on first access: by a read, a commit, the search for
+// free pages or the scrub.
 StatusOr<std::unique_ptr<Backend>> OpenBtreeBackend(Env* env,
                                                     const std::string& path,
                                                     const BtreeOptions& options,

@@ -23,7 +23,7 @@ namespace strata {
 namespace {
 
 constexpr uint32_t kSnapshotPageSize = 4096;
-// Rows of our own: the prefix is no table's.
+// The backend's own rows. No table uses their prefix.
 constexpr std::string_view kFormatKey("\0format", 7);
 constexpr std::string_view kFormat = "strata leveldb 1";
 constexpr std::string_view kLiveKey("\0live", 5);
@@ -46,7 +46,7 @@ std::string_view ViewOf(const leveldb::Slice& slice) {
   return std::string_view(slice.data(), slice.size());
 }
 
-// LevelDB's own log of what it does, for those who look for it.
+// Forwards LevelDB's info log to our logger, at debug level.
 class InfoLog : public leveldb::Logger {
  public:
   explicit InfoLog(strata::Logger* logger) : logger_(logger) {}
@@ -62,7 +62,7 @@ class InfoLog : public leveldb::Logger {
   strata::Logger* const logger_;
 };
 
-// The database with what it needs to live, in the order of its making.
+// The database and its dependencies, in construction order.
 struct Database {
   Database(Env* base, const std::string& directory,
            const LeveldbOptions& options, Logger* logger)
@@ -70,7 +70,7 @@ struct Database {
         info_log(logger),
         cache(leveldb::NewLRUCache(options.block_cache_bytes)) {}
   ~Database() {
-    // LevelDB would wait for what is due for ever.
+    // Otherwise LevelDB's destructor would wait forever for scheduled work.
     env.RunDue();
   }
 
@@ -131,7 +131,7 @@ class LeveldbIterator : public View::Iterator {
   bool stays() const override { return false; }
 
  private:
-  // LevelDB would go on behind a damaged block.
+  // Stops at a damaged block, which LevelDB would skip.
   void Settle() {
     valid_ = rows_->Valid() && rows_->key()[0] == prefix_ &&
              (!pinned_->env().damaged() || rows_->status().ok());
@@ -172,7 +172,7 @@ class LeveldbView : public View {
  private:
   const std::shared_ptr<const Pinned> pinned_;
   mutable Mutex mutex_;
-  mutable std::deque<std::string> values_ GUARDED_BY(mutex_);  // Get gave
+  mutable std::deque<std::string> values_ GUARDED_BY(mutex_);  // from Get()
 };
 
 class LeveldbBackend : public Backend {
@@ -180,7 +180,7 @@ class LeveldbBackend : public Backend {
   explicit LeveldbBackend(std::unique_ptr<Database> database)
       : database_(std::move(database)) {}
 
-  // Once, when LevelDB has opened.
+  // Call once, after LevelDB has opened.
   Status Start();
 
   StatusOr<std::shared_ptr<const View>> NewView() override {
@@ -203,14 +203,14 @@ class LeveldbBackend : public Backend {
   }
 
  private:
-  // Of the rows that a batch changes: the bytes of each, none if it is not
-  // there.
+  // The size in bytes of each row that a batch has changed so far; nullopt for
+  // an erased row.
   using Changed = std::unordered_map<std::string_view, std::optional<uint64_t>>;
 
   StatusOr<std::optional<std::string>> Read(std::string_view full_key);
   StatusOr<std::optional<uint64_t>> RowBytes(std::string_view full_key,
                                              const Changed& changed);
-  // What the batch makes of live_bytes_ and last_key_.
+  // Computes the values of live_bytes_ and last_key_ after the batch.
   Status Measure(const std::vector<std::string>& keys, const Batch& batch,
                  uint64_t* live, std::string* last);
   Status Apply(leveldb::WriteBatch* rows, bool sync);
@@ -221,10 +221,10 @@ class LeveldbBackend : public Backend {
   const std::unique_ptr<Database> database_;
   std::atomic<uint64_t> live_bytes_{0};  // written by the writer
 
-  // The writer's:
+  // Used only by the writer:
   Status broken_;
   bool unsynced_ = false;
-  // The last of table "key": revisions only grow, so what is greater is new.
+  // The last key of table "key". Revisions only grow, so a greater key is new.
   std::string last_key_;
   // The table that the scrub checked last, none at the beginning of a pass, and
   // the bytes of this pass.
@@ -348,8 +348,8 @@ Status LeveldbBackend::Sync() {
 }
 
 Status LeveldbBackend::Apply(leveldb::WriteBatch* rows, bool sync) {
-  // In the log: 7 bytes for each fragment of at most 32 KiB, and no fewer than
-  // two fragments.
+  // The log adds 7 bytes for each fragment of at most 32 KiB. Allow for at
+  // least two fragments.
   const uint64_t bytes = rows->ApproximateSize();
   Status reserved = database_->env.ReserveLog(bytes + bytes / 4096 + 64);
   if (reserved.code() == Code::kResourceExhausted) return reserved;
@@ -428,7 +428,7 @@ Status LeveldbBackend::Check(
   std::vector<std::string> logs = env.Manifests();
   for (std::string& name : env.Logs()) logs.push_back(std::move(name));
   const auto tell = [&](const Status& status) {
-    // LevelDB may have removed a file meanwhile, done with it.
+    // LevelDB may have removed an obsolete file meanwhile.
     if (status.ok() || status.code() == Code::kNotFound) return;
     report(status.ToString());
   };
@@ -439,7 +439,7 @@ Status LeveldbBackend::Check(
   return CheckRows(report);
 }
 
-// Whole tables, 2 MiB each for the most part; logs are left to Check().
+// Checks whole table files, mostly 2 MiB each; logs are left to Check().
 StatusOr<ScrubProgress> LeveldbBackend::ScrubStep(
     uint64_t max_bytes, const std::function<void(const std::string&)>& report) {
   LeveldbEnv& env = database_->env;
@@ -456,7 +456,7 @@ StatusOr<ScrubProgress> LeveldbBackend::ScrubStep(
     const std::string path = env.PathOf(name);
     env.GetFileSize(path, &bytes);
     const Status checked = CheckTable(path);
-    // LevelDB may have removed it meanwhile, done with it.
+    // LevelDB may have removed the table as obsolete meanwhile.
     if (!checked.ok() && checked.code() != Code::kNotFound) {
       report(checked.ToString());
     }

@@ -19,7 +19,7 @@ constexpr std::string_view kLog = ".log";
 constexpr std::string_view kTable = ".ldb";
 
 constexpr size_t kBufferBytes = 64 << 10;
-// Room in a log is taken in such steps.
+// Log space is reserved in multiples of this size.
 constexpr uint64_t kReserveStep = 1 << 20;
 // Behind each block of a table: its type and checksum.
 constexpr size_t kBlockTrailer = 5;
@@ -127,15 +127,15 @@ class LeveldbEnv::SequentialReader : public leveldb::SequentialFile {
   uint64_t at_ = 0;
 };
 
-// A file being written. Flush() keeps nothing: a state that must outlive the
-// process is asked for by Sync().
+// A file being written. Flush() does nothing: data that must outlive the
+// process needs a Sync().
 class LeveldbEnv::Output : public leveldb::WritableFile {
  public:
   Output(LeveldbEnv* env, std::unique_ptr<File> file)
       : env_(env), file_(std::move(file)), name_(BaseName(file_->path())) {}
 
   ~Output() override {
-    if (!closed_) Finish().IgnoreError();  // it is the environment's failure
+    if (!closed_) Finish().IgnoreError();  // env_->failure() keeps the error
     env_->Closed(this, name_);
   }
 
@@ -149,7 +149,7 @@ class LeveldbEnv::Output : public leveldb::WritableFile {
   leveldb::Status Sync() override { return ToLeveldb(SyncAll()); }
   leveldb::Status Close() override { return ToLeveldb(Finish()); }
 
-  // Blocks for so many more bytes.
+  // Allocates disk space for `bytes` more bytes.
   strata::Status Reserve(uint64_t bytes) {
     const uint64_t need = written_ + buffer_.size() + bytes;
     if (need <= reserved_) return strata::Status::Ok();
@@ -237,7 +237,7 @@ strata::Status LeveldbEnv::CheckNames(const std::vector<std::string>& names) {
   return strata::Status::Ok();
 }
 
-// A log is whole when the next one gets its first record.
+// A log is complete and synced before the next log gets its first record.
 strata::Status LeveldbEnv::MeasureLogs() {
   strata::Status torn;
   for (const std::string& name : Names(kLog, true)) {
@@ -255,9 +255,9 @@ strata::Status LeveldbEnv::MeasureLogs() {
 }
 
 // Each record of the manifest is synced before the next is written, and before
-// what it makes superfluous is removed. So after a crash the last one may be
-// torn, but all that the one before it needs is there: LevelDB itself looks for
-// its tables.
+// the files it makes obsolete are removed. So a crash may tear the last record,
+// but every file that the previous record needs still exists. LevelDB itself
+// checks for the table files.
 StatusOr<uint64_t> LeveldbEnv::SoundBytes(const std::string& name,
                                           const File& file) {
   if (const auto found = extents_.find(name); found != extents_.end()) {
@@ -298,7 +298,7 @@ bool LeveldbEnv::HasLog(uint64_t number) const {
   return env_->Exists(JoinPath(directory_, digits + std::string(kLog)));
 }
 
-// --- the writer's ---
+// --- called by the writer ---
 
 strata::Status LeveldbEnv::ReserveLog(uint64_t bytes) {
   RETURN_IF_ERROR(failure());
@@ -377,7 +377,7 @@ std::vector<std::string> LeveldbEnv::Names(std::string_view kind,
         kind == kManifest ? IsManifest(name) : name.ends_with(kind);
     if (fits && (also_open || !known.open)) names.push_back(name);
   }
-  // By number: a longer one is a later one.
+  // Sort by file number: a longer name has a higher number.
   std::stable_sort(
       names.begin(), names.end(),
       [](const auto& a, const auto& b) { return a.size() < b.size(); });
@@ -500,8 +500,8 @@ leveldb::Status LeveldbEnv::RenameFile(const std::string& from,
   return leveldb::Status::OK();
 }
 
-// Prepare() has it, and this object keeps it: LevelDB gives its lock back
-// before it closes its log.
+// Prepare() took the real lock, and this object keeps it, because LevelDB
+// unlocks before it closes its log.
 leveldb::Status LeveldbEnv::LockFile(const std::string&,
                                      leveldb::FileLock** lock) {
   CHECK(lock_ != nullptr);
@@ -538,8 +538,9 @@ leveldb::Status LeveldbEnv::NewLogger(const std::string&, leveldb::Logger**) {
 // For LevelDB's own statistics, which nobody reads.
 uint64_t LeveldbEnv::NowMicros() { return 0; }
 
-// Asked for to slow a writer down by a millisecond when table files pile up.
-// Ours is the flusher, for whom nobody waits; it stops when there are too many.
+// LevelDB calls this to delay a writer by a millisecond when table files pile
+// up. Our writer is the flusher, which nobody waits for; LevelDB still blocks
+// it when there are too many files.
 void LeveldbEnv::SleepForMicroseconds(int) {}
 
 }  // namespace strata

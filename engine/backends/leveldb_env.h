@@ -22,7 +22,7 @@
 namespace strata {
 
 leveldb::Status ToLeveldb(const Status& status);
-// Corruption is DataLoss; what LevelDB says of a file is in its text.
+// Corruption becomes DataLoss. LevelDB's text, with any file name, is kept.
 Status FromLeveldb(const leveldb::Status& status);
 
 // The disk as LevelDB sees it: one directory of an Env. It mends what LevelDB
@@ -30,29 +30,30 @@ Status FromLeveldb(const leveldb::Status& status);
 //
 // - A log is synced before it is closed, so that a batch in the next log is
 //   never there without those before it (google/leveldb#193).
-// - A file's first sync and each rename are followed by one of the directory,
+// - A file's first sync and each rename are followed by a directory sync,
 //   so that no name is lost.
 // - Logs and the manifest are read up to their last sound record: behind a torn
 //   one there may be sound ones that never were part of a state.
 // - Each block of a table is checked when it is read, and a bad one named by
 //   file and offset.
 //
-// After a change of the disk has failed every later one fails too.
+// Once a change to the disk has failed, all later changes fail too.
 //
-// Thread-safe, but for ReserveLog, FlushLog and RunDue, which are the writer's.
+// Thread-safe, but only the writer may call ReserveLog, FlushLog and RunDue.
 class LeveldbEnv : public leveldb::Env {
  public:
   LeveldbEnv(strata::Env* env, std::string directory,
              const LeveldbOptions& options);
   ~LeveldbEnv() override;
 
-  // Once, before LevelDB opens the directory: locks it and looks at its files.
+  // Locks the directory and checks its files. Call once, before LevelDB opens.
   strata::Status Prepare();
 
-  // Takes room for `bytes` more in the log, and as much in the next one if the
-  // log is switched. ResourceExhausted if there is none; nothing has changed.
+  // Reserves `bytes` more in the log, and in the next log if LevelDB switches.
+  // If the disk is full, returns ResourceExhausted and changes nothing.
   strata::Status ReserveLog(uint64_t bytes);
-  // A failed reservation for a new log, which LevelDB got over.
+  // Returns and clears the error from reserving space for a new log. LevelDB
+  // survives that error.
   strata::Status TakeRefusal();
   strata::Status FlushLog();
   // Does the background work that is due, if no loop does it.
@@ -61,7 +62,7 @@ class LeveldbEnv : public leveldb::Env {
 
   // The first change of the disk that failed; OK if none has.
   strata::Status failure() const;
-  // Of all files.
+  // Total size of all files.
   uint64_t file_bytes() const { return file_bytes_.load(); }
   // Whether a bad block has been read.
   bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
@@ -73,7 +74,7 @@ class LeveldbEnv : public leveldb::Env {
   std::vector<std::string> ClosedTables() const;
   std::vector<std::string> Logs() const;
   std::vector<std::string> Manifests() const;
-  // DataLoss if a log or manifest is torn, and may not be.
+  // DataLoss if a log or manifest is torn, other than by an append in progress.
   strata::Status CheckLog(const std::string& name) const;
 
   // leveldb::Env.
@@ -113,7 +114,7 @@ class LeveldbEnv : public leveldb::Env {
     bool open = false;  // for writing
   };
 
-  // Remembers a failure; gives the first one.
+  // Records a failure and returns the first one recorded.
   strata::Status Fail(const strata::Status& status);
   void Resized(const std::string& name, uint64_t bytes);
   void Closed(const Output* output, const std::string& name);
@@ -133,7 +134,7 @@ class LeveldbEnv : public leveldb::Env {
   std::atomic<uint64_t> file_bytes_{0};
   std::atomic<bool> damaged_{false};
 
-  // The writer's.
+  // Used only by the writer.
   Output* log_ = nullptr;
   uint64_t log_reserve_ = 0;
   strata::Status refusal_;

@@ -38,7 +38,7 @@ class Measurer {
       RETURN_IF_ERROR(file_.ReadAt(at, block.size(), block.data()));
       Take(block, at);
     }
-    // A record whose end never came, or a hole before one.
+    // The last record is incomplete, or a sound record follows a hole.
     if ((in_record_ && !broken_) || extent_.sound_after > 0) {
       extent_.torn = true;
     }

@@ -20,19 +20,19 @@ namespace strata {
 //              ; type 1 a whole record, 2 its first fragment, 3 one between,
 //              ;      4 its last; 0 with 0 bytes: space never written
 //
-// What a power loss left of such a file. Batches that were not synced survive
-// in any subset of their sectors, so that sound records may stand behind a
-// broken one: only those before it are a state that once was.
+// LeveldbLogExtent describes what a power loss left of such a file. Any subset
+// of the sectors of unsynced batches may survive, so sound records may follow a
+// broken one. Only the records before it form a state that once existed.
 struct LeveldbLogExtent {
   uint64_t sound_bytes = 0;  // up to the end of the last sound record
-  uint64_t records = 0;      // in them
+  uint64_t records = 0;      // within sound_bytes
   // Whether something other than zeros follows: a torn or damaged record.
   bool torn = false;
-  // Where a sound record begins behind that; 0 if there is none.
+  // Offset of the first sound record after the broken one; 0 if there is none.
   uint64_t sound_after = 0;
 };
 
-// Gives `record` each of the sound records.
+// Calls `record` for each sound record before the first broken one.
 StatusOr<LeveldbLogExtent> MeasureLeveldbLog(
     const File& file,
     const std::function<void(std::string_view)>& record = nullptr);
@@ -44,10 +44,10 @@ StatusOr<LeveldbLogExtent> MeasureLeveldbLog(
 //           7 level:v file:v bytes:v key key)*     ; v and tags are varints
 //   name, key = size:v byte*
 //
-// The first log that is still needed, if the record says so.
+// Returns the number of the oldest log still needed, if the record has it.
 std::optional<uint64_t> LogNumberOfManifestEdit(std::string_view record);
 
-// The checksum that LevelDB stores for one computed over data.
+// Masks a CRC the way LevelDB does before storing it.
 uint32_t LeveldbMaskedCrc(uint32_t crc);
 
 }  // namespace strata

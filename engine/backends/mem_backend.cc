@@ -39,8 +39,8 @@ class MapIterator : public View::Iterator {
 
 class MemView : public View {
  public:
-  // Versions and maps are counted under `mutex` alone, so that the writer can
-  // tell what it may change in place.
+  // Reference counts of versions and maps change only under `mutex`, so that
+  // the writer can tell what it may change in place.
   MemView(Mutex* mutex, std::shared_ptr<const Version> version)
       : mutex_(mutex), version_(std::move(version)) {}
 

@@ -24,10 +24,10 @@ struct DirectoryEntry {
 };
 static_assert(sizeof(DirectoryEntry) == 24);
 
-// Of the directory, in one write: the log needs the disk too.
+// Bytes of the directory per write; limited because the log needs the disk too.
 constexpr size_t kPieceBytes = 1 << 20;
 
-// Of a file that is checked, in one read: it stays in the processor's cache.
+// Bytes per read while verifying a file; few enough to stay in the CPU cache.
 constexpr size_t kReadBytes = 1 << 18;
 // A smaller file is not worth a second thread.
 constexpr size_t kHalvedBytes = 4 << 20;
@@ -46,8 +46,8 @@ Status Useless(const std::string& path, const std::string& why) {
   return DataLossError(path + ": " + why);
 }
 
-// Of the bytes from `begin` to `end`. They are copied: a disk that cannot read
-// one would end the process that touches it in a mapping.
+// The checksum of the bytes from `begin` to `end`. They are read, not mapped: a
+// disk error in a mapping would kill the process.
 StatusOr<uint32_t> ChecksumOf(const File& file, uint64_t begin, uint64_t end) {
   std::vector<char> piece(kReadBytes);
   uint32_t sum = 0;
@@ -118,8 +118,8 @@ StatusOr<std::shared_ptr<const IndexFile>> IndexFile::Open(
                      ChecksumInHalves(*file, content_bytes, helper));
     if (sum != footer->checksum) return Useless(path, "its checksum is wrong");
   }
-  // Leaves are read here and there. With its neighbours each would be half a
-  // megabyte, for which others have to go where memory is short.
+  // Leaves are read at random. With readahead each would load half a megabyte,
+  // and evict other pages when memory is short.
   ASSIGN_OR_RETURN(index->mapping_, file->Map(size, {.random = true}));
   RETURN_IF_ERROR(index->ReadDirectory(path));
   return std::shared_ptr<const IndexFile>(std::move(index));
@@ -178,7 +178,7 @@ void IndexFileWriter::Align() { pending_.resize(RoundUpTo8(pending_.size())); }
 
 void IndexFileWriter::BeginLeaf(std::string_view first_key) {
   leaf_place_ = bytes();
-  // The shortest that is above the last key of the leaf before.
+  // The shortest separator above the previous leaf's last key.
   const size_t common = CommonOfKeys(last_key_, first_key);
   separator_ = first_key.substr(0, common + 1);
 }

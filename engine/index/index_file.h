@@ -20,15 +20,14 @@ namespace strata {
 //
 //   file      = leaf* notes directory footer      ; each at a multiple of 8
 //   leaf      = PackedLeaf
-//   notes     = what else its writer wants to find again
+//   notes     = other data that the writer wants to keep
 //   directory = (place:u64 live:u64 flags:u32 separator_bytes:u32 separator)*
 //   footer    = IndexFileFooter                   ; with a checksum of all
 //
-// A file that is torn, damaged or of another version or machine is told from a
-// good one when it is opened; it is a copy of what the backend has, so that
-// nothing is lost with it.
+// Opening rejects a file that is torn, damaged, or from another version or
+// machine. No data is lost with it: the file only copies what the backend has.
 
-// What is known of a leaf without a look at it.
+// What is known of a leaf without reading it.
 struct PackedLeafEntry {
   const PackedLeaf* leaf = nullptr;
   uint64_t live = 0;  // bit i: record i exists
@@ -41,7 +40,7 @@ struct PackedLeafEntry {
 // At the end of the file.
 struct IndexFileFooter {
   static constexpr uint64_t kMagic = 0x3178644961727453;  // "StraIdx1"
-  // To be raised with every change of what lies in the file: this, PackedLeaf,
+  // Increment on every change to the file's layout: this footer, PackedLeaf,
   // KeyRecord, KeyHistory, or the notes.
   static constexpr uint32_t kVersion = 1;
 
@@ -59,21 +58,21 @@ struct IndexFileFooter {
 };
 static_assert(sizeof(IndexFileFooter) == 72);
 
-// An index in a file, mapped and found good. Immutable, thread-safe; all that
-// it gives stays valid while it lives, even if the file is removed.
+// An index in a file, mapped and verified. Immutable and thread-safe. What it
+// returns stays valid while the object lives, even if the file is removed.
 class IndexFile {
  public:
-  // NotFound if there is none; DataLoss, naming the file, for one that is of no
-  // use. `helper`, another thread, checks one half of a large file.
+  // NotFound if the file is missing; DataLoss, naming the file, if it is
+  // unusable. `helper`, another thread, checks one half of a large file.
   static StatusOr<std::shared_ptr<const IndexFile>> Open(
       Env* env, const std::string& path, Loop* helper = nullptr);
-  // The same for a file that this process has just written: its content is not
-  // read again.
+  // Like Open(), for a file that this process has just written: its content is
+  // not read again.
   static StatusOr<std::shared_ptr<const IndexFile>> OpenOwn(
       Env* env, const std::string& path);
 
   uint64_t id() const { return footer_.id; }
-  // It has all changes up to this one, and perhaps some later ones.
+  // The file has all changes up to this revision, and perhaps some later ones.
   Revision revision() const { return Revision(footer_.revision); }
   uint64_t keys() const { return footer_.keys; }
   const std::vector<PackedLeafEntry>& leaves() const { return leaves_; }
@@ -83,9 +82,10 @@ class IndexFile {
     return at >= mapping_->data() && at < mapping_->data() + mapping_->size();
   }
   uint64_t bytes() const { return mapping_->size(); }
-  // For a walk through the file that has come to `address`: what follows is
-  // fetched meanwhile. Else each page that is not in memory would be a read of
-  // its own, under the lock of the index. REQUIRES: Has(address)
+  // Prefetches the bytes after `address` for a sequential scan. Otherwise each
+  // page that is not in memory would need a separate read, under the index's
+  // lock.
+  // REQUIRES: Has(address)
   void ReadAhead(const void* address) const;
 
  private:
@@ -98,10 +98,10 @@ class IndexFile {
   IndexFileFooter footer_;
   std::vector<PackedLeafEntry> leaves_;
   mutable std::atomic<size_t> walk_at_ =
-      SIZE_MAX;  // in which piece of the file
+      SIZE_MAX;  // the piece of the file that the scan has reached
 };
 
-// Writes such a file from front to back. Used by one thread.
+// Writes an index file from front to back. Used by one thread.
 class IndexFileWriter {
  public:
   static StatusOr<std::unique_ptr<IndexFileWriter>> Create(
@@ -120,16 +120,16 @@ class IndexFileWriter {
     PackedLeaf::Append(size, record_at, &pending_);
     return EndLeaf(size, live, settled, record_at(size - 1)->key());
   }
-  // After the last leaf.
+  // Call after the last leaf.
   void AddNotes(std::string_view notes);
 
   // Bytes that wait to be written.
   size_t pending_bytes() const { return pending_.size(); }
   uint64_t bytes() const { return written_ + pending_.size(); }
-  // Writes what waits, and waits for the disk.
+  // Writes the pending bytes and syncs the file.
   Status Flush();
-  // Writes the rest. The file is whole and on the disk if it returns OK, but
-  // its name may not be.
+  // Writes the rest. On OK the file is complete and durable, but its directory
+  // entry may not be.
   Status Finish();
 
  private:

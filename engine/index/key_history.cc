@@ -13,7 +13,7 @@ namespace {
 
 constexpr int kSubBits = 16;
 constexpr int kMainBits = 48;
-// Of a block made for a second change.
+// Capacity of the block made for a second change.
 constexpr uint32_t kFirstCapacity = 2;
 
 }  // namespace
@@ -73,7 +73,7 @@ void KeyHistory::StoreFirst(const Change& change, int64_t create,
   MoveToBlock(spread, kFirstCapacity);
 }
 
-// A block with room for `capacity` changes takes the place of what there was.
+// Replaces the history with a copy of `from` in a block for `capacity` changes.
 void KeyHistory::MoveToBlock(const Spread& from, uint32_t capacity) {
   CHECK_LE(from.size, capacity);
   void* const memory =
@@ -144,7 +144,7 @@ void KeyHistory::RestoreTombstone(ChangeId id) {
   StoreFirst({id.main.value(), id.sub, 0}, 0, 0);
 }
 
-// --- what there was ---
+// --- lookups ---
 
 size_t KeyHistory::Spread::CountUpTo(Revision at) const {
   if (size == 0 || last().main <= at.value()) return size;
@@ -223,7 +223,7 @@ void KeyHistory::Compact(Revision at, bool keep_tombstone,
 void KeyHistory::EraseFront(size_t count) {
   Spread left = spread();
   if (count == left.size) return Release();
-  // Only a block has more than one.
+  // Only a block has more than one change.
   Block* const many = block();
   Change* const changes = many->changes();
   if (changes[count].ordinal > 1) {
@@ -244,7 +244,7 @@ void KeyHistory::EraseFront(size_t count) {
   Replace(left);
 }
 
-// `left` is the end of this block.
+// `left` is a suffix of this history's block.
 void KeyHistory::Replace(const Spread& left) {
   Block* const many = block();
   const Change& first = left[0];
@@ -301,7 +301,7 @@ void KeyHistory::CopyFrom(const KeyHistory& packed) {
   version_ = packed.version_;
 }
 
-// --- telling ---
+// --- printing and checking ---
 
 std::string KeyHistory::ToString() const {
   const Spread now = spread();

@@ -38,7 +38,7 @@ struct KeyState {
 //   put 2, put 4, delete 6, put 8      generations {2, 4, 6t}, {8}
 //   at 5: change 4, create 2, version 2      at 7: no such key
 //
-// A value bound to its owner's lock. One change, which is what a compaction
+// Guarded by its owner's lock. One change, which is what a compaction
 // leaves of most keys, takes 20 bytes; more lie in a block of their own, 16
 // bytes each.
 class KeyHistory {
@@ -57,19 +57,19 @@ class KeyHistory {
   // REQUIRES: live(), and `id` is after every other change
   void Delete(ChangeId id);
 
-  // The oldest change that is left in the key table, when it is read at open:
-  // what came before it in its generation is known from its KeyValue.
+  // Restores, at open, the key's oldest change left in the key table. Its
+  // KeyValue tells what came before it in its generation.
   // REQUIRES: empty()
   void Restore(ChangeId id, Revision create_revision, int64_t version);
   void RestoreTombstone(ChangeId id);
 
   // Nothing if the key does not exist at `at`.
   std::optional<KeyState> Get(Revision at) const;
-  // The changes at or after `from`, in order; of those with one revision, the
-  // last.
+  // The changes at or after `from`, in order. Only the last change of each
+  // revision is included.
   std::vector<ChangeId> Since(Revision from) const;
-  // The last `max` changes at or before `at`, the newest first; of those with
-  // one revision, the last. A tombstone has the version 0.
+  // The last `max` changes at or before `at`, the newest first; only the last
+  // change of each revision. A tombstone has the version 0.
   std::vector<KeyState> Last(Revision at, size_t max) const;
 
   // Forgets what no read at `at` or later can see: all before the last change
@@ -82,20 +82,20 @@ class KeyHistory {
   // "{2.0 4.0 6.0t} {8.0}", a generation's first known version in front of it
   // if it is not 1: "v3{9.0}".
   std::string ToString() const;
-  // Aborts if what must hold does not.
+  // Aborts if an invariant is violated.
   void Check() const;
 
   // --- in a file (packed_leaf.h), where a history can be read, not changed ---
 
-  // Of the changes that lie beside the object; 0: it has all.
+  // Bytes needed for changes stored outside the object; 0 if there are none.
   size_t OutsideBytes() const;
-  // Writes the object to `to`, and its changes to `outside`, which is behind it
-  // at a multiple of 8; both stay as far apart from each other.
+  // Writes the object to `to`, and its changes to `outside`, which comes after
+  // `to` and is 8-byte aligned. Their distance must never change.
   void Pack(char* to, char* outside) const;
-  // Becomes a history in memory that is the same. REQUIRES: empty()
+  // Makes this an in-memory copy of `packed`. REQUIRES: empty()
   void CopyFrom(const KeyHistory& packed);
 
-  // Of the last change. REQUIRES: !empty()
+  // The id of the last change. REQUIRES: !empty()
   ChangeId last() const { return spread().last().id(); }
   // How many changes Compact would remove.
   size_t CountForgettable(Revision at, bool keep_tombstone) const;
@@ -113,11 +113,11 @@ class KeyHistory {
   };
   static_assert(sizeof(Change) == 16);
 
-  // What is in memory if there are many changes, or one that needs more room.
+  // Holds the changes if there are several, or one that does not fit inline.
   struct Block {
     uint32_t size;
     uint32_t capacity;
-    // Of the oldest generation: when it was created, and how many of its puts
+    // When the oldest generation was created, and how many of its puts
     // were forgotten.
     int64_t first_create;
     int64_t first_forgotten;
@@ -129,12 +129,12 @@ class KeyHistory {
   };
   static_assert(sizeof(Block) % alignof(Change) == 0);
 
-  // All of a history, whichever form it has. Borrows from it.
+  // A view of a whole history in either form. Borrows from the history.
   struct Spread {
     uint32_t size = 0;
     int64_t first_create = 0;
     int64_t first_forgotten = 0;
-    const Change* block = nullptr;  // null: `only` is the one there is
+    const Change* block = nullptr;  // null: `only` is the only change
     Change only = {};
 
     const Change& operator[](size_t i) const {
@@ -143,12 +143,12 @@ class KeyHistory {
     const Change& last() const { return (*this)[size - 1]; }
     // The number of changes at or before `at`.
     size_t CountUpTo(Revision at) const;
-    // Of a put.
+    // The key's state after the change at `index`, which must be a put.
     KeyState StateOf(size_t index) const;
   };
 
-  // What version_ says if it is not the version of the only change (0: a
-  // tombstone).
+  // Special values of version_. Any other value is the version of the only
+  // change (0: a tombstone).
   static constexpr uint32_t kEmpty = UINT32_MAX;
   static constexpr uint32_t kBlock = UINT32_MAX - 1;
   static constexpr uint32_t kNear = UINT32_MAX - 2;
@@ -156,7 +156,7 @@ class KeyHistory {
   bool in_block() const { return version_ == kBlock || version_ == kNear; }
   Block* block() const;
   Spread spread() const;
-  // The first change. False if it does not fit into the object.
+  // Stores the first change. False if it does not fit into the object.
   bool StoreInline(const Change& change, int64_t create, int64_t version);
   void StoreFirst(const Change& change, int64_t create, int64_t version);
   void Append(const Change& change);
@@ -165,10 +165,10 @@ class KeyHistory {
   void MoveToBlock(const Spread& from, uint32_t capacity);
   void Release();
 
-  // In halves, so that the object may lie at any multiple of 4. If there is one
-  // change: its revision (48 bits) and sub (16); when its generation was
-  // created. If there is a block: its address, or in a file how far behind this
-  // object it is.
+  // Split into halves, so that the object needs only 4-byte alignment. With one
+  // change, place_ holds its revision (48 bits) and sub (16), and create_ the
+  // create revision. With a block, place_ holds the block's address or, in a
+  // file, its offset from this object.
   std::array<uint32_t, 2> place_ = {};
   std::array<uint32_t, 2> create_ = {};
   uint32_t version_ = kEmpty;

@@ -280,8 +280,8 @@ void KeyIndex::SplitLeaf(OpenLeaf* leaf, size_t slot, std::string_view key,
   AddChild(path, path.depth, separator, right, std::popcount(right->live));
 }
 
-// Puts `child` to the right of the one the path took at `level`, from which its
-// keys come. Invalidates the path.
+// Inserts `child` to the right of the path's node at `level`, from which it was
+// split. Invalidates the path.
 void KeyIndex::AddChild(const Path& path, size_t level, Separator* separator,
                         Node* child, uint64_t child_live) {
   if (level == 0) return GrowRoot(separator, child, child_live);
@@ -354,7 +354,7 @@ bool KeyIndex::CompactStep(Revision at, bool keep_tombstone, size_t max_keys,
   return false;
 }
 
-// False if the leaf is open, or has to be because a key goes.
+// False if the leaf is open, or must be opened to remove a key.
 bool KeyIndex::CompactInFile(Leaf* leaf, Revision at, bool keep_tombstone,
                              std::vector<RemovedChange>* removed) {
   if (leaf->packed == nullptr) return false;
@@ -384,8 +384,8 @@ void KeyIndex::CompactLeaf(OpenLeaf* leaf, Revision at, bool keep_tombstone,
   }
 }
 
-// Takes in the next leaf if both together are at most half full, and goes if
-// nothing is left.
+// Merges the next leaf into `leaf` if together they are at most half full.
+// Deletes `leaf` if it is empty.
 void KeyIndex::TidyLeaf(OpenLeaf* leaf, const Path& path) {
   if (path.depth == 0) return;
   const size_t level = path.depth - 1;

@@ -15,9 +15,9 @@
 
 namespace strata {
 
-// From key to history, in key order: a B+tree whose inner nodes count the keys
-// below them that exist after their last change, so that CountLive costs no
-// more than a search.
+// Maps keys to histories, in key order: a B+tree whose inner nodes count the
+// keys below them that exist after their last change, so that CountLive costs
+// no more than a search.
 //
 // Not thread-safe: its owner's lock guards it, shared for the const methods. A
 // record stays where it is until a compaction empties it.
@@ -34,18 +34,17 @@ class KeyIndex {
   // REQUIRES: the key exists
   void Delete(std::string_view key, ChangeId id);
 
-  // As Put and Delete, for what is read from the key table at open. False for
-  // a tombstone of a key that is deleted already, which a
-  // compaction that a crash interrupted leaves behind; one of a key that is not
-  // known may be that of the compaction's own revision, and is kept as the
-  // key's first change.
-  // The changes of a key in their order; keys in any order, best in that of
-  // their names.
+  // Like Put and Delete, for changes read from the key table at open.
+  // RestoreTombstone returns false if the key is deleted already; a compaction
+  // interrupted by a crash leaves such tombstones. A tombstone of an unknown
+  // key may be from the compaction's own revision, and is kept as the key's
+  // first change. Each key's changes must come in order. Keys may come in any
+  // order, but sorted is best.
   void Restore(std::string_view key, ChangeId id, Revision create_revision,
                int64_t version);
   bool RestoreTombstone(std::string_view key, ChangeId id);
-  // Whether the key has this change already, which may be so in an index that
-  // came from a file, and needs no Restore then.
+  // Whether the key has this change already, as it may in an index loaded from
+  // a file. If so, the change needs no Restore.
   bool Has(std::string_view key, ChangeId id);
 
   // Nothing if the key does not exist at `at`.
@@ -65,34 +64,34 @@ class KeyIndex {
   // The keys of the range that exist after all changes so far.
   uint64_t CountLive(const KeyRange& range) const;
   uint64_t live() const { return root_live_; }
-  // With deleted ones that no compaction has removed yet.
+  // The number of keys, including deleted keys that are not yet compacted.
   uint64_t size() const { return size_; }
-  // Of the last change.
+  // The revision of the last change.
   Revision newest() const { return newest_; }
 
-  // Compacts about `max_keys` keys from `*resume` on, and sets it to where to
-  // go on; true when it has come to the end. See KeyHistory::Compact.
+  // Compacts about `max_keys` keys from `*resume` on and advances `*resume`.
+  // Returns true at the end of the index. See KeyHistory::Compact.
   bool CompactStep(Revision at, bool keep_tombstone, size_t max_keys,
                    std::string* resume, std::vector<RemovedChange>* removed);
 
   // --- in a file ---
 
-  // Takes all from the file. REQUIRES: the index is empty
+  // Loads the index from the file. REQUIRES: the index is empty
   void Load(std::shared_ptr<const IndexFile> file);
-  // Adds some more leaves to a file, about `max_bytes`, from `*resume` on, and
-  // sets it to where to go on; true when it has come to the end. For one
-  // thread at a time, which may share the owner's lock. What changes between
-  // the steps may be in the file or not; no compaction may come between.
+  // Adds about `max_bytes` of leaves to a file, from `*resume` on, and advances
+  // `*resume`. Returns true at the end of the index. One thread at a time may
+  // call it; a shared lock is enough. Changes made between steps may or may not
+  // be in the file. No compaction may run between steps.
   bool PackStep(size_t max_bytes, std::string* resume, IndexFileWriter* to);
-  // Lets records that have not changed since they were added to `file` lie
-  // there, some at a time as above; the same file until it returns true. Then
-  // nothing lies in the files before it, which are moved to `released`. Records
-  // do not stay where they were.
+  // Replaces records that are unchanged since they were added to `file` with
+  // their copies there, in steps like PackStep. Pass the same file until it
+  // returns true. Older files are then unused, and are moved to `released`.
+  // Invalidates pointers to records.
   bool AdoptStep(const std::shared_ptr<const IndexFile>& file,
                  size_t max_leaves, std::string* resume,
                  std::vector<std::shared_ptr<const IndexFile>>* released);
 
-  // Aborts if what must hold does not.
+  // Aborts if an invariant is violated.
   void Check() const;
 
  private:
@@ -112,10 +111,10 @@ class KeyIndex {
   };
 
   Leaf* Descend(std::string_view key, Path* path) const;
-  // The leaf in memory, to be changed; it is no more as any file has it.
+  // Returns the leaf in its mutable, in-memory form, and marks it changed.
   OpenLeaf* Open(Leaf* leaf, const Path& path);
   void Replace(Leaf* old, Leaf* leaf, const Path& path);
-  // The record in memory of its own, to be changed.
+  // Returns a mutable record, copying it to the heap if it is in a file.
   KeyRecord* Own(OpenLeaf* leaf, size_t slot);
   bool InFile(const KeyRecord* record) const;
   void DeleteRecord(const KeyRecord* record);
@@ -140,7 +139,7 @@ class KeyIndex {
   void TidyLeaf(OpenLeaf* leaf, const Path& path);
   void AdoptLeaf(const IndexFile& file, Leaf* leaf, const Path& path);
   void AdoptRecords(const IndexFile& file, OpenLeaf* leaf);
-  // For a walk through all leaves, which has come to this one.
+  // Prefetches for a scan of all leaves that has reached `leaf`.
   void ReadAhead(const Leaf& leaf) const;
   uint64_t LiveBefore(std::string_view key) const;
   // Both return the live keys below.
@@ -153,8 +152,8 @@ class KeyIndex {
   uint64_t root_live_ = 0;
   uint64_t size_ = 0;
   Revision newest_;
-  // In which leaves and records may lie; two while leaves move from one to the
-  // next.
+  // The files that may hold leaves and records; two while leaves move from one
+  // file to the next.
   std::vector<std::shared_ptr<const IndexFile>> files_;
 
  public:

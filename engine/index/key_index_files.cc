@@ -11,11 +11,11 @@
 namespace strata {
 namespace {
 
-// Room for a leaf's patches is taken for so many at a time.
+// A leaf's array of patches grows by this many slots at a time.
 constexpr size_t kPatchesAtOnce = 4;
 
-// Whether a record is as its copy that was packed earlier: a history grows at
-// its end alone, and shrinks at its front.
+// Whether a record still equals its packed copy. Size and last change suffice:
+// a history only grows at its end and shrinks at its front.
 bool IsUnchanged(const KeyRecord& record, const KeyRecord& copy) {
   return copy.history.last() == record.history.last() &&
          copy.history.size() == record.history.size();
@@ -39,14 +39,14 @@ KeyIndex::OpenLeaf* KeyIndex::Open(Leaf* leaf, const Path& path) {
   const PackedLeaf& packed = *leaf->packed;
   open->records.Assign(packed.size(), packed.common(), packed.heads(),
                        [leaf](size_t i) {
-                         // Not to be changed in a file: see Own().
+                         // Records in a file stay read-only: see Own().
                          return const_cast<KeyRecord*>(leaf->record(i));
                        });
   Replace(leaf, open, path);
   return open;
 }
 
-// `leaf` has the same records as `old`, which goes.
+// Replaces `old` with `leaf`, which has the same records, and deletes `old`.
 void KeyIndex::Replace(Leaf* old, Leaf* leaf, const Path& path) {
   leaf->live = old->live;
   leaf->changed = old->changed;
@@ -106,8 +106,8 @@ void KeyIndex::Load(std::shared_ptr<const IndexFile> file) {
   const std::vector<PackedLeafEntry>& entries = file->leaves();
   if (entries.empty()) return;
   DeleteNode(root_, height_);
-  // What is to become the next level, each with its live keys and what divides
-  // it from the one before.
+  // A child for the next level up, with its count of live keys and the
+  // separator from its left neighbour.
   struct Child {
     Node* node;
     uint64_t live;
@@ -128,7 +128,7 @@ void KeyIndex::Load(std::shared_ptr<const IndexFile> file) {
     level.push_back({leaf, live, entry.separator});
     root_live_ += live;
   }
-  // With room in each node, so that the first changes split none.
+  // Leave room in each node, so that the first changes split none.
   constexpr size_t kFill = kFanout * 3 / 4;
   for (height_ = 0; level.size() > 1; ++height_) {
     std::vector<Child> above;
@@ -233,7 +233,7 @@ void KeyIndex::AdoptLeaf(const IndexFile& file, Leaf* leaf, const Path& path) {
   Replace(leaf, packed, path);
 }
 
-// Of a leaf that has other keys than the file's.
+// Adopts the records of a leaf whose keys differ from those in the file.
 void KeyIndex::AdoptRecords(const IndexFile& file, OpenLeaf* leaf) {
   const PackedLeaf* const packed = leaf->file_id == file.id()
                                        ? file.leaves()[leaf->file_leaf].leaf
@@ -252,7 +252,7 @@ void KeyIndex::AdoptRecords(const IndexFile& file, OpenLeaf* leaf) {
   }
 }
 
-// Changes are redone in their order, so that the last one tells.
+// Changes are replayed in order, so comparing with the last one is enough.
 bool KeyIndex::Has(std::string_view key, ChangeId id) {
   const KeyRecord* const known = Find(key);
   if (known == nullptr || known->history.last() < id) return false;

@@ -9,40 +9,40 @@
 #include "engine/index/key_index.h"
 #include "engine/index/key_slots.h"
 
-// What a KeyIndex is made of. For its own files.
+// The nodes of a KeyIndex. Internal to its implementation.
 namespace strata {
 
 // The height says whether a node is a leaf.
 struct KeyIndex::Node {};
 
-// Only the root may be empty. A leaf stays in its file until a key comes or
-// goes: to open it takes as much memory as ten changed records.
+// Only the root may be empty. A leaf stays in its file until a key is added or
+// removed, because opening it takes as much memory as ten changed records.
 struct KeyIndex::Leaf : Node {
   size_t size() const;
   const KeyRecord* record(size_t slot) const;
-  // As KeySlots has them.
+  // See the methods of the same names in KeySlots.
   size_t LowerBound(std::string_view key, bool* equal) const;
   size_t Find(std::string_view key) const;
   bool IsPatched(size_t slot) const { return (patched >> slot & 1) != 0; }
   size_t PatchesBefore(size_t slot) const {
     return std::popcount(patched & ((uint64_t{1} << slot) - 1));
   }
-  // Of a packed leaf: the record in memory of its own, to be changed.
+  // Packed leaves only. Returns the record's mutable copy on the heap.
   KeyRecord* Patch(size_t slot);
-  // Takes the record over. REQUIRES: !IsPatched(slot)
+  // Takes ownership of `record`. REQUIRES: !IsPatched(slot)
   void AddPatch(size_t slot, KeyRecord* record);
   bool HasKeysOf(const PackedLeaf& other) const;
 
   uint64_t live = 0;  // bit i: record i exists now
   Leaf* next = nullptr;
   Leaf* prev = nullptr;
-  // Where the records are; null: it is an OpenLeaf, which has them.
+  // The records in a file; null in an OpenLeaf, which holds them itself.
   const PackedLeaf* packed = nullptr;
-  // Of a packed leaf. Bit i: record i has changed, and is one of `patches`,
+  // Packed leaves only. Bit i: record i has changed, and is one of `patches`,
   // which are in the order of their slots.
   uint64_t patched = 0;
   std::unique_ptr<KeyRecord*[]> patches;
-  // Of a packed leaf: each record is one put.
+  // Packed leaves only. True if each record is one put.
   bool settled = false;
   // The file to which the leaf, or the one that it was split from, was added
   // last (0: none), its number there, and whether it has changed since.
@@ -57,7 +57,7 @@ struct KeyIndex::OpenLeaf : Leaf {
 };
 
 // All keys of child i are < separator i <= all keys of child i + 1.
-// Its bytes lie behind it.
+// The key's bytes follow the object.
 struct KeyIndex::Separator {
   static Separator* New(std::string_view key) {
     void* const memory = ::operator new(sizeof(Separator) + key.size());

@@ -25,7 +25,7 @@ void KeyRecord::Delete(KeyRecord* record) {
   ::operator delete(record);
 }
 
-// The object, the key, and what of the history lies outside.
+// The object, the key, and the history's block, if any.
 size_t KeyRecord::PackedBytes() const {
   return RoundUpTo8(sizeof(KeyRecord) + key_size_) + history.OutsideBytes();
 }

@@ -9,11 +9,11 @@
 namespace strata {
 
 // A key and its history, in one block of memory: the key's bytes lie behind the
-// object. In a file it lies the same way (packed_leaf.h).
+// object. The layout in a file is the same (packed_leaf.h).
 class KeyRecord {
  public:
   static KeyRecord* New(std::string_view key);
-  // One of its own that is the same.
+  // Returns a deep copy on the heap.
   static KeyRecord* Copy(const KeyRecord& record);
   static void Delete(KeyRecord* record);
 
@@ -21,7 +21,7 @@ class KeyRecord {
     return {reinterpret_cast<const char*>(this + 1), key_size_};
   }
 
-  // What Pack() needs, at a multiple of 8.
+  // The bytes that Pack() needs, a multiple of 8.
   size_t PackedBytes() const;
   void Pack(char* to) const;
 

@@ -12,19 +12,19 @@
 
 namespace strata {
 
-// The 8 bytes of a key that follow the first `common`, zeros behind its end, as
+// The 8 bytes of a key that follow the first `common`, padded with zeros, as
 // a number. Two keys with different heads sort as their heads do.
 // REQUIRES: the key has the common bytes
 inline uint64_t HeadOfKey(std::string_view key, size_t common) {
   const size_t left = key.size() - common;
   if (left >= 8) return LoadBig64(key.data() + common);
   char bytes[8] = {};
-  key.copy(bytes, left, common);  // an empty key may have no bytes to name
+  key.copy(bytes, left, common);  // an empty key may have a null data()
   return LoadBig64(bytes);
 }
 
 // How many of `size` sorted heads are below `head`. It looks at one head of
-// each cache line, and then at those of one line. No look depends on another,
+// each cache line, and then at those of one line. No load depends on another,
 // so the processor waits for memory once, and not at each step as in a binary
 // search.
 inline size_t CountHeadsBelow(const uint64_t* heads, size_t size,
@@ -40,8 +40,8 @@ inline size_t CountHeadsBelow(const uint64_t* heads, size_t size,
 }
 
 // The first of `size` sorted keys that is >= `key`; `*equal` says whether it is
-// equal. `heads` are theirs, `head` is that of `key`; only ties look at the
-// keys themselves, which `key_at` gives.
+// equal. `heads` are the heads of those keys, `head` is that of `key`; only
+// ties look at the keys themselves, which `key_at` gives.
 template <typename KeyAt>
 size_t LowerBoundByHead(const uint64_t* heads, size_t size, uint64_t head,
                         std::string_view key, const KeyAt& key_at,
@@ -65,7 +65,7 @@ size_t LowerBoundByHead(const uint64_t* heads, size_t size, uint64_t head,
   return low;
 }
 
-// The bytes that two keys begin with.
+// The length of the common prefix of two keys.
 inline size_t CommonOfKeys(std::string_view a, std::string_view b) {
   const size_t n = std::min(a.size(), b.size());
   size_t i = 0;
@@ -98,8 +98,8 @@ class KeySlots {
     return LowerBoundAfterCommon(key, equal);
   }
 
-  // The slot whose key is `key`, or kNowhere. It need not look at what the keys
-  // have in common: the one that it finds equal has it too.
+  // The slot whose key is `key`, or kNowhere. Skips the check of the common
+  // prefix: a match is confirmed on the whole key.
   static constexpr size_t kNowhere = SIZE_MAX;
   size_t Find(std::string_view key) const {
     if (key.size() < common_) return kNowhere;
@@ -115,7 +115,7 @@ class KeySlots {
     return slot + (equal ? 1 : 0);
   }
 
-  // REQUIRES: !full(), and the order stays
+  // REQUIRES: !full(), and the keys stay sorted
   void Insert(size_t slot, T* item) {
     const bool fits = size_ > 0 && CompareCommon(item->key()) == 0;
     std::copy_backward(items_ + slot, items_ + size_, items_ + size_ + 1);
@@ -129,7 +129,7 @@ class KeySlots {
     }
   }
 
-  // What it holds now is `size` items, in order, which `item_at` gives.
+  // Replaces the contents with `size` sorted items from `item_at`.
   template <typename ItemAt>
   void Assign(size_t size, const ItemAt& item_at) {
     size_ = static_cast<uint32_t>(size);
@@ -137,7 +137,7 @@ class KeySlots {
     Rehead();
   }
 
-  // The same where their heads are known: only the first key is looked at.
+  // Like Assign() above, with known heads: only the first key is read.
   template <typename ItemAt>
   void Assign(size_t size, size_t common, const uint64_t* heads,
               const ItemAt& item_at) {
@@ -166,7 +166,7 @@ class KeySlots {
   }
 
  private:
-  // Right as to `*equal`; as to the slot if `key` begins as all keys do.
+  // `*equal` is always right; the slot only if `key` has the common prefix.
   size_t LowerBoundAfterCommon(std::string_view key, bool* equal) const {
     PrefetchLines(items_, size_ * sizeof(void*));
     return LowerBoundByHead(
@@ -174,8 +174,8 @@ class KeySlots {
         [this](size_t i) { return items_[i]->key(); }, equal);
   }
 
-  // Which side of all the keys `key` is on by the common bytes; 0 if it has
-  // them too.
+  // Compares `key` with the common prefix: negative if it sorts before all
+  // keys, positive if after them, 0 if it has the prefix.
   int CompareCommon(std::string_view key) const {
     const size_t n = std::min<size_t>(common_, key.size());
     const char* const common =
@@ -201,8 +201,8 @@ class KeySlots {
       heads_[i] = HeadOfKey(items_[i]->key(), common_);
   }
 
-  // Common bytes up to so many are kept here, so that a search need not touch
-  // the first key for them.
+  // A common prefix up to this length is stored inline, so that a search need
+  // not read it from the first key.
   static constexpr size_t kInline = 40;
 
   uint32_t size_ = 0;

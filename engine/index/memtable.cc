@@ -21,7 +21,7 @@ char* Memtable::Append(ChangeId id, size_t value_bytes, bool tombstone) {
   return data;
 }
 
-// One thread adds, so a load and a store do.
+// Only one thread adds, so a separate load and store are enough.
 void Memtable::CountChange(size_t bytes) {
   dirty_.store(true, std::memory_order_relaxed);
   changes_.store(changes() + 1, std::memory_order_relaxed);

@@ -21,8 +21,8 @@
 namespace strata {
 
 // Recent changes, not yet in the backend, in the order they were made: those of
-// the key table (each change at its revision, none twice), and what became of
-// the records of the small tables.
+// the key table (each change at its revision, none twice), and changes to the
+// records of the small tables.
 //
 // One thread adds; any thread reads at the same time. What it returns stays
 // where it is while the Memtable lives.
@@ -37,14 +37,14 @@ class Memtable {
 
   // --- the key table ---
 
-  // Room for the value of the next change: `id` follows the change before, or
-  // begins the next revision. The caller fills it before it shows the change
-  // to any reader.
+  // Returns a buffer for the next change's value. `id` follows the previous
+  // change or begins the next revision. The caller fills the buffer before it
+  // shows the change to any reader.
   char* Append(ChangeId id, size_t value_bytes, bool tombstone);
 
   Revision first() const { return first_; }
   bool Covers(Revision main) const { return main >= first_; }
-  // Nothing if the memtable does not have it.
+  // Nothing if the memtable does not have the change.
   std::optional<std::string_view> Find(ChangeId id) const;
 
   struct Entry {
@@ -55,38 +55,39 @@ class Memtable {
   // Calls `visit` for each change before revision `end`, in order.
   template <typename Visit>
   void ForEach(Revision end, const Visit& visit) const;
-  // The same for the changes of revision `main`, all of which have been made.
+  // Like ForEach, for the changes of revision `main`, which must be complete.
   template <typename Visit>
   void ForEachAt(Revision main, const Visit& visit) const;
 
-  // --- the small tables; any thread reads, under a lock of its own ---
+  // --- the small tables; any thread reads, under records_mutex_ ---
 
   using RecordKey = std::pair<Table, std::string>;
   using Records = std::map<RecordKey, std::optional<std::string>>;
 
   void PutRecord(Table table, std::string_view key, std::string_view value);
   void EraseRecord(Table table, std::string_view key);
-  // The outer optional: whether the memtable has a say; the inner: its value or
-  // that it was erased.
+  // The outer optional is empty if this memtable did not change the record; the
+  // inner one is empty if it erased the record.
   std::optional<std::optional<std::string>> FindRecord(
       Table table, std::string_view key) const;
-  // Puts into (or takes out of) `records` what the memtable changed in `table`.
+  // Applies this memtable's puts and erases in `table` to `records`.
   void OverlayRecords(Table table,
                       std::map<std::string, std::string>* records) const;
 
   // --- the log entries it covers ---
 
-  // The last one; the adding thread, or any once it is done.
+  // The last entry. Only for the adding thread, until that has finished adding.
   void EndEntry(LogIndex index, Term term);
   LogIndex index() const { return index_; }
-  // All below: any thread.
+  // Any thread may call the methods below.
   // Whether there is anything for the backend.
   bool dirty() const { return dirty_.load(std::memory_order_relaxed); }
   uint64_t changes() const { return changes_.load(std::memory_order_relaxed); }
   uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   uint64_t sequence() const { return sequence_; }
 
-  // All of it, for the backend; borrows the values. REQUIRES: no more is added
+  // Returns all changes for the backend, as a batch that borrows the values.
+  // REQUIRES: no more changes are added
   Batch ToBatch(Level level) const;
 
  private:
@@ -98,8 +99,8 @@ class Memtable {
     bool tombstone;
   };
 
-  // Calls `visit` for the changes of the revision that is the `i`th here, where
-  // there are `revisions`, and `values` when that was not known yet.
+  // Calls `visit` for the changes of this memtable's `i`th revision. `values`
+  // and `revisions` are the sizes of values_ and starts_, read in that order.
   template <typename Visit>
   void VisitRevision(size_t i, size_t revisions, size_t values,
                      const Visit& visit) const;
@@ -111,7 +112,7 @@ class Memtable {
   // For each revision from first_ on, where its changes begin in values_.
   AppendArray<uint64_t> starts_;
 
-  // The adding thread's.
+  // Used only by the adding thread.
   Arena arena_;
   LogIndex index_;
   Term term_;
@@ -158,12 +159,12 @@ void Memtable::VisitRevision(size_t i, size_t revisions, size_t values,
 }
 
 // What readers see of the store at one moment: the memtables and the backend
-// below them. Nothing is between them: a frozen memtable is dropped together
-// with the change to a view that has it. Immutable, but that the active
-// memtable grows.
+// below them. There is no gap between them: a frozen memtable is dropped in the
+// same step that installs a view with its changes. Immutable, except that the
+// active memtable grows.
 struct ReadState {
   std::shared_ptr<Memtable> active;
-  // The oldest, which is being written, first. Mostly none or one.
+  // Oldest first; the oldest is being written. Usually there is at most one.
   std::vector<std::shared_ptr<const Memtable>> frozen;
   std::shared_ptr<const View> view;
 
@@ -173,9 +174,9 @@ struct ReadState {
                                               std::string_view key) const;
   StatusOr<std::vector<std::pair<std::string, std::string>>> Records(
       Table table) const;
-  // Null if the backend has it.
+  // Null if the revision is in the backend.
   const Memtable* MemtableOf(Revision main) const;
-  // All before it is in the backend, nothing from it on is.
+  // The backend has all revisions before this one, and no others.
   Revision first_in_memtables() const {
     return frozen.empty() ? active->first() : frozen.front()->first();
   }

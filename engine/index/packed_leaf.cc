@@ -39,7 +39,7 @@ void PackedLeaf::Write(const KeyRecord* const* records, size_t size,
   size_t end = (places_at + size * sizeof(uint32_t) + 7) & ~size_t{7};
   uint32_t places[kMaxRecords];
   for (size_t i = 0; i < size; ++i) {
-    // 64 of the longest keys that a request may have are far below it.
+    // 64 of the longest keys that a request may have are far below this limit.
     CHECK_LE(end, std::numeric_limits<uint32_t>::max());
     places[i] = static_cast<uint32_t>(end);
     end += (records[i]->PackedBytes() + 7) & ~size_t{7};

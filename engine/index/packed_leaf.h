@@ -15,15 +15,15 @@ namespace strata {
 //
 //   PackedLeaf, heads: u64 * size, places: u32 * size, records
 //
-// A place is where a record is, from the leaf's first byte on. Numbers are the
-// processor's own: the file is for the machine that wrote it.
+// A place is a record's offset from the start of the leaf. Numbers are in
+// native byte order: the file is for the machine that wrote it.
 class PackedLeaf {
  public:
   static constexpr size_t kNowhere = SIZE_MAX;
   static constexpr size_t kMaxRecords = 64;
 
   // Appends a leaf of `size` records, in key order, which `record_at` gives.
-  // REQUIRES: `out` ends at a multiple of 8; so it does afterwards
+  // REQUIRES: `out` ends at a multiple of 8; it does afterwards too
   template <typename RecordAt>
   static void Append(size_t size, const RecordAt& record_at, std::string* out);
 
@@ -34,7 +34,7 @@ class PackedLeaf {
         reinterpret_cast<const char*>(this) + places()[i]);
   }
 
-  // As KeySlots has them.
+  // See the methods of the same names in KeySlots.
   size_t LowerBound(std::string_view key, bool* equal) const;
   size_t Find(std::string_view key) const;
   size_t common() const { return common_; }
@@ -51,7 +51,7 @@ class PackedLeaf {
 
   uint32_t size_ = 0;
   uint32_t common_ = 0;  // bytes that all keys begin with
-  uint64_t bytes_ = 0;   // of all of it
+  uint64_t bytes_ = 0;   // size of the whole leaf
 };
 static_assert(sizeof(PackedLeaf) == 16);
 

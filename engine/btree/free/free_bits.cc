@@ -12,7 +12,8 @@ constexpr uint64_t kBlockBits = kBlockWords * kWordBits;
 // Lengths have 32 bits: files of up to 16 TiB with pages of 4 KiB.
 constexpr uint64_t kMaxPages = uint64_t{1} << 32;
 
-// Calls `f(word, mask)` for each word that the run touches; false ends it.
+// Calls `f(word, mask)` for each word that the run touches, until `f` returns
+// false.
 template <typename F>
 bool ForWords(PageRun run, F f) {
   uint64_t at = run.first.value();
@@ -33,7 +34,7 @@ bool ForWords(PageRun run, F f) {
 std::optional<PageId> FreeBits::Take(uint64_t count) {
   if (blocks_ == 0 || parts_[1].longest < count) return std::nullopt;
   uint64_t node = 1;
-  uint64_t first = 0;  // of the node's pages
+  uint64_t first = 0;  // the node's first page
   uint64_t pages = blocks_ * kBlockBits;
   while (node < blocks_) {
     const Part& left = parts_[2 * node];
@@ -114,7 +115,7 @@ bool FreeBits::AnyFree(PageRun run) const {
   });
 }
 
-// Doubles, so that it costs little for each page.
+// Grows by doubling, so the amortized cost per page is small.
 void FreeBits::Reserve(uint64_t pages) {
   CHECK_LE(pages, kMaxPages);
   const uint64_t blocks = std::bit_ceil((pages + kBlockBits - 1) / kBlockBits);
@@ -151,7 +152,7 @@ void FreeBits::Combine(uint64_t node, uint32_t half) {
 
 FreeBits::Part FreeBits::Summary(uint64_t block) const {
   Part part;
-  uint32_t run = 0;  // up to here
+  uint32_t run = 0;  // length of the free run that ends here
   bool all = true;
   for (uint64_t i = 0; i < kBlockWords; ++i) {
     uint64_t bits = words_[block * kBlockWords + i];
@@ -165,7 +166,7 @@ FreeBits::Part FreeBits::Summary(uint64_t block) const {
       if (all) part.begin = run;
       all = false;
       run = 0;
-      bits >>= ones;  // less than all of them
+      bits >>= ones;  // ones < kWordBits here
       const auto zeros =
           std::min(left, static_cast<uint32_t>(std::countr_zero(bits)));
       left -= zeros;

@@ -20,7 +20,7 @@ namespace strata::btree {
 //                  3, 1, 5                   3 at the end of the left part and
 //                                            2 at the right one's beginning
 //
-// So the lowest run of a length is found on one way down from the root.
+// So one descent from the root finds the lowest run of a given length.
 class FreeBits : public FreeRuns {
  public:
   std::optional<PageId> Take(uint64_t count) override;
@@ -42,7 +42,7 @@ class FreeBits : public FreeRuns {
   bool Bit(uint64_t page) const {
     return (words_[page / 64] >> (page % 64) & 1) != 0;
   }
-  // Turns all bits of the run over. REQUIRES: they are alike, and inside
+  // Inverts the run's bits. REQUIRES: they are all equal and within words_
   void Flip(PageRun run);
   bool AnyFree(PageRun run) const;
   void Reserve(uint64_t pages);

@@ -20,9 +20,9 @@ struct PageRun {
   friend bool operator==(const PageRun&, const PageRun&) = default;
 };
 
-// Which pages can be written, in one of two forms that behave alike but for
-// the choice among runs that fit. With n runs, taking and giving one costs
-// O(log n) in both. Used by one thread.
+// The set of writable pages. Its two forms differ only in which of the fitting
+// runs they choose. With n runs, taking and giving one costs O(log n) in both.
+// Used by one thread.
 //
 //   array  a bit for each page, and a tree over the bits that knows the longest
 //          run below each node; takes the lowest run that fits, so that the
@@ -34,15 +34,15 @@ class FreeRuns {
   static std::unique_ptr<FreeRuns> New(FreelistType type);
   virtual ~FreeRuns() = default;
 
-  // Takes `count` neighbouring pages out, if there are so many.
+  // Takes `count` neighbouring pages out, if any run is long enough.
   virtual std::optional<PageId> Take(uint64_t count) = 0;
-  // The lowest that fit. The map looks at one run of each length there is.
+  // Takes from the lowest run that fits. The map examines one run per length.
   virtual std::optional<PageId> TakeLowest(uint64_t count) = 0;
-  // Takes out the pages just below `end`; how many they were. REQUIRES: no page
-  // from `end` on is in
+  // Removes the run that ends at `end` and returns its length.
+  // REQUIRES: no page from `end` on is in the set
   virtual uint64_t TakeTail(PageId end) = 0;
-  // Puts pages back in. False if one of them is in already, which leaves the
-  // rest undefined. `runs` may be in any order.
+  // Adds pages to the set. Returns false if one of them is in it already; the
+  // others may or may not be added then. `runs` may be in any order.
   virtual bool Give(const std::vector<PageRun>& runs) = 0;
   virtual uint64_t count() const = 0;
   // Sorted; neighbours joined. O(pages).
@@ -55,7 +55,7 @@ std::vector<PageRun> RunsWithout(const std::vector<bool>& pages);
 // Sorts and joins neighbours. False if two runs overlap.
 bool Normalize(std::vector<PageRun>* runs);
 
-// The same of two lists, of which the first is sorted.
+// Like Normalize(), for two lists together. The first must be sorted.
 bool MergeRuns(std::vector<PageRun> sorted, std::vector<PageRun> more,
                std::vector<PageRun>* merged);
 

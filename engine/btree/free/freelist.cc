@@ -9,8 +9,8 @@
 namespace strata::btree {
 namespace {
 
-// With this many ids the header's count says so, and the first number behind
-// the header is the real count.
+// With this many ids or more, the header's count holds this value and the real
+// count is the first number after the header.
 constexpr uint64_t kCountInFirst = 0xFFFF;
 
 uint64_t NumbersFor(uint64_t ids) { return ids + (ids >= kCountInFirst); }
@@ -157,7 +157,7 @@ StatusOr<std::vector<PageRun>> Freelist::Decode(const PageSource& source,
   }
   const PageRun own = {id, uint64_t{header.overflow} + 1};
   std::vector<PageRun> runs = {
-      own};  // so that an own page among the ids is found
+      own};  // to detect a list that names its own pages
   for (uint64_t i = 0; i < count; ++i, in += sizeof(uint64_t)) {
     PageId free(LoadLittle64(in));
     if (free < PageId(2) || free >= source.high_water()) {

@@ -16,7 +16,7 @@ namespace strata::btree {
 
 // The pages below the high water mark that the newest tree does not use: those
 // free to be written, and those that an older state may still show (pending).
-// For each page it is known which transaction took it and which gave it up, so
+// The list records which transaction took each page and which freed it, so
 // a view pins what it can see and nothing else:
 //
 //   page taken by 5, freed by 9:  in the states 5, 6, 7, 8
@@ -28,27 +28,28 @@ class Freelist {
  public:
   explicit Freelist(FreelistType type) : free_(FreeRuns::New(type)) {}
 
-  // What an open or a later search found. False if an id is there twice.
+  // Adds free pages found at open or by a later search. False on a duplicate.
   bool Load(const std::vector<PageRun>& runs) { return free_->Give(runs); }
 
-  // For transaction `tx`, the current one; undone by Rollback().
+  // Allocates pages for the current transaction `tx`; undone by Rollback().
   std::optional<PageId> Allocate(TxId tx, uint64_t count);
-  // `tx` uses this page, which never was in the list, and those that follow.
+  // Records that `tx` uses the run at `first`, which was never in the list.
   void Taken(TxId tx, PageId first);
   // The pages were used until transaction `tx`, the current one.
   void Free(TxId tx, PageRun run);
-  // What no state in `visible` shows can be written again. `visible`, sorted,
-  // has the newest state. False if a page was freed twice: a damaged tree shows
-  // it in two places.
+  // Makes pending pages writable if no state in `visible` uses them. `visible`
+  // is sorted and includes the newest state. False if a page was freed twice: a
+  // damaged tree shows it in two places.
   [[nodiscard]] bool Release(const std::vector<TxId>& visible);
 
   void Commit() { taken_.clear(); }
   void Rollback(TxId tx);
 
-  // The lowest pages that fit, of either type, so that the file's end empties.
+  // If on, either type of list allocates the lowest pages that fit, so that the
+  // file's end empties.
   void PreferLow(bool on) { prefer_low_ = on; }
-  // Takes the free pages below `high_water`, down to the last that is used or
-  // pending, out of the list; how many. Undone by Rollback().
+  // Removes the free pages below `high_water`, down to the last used or pending
+  // page, and returns their number. Undone by Rollback().
   uint64_t CutTail(PageId high_water);
 
   uint64_t free_count() const { return free_->count(); }
@@ -56,14 +57,14 @@ class Freelist {
   // The transaction that took the page at the beginning of a run; 0: one before
   // the file was opened.
   TxId TakenBy(PageId first) const;
-  // Pages that wait for this state, the newest that shows them.
+  // The number of pending pages whose newest visible state is `state`.
   uint64_t WaitingFor(TxId state) const;
   // All ids, free and pending, sorted: after a crash all are free. False if one
   // is there twice.
   [[nodiscard]] bool All(std::vector<PageRun>* runs) const;
 
-  // The page that stores a list as All() gives it, without its checksum, over
-  // as many pages as PagesFor() says for at least that many ids.
+  // Encode() builds the page, without its checksum, that stores a list from
+  // All(). `pages` is PagesFor() of at least the list's number of ids.
   static uint64_t PagesFor(uint64_t ids, uint32_t page_size);
   static std::string Encode(const std::vector<PageRun>& runs, PageId id,
                             uint64_t pages, uint32_t page_size);
@@ -82,10 +83,10 @@ class Freelist {
   std::vector<Pending> freed_;  // since the last Release()
   // By the newest visible state that shows them.
   std::map<TxId, std::vector<Pending>> waiting_;
-  uint64_t pending_count_ = 0;  // of both
+  uint64_t pending_count_ = 0;  // pages in freed_ and waiting_
   std::vector<PageRun> taken_;  // by the current transaction
-  // For a run's first page, how many transactions after the first one of this
-  // list it was taken; 0: before.
+  // Indexed by a run's first page: the transaction that took it, counting
+  // first_tx_ as 1. 0 means an earlier transaction.
   std::vector<uint32_t> taken_at_;
   TxId first_tx_;
   bool prefer_low_ = false;

@@ -23,8 +23,8 @@ uint32_t MetaPageCrc(std::string_view page) {
   return crc32c::Extend(before, page.substr(kMarkAt + kChecksumBytes));
 }
 
-// Whether the elements go on where a checksum would be, as they may on pages
-// that bbolt filled: there the magic is a part of some value.
+// Whether the elements extend into the checksum's place, as they may on pages
+// that bbolt filled. The magic is then just part of a value.
 bool ReachesEnd(std::string_view run) {
   Page page;
   const char* reason = nullptr;

@@ -7,10 +7,11 @@
 
 namespace strata::btree {
 
-// bbolt has no checksums but for its metas. Ours lie where bbolt never looks:
-// in the last bytes of a page and what follows it, behind all elements; and in
-// a meta's page, behind the meta, as the mark that every page of its state has
-// one. format.md has the whole of it. All functions here are thread-safe.
+// bbolt checksums only its metas. Our checksums are where bbolt never looks. A
+// page (with its overflow) has one in its last bytes, after all elements. A
+// meta page has one after the meta: the mark, which says that every page of
+// that state has a checksum. See format.md for details. All functions here are
+// thread-safe.
 
 struct Checksum {
   uint32_t magic;
@@ -22,16 +23,16 @@ inline constexpr size_t kChecksumBytes = sizeof(Checksum);
 inline constexpr uint32_t kChecksumMagic = 0x316d7553;  // "Sum1"
 inline constexpr uint32_t kMarkMagic = 0x316c6c41;      // "All1"
 
-// What the header, the elements and their bytes may take of a page (or a page
-// with those that follow it).
+// The bytes of a page (with its overflow) that are available for the header,
+// the elements and their data.
 constexpr size_t RoomIn(size_t run_bytes) { return run_bytes - kChecksumBytes; }
-// How many pages are needed for that much.
+// The number of pages needed for `bytes` and a checksum.
 constexpr uint64_t PagesForBytes(uint64_t bytes, uint32_t page_size) {
   return (bytes + kChecksumBytes + page_size - 1) / page_size;
 }
 
-// Writes the checksum of a finished page, with what follows it, into its end.
-// REQUIRES: nothing is there yet
+// Writes the checksum of a finished page and its overflow into the last bytes.
+// REQUIRES: those bytes are zero
 void Seal(char* run, size_t bytes);
 
 enum class ChecksumState {
@@ -39,11 +40,11 @@ enum class ChecksumState {
   kRight,  // every bit is as it was when it was sealed
   kWrong,
 };
-// `run` is a page with as many that follow it as its header says.
+// `run` is a page with as many overflow pages as its header says.
 ChecksumState ReadChecksum(std::string_view run);
 
-// The same of a whole meta page and its mark. The header is left out: all of it
-// is known.
+// Like Seal() and ReadChecksum(), for a whole meta page and its mark. The
+// checksum omits the header, whose contents are fixed.
 void SetMark(char* page, size_t bytes);
 // kNone: zeros behind the meta, as bbolt writes them.
 ChecksumState CheckMark(std::string_view page);

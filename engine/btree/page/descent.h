@@ -13,20 +13,21 @@ namespace strata::btree {
 
 // The search for one key, from the root to a leaf. Most keys begin with a
 // revision, and revisions are spread evenly. So the keys by which a branch
-// bounds a child tell about where in that child the key is:
+// bounds a child tell roughly where in that child the key is:
 //
 //   branch   ... 4000  5000 ...      key 4250: a quarter into the child
 //
-// A guess is checked, and a wrong one is followed by a binary search: answers
-// are those of Page for any keys. A right one waits for memory twice on a page,
-// where a binary search does so a dozen times. Borrows the key.
+// A guess is checked, and a wrong one is followed by a binary search: the
+// results equal those of Page for any keys. A right guess waits for memory
+// twice on a page, where a binary search does so a dozen times. Borrows the
+// key.
 class Descent {
  public:
   explicit Descent(std::string_view key) : key_(key), number_(NumberOf(key)) {}
 
   std::string_view key() const { return key_; }
 
-  // As Page::ChildFor. The next page that is asked about is that child.
+  // As Page::ChildFor. The next call must be given that child.
   int Enter(const Page& branch) {
     int at = LastUpToKey(branch);
     if (at < 0) at = branch.ChildFor(key_);
@@ -50,8 +51,8 @@ class Descent {
     return found == key_ ? at : at + 1;
   }
 
-  // Asks for the memory of the next page that the search will need if it is a
-  // leaf of equal items.
+  // Prefetches the parts of the next page that the search will need if that
+  // page is a leaf with items of equal size.
   void Prefetch(std::string_view page) const {
     if (share_ < 0) return;
     const auto middle =
@@ -63,7 +64,7 @@ class Descent {
   }
 
  private:
-  // Bytes that are fetched of a page's head, and on each side of the guess.
+  // Bytes prefetched at the start of a page, and on each side of the guess.
   static constexpr size_t kAround = 256;
   static_assert(2 * kAround <= kMinPageSize);
   // Elements that are tried, from the guessed one on.
@@ -95,10 +96,10 @@ class Descent {
 
   const std::string_view key_;
   const uint64_t number_;  // its first eight bytes
-  // The same of the next page's first key, and of the first key behind it.
+  // NumberOf() the next page's first key, and of the first key after that page.
   uint64_t first_ = 0;
   uint64_t end_ = 0;   // 0: none is known
-  double share_ = -1;  // of that page before the key; below 0: no guess
+  double share_ = -1;  // fraction of that page before key_; < 0: no guess
 };
 
 }  // namespace strata::btree

@@ -30,9 +30,9 @@ struct Meta {
 };
 static_assert(sizeof(Meta) == 64);
 
-// The mark behind a meta: every page that this meta's state uses has a
-// checksum. And what the state itself cannot tell without a walk through it. In
-// the same sector as the meta.
+// The mark follows a meta, in the same sector, and says that every page of that
+// meta's state has a checksum. It also holds counts that the state cannot give
+// without a walk through the tree.
 struct Mark {
   uint64_t used_pages = 0;  // metas included; 0: not counted
   // Pages that the file grew by since its free pages were known last.
@@ -49,10 +49,10 @@ std::string EncodeMeta(const Meta& meta, int slot,
                        const std::optional<Mark>& mark);
 
 // Reads the meta that starts at the front of `bytes` (at least 80 of them).
-// Empty if it is sound, else what is wrong with it.
+// Returns "" if the meta is sound, else what is wrong with it.
 std::string DecodeMeta(const char* bytes, int slot, Meta* meta);
 
-// Both metas of a file, whatever they are.
+// Both metas of a file, sound or not.
 struct MetaPair {
   Meta metas[2];
   std::string faults[2];  // what is wrong with each; empty if it is sound
@@ -66,19 +66,19 @@ struct MetaPair {
 };
 
 // Not OK only if the file cannot be read. If meta 0 cannot tell the page size,
-// meta 1 is looked for at every one.
+// meta 1 is looked for at every possible page size.
 StatusOr<MetaPair> ReadBothMetas(const File& file, uint64_t file_bytes);
 
 struct FoundMeta {
   Meta meta;
-  int slot = 0;  // where it is; the next one goes to the other
+  int slot = 0;  // this meta's slot; the next meta goes to the other
   std::optional<Mark> mark;
 };
 
-// The newest meta of a file of `file_bytes`. Both, and the rest of their pages,
-// must be sound: a meta is one sector, so a crash leaves the old or the new,
-// and a bad one is damage that may hide the last commit. With `accept_one` the
-// sound one is taken.
+// The newest meta of a file of `file_bytes`. Both metas, and the rest of their
+// pages, must be sound: a meta is one sector, so a crash leaves the old or the
+// new, and a bad one is damage that may hide the last commit. With `accept_one`
+// the sound one is taken.
 StatusOr<FoundMeta> ReadMetas(const File& file, uint64_t file_bytes,
                               bool accept_one);
 

@@ -7,8 +7,8 @@
 namespace strata::btree {
 namespace {
 
-// Copies bytes one behind the other. What lies side by side where it comes from
-// is copied at once: mostly that is all that a page keeps.
+// Concatenates byte ranges. Ranges that are adjacent in the source share one
+// memcpy, which usually covers all the data that a page keeps.
 class Copier {
  public:
   explicit Copier(char* out) : out_(out) {}

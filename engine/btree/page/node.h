@@ -29,13 +29,14 @@ struct Node {
   size_t count() const { return only_child ? 1 : items.size(); }
 };
 
-// Those from `first` on. False if an element leads outside the page.
+// Appends the page's items from `first` on. False if an element leads outside
+// the page.
 bool AppendItems(const Page& page, std::vector<Item>* items, int first = 0);
 
 inline size_t ItemBytes(const Item& item) {
   return kElementBytes + item.key.size() + item.value.size();
 }
-// Of the page it would make.
+// The size of the node when encoded as a page.
 size_t NodeBytes(const Node& node);
 
 // Neighbouring items of a node, borrowed from it, that become a page or, where
@@ -49,12 +50,13 @@ struct Piece {
 // REQUIRES: !node.only_child
 Piece WholeNode(const Node& node);
 
-// The node in pieces of the same tree level, in order. If it fits in one page,
-// with its checksum, it stays whole; else each piece but the last is filled to
-// `fill` of a page. A branch piece has at least two children, if the node has.
+// Splits the node into pieces of the same tree level, in order. If it fits in
+// one page, with its checksum, it stays whole; else each piece but the last is
+// filled to `fill` of a page. A branch piece has at least two children, if the
+// node has.
 std::vector<Piece> Split(const Node& node, uint32_t page_size, double fill);
 
-// Writes a page without its checksum: piece.bytes of `out`, whatever was there.
+// Writes a page without its checksum: overwrites piece.bytes bytes of `out`.
 // REQUIRES: at most kMaxElements items
 void EncodePiece(const Piece& piece, PageId id, uint32_t overflow, char* out);
 

@@ -14,7 +14,7 @@
 
 namespace strata::btree {
 
-// The bytes of bbolt's file, little-endian; format.md has the whole of it.
+// The bytes of bbolt's file, little-endian; format.md has the details.
 
 inline constexpr uint16_t kBranchPage = 0x01;
 inline constexpr uint16_t kLeafPage = 0x02;
@@ -61,7 +61,7 @@ inline constexpr size_t kMaxElements = 0xFFFE;
 
 inline constexpr uint32_t kMinPageSize = 1024;
 inline constexpr uint32_t kMaxPageSize = 64 << 10;
-// Deeper is damage: a loop.
+// A deeper tree is damaged: it has a cycle.
 inline constexpr int kMaxDepth = 48;
 // The damage that every reader of elements looks for.
 inline constexpr char kOutside[] = "an element leads outside the page";
@@ -215,10 +215,11 @@ class PageSource {
         high_water_(high_water),
         path_(path) {}
 
-  // The same pages, each one's checksum checked when `notes` do not say that it
-  // was. What is found is noted. REQUIRES: `notes` have room for all pages
+  // Returns a copy that verifies a page's checksum unless `notes` say that the
+  // page is sound, and records the result there.
+  // REQUIRES: `notes` have room for all pages
   PageSource WithChecksums(ChecksumRule rule, PageNotes* notes) const;
-  // The same, checked at each use.
+  // Returns a copy that verifies the checksum at each use.
   PageSource CheckedAgain() const;
   ChecksumRule checksum_rule() const { return checksum_rule_; }
 
@@ -239,7 +240,7 @@ class PageSource {
     const char* reason = CheckExtent(id);
     return reason != nullptr ? Damaged(id, reason) : ChecksumStateOf(id);
   }
-  // The same for a page whose extent was checked.
+  // Like Verify(), for a page whose extent was checked.
   // REQUIRES: CheckExtent(id) found nothing
   Status ChecksumStateOf(PageId id) const {
     if (known_ == nullptr || !known_->sound(id)) [[unlikely]] {
@@ -259,7 +260,7 @@ class PageSource {
   // "data/member/snap/db offset 12288: page 3: neither a branch nor a leaf"
   Status Damaged(PageId id, std::string_view what) const;
 
-  // Whether `id` and what follows it are inside; the reason if not.
+  // Null if the page has the right id and is in bounds, else the reason.
   const char* CheckExtent(PageId id) const {
     if (id >= high_water_) return "beyond the last page";
     PageHeader head = header(id);

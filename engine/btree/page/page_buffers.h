@@ -18,7 +18,7 @@ namespace strata::btree {
 // by one transaction at a time.
 class PageBuffers {
  public:
-  // Valid until Reset(). What is in it is not said.
+  // Valid until Reset(). The contents are unspecified.
   char* Take(size_t bytes) {
     if (at_ == blocks_.size() || blocks_[at_].bytes - used_ < bytes) {
       NextBlock(bytes);
@@ -28,21 +28,21 @@ class PageBuffers {
     return data;
   }
 
-  // An empty list, mostly with room that an earlier one had.
+  // Returns an empty list, usually with the capacity of a recycled one.
   std::vector<Item> TakeItems() {
     if (items_.empty()) return {};
     std::vector<Item> items = std::move(items_.back());
     items_.pop_back();
     return items;
   }
-  // The last one given is the next to be taken. A long list is not kept.
+  // Recycles a list, last in, first out. A long list is not kept.
   void GiveItems(std::vector<Item> items) {
     if (items.capacity() > kKeptItems || items_.size() == kKeptLists) return;
     items.clear();
     items_.push_back(std::move(items));
   }
 
-  // Nobody uses the pages that were taken any more.
+  // Call when the pages from Take() are no longer in use.
   void Reset() {
     std::erase_if(blocks_,
                   [](const Block& b) { return b.bytes > kBlockBytes; });
@@ -73,7 +73,7 @@ class PageBuffers {
   std::vector<std::vector<Item>> items_;
   std::vector<Block> blocks_;
   size_t at_ = 0;    // the block that is being filled
-  size_t used_ = 0;  // of it
+  size_t used_ = 0;  // bytes used in that block
 };
 
 }  // namespace strata::btree

@@ -11,22 +11,23 @@
 namespace strata::btree {
 
 // Two bits for each page, in memory: it was found sound since the file was
-// opened (or written by this process), and it has no checksum. They speak of a
-// page that a state still uses, and are found under the first page of several.
+// opened (or written by this process), and it has no checksum. The bits are
+// valid only while a state uses the page. A page with overflow is noted under
+// its first id.
 //
-// Thread-safe without a lock: a note that two threads make at once is the same,
-// and one that is lost is made again at the page's next use.
+// Thread-safe without a lock: racing threads write the same note, and a lost
+// note is made again at the page's next use.
 class PageNotes {
  public:
   explicit PageNotes(uint64_t pages)
       : sound_(Words(pages)), bare_(Words(pages)) {}
-  // What `before` has noted, with room for `pages`.
+  // Copies the notes of `before`, with room for `pages`.
   PageNotes(uint64_t pages, const PageNotes& before) : PageNotes(pages) {
     Copy(before.sound_, &sound_);
     Copy(before.bare_, &bare_);
   }
 
-  // Room for so many pages, at least.
+  // The capacity in pages; at least what the constructor was given.
   uint64_t pages() const { return sound_.size() * kBits; }
 
   bool sound(PageId id) const { return Has(sound_, id); }
