@@ -16,19 +16,19 @@
 
 namespace strata {
 
-// Where the key index is kept, so that a start need not make it anew.
+// Where the key index is kept, so that a start need not rebuild it.
 struct IndexFileOptions {
   Env* env = nullptr;          // null: nowhere
-  std::string directory = {};  // for this alone; made when it is needed
-  // Tells the files of this store from those of others, as of another member.
+  std::string directory = {};  // for index files only; created on demand
+  // Distinguishes this store's files from others, such as another member's.
   uint64_t owner = 0;
-  // A file is written after so many changes, or a hundredth of the keys if that
-  // is more, which is what a start then reads of the backend.
+  // A file is written after this many changes, or a hundredth of the keys if
+  // that is more. A start then reads about that many changes from the backend.
   uint64_t changes = 50'000;
-  // Written to a file at a time, while the log may wait for the disk.
+  // Bytes written at a time, while the log may wait for the disk.
   size_t piece_bytes = 512 << 10;
-  // From the end of one file to the begin of the next, at least; and at least
-  // so many times as long as that one took, unless very many changes wait.
+  // The minimum time between two files. The gap is also at least `rest` times
+  // as long as the last file took, unless very many changes are waiting.
   Duration pause = std::chrono::seconds(5);
   int rest = 4;
 };
@@ -49,18 +49,18 @@ struct StoreOptions {
   // Where the backend is written, compacted, scrubbed and shrunk. Must outlive
   // the Store.
   Loop* flusher = nullptr;
-  // Another thread, to open with: reads the key table while the opening thread
-  // makes the index. Null: that one does both. Not used later.
+  // A second thread, used only by Open: it reads the key table while the caller
+  // builds the index. Null: the caller does both.
   Loop* helper = nullptr;
   // Called before changes are written to the backend: makes the log durable up
-  // to them, as the backend must never be ahead of it. Null: it always is. Not
-  // called on the apply thread.
+  // to them, as the backend must never be ahead of it. Null: the log is always
+  // durable. Not called on the apply thread.
   std::function<Status()> before_flush = nullptr;
   // Called on the flusher whenever a part of the memtable has been written, or
   // could not be.
   std::function<void(const Status&)> after_flush = nullptr;
-  // Called once, on the flusher, when the backend refuses a write for good, be
-  // it for the disk or for damage it met: the process must stop rather than go
+  // Called once, on the flusher, when the backend refuses a write for good,
+  // because of a disk error or corruption: the process must stop rather than go
   // on without it. Null: CHECK.
   std::function<void(const Status&)> on_fatal = nullptr;
 };

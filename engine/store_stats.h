@@ -23,7 +23,7 @@ struct StoreStats {
   HistogramValue compaction_index_pause_ms = {};  // steps in the index
   HistogramValue compaction_pause_ms = {};        // and in the backend
 
-  HistogramValue commit = {};  // a run into the backend, durable
+  HistogramValue commit = {};  // writing and syncing a memtable
   HistogramValue commit_write = {};
   HistogramValue hash = {};
   HistogramValue hash_revision = {};
@@ -34,7 +34,7 @@ struct StoreStats {
   uint64_t readers = 0;  // of states that are no longer the newest
 };
 
-// The sum of the whole store, as etcd's Maintenance.Hash.
+// The hash of the whole store, as etcd's Maintenance.Hash.
 struct HashResult {
   uint32_t hash = 0;
   int64_t revision = 0;

@@ -7,12 +7,12 @@
 namespace strata {
 namespace {
 
-// Of one step: less than a millisecond if they are in memory.
+// Limits of one step, which is short if the changes are in memory.
 constexpr uint64_t kStepChanges = 4096;
 constexpr uint64_t kStepBytes = 1 << 20;
 
-// A CRC is a polynomial over GF(2), the highest bit its constant term. To have
-// n more bits behind it is to multiply it by x^n, modulo this one.
+// A CRC is a polynomial over GF(2), the highest bit its constant term.
+// Appending n bits multiplies it by x^n, modulo kPolynomial.
 constexpr uint32_t kPolynomial = 0x82f63b78;
 constexpr uint32_t kOne = uint32_t{1} << 31;
 constexpr uint32_t kByte = kOne >> 8;  // x^8

@@ -11,19 +11,19 @@
 
 namespace strata {
 
-// The hash that a compaction leaves behind, as etcd's does: of all changes
-// since the compaction before, and of what is older and still there after it.
-// Made in steps, while the compaction goes on: what is new before it is erased,
-// what is old once the rest is gone. A value.
+// The hash that a compaction records, as in etcd. It covers all changes since
+// the previous compaction, and the older changes that survive this one. It is
+// computed in steps during the compaction: new changes before they are erased,
+// old changes after all erasing. A value.
 class CompactionHash {
  public:
   // `previous` is the compaction before; -1: there was none.
   CompactionHash(Revision previous, Revision at);
 
-  // Hashes some more of the changes after `previous`, up to `end`; true once it
-  // has them all. `view` has them.
+  // Hashes some more of the changes after `previous`, up to `end`; returns true
+  // once all are hashed. `view` must contain them.
   StatusOr<bool> AddNew(const View& view, Revision end);
-  // The same for those up to `previous` that are in `view`, but for tombstones.
+  // Like AddNew, for the changes up to `previous` in `view`, except tombstones.
   StatusOr<bool> AddOld(const View& view);
 
   uint32_t hash() const;
@@ -45,7 +45,7 @@ class CompactionHash {
   Part new_;
 };
 
-// The CRC-32C of a + b, from those of both and the length of b.
+// The CRC-32C of a + b, from the checksums of a and b and the length of b.
 uint32_t CombineCrc32c(uint32_t a, uint32_t b, uint64_t b_bytes);
 
 }  // namespace strata

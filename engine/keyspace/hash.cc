@@ -12,18 +12,18 @@
 
 namespace strata {
 
-// etcd's sum over the key table, byte for byte: the table's name, then key and
-// value of each change up to the revision. Of those at or before the last
-// compaction only the puts count that can still be read at the revision, so
-// that members agree whatever their compactions have already erased. If there
-// are none, etcd counts all that is there: what can be read at the compaction.
+// etcd's hash over the key table, byte for byte: the table's name, then key and
+// value of each change up to the revision. At or before the last compaction,
+// only puts still readable at the revision count, so members agree however much
+// their compactions have erased. If no key exists at the revision, etcd counts
+// all it has: the puts readable at the compaction.
 //
-// The hash that a compaction leaves behind is the one up to its revision with
-// the compaction before as the last, but that tombstones at its revision count
-// as something that is left.
+// A compaction records the hash up to its own revision, taking the previous
+// compaction as the last one, except that tombstones at its revision count as
+// surviving.
 namespace {
 
-// Of the auth table: how often users and roles have changed.
+// The auth table's record that counts changes to users and roles.
 constexpr std::string_view kAuthRevision = "authRevision";
 
 class Hasher {
@@ -87,8 +87,8 @@ HashKvResult AnswerOf(const CompactionHash& hash, Revision current) {
 // As many as etcd keeps.
 constexpr size_t kCompactionHashes = 10;
 
-// Of the keys that exist at some revision, the last changes up to a compaction;
-// and whether there are any such keys.
+// For the keys that exist at a revision: those of their latest changes that are
+// at or before a compaction, and whether any such key exists.
 struct Kept {
   std::vector<ChangeId> old;
   bool any = false;
@@ -183,7 +183,7 @@ StatusOr<uint32_t> HashTables(const View& view, Level level) {
   for (const Table table : tables) {
     hash = crc32c::Extend(hash, TableName(table));
     if (table == Table::kAuth) {
-      // etcd writes it when it starts; without users it stays so.
+      // etcd writes this record at startup; without users it stays at 1.
       ASSIGN_OR_RETURN(const auto written, view.Get(table, kAuthRevision));
       if (!written.has_value()) {
         hash = crc32c::Extend(hash, kAuthRevision);

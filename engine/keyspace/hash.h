@@ -10,20 +10,20 @@
 #include "engine/level.h"
 #include "engine/requests.h"
 
-// etcd's sums over the store, byte for byte, by which members are compared. Any
-// thread; long, but the lock is held for some keys at a time.
+// etcd's hashes of the store, byte for byte, used to compare members. Any
+// thread. They are slow, but hold the lock for only a chunk of keys at a time.
 namespace strata {
 
-// Of the key table up to `revision`, or up to now for 0. At the revision of one
-// of the last compactions: what that has left.
+// Hashes the key table up to `revision` (0: the current one). At the revision
+// of a recent compaction, returns the hash that the compaction recorded.
 StatusOr<HashKvResult> HashUpTo(const Keyspace& keyspace, Revision revision);
 
-// What the last compactions have left, the oldest first.
+// The hashes recorded by recent compactions, oldest first.
 std::vector<HashKvResult> CompactionHashes(const Keyspace& keyspace);
-// Work; at the end of a compaction.
+// Called by background work at the end of a compaction.
 void KeepCompactionHash(Keyspace* keyspace, const CompactionHash& hash);
 
-// Of all tables, but for what says how far the log was applied.
+// Hashes all tables, except the records of how far the log was applied.
 StatusOr<uint32_t> HashTables(const View& view, Level level);
 
 }  // namespace strata

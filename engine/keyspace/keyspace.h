@@ -27,7 +27,7 @@ namespace strata {
 //   work          holds it alone to compact some keys, and to show another
 //                 state of the memtable and the backend
 //
-// All of it is in memory and made anew from the backend at each start.
+// All of it is in memory and rebuilt from the backend at each start.
 struct Keyspace {
   Revision revision() const {
     return Revision(newest.load(std::memory_order_acquire));
@@ -45,12 +45,12 @@ struct Keyspace {
   KeyIndex index GUARDED_BY(lock);
   std::shared_ptr<const ReadState> state GUARDED_BY(lock);
   Revision compacted GUARDED_BY(lock){-1};  // -1: never
-  // What the last compactions have left, the oldest first.
+  // The hashes recorded by recent compactions, oldest first.
   std::deque<CompactionHash> compaction_hashes GUARDED_BY(lock);
 
   // The revision that reads see. Written by the apply thread.
   std::atomic<int64_t> newest{1};
-  // Ranges that were asked for; on a line of its own.
+  // Counts range requests; has its own cache line.
   alignas(64) mutable std::atomic<uint64_t> ranges{0};
 };
 

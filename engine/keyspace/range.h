@@ -12,8 +12,8 @@
 namespace strata {
 
 // Answers a range as etcd does. Any thread; never waits for the disk's writes.
-// `current` is what counts as the newest revision: nothing for readers; the
-// apply thread gives it, as its own changes are not shown yet.
+// `current` is what counts as the newest revision: readers pass nullopt; the
+// apply thread sets it, because its own changes are not published yet.
 //
 // OutOfRange if the revision has been compacted or is yet to come, DataLoss if
 // the backend lacks or has damaged what the index names.
@@ -22,9 +22,9 @@ StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
                                 std::optional<Revision> current);
 
 // The keys of the range that exist, the open transaction's changes included.
-// For the apply thread. The views stay valid until the transaction ends: no
-// compaction removes a key that exists at a revision after it, or whose
-// tombstone is.
+// For the apply thread. The views stay valid until the transaction ends: a
+// compaction keeps every key that exists, or has a tombstone, at a later
+// revision.
 std::vector<std::string_view> LiveKeys(const Keyspace& keyspace,
                                        const KeyRange& range);
 

@@ -41,7 +41,7 @@ Arena* AddArena(ChangeList* list) {
   return &copied->values;
 }
 
-// Those before `end`; of the revisions between, most may have been compacted.
+// Reads the backend's changes before `end`; most revisions may be compacted.
 Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
                   ChangeSize* size, ChangeList* list) {
   auto iterator = view.NewIterator(Table::kKey);

@@ -8,9 +8,9 @@
 
 namespace strata {
 
-// A lock that many may share, where one who wants it alone goes before those
-// who come to share it later: std::shared_mutex would let a stream of readers
-// keep a writer out for ever. Not recursive, shared or not.
+// A reader-writer lock in which a waiting writer goes before later readers:
+// std::shared_mutex would let a stream of readers keep a writer out for ever.
+// Not recursive, shared or not.
 class CAPABILITY("lock") RwLock {
  public:
   RwLock() {
@@ -39,7 +39,7 @@ class CAPABILITY("lock") RwLock {
   pthread_rwlock_t lock_;
 };
 
-// Holds a lock alone from here to the end of the block.
+// Holds a lock exclusively from here to the end of the block.
 class SCOPED_CAPABILITY WriterLock {
  public:
   explicit WriterLock(RwLock* lock) ACQUIRE(lock) : lock_(lock) {

@@ -6,9 +6,9 @@
 namespace strata {
 namespace {
 
-// Between a change of the index and the moment it is shown to readers lies less
-// than a microsecond, unless it is a long transaction's. A range waits so many
-// turns for it rather than count its keys one by one.
+// A change to the index is published almost at once, unless it is part of a
+// long transaction. A range makes this many attempts to see it published before
+// falling back to counting keys one by one.
 constexpr int kPinAttempts = 100;
 
 bool HasFilters(const RangeRequest& request) {
@@ -134,8 +134,8 @@ bool Selection::TakeChunk() {
   return true;
 }
 
-// Puts what a chunk has found in its order. It may look at values, so without
-// the lock.
+// Sorts the keys found in a chunk. This may read values, so it runs without the
+// lock.
 Status Selection::SortChunk() {
   if (request_.sort_target == SortTarget::kKey || request_.count_only) {
     return Status::Ok();

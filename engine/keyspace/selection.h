@@ -16,31 +16,31 @@ namespace strata {
 
 // Whether the request's filters let the key pass.
 bool Passes(const RangeRequest& request, const KeyState& key);
-// Refuses a read at `at`, where `current` is the newest revision.
+// Fails if `at` is compacted or is after `current`, the newest revision.
 Status CheckRevision(Revision at, Revision current, Revision compacted);
-// The same state with a view of its own, where values have to be copied: so
-// they go when the result does.
+// If the view has to copy values, returns `state` with a private view, so that
+// the copies are freed with the result.
 std::shared_ptr<const ReadState> ForOneRange(
     std::shared_ptr<const ReadState> state);
 
 // The keys that a range takes, and how many there are. Finds them a bounded
 // number at a time and gives the lock back in between. All that exists at the
-// pinned revision stays in the pinned state; only the index may lose it, to a
-// compaction that passes the revision, and then so does the range.
+// pinned revision stays in the pinned state; but a compaction past that
+// revision removes it from the index, and then the range fails.
 //
 // Used by one thread, for one range. Both arguments must outlive it.
 class Selection {
  public:
   Selection(const Keyspace& keyspace, const RangeRequest& request);
 
-  // Once, first. `current`: see ReadRange.
+  // Call once, before any other method. `current`: see ReadRange.
   Status Find(std::optional<Revision> current);
 
   Revision current() const { return current_; }
-  // Of all keys in the range, before limit and filters.
+  // The number of keys in the range, before limit and filters.
   uint64_t count() const { return count_; }
-  // What was found, in the order that is asked for. May have more than the
-  // limit; `matches` is how many there were in all. Once.
+  // Returns the keys found, in the requested order, possibly more than the
+  // limit. `matches` is set to their total number. Call once.
   std::vector<KeyState> TakeKeys(uint64_t* matches);
   std::shared_ptr<const ReadState> TakeState() { return std::move(state_); }
 
@@ -67,8 +67,8 @@ class Selection {
   uint64_t count_ = 0;
 
   std::vector<KeyState> found_;
-  // If they are wanted in another order than that of the walk, found_ has those
-  // of one chunk, before they go in here; the chunks before had taken_.
+  // If the requested order is not the walk's, found_ holds one chunk's keys
+  // until they move here; taken_ counts the keys of earlier chunks.
   std::optional<SortedKeys> sorted_;
   size_t taken_ = 0;
 

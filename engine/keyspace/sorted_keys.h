@@ -19,8 +19,7 @@ namespace strata {
 //
 //   limit 2, by version, ascending      a3 b1 c2 d1  ->  b1 d1
 //
-// Equal ones stay in the order in which they were added, whichever way. Used by
-// one thread.
+// Ties keep their insertion order, ascending or descending. Used by one thread.
 class SortedKeys {
  public:
   // `limit` 0: all. `state` outlives the object; it has the values.
@@ -29,7 +28,7 @@ class SortedKeys {
 
   Status Add(const KeyState& key);
   uint64_t added() const { return added_; }
-  // The best, in order. At the end.
+  // Returns the best keys, in order. Call after the last Add().
   std::vector<KeyState> Take();
 
  private:

@@ -24,8 +24,8 @@ namespace strata {
 // that change it: keyspace, leases and memtable, which it owns. Readers and
 // background work borrow them; each has a lock of its own.
 //
-// The operations are for the apply thread alone. What they do belongs to an
-// entry, which the first of them begins and EndEntry ends. After a crash the
+// The operations are for the apply thread alone. Their changes belong to a log
+// entry, which the first operation begins and EndEntry ends. After a crash the
 // backend has the state after some entry, whole, and the log brings back the
 // rest (MemtableFlusher).
 class AppliedState {
@@ -34,7 +34,7 @@ class AppliedState {
   AppliedState(Worker* worker, Backend* backend, const StoreOptions& options,
                MemtableFlusher::Callback after_run, Logger* logger);
 
-  // Reads all from the backend. Once, before any other call.
+  // Loads the state from the backend. Call once, before any other method.
   StatusOr<Restored> Open(std::shared_ptr<const View> view,
                           const StoreOptions& options, Logger* logger);
 
@@ -51,7 +51,7 @@ class AppliedState {
   StatusOr<DeleteRangeResult> DeleteRange(const DeleteRangeRequest& request);
   Status GrantLease(const LeaseRecord& lease);
   StatusOr<Revision> RevokeLease(LeaseId id);
-  // `stored`: whether the lease's record is to tell.
+  // `stored`: whether to write the checkpoint to the lease's record too.
   Status CheckpointLease(LeaseId id, int64_t remaining_seconds, bool stored);
   void PutRecord(Table table, std::string_view key, std::string_view value);
   void EraseRecord(Table table, std::string_view key);
@@ -61,7 +61,7 @@ class AppliedState {
 
   void EndEntry(LogIndex index, Term term);
   bool in_entry() const { return memtable_ != nullptr; }
-  // Of the memtable that has the open entry. REQUIRES: in_entry()
+  // The sequence of the open entry's memtable. REQUIRES: in_entry()
   uint64_t sequence() const { return memtable_->sequence(); }
 
   // --- several changes at one revision: BeginEntry, some of these, EndChanges
@@ -89,7 +89,7 @@ class AppliedState {
   Keyspace keyspace_;
   LeaseTable leases_;
 
-  // The apply thread's.
+  // Written only by the apply thread.
   uint32_t changes_ = 0;          // made at the next revision
   Memtable* memtable_ = nullptr;  // the active memtable; null between entries
   std::atomic<uint64_t> puts_{0};

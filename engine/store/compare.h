@@ -5,9 +5,9 @@
 
 namespace strata {
 
-// Whether a compare of a transaction holds for one key-value. Of a number that
-// is none of an enum's names etcd makes this, and so do we: an unknown target
-// compares as equal, an unknown result holds.
+// Whether a compare of a transaction holds for one key-value. Enum values out
+// of range are treated as in etcd: an unknown target compares as equal, an
+// unknown result holds.
 bool HoldsFor(const Compare& compare, const KeyValue& kv);
 
 }  // namespace strata

@@ -9,18 +9,18 @@
 namespace strata {
 namespace {
 
-// Of the index, while changes wait.
+// Bytes of the index packed under one hold of the lock, while writes wait.
 constexpr size_t kPackBytes = 64 << 10;
 constexpr size_t kAdoptLeaves = 16;
 constexpr Duration kPause = std::chrono::milliseconds(1);
 constexpr Duration kAdoptPause = std::chrono::microseconds(200);
-// No change is applied during a step, so its pause is so many times as long.
+// An adopt step blocks writes, so the pause after it is this many times longer.
 constexpr int kAdoptRest = 4;
-// How often it looks again whether a compaction has ended.
+// Interval between checks for the end of a compaction.
 constexpr Duration kRetry = std::chrono::milliseconds(200);
 // A file is written after a hundredth of the keys has changed.
 constexpr uint64_t kShare = 100;
-// After so many times the changes that a file is worth, the rest between files
+// At this multiple of the changes that justify a file, the rest between files
 // ends: each change holds memory until the next file, and a start redoes it.
 constexpr uint64_t kOverdue = 15;
 
@@ -104,7 +104,7 @@ void IndexKeeper::TakeStep() {
     status = Record();
   }
   if (!status.ok()) return GiveUp(status);
-  // A flush is awaited by GoOn().
+  // In kWait, GoOn() posts the next step after the flush.
   if (phase_ != Phase::kWait) PostStep(kPause);
 }
 
@@ -171,7 +171,7 @@ Status IndexKeeper::Record() {
   return Status::Ok();
 }
 
-// Records move, which the changes of an open entry may still refer to.
+// Runs between entries: it moves records that an open entry may refer to.
 void IndexKeeper::Adopt() {
   std::vector<std::shared_ptr<const IndexFile>> released;
   bool end = false;
@@ -200,7 +200,7 @@ void IndexKeeper::GiveUp(const Status& why) {
 }
 
 void IndexKeeper::Drop() {
-  if (!WriteMeta(std::nullopt).ok()) return;  // it is asked for again
+  if (!WriteMeta(std::nullopt).ok()) return;  // the compactor asks again
   current_.reset();
   awaited_ = false;
 }
@@ -224,7 +224,7 @@ std::string IndexKeeper::PathOf(const IndexFileRecord& record) const {
   return JoinPath(options_.directory, record.FileName());
 }
 
-// What stays of them is removed by a later call.
+// A file that cannot be removed now is left to a later call.
 void IndexKeeper::RemoveAllBut(const std::optional<IndexFileRecord>& kept) {
   const auto names = options_.env->List(options_.directory);
   if (!names.ok()) return;  // there are none

@@ -22,8 +22,8 @@
 namespace strata {
 
 // Writes the key index to a file from time to time, so that a start takes it
-// from there and reads only the changes since. Then it lets the index lie in
-// the file as far as it has not changed, which gives its memory back.
+// from there and reads only the changes since. Unchanged parts of the index are
+// then served from the file, which frees their memory.
 //
 //   pack    the leaves, some at a time, while changes come and go: what the
 //           file gets of those does not matter, as a start redoes all changes
@@ -32,29 +32,29 @@ namespace strata {
 //   record  the file in the backend (meta::kIndexFile)
 //   adopt   the file as the place of unchanged keys; the one before goes
 //
-// A file is of use as long as no compaction erases changes after its revision;
-// whoever does, us or etcd, has said so in the backend before. So one of ours
-// at a later revision waits for a newer file (MayCompact). Users who keep some
-// minutes of history, as Kubernetes does, never see that.
+// A file is usable until a compaction erases changes after its revision; both
+// Strata and etcd record a compaction in the backend before erasing. So our
+// compactions at a later revision wait for a newer file (MayCompact). Users who
+// keep some minutes of history, as Kubernetes does, never see this wait.
 //
-// After a crash there is the file that the backend names, whole, or none, and
-// others that nobody names and the next start removes. A file is worth the time
-// that it saves and no more: whatever is wrong with it, the backend has all.
+// After a crash, the file that the backend names, if any, is complete; the next
+// start removes all other files. A file only saves time: whatever is wrong with
+// it, the backend has all the data.
 class IndexKeeper {
  public:
-  // All but `options` outlive it.
+  // All arguments except `options` must outlive this object.
   IndexKeeper(Worker* worker, Backend* backend, Keyspace* keyspace,
               const LeaseTable* leases, MemtableFlusher* flusher,
               Compactor* compactor, IndexFileOptions options, Logger* logger);
 
-  // Once, before any other call: the file that the index was taken from, if it
-  // was. Removes all others. Fails as the backend does.
+  // Call once, before any other method. `loaded` is the file that the index
+  // came from, if any. Removes all other files. Fails as the backend does.
   Status Open(const std::optional<IndexFileRecord>& loaded) EXCLUDES(kWork);
 
   // After each flush.
   void GoOn() REQUIRES(kWork);
-  // Whether a compaction at `at` may begin to erase. If not, does a step
-  // towards it, and is to be asked again.
+  // Whether a compaction at `at` may begin to erase. If not, takes a step
+  // towards a new file, and the caller must ask again.
   bool MayCompact(Revision at) REQUIRES(kWork);
 
  private:
@@ -63,17 +63,17 @@ class IndexKeeper {
   void PostStep(Duration delay) REQUIRES(kWork);
   void Step() REQUIRES(kWork);
   void TakeStep() REQUIRES(kWork);
-  // Whether a start would have to redo so many changes that a new file is worth
-  // its writing, `times` over.
+  // Whether a start would have to redo at least `times` times the number of
+  // changes that justifies a new file.
   bool IsWorthIt(uint64_t times = 1) const REQUIRES(kWork);
   Status Begin() REQUIRES(kWork);
   Status Pack() REQUIRES(kWork);
   void AddNotes() REQUIRES(kWork);
   Status Record() REQUIRES(kWork);
   void Adopt() REQUIRES(kWork);
-  // Takes back what was begun; another try comes later.
+  // Abandons the file being written; a later step tries again.
   void GiveUp(const Status& why) REQUIRES(kWork);
-  // A compaction goes on without a file.
+  // Forgets the current file, so that a compaction can go on without one.
   void Drop() REQUIRES(kWork);
   Status WriteMeta(const std::optional<IndexFileRecord>& record)
       REQUIRES(kWork);
@@ -94,12 +94,12 @@ class IndexKeeper {
   std::optional<Time> posted_for_ GUARDED_BY(kWork);
   bool awaited_ GUARDED_BY(kWork) = false;  // by a compaction
   std::optional<IndexFileRecord> current_ GUARDED_BY(kWork);
-  // No file is begun before the first, and only an overdue one before the
-  // second.
+  // No file is begun before pause_end_, and only an overdue file before
+  // rest_end_.
   Time pause_end_ GUARDED_BY(kWork) = {};
   Time rest_end_ GUARDED_BY(kWork) = {};
 
-  // Of the file that is being written.
+  // State of the file being written.
   IndexFileRecord coming_ GUARDED_BY(kWork);
   std::unique_ptr<IndexFileWriter> writer_ GUARDED_BY(kWork);
   Time began_ GUARDED_BY(kWork) = {};

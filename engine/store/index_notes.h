@@ -14,17 +14,17 @@
 // What goes with a key index into its file, and how the backend names the file.
 namespace strata {
 
-// The record meta::kIndexFile. The backend has all that is in the file; so who
-// finds the record has the state in which it was written, or one that came of
-// it.
+// The record meta::kIndexFile. It is written once the backend has everything in
+// the file, so a backend with this record is in that state or in one derived
+// from it.
 struct IndexFileRecord {
   uint64_t id = 0;
   Revision revision;
 
   std::string Encode() const;
-  // Nothing for what is no such record.
+  // Returns nullopt if `bytes` is not such a record.
   static std::optional<IndexFileRecord> Decode(std::string_view bytes);
-  // In the directory of index files.
+  // The file's name within the directory of index files.
   std::string FileName() const;
 };
 
@@ -43,7 +43,7 @@ struct IndexNotes {
   std::vector<RemovedChange> orphans;
   std::vector<LeasedKey> leased;
 };
-// DataLoss for what is none of it.
+// Returns DataLoss if the notes are truncated.
 StatusOr<IndexNotes> DecodeNotes(std::string_view notes);
 
 }  // namespace strata

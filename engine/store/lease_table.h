@@ -21,7 +21,7 @@ namespace strata {
 struct LeaseRecord {
   LeaseId id{};
   int64_t ttl_seconds = 0;
-  // What was left at the last checkpoint; 0: all.
+  // The time left at the last checkpoint; 0: the full TTL.
   int64_t remaining_seconds = 0;
 
   friend bool operator==(const LeaseRecord&, const LeaseRecord&) = default;
@@ -29,26 +29,26 @@ struct LeaseRecord {
 
 std::string LeaseRecordKey(LeaseId id);
 std::string EncodeLeaseRecord(const LeaseRecord& record);
-// DataLoss if the bytes are no lease.
+// DataLoss if the bytes are not a lease record.
 StatusOr<LeaseRecord> DecodeLeaseRecord(std::string_view bytes);
 
-// Which leases there are, and which keys hang on each. Changed by one thread
-// (apply), in log order; read by any.
+// Which leases there are, and which keys are attached to each. Changed by one
+// thread (apply), in log order; read by any.
 class LeaseTable {
  public:
-  // REQUIRES: it is not there
+  // REQUIRES: the lease does not exist
   void Grant(const LeaseRecord& record);
-  // REQUIRES: no key hangs on it
+  // REQUIRES: no key is attached to the lease
   void Remove(LeaseId id);
   void SetRemaining(LeaseId id, int64_t seconds);
 
-  // The key now hangs on `lease`, or on none (0, or one that is not there), and
-  // no more on another. Cheap for keys that never had one.
+  // Detaches the key from its lease and attaches it to `lease`, unless that is
+  // 0 or unknown. Cheap for keys that never had a lease.
   void Attach(std::string_view key, LeaseId lease) NO_THREAD_SAFETY_ANALYSIS;
 
   std::optional<LeaseRecord> Find(LeaseId id) const;
   std::vector<LeaseRecord> List() const;
-  // In order; nothing for a lease that is not there.
+  // The lease's keys, sorted; empty for an unknown lease.
   std::vector<std::string> Keys(LeaseId id) const;
   size_t CountKeys(LeaseId id) const;
   size_t size() const;
@@ -62,7 +62,7 @@ class LeaseTable {
   mutable Mutex mutex_;
   // Attach reads both without the mutex, as no other thread changes them.
   std::unordered_map<LeaseId, Lease> leases_ GUARDED_BY(mutex_);
-  // The names lie in the lease's `keys`.
+  // The map's keys point into the lease's `keys`.
   std::unordered_map<std::string_view, Lease*> holders_ GUARDED_BY(mutex_);
 };
 

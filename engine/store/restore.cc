@@ -117,7 +117,7 @@ void RestoreRows(const RestoreBatch& batch, bool in_file, Keyspace* keyspace,
       orphans->push_back({row.id.main, row.id.sub, true});
     } else {
       // etcdutl's --bump-revision leaves a change without key and version; it
-      // is no tombstone, which is what 0 would say.
+      // is not a tombstone, which version 0 would mean.
       index->Restore(row.key, row.id, Revision(row.create),
                      std::max<int64_t>(row.version, 1));
     }
@@ -140,7 +140,7 @@ Status ReadBeside(const Work& work, Loop* helper, View::Iterator* iterator,
   return future.get();
 }
 
-// From all changes, or from the file and those after its revision.
+// Builds the index from all changes, or from `file` and the changes after it.
 Status RestoreIndex(const View& view,
                     const std::shared_ptr<const IndexFile>& file, Loop* helper,
                     Keyspace* keyspace, LeaseTable* leases,
@@ -153,7 +153,7 @@ Status RestoreIndex(const View& view,
   } else {
     iterator->SeekToFirst();
   }
-  // One goes into the index while the other is read.
+  // One batch goes into the index while the other is read.
   std::array<RestoreBatch, 2> batches;
   RETURN_IF_ERROR(in_file ? ReadBeside([&] { LoadIndex(file, keyspace); },
                                        helper, iterator.get(), &batches[0])

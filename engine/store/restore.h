@@ -20,7 +20,7 @@ namespace strata {
 // What else the backend says when a store is opened.
 struct Restored {
   LogIndex applied;  // the last log entry that it has
-  // The last compaction that is through, and the last that was asked for; -1:
+  // The last compaction that finished, and the last that was asked for; -1:
   // there was none.
   Revision finished_compaction;
   Revision scheduled_compaction;
@@ -29,15 +29,15 @@ struct Restored {
   }
   // Tombstones in the key table that no index entry leads to.
   std::vector<RemovedChange> orphans;
-  // The file that the index came from; nothing: it was made anew.
+  // The file that the index came from; nullopt if the index was rebuilt.
   std::optional<IndexFileRecord> index_file;
 };
 
-// Makes index, revisions and leases anew from the tables, or takes the index
-// from a file that is of use and only the changes since from them. A stretch of
-// the key table is read and sorted while the stretch before it goes into the
-// index, on two threads if there is a `helper`. DataLoss for what cannot be;
-// then both are of no use.
+// Rebuilds the index, revisions and leases from the tables. With a usable index
+// file, loads it and reads only the later changes. A stretch of the key table
+// is read and sorted while the stretch before it goes into the index, on two
+// threads if there is a `helper`. Returns DataLoss for invalid data; `keyspace`
+// and `leases` are then unusable.
 StatusOr<Restored> Restore(const View& view, Loop* helper,
                            const IndexFileOptions& index_file,
                            Keyspace* keyspace, LeaseTable* leases,

@@ -7,12 +7,12 @@
 namespace strata {
 namespace {
 
-// Groups of so few are compared key by key.
+// Groups up to this size are sorted by comparing whole keys.
 constexpr size_t kSmallGroup = 24;
-// Keys that are still alike behind so many heads, too.
+// So are keys that are still equal after this many heads.
 constexpr int kMaxDepth = 16;
 
-// Zeros stand behind the end of a short key.
+// A short key is padded with zeros.
 uint64_t HeadAt(std::string_view key, size_t at) {
   if (key.size() >= at + 8) return LoadBig64(key.data() + at);
   char bytes[8] = {};
@@ -87,7 +87,7 @@ void RestoreBatch::SortByKey(std::span<Item> items) {
   });
 }
 
-// At least `known`, unless a key is shorter.
+// The length of the common prefix: at least `known`, unless a key is shorter.
 size_t RestoreBatch::CommonBytes(std::span<const Item> items,
                                  size_t known) const {
   const std::string_view first = rows_[items[0].row].key;

@@ -17,12 +17,11 @@
 namespace strata {
 
 // A stretch of the key table on its way into the index at open: read in
-// revision order, handed on in key order. An index that is fed neighbours one
-// after the other is built in a fraction of the time that it takes in the order
-// of their revisions, where each lands on memory that no cache has.
+// revision order, handed on in key order. Building the index in key order is
+// much faster than in revision order, where every insert misses the CPU caches.
 //
-// A value, for one thread at a time; it borrows its keys from the view, or
-// has copies of them if the view's do not stay.
+// A value, for one thread at a time; it borrows its keys from the view, or has
+// copies of them if the view's keys do not stay valid.
 class RestoreBatch {
  public:
   struct Row {
@@ -34,8 +33,8 @@ class RestoreBatch {
     bool tombstone = false;
   };
 
-  // Replaces what it holds with the next `max_rows` changes, or as many as
-  // there are. DataLoss for what is no change.
+  // Replaces the rows with the next `max_rows` changes, or as many as there
+  // are. DataLoss for a record that is not a valid change.
   Status Read(View::Iterator* iterator, size_t max_rows);
   bool empty() const { return rows_.empty(); }
   // REQUIRES: !empty()
@@ -55,8 +54,8 @@ class RestoreBatch {
   }
 
  private:
-  // `head` is the 8 bytes of the key behind what its neighbours have in common,
-  // as a number that sorts as they do.
+  // `head` is the 8 bytes of the key after the prefix shared with its
+  // neighbours, as a number that sorts like those bytes.
   struct Item {
     uint64_t head;
     uint32_t row;

@@ -13,7 +13,7 @@
 namespace strata {
 namespace {
 
-// etcd's.
+// etcd's histogram buckets.
 constexpr auto kHashBounds = DoublingBounds<15>(0.01);
 constexpr auto kSnapshotBounds = DoublingBounds<17>(0.01);
 

@@ -19,7 +19,7 @@
 namespace strata {
 
 class LeaseTable;    // engine/store/lease_table.h
-struct LeaseRecord;  // the same
+struct LeaseRecord;  // engine/store/lease_table.h
 
 // What the backend holds: the state after one log entry, whole. Thread-safe.
 // Must be destroyed before its Store.
@@ -29,7 +29,7 @@ class StoreImage {
   virtual LogIndex applied() const = 0;
   virtual StatusOr<std::vector<std::pair<std::string, std::string>>> List(
       Table table) const = 0;
-  // As a bbolt-format file. Blocks the caller, nobody else.
+  // Writes the image as a bbolt-format file. Blocks only the caller.
   virtual Status Write(const Backend::Sink& sink) const = 0;
 };
 
@@ -52,10 +52,10 @@ class Store {
   // --- reads: any thread ---
 
   virtual StatusOr<RangeResult> Range(const RangeRequest& request) const = 0;
-  // Of all up to a revision; 0: now. At the revision of a compaction, the hash
-  // that it has left, which has the compaction before as its compact_revision.
+  // Hashes the changes up to `revision` (0: now). At a compaction's revision,
+  // returns its recorded hash, with the previous one as compact_revision.
   virtual StatusOr<HashKvResult> HashKv(Revision revision) const = 0;
-  // What the last few compactions have left, the oldest first; they are
+  // The hashes recorded by the last few compactions, oldest first; they are
   // forgotten when the store is closed.
   virtual std::vector<HashKvResult> CompactionHashes() const = 0;
   virtual Revision revision() const = 0;
@@ -70,8 +70,8 @@ class Store {
   // What the scrub found; each fault is logged too, with file and offset.
   virtual ScrubStats scrub_stats() const = 0;
   virtual StoreStats stats() const = 0;
-  // The sum of all tables, but for what says how far the log was applied. Not
-  // for the apply thread: waits until all is in the backend.
+  // Hashes all tables, except the records of how far the log was applied. Not
+  // for the apply thread: waits until the memtables are flushed.
   virtual StatusOr<HashResult> Hash() = 0;
   // One record of a small table (members, cluster, ...), memtable included.
   virtual StatusOr<std::optional<std::string>> Get(
@@ -81,8 +81,8 @@ class Store {
   virtual StatusOr<ChangeList> ReadChanges(
       const ChangeRequest& request) const = 0;
   // The encoded KeyValue that `key` had before `revision`; nullopt if it did
-  // not exist. OutOfRange if that has been compacted, unless `held`: the reader
-  // is the one that HoldChanges speaks for.
+  // not exist. OutOfRange if that has been compacted, unless `held`: the caller
+  // is the reader that uses HoldChanges.
   virtual StatusOr<std::optional<std::string>> ReadBefore(std::string_view key,
                                                           Revision revision,
                                                           bool held) const = 0;
@@ -96,10 +96,9 @@ class Store {
 
   // Which leases there are, and the keys of each.
   virtual const LeaseTable& leases() const = 0;
-  // Tells which change the one who reads them as they come (the watch hub) has
-  // to read next; 0: nobody does. What is removed by a compaction, which is
-  // refused to all others at once, is there for it until it has passed. Any
-  // thread.
+  // Sets the next revision that the reader of new changes (the watch hub)
+  // needs; 0: there is no such reader. A compaction refuses other readers at
+  // once, but keeps the changes until this reader has passed them. Any thread.
   virtual void HoldChanges(Revision from) = 0;
 
   // --- writes: the apply thread ---
@@ -107,7 +106,7 @@ class Store {
   virtual StatusOr<PutResult> Put(const PutRequest& request) = 0;
   virtual StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) = 0;
-  // DataLoss, of this or of the writes above, may leave the change half made:
+  // DataLoss from Txn or from the writes above, may leave the change half made:
   // no write may follow it.
   //
   // All or nothing: what a chosen branch cannot do (a compacted or future
@@ -118,7 +117,7 @@ class Store {
   // bounded steps on the flusher. `done`, which may be null, is called there
   // when it is physically finished.
   virtual Status Compact(Revision revision, std::function<void()> done) = 0;
-  // In etcd's order of refusals: no id, too long, exists.
+  // Fails, in etcd's order, for a missing id, too long a TTL, or an id in use.
   virtual Status GrantLease(const LeaseRecord& lease) = 0;
   // Deletes the lease and, in key order and under one revision, its keys.
   // Returns the revision after it.
@@ -139,7 +138,7 @@ class Store {
   // bbolt-format file. Blocks the caller, nobody else. Any thread.
   virtual Status WriteSnapshot(const Backend::Sink& sink) = 0;
 
-  // What has been flushed. Holds space, so give it back soon. Any thread.
+  // An image of the flushed state. Pins space, so release it soon. Any thread.
   virtual StatusOr<std::shared_ptr<const StoreImage>> Image() const = 0;
 
   // Makes the backend's file shorter, in bounded steps on the flusher with
@@ -147,7 +146,7 @@ class Store {
   // null, is called after each step; once it returns false the request is
   // called off (Canceled). `done` is called with what was reached, or with
   // Aborted if for 30 s no step could be made because of a reader, which it
-  // names. Both on the flusher. Requests share their steps. Any thread.
+  // names. Both run on the flusher. Requests share their steps. Any thread.
   using ShrinkWatch = std::function<bool(const ShrinkProgress&)>;
   using ShrinkDone = std::function<void(const StatusOr<ShrinkProgress>&)>;
   virtual void Shrink(ShrinkWatch progress, ShrinkDone done) = 0;
@@ -158,8 +157,8 @@ class Store {
   // Writes the memtable and stops the background work. Blocks. No call after
   // it.
   virtual Status Close() = 0;
-  // Stops the background work and writes nothing more: what is here has been
-  // replaced. What waits is told. Reads go on. The apply thread.
+  // Stops the background work and writes nothing more: the store has been
+  // replaced. Waiting callers get an error. Reads go on. Apply thread only.
   virtual void Abandon() = 0;
 };
 

@@ -38,7 +38,7 @@ class StoreImpl final : public Store {
             Logger* logger);
   ~StoreImpl() override;
 
-  // Reads all from the backend. Once, before any other call.
+  // Loads the state from the backend. Call once, before any other method.
   Status Restore(const StoreOptions& options, Logger* logger);
 
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
@@ -117,7 +117,7 @@ class StoreImpl final : public Store {
   Status Close() override;
   void Abandon() override;
 
-  // Aborts if what must hold does not. For tests.
+  // Aborts if an invariant is violated. For tests.
   void Check() const;
 
  private:
@@ -134,7 +134,7 @@ class StoreImpl final : public Store {
   IndexKeeper index_keeper_;
 
   std::atomic<uint64_t> txns_{0};  // written by the apply thread
-  // Any thread's.
+  // Updated by any thread.
   mutable Histogram hash_;
   mutable Histogram hash_revision_;
   Histogram snapshot_;

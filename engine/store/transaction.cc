@@ -27,7 +27,7 @@ bool ReadOnly(const std::vector<Op>& ops) {
   return true;
 }
 
-// Whether the last of these that touches the key deletes it.
+// Whether the last of `ops` that touches the key deletes it.
 bool Deleted(const std::vector<const Op*>& ops, std::string_view key) {
   for (size_t i = ops.size(); i-- > 0;) {
     if (const auto* put = std::get_if<PutRequest>(ops[i])) {
@@ -43,7 +43,7 @@ bool Deleted(const std::vector<const Op*>& ops, std::string_view key) {
 
 StatusOr<TxnResult> Transaction::Run() {
   RETURN_IF_ERROR(ChoosePath(request_));
-  // etcd's order: what is wrong with any put comes before any range.
+  // etcd's order: an error in any put is reported before one in any range.
   RETURN_IF_ERROR(CheckAll(request_, &Transaction::CheckPut));
   at_ = 0;
   RETURN_IF_ERROR(CheckAll(request_, &Transaction::CheckRange));
@@ -131,7 +131,7 @@ Status Transaction::CheckPut(const Op& op) const {
 }
 
 // A put that keeps a key's value or lease needs the key, which an operation
-// before it may delete. `changes` are those from the first delete on.
+// before it may delete. `changes` lists the writes from the first delete on.
 Status Transaction::CheckKept(const TxnRequest& txn, Ops* changes) {
   for (const Op& op : NextBranch(txn)) {
     if (const auto* nested = std::get_if<std::unique_ptr<TxnRequest>>(&op)) {

@@ -11,18 +11,18 @@
 namespace strata {
 
 // A transaction in three steps, as etcd takes them: which branch each (nested)
-// transaction goes is decided by the state before it; then all that could fail
+// transaction takes is decided by the state before it; then all that could fail
 // is checked; then the operations run, seeing each other's changes.
 //
 // Used by the apply thread, once. Its changes are part of the open entry: after
 // a crash all of them are there, or none.
 class Transaction {
  public:
-  // Both outlive it.
+  // Both arguments must outlive this object.
   Transaction(const TxnRequest& request, AppliedState* state)
       : request_(request), state_(state) {}
 
-  // See Store::Txn. What is refused has changed nothing.
+  // See Store::Txn. A refused transaction changes nothing.
   StatusOr<TxnResult> Run();
 
  private:
@@ -31,7 +31,7 @@ class Transaction {
 
   StatusOr<bool> Holds(const Compare& compare) const;
   Status ChoosePath(const TxnRequest& txn);
-  // The operations of the branch that the next transaction on the path goes.
+  // The operations of the branch that the next transaction on the path takes.
   const std::vector<Op>& NextBranch(const TxnRequest& txn);
   // Runs `check` on every operation on the path.
   Status CheckAll(const TxnRequest& txn, OpCheck check);

@@ -45,7 +45,7 @@ void WatchEvent::ReadPrev(const Store& store) const {
   std::call_once(read_prev_, [&] { prev_ = FindPrev(store); });
 }
 
-// What cannot be read is left out, as etcd does.
+// A previous value that cannot be read is left out, as etcd does.
 std::string WatchEvent::FindPrev(const Store& store) const {
   const KeyValue now = Decoded(kv());
   if (!tombstone_ && now.create_revision == now.mod_revision) return {};

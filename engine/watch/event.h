@@ -21,8 +21,8 @@ class Store;
 //   prev_kv  3, follows in the encoding: it is kept apart
 class WatchEvent {
  public:
-  // `live`: it is fed as it happens, and the store still holds what was before
-  // it, whatever has been compacted.
+  // `live`: the change is fed as it happens, so the store still holds the
+  // previous value despite any compaction.
   WatchEvent(const Change& change, bool live);
 
   Revision revision() const { return id_.main; }
@@ -31,7 +31,7 @@ class WatchEvent {
 
   // The Event without prev_kv.
   std::string_view encoded() const { return encoded_; }
-  // Its KeyValue; its key.
+  // The event's KeyValue, and its key.
   std::string_view kv() const {
     return std::string_view(encoded_).substr(kv_at_);
   }
@@ -45,7 +45,7 @@ class WatchEvent {
   // was before has been compacted, as etcd has it. REQUIRES: ReadPrev
   std::string_view prev_kv() const { return prev_; }
 
-  // Roughly, in memory.
+  // Approximate size in memory.
   size_t bytes() const { return sizeof(*this) + encoded_.size(); }
 
  private:

@@ -5,18 +5,17 @@
 #include "base/limits.h"
 #include "engine/watch/hub_impl.h"
 
-// Feeding: what is new to those who are synced, and from the store to those who
-// are behind. Both a bounded number of changes at a time, read without the
-// mutex.
+// Feeds new changes to synced watchers, and past changes to watchers that are
+// behind. Both are read a bounded number at a time, without the mutex.
 namespace strata {
 namespace {
 
 constexpr Revision kNoEnd(INT64_MAX);
-// With more streams to tell, others on the feeder have their turn before.
+// To notify more streams than this, first let the feeder's other tasks run.
 constexpr size_t kToldAtOnce = 16;
 // A response costs as much as several events. So a step through the past takes
-// more than the usual changes, up to so many times more, until its watchers
-// have so many events each on average.
+// more than the usual changes, up to kMaxStepFactor times as many, until its
+// watchers average kEventsEach events.
 constexpr uint64_t kUsualStep = ChangeRequest().max_changes;
 constexpr uint64_t kMaxStepFactor = 8;
 constexpr uint64_t kEventsEach = 8;
@@ -24,8 +23,8 @@ constexpr uint64_t kEventsEach = 8;
 }  // namespace
 
 void WatchHubImpl::Published() {
-  // The order against Wake(): both change the flag, one after the other, so
-  // either this sees that the hub is awake, or that sees the change.
+  // This call and Wake() both write awake_, one after the other, so either this
+  // call sees that the hub is awake, or Wake() sees the change.
   bool awake = false;
   if (!awake_.compare_exchange_strong(awake, false)) Post();
 }
@@ -42,14 +41,14 @@ void WatchHubImpl::RunPosted(const std::shared_ptr<Anchor>& anchor) {
 
 void WatchHubImpl::Run() {
   posted_.store(false);
-  // Others on the feeder have their turn in between.
+  // Posting lets the feeder's other tasks run in between.
   if (FeedNew()) Post();
   const MutexLock lock(&mutex_);
   if (behind_.size() > 0) PostBehind();
 }
 
-// On its own: who brings changes may run what they mean for watchers (Run), but
-// is not to read the past for them.
+// A separate task: the thread that publishes changes may feed them to watchers
+// (Run), but must not be made to read past changes.
 void WatchHubImpl::PostBehind() {
   if (posted_behind_.exchange(true)) return;
   feeder_->Post([anchor = anchor_] {
@@ -77,7 +76,7 @@ bool WatchHubImpl::FeedNew() {
   Fed fed;
   {
     const MutexLock lock(&mutex_);
-    if (watchers_ == 0 || fed_ + 1 != request.from) return true;  // it slept
+    if (watchers_ == 0 || fed_ + 1 != request.from) return true;  // hub slept
     if (list.status().code() == Code::kOutOfRange) {
       LeaveBehind();
     } else if (!list.ok()) {
@@ -93,8 +92,8 @@ bool WatchHubImpl::FeedNew() {
   return list.ok() && list->next <= store_->revision();
 }
 
-// The store's content was replaced by one in which what comes next has been
-// compacted: all are behind, and will be told so.
+// The store's content was replaced by one in which the next revision is
+// compacted: all watchers are behind, and will be told so.
 void WatchHubImpl::LeaveBehind() {
   const Revision lost = fed_ + 1;
   fed_ = store_->revision();
@@ -112,8 +111,8 @@ void WatchHubImpl::DeliverNew(const Change& change, Fed* fed) {
       [this, &change, main](Watcher* watcher) {
         mutex_.AssertHeld();
         if (watcher->behind || !watcher->Wants(change)) return false;
-        // Enough: it goes on from the store, but not in the middle of a
-        // revision.
+        // A watcher with too many pending events goes on from the store, but
+        // not in the middle of a revision.
         if (watcher->pending.size() < limits::kWatchPendingEvents ||
             watcher->pending_header == main) {
           return true;
@@ -173,7 +172,7 @@ void WatchHubImpl::TouchProgress(Fed* fed) {
   }
 }
 
-// What was before is read while the store still has it; then a compaction may
+// Reads previous values while the store still holds them, then lets compaction
 // go on.
 void WatchHubImpl::Finish(Fed* fed) {
   for (const auto& event : fed->prev_wanted) event->ReadPrev(*store_);
@@ -200,7 +199,7 @@ void WatchHubImpl::Tell(const Told& told) {
   }
 }
 
-// The store is damaged: nobody shall believe that nothing happens.
+// The store is damaged: cancel the watchers rather than leave them silent.
 void WatchHubImpl::RefuseDamaged(const Status& status,
                                  const std::vector<Watcher*>& watchers,
                                  Fed* fed) {
@@ -226,10 +225,10 @@ std::vector<Watcher*> WatchHubImpl::Watchers() const {
   return watchers;
 }
 
-// --- those who are behind ---
+// --- watchers that are behind ---
 
-// One step; true if there was something to do. Those who are furthest behind
-// go first, and whoever is on the way goes with them.
+// One step; true if there was something to do. The step starts at the watcher
+// furthest behind, and also feeds the watchers that it passes.
 bool WatchHubImpl::FeedBehind() {
   ChangeRequest request;
   {
@@ -257,7 +256,7 @@ bool WatchHubImpl::FeedBehind() {
     } else if (step_factor_ > 1) {
       step_factor_ = 1;  // a short step may end before the damage
     } else {
-      // Those further on may be spared.
+      // Watchers at later revisions may be past the damage.
       RefuseDamaged(list.status(),
                     behind_.Choose(request.from, request.from + 1), &fed);
     }
@@ -303,7 +302,7 @@ void WatchHubImpl::RefuseCompacted(Fed* fed) {
   const Revision compacted = store_->compact_revision();
   for (Watcher* watcher : behind_.Choose(Revision(INT64_MIN), compacted)) {
     Stream* const stream = watcher->stream;
-    // etcd says no revision of its own here.
+    // etcd sets no header revision in this response.
     stream->controls.push_back(
         {.id = watcher->id, .canceled = true, .compact_revision = compacted});
     RemoveWatcher(watcher);
@@ -334,7 +333,7 @@ void WatchHubImpl::OnProgressTimer(const std::shared_ptr<Anchor>& anchor,
   }
 }
 
-// A watcher that got events since the last time needs to be told nothing.
+// A watcher that got events since the last tick needs no progress response.
 void WatchHubImpl::MarkProgress(Stream* stream) {
   Fed fed;
   {

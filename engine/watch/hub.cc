@@ -8,7 +8,7 @@
 
 namespace strata {
 
-// What a client of the hub holds of its stream.
+// A client's handle to its stream.
 class WatchHubImpl::Handle final : public WatchStream {
  public:
   Handle(WatchHubImpl* hub, std::shared_ptr<Stream> stream)
@@ -74,7 +74,7 @@ class WatchHubImpl::Handle final : public WatchStream {
   }
 
  private:
-  // Mostly the feeder has read it; never with the mutex held.
+  // Usually the feeder has read the values already. Call without the mutex.
   void ReadPrev(const WatchResponse& response) const {
     if (!response.prev_kv) return;
     for (const auto& event : response.events) event->ReadPrev(*hub_->store_);
@@ -159,7 +159,7 @@ Status WatchHubImpl::CheckRequest(const Stream& stream, const KeyRange& range,
     return InvalidArgumentError(
         "mvcc: duplicate watch ID provided on the WatchStream");
   }
-  // As later releases; 3.4 takes -1 for "from now on" and refuses what is less.
+  // As in newer etcd; 3.4 takes -1 for "from now on" and refuses lower values.
   if (request.start < Revision(0)) return errors::Compacted();
   if (watchers_ >= limits::kMaxWatchers) {
     return ResourceExhaustedError("etcdserver: too many requests");
@@ -169,8 +169,8 @@ Status WatchHubImpl::CheckRequest(const Stream& stream, const KeyRange& range,
 
 void WatchHubImpl::Watch(Stream* stream, const WatchRequest& request) {
   const KeyRange range = WatchedRange(request.range);
-  // As etcd counts: ids that a client chose are passed over, and 0 is the first
-  // that it gives out, though nobody can ask for it.
+  // Ids are assigned as in etcd: those that the client chose are skipped, and
+  // the first is 0, although a client cannot request 0.
   WatchRequest chosen = request;
   if (request.id == WatchId(0)) {
     while (stream->watchers.contains(stream->next_id)) ++stream->next_id;
@@ -284,8 +284,8 @@ void WatchHubImpl::RequestProgress(Stream* stream) {
   progress_wanted_.insert(stream);
 }
 
-// Published() that does not see it had changed the store before, so that the
-// revision below has the change.
+// If Published() does not see awake_ set, its change was already in the store,
+// so the revision read below includes it.
 void WatchHubImpl::Wake() {
   store_->HoldChanges(Revision(1));
   awake_.exchange(true);

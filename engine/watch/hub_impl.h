@@ -18,9 +18,9 @@
 
 namespace strata {
 
-// The WatchHub. The feeder is the only one to feed; any thread begins, cancels
-// and takes, under mutex_, which is never held while the store or a client is
-// waited for.
+// The WatchHub. Only the feeder feeds events. Any thread may create or cancel
+// watchers and take responses, under mutex_, which is never held while waiting
+// for the store or a client.
 //
 // Files: hub.cc (streams and watchers), take.cc (what Next() says), feeding.cc
 // (feeding).
@@ -37,20 +37,20 @@ class WatchHubImpl final : public WatchHub {
   void CallAll() override;
   WatchCounters counters() const override;
 
-  // Aborts if what must hold does not. For tests.
+  // Aborts if an invariant is violated. For tests.
   void Check() const;
-  // What waits in the window. For tests.
+  // Bytes of events waiting in the window. For tests.
   size_t window_bytes() const;
 
  private:
   class Handle;
 
-  // What was posted finds the hub through it, or finds it gone.
+  // Posted tasks reach the hub through this; `hub` is null once it is gone.
   struct Anchor {
     Mutex mutex;
     WatchHubImpl* hub GUARDED_BY(mutex);
   };
-  // What a chunk of changes has done: whom to tell, and what to read for them.
+  // The result of feeding a chunk: streams to notify, events that need prev_kv.
   struct Fed {
     std::vector<std::weak_ptr<Stream>> ready;
     std::vector<std::shared_ptr<const WatchEvent>> prev_wanted;
@@ -71,7 +71,7 @@ class WatchHubImpl final : public WatchHub {
   void AddWatcher(Stream* stream, const KeyRange& range,
                   const WatchRequest& request, Revision now) REQUIRES(mutex_);
   void RemoveWatcher(Watcher* watcher) REQUIRES(mutex_);
-  void Wake() REQUIRES(mutex_);   // has the feeding begin
+  void Wake() REQUIRES(mutex_);   // starts feeding
   void Sleep() REQUIRES(mutex_);  // there are no watchers
 
   // --- take.cc ---
@@ -82,7 +82,7 @@ class WatchHubImpl final : public WatchHub {
   std::optional<WatchResponse> TakeProgress(Stream* stream) REQUIRES(mutex_);
   bool MayTellProgress(const Stream& stream) const REQUIRES(mutex_);
   void ReleasePending(Watcher* watcher) REQUIRES(mutex_);
-  // Forgets what is pending: it will be read from the store.
+  // Drops the pending events; they will be read from the store again.
   void FallBehind(Watcher* watcher) REQUIRES(mutex_);
 
   // --- feeding.cc ---
@@ -94,7 +94,7 @@ class WatchHubImpl final : public WatchHub {
   void Finish(Fed* fed);
   void PostBehind();
   void RunBehind();
-  // Has the streams told that there is something.
+  // Notifies the streams that responses are ready.
   using Told = std::vector<std::shared_ptr<Stream>>;
   static void Tell(const Told& told);
   static void OnProgressTimer(const std::shared_ptr<Anchor>& anchor,
@@ -104,7 +104,7 @@ class WatchHubImpl final : public WatchHub {
   void DeliverNew(const Change& change, Fed* fed) REQUIRES(mutex_);
   void DeliverBehind(const ChangeList& list, Revision from, Revision now,
                      Fed* fed) REQUIRES(mutex_);
-  // Gives the change to each watcher of its key that `takes(watcher)` it.
+  // Gives the change to each watcher of its key if `takes(watcher)` is true.
   template <typename Takes>
   void Match(const Change& change, bool live, Revision header,
              const Takes& takes, Fed* fed) REQUIRES(mutex_);
@@ -113,7 +113,7 @@ class WatchHubImpl final : public WatchHub {
                      const std::vector<Watcher*>& watchers, Fed* fed)
       REQUIRES(mutex_);
   std::vector<Watcher*> Watchers() const REQUIRES(mutex_);
-  // Has the stream's owner told that there is something, if it waits.
+  // If the stream is idle, adds it to the streams to notify.
   void Touch(Stream* stream, Fed* fed) REQUIRES(mutex_);
   void TouchProgress(Fed* fed) REQUIRES(mutex_);
   void SetProgressTimer(Stream* stream) REQUIRES(mutex_);
@@ -126,20 +126,20 @@ class WatchHubImpl final : public WatchHub {
   const std::shared_ptr<Anchor> anchor_;
 
   std::atomic<bool> awake_{false};          // there are watchers
-  std::atomic<bool> posted_{false};         // Run is
-  std::atomic<bool> posted_behind_{false};  // RunBehind is
+  std::atomic<bool> posted_{false};         // Run is posted
+  std::atomic<bool> posted_behind_{false};  // RunBehind is posted
 
   mutable Mutex mutex_;
   Random random_ GUARDED_BY(mutex_);
   InterestIndex interests_ GUARDED_BY(mutex_);
   EventWindow window_ GUARDED_BY(mutex_);
-  // What synced watchers have been matched with; while awake.
+  // The last revision matched against synced watchers; valid while awake.
   Revision fed_ GUARDED_BY(mutex_);
   BehindList behind_ GUARDED_BY(mutex_);
-  // The next step for those reads so many times the usual changes.
+  // The next step for behind_ reads this many times the usual changes.
   uint64_t step_factor_ GUARDED_BY(mutex_) = 1;
   std::set<std::shared_ptr<Stream>> streams_ GUARDED_BY(mutex_);
-  // Streams of which a progress response was asked for.
+  // Streams with an unanswered progress request.
   std::set<Stream*> progress_wanted_ GUARDED_BY(mutex_);
   size_t watchers_ GUARDED_BY(mutex_) = 0;
   uint64_t pending_events_ GUARDED_BY(mutex_) = 0;

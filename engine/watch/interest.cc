@@ -81,7 +81,7 @@ InterestIndex::Node* InterestIndex::Find(Node* node, const Interest& interest) {
   return nullptr;
 }
 
-// Into the nodes before `at` and those after it. REQUIRES: `at` is not there
+// Splits into the nodes before and after `at`. REQUIRES: `at` is not there
 void InterestIndex::Split(std::unique_ptr<Node> node, const Interest& at,
                           std::unique_ptr<Node>* before,
                           std::unique_ptr<Node>* after) {
@@ -136,14 +136,14 @@ void InterestIndex::Insert(std::unique_ptr<Node>* root,
   Update(at);
 }
 
-// REQUIRES: it is there
+// REQUIRES: `interest` is in the tree
 void InterestIndex::Erase(std::unique_ptr<Node>* root,
                           const Interest& interest) {
   Node* const at = root->get();
   CHECK(at != nullptr);
   const int order = Order(interest, at->interest);
   if (order == 0) {
-    auto erased = std::move(*root);  // `interest` may be its own
+    auto erased = std::move(*root);  // `interest` may belong to this node
     *root = Merge(std::move(erased->left), std::move(erased->right));
     return;
   }

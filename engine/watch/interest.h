@@ -15,7 +15,7 @@ namespace strata {
 
 struct Watcher;
 
-// A key or a range, and those who watch just that.
+// A key or a range, and the watchers of exactly that key or range.
 struct Interest {
   std::string key;
   std::string end;    // empty: the one key
@@ -23,9 +23,9 @@ struct Interest {
   std::vector<Watcher*> watchers;
 };
 
-// From a changed key to the watchers it concerns: a hash map of single keys,
-// and a treap of ranges that knows the greatest end below each node. To find
-// what concerns a key costs O(log ranges) for each range that does.
+// Maps a changed key to the watchers it concerns: a hash map of single keys,
+// and a treap of ranges that knows the greatest end below each node. A lookup
+// costs O(log ranges) for each range that contains the key.
 //
 // Not thread-safe. An Interest stays where it is while it has a watcher.
 class InterestIndex {
@@ -51,7 +51,7 @@ class InterestIndex {
     Stab(root_.get(), key, visit);
   }
 
-  // Aborts if what must hold does not.
+  // Aborts if an invariant is violated.
   void Check() const;
 
  private:
@@ -81,7 +81,7 @@ class InterestIndex {
     }
   }
 
-  // Whether it ends after `key`.
+  // Whether `interest` ends after `key`.
   static bool Ends(const Interest& interest, std::string_view key) {
     return interest.open || key < interest.end;
   }

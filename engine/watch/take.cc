@@ -4,8 +4,8 @@
 #include "base/limits.h"
 #include "engine/watch/hub_impl.h"
 
-// What a stream says next: what became of its requests, then events, then
-// progress.
+// A stream's next response: first the outcomes of its requests, then events,
+// then progress.
 namespace strata {
 
 std::optional<WatchResponse> WatchHubImpl::Next(Stream* stream) {
@@ -24,7 +24,7 @@ std::optional<WatchResponse> WatchHubImpl::Next(Stream* stream) {
   return response;
 }
 
-// It makes room for those of the stream that are behind.
+// An emptied watcher may let the stream's watchers that are behind be fed.
 void WatchHubImpl::Emptied(Watcher* watcher) {
   Stream* const stream = watcher->stream;
   watcher->pending.shrink_to_fit();
@@ -33,8 +33,8 @@ void WatchHubImpl::Emptied(Watcher* watcher) {
   if (stream->behind > 0 && stream->fed == 0) Post();
 }
 
-// Whole revisions, up to about the size of a response. Nothing if the events
-// are gone from the window: it has fallen behind.
+// Takes whole revisions, up to about the size of a response. Returns nullopt if
+// the events have left the window: the watcher has fallen behind.
 std::optional<WatchResponse> WatchHubImpl::TakeEvents(Watcher* watcher) {
   if (!window_.Has(watcher->pending.front())) {
     FallBehind(watcher);

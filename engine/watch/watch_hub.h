@@ -20,11 +20,12 @@
 
 // Watching the store: etcd's watch without a wire.
 //
-// A watcher is a cursor in the store's changes, which are in revision order.
-// One that has seen all is fed as changes are published: they are matched with
-// all watchers by an index of keys and ranges, and each is encoded once. One
+// A watcher is a cursor in the store's changes, which are in revision order. A
+// synced watcher is fed as changes are published: they are matched with all
+// watchers by an index of keys and ranges, and each is encoded once. A watcher
 // that is behind (it began in the past, or its client is slow) is fed from the
-// store, some changes at a time, together with all others that are as far.
+// store, some changes at a time, together with the other watchers at those
+// revisions.
 //
 // What a watcher is promised, as long as it is not cancelled:
 //   ordered      its events come in the order of their revisions
@@ -37,7 +38,7 @@
 // tests/watch/checker.h names what breaks them.
 namespace strata {
 
-// What a client calls one of the watchers on its stream.
+// The id by which a client names one of the watchers on its stream.
 using WatchId = TaggedInt<struct WatchIdTag, int64_t>;
 // Stands for all watchers of a stream, or for none.
 inline constexpr WatchId kNoWatchId(-1);
@@ -51,10 +52,10 @@ struct WatchRequest {
   bool progress_notify = false;  // be told of the revision when nothing happens
   bool no_put = false;           // leave out such events
   bool no_delete = false;
-  bool fragment = false;  // for who encodes the responses
+  bool fragment = false;  // for the caller, which encodes the responses
 };
 
-// "\0", which stands for none, and as an end for that of all keys.
+// "\0", which replaces an empty key; as a range end it means no upper bound.
 inline constexpr std::string_view kSmallestKey("\0", 1);
 
 // What is watched: a range without a key begins at the smallest.
@@ -63,17 +64,17 @@ inline KeyRange WatchedRange(const KeyRange& range) {
           .end = range.end};
 }
 
-// What a stream has to say to its client. A value.
+// A response from a stream to its client. A value.
 struct WatchResponse {
   WatchId id{};
-  // Of the store: for new events the last of them, else as it was looked at.
+  // For new events, the last one's revision; else the store's when it was read.
   Revision revision{};
   bool created = false;
   bool canceled = false;
   std::string cancel_reason = {};
-  // The first revision that can be watched, where that is why it is cancelled.
+  // The first revision that can be watched, if compaction canceled the watcher.
   Revision compact_revision{};
-  // Empty, and nothing of the above: progress.
+  // A response with no events and none of the flags above reports progress.
   std::vector<std::shared_ptr<const WatchEvent>> events = {};
   bool prev_kv = false;   // as was asked for
   bool fragment = false;  // as was asked for
@@ -89,11 +90,11 @@ class WatchStream {
   // Its watchers are gone when this returns.
   virtual ~WatchStream() = default;
 
-  // Begins to watch. What came of it is the first that Next() has to say of it:
-  // created, or created and canceled with a reason. Look at Next() after this
-  // and the two below: they do not call `on_ready`.
+  // Creates a watcher. Its first response from Next() is the outcome: created,
+  // or created and canceled with a reason. Call Next() after Watch, Refuse and
+  // Cancel: they do not call `on_ready`.
   virtual void Watch(const WatchRequest& request) = 0;
-  // Answers a request to watch that is not to be: created and canceled.
+  // Refuses a watch request: the response is created and canceled.
   virtual void Refuse(const std::string& reason) = 0;
   // Unknown ids are ignored, as etcd does.
   virtual void Cancel(WatchId id) = 0;
@@ -102,15 +103,15 @@ class WatchStream {
   virtual std::vector<WatchId> CancelFor(
       const std::function<std::string(const KeyRange&)>& why) = 0;
   // Asks for one progress response with kNoWatchId, once all watchers of the
-  // stream have all that had been published at this call. Ignored, as by etcd,
-  // if there is none or one begins in the future.
+  // stream have every event published before this call. Ignored, as in etcd, if
+  // the stream has no watcher or one that starts in the future.
   virtual void RequestProgress() = 0;
 
-  // What is to be sent next; nothing for now. Once it has said so, `on_ready`
-  // is called when that changes.
+  // Returns the next response, or nullopt if there is none yet. After nullopt,
+  // `on_ready` is called when there is one.
   virtual std::optional<WatchResponse> Next() = 0;
-  // The same at once: adds to `responses` what there is, up to about the size
-  // of one with many events. False: that was all, as if Next() had said so.
+  // Like Next(), but appends the available responses, up to about the size of
+  // one large response. False means none is left, like nullopt from Next().
   virtual bool NextAll(std::vector<WatchResponse>* responses) = 0;
 
   // Responses to Watch and Cancel that wait for Next().
@@ -121,14 +122,14 @@ class WatchStream {
 struct WatchCounters {
   int64_t watch_stream_total = 0;    // open streams
   int64_t watcher_total = 0;         // watchers
-  int64_t slow_watcher_total = 0;    // of them behind
+  int64_t slow_watcher_total = 0;    // watchers that are behind
   int64_t pending_events_total = 0;  // matched and not yet taken by Next()
   uint64_t events_total = 0;         // taken by Next() since the start
 };
 
 struct WatchHubOptions {
-  // Between progress responses to a watcher that wants them, and up to a tenth
-  // more, so that they do not all come at once.
+  // Time between progress responses to a watcher that wants them, plus up to a
+  // tenth, so that they do not all come at once.
   Duration progress_interval = std::chrono::minutes(10);
   uint64_t random_seed = 1;
 };
@@ -136,7 +137,7 @@ struct WatchHubOptions {
 // All watchers of a store. Thread-safe.
 class WatchHub {
  public:
-  // Feeds on `feeder`. All outlive the hub.
+  // Feeds on `feeder`. `store`, `feeder` and `logger` must outlive the hub.
   static std::unique_ptr<WatchHub> New(Store* store, Loop* feeder,
                                        const WatchHubOptions& options,
                                        Logger* logger);
@@ -144,23 +145,22 @@ class WatchHub {
   virtual ~WatchHub() = default;
 
   // `on_ready` is called on the feeder, one at a time, and perhaps once more
-  // while or after the stream is destroyed: bind it to what knows that it is
-  // gone.
+  // while or after the stream is destroyed: it must be safe to call then.
   std::unique_ptr<WatchStream> NewStream(std::function<void()> on_ready) {
     return NewStream(std::move(on_ready), /*on_told=*/nullptr);
   }
-  // `on_told` follows when all streams have been called that have something to
-  // say of the same changes: so that what they share, as a connection, is
+  // `on_told` is called after `on_ready` has run for all streams affected by
+  // the same changes, so that a shared resource, such as a connection, is
   // written to once.
   virtual std::unique_ptr<WatchStream> NewStream(
       std::function<void()> on_ready, std::function<void()> on_told) = 0;
 
-  // Readers of the store may see new changes. Costs next to nothing if there
-  // are no watchers, and wakes the feeder at most once until it has run.
+  // Call when new changes become visible. Costs next to nothing if there are no
+  // watchers, and wakes the feeder at most once until it has run.
   virtual void Published() = 0;
 
-  // Has `on_ready` called for every stream, on the feeder: what its owner may
-  // tell has changed.
+  // Has `on_ready` called for every stream, on the feeder: use it when what the
+  // streams' owners may send has changed.
   virtual void CallAll() = 0;
 
   virtual WatchCounters counters() const = 0;

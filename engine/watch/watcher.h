@@ -15,17 +15,17 @@
 #include "engine/watch/interest.h"
 #include "engine/watch/watch_hub.h"
 
-// What the hub knows of watchers and their streams. It owns all of it, and uses
-// it with its mutex held.
+// The state of watchers and their streams. The hub owns it, and uses it with
+// the hub's mutex held.
 namespace strata {
 
 class Stream;
 
 // One watcher.
 //
-// Synced: it takes events as the feeder feeds them. Behind: it is in the hub's
-// list of those, and is fed from the store. Either way it takes the numbers of
-// events into `pending`, and Next() turns them into a response.
+// A synced watcher takes events as they are published. One that is behind is in
+// the hub's BehindList and is fed from the store. Either way it takes the
+// numbers of events into `pending`, and Next() turns them into a response.
 struct Watcher {
   Stream* stream = nullptr;
   WatchId id;
@@ -41,16 +41,16 @@ struct Watcher {
   bool quiet = true;
   bool behind = false;
   bool chosen = false;  // to be fed in this step
-  bool fed = false;     // and what is pending came so
+  bool fed = false;     // has pending events from such a step
   size_t behind_slot = 0;
-  // Behind: the first revision that it has not been matched with. Synced: it
-  // has been with all that was fed, and wants nothing before this one.
+  // If behind, the first revision not yet matched. If synced, every fed
+  // revision has been matched, and the watcher wants nothing before this one.
   Revision next;
 
   std::vector<uint64_t> pending;  // numbers in the window
   Revision pending_from;          // the revision of the first of them
-  Revision pending_header;        // what the response says is the revision
-  // In the stream's list of those with something pending.
+  Revision pending_header;        // the response's header revision
+  // Links in the stream's list of watchers with pending events.
   Watcher* ready_before = nullptr;
   Watcher* ready_after = nullptr;
 
@@ -81,9 +81,9 @@ class BehindList {
   bool Has(const Watcher& watcher) const {
     return watchers_[watcher.behind_slot] == &watcher;
   }
-  // Those whose next revision is in [from, end), some of each stream, but none
-  // whose client has still to take what came so before: a client that does not
-  // read is not fed again.
+  // Returns watchers whose next revision is in [from, end), a bounded number
+  // per stream. Skips streams that have not taken the events of an earlier
+  // step: a client that does not read is not fed again.
   std::vector<Watcher*> Choose(Revision from, Revision end) const;
 
  private:

@@ -12,10 +12,10 @@
 
 namespace strata {
 
-// The events that some watcher has still to take, by number. It is bounded: the
-// oldest go when there are too many, and who still wanted them finds them gone
-// and reads the store. So what waits for slow clients, however many, is one
-// window.
+// The events that some watcher has still to take, by number. The window is
+// bounded: the oldest events are evicted, and a watcher that still needed them
+// reads the store instead. So any number of slow clients hold only one window
+// of events.
 //
 // Events come in steps of whole revisions, and one revision can be larger than
 // the window. A watcher that lost a part of it would read it again and lose the
@@ -28,7 +28,7 @@ class EventWindow {
   EventWindow(size_t max_events, size_t max_bytes)
       : max_{max_events, max_bytes} {}
 
-  // The number of the event, which is wanted by `takers`, at least one.
+  // Adds an event for `takers` watchers (at least one) and returns its number.
   uint64_t Add(std::shared_ptr<const WatchEvent> event, size_t takers) {
     CHECK_GT(takers, 0u);
     bytes_ += event->bytes();

@@ -6,8 +6,8 @@
 
 namespace strata {
 
-// What is old is hashed as the compaction leaves it; or before it, if it is
-// going to leave nothing.
+// Old changes are hashed after the compaction, or before it if it is going to
+// leave nothing.
 bool CompactionHasher::BeforeAll(const Keyspace& keyspace, Logger* logger) {
   if (!hash_) return true;
   if (!leaves_any_ && !FindLeft(keyspace)) return false;
@@ -24,7 +24,7 @@ bool CompactionHasher::AfterAll(const Keyspace& keyspace, Logger* logger) {
   return !hash_ || Added(hash_->AddOld(*keyspace.CurrentState()->view), logger);
 }
 
-// Damage is the scrub's to tell of, and who reads it: there is no hash then.
+// Damage only drops the hash; the scrub and readers of the data report it.
 bool CompactionHasher::Added(const StatusOr<bool>& added, Logger* logger) {
   if (added.ok()) return *added;
   logger->Warn("a compaction leaves no hash", {{"error", added.status()}});
@@ -32,7 +32,7 @@ bool CompactionHasher::Added(const StatusOr<bool>& added, Logger* logger) {
   return true;
 }
 
-// A step on the way to the first key of which the compaction leaves something.
+// One step of the search for a key with a change that survives the compaction.
 bool CompactionHasher::FindLeft(const Keyspace& keyspace) {
   const ReaderLock lock(&keyspace.lock);
   KeyIndex::Cursor cursor = keyspace.index.LowerBound(resume_);

@@ -12,12 +12,12 @@ namespace strata {
 // Makes the hash of a compaction (CompactionHash) in steps beside it, each of
 // them short:
 //
-//   BeforeAll    until it says true, before the compaction's first stage
-//   BeforeErase  the same in each stage, before anything of it is erased
-//   AfterAll     the same after the last stage; then hash() is whole
+//   BeforeAll    until it returns true, before the compaction's first stage
+//   BeforeErase  likewise in each stage, before the stage erases anything
+//   AfterAll     likewise after the last stage; then hash() is whole
 //
-// If no hash is wanted, or damage is met on the way, there is none, and all of
-// them say true. Work; what it has is forgotten in a crash.
+// If no hash is wanted or damage is found, there is no hash and all three
+// return true. Runs as background work; a crash loses its state.
 class CompactionHasher {
  public:
   CompactionHasher() = default;

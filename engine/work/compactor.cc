@@ -10,19 +10,19 @@
 namespace strata {
 namespace {
 
-// Keys of the index in one step, during which the lock is held alone.
-// Without a pause behind it who waits for the lock would find it taken again.
+// Keys of the index compacted in one step, under the exclusive lock. Without a
+// pause after the step, waiting threads would find the lock taken again.
 constexpr size_t kIndexStepKeys = 256;
 constexpr Duration kIndexPause = std::chrono::microseconds(100);
-// A change beside the one before costs less: so many count as one at most.
+// Adjacent changes are cheaper to erase: up to this many count as one.
 constexpr uint64_t kSideBySide = 10;
-// Between steps, at least: half as long as the step took, so that the disk is
-// free for the log a third of the time.
+// The minimum pause between steps. A pause also lasts at least half as long as
+// its step, so that the disk is free for the log a third of the time.
 constexpr Duration kStepPause = std::chrono::milliseconds(1);
-// Before it asks again whether it may begin.
+// The pause before asking may_begin_ again.
 constexpr Duration kBeginPause = std::chrono::milliseconds(10);
 
-// etcd's.
+// etcd's histogram buckets.
 constexpr auto kTotalBounds = DoublingBounds<14>(100);
 constexpr auto kPauseBounds = DoublingBounds<13>(1);
 constexpr auto kIndexPauseBounds = DoublingBounds<14>(0.5);
@@ -57,7 +57,7 @@ void Compactor::Open(Revision finished, Revision scheduled,
     Start(scheduled, /*sequence=*/0, nullptr, std::nullopt);
 }
 
-// One that waits is taken over: what it would free, this one frees too.
+// Replaces a waiting compaction: the new one frees all that it would have.
 void Compactor::Start(Revision at, uint64_t sequence, Callback done,
                       std::optional<CompactionHash> hash) {
   const MutexLock lock(&mutex_);
@@ -156,11 +156,11 @@ void Compactor::BeginStage(Compaction* job) {
   }
   // Each stage walks the whole index, so it must be worth it.
   const auto span = static_cast<int64_t>(std::max(stage_min_, keys / 2));
-  // No short one at the end.
+  // Avoid a short stage at the end.
   job->stage = job->at - swept_ <= span + span / 2 ? job->at : swept_ + span;
 }
 
-// One step through the index; true once it is through, and `removed` is whole.
+// One step through the index; true at the end, when job->removed is complete.
 bool Compactor::ForgetSome(Compaction* job) {
   const bool keep_tombstone = job->stage == job->at;
   std::vector<RemovedChange> removed;
@@ -180,8 +180,8 @@ bool Compactor::ForgetSome(Compaction* job) {
   return true;
 }
 
-// A batch has so many places in the key table; what follows each other there is
-// dropped by whole leaves, at the price of a few.
+// A batch covers up to batch_ places in the key table. Adjacent changes count
+// as one place, because they are dropped cheaply, by whole leaves.
 size_t Compactor::EndOfBatch(std::span<const RemovedChange> removed) const {
   size_t end = 0;
   const size_t last = std::min<size_t>(removed.size(), batch_ * kSideBySide);
@@ -215,7 +215,7 @@ Status Compactor::EraseBatch(Compaction* job) {
   return Status::Ok();
 }
 
-// True at the end of the last one.
+// True at the end of the last stage.
 bool Compactor::EndStage(Compaction* job) {
   if (job->removed.size() > 0) return false;
   logger_->Debug("a stage of a compaction is done",

@@ -26,14 +26,14 @@
 namespace strata {
 
 // Frees what compactions have made unreadable, in bounded steps. The watermark,
-// which refuses reads, is set by who asks for one, and goes into the backend
-// with the entry that did.
+// which refuses reads, is set by the caller, and reaches the backend with the
+// log entry that requested the compaction.
 //
 // Once nobody holds the changes before it any more (HoldChanges), a compaction
-// goes on in stages of so many revisions that memory stays bounded: the index
-// forgets, some keys at a time; once the watermark is in the backend, what was
-// forgotten is erased from the key table, a batch at a time. The last batch
-// says that it is finished.
+// goes on in stages small enough that memory stays bounded: the index forgets,
+// some keys at a time; once the watermark is in the backend, what was forgotten
+// is erased from the key table, a batch at a time. The last batch says that it
+// is finished.
 //
 //   revisions  1 ........ 300k ........ 600k .. at
 //              [ stage 1 ][  stage 2   ][ stage 3 ]
@@ -50,11 +50,11 @@ namespace strata {
 class Compactor {
  public:
   using Callback = std::function<void()>;
-  // Whether a compaction at this revision may begin; asked, as work, until it
-  // says so.
+  // Whether a compaction at this revision may begin; called as work, until it
+  // returns true.
   using MayBegin = std::function<bool(Revision at)>;
 
-  // All but `options` outlive it.
+  // All arguments except `options` must outlive this object.
   Compactor(Worker* worker, Backend* backend, Keyspace* keyspace,
             MemtableFlusher* flusher, ShrinkScheduler* shrinker,
             MayBegin may_begin, const StoreOptions& options, Logger* logger);
@@ -68,9 +68,9 @@ class Compactor {
 
   // --- the apply thread ---
 
-  // Frees all before `at`. `sequence` is of the memtable that has the
+  // Frees all before `at`. `sequence` identifies the memtable that has the
   // watermark; 0: the backend has it. `done`, which may be null, is called as
-  // Worker::CallAfter does. `hash` is left out if a compaction before has not
+  // Worker::CallAfter does. `hash` is left out if an earlier compaction has not
   // ended.
   void Start(Revision at, uint64_t sequence, Callback done,
              std::optional<CompactionHash> hash);
@@ -85,7 +85,7 @@ class Compactor {
 
   // --- work ---
 
-  // Whether one has begun to forget and to erase.
+  // Whether a compaction is under way in the index or the key table.
   bool busy() const REQUIRES(kWork);
   // Tombstones in the key table that no index entry leads to.
   const std::vector<RemovedChange>& orphans() const REQUIRES(kWork) {
@@ -96,7 +96,7 @@ class Compactor {
   void GoOn() REQUIRES(kWork);
 
  private:
-  // What is not yet begun may still be taken over by a later one.
+  // A compaction that is still waiting may be replaced by a later one.
   struct Compaction {
     Revision at;
     uint64_t sequence = 0;
@@ -104,7 +104,7 @@ class Compactor {
     CompactionHasher hasher;
     std::optional<Time> began = std::nullopt;
 
-    // Of the stage that is being worked on: up to this revision.
+    // The last revision of the current stage.
     Revision stage;
     std::string resume;  // the index is compacted before this key
     bool index_done = false;
@@ -115,11 +115,11 @@ class Compactor {
 
   void PostStep(Duration delay = Duration::zero()) REQUIRES(mutex_);
   void Step() REQUIRES(kWork);
-  // Whether whoever reads changes as they come has still to see what the
-  // compaction would remove.
+  // Whether the reader of new changes (HoldChanges) still needs changes that
+  // the compaction would remove.
   bool Held(const Compaction& job) const;
-  // One step of a stage, and what to pause after it. False if the next one is
-  // not to be posted: the flush does it, or the backend is broken.
+  // Runs one step of a stage and sets the pause after it. False if the caller
+  // must not post the next step: a flush will, or the backend is broken.
   bool StageStep(Compaction* job, Duration* pause) REQUIRES(kWork);
   void BeginStage(Compaction* job) REQUIRES(kWork);
   bool ForgetSome(Compaction* job) REQUIRES(kWork);
@@ -140,14 +140,14 @@ class Compactor {
 
   std::atomic<int64_t> held_from_{0};  // written by any thread
 
-  // How far compactions are through the index and the key table.
+  // The revision up to which the index and the key table are compacted.
   Revision swept_ GUARDED_BY(kWork);
   std::vector<RemovedChange> orphans_ GUARDED_BY(kWork);
 
   mutable Mutex mutex_;
-  // The front one is being worked on; at most one more waits. Only work takes
-  // one off the front, and what is added behind it leaves it where it is: so
-  // work uses the front one without the mutex.
+  // The front compaction is running; at most one more waits. Only work pops the
+  // front, and appending does not move it, so work uses the front without the
+  // mutex.
   std::deque<Compaction> queue_ GUARDED_BY(mutex_);
   bool posted_ GUARDED_BY(mutex_) = false;
 

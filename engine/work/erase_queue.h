@@ -30,7 +30,7 @@ class EraseQueue {
     ++size_;
   }
 
-  // Some of the oldest, in order; none only if the queue is empty.
+  // Some of the oldest changes, in order; none only if the queue is empty.
   std::span<const RemovedChange> Front() {
     if (taken_ == front_.size() && !buckets_.empty()) {
       front_ = std::move(buckets_.extract(buckets_.begin()).mapped());
@@ -48,7 +48,7 @@ class EraseQueue {
 
  private:
   std::vector<RemovedChange> front_;  // sorted
-  size_t taken_ = 0;                  // of it
+  size_t taken_ = 0;                  // popped from front_
   std::map<int64_t, std::vector<RemovedChange>> buckets_;
   uint64_t size_ = 0;
 };

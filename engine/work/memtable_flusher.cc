@@ -111,10 +111,10 @@ void MemtableFlusher::FlushFrozen() {
     const MutexLock lock(&mutex_);
     flush_posted_ = false;
   }
-  WriteFrozen().IgnoreError();  // it has seen to what comes of it
+  WriteFrozen().IgnoreError();  // WriteFrozen handles its own errors
 }
 
-// If it fails for want of space, it will be tried again.
+// A write that fails for lack of space is retried later.
 Status MemtableFlusher::WriteFrozen() {
   Status status = TryWriteFrozen();
   if (!status.ok() && Survives(status)) {
@@ -177,7 +177,7 @@ void MemtableFlusher::FinishFlush(const Memtable& memtable) {
   MaybeFreeze();
 }
 
-// Those who wait for memtables up to `sequence`.
+// Gives `status` to the callers waiting for memtables up to `sequence`.
 void MemtableFlusher::TellWaiters(uint64_t sequence, const Status& status) {
   std::erase_if(waiters_, [&](Waiter& waiter) REQUIRES(kWork) {
     if (waiter.sequence > sequence) return false;
@@ -254,7 +254,7 @@ bool MemtableFlusher::BetweenEntries(const std::function<void()>& work) {
 }
 
 Status MemtableFlusher::FlushAll() {
-  uint64_t memtables;  // what is frozen later is not this call's
+  uint64_t memtables;  // excludes memtables frozen later
   {
     const MutexLock lock(&mutex_);
     while (entry_open_) entry_ended_.Wait(&mutex_);

@@ -20,8 +20,8 @@
 
 namespace strata {
 
-// The memtable, which are the changes that the backend does not have yet, and
-// their way there:
+// Owns the memtables, which hold the changes that the backend does not have
+// yet, and writes them to the backend:
 //
 //   active memtable   the apply thread adds to it, one log entry after another
 //   frozen memtables  complete; frozen between two entries, at a threshold,
@@ -33,7 +33,7 @@ namespace strata {
 // what flushed() had said; all memtables are lost, and the log brings them
 // back.
 //
-// It also judges failures of the backend for all who write to it (Survives).
+// The flusher also handles backend failures for every writer (Survives).
 //
 // Its mutex is taken before the keyspace's lock and after a WorkScope began.
 class MemtableFlusher {
@@ -52,7 +52,7 @@ class MemtableFlusher {
 
   // Returns the active memtable, which stays so until the entry ends.
   Memtable* BeginEntry();
-  // Also for one that was not begun, and changes nothing.
+  // Also called, without BeginEntry(), for an entry that changes nothing.
   void EndEntry(LogIndex index, Term term);
 
   // --- any thread ---
@@ -68,7 +68,7 @@ class MemtableFlusher {
   void Flush(std::function<void(Status)> done);
   // A view with all that is applied. Blocks for the open entry and the disk.
   StatusOr<std::shared_ptr<const View>> FlushedView() EXCLUDES(kWork);
-  // What ended all writing; OK if nothing has.
+  // The error that ended all writing, or OK.
   Status broken() const;
   void Count(StoreStats* stats) const;
 
@@ -79,22 +79,22 @@ class MemtableFlusher {
   // Whether the memtable with this sequence is in the backend, and so those
   // before it. If not, has them written.
   bool HasFlushed(uint64_t sequence) REQUIRES(kWork);
-  // Of the last memtable that has any change made so far.
+  // The sequence of the last memtable that has any change made so far.
   uint64_t newest_sequence() const REQUIRES(kWork);
-  // Calls `work` while no entry is open, nor begins; false if one is open.
-  // What an entry refers to may go then (LiveKeys).
+  // Calls `work` while no entry can begin; returns false instead if one is
+  // open. `work` may free memory that an entry would refer to (LiveKeys).
   bool BetweenEntries(const std::function<void()>& work) REQUIRES(kWork);
-  // Takes no more entries and gives `status` to all who wait.
+  // Takes no more entries and gives `status` to all waiters.
   void Close(const Status& status) REQUIRES(kWork);
 
-  // For who has written to the backend: shows readers how it is now.
+  // Call after writing to the backend: gives readers a view of its new state.
   Status ShowBackend() REQUIRES(kWork) { return SwapView(false); }
-  // For who has failed to: true if it is for want of space, so that it may be
-  // tried again after NextRetry(). Else all writing is over, and the store's
-  // owner is told.
+  // Call after a failed write. Returns true if the backend is out of space, so
+  // the caller may retry after NextRetry(). Otherwise all writing ends, and the
+  // store's owner is told.
   bool Survives(const Status& status) REQUIRES(kWork);
   Duration NextRetry() REQUIRES(kWork);
-  // There is room again.
+  // Call when the backend has room again.
   void ResetRetry() REQUIRES(kWork) { retry_delay_ = Duration::zero(); }
 
  private:
@@ -135,8 +135,8 @@ class MemtableFlusher {
   bool flush_posted_ GUARDED_BY(mutex_) = false;
   bool closed_ GUARDED_BY(mutex_) = false;
   std::shared_ptr<Memtable> active_ GUARDED_BY(mutex_);
-  // The oldest first. A slow disk makes them many; the bytes of the memtable,
-  // which its owner looks at, bound them.
+  // The oldest first. They pile up on a slow disk; the store's owner bounds
+  // them by watching memtable_bytes().
   std::deque<std::shared_ptr<Memtable>> frozen_ GUARDED_BY(mutex_);
   uint64_t flushed_sequence_ GUARDED_BY(mutex_) = 0;
   std::vector<Waiter> waiters_ GUARDED_BY(mutex_);

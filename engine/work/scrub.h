@@ -11,11 +11,11 @@
 
 namespace strata {
 
-// Has the backend check its checksums at a steady pace, pass after pass: so
-// much is read at once as some ten steps in a second need, so that a step holds
-// up no flush. Damage is logged and counted, and nothing else is done about it.
+// Has the backend check its checksums at a steady pace, pass after pass. The
+// reading is split into about ten steps a second, so that no step holds up a
+// flush. Damage is logged and counted, and nothing else is done about it.
 //
-// How far it has come is forgotten in a crash: the next start begins a pass.
+// A crash loses the position: the next start begins a new pass.
 class Scrub {
  public:
   // `worker`, `backend` and `logger` outlive it.
@@ -26,7 +26,7 @@ class Scrub {
         options_(options),
         logger_(logger) {}
 
-  // Once; does nothing if there is to be no scrub.
+  // Call once. Does nothing if scrubbing is disabled.
   void Start();
 
   // Any thread.
@@ -34,7 +34,7 @@ class Scrub {
 
  private:
   void Step() REQUIRES(kWork);
-  // How long so much may take.
+  // The time that `bytes` take at the configured rate.
   Duration TimeFor(uint64_t bytes) const;
 
   Worker* const worker_;

@@ -8,13 +8,13 @@
 namespace strata {
 namespace {
 
-// Without any step for so long, a request ends and names the reader that is in
-// the way.
+// After this long without progress, a request ends and names the reader that is
+// in the way.
 constexpr Duration kPatience = std::chrono::seconds(30);
-// Between looks at a reader that is in the way.
+// The pause between checks on a reader that is in the way.
 constexpr Duration kBlockedPause = std::chrono::milliseconds(100);
 constexpr Duration kLeastPause = std::chrono::milliseconds(2);
-// Between two shrinkings that nobody asked for.
+// The minimum time from the end of a shrink to the next automatic one.
 constexpr Duration kUnaskedPause = std::chrono::minutes(1);
 // A reader is reported after this, and again whenever it is twice as old.
 constexpr Duration kOldReader = std::chrono::seconds(10);

@@ -31,7 +31,7 @@ class ShrinkScheduler {
   using Watch = std::function<bool(const ShrinkProgress&)>;
   using Done = std::function<void(const StatusOr<ShrinkProgress>&)>;
 
-  // All but `options` outlive it.
+  // All arguments except `options` must outlive this object.
   ShrinkScheduler(Worker* worker, Backend* backend, MemtableFlusher* flusher,
                   const ShrinkOptions& options, Logger* logger);
 
@@ -44,13 +44,13 @@ class ShrinkScheduler {
 
   // --- work ---
 
-  // Begins unasked, if the options say that it is worth it. For when something
-  // may have become free and nothing else has to be done.
+  // Starts a shrink without a request, if the options say it is worthwhile.
+  // Call when space may have been freed and no other work is waiting.
   void MaybeBegin() REQUIRES(kWork);
-  // Looks which old states are still being read, and reports those that have
-  // been for long. After each commit.
+  // Checks which old states are still being read, and logs long-lived readers.
+  // Call after each commit.
   void WatchReaders() REQUIRES(kWork);
-  // Tells who has asked that the store is closed.
+  // Fails all pending requests, because the store is closed.
   void Close() REQUIRES(kWork);
 
  private:
@@ -58,19 +58,19 @@ class ShrinkScheduler {
     Watch progress = nullptr;
     Done done = nullptr;
     Time began = {};
-    bool called_off = false;  // the worker's loop's
+    bool called_off = false;  // used only on the worker's loop
   };
   struct Reader {
     Time since = {};
     Time report_at = {};
     uint64_t pinned_bytes = 0;
   };
-  // shared_ptr: their callbacks run later than they are taken out here.
+  // shared_ptr: a request's callbacks run after it has left the list.
   using Requests = std::vector<std::shared_ptr<Request>>;
 
   void Post(Duration delay = Duration::zero()) REQUIRES(mutex_);
   void Step() REQUIRES(kWork);
-  // Takes out the requests that were called off; whether any work is left.
+  // Removes canceled requests; returns whether any work is left.
   bool GoesOn() REQUIRES(kWork);
   void Fail(const Status& status) REQUIRES(kWork);
   void Report(const ShrinkProgress& progress) REQUIRES(kWork);
@@ -85,7 +85,7 @@ class ShrinkScheduler {
   std::optional<Time> moved_at_ GUARDED_BY(kWork);  // when a step was last made
 
   mutable Mutex mutex_;
-  bool unasked_ GUARDED_BY(mutex_) = false;  // is going on
+  bool unasked_ GUARDED_BY(mutex_) = false;  // an automatic shrink is running
   bool posted_ GUARDED_BY(mutex_) = false;
   bool closed_ GUARDED_BY(mutex_) = false;
   Requests requests_ GUARDED_BY(mutex_);

@@ -16,15 +16,15 @@ namespace strata {
 //   void CompactStep() REQUIRES(kWork);
 //   Revision swept_ GUARDED_BY(kWork);
 //
-// It has no state. There is one for all stores: the analysis tells work from
-// what is none, and not whose it is.
+// The role has no state and is shared by all stores: the analysis tells
+// background work from other code, but not one store's work from another's.
 class CAPABILITY("role") WorkRole {};
 inline constexpr WorkRole kWork;
 
-// The background work of one store: short steps on a loop, one at a time. It is
-// work, too, what another thread does within a WorkScope; steps wait for it.
+// The background work of one store: short steps on a loop, one at a time. Code
+// that another thread runs in a WorkScope is work too; steps wait for it.
 //
-// Nothing of it survives a crash: what is to go on must be in the backend.
+// No step survives a crash: work that must resume is recorded in the backend.
 class Worker {
  public:
   using Callback = std::function<void()>;
@@ -49,17 +49,17 @@ class Worker {
   // it may take long, and call or destroy the store.
   void CallAfter(Callback callback) REQUIRES(kWork);
 
-  // No step begins after it. Not for one to call.
+  // No step begins after this returns. Must not be called from a step.
   void Stop() EXCLUDES(kWork);
-  // The same, as the last work.
+  // Like Stop(), but called from work, which is then the last to run.
   void StopAfter() REQUIRES(kWork);
 
  private:
   friend class WorkScope;
 
-  // What is posted finds the worker through it, or finds it stopped.
+  // Posted steps reach the worker through this, or find it stopped.
   struct Shared {
-    Mutex mutex;  // held by whoever works
+    Mutex mutex;  // held while work runs
     bool stopped GUARDED_BY(mutex) = false;
     std::vector<Callback> callbacks GUARDED_BY(mutex);
   };
@@ -68,8 +68,8 @@ class Worker {
   const std::shared_ptr<Shared> shared_;
 };
 
-// Makes what is done from here to the end of the block work. Then calls what it
-// has left to be called (Worker::CallAfter).
+// Runs the rest of the block as work. At the end, calls the callbacks queued
+// with Worker::CallAfter.
 class SCOPED_CAPABILITY WorkScope {
  public:
   explicit WorkScope(Worker* worker) ACQUIRE(kWork)
