@@ -6,14 +6,14 @@
 
 namespace strata {
 
-// What the calls of a server may keep in memory, together: requests that come
-// in and answers that wait to be sent. Thread-safe.
+// Bounds the memory that all calls of a server hold: incoming requests and
+// unsent responses. Thread-safe.
 class Budget {
  public:
   // 0: no bound.
   explicit Budget(uint64_t bytes) : bytes_(bytes) {}
 
-  // Whether they were to be had; if not, none was taken.
+  // Reserves `bytes`. Returns false, and reserves nothing, if they do not fit.
   bool Take(uint64_t bytes) {
     const uint64_t before = used_.fetch_add(bytes, std::memory_order_relaxed);
     if (bytes_ == 0 || before + bytes <= bytes_) return true;

@@ -27,8 +27,8 @@ struct CallHead {
   std::optional<Duration> timeout = {};  // grpc-timeout
 };
 
-// A call, which is a stream of a connection. Its connection keeps the state of
-// that stream here; what the call does about what comes in, its kind decides.
+// A call: one HTTP/2 stream of a connection. The connection keeps the stream's
+// state here; subclasses decide how to handle incoming events.
 class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
  public:
   enum class Event {
@@ -37,9 +37,9 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
     kReadsDone,  // the client sends no more
     kReadMore,   // the handler wants more
     kWritable,   // there is room again
-    kAnswered,   // a single answer is there, to be sent
-    kExpired,    // its time is over
-    kOver,       // nothing can be sent or will come; a stream's last
+    kAnswered,   // a unary response is ready to be sent
+    kExpired,    // the deadline has passed
+    kOver,       // closed in both directions; a stream's last event
   };
 
   GrpcCall(std::shared_ptr<GrpcConnection> connection, int32_t stream,
@@ -59,7 +59,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   GrpcConnection* connection() const { return connection_.get(); }
 
  protected:
-  // What is no call of gRPC: its messages are pieces of bodies.
+  // For a plain HTTP exchange, whose messages are pieces of bodies.
   GrpcCall(std::shared_ptr<GrpcConnection> connection, int32_t stream)
       : connection_(std::move(connection)),
         http2_(stream, /*max_message_bytes=*/0, /*gzip=*/false,
@@ -81,15 +81,15 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
     size_t index = 0;  // among the connection's calls
     MessageReader reader;
     OutQueue out;
-    std::optional<Status> end = {};  // to be sent after that
+    std::optional<Status> end = {};  // to be sent after `out`
     bool refused = false;            // what still comes in is dropped
     bool responding = false;         // the response was begun
-    bool deferred = false;           // and has nothing to send
+    bool deferred = false;           // and is waiting for data
     bool reads_done = false;
     bool over = false;
     bool admitted = false;         // it waited, and is to be served now
-    bool held = false;             // it waits or is served: its request is kept
-    mutable bool starved = false;  // somebody was told that there is no room
+    bool held = false;             // waiting or being served: request is kept
+    mutable bool starved = false;  // HasRoom() has returned false
     size_t untaken = 0;            // messages that the handler has not taken
     size_t unconsumed = 0;         // bytes for which no window was given back
     uint64_t charged = 0;          // to the budget

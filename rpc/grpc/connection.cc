@@ -18,29 +18,29 @@
 namespace strata {
 namespace {
 
-// What a client may send on a call, or on all of them, before we have taken it.
+// Flow-control windows: bytes a client may send ahead of what we have consumed.
 constexpr uint32_t kCallWindowBytes = 256 << 10;
 constexpr int32_t kConnectionWindowBytes = 1 << 20;
-// Single calls of a client that are served while the size of its answers is not
+// Unary calls served at once on a connection until the size of its responses is
 // known.
 constexpr size_t kServedUnseen = 16;
-// Frames that wait for a client that does not read; with more it is not read
-// from either, as by a Go server. Those of messages do not count: theirs is the
-// window.
+// With more frames than this queued for a client that does not read, we stop
+// reading from it, as a Go server does. Message frames do not count: flow
+// control bounds them.
 constexpr size_t kJammedFrames = 1000;
-// A call without its messages.
+// Memory charged for a call, excluding its messages.
 constexpr uint64_t kCallBytes = 4 << 10;
-// A client that has not said by then how it wants to be spoken to never will.
+// A client that has not sent SETTINGS within this time is disconnected.
 constexpr Duration kSettingsTimeout = std::chrono::seconds(10);
 
-// A client may change its settings, but has no use for more of it: each asks
-// for an answer.
+// Rate limit for SETTINGS frames: each needs an acknowledgement, and no client
+// has a use for more.
 constexpr uint32_t kSettingsAtOnce = 1000;
 constexpr Duration kSettingsInterval = std::chrono::milliseconds(100);
 
 }  // namespace
 
-// What nghttp2 calls, all of it while the mutex is held.
+// nghttp2's callbacks. All run with the mutex held.
 struct GrpcConnection::Callbacks {
   static GrpcConnection* From(void* data) {
     return static_cast<GrpcConnection*>(data);
@@ -125,11 +125,11 @@ nghttp2_session* GrpcConnection::Callbacks::NewSession(
   // The window of a call is given back as its handler takes its messages.
   nghttp2_option_set_no_auto_window_update(option, 1);
   nghttp2_option_set_no_closed_streams(option, 1);
-  // Its rules for heads are stricter than a Go server's: see HeadReader.
+  // nghttp2's header rules are stricter than a Go server's: see HeadReader.
   nghttp2_option_set_no_http_messaging(option, 1);
-  // A client may take back as many calls as it likes. What that costs is
-  // bounded: a call that is served counts until it is answered, and is charged
-  // for its request (HasRoomForAnswer, LetGo).
+  // A client may cancel any number of calls. The cost is bounded: a call being
+  // served counts until it is answered, and stays charged for its request
+  // (HasRoomForAnswer, LetGo).
   nghttp2_option_set_stream_reset_rate_limit(option, UINT64_MAX, 1);
   nghttp2_session* session = nullptr;
   CHECK(nghttp2_session_server_new2(&session, callbacks, connection, option) ==
@@ -183,7 +183,7 @@ GrpcConnection::ReadOutcome GrpcConnection::Read(
   std::move(events_.begin(), events_.end(), std::back_inserter(*events));
   events_.clear();
   if (taken != static_cast<ssize_t>(got.bytes) || over_) {
-    FlushHeld();  // why
+    FlushHeld();  // tells the client why
     return ReadOutcome::kEnd;
   }
   SendSoon(/*now=*/false);
@@ -230,7 +230,7 @@ bool GrpcConnection::Tick(Time now, Time* again) {
   if (!settled_) {
     *again = begun_ + kSettingsTimeout;
     if (now >= *again) return false;
-    // It may settle at once, and be idle from then on.
+    // The client may send its settings at once and then stay idle.
     if (options.keepalive_interval > Duration::zero()) {
       *again = std::min(*again, now + options.keepalive_interval);
     }
@@ -343,7 +343,7 @@ void GrpcConnection::ReceivedRequest(int32_t stream, bool ends) {
 
 void GrpcConnection::Begin(std::shared_ptr<GrpcCall> begun, size_t head_bytes) {
   GrpcCall* const call = begun.get();
-  // An exchange of HTTP is there until its handler has been told.
+  // An HTTP exchange stays charged until its handler has been told of the end.
   call->http2_.held = !call->http2_.is_grpc();
   call->http2_.index = calls_.size();
   calls_.push_back(std::move(begun));
@@ -370,7 +370,7 @@ void GrpcConnection::ReceivedData(int32_t stream, std::string_view bytes) {
   GrpcCall::Http2& http2 = call->http2_;
   http2.unconsumed += bytes.size();
   if (http2.refused) return GiveWindow(call);
-  // A second message of a single call is dropped.
+  // A second message of a unary call is dropped.
   if (!call->is_stream() && http2.untaken > 0) return GiveWindow(call);
   if (!Charge(call, bytes.size())) return Refuse(call, OutOfMemoryError());
   if (!http2.is_grpc()) {
@@ -378,7 +378,7 @@ void GrpcConnection::ReceivedData(int32_t stream, std::string_view bytes) {
     return Add(call, GrpcCall::Event::kMessage, std::string(bytes));
   }
   Status status = http2.reader.Add(bytes, &messages_);
-  // What was compressed is kept as it was before.
+  // A compressed message is kept, and so charged, at its decompressed size.
   const int64_t grown = http2.reader.grown_bytes();
   if (grown < 0) Uncharge(call, static_cast<uint64_t>(-grown));
   if (grown > 0 && !Charge(call, static_cast<uint64_t>(grown))) {
@@ -418,7 +418,7 @@ bool GrpcConnection::MayServe(GrpcCall* call, std::string* request) {
 bool GrpcConnection::HasRoomForAnswer() const {
   const uint64_t max = shared_->max_unsent_bytes;
   if (unsent_ > max) return false;
-  // Those that were taken back are served to their end, too.
+  // Cancelled calls count too: they are served to completion.
   if (serving_ >= shared_->options.max_concurrent_streams) return false;
   if (usual_answer_ == 0) return serving_ < kServedUnseen;
   return serving_ == 0 || unsent_ + (serving_ + 1) * usual_answer_ <= max;
@@ -447,8 +447,8 @@ void GrpcConnection::ReceivedEnd(int32_t stream) {
   if (call->http2_.untaken == 0) Refuse(call, Status(Code::kUnknown, "EOF"));
 }
 
-// With TLS etcd has Go's HTTP server in front of gRPC, which minds no pings;
-// only those that are not answered are bounded, by nghttp2.
+// With TLS, etcd has Go's HTTP server in front of gRPC, which does not limit
+// pings. The only bound is then nghttp2's, on unacknowledged pings.
 void GrpcConnection::ReceivedPing() {
   if (info_.tls && http_ != nullptr) return;
   if (!ping_guard_.Ping(now_, !calls_.empty())) return;
@@ -472,7 +472,7 @@ void GrpcConnection::Sent(const nghttp2_frame* frame) {
   if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) return;
   const int32_t stream = frame->hd.stream_id;
   if (nghttp2_session_get_stream_remote_close(session_, stream) != 0) return;
-  // The client need not go on.
+  // The response is complete: tell the client to stop sending.
   nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
                             NGHTTP2_NO_ERROR);
 }
@@ -482,8 +482,8 @@ void GrpcConnection::MarkOver(GrpcCall* call) {
   http2.over = true;
   if (CountsUnsent(call)) unsent_ -= http2.out.bytes();
   http2.out.Clear();
-  // A client that takes a call back does not so get room for the next one's
-  // request while that of this one is still there.
+  // A cancelled call stays charged while its request is in memory, so a client
+  // cannot gain budget by cancelling.
   if (!http2.held) Uncharge(call, http2.charged);
 }
 
@@ -504,7 +504,7 @@ void GrpcConnection::Closed(int32_t stream) {
     calls_[index]->http2_.index = index;
   }
   calls_.pop_back();
-  // Single calls do not ask, and the poller need not wake for them.
+  // Unary calls ignore kOver, so the poller need not wake for them.
   if (kept->is_stream()) {
     events_.push_back({std::move(kept), GrpcCall::Event::kOver});
   }

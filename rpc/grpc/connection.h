@@ -24,13 +24,13 @@ namespace strata {
 
 class GrpcWorker;
 
-// One client: a socket, its HTTP/2 session, and the calls on it. HTTP/2 is
-// nghttp2's work; how gRPC uses it ("gRPC over HTTP2") is ours. What is no call
-// of gRPC is an exchange of HTTP, if there is a site for it.
+// One client: a socket, its HTTP/2 session, and the calls on it. nghttp2
+// implements HTTP/2; this class implements "gRPC over HTTP2". A non-gRPC
+// request is served as plain HTTP if the connection has an HttpSite.
 //
-// What comes in is read by the worker's poller alone, and becomes events of
-// calls, for which no lock is held. What goes out may be sent by any thread, on
-// the socket at once, or is left to the poller: GrpcWorker::SendsNow decides.
+// Only the worker's poller reads. Input becomes call events, which are
+// delivered with no lock held. Any thread may send: it either writes to the
+// socket at once or leaves that to the poller, as GrpcWorker::SendsNow decides.
 class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
  public:
   // Owns the socket from now on.
@@ -45,9 +45,9 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
 
   // What the poller has noted.
   struct PollState {
-    bool queued = false;  // it is to be read
+    bool queued = false;  // queued for reading
     bool ending = false;  // the client writes no more
-    bool jammed = false;  // it is to be read when it is not Jammed() any more
+    bool jammed = false;  // to be read once Jammed() is false
   };
   PollState poll = {};
 
@@ -55,41 +55,41 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   int fd() const { return socket_->fd(); }
   void Start();
   enum class ReadOutcome { kAll, kMore, kEnd };
-  // Reads what has come, up to `size` bytes by way of `buffer`; what happened
-  // is added to `events`. kMore: there may be more to read.
+  // Reads up to `size` bytes through `buffer` and appends the resulting events
+  // to `events`. kMore: there may be more to read.
   ReadOutcome Read(char* buffer, size_t size, Time now,
                    std::vector<CallEvent>* events);
-  // Whether so much waits for a client that reads nothing that nothing more is
-  // to be read from it: what it would send could only be refused, or asks for
-  // more to be sent.
+  // Whether to stop reading from the client because too much output is queued
+  // for it. Further input could only be refused, or would cause more output.
   bool Jammed() const;
-  // Whether a single call is to be served now: its client reads its answers. If
-  // not, the event will come again, unless the call is over.
+  // Whether a unary call may be served now, i.e. the client reads its
+  // responses. If not, kMessage is delivered again later, unless the call is
+  // over.
   bool MayServe(GrpcCall* call, std::string* request);
-  // The socket takes bytes. True if it had refused some.
+  // Called when the socket is writable. Returns true if it was blocked.
   bool CanWrite();
   // Takes no more calls, and says so to the client.
   void GoAway();
   // Whether no call is left, and all was sent.
   bool Drained() const;
-  // Pings an idle client, and gives up one that does not answer. Whether the
-  // connection is still good, and when to look again.
+  // Pings an idle client, and gives up on one that does not answer. Returns
+  // whether the connection is still good; sets `again` to the next check.
   bool Tick(Time now, Time* again);
-  // All calls are over; adds those events.
+  // Ends all calls and appends their kOver events to `events`.
   void Close(std::vector<CallEvent>* events);
 
   // --- Any thread ---
 
-  // As it asked to: sends what there is, as far as the socket takes it.
+  // Performs a requested flush: sends as much output as the socket takes.
   void Flush();
 
   // Nothing is sent once the call is over or ended.
   void Send(GrpcCall* call, StreamMessage message);
-  // Keeps small messages of a call until SendKept, for all calls.
+  // Queues small messages of a call. SendKept sends those of all calls.
   void SendLater(GrpcCall* call, StreamBatch batch);
   void SendKept();
   void End(GrpcCall* call, const Status& status);
-  // The one message of a call, and its end; or an error alone.
+  // Ends a unary call with its response or with an error.
   void Answer(GrpcCall* call, StatusOr<std::string> answer);
   // Whether there is room for another message. If not, kWritable will follow.
   bool HasRoom(const GrpcCall* call);
@@ -97,18 +97,18 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   // `bytes` of it are kept no longer.
   void TookMessage(GrpcCall* call, size_t bytes);
 
-  // Of an exchange of HTTP, once: the head of its response, with names in small
-  // letters, and all of its body; without one, Send and End follow. An answer
-  // is dropped, and its stream reset, if too much waits for the client already.
+  // Sends the headers (lowercase names) and whole body of an HTTP response;
+  // call it once. Without `body`, Send and End follow. Drops the response and
+  // resets the stream if too much is already queued for the client.
   void Respond(GrpcCall* call, int status,
                const std::vector<HttpRequest::Header>& headers,
                std::optional<std::string> body);
-  // Instead of an end: the client is to know that it has not got all.
+  // Resets the stream, so that the client knows the response is incomplete.
   void Reset(GrpcCall* call);
   const ConnectionInfo& info() const { return info_; }
-  // Whether its client waits for nothing any more.
+  // Whether the call's stream is closed.
   bool IsOver(const GrpcCall* call) const;
-  // Its handler has been told: nothing of it is kept.
+  // Releases the call's budget once its handler has been told of the end.
   void Forget(GrpcCall* call);
 
  private:
@@ -122,9 +122,9 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   void ReceivedData(int32_t stream, std::string_view bytes) REQUIRES(mutex_);
   void ReceivedEnd(int32_t stream) REQUIRES(mutex_);
   void ReceivedPing() REQUIRES(mutex_);
-  // Ends the connection, as soon as it has heard why.
+  // Ends the connection after a GOAWAY that tells the client `why`.
   void SendAway(std::string_view why) REQUIRES(mutex_);
-  // `head_bytes`: what is kept of its head, but for what all calls have.
+  // `head_bytes`: memory held by its headers, beyond the fixed cost of a call.
   void Begin(std::shared_ptr<GrpcCall> begun, size_t head_bytes = 0)
       REQUIRES(mutex_);
   GrpcCall* Find(int32_t stream) const REQUIRES(mutex_);
@@ -133,18 +133,18 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   void GiveWindow(GrpcCall* call) REQUIRES(mutex_);
   void Add(GrpcCall* call, GrpcCall::Event event, std::string bytes = {})
       REQUIRES(mutex_);
-  // Whether one more single call may be served.
+  // Whether one more unary call may be served.
   bool HasRoomForAnswer() const REQUIRES(mutex_);
   void ReleaseWaiting() REQUIRES(mutex_);
   void Closed(int32_t stream) REQUIRES(mutex_);
   void MarkOver(GrpcCall* call) REQUIRES(mutex_);
-  // The request of a call that was held is gone.
+  // Notes that a held call's request is no longer kept.
   void LetGo(GrpcCall* call) REQUIRES(mutex_);
 
   bool Charge(GrpcCall* call, uint64_t bytes) REQUIRES(mutex_);
   void Uncharge(GrpcCall* call, uint64_t bytes) REQUIRES(mutex_);
 
-  // What goes out. Of a call that is Open:
+  // Output. The Submit functions are for calls that are Open().
   bool Open(const GrpcCall* call) const REQUIRES(mutex_);
   void SubmitAnswer(GrpcCall* call, StatusOr<std::string> answer)
       REQUIRES(mutex_);
@@ -152,11 +152,11 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   void SubmitEnd(GrpcCall* call, const Status& status) REQUIRES(mutex_);
   void SubmitData(GrpcCall* call) REQUIRES(mutex_);
   void SubmitReset(GrpcCall* call) REQUIRES(mutex_);
-  // An end without a beginning, also where there is no call.
+  // Sends a trailers-only response. The stream need not have a call.
   void SubmitRefusal(int32_t stream, int http_status, const Status& status)
       REQUIRES(mutex_);
   void SubmitContinue(int32_t stream) REQUIRES(mutex_);
-  // Whether what waits of its answer is in unsent_.
+  // Whether the call's queued output counts toward unsent_.
   static bool CountsUnsent(const GrpcCall* call);
   // How much of a call's messages is to be sent next: nghttp2's data source.
   ssize_t Offer(GrpcCall* call, size_t room, uint32_t* flags) REQUIRES(mutex_);
@@ -168,7 +168,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   void Sent(const nghttp2_frame* frame) REQUIRES(mutex_);
   // Sends what there is, or has the poller do it.
   void SendSoon(bool now) REQUIRES(mutex_);
-  // A turn's worth of it; the poller goes on.
+  // Sends about kTurnBytes at most and leaves the rest to the poller.
   void FlushHeld() REQUIRES(mutex_);
   void AskFlush() REQUIRES(mutex_);
   // How many bytes the socket took.
@@ -179,18 +179,18 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   const Time begun_;
   const ConnectionInfo info_;
   const HttpSite* const http_;  // none: gRPC alone
-  // Written and closed under the mutex. The poller, which alone closes it,
-  // reads without.
+  // Written and closed under the mutex. Only the poller closes it, so the
+  // poller reads without the mutex.
   const std::unique_ptr<Socket> socket_;
 
   mutable Mutex mutex_;
   nghttp2_session* session_ GUARDED_BY(mutex_);  // none: closed
   std::vector<std::shared_ptr<GrpcCall>> calls_ GUARDED_BY(mutex_);
-  HeadReader head_ GUARDED_BY(mutex_);           // whose headers are coming in
+  HeadReader head_ GUARDED_BY(mutex_);           // parses incoming headers
   std::string out_ GUARDED_BY(mutex_);           // for the socket
-  bool blocked_ GUARDED_BY(mutex_) = false;      // which takes no more for now
-  bool failed_ GUARDED_BY(mutex_) = false;       // or never again
-  bool flush_asked_ GUARDED_BY(mutex_) = false;  // of the poller
+  bool blocked_ GUARDED_BY(mutex_) = false;      // the socket is full
+  bool failed_ GUARDED_BY(mutex_) = false;       // sending has failed for good
+  bool flush_asked_ GUARDED_BY(mutex_) = false;  // the poller will flush
   bool settled_ GUARDED_BY(mutex_) = false;  // the client's settings have come
   bool over_ GUARDED_BY(mutex_) = false;     // the client is to be sent away
   PingGuard ping_guard_ GUARDED_BY(mutex_);
@@ -198,12 +198,12 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   Time now_ GUARDED_BY(mutex_);          // of the last read
   Time pinged_ GUARDED_BY(mutex_) = {};  // by us, if `awaits_pong_`
   bool awaits_pong_ GUARDED_BY(mutex_) = false;
-  // Bytes of answers, but of gRPC's streams.
+  // Bytes of queued responses, except those of gRPC streams.
   size_t unsent_ GUARDED_BY(mutex_) = 0;
-  size_t serving_ GUARDED_BY(mutex_) = 0;  // single calls
-  // Bytes of one; 0: none was given.
+  size_t serving_ GUARDED_BY(mutex_) = 0;  // unary calls
+  // Estimated size of a unary response; 0 before the first.
   size_t usual_answer_ GUARDED_BY(mutex_) = 0;
-  // Single calls that are not served yet.
+  // Unary calls that are not served yet.
   std::deque<CallEvent> waiting_ GUARDED_BY(mutex_);
   std::vector<CallEvent> events_ GUARDED_BY(mutex_);
   std::vector<std::string> messages_ GUARDED_BY(mutex_);  // reused

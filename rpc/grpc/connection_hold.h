@@ -10,8 +10,8 @@
 // Only for connection.cc and connection_send.cc.
 namespace strata {
 
-// The connection's mutex, and what came up meanwhile: events are told to the
-// worker when it has been let go.
+// Holds the connection's mutex. After unlocking, posts to the worker the events
+// that arose meanwhile.
 class SCOPED_CAPABILITY GrpcConnection::Hold {
  public:
   explicit Hold(GrpcConnection* connection) ACQUIRE(connection->mutex_)

@@ -13,12 +13,13 @@
 namespace strata {
 namespace {
 
-// So much is given to the socket at once.
+// Bytes gathered for one write to the socket.
 constexpr size_t kSendBytes = 64 << 10;
-// And so much before others have their turn; a client's window may be larger.
+// Bytes sent before other connections get a turn; a client's window may be
+// larger.
 constexpr size_t kTurnBytes = 1 << 20;
-// What is kept for sending while there is nothing to send: on a connection with
-// calls, and on one without.
+// Capacity that an empty send buffer may keep: on a connection with calls, and
+// on one without.
 constexpr size_t kKeptBytes = 16 << 10;
 constexpr size_t kKeptIdleBytes = 1 << 10;
 // The buffer begins with room for a usual batch of answers.
@@ -31,7 +32,7 @@ constexpr size_t kSentDirectlyBytes = 4 << 10;
 constexpr uint8_t kConstant =
     NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE;
 
-// `flags`: what of it outlives the frame.
+// `flags` says which of `name` and `value` outlive the frame.
 nghttp2_nv Header(std::string_view name, std::string_view value,
                   uint8_t flags) {
   auto bytes = [](std::string_view text) {
@@ -42,7 +43,7 @@ nghttp2_nv Header(std::string_view name, std::string_view value,
 
 constexpr std::string_view kStatusName = ":status";
 
-// The head of an answer of gRPC. No more than kHeadLines.
+// WriteHead writes the headers of a gRPC response: at most kHeadLines.
 constexpr size_t kHeadLines = 4;
 size_t WriteHead(bool gzip, nghttp2_nv* lines) {
   size_t count = 0;
@@ -53,14 +54,14 @@ size_t WriteHead(bool gzip, nghttp2_nv* lines) {
   return count;
 }
 
-// The headers of a call's end; they refer to it.
+// The trailers of a call. The lines that Write fills point into this object.
 class Trailers {
  public:
   explicit Trailers(const Status& status)
       : code_(std::to_string(static_cast<int>(status.code()))),
         message_(PercentEncoded(status.message())) {}
 
-  // No more than kLines.
+  // Write fills at most kLines.
   static constexpr size_t kLines = 2;
   size_t Write(nghttp2_nv* lines) const {
     lines[0] = Header("grpc-status", code_, NGHTTP2_NV_FLAG_NO_COPY_NAME);
@@ -115,8 +116,8 @@ void GrpcConnection::SendData(GrpcCall* call, std::string_view frame_head,
     unsent_ -= size;
     ReleaseWaiting();
   }
-  // Not for each message: a handler that fills the queue again sends several
-  // at a time.
+  // Wait until the queue is half empty, so that the handler refills it with
+  // several messages at a time.
   if (http2.starved && http2.out.bytes() < limits::kStreamQueueBytes / 2 &&
       http2.out.messages() < limits::kStreamQueueMessages / 2) {
     http2.starved = false;
@@ -143,13 +144,13 @@ void GrpcConnection::SubmitData(GrpcCall* call) {
 void GrpcConnection::SubmitEnd(GrpcCall* call, const Status& status) {
   GrpcCall::Http2& http2 = call->http2_;
   if (!http2.is_grpc()) {
-    // What has not begun may still be answered.
+    // An exchange whose response has not begun may still be answered.
     if (!http2.responding) return;
     if (!status.ok()) return SubmitReset(call);
   }
   http2.end = status;
   if (http2.responding || http2.out.bytes() > 0) return SubmitData(call);
-  // Nothing was sent, and nothing will be: one frame says all.
+  // There are no messages: send a trailers-only response.
   http2.responding = true;
   SubmitRefusal(http2.id, /*http_status=*/200, status);
 }
@@ -270,7 +271,7 @@ void GrpcConnection::End(GrpcCall* call, const Status& status) {
 void GrpcConnection::Answer(GrpcCall* call, StatusOr<std::string> answer) {
   const Hold hold(this);
   --serving_;
-  // The largest one of late.
+  // Track a decaying maximum of the response size.
   usual_answer_ = std::max(answer.ok() ? answer->size() + kMessageHeadBytes : 1,
                            usual_answer_ - usual_answer_ / 16);
   LetGo(call);
@@ -281,7 +282,7 @@ void GrpcConnection::Answer(GrpcCall* call, StatusOr<std::string> answer) {
 void GrpcConnection::SubmitAnswer(GrpcCall* call,
                                   StatusOr<std::string> answer) {
   if (answer.ok()) {
-    // Before the message, so that both are sent in one go.
+    // Set the status before the message, so that both are sent together.
     call->http2_.end = Status::Ok();
     SubmitMessage(call, StreamMessage(std::move(*answer)));
   } else {
@@ -344,7 +345,7 @@ void GrpcConnection::FlushHeld() {
   if (out_.capacity() > (calls_.empty() ? kKeptIdleBytes : kKeptBytes)) {
     out_.shrink_to_fit();
   }
-  // An end by either side's error.
+  // The session has ended after an error on either side.
   failed_ |= nghttp2_session_want_read(session_) == 0 &&
              nghttp2_session_want_write(session_) == 0;
   // The poller will read the end.

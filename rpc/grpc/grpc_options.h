@@ -19,17 +19,16 @@ struct GrpcServerOptions {
   // for `keepalive_timeout`; 0: never.
   Duration keepalive_interval = std::chrono::hours(2);
   Duration keepalive_timeout = std::chrono::seconds(20);
-  // What calls may keep in memory, together: requests that are coming in and
-  // answers that wait for their clients. Calls beyond it are refused. 0: no
-  // bound.
+  // Memory that all calls together may hold: incoming requests and unsent
+  // responses. Calls beyond it are refused. 0: no bound.
   uint64_t memory_bytes = 0;
-  // Each with connections of its own. One serves with the least CPU time per
-  // call; more serve more calls.
+  // Each thread has its own connections. One thread uses the least CPU time per
+  // call; more threads serve more calls.
   int threads = 1;
-  // A poller that has waited for the log one to two times as long is replaced
-  // (poller_turns.h). Other calls may wait for it so long, once.
+  // A poller that has waited for the log for one to two intervals is replaced
+  // (poller_turns.h). Other calls may be delayed that long, once.
   Duration poller_check_interval = std::chrono::milliseconds(2);
-  // For so long after a call came in, two processors poll rather than sleep:
+  // For this long after a call arrives, two processors poll rather than sleep:
   // base/loop/idle_poll.h. 0: they sleep.
   Duration idle_poll_time = Duration::zero();
   // The common name of a client's certificate says which user it is

@@ -16,26 +16,25 @@
 
 namespace strata {
 
-// Serves methods over gRPC, on connections that it is given, and HTTP/2 without
-// gRPC beside them. What it does not know answers Unimplemented. Thread-safe.
+// Serves gRPC methods, and plain HTTP/2 beside them, on the connections it is
+// given. Unknown methods return Unimplemented. Thread-safe.
 class GrpcServer {
  public:
-  // Serves when it returns. What `methods` and `streams` refer to must outlive
-  // the server. A call that goes through the log and is alone
-  // needs no other thread if those that take calls may run `loops`.
+  // Returns a running server. What `methods` and `streams` refer to must
+  // outlive it. Given `loops`, the pollers run them, so a lone call that goes
+  // through the log needs no other thread.
   static StatusOr<std::unique_ptr<GrpcServer>> Start(
       const GrpcServerOptions& options, std::vector<UnaryMethod> methods,
       std::vector<StreamMethod> streams = {}, const NodeLoops& loops = {});
   virtual ~GrpcServer() = default;  // REQUIRES: Shutdown has returned
 
-  // Serves a connection from its first byte on. After Shutdown it is closed, by
-  // the destructor at the latest. What is asked on it that is no call of gRPC
-  // is served from `http`, if there is one, which outlives the server's
-  // Shutdown.
+  // Serves a connection from its first byte on. After Shutdown the connection
+  // is closed, by the destructor at the latest. Non-gRPC requests are served
+  // from `http`, which may be null and must outlive Shutdown.
   virtual void Adopt(std::unique_ptr<Socket> socket, ConnectionInfo info,
                      const HttpSite* http) = 0;
 
-  // Ends the streams that ask for a leader: there has been none for long.
+  // Ends the streams that require a leader, after a long time without one.
   virtual void FinishStreamsForLeader() = 0;
 
   // Refuses new calls, ends the streams, lets other calls that are being served

@@ -15,12 +15,12 @@ namespace {
 
 constexpr std::string_view kContentType = "application/grpc";
 constexpr size_t kMaxTokenBytes = 8 << 10;
-// More than a hundred years; what is longer is for ever.
+// More than a hundred years; longer timeouts are clamped to this.
 constexpr int64_t kMaxSeconds = 4'000'000'000;
 
 enum Pseudo : uint32_t { kMethod = 1, kScheme = 2, kPath = 4, kAuthority = 8 };
 
-// No letters but small ones, no control characters.
+// Rejects uppercase letters in the name, and control characters.
 bool IsAllowed(std::string_view name, std::string_view value) {
   const auto bytes = [](std::string_view text) {
     return reinterpret_cast<const uint8_t*>(text.data());
@@ -29,7 +29,7 @@ bool IsAllowed(std::string_view name, std::string_view value) {
          nghttp2_check_header_value(bytes(value), value.size()) != 0;
 }
 
-// Lines that all calls have. To compare them is quicker than to check each
+// Headers that all calls have. Comparing them is quicker than checking each
 // byte.
 bool IsUsual(std::string_view name, std::string_view value) {
   return (name == ":method" && value == "POST") ||
@@ -92,7 +92,7 @@ void HeadReader::Add(std::string_view name, std::string_view value) {
   if (name == "host") ++hosts_;
   AddGrpc(name, value);
   if (call_.method != nullptr) return;
-  // Each costs something beside its bytes.
+  // Each header has a fixed overhead besides its bytes.
   request_bytes_ += name.size() + value.size() + sizeof(HttpRequest::Header);
   if (truncated()) return;
   request_.headers.emplace_back(std::string(name), std::string(value));
@@ -138,7 +138,7 @@ void HeadReader::AddGrpc(std::string_view name, std::string_view value) {
     call_.client_version = value;
   } else if (name == "token" ||
              (name == "authorization" && call_.token.empty())) {
-    // A longer one is nobody's.
+    // No valid token is longer than this.
     call_.token = WithoutBearer(value).substr(0, kMaxTokenBytes);
   }
 }
@@ -146,7 +146,7 @@ void HeadReader::AddGrpc(std::string_view name, std::string_view value) {
 void HeadReader::EndPseudos() {
   regular_ = true;
   call_.method = shared_->Find(path_);
-  // A Go server needs no slash in front.
+  // A Go server does not require the leading slash.
   if (call_.method == nullptr && !path_.starts_with('/')) {
     call_.method = shared_->Find("/" + path_);
   }

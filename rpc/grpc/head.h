@@ -13,10 +13,9 @@ namespace strata {
 
 struct GrpcShared;
 
-// Reads the headers of one request after another. What may be in them is what a
-// Go server takes, which is more than the specification has: clients of etcd
-// name all of their endpoints as the authority, a socket's path, or none.
-// Not thread-safe.
+// Reads the headers of one request after another. Accepts what a Go server
+// accepts, which is more than the specification allows: as the authority, etcd
+// clients send all their endpoints, a socket path, or nothing. Not thread-safe.
 class HeadReader {
  public:
   explicit HeadReader(const GrpcShared* shared) : shared_(shared) {}
@@ -33,26 +32,26 @@ class HeadReader {
     Status status;
   };
 
-  // A new request; then its headers, in their order; then what it is.
+  // For each request call Begin, Add for each header in order, and then End.
   void Begin();
   void Add(std::string_view name, std::string_view value);
   Kind End();
 
   const Refusal& refusal() const { return *refusal_; }
   CallHead TakeCall() { return std::move(call_); }
-  // Its path is still as it came: with the query, and not decoded.
+  // The request's path is still raw: with the query, and not decoded.
   HttpRequest TakeRequest();
-  // Its head was too long, and is not all there.
+  // The size of the headers, and whether some were dropped for being too long.
   size_t request_bytes() const { return request_bytes_; }
   bool truncated() const { return request_bytes_ > kMaxRequestBytes; }
 
  private:
-  // As the HTTP server's.
+  // Matches the HTTP server's limit.
   static constexpr size_t kMaxRequestBytes = 64 << 10;
 
   void AddPseudo(std::string_view name, std::string_view value);
   void AddGrpc(std::string_view name, std::string_view value);
-  // All that begin with a colon have come.
+  // Called after the last pseudo-header.
   void EndPseudos();
   void Refuse(int http_status, Status status);
 
@@ -61,20 +60,21 @@ class HeadReader {
   std::string path_;
   std::string authority_;
   CallHead call_;
-  HttpRequest request_;       // unless it is for a method that there is
+  HttpRequest request_;       // unused if the path names a gRPC method
   size_t request_bytes_ = 0;  // of its headers
   std::optional<Refusal> refusal_;
-  uint32_t pseudos_ = 0;  // a bit for each that has come
+  uint32_t pseudos_ = 0;  // a bit for each pseudo-header seen
   int hosts_ = 0;
   bool malformed_ = false;
-  bool regular_ = false;  // headers have begun
+  bool regular_ = false;  // regular headers have begun
   bool is_grpc_ = false;  // by its content-type
 };
 
 // "application/grpc", also with something after it.
 bool IsGrpcType(std::string_view content_type);
 
-// "3S", "100m": gRPC's TimeoutValue and TimeoutUnit. None: neither.
+// Parses gRPC's TimeoutValue and TimeoutUnit ("3S", "100m"); nullopt if
+// invalid.
 std::optional<Duration> ParseTimeout(std::string_view text);
 
 // A status' message as the grpc-message header has it: bytes that are not

@@ -20,12 +20,12 @@ std::string InSmallLetters(std::string_view name) {
   return small;
 }
 
-// A handler may keep what its route allows of a body, if anyone could: streams,
-// which keep nothing, allow more.
+// A handler is assumed to keep the body if its route's limit is at most this.
+// Streaming routes, which keep nothing, have higher limits.
 constexpr uint64_t kMaxKeptBodyBytes = 1 << 30;
 
-// curl does not see an answer that comes before it has sent all; so much more
-// of a body that is too long is read and dropped.
+// curl misses a response that arrives before it has finished sending, so up to
+// this many excess bytes of an oversized body are read and dropped.
 constexpr uint64_t kDroppedBytes = 16 << 20;
 
 bool IsOfConnection(std::string_view name) {
@@ -50,7 +50,7 @@ std::shared_ptr<HttpCall> HttpCall::Self() {
 }
 
 void HttpCall::Happened(Event event, std::string bytes) {
-  // What End has left: the handler is done.
+  // End() posts kAnswered when the handler is done.
   if (event == Event::kAnswered) return worker_->Closed(this);
   if (event == Event::kOpened) worker_->Opened(shared_from_this());
   site_->thread->Post(
@@ -86,7 +86,7 @@ void HttpCall::Handle(Event event, std::string bytes) {
 }
 
 void HttpCall::Open() {
-  // A client that takes back what it asks for does not have it made.
+  // Skip a request that the client has already cancelled.
   if (connection()->IsOver(this)) return;
   if (truncated_) return Refuse(431, "request header fields too large");
   const std::string target = std::exchange(request_.path, {});

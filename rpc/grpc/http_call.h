@@ -17,12 +17,12 @@ namespace strata {
 
 class GrpcWorker;
 
-// An exchange of HTTP on a stream of HTTP/2. Its handler is one of HTTP/1.1's,
-// and is called on the same thread as there: the poller only brings the news.
+// A plain HTTP exchange on an HTTP/2 stream. It uses the HTTP/1.1 server's
+// handlers, on that server's thread: the poller only forwards events.
 class HttpCall : public GrpcCall, public HttpSink {
  public:
-  // The path of `request` is still as it came. `truncated`: its headers are not
-  // all there.
+  // The path of `request` is still raw. `truncated`: some of its headers were
+  // dropped.
   HttpCall(GrpcWorker* worker, std::shared_ptr<GrpcConnection> connection,
            int32_t stream, const HttpSite* site, HttpRequest request,
            bool truncated);
@@ -41,15 +41,15 @@ class HttpCall : public GrpcCall, public HttpSink {
 
  private:
   std::shared_ptr<HttpCall> Self();
-  // As HTTP/2 has them: in small letters, and none that is about the
-  // connection.
+  // Converts headers for HTTP/2: lowercase names, and no connection-specific
+  // headers.
   std::vector<HttpRequest::Header> Lines(
       const std::vector<HttpRequest::Header>& headers) const;
 
-  // On the site's thread, all of these.
+  // The following run on the site's thread.
   void Handle(Event event, std::string bytes);
   void Open();
-  // Gives the handler what waits of the body, until it wants no more.
+  // Passes queued pieces of the body to the handler until it pauses.
   void Deliver();
   // Answers in place of the handler, if it has not.
   void Refuse(int status, std::string_view text);
@@ -60,7 +60,7 @@ class HttpCall : public GrpcCall, public HttpSink {
   const HttpSite* const site_;
   const bool head_only_;  // the method is HEAD
   const bool truncated_;
-  std::atomic<bool> more_ = false;  // asked for since the last piece
+  std::atomic<bool> more_ = false;  // ReadMore called since the last piece
 
   // Bound to the site's thread.
   HttpRequest request_;
@@ -68,9 +68,9 @@ class HttpCall : public GrpcCall, public HttpSink {
   std::shared_ptr<HttpHandler> handler_;  // none: not opened, refused, or over
   std::deque<std::string> pieces_;
   uint64_t body_bytes_ = 0;
-  bool too_long_ = false;    // and the client has not been told
-  bool paused_ = false;      // no piece is asked for
-  size_t let_go_bytes_ = 0;  // of the last one, which the handler does not keep
+  bool too_long_ = false;    // a 413 is yet to be sent
+  bool paused_ = false;      // the handler wants no piece now
+  size_t let_go_bytes_ = 0;  // size of the last piece; 0 if handler keeps it
   bool reads_done_ = false;
 };
 

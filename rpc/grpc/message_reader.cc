@@ -41,7 +41,7 @@ Status MessageReader::CheckHead() const {
 }
 
 Status MessageReader::Decompress(std::string* message) {
-  // What it says itself is believed where that is enough to refuse it.
+  // Trust the size that the gzip trailer claims only to refuse a message early.
   const uint32_t claimed = GzipClaimedSize(*message);
   if (claimed > max_message_bytes_) {
     return TooLargeError(claimed, max_message_bytes_);

@@ -14,9 +14,9 @@ namespace strata {
 // its length, big-endian. gRPC's "HTTP2 protocol", Length-Prefixed-Message.
 inline constexpr size_t kMessageHeadBytes = 5;
 
-// Finds the messages in what comes in on a call, in pieces of any size. Keeps
-// no more than what has come of one message, and of a compressed one no more
-// than a message may have. A value; for one thread.
+// Splits a call's input, which arrives in pieces of any size, into messages.
+// Buffers at most one partial message, and stops decompressing at the message
+// size limit. A value; for one thread.
 class MessageReader {
  public:
   // `gzip`: the call's grpc-encoding is gzip, and its messages may be
@@ -28,22 +28,22 @@ class MessageReader {
   // server's words, ends the call; nothing more is to be added after it.
   Status Add(std::string_view bytes, std::vector<std::string>* messages);
 
-  // Of a message that is not complete.
+  // Bytes buffered for an incomplete message.
   size_t kept_bytes() const { return partial_.size(); }
-  // By how much the messages of the last Add are longer than what came of them.
+  // Bytes by which decompression grew the messages of the last Add.
   int64_t grown_bytes() const { return grown_bytes_; }
 
  private:
-  // Once the head is there.
+  // Called once the message's prefix is complete.
   Status CheckHead() const;
-  // Of a whole message, without its head.
+  // `message` is complete and has no prefix.
   Status Decompress(std::string* message);
   uint64_t length() const;
 
   const uint64_t max_message_bytes_;
   const bool gzip_;
   int64_t grown_bytes_ = 0;
-  std::string partial_;  // with its head, as far as it has come
+  std::string partial_;  // the incomplete message, with its prefix
 };
 
 }  // namespace strata

@@ -14,18 +14,18 @@ namespace strata {
 // What is in front of each message of a call.
 enum class Framing {
   kGrpc,            // gRPC's head
-  kGrpcCompressed,  // the same, of messages that are compressed
+  kGrpcCompressed,  // gRPC's head, with the compressed flag set
   kNone,            // nothing: they are pieces of a body
 };
 
-// The messages of a call that are to be sent, as a row of bytes: each with its
-// head. What a message shares with others is let go as soon as it was taken.
+// A call's outgoing messages as a sequence of bytes, each message with its
+// head. A shared piece of a message is released as soon as it has been taken.
 // Not thread-safe.
 class OutQueue {
  public:
   explicit OutQueue(Framing framing) : framing_(framing) {}
 
-  // So many bytes a message is in the queue.
+  // Bytes that `message` occupies in the queue.
   size_t SizeOf(const StreamMessage& message) const {
     return message.size() +
            (framing_ == Framing::kNone ? 0 : kMessageHeadBytes);
@@ -37,13 +37,13 @@ class OutQueue {
   void Take(size_t count, std::string* to);
   void Clear();
 
-  // With heads; of messages, also those of which a part was taken.
+  // bytes() includes the heads; messages() includes partly taken messages.
   size_t bytes() const { return bytes_; }
   size_t messages() const { return count_; }
   Framing framing() const { return framing_; }
 
  private:
-  // Some messages, of which only a single one still gets its head.
+  // One message that still needs its head, or a batch that has its heads.
   struct Entry {
     StreamMessage message;
     size_t messages = 1;
@@ -52,7 +52,7 @@ class OutQueue {
 
   std::string HeadOf(const Entry& entry) const;
   void Push(Entry entry);
-  // Of the first entry, from where it was taken to.
+  // The untaken rest of the first entry's current head or piece.
   std::string_view Front() const;
   void Advance(size_t count);
 
@@ -61,11 +61,11 @@ class OutQueue {
   std::list<Entry> entries_;
   size_t count_ = 0;
   size_t bytes_ = 0;
-  // Where in the first entry: its head, which is made when it comes to the
-  // front, then its pieces.
+  // The read position in the first entry. Its head, built when the entry
+  // reaches the front, comes before its pieces.
   std::string head_;
   size_t piece_ = 0;   // 0: in the head; i: in piece i - 1
-  size_t offset_ = 0;  // there
+  size_t offset_ = 0;  // within that head or piece
 };
 
 }  // namespace strata

@@ -7,15 +7,15 @@
 
 namespace strata {
 
-// Which clients ping too often, by the rules of a Go server of gRPC (its
-// keepalive.EnforcementPolicy): those whose third ping in a row came sooner
-// than it may after the one before. What the server sends on a call is worth a
-// ping without reproach, as clients measure the path when there is data.
+// Detects clients that ping too often, by the rules of a Go gRPC server
+// (keepalive.EnforcementPolicy): the third early ping is one too many. Sending
+// on a call excuses the next ping and resets the count, because clients ping to
+// measure the path when they receive data.
 class PingGuard {
  public:
   explicit PingGuard(Duration min_time) : min_time_(min_time) {}
 
-  // A ping came. Whether it is one too many: the connection is to be ended.
+  // Records a ping. Returns true if the connection is to be ended for it.
   bool Ping(Time now, bool has_calls) {
     const Duration min = has_calls ? min_time_ : kWithoutCalls;
     const bool excused = sent_;

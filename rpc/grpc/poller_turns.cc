@@ -6,9 +6,9 @@
 namespace strata {
 namespace {
 
-// Once a call was seen to wait for a log that it does not need, so many rounds'
-// calls for the log are left to the node's own thread; and at most as many
-// where the log is so slow that the poller is replaced each time.
+// After a call has waited for a log that it does not need, calls for the log
+// are left to the node's own thread for this many rounds. Also caps the backoff
+// when the log is so slow that the poller is replaced each time.
 constexpr int kSparedRounds = 64;
 
 }  // namespace
@@ -71,7 +71,7 @@ void PollerTurns::CheckOnPoller(uint64_t carried) {
   std::swap(poller_, standby_);
   const uint64_t turn = ++turn_;
   lock.Unlock();
-  // Twice as many each time, if it happens again and again.
+  // Double the spared rounds with each consecutive replacement.
   spared_rounds_ = std::exchange(slow_rounds_,
                                  std::min(2 * slow_rounds_ + 1, kSparedRounds));
   BeginTurn(turn);

@@ -22,11 +22,11 @@ class PollerTurns {
   // Polls for as long as IsCurrent(turn).
   using Poll = std::function<void(uint64_t turn)>;
 
-  // The standby looks this often whether the poller has come back.
+  // The standby checks every `check_interval` whether the poller is back.
   explicit PollerTurns(Duration check_interval)
       : check_interval_(check_interval) {}
 
-  // Once, first. `standby` may be null. Both loops end before this does.
+  // Call once, first. `standby` may be null. This object outlives both loops.
   void Start(Loop* poller, Loop* standby, Poll poll);
 
   // --- Any thread ---
@@ -43,7 +43,7 @@ class PollerTurns {
   // thread before it clears the flag, so a poller that was just replaced sees
   // one of the two.
   bool InRound() const { return !in_carry_.load() && OnPoller(); }
-  // Whether the poller is in Carry; and whether its last was of several calls.
+  // Whether the poller is in Carry; whether the last Carry had several calls.
   bool carrying() const { return in_carry_.load(std::memory_order_relaxed); }
   bool several() const { return several_.load(std::memory_order_relaxed); }
 
@@ -51,7 +51,7 @@ class PollerTurns {
 
   // Asked once in a round that has calls for the log.
   bool MayCarry();
-  // A call has waited for a log that it does not need.
+  // Suspends carrying, after a call has waited for a log it does not need.
   void Spare();
   // Runs `work`, which may wait for the disk. Afterwards the caller's turn may
   // be over, and it must touch nothing of the poller's. REQUIRES: has_standby()
@@ -70,15 +70,15 @@ class PollerTurns {
   Poll poll_;
   bool has_standby_ = false;
 
-  // The poller's.
+  // Used by the poller only.
   bool came_back_ = false;
-  int spared_rounds_ = 0;  // whose calls will not be carried through
-  int slow_rounds_ = 0;    // so many, once the poller is replaced again
+  int spared_rounds_ = 0;  // rounds left without carrying
+  int slow_rounds_ = 0;    // spared_rounds_ after the next replacement
 
   Mutex mutex_;
   Loop* poller_ GUARDED_BY(mutex_) = nullptr;
   Loop* standby_ GUARDED_BY(mutex_) = nullptr;
-  uint64_t carried_ GUARDED_BY(mutex_) = 0;   // begun
+  uint64_t carried_ GUARDED_BY(mutex_) = 0;   // Carry calls begun
   bool checking_ GUARDED_BY(mutex_) = false;  // CheckOnPoller is to be called
 
   std::atomic<uint64_t> turn_ = 0;

@@ -10,10 +10,11 @@
 namespace strata {
 namespace {
 
-// The one that waits for the disk, and the one that waits for the client.
+// One for the thread that waits for the disk, one for that awaiting the client.
 constexpr int kIdlePollThreads = 2;
 
-// Of the budget; but a large answer is to fit.
+// A connection gets 1/kConnectionShare of the budget, but at least enough for a
+// large response.
 constexpr uint64_t kConnectionShare = 4;
 constexpr uint64_t kMinUnsentBytes = 16 << 20;
 

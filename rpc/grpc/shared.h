@@ -24,7 +24,7 @@ namespace strata {
 struct CallHead;
 class GrpcCall;
 
-// A method, of one kind or the other.
+// A unary or streaming method.
 struct GrpcMethod {
   UnaryMethod unary = {};
   StreamMethod stream = {};
@@ -36,7 +36,7 @@ struct GrpcMethod {
 struct GrpcSocket {
   std::unique_ptr<Socket> socket = nullptr;
   ConnectionInfo info = {};
-  const HttpSite* http = nullptr;  // what else is served on it
+  const HttpSite* http = nullptr;  // serves non-gRPC requests
 };
 
 Status OutOfMemoryError();
@@ -46,19 +46,19 @@ struct GrpcShared {
   GrpcShared(const GrpcServerOptions& given, std::vector<UnaryMethod> unary,
              std::vector<StreamMethod> streams, const NodeLoops& node_loops);
 
-  // None: there is no such method.
+  // Returns null if there is no such method.
   const GrpcMethod* Find(std::string_view path) const;
   static CallMetadata MetadataOf(const CallHead& head, bool is_stream);
   Status Admit(const CallHead& head, bool is_stream) const;
-  // Who calls. Refers to the call.
+  // The caller's credentials. The result points into `call`.
   Credentials CredentialsOf(const GrpcCall& call) const;
 
   const GrpcServerOptions options;
-  // Messages beyond it are refused in the words of a Go server.
+  // Larger messages are refused with a Go server's error text.
   const uint64_t max_message_bytes;
-  // Single calls of a connection are served while no more than this waits for
-  // its client to read it, nor will when they are answered, by the size of its
-  // answers so far: no client can have all of the budget.
+  // A connection's unary calls are served only while its unsent responses, plus
+  // those expected (estimated from earlier ones), fit in this. So no client can
+  // take the whole budget.
   const uint64_t max_unsent_bytes;
   const NodeLoops loops;  // see GrpcServer::Start
   std::map<std::string, GrpcMethod, std::less<>> methods;

@@ -37,17 +37,17 @@ class GrpcStreamCall : public GrpcCall, public StreamSink {
 
  private:
   void Open();
-  // Gives the handler what waits, until it wants no more.
+  // Passes queued messages to the handler until it pauses.
   void Deliver();
 
   GrpcWorker* const worker_;
-  std::atomic<bool> more_ = false;  // asked for since the last message
+  std::atomic<bool> more_ = false;  // ReadMore called since the last message
 
   // Bound to the poller.
   std::shared_ptr<StreamHandler> handler_;  // none: not opened, or over
   std::deque<std::string> messages_;
-  bool paused_ = false;      // no message is asked for
-  size_t paused_bytes_ = 0;  // of the one before that
+  bool paused_ = false;      // the handler wants no message now
+  size_t paused_bytes_ = 0;  // size of the last message delivered
   bool reads_done_ = false;
 };
 

@@ -53,7 +53,7 @@ void GrpcUnaryCall::Answered(StatusOr<std::string> answer) {
 }
 
 void GrpcUnaryCall::Send() {
-  // The last reference, perhaps, when this returns.
+  // `self` may be the last reference, and destroy the call on return.
   const std::shared_ptr<GrpcCall> self = std::move(self_);
   if (head().gzip && answer_->ok()) **answer_ = GzipCompress(**answer_);
   connection()->Answer(this, std::move(*answer_));

@@ -30,7 +30,7 @@ class GrpcUnaryCall : public GrpcCall {
   void Serve();
 
  private:
-  // What the arena has without asking for more: enough for most.
+  // Size of the arena's inline block: enough for most calls.
   static constexpr size_t kArenaBytes = 1024;
 
   static google::protobuf::ArenaOptions ArenaOptionsFor(char* block);
@@ -42,7 +42,7 @@ class GrpcUnaryCall : public GrpcCall {
   GrpcWorker* const worker_;
   std::string request_;
   std::optional<StatusOr<std::string>> answer_;
-  // Itself, while its answer is awaited.
+  // Keeps the call alive while its response is awaited.
   std::shared_ptr<GrpcCall> self_;
   alignas(8) std::array<char, kArenaBytes> block_;
   google::protobuf::Arena arena_;

@@ -18,9 +18,9 @@
 namespace strata {
 namespace {
 
-// With more calls being served, replies are gathered.
+// With more calls than this being served, the poller batches the responses.
 constexpr int kServedDirectly = 2;
-// So are messages of streams that come sooner after the one before.
+// The poller also batches stream messages that are less than this apart.
 constexpr Duration kBurst = std::chrono::microseconds(50);
 constexpr size_t kReadBytes = 64 << 10;
 constexpr int kSocketEvents = 64;
@@ -66,7 +66,7 @@ void GrpcWorker::Leave(const Fill& fill) {
     const MutexLock lock(&mail_mutex_);
     fill(&mail_);
   }
-  // Once: until it has looked, it is awake.
+  // Wake the poller only once: it stays awake until it has checked its mail.
   if (!awake_.exchange(true)) eventfd_write(wake_, 1);
 }
 
@@ -151,7 +151,7 @@ void GrpcWorker::Poll(uint64_t turn) {
 bool GrpcWorker::Round(uint64_t turn) {
   awake_ = false;
   {
-    // What was left before is found here; what is left after wakes us.
+    // Mail left earlier is found here; mail left later wakes the poller.
     const MutexLock lock(&mail_mutex_);
     if (!mail_.empty()) awake_ = true;
   }
@@ -160,7 +160,7 @@ bool GrpcWorker::Round(uint64_t turn) {
   TakeMail();
   HandleEvents();
   Flush();
-  // As many as there are now, so that mail is looked at in between.
+  // Read only the connections queued now, so that mail is checked in between.
   for (size_t left = readable_.size(); left > 0; --left) {
     if (serving_ >= static_cast<int>(limits::kMaxCallsPerPoller)) break;
     ReadNext();
@@ -186,7 +186,7 @@ void GrpcWorker::ReadNext() {
   readable_.pop_front();
   connection->poll.queued = false;
   connection->poll.jammed = connection->Jammed();
-  // Until its socket takes bytes again, which is an event, or for good.
+  // Skip a jammed connection until epoll reports it writable or closed.
   if (connection->poll.jammed && !connection->poll.ending) return;
   using Outcome = GrpcConnection::ReadOutcome;
   const Outcome outcome = connection->poll.jammed
@@ -277,7 +277,7 @@ void GrpcWorker::Begin(GrpcSocket socket) {
   const Time now = clock_->Now();
   auto connection =
       std::make_shared<GrpcConnection>(this, shared_, std::move(socket), now);
-  if (stopping_) return;  // closes it
+  if (stopping_) return;  // closes the socket
   epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
                        .data = {.ptr = connection.get()}};
   if (epoll_ctl(epoll_, EPOLL_CTL_ADD, connection->fd(), &event) != 0) return;

@@ -25,18 +25,18 @@
 
 namespace strata {
 
-// The connections of some clients, and their calls. One thread polls them, and
-// all here is bound to that one, but for what says otherwise.
+// The connections of some clients, and their calls. One thread polls them;
+// everything here is bound to that thread unless noted otherwise.
 //
-// Calls that go through the log are carried through by the poller: all that it
-// finds in a round make one batch, for which it runs the node's loops, sync and
-// all. What comes meanwhile is the next batch. That saves the wake-ups of other
-// threads, which take as long as the rest of a call.
-// PollerTurns says who polls meanwhile.
+// The poller itself carries calls through the log: the calls of one round form
+// a batch, for which it runs the node's loops, including the sync. Calls that
+// arrive meanwhile form the next batch. This saves waking other threads, which
+// takes as long as the rest of a call. PollerTurns decides which thread polls
+// meanwhile.
 //
-// A wake-up of the poller is what a reply costs most. So when few calls are
-// being served, the replying thread sends; when many are, their replies come in
-// batches: those are gathered and sent by the poller.
+// Waking the poller is the main cost of a response. So with few calls being
+// served, the responding thread sends. With many, responses come in batches,
+// which the poller gathers and sends.
 class GrpcWorker {
  public:
   explicit GrpcWorker(GrpcShared* shared);
@@ -53,37 +53,36 @@ class GrpcWorker {
 
   // --- Any thread ---
 
-  // A connection to serve. Once it has ended: closed by the destructor.
+  // Serves `socket`. If the worker has ended, the destructor closes the socket.
   void Adopt(GrpcSocket socket);
   // Ends all streams, those to come included.
   void FinishStreams();
-  // Ends those that ask for a leader, as there is none.
+  // Ends the streams that require a leader, because there is none.
   void FinishStreamsForLeader();
-  // Takes no more calls, and ends as soon as those that there are have; after
-  // `grace` they are cut off.
+  // Takes no more calls, and ends when the current calls have ended. They are
+  // cut off after `grace`.
   void Shutdown(Duration grace);
-  // Blocks until it has ended. The loops may end after that, not before.
+  // Blocks until the worker has ended. The loops must not end before that.
   void WaitUntilDone();
 
   GrpcShared* shared() const { return shared_; }
 
   // What follows is for connections and calls.
 
-  // Has the poller tell the calls.
+  // Has the poller deliver `events` to their calls.
   void Post(std::vector<CallEvent> events);
   // Has the poller flush the connection.
   void AskFlush(std::shared_ptr<GrpcConnection> connection);
-  // Whether the caller is the poller, which will flush when it has done what it
-  // is at.
+  // Whether the caller is the poller, which will flush after its current work.
   bool InRound() const { return turns_.InRound(); }
-  // Whether the calling thread should itself send a message of a stream; or the
-  // answer of a call.
+  // Whether the calling thread should itself send a stream message or an HTTP
+  // response.
   bool SendsNow();
-  // Or what was kept of several.
+  // Likewise for messages queued by SendLater, and for a unary response.
   bool FlushesNow() const;
   bool AnswersNow() const;
-  // Whether it should flush the connection for each answer: not if several come
-  // together, which the poller then does.
+  // Whether the caller should flush after each response. False for a batch of
+  // several calls, which the poller flushes together.
   bool FlushesAnswers() const;
   // The answer of a call that was served has been sent.
   void CountSent() { serving_.fetch_sub(1, std::memory_order_relaxed); }
@@ -110,8 +109,8 @@ class GrpcWorker {
 
   // Polls until all has ended, or another thread has become the poller.
   void Poll(uint64_t turn);
-  // False if another thread has become the poller: from then on all belongs to
-  // that one.
+  // Returns false if another thread has become the poller, and so owns all of
+  // the poller's state.
   bool Round(uint64_t turn);
   void HandleEvents();
   void ReadNext();
@@ -120,22 +119,22 @@ class GrpcWorker {
   // Waits for sockets and mail, and notes which connections are to be read.
   void Wait(int timeout_ms);
   int WaitTime() const;
-  // Leaves `fill` to be found by the poller, which is woken if it waits.
+  // Has `fill` add to the poller's mail, and wakes the poller if it waits.
   template <typename Fill>
   void Leave(const Fill& fill);
   void TakeMail();
   void Flush();
-  // What was left for the poller to flush. Any thread.
+  // Flushes the connections that were left in the poller's mail. Any thread.
   void FlushLeft();
   void Begin(GrpcSocket socket);
   void End(GrpcConnection* connection);
   void Queue(GrpcConnection* connection);
-  // Deadlines of calls, idle connections, and the end.
+  // Handles the deadlines of streams and the keepalive of connections.
   void Tick();
   bool HasEnded();
 
-  // Serves the round's calls for the log. The last of a round: another thread
-  // may be the poller afterwards.
+  // Serves the round's calls for the log. Must come last in a round: another
+  // thread may be the poller afterwards.
   void ServeForLog();
 
   GrpcShared* const shared_;
@@ -150,7 +149,7 @@ class GrpcWorker {
       connections_;
   std::deque<std::shared_ptr<GrpcConnection>> readable_;
   std::vector<std::shared_ptr<GrpcConnection>> dirty_;  // to be flushed
-  std::deque<CallEvent> events_;                        // to be told
+  std::deque<CallEvent> events_;                        // to be delivered
   std::vector<CallEvent> read_events_;                  // reused
   struct Stream {
     std::shared_ptr<GrpcCall> call;
@@ -160,7 +159,7 @@ class GrpcWorker {
   std::set<std::pair<Time, const GrpcCall*>> deadlines_;  // of streams_
   Time next_tick_ = Time::max();                          // of idle connections
   std::vector<GrpcUnaryCall*> for_log_;                   // this round's
-  // What this round reads came while the poller carried calls.
+  // This round's input arrived while the poller was carrying calls.
   bool kept_waiting_ = false;
   bool finish_streams_ = false;
   bool stopping_ = false;
@@ -168,7 +167,7 @@ class GrpcWorker {
 
   PollerTurns turns_;
   std::latch done_{1};
-  std::atomic<int> serving_ = 0;  // single calls whose answer is not yet sent
+  std::atomic<int> serving_ = 0;         // unary calls not yet answered
   std::atomic<Time> sent_now_ = Time();  // when a thread last sent by itself
 
   Mutex mail_mutex_;

@@ -77,7 +77,7 @@ class SocketStream : public PlainStream {
   }
 
   Descriptor descriptor_;
-  // What awaits looks at it before it calls.
+  // Pending waits check this flag before they call back.
   const std::shared_ptr<bool> open_ = std::make_shared<bool>(true);
 };
 

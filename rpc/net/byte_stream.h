@@ -11,7 +11,7 @@
 
 namespace strata {
 
-// Who is at the other end. A value.
+// Identifies the peer of a connection. A value.
 struct ConnectionInfo {
   std::string peer;  // "127.0.0.1:34567", "@" on a unix socket
   bool tls = false;
@@ -19,13 +19,13 @@ struct ConnectionInfo {
   std::string certificate_name = {};
 };
 
-// An established connection, plain or TLS. Nothing here blocks: who wants to
-// read or write tries, and is told when to try again. So a connection that is
-// idle holds no buffer. Bound to an IoThread. Closed by its destructor.
+// An established connection, plain or TLS. Nothing here blocks: the caller
+// tries to read or write, and is told when to try again. So an idle connection
+// holds no buffer. Bound to an IoThread. Closed by its destructor.
 class ByteStream {
  public:
   enum class Outcome {
-    kDone,    // `bytes` of them, at least one
+    kDone,    // `bytes` were transferred, at least one
     kWait,    // nothing now: await
     kEnd,     // reading: the other end has written all it will
     kFailed,  // the connection is of no more use
@@ -39,12 +39,13 @@ class ByteStream {
   virtual ~ByteStream() = default;
 
   virtual Result Read(char* into, size_t size) = 0;
-  // Any thread may write, one at a time, while others read and await; not while
-  // it is closed. The next call must begin with all that this one did not take.
+  // Any thread may write, one at a time, concurrently with reads and waits but
+  // not with Close. The next call must begin with all bytes this one did not
+  // take.
   virtual Result Write(std::string_view bytes) = 0;
 
-  // Calls `ready`, once and never at once, when reading (writing) is worth
-  // another try. One of each may be awaited. It is dropped by Close.
+  // Calls `ready` once, never inline, when reading (writing) is worth another
+  // try. One wait of each kind may be pending. Close drops pending waits.
   virtual void AwaitRead(Ready ready) = 0;
   virtual void AwaitWrite(Ready ready) = 0;
 
@@ -57,8 +58,8 @@ class ByteStream {
 // A socket without TLS.
 class PlainStream : public ByteStream {
  public:
-  // As Read, but the bytes stay to be read again. `bytes` are what has come so
-  // far; to await more of them is to be told at once.
+  // Like Read, but does not consume the bytes that have arrived so far. While
+  // they are unread, AwaitRead fires at once.
   virtual Result Peek(char* into, size_t size) = 0;
   // Gives the socket away. Nothing else may be called after it.
   virtual int Release() = 0;

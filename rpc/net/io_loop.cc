@@ -9,9 +9,9 @@
 namespace strata {
 namespace {
 
-// One Deadline serves all timers. It is set for the first of them, and left as
-// it is while later ones come and go: calls that are answered soon take back
-// their timers, and cost the system nothing.
+// One Deadline serves all timers. It is set for the earliest and left alone
+// while later timers come and go, so a call that is answered soon and cancels
+// its timer costs no system call.
 class IoLoop : public Loop {
  public:
   explicit IoLoop(IoThread* thread)

@@ -8,9 +8,9 @@
 
 namespace strata {
 
-// An IoThread as a Loop, for what works on any loop and has sockets on this
-// one. `thread` outlives it. REQUIRES: destroyed on the thread, or after all
-// that it runs has been dropped.
+// Adapts an IoThread to a Loop, for code that runs on any loop and has sockets
+// on this thread. `thread` outlives the loop. REQUIRES: destroyed on the
+// thread, or after all functions given to the loop have been dropped.
 std::unique_ptr<Loop> NewIoLoop(IoThread* thread);
 
 }  // namespace strata

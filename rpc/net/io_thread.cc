@@ -17,7 +17,7 @@ namespace {
 
 namespace asio = boost::asio;
 
-// A peer that is gone is an error of a write, not a signal. OpenSSL writes
+// A write to a closed peer must fail, not raise a signal. OpenSSL writes
 // without MSG_NOSIGNAL.
 void BlockPipeSignal() {
   sigset_t signals;
@@ -71,8 +71,8 @@ int64_t IoThread::WallNow() const { return impl_->loop->WallNow(); }
 
 asio::io_context* IoThread::context() { return &impl_->context; }
 
-// The timer runs on to what was the deadline when it was started, and only then
-// looks at what it is by now.
+// The timer runs until the deadline it was started with, and only then checks
+// whether the deadline has moved.
 struct Deadline::Timer : std::enable_shared_from_this<Timer> {
   Timer(IoThread* t, std::function<void()> p)
       : thread(t), passed(std::move(p)), timer(*t->context()) {}
@@ -90,7 +90,7 @@ struct Deadline::Timer : std::enable_shared_from_this<Timer> {
     if (due == Time::max()) return;
     if (thread->Now() < due) return Start();
     due = Time::max();
-    // A copy: it may destroy the deadline.
+    // Call a copy: the callback may destroy the Deadline.
     if (const auto call = passed) call();
   }
 
@@ -112,7 +112,7 @@ Deadline::~Deadline() {
 
 void Deadline::Set(Duration from_now) {
   timer_->due = timer_->thread->Now() + from_now;
-  // An earlier one needs the timer anew; starting it cancels the old wait.
+  // An earlier deadline restarts the timer, which cancels the old wait.
   if (timer_->due < timer_->running_until) timer_->Start();
 }
 

@@ -21,7 +21,7 @@ class IoThread {
 
   explicit IoThread(const std::string& name,
                     ThreadPriority priority = ThreadPriority::kNormal);
-  // Joins. REQUIRES: what is bound to it was closed, on it.
+  // Joins. REQUIRES: all objects bound to the thread were closed on the thread.
   ~IoThread();
 
   // Runs `function` on the thread, after all that was posted before. Any
@@ -36,7 +36,7 @@ class IoThread {
   int64_t WallNow() const;
 
   boost::asio::io_context* context();
-  // Bytes for whoever runs on the thread, until it returns.
+  // A buffer that a function running on the thread may use until it returns.
   char* scratch() { return scratch_.get(); }
 
  private:
@@ -46,8 +46,8 @@ class IoThread {
   const std::unique_ptr<Impl> impl_;
 };
 
-// Calls back once when a time has passed that may be moved as often as one
-// likes, at the cost of a store. Bound to the thread.
+// Calls back once when a deadline has passed. The deadline may be moved any
+// number of times; postponing it costs only a store. Bound to the thread.
 class Deadline {
  public:
   // The function is not called after the destructor.

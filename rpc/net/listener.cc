@@ -24,16 +24,17 @@ namespace strata {
 namespace {
 
 constexpr std::string_view kUnix = "unix:";
-// Connections taken in one go, so that others of the thread get their turn.
+// Connections accepted before other work on the thread gets a turn.
 constexpr int kAcceptedAtOnce = 64;
-// When no descriptor is left at all.
+// Pause after accept fails, as when no descriptor is left.
 constexpr Duration kAcceptPause = std::chrono::milliseconds(100);
 constexpr Duration kLogInterval = std::chrono::seconds(10);
-// A peer that is gone without a word is noticed by the kernel, as by etcd's.
+// TCP keepalive lets the kernel detect a vanished peer, as in etcd.
 constexpr int kKeepAliveSeconds = 30;
 
 void SetOption(int fd, int level, int option, int value) {
-  // Of use, and not needed: a unix socket has none of these.
+  // Errors are ignored: the options are not essential, and unix sockets lack
+  // them.
   setsockopt(fd, level, option, &value, sizeof value);
 }
 
@@ -58,7 +59,7 @@ std::string PeerName(const sockaddr_storage& address, socklen_t size) {
          port.data();
 }
 
-// A socket of ours until it is given away.
+// Owns a descriptor until Release().
 class OwnedFd {
  public:
   explicit OwnedFd(int fd) : fd_(fd) {}
@@ -177,7 +178,7 @@ class SocketListener : public Listener {
     sockaddr_in6 address = {};
     socklen_t size = sizeof address;
     getsockname(fd_.get(), reinterpret_cast<sockaddr*>(&address), &size);
-    return ntohs(address.sin6_port);  // where IPv4 has it, too
+    return ntohs(address.sin6_port);  // sockaddr_in has it at this offset too
   }
 
  private:
@@ -197,7 +198,7 @@ class SocketListener : public Listener {
                              &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
       if (fd < 0) {
         if (errno == EAGAIN) break;
-        // Whoever gave up before it was its turn is no reason to wait.
+        // A client that gave up before being accepted is no reason to pause.
         if (errno == ECONNABORTED || errno == EINTR) continue;
         return PauseAfter(errno);
       }

@@ -13,23 +13,23 @@
 namespace strata {
 
 struct ListenOptions {
-  Env* env = nullptr;  // removes what a dead server left of a unix socket
+  Env* env = nullptr;  // removes a dead server's unix socket file
   Logger* logger = Logger::Null();
-  // A connection whose descriptor would have this number or a higher one is
-  // closed at once: those that there are have taken the lower ones. 0: the
-  // process's limit less kReservedDescriptors.
+  // A connection whose descriptor is at least this number is closed at once,
+  // since all lower descriptors are in use. 0: the process's limit less
+  // kReservedDescriptors.
   int max_descriptor = 0;
-  // Several processes may listen on the address; each connection is one's.
+  // Several processes may listen on the address; each connection goes to one.
   bool reuse_port = false;
 };
 
-// Kept for files and for what else is not a client's, as etcd does.
+// Descriptors reserved for files and other non-client uses, as in etcd.
 inline constexpr int kReservedDescriptors = 150;
 
 // A listening socket. Bound to an IoThread once it accepts.
 class Listener {
  public:
-  // Gets a connected socket, non-blocking, and who is at its other end.
+  // Receives a connected, non-blocking socket and the peer's address.
   using Accepted = std::function<void(int fd, std::string peer)>;
 
   // Listens on "127.0.0.1:2379", "[::]:0" or "unix:/a/path". The file of a unix
@@ -37,12 +37,12 @@ class Listener {
   // destructor.
   static StatusOr<std::unique_ptr<Listener>> Open(const std::string& address,
                                                   const ListenOptions& options);
-  // On the thread, if it accepts.
+  // Must run on the IoThread if Accept was called.
   virtual ~Listener() = default;
 
   // On the thread; `accepted` is called there until the listener is destroyed.
   virtual void Accept(IoThread* thread, Accepted accepted) = 0;
-  // The one chosen where 0 was asked; 0 of a unix socket.
+  // The bound port, useful when port 0 was requested; 0 for a unix socket.
   virtual int port() const = 0;
 };
 

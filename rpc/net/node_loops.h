@@ -7,9 +7,9 @@
 
 namespace strata {
 
-// The loops of a node, which threads that bring it work run, so that no other
-// has to wake for that. They outlive all that is given them. Null: the node
-// sees to it itself.
+// The loops of a node. A thread that brings the node work runs them itself, so
+// that no other thread has to wake. They outlive every object they are passed
+// to. Null: the node runs the work itself.
 struct NodeLoops {
   CombiningLoop* node = nullptr;
   // Waits for the disk; null: there is none, or the node's loop does.
@@ -21,15 +21,15 @@ struct NodeLoops {
   void RunNode(const std::function<void()>& start) const {
     node == nullptr ? start() : void(node->RunAfter(start));
   }
-  // And then what it has for the log, and what comes of that: from one socket
-  // to the other it is one thread.
+  // Like RunNode, then runs the node's work for the log and whatever follows
+  // from it: one thread does everything from socket to socket.
   void RunNodeAndLog(const std::function<void()>& start) const {
     if (log == nullptr) return RunNode(start);
     log->RunAfter([&] { RunNode(start); });
   }
-  // The same for a thread for which none of these loops ever waits. It may wait
-  // for them, and so for the disk. Calls `applied` after the node's part, and
-  // feeds the watchers.
+  // Like RunNodeAndLog, for a thread that none of these loops ever waits for.
+  // The thread may wait for them, and so for the disk. Calls `applied` after
+  // the node's part, and feeds the watchers.
   void Carry(const std::function<void()>& start,
              const std::function<void()>& applied) const {
     const auto run_node = [&] {

@@ -41,7 +41,7 @@ inline OwnedBio ReadingBio(std::string_view bytes) {
       BIO_new_mem_buf(bytes.data(), static_cast<int>(bytes.size())));
 }
 
-// Why the last call of this thread failed; forgets it.
+// Returns why this thread's last OpenSSL call failed, and clears the error.
 inline std::string OpensslError() {
   const unsigned long error = ERR_peek_last_error();
   ERR_clear_error();

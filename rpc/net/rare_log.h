@@ -8,13 +8,12 @@
 
 namespace strata {
 
-// Keeps what clients can cause at will from filling the log. Used by one
-// thread.
+// Rate-limits a log message that clients can cause at will. Used by one thread.
 class RareLog {
  public:
   explicit RareLog(Duration interval) : interval_(interval) {}
 
-  // Whether to say it now; `left_out` is how often it was not said before.
+  // Whether to log now. If so, `left_out` is the number of messages suppressed.
   bool Due(Time now, uint64_t* left_out) {
     if (now < next_) {
       ++left_out_;

@@ -5,7 +5,7 @@
 namespace strata {
 namespace {
 
-// Pieces moved in one go, so that others of the thread get their turn.
+// Pieces moved before other work on the thread gets a turn.
 constexpr int kPiecesAtOnce = 4;
 
 }  // namespace
@@ -64,7 +64,7 @@ bool Relay::Write(Way* way, std::string_view bytes) {
 }
 
 void Relay::Continue(Way* way) {
-  // The streams are ours: none calls once we are gone.
+  // The relay owns the streams, so neither calls back after its destruction.
   if (way->waiting.empty()) {
     way->from->AwaitRead([this, way] { Move(way); });
   } else {
@@ -73,7 +73,7 @@ void Relay::Continue(Way* way) {
 }
 
 void Relay::Done() {
-  const auto done = done_;  // which ends us, and itself
+  const auto done = done_;  // a copy: the call may destroy the relay
   done();
 }
 

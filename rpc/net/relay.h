@@ -11,13 +11,13 @@
 
 namespace strata {
 
-// Joins two streams: what one end reads the other writes, both ways, until both
-// have ended or one has failed. What a slow end does not take is not read from
-// the other: at most IoThread::kScratchBytes wait, each way. Bound to the
-// thread; closes both when destroyed.
+// Copies bytes between two streams, both ways, until both have ended or one has
+// failed. A slow receiver stops reads from the other stream: at most
+// IoThread::kScratchBytes are buffered each way. Bound to the thread; closes
+// both streams when destroyed.
 class Relay {
  public:
-  // `done` is called once, when it is of no more use; it may destroy the relay.
+  // `done` is called once, when relaying ends; it may destroy the relay.
   Relay(IoThread* thread, std::unique_ptr<ByteStream> a,
         std::unique_ptr<ByteStream> b, std::function<void()> done);
 
@@ -28,8 +28,8 @@ class Relay {
   struct Way {
     ByteStream* from;
     ByteStream* to;
-    std::string waiting = {};  // read, and not taken yet
-    bool ended = false;        // and the other end knows
+    std::string waiting = {};  // read, and not yet written
+    bool ended = false;        // `from` has ended, and `to` was told
   };
 
   // False: the relay is gone.

@@ -39,8 +39,8 @@ void Socket::Close() {
   if (tls_ != nullptr) tls_->EndWrite();
   tls_ = nullptr;
   first_bytes_.clear();
-  // What is still unread would have the kernel tell the other end of an error
-  // before it has read our last words.
+  // Drain unread input. Otherwise the kernel would reset the connection before
+  // the peer has read our last bytes.
   std::array<char, 4096> unread;
   for (int i = 0; i < 16; ++i) {
     if (ReadSocket(fd_, unread.data(), unread.size()).bytes == 0) break;

@@ -14,8 +14,8 @@ namespace strata {
 // itself. Nothing blocks. One thread may read while another writes.
 class Socket {
  public:
-  // Takes `fd`. `tls` is on it, past its handshake, and has given `first_bytes`
-  // already: they are read again.
+  // Takes `fd`. `tls` is a session on `fd`, past its handshake. `first_bytes`
+  // were already read from it; Read returns them first.
   explicit Socket(int fd, std::unique_ptr<TlsSession> tls = nullptr,
                   std::string first_bytes = {});
   ~Socket() { Close(); }
@@ -25,12 +25,12 @@ class Socket {
   // -1 once it is closed.
   int fd() const { return fd_; }
 
-  // `*more`: another read may give something, of which no poll would tell.
+  // `*more`: another read may return data that polling would not report.
   ByteStream::Result Read(char* into, size_t size, bool* more);
   // The next call must begin with all the bytes that this one did not take.
   ByteStream::Result Write(std::string_view bytes);
 
-  // Both ends read what has come, and then the end.
+  // Both ends read the data that has arrived, and then end-of-file.
   void Shutdown();
   // REQUIRES: no other thread uses it. Reads and writes fail from now on.
   void Close();

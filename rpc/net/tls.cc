@@ -14,7 +14,7 @@ namespace {
 
 constexpr uint64_t kMaxFileBytes = 16 << 20;
 
-// What Go calls these two otherwise than the RFC.
+// Maps Go's names of the two ChaCha20 suites to the RFC's.
 std::string StandardName(const std::string& name) {
   return name.ends_with("_CHACHA20_POLY1305") ? name + "_SHA256" : name;
 }
@@ -25,8 +25,8 @@ const char* OpensslName(const std::string& name) {
   return std::string_view(found) == "(NONE)" ? nullptr : found;
 }
 
-// What begins with TLS_AES_ or TLS_CHACHA20_ is of TLS 1.3, where there is
-// nothing to choose.
+// Suites that begin with TLS_AES_ or TLS_CHACHA20_ belong to TLS 1.3, whose
+// suites are not configurable.
 bool IsTls13(const std::string& name) {
   return name.find("_WITH_") == std::string::npos;
 }
@@ -72,7 +72,7 @@ bool IsFor(X509* certificate, const std::string& host) {
                          nullptr) == 1;
 }
 
-// After the signatures, and a server's host: what the options say.
+// Verifies the signatures and a server's host, then the options' allow lists.
 int VerifyAllowed(X509_STORE_CTX* store, void* config) {
   if (X509_verify_cert(store) <= 0) return 0;
   const auto* const self = static_cast<const TlsConfig*>(config);
@@ -95,11 +95,11 @@ int VerifyClient(X509_STORE_CTX* store, void* config) {
   return revoked ? 0 : 1;
 }
 
-// As they stand in a ClientHello.
+// ALPN names as encoded in a ClientHello.
 constexpr std::string_view kHttp11 = "\x08http/1.1";
 constexpr std::string_view kH2 = "\x02h2";
 
-// Whether `list`, as in a ClientHello, has `protocol`; and where.
+// Whether the ALPN `list` has `protocol`. If so, points `out` at its name.
 bool Has(std::string_view list, std::string_view protocol,
          const unsigned char** out, unsigned char* out_size) {
   for (size_t at = 0; at < list.size();
@@ -137,7 +137,7 @@ Status TrustAuthorities(SSL_CTX* context, const std::string& file,
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
     if (names_them) SSL_CTX_add_client_CA(context, authority.get());
   }
-  // Any of the file's is trusted by itself, as in Go.
+  // Each certificate in the file is a trust anchor, as in Go.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context),
                               X509_V_FLAG_PARTIAL_CHAIN);
   return Status::Ok();
@@ -200,8 +200,7 @@ Status TlsConfig::MakeServer() {
   RETURN_IF_ERROR(SetCommon(server_));
   RETURN_IF_ERROR(UseCertificate(server_, files_.cert, files_.key));
   SSL_CTX_set_alpn_select_cb(server_, ChooseProtocol, nullptr);
-  // A session that is taken up again would go around the checks of
-  // certificates.
+  // A resumed session would bypass the certificate checks.
   SSL_CTX_set_session_cache_mode(server_, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(server_, 0);
   SSL_CTX_set_options(server_,
@@ -237,8 +236,8 @@ Status TlsConfig::SetCommon(ssl_ctx_st* context) const {
   SSL_CTX_set_min_proto_version(context, ProtocolVersion(options_.min_version));
   SSL_CTX_set_max_proto_version(context, ProtocolVersion(options_.max_version));
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
-  // Whoever writes tries the same bytes again, maybe from another place; an
-  // idle connection holds no buffers.
+  // A writer retries with the same bytes, possibly at another address. An idle
+  // connection holds no buffers.
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
                                 SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                                 SSL_MODE_RELEASE_BUFFERS);
@@ -322,7 +321,7 @@ bool TlsConfig::IsRevoked(x509_st* certificate) const {
 
 namespace {
 
-// In Go's words.
+// Reports a missing file with Go's error text.
 Status ReadTo(Env* env, const std::string& path, std::string* content) {
   if (path.empty()) return Status::Ok();
   auto read = ReadFile(env, path, kMaxFileBytes);
@@ -395,7 +394,7 @@ StatusOr<std::shared_ptr<const TlsConfig>> TlsContext::Current() {
   }
   const bool crl_stands = options_.crl_file.empty() ||
                           (files.ok() && files->crl == current_->files().crl);
-  // Said once, not at every connection.
+  // Log unusable contents once, not at every connection.
   if (!files.ok() || !(*files == refused_)) {
     logger_->Warn(crl_stands ? "TLS files have changed and are of no use; "
                                "those of before hold"

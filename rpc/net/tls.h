@@ -20,32 +20,32 @@ namespace strata {
 
 enum class TlsVersion { kUnset, k12, k13 };
 
-// What etcd's flags say of TLS, of --cert-file and the others for clients or of
-// --peer-cert-file and the others for members. A value.
+// etcd's TLS flags: --cert-file and related flags for clients, or
+// --peer-cert-file and related flags for members. A value.
 struct TlsOptions {
-  // Ours, as a server, and as a client unless the next two are given.
+  // Our identity as a server; as a client too, unless client_* are given.
   std::string cert_file = {};
   std::string key_file = {};
   std::string client_cert_file = {};
   std::string client_key_file = {};
-  // Whoever connects needs a certificate, if either is given: of this authority
-  // or, without, of one that the system trusts. Servers that we connect to need
-  // the same.
+  // If either is set, clients need a certificate from this authority or, with
+  // no file, from one that the system trusts. Servers that we connect to are
+  // verified against the same authorities.
   std::string trusted_ca_file = {};
   bool client_cert_auth = false;
   // Certificates with these serial numbers are refused. PEM or DER.
   std::string crl_file = {};
-  // The other's certificate, whoever has connected, must have one of these
-  // common names, or be for one of these hosts. Not both.
+  // The peer's certificate, whichever side connected, must have one of these
+  // common names, or be for one of these hosts. Set at most one list.
   std::vector<std::string> allowed_names = {};
   std::vector<std::string> allowed_hostnames = {};
   std::vector<std::string> cipher_suites = {};  // Go's names; of TLS 1.2
   TlsVersion min_version = TlsVersion::k12;
   TlsVersion max_version = TlsVersion::kUnset;
-  // Servers that we connect to must show a certificate for it, wherever they
-  // are; empty: for the host that was dialled.
+  // Servers that we connect to must show a certificate for this name, whatever
+  // their address; empty: for the host that was dialled.
   std::string server_name = {};
-  // Ours is self-signed, and so may be those of servers that we connect to.
+  // Our certificate is self-signed, and those of servers we dial may be too.
   bool self_signed = false;
   // Nobody connects to us, and we need no certificate.
   bool client_only = false;
@@ -65,11 +65,11 @@ StatusOr<TlsVersion> ParseTlsVersion(std::string_view text);
 // OK if we know all of these suites.
 Status CheckCipherSuites(const std::vector<std::string>& names);
 
-// A certificate's common name, the last one as Go has it; empty: none.
+// A certificate's common name (the last of several, as in Go); empty: none.
 std::string CommonNameOf(x509_st* certificate);
 
-// The options with what the files say at one time. Immutable; connections keep
-// theirs.
+// The options and a snapshot of their files' contents. Immutable; a connection
+// keeps the config it started with.
 class TlsConfig {
  public:
   struct Files {
@@ -84,16 +84,16 @@ class TlsConfig {
   TlsConfig& operator=(const TlsConfig&) = delete;
 
   const Files& files() const { return files_; }
-  // OpenSSL's, for what accepts and what connects; they hold a pointer to this.
-  // A server's connection has TlsProtocols as its application data; a client's
-  // has to say whom it means to reach (SSL_set1_host).
+  // OpenSSL's contexts for accepting and connecting; they point to this object.
+  // A server connection has TlsProtocols as its application data; a client
+  // connection must set the expected host (SSL_set1_host).
   ssl_ctx_st* server() const { return server_; }
   ssl_ctx_st* client() const { return client_; }
 
-  // Whether the other's certificate, verified already, is also one of those
-  // that the options allow.
+  // Whether the options allow the peer's certificate, which is already
+  // verified.
   bool Allows(x509_st* certificate) const;
-  // Whom the server at `host` has to be.
+  // The name that the certificate of the server at `host` must have.
   const std::string& ServerName(const std::string& host) const {
     return options_.server_name.empty() ? host : options_.server_name;
   }
@@ -116,17 +116,18 @@ class TlsConfig {
   std::set<std::string> revoked_;  // serial numbers
 };
 
-// TLS as the files are now: renewed certificates hold for new connections,
-// without a restart. Thread-safe.
+// Tracks the TLS files: renewed certificates apply to new connections without a
+// restart. Thread-safe.
 class TlsContext {
  public:
   // Reads the files; an error says what is wrong with them, as etcd's.
   static StatusOr<std::unique_ptr<TlsContext>> Make(const TlsOptions& options,
                                                     Env* env, Logger* logger);
 
-  // For a new connection. While new files are of no use, as when a certificate
-  // has been replaced and its key not yet, those of before hold; but not of a
-  // list of revoked certificates, without which nobody is let in.
+  // Returns the config for a new connection. While new files are unusable, as
+  // when a certificate has been replaced but not yet its key, the previous
+  // config applies. But if a revocation list may have changed, this fails
+  // instead.
   StatusOr<std::shared_ptr<const TlsConfig>> Current();
 
   const TlsOptions& options() const { return options_; }
@@ -142,13 +143,13 @@ class TlsContext {
   Logger* const logger_;
   Mutex mutex_;
   std::shared_ptr<const TlsConfig> current_ GUARDED_BY(mutex_);
-  TlsConfig::Files refused_ GUARDED_BY(mutex_);  // the last ones of no use
+  TlsConfig::Files refused_ GUARDED_BY(mutex_);  // the last unusable files
 };
 
-// A key and a certificate for it that it signs itself, as etcd's --auto-tls
-// makes them: DIRECTORY/cert.pem and key.pem, for `hosts` (addresses or names),
-// good from now (nanoseconds since 1970) for so many years. Both that are there
-// already are kept. Sets the files of `options`.
+// Creates a key and a self-signed certificate, as etcd's --auto-tls does:
+// DIRECTORY/cert.pem and key.pem, for `hosts` (addresses or names), valid for
+// `years` from `wall_now` (nanoseconds since 1970). Keeps the files if both
+// exist. Sets the files of `options`.
 Status UseSelfSigned(Env* env, const std::string& directory,
                      const std::vector<std::string>& hosts, uint64_t years,
                      int64_t wall_now, Logger* logger, TlsOptions* options);

@@ -14,8 +14,8 @@ using Outcome = ByteStream::Outcome;
 
 }  // namespace
 
-// OpenSSL's way to the socket. Its own raises SIGPIPE, and does not tell
-// whether a read took all there was: to find out would cost a second one.
+// A BIO for the socket. OpenSSL's own raises SIGPIPE, and does not tell whether
+// a read drained the socket: finding out would cost a second read.
 struct TlsSession::Wire {
   static Wire* Of(BIO* bio) { return static_cast<Wire*>(BIO_get_data(bio)); }
 
@@ -97,7 +97,7 @@ void TlsSession::Attach(ssl_ctx_st* context) {
   CHECK(ssl_ != nullptr);
   BIO* const bio = wire_->NewBio();
   SSL_set_bio(ssl_, bio, bio);
-  // Else the head and the body of each record are a system call each.
+  // Otherwise each record takes two system calls, for its header and its body.
   SSL_set_read_ahead(ssl_, 1);
 }
 

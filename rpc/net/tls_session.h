@@ -31,20 +31,20 @@ class TlsSession {
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
 
-  // Goes on with the handshake as far as it can: true once that is done. An
-  // error says why the two do not talk.
+  // Advances the handshake as far as possible; returns true once it is
+  // complete. An error says why it failed.
   StatusOr<bool> Handshake();
-  // The other end's, verified; empty: it has none.
+  // The common name of the peer's verified certificate; empty: none.
   std::string certificate_name() const;
 
-  // Fewer than `size` bytes are all that had come.
+  // A short read means that no more bytes had arrived.
   Result Read(char* into, size_t size);
   // The next call must begin with all the bytes that this one did not take: a
   // part of them may be encrypted already.
   Result Write(std::string_view bytes);
 
-  // What the next Handshake or Read has to wait for. kNothing: it has bytes, or
-  // the end, of which the socket shows nothing any more.
+  // What the next Handshake or Read has to wait for. kNothing: the session has
+  // buffered bytes, or the end of input, that polling would not report.
   enum class Need { kNothing, kReadable, kWritable };
   Need need() const;
 
@@ -57,7 +57,7 @@ class TlsSession {
   struct Wire;
 
   void Attach(ssl_ctx_st* context) REQUIRES(mutex_);
-  // What it means that a call of OpenSSL gave `result`, and no success.
+  // Maps the `result` of an unsuccessful OpenSSL call to an outcome.
   ByteStream::Outcome Judge(int result) REQUIRES(mutex_);
 
   const std::shared_ptr<const TlsConfig> config_;

@@ -8,7 +8,7 @@
 namespace strata {
 namespace {
 
-// A session, and the waiting for its socket.
+// A TlsSession, plus a PlainStream that waits for its socket.
 class SessionStream : public TlsStream {
  public:
   SessionStream(IoThread* thread, int fd, std::unique_ptr<TlsSession> session)
@@ -73,7 +73,7 @@ class SessionStream : public TlsStream {
   IoThread* const thread_;
   const std::unique_ptr<PlainStream> socket_;
   std::unique_ptr<TlsSession> session_;
-  // What is posted looks at it.
+  // Posted callbacks check this flag before they run.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -16,7 +16,7 @@ namespace strata {
 // A connection with TLS. Bound to an IoThread.
 class TlsStream : public ByteStream {
  public:
-  // Done: OK, or why the two do not talk.
+  // Receives OK, or why the handshake failed.
   using Done = std::function<void(const Status&)>;
 
   // Our end is the server's. Takes the socket.
@@ -30,13 +30,13 @@ class TlsStream : public ByteStream {
       const std::string& host,
       const TlsProtocols& protocols = {.http_1_1 = false, .h2 = false});
 
-  // First of all. `done` is called once, unless it is closed before.
+  // Call this first. `done` is called once, unless the stream is closed before.
   virtual void Handshake(Done done) = 0;
 
-  // After it. The other end's, verified; empty: it has none.
+  // After Handshake: the peer's verified common name; empty: none.
   virtual std::string certificate_name() const = 0;
-  // Gives the connection away, with what has been read of it. Nothing else may
-  // be called after it.
+  // Gives the connection away, with the bytes already read from it. No other
+  // method may be called afterwards.
   virtual std::unique_ptr<Socket> Release(std::string first_bytes) = 0;
 };
 
