@@ -10,8 +10,7 @@
 
 namespace strata {
 
-// What a call's metadata says that its server looks at, whichever way the call
-// came.
+// The metadata of a call that the server uses, independent of the transport.
 struct CallMetadata {
   bool is_stream = false;
   bool asks_for_leader = false;          // "hasleader: true"
@@ -19,13 +18,14 @@ struct CallMetadata {
   std::optional<Duration> timeout = {};  // from the call's beginning
 };
 
-// A user's token as its header has it, with or without "Bearer " in front.
+// Returns the token in a header's value, without any "Bearer " prefix.
 inline std::string_view WithoutBearer(std::string_view token) {
   constexpr std::string_view kBearer = "Bearer ";
   return token.substr(token.starts_with(kBearer) ? kBearer.size() : 0);
 }
 
-// Why a call is refused by that alone. Called once for each, on any thread.
+// Returns an error if a call is refused for its metadata alone. Called once per
+// call, on any thread.
 using Admission = std::function<Status(const CallMetadata&)>;
 
 }  // namespace strata

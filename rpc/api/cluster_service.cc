@@ -10,7 +10,7 @@ void FillMember(const MemberRecord& member, etcdserverpb::Member* out) {
   out->set_name(member.name);
   for (const std::string& url : member.peer_urls) out->add_peerurls(url);
   for (const std::string& url : member.client_urls) out->add_clienturls(url);
-  // Whoever added one that becomes a voter asked for a voter.
+  // A learner with becomes_voter was added as a voter, so it is shown as one.
   out->set_islearner(member.is_learner && !member.becomes_voter);
 }
 

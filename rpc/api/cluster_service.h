@@ -9,7 +9,7 @@
 
 namespace strata {
 
-// Who is in the cluster, and changes of that. Thread-safe.
+// Lists and changes the members of the cluster. Thread-safe.
 class ClusterService {
  public:
   explicit ClusterService(Node* node) : node_(node) {}

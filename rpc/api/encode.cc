@@ -18,7 +18,7 @@ constexpr uint8_t BytesTag(int field) {
   return static_cast<uint8_t>(field << 3 | 2);
 }
 
-// Of a field that is left out if it is zero.
+// The size of a varint field, which is omitted if it is zero.
 size_t IntSize(uint64_t value) {
   return value == 0 ? 0 : 1 + VarintSize(value);
 }
@@ -139,8 +139,8 @@ void Write(const ResponseHeader& header, const DeleteRangeResult& result,
 size_t SizeOf(const ResponseHeader& header, const TxnResult& result);
 void Write(const ResponseHeader& header, const TxnResult& result, Writer* out);
 
-// Calls `visit(field of ResponseOp, header, result)` with what an operation of
-// a transaction gave.
+// Calls `visit(field of ResponseOp, header, result)` with the result of one
+// operation of a transaction.
 template <typename Visit>
 auto VisitOp(const OpResult& op, Visit visit) {
   using Proto = etcdserverpb::ResponseOp;

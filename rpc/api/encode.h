@@ -19,21 +19,21 @@ struct ResponseHeader {
   Term term;
 };
 
-// The header's revision is the result's; that of `header` is not looked at.
+// The response carries the result's revision; `header.revision` is ignored.
 std::string EncodeRangeResponse(ResponseHeader header,
                                 const RangeResult& result);
-// A piece of the same, as a RangeStreamResponse: the key-values alone or, with
-// a header, which is taken as it is, everything.
+// Encodes a piece of a range as a RangeStreamResponse: only the key-values if
+// `header` is null, else all fields, with `header` unchanged.
 std::string EncodeRangePiece(const RangeResult& piece,
                              const ResponseHeader* header);
 std::string EncodePutResponse(ResponseHeader header, const PutResult& result);
 std::string EncodeDeleteRangeResponse(ResponseHeader header,
                                       const DeleteRangeResult& result);
-// The answers inside carry a header with the revision alone, those of nested
-// transactions an empty one, as etcd's do.
+// As in etcd, the headers of inner responses hold only the revision, and those
+// of nested transactions are empty.
 std::string EncodeTxnResponse(ResponseHeader header, const TxnResult& result);
 
-// An answer that is nothing but a header, such as CompactionResponse.
+// Encodes a response that has only a header, such as CompactionResponse.
 std::string EncodeHeaderResponse(const ResponseHeader& header);
 
 }  // namespace strata

@@ -15,16 +15,16 @@ namespace {
 using Proto = etcdserverpb::WatchResponse;
 using EventPtr = std::shared_ptr<const WatchEvent>;
 
-// What is larger is referred to.
+// Larger pieces of an event are referenced, not copied.
 constexpr size_t kCopiedBytes = 1024;
-// Of a response's front, in most cases; and of its events, at most, for which
-// memory is taken at once.
+// The usual size of a response without its events, and the most memory reserved
+// in advance for events.
 constexpr size_t kFrontBytes = 64;
 constexpr size_t kReservedBytes = 4096;
-// A response that is copied together with others.
+// Responses up to this size are copied into a batch.
 constexpr size_t kSmallBytes = 4096;
 
-// Of a field whose tag is one byte.
+// The size of a bytes field with a one-byte tag.
 size_t BytesFieldSize(size_t size) { return 1 + VarintSize(size) + size; }
 
 size_t EventSize(const WatchEvent& event, bool prev_kv) {
@@ -35,7 +35,7 @@ size_t EventSize(const WatchEvent& event, bool prev_kv) {
   return size;
 }
 
-// Of a field that is left out if it is zero, with a tag of one byte.
+// The size of a varint field with a one-byte tag; a zero is omitted.
 size_t UintFieldSize(uint64_t value) {
   return value == 0 ? 0 : 1 + VarintSize(value);
 }
@@ -66,7 +66,7 @@ void AppendId(WatchId id, std::string* out) {
   AppendField(Proto::kWatchIdFieldNumber, id.value(), out);
 }
 
-// What became of the watcher, if the response says that.
+// Appends whether the watcher was created or cancelled, and why.
 void AppendFate(const WatchResponse& response, std::string* out) {
   AppendField(Proto::kCreatedFieldNumber, response.created ? 1 : 0, out);
   AppendField(Proto::kCanceledFieldNumber, response.canceled ? 1 : 0, out);
@@ -78,8 +78,8 @@ void AppendFate(const WatchResponse& response, std::string* out) {
   }
 }
 
-// All but the events and the mark of a fragment. With room for `more` bytes,
-// as memory is what a small response costs.
+// Encodes all but the events and the fragment flag. Reserves `more` extra
+// bytes, because allocation is the main cost of a small response.
 std::string EncodeFront(const ResponseHeader& header,
                         const WatchResponse& response, size_t more) {
   std::string out;
@@ -181,7 +181,7 @@ std::vector<StreamMessage> EncodeWatchResponse(ResponseHeader header,
                                                const WatchResponse& response,
                                                uint64_t max_bytes) {
   size_t events_size = 0;
-  size_t copied = 0;  // of it, in the bytes themselves
+  size_t copied = 0;  // estimate of the event bytes that are copied
   for (const EventPtr& event : response.events) {
     const size_t size = EventSize(*event, response.prev_kv);
     events_size += BytesFieldSize(size);
@@ -203,8 +203,8 @@ std::vector<StreamMessage> EncodeWatchResponse(ResponseHeader header,
   }
   for (size_t at = 0; at < response.events.size();) {
     size_t end = at;
-    // As etcd: one event, and those after it that leave the message smaller
-    // than the limit, the mark counted.
+    // As in etcd, a fragment takes one event, and then more while the message,
+    // including the fragment flag, stays below the limit.
     size_t fragment = front.size() + fragment_mark;
     for (; end < response.events.size(); ++end) {
       fragment +=

@@ -10,29 +10,29 @@
 
 namespace strata {
 
-// The messages of a response, one unless it is fragmented: each but the last
-// says that more follows, and all but those with a single event are smaller
-// than `max_bytes`. Large events are referred to, not copied.
+// Encodes a response as one message, or as fragments. Every fragment but the
+// last says that more follow, and a fragment with several events is smaller
+// than `max_bytes`. Large events are referenced, not copied.
 std::vector<StreamMessage> EncodeWatchResponse(ResponseHeader header,
                                                const WatchResponse& response,
                                                uint64_t max_bytes);
 
-// The messages of small responses of one stream. Watchers that get the same
-// events get the same bytes but for their ids, so those are encoded once.
+// Batches the small responses of one stream. Responses with the same events
+// differ only in the watcher's id, so the rest is encoded once.
 class WatchBatch {
  public:
-  // `responses` will be added, about.
+  // `responses` estimates how many responses will be added.
   WatchBatch(const ResponseHeader& header, size_t responses)
       : header_(header), responses_(responses) {}
 
-  // Only changes the batch if the response is small: else EncodeWatchResponse
-  // is for it, and false is returned. `response` stays where it is until the
-  // next.
+  // Adds `response` if it is small. Otherwise returns false and changes
+  // nothing; use EncodeWatchResponse then. `response` must stay valid for later
+  // calls of Add.
   bool Add(const WatchResponse& response, uint64_t max_bytes);
 
   bool empty() const { return batch_.empty(); }
   StreamBatch Take() { return std::move(batch_); }
-  // How many were encoded, and not copied. For tests.
+  // The number of responses that were encoded rather than copied. For tests.
   size_t encoded() const { return encoded_; }
 
  private:
@@ -42,7 +42,7 @@ class WatchBatch {
   const size_t responses_;
   StreamBatch batch_;
   size_t encoded_ = 0;
-  // The last that was encoded, if it has events, and where its parts are.
+  // The last response encoded (null if created or cancelled) and its offsets.
   const WatchResponse* last_ = nullptr;
   size_t header_at_ = 0, id_at_ = 0, id_end_ = 0, end_ = 0;
 };

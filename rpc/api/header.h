@@ -7,7 +7,7 @@
 
 namespace strata {
 
-// The header of an answer about the store as it is now.
+// Returns a response header with the store's current revision.
 ResponseHeader CurrentHeader(Node* node);
 void FillHeader(const ResponseHeader& header,
                 etcdserverpb::ResponseHeader* out);

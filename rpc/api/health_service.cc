@@ -20,7 +20,7 @@ class HealthWatch : public StreamHandler {
       sink_->Finish(InternalError("grpc: error unmarshalling request"));
       return false;
     }
-    // One that is not known may be some day: no error.
+    // An unknown service is not an error: it may appear later.
     HealthCheckResponse response;
     response.set_status(request.service().empty()
                             ? HealthCheckResponse::SERVING

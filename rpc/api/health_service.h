@@ -7,14 +7,14 @@
 
 namespace strata {
 
-// A member that answers serves.
+// A member that can respond at all reports SERVING.
 class HealthService {
  public:
   void Check(grpc::health::v1::HealthCheckRequest* request, Reply reply);
 };
 
-// Health.Watch: how a service is, at once and whenever that changes. A member
-// that answers serves, so nothing ever follows.
+// Health.Watch sends a service's status at once and on every change. A member
+// that responds is always serving, so no second message follows.
 StreamMethod HealthWatchMethod();
 
 }  // namespace strata

@@ -19,8 +19,8 @@ namespace {
 
 using etcdserverpb::InternalRaftRequest;
 
-// Whether a range may look at more keys than a thread that serves others should
-// wait for: it is not known how many there are.
+// Whether a range may scan too many keys to run on a thread that serves other
+// calls. The number of keys is not known in advance.
 bool MayBeLong(const etcdserverpb::RangeRequest& range) {
   if (range.range_end().empty() || range.count_only()) return false;
   const bool looks_at_all =

@@ -17,12 +17,12 @@ struct KvOptions {
   uint32_t max_txn_ops = limits::kMaxTxnOps;
 };
 
-// Thread-safe, as all services are: what they share is the node. A request
-// lives on an arena, of which a handler takes what it needs.
+// Thread-safe, like all services; they share only the node. A request lives on
+// an arena, from which its handler may allocate too.
 //
-// Ranges, and transactions of ranges only, are answered from the store (after a
-// ReadIndex, if they are to be linearizable): on the caller's thread what is
-// surely short, on `worker` what may be long; the rest goes through the log.
+// Ranges and read-only transactions are served from the store, after a
+// ReadIndex if linearizable. Short reads run on the caller's thread, possibly
+// long ones on `worker`. All other requests go through the log.
 class KvService {
  public:
   KvService(Node* node, Loop* worker, KvOptions options)

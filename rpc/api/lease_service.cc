@@ -12,9 +12,9 @@
 namespace strata {
 namespace {
 
-// A lease that is not there is an answer, not an error. All of it is as the
-// leader knows it: a lease may not be applied here yet. Its keys are told to
-// who may read them all.
+// A missing lease gets a normal response, not an error. `lease` comes from the
+// leader, as its grant may not be applied here yet. The keys are returned only
+// if the caller may read them all.
 StatusOr<std::string> AnswerTimeToLive(
     Node* node, const Credentials& credentials, LeaseId id,
     const StatusOr<LeaseDescription>& lease) {
@@ -44,8 +44,8 @@ class KeepAlive : public StreamHandler,
   KeepAlive(Node* node, std::shared_ptr<StreamSink> sink)
       : node_(node), sink_(std::move(sink)) {}
 
-  // The next message is read when this one is answered, so that the answers
-  // come in order and no more than one is under way.
+  // The next request is read only after this one is answered, so responses stay
+  // in order and at most one renewal is in flight.
   bool OnMessage(std::string_view bytes) override {
     etcdserverpb::LeaseKeepAliveRequest request;
     if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
@@ -57,8 +57,8 @@ class KeepAlive : public StreamHandler,
       sink_->Finish(allowed);
       return false;
     }
-    // Of before, as etcd's: a lease that was renewed at a revision was there at
-    // it. Of after, it might be one by which it had been revoked.
+    // As in etcd, take the header before the renewal: the lease existed at that
+    // revision, but may have been revoked by a later one.
     const ResponseHeader header = CurrentHeader(node_);
     {
       MutexLock lock(&mutex_);
@@ -66,7 +66,7 @@ class KeepAlive : public StreamHandler,
     }
     node_->RenewLease(id, [self = shared_from_this(), id,
                            header](const StatusOr<int64_t>& ttl) {
-      // A lease that is not there is an answer: it lasts no longer.
+      // A missing lease is not an error: the response has a TTL of 0.
       if (!ttl.ok() && ttl.status().code() != Code::kNotFound) {
         return self->sink_->Finish(ttl.status());
       }
@@ -84,7 +84,7 @@ class KeepAlive : public StreamHandler,
  private:
   enum class State { kAsking, kAnswered };
 
-  // Whoever may not write the lease's keys may not keep them either.
+  // Renewing a lease requires permission to write its keys.
   Status CheckRenewal(LeaseId id) const {
     ASSIGN_OR_RETURN(const Access access,
                      node_->auth()->AccessOf(sink_->credentials()));
@@ -118,7 +118,7 @@ class KeepAlive : public StreamHandler,
   const std::shared_ptr<StreamSink> sink_;
   Mutex mutex_;
   State state_ GUARDED_BY(mutex_) = State::kAnswered;
-  // OnMessage has said that no more is to be read for now.
+  // OnMessage has returned false, and reading has not resumed.
   bool paused_ GUARDED_BY(mutex_) = false;
 };
 
@@ -183,7 +183,7 @@ void LeaseService::LeaseLeases(
   reply(ListFor(credentials));
 }
 
-// Who may not read all keys of all leases gets none.
+// Fails unless the caller may read all keys of all leases.
 StatusOr<std::string> LeaseService::ListFor(
     const Credentials& credentials) const {
   ASSIGN_OR_RETURN(const Access access, node_->auth()->AccessOf(credentials));

@@ -31,8 +31,8 @@ class LeaseService {
   Node* const node_;
 };
 
-// Lease.LeaseKeepAlive: each message renews a lease and is answered, in turn,
-// with the time it has again; 0 says that it is gone, and then its keys are.
+// Lease.LeaseKeepAlive: each request renews a lease and is answered, in order,
+// with the new TTL. A TTL of 0 means that the lease and its keys are gone.
 // `node` outlives the method.
 StreamMethod LeaseKeepAliveMethod(Node* node);
 

@@ -15,8 +15,8 @@ void FillAlarm(const AlarmRecord& alarm, etcdserverpb::AlarmMember* out) {
   out->set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.type));
 }
 
-// As etcd prints an alarm: what is zero is left out, each with a blank after
-// it.
+// Formats an alarm as etcd does: zero fields are omitted, and a space follows
+// each field.
 std::string AlarmText(const AlarmRecord& alarm) {
   std::string text;
   if (alarm.member != MemberId(0)) {

@@ -10,7 +10,7 @@ namespace strata {
 
 // All of Maintenance but its Snapshot, which is a stream. Thread-safe.
 //
-// `hasher` runs what nobody's reads should wait behind: HashKV reads every
+// Hashes run on `hasher` so that no read waits behind them: HashKV reads every
 // revision.
 class MaintenanceService {
  public:

@@ -15,8 +15,8 @@
 // How a handler sends a request through the log.
 namespace strata {
 
-// The request on its way through the log. It and what the caller puts into it
-// share an arena: nothing is copied.
+// Creates the proposal that carries `request` through the log. Both share an
+// arena, so nothing is copied.
 template <typename Request>
 etcdserverpb::InternalRaftRequest* NewRaftRequest(Request* request) {
   CHECK(request->GetArena() != nullptr);
@@ -24,7 +24,7 @@ etcdserverpb::InternalRaftRequest* NewRaftRequest(Request* request) {
       etcdserverpb::InternalRaftRequest>(request->GetArena());
 }
 
-// Proposes in the name of who calls.
+// Proposes `request` on behalf of the user of `credentials`.
 inline void ProposeAs(const Credentials& credentials, Node* node,
                       etcdserverpb::InternalRaftRequest* request,
                       std::function<void(StatusOr<ApplyResult>)> reply) {
@@ -33,7 +33,7 @@ inline void ProposeAs(const Credentials& credentials, Node* node,
   node->Propose(request, std::move(reply));
 }
 
-// The same, and answers with `encode(header, result)` of the Result.
+// Like ProposeAs, but replies with `encode(header, result)`.
 template <typename Result, typename Encode>
 void Propose(Node* node, const Credentials& credentials,
              etcdserverpb::InternalRaftRequest* request, Encode encode,

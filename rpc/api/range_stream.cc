@@ -15,8 +15,8 @@
 namespace strata {
 namespace {
 
-// Of one piece; a single key-value may be larger. etcd's are between half and
-// twice --max-request-bytes.
+// Limits of one piece; a single key-value may be larger. etcd's pieces are
+// between half and twice --max-request-bytes.
 constexpr int64_t kPieceKeys = 4096;
 constexpr uint64_t kPieceBytes = 256 << 10;
 
@@ -72,7 +72,7 @@ class RangeStream : public StreamHandler,
     Wake();
   }
 
-  // Has a piece read, if none is being read and there is room.
+  // Schedules the next piece, if none is being read and the sink has room.
   void Wake() {
     {
       const MutexLock lock(&mutex_);
@@ -82,7 +82,7 @@ class RangeStream : public StreamHandler,
     worker_->Post([self = shared_from_this()] { self->ReadPiece(); });
   }
 
-  // On the worker, one at a time, as are those below.
+  // This function and those below run on the worker, one at a time.
   void ReadPiece() {
     const StatusOr<bool> more = SendPiece();
     const bool through = !more.ok() || !*more;
@@ -94,7 +94,7 @@ class RangeStream : public StreamHandler,
     through ? sink_->Finish(more.status()) : Wake();
   }
 
-  // Whether there are more to come. Each piece is for who may still read all.
+  // Returns whether more pieces follow. Rechecks access to the whole range.
   StatusOr<bool> SendPiece() {
     ASSIGN_OR_RETURN(const Access access,
                      node_->auth()->AccessOf(sink_->credentials()));
@@ -139,13 +139,13 @@ class RangeStream : public StreamHandler,
   Node* const node_;
   Loop* const worker_;
   const std::shared_ptr<StreamSink> sink_;
-  etcdserverpb::RangeRequest request_;  // constant once it has come
+  etcdserverpb::RangeRequest request_;  // constant once parsed
 
-  // The worker's.
+  // Used only on the worker.
   bool first_read_ = false;
-  Revision first_revision_;  // of the store, as the first piece was read
+  Revision first_revision_;  // the store's revision at the first piece
   int64_t count_ = 0;
-  std::string from_;   // where the next one begins
+  std::string from_;   // where the next piece begins
   int64_t taken_ = 0;  // key-values so far
 
   Mutex mutex_;

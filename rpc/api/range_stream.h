@@ -7,15 +7,15 @@
 
 namespace strata {
 
-// KV.RangeStream, as etcd 3.7 has it: a range in pieces, all at the revision of
-// the first, each read on `worker` when the client has taken those before it.
-// So for a client that does not read there is a cursor and one piece. Merged
-// the pieces are the answer of Range: all have key-values, the last one the
-// header, the count and whether the limit left something out.
+// KV.RangeStream, as in etcd 3.7: sends a range in pieces, all at the revision
+// of the first. Each is read on `worker` once the client has taken the earlier
+// ones, so a stalled client costs a cursor and one piece. Merged, the pieces
+// equal the response of Range: all carry key-values, and the last adds the
+// header, the count and whether the limit left keys out.
 //
-// A range in another order than its keys', which would have to be read whole
-// before its first piece, is refused as Unimplemented: its client asks Range. A
-// compaction that passes the revision meanwhile ends the stream in OutOfRange.
+// A range that is not in key order would have to be read whole first, so it
+// fails with Unimplemented and the client must use Range. A compaction past the
+// stream's revision ends the stream with OutOfRange.
 StreamMethod RangeStreamMethod(Node* node, Loop* worker);
 
 }  // namespace strata

@@ -85,7 +85,7 @@ StatusOr<TxnResult> ReadTxn(const Store& store, const TxnRequest& txn) {
   while (true) {
     const Revision revision = store.revision();
     auto result = ReadTxnAt(store, revision, txn);
-    // A compaction that passed the revision meanwhile is not the client's.
+    // Retry if a compaction passed `revision`: the client did not choose it.
     if (result.ok() || store.compact_revision() <= revision) return result;
   }
 }

@@ -8,14 +8,14 @@
 
 namespace strata {
 
-// As etcd sees it: nothing but ranges at the top level. Such a transaction does
-// not go through the log.
+// Whether `txn` has only ranges at the top level, which is etcd's definition.
+// Such a transaction does not go through the log.
 bool IsReadOnly(const etcdserverpb::TxnRequest& txn);
-// All its ranges may be answered from what this member has.
+// Whether all ranges of `txn` may be served from this member's local state.
 bool IsSerializable(const etcdserverpb::TxnRequest& txn);
 
-// Runs a transaction of ranges on the store as it is at one revision, which is
-// the one the result names. REQUIRES: IsReadOnly of what it was made from.
+// Runs a transaction of ranges at a single revision, which the result reports.
+// REQUIRES: IsReadOnly holds for the message that `txn` was converted from.
 StatusOr<TxnResult> ReadTxn(const Store& store, const TxnRequest& txn);
 
 }  // namespace strata

@@ -12,7 +12,7 @@
 namespace strata {
 namespace {
 
-// As etcd's, which tools that show progress expect.
+// etcd's blob size, which tools that show progress expect.
 constexpr size_t kBlobBytes = 32 << 10;
 constexpr auto kPatience = std::chrono::minutes(1);
 
@@ -44,7 +44,7 @@ class SnapshotStream : public StreamHandler,
 
   void Copy() {
     expected_bytes_ = node_->store()->Sizes().file_bytes;
-    // etcdctl 3.6 and later says it.
+    // etcdctl 3.6 and later prints the storage version.
     const auto storage =
         node_->store()->Get(Table::kMeta, meta::kStorageVersion);
     if (storage.ok() && *storage) storage_version_ = **storage;

@@ -7,11 +7,11 @@
 
 namespace strata {
 
-// Maintenance.Snapshot: the store as it is when asked, as a bbolt file in
-// pieces, then its SHA-256; what `etcdctl snapshot save` writes down. Changes
-// go on meanwhile. It is read on `copier`, which waits for the client: one
-// snapshot at a time, the next ones in turn. A client that takes nothing for a
-// minute is sent away. Both outlive the method.
+// Maintenance.Snapshot, for `etcdctl snapshot save`: sends the store as a bbolt
+// file in pieces, then its SHA-256. Writes continue meanwhile. The store is
+// read on `copier`, which waits for the client, so snapshots run one at a time.
+// The call fails if the client reads nothing for a minute. `node` and `copier`
+// outlive the method.
 StreamMethod SnapshotMethod(Node* node, Loop* copier);
 
 }  // namespace strata

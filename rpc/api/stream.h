@@ -12,10 +12,9 @@
 #include "rpc/api/admission.h"
 #include "server/auth/credentials.h"
 
-// A streaming method of the API without a transport: messages of bytes come in
-// and go out, until the call ends. What rpc/api/unary.h is for single calls.
-// For all three kinds: a client that sends one message and a server that sends
-// one are streams like any other.
+// A streaming method of the API without a transport: serialized messages come
+// in and go out until the call ends. See rpc/api/unary.h for unary calls.
+// Client, server and bidirectional streams all use this interface.
 //
 //   class Echo : public StreamHandler {
 //    public:
@@ -72,7 +71,7 @@ class StreamMessage {
 //   batch.End();
 class StreamBatch {
  public:
-  // Before each message, for the transport: gRPC's head.
+  // The size of gRPC's head, which precedes each message.
   static constexpr size_t kHeadBytes = 5;
 
   // Where to append the next message.
@@ -81,60 +80,60 @@ class StreamBatch {
 
   bool empty() const { return messages_ == 0; }
   size_t messages() const { return messages_; }
-  // Without the heads.
+  // Bytes of the messages, without their heads.
   size_t size() const { return bytes_.size() - messages_ * kHeadBytes; }
 
-  // All of it, as gRPC sends it: each message behind its head.
+  // Returns the batch as gRPC sends it: each message follows its head.
   std::string Take() { return std::move(bytes_); }
   std::vector<StreamMessage> Split() const;
 
  private:
   std::string bytes_;
-  size_t begin_ = 0;  // of the last message's head
+  size_t begin_ = 0;  // offset of the last message's head
   size_t messages_ = 0;
 };
 
-// The way out of a call. Any thread. Once the call is over (OnDone) all of it
-// does nothing. It may run the transport, so hold no lock that a handler's
-// callbacks take unless it is that handler's own.
+// The sending side of a call. Thread-safe. After OnDone its methods do nothing.
+// They may run the transport, so hold no lock that a handler's callbacks take
+// unless it is that handler's own.
 class StreamSink {
  public:
   virtual ~StreamSink() = default;
 
-  // Who calls. What it refers to lives as long as the sink.
+  // The caller's credentials. Their data lives as long as the sink.
   virtual Credentials credentials() const { return {}; }
-  // What else the client says of the call. As long as the sink, too.
+  // The call's metadata. Its data also lives as long as the sink.
   virtual CallMetadata metadata() const { return {.is_stream = true}; }
 
   // Whether there is room for one more message. A client that does not read
-  // leaves none; what a handler keeps for it meanwhile is the handler's to
-  // bound. OnWritable is called after this has been false.
+  // leaves no room, and the handler must bound what it buffers meanwhile. After
+  // a false result, OnWritable is called when there may be room again.
   virtual bool Writable() const = 0;
-  // Sends `message` after those before it. Also takes one for which there is no
-  // room, for a handler that answers each message with one: it should then
+  // Sends `message` after the earlier ones. Accepts it even if there is no
+  // room, so a handler can respond to every request; the handler should then
   // return false from OnMessage.
   virtual void Write(StreamMessage message) = 0;
-  // The same for several messages, which may be kept back until Flush: who
-  // writes to many calls of a client has all sent in one go.
+  // Like Write for several messages, which may be held until Flush, so that
+  // writes to many calls of one client go out together.
   virtual void WriteAll(StreamBatch batch) {  // NOLINT: overrides keep it
     for (StreamMessage& message : batch.Split()) Write(std::move(message));
   }
   virtual void Flush() {}
-  // After OnMessage has returned false: has the next message read.
+  // Resumes reading after OnMessage has returned false.
   virtual void ReadMore() = 0;
-  // Ends the call, once all that was written has been sent. Only the first one
+  // Ends the call once all written messages are sent. Only the first Finish
   // counts, and nothing is written after it.
   virtual void Finish(const Status& status) = 0;
 };
 
-// One call of a streaming method. Its functions are called one at a time; none
-// after OnDone, with which the transport lets go of it.
+// Handles one call of a streaming method. Its functions are called one at a
+// time. OnDone comes last, and the transport then releases the handler.
 class StreamHandler {
  public:
   virtual ~StreamHandler() = default;
 
-  // `bytes` is borrowed during the call. True: go on to read; false: not until
-  // ReadMore. What is not read waits with the client.
+  // `bytes` is borrowed during the call. Returns true to keep reading, false to
+  // pause until ReadMore. Unread messages wait at the client.
   virtual bool OnMessage(std::string_view bytes) = 0;
   // There may be room to write again.
   virtual void OnWritable() = 0;
@@ -144,7 +143,7 @@ class StreamHandler {
   virtual void OnDone() = 0;
 };
 
-// Ends a call before its method begins, and stands for it until it is over.
+// Ends a call before its method begins, and returns a placeholder handler.
 std::shared_ptr<StreamHandler> RefuseCall(const Status& refusal,
                                           StreamSink* sink);
 

@@ -16,9 +16,9 @@
 // (gRPC, the JSON gateway, the simulator) decides where the bytes come from.
 namespace strata {
 
-// Takes the serialized answer, or why there is none. Called exactly once, on
-// any thread, perhaps before the call has returned. The request and its arena
-// may be gone as soon as it is called.
+// Receives the serialized response or an error. Called exactly once, on any
+// thread, possibly before the method returns. The request and its arena may be
+// freed as soon as the Reply is called.
 using Reply = std::function<void(StatusOr<std::string>)>;
 
 struct UnaryMethod {
@@ -28,13 +28,13 @@ struct UnaryMethod {
   std::function<void(const Credentials& credentials, std::string_view request,
                      google::protobuf::Arena* arena, Reply reply)>
       call = {};
-  // Most of it is done on the node's loop, which logs and syncs.
+  // Whether the call runs mostly on the node's loop, which logs and syncs.
   bool through_log = false;
 };
 
-// The method `path`, which `serve(credentials, Request* request, reply)`
-// serves: the request lives on the arena. Bytes that are no Request answer
-// Internal, as a Go server does.
+// Makes the method `path`, served by `serve(credentials, Request* request,
+// reply)`. The request lives on the arena. A request that does not parse fails
+// with Internal, as on a Go server.
 template <typename Request, typename Serve>
 UnaryMethod MakeUnaryOf(const std::string& path, Serve serve) {
   auto call = [serve = std::move(serve)](
@@ -52,8 +52,8 @@ UnaryMethod MakeUnaryOf(const std::string& path, Serve serve) {
   return {.path = path, .call = std::move(call)};
 }
 
-// The same for a service's method that asks who calls, and for one that is
-// alike to all.
+// Like MakeUnaryOf for a service's member function, with or without the
+// caller's credentials.
 template <typename Request, typename Service>
 UnaryMethod MakeUnary(const std::string& path, Service* service,
                       void (Service::*method)(const Credentials&, Request*,
@@ -74,8 +74,8 @@ UnaryMethod MakeUnary(const std::string& path, Service* service,
       });
 }
 
-// Why a method that this server does not serve has no answer, in a Go server's
-// words if etcd has no such method either.
+// Returns the error for a method that this server does not serve, with a Go
+// server's text if etcd lacks the method too.
 Status UnknownMethodError(std::string_view path);
 
 }  // namespace strata

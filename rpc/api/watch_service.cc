@@ -19,7 +19,7 @@ namespace {
 
 using etcdserverpb::WatchCreateRequest;
 
-// The strings stay the message's.
+// The result refers to the strings of `create`.
 WatchRequest FromProto(const WatchCreateRequest& create) {
   WatchRequest request{
       .range = {.key = create.key(), .end = create.range_end()},
@@ -36,7 +36,7 @@ WatchRequest FromProto(const WatchCreateRequest& create) {
   return request;
 }
 
-// As a Go program prints an error of gRPC's: clients look for it.
+// Formats `status` as Go prints a gRPC error; clients match on this text.
 std::string GoText(const Status& status) {
   return "rpc error: code = " + std::string(CodeName(status.code())) +
          " desc = " + status.message();
@@ -44,8 +44,8 @@ std::string GoText(const Status& status) {
 
 }  // namespace
 
-// One stream. What it says is taken from the hub when there is room for it, on
-// the hub's feeder or the transport's thread, whichever comes.
+// Handles one stream. Takes responses from the hub when the sink has room, on
+// the hub's feeder or the transport's thread, whichever comes first.
 class WatchService::Handler : public StreamHandler {
  public:
   static std::shared_ptr<Handler> New(WatchService* service,
@@ -57,7 +57,7 @@ class WatchService::Handler : public StreamHandler {
           if (const auto self = weak.lock()) self->OnReady();
         },
         [weak] {
-          // Without a lock, as it is the sink's own.
+          // Needs no lock: the sink is thread-safe.
           if (const auto self = weak.lock()) self->sink_->Flush();
         });
     const MutexLock lock(&handler->mutex_);
@@ -89,7 +89,7 @@ class WatchService::Handler : public StreamHandler {
     sink_->Flush();
   }
 
-  // It goes on to be told, as by etcd.
+  // As in etcd, a client that has stopped sending still gets events.
   void OnReadsDone() override {}
 
   void OnDone() override {
@@ -117,13 +117,13 @@ class WatchService::Handler : public StreamHandler {
       case etcdserverpb::WatchRequest::kProgressRequest:
         return stream_->RequestProgress();
       case etcdserverpb::WatchRequest::REQUEST_UNION_NOT_SET:
-        return;  // nothing, or what a later release asks
+        return;  // empty, or a request of a later release
     }
   }
 
   void Create(const WatchCreateRequest& create) REQUIRES(mutex_) {
     const WatchRequest request = FromProto(create);
-    // What is refused for its revision is refused for that first.
+    // A negative start revision is refused before access is checked.
     if (request.start >= Revision(0)) {
       const auto access = node()->auth()->AccessOf(sink_->credentials());
       const Status allowed =
@@ -135,18 +135,18 @@ class WatchService::Handler : public StreamHandler {
     stream_->Watch(request);
   }
 
-  // After a change of users or roles: ends the watches of keys that their
-  // client may not read any more, and returns them.
+  // If users or roles have changed, cancels the watchers of keys that the
+  // client may no longer read, and returns their ids.
   std::vector<WatchId> CheckAgain() REQUIRES(mutex_) {
     const AuthStore& store = node()->auth()->store();
     const uint64_t changes = store.changes();
     if (std::exchange(checked_at_, changes) == changes) return {};
     Caller caller{.user = user_};
-    if (user_.empty()) {  // it was not asked for when they began
+    if (user_.empty()) {  // no user was required when the watchers began
       auto known = node()->auth()->Identify(sink_->credentials());
       if (known.ok()) caller = *std::move(known);
     }
-    // What counts is what the user may do now, whatever has changed since.
+    // Check the user's current permissions, however old the token is.
     if (!caller.user.empty()) caller.revision = UINT64_MAX;
     const Access access = store.AccessOf(caller);
     return stream_->CancelFor([&access](const KeyRange& range) {
@@ -167,8 +167,8 @@ class WatchService::Handler : public StreamHandler {
     }
   }
 
-  // The next things to say; false: there are no others. Events are dropped that
-  // came while their client lost the right to them.
+  // Takes the next responses; returns false if no more are ready. Drops the
+  // events of watchers that lost read permission meanwhile.
   bool NextAllowed(std::vector<WatchResponse>* responses) REQUIRES(mutex_) {
     CheckAgain();
     const bool more = stream_->NextAll(responses);
@@ -178,11 +178,11 @@ class WatchService::Handler : public StreamHandler {
       return !response.events.empty() &&
              std::ranges::find(ended, response.id) != ended.end();
     });
-    return true;  // that they have ended
+    return true;  // the cancellations remain to be sent
   }
 
-  // Writes small responses, and leaves the others in messages_, with all that
-  // follow. False if there is no more to say.
+  // Writes small responses. Queues the first large one and all that follow in
+  // messages_. Returns false if no more responses are ready.
   bool TakeResponses() REQUIRES(mutex_) {
     responses_.clear();
     const bool more = NextAllowed(&responses_);
@@ -212,12 +212,12 @@ class WatchService::Handler : public StreamHandler {
   Mutex mutex_;
   // Null once the call is over.
   std::unique_ptr<WatchStream> stream_ GUARDED_BY(mutex_);
-  std::string user_ GUARDED_BY(mutex_);         // who watches; empty: nobody
-  uint64_t checked_at_ GUARDED_BY(mutex_) = 0;  // auth's changes() then
+  std::string user_ GUARDED_BY(mutex_);         // empty: no user
+  uint64_t checked_at_ GUARDED_BY(mutex_) = 0;  // auth's changes() last seen
   std::vector<WatchResponse> responses_ GUARDED_BY(mutex_);  // reused
-  // Of large responses, and of those after them.
+  // Unsent messages of a large response and of the responses after it.
   std::deque<StreamMessage> messages_ GUARDED_BY(mutex_);
-  // Nothing is read from the client.
+  // Whether reading from the client is paused.
   bool paused_ GUARDED_BY(mutex_) = false;
 };
 

@@ -12,16 +12,15 @@
 namespace strata {
 
 struct WatchServiceOptions {
-  // A response that would be larger comes in fragments, to those who take them.
+  // Larger responses are fragmented for watchers that accept fragments.
   uint64_t max_request_bytes = limits::kMaxRequestBytes;
 };
 
-// etcdserverpb.Watch: a stream of requests to watch and of what happened.
-// Thread-safe.
+// etcdserverpb.Watch: a stream of watch requests and events. Thread-safe.
 //
-// What waits for a client is bounded: a response or a few in the transport's
-// queue, responses to its own requests (with too many it is not read from), and
-// else a place in the store's changes.
+// A client's backlog is bounded: a few responses in the transport's queue, the
+// responses to its own requests (reading pauses if there are too many), and
+// otherwise only a position in the store's changes.
 class WatchService {
  public:
   WatchService(Node* node, WatchServiceOptions options)

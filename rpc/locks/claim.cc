@@ -30,7 +30,7 @@ std::shared_ptr<Claim> Claim::Start(const ClaimWorld& world, Request request,
   auto claim =
       std::make_shared<Claim>(world, std::move(request), std::move(done));
   world.loop->Post([claim] {
-    // Its key would stay until the lease ends if this were found out later.
+    // Check first, so that a refused claim leaves no key behind on its lease.
     const Status allowed = claim->CheckMayRead();
     if (!allowed.ok()) return claim->End(allowed);
     if (claim->lease_ == LeaseId(0)) return claim->GrantLease();
@@ -109,8 +109,8 @@ void Claim::Entered(const TxnResult& result) {
   Look();
 }
 
-// The key was there, from an earlier claim by the same lease, with a value of
-// its own.
+// Updates a key that an earlier claim with the same lease left with a different
+// value.
 void Claim::Proclaim() {
   auto request = std::make_shared<InternalRaftRequest>();
   etcdserverpb::TxnRequest* const txn = request->mutable_txn();
@@ -185,8 +185,8 @@ void Claim::End(StatusOr<Held> outcome) {
   reader_.Stop();
   if (done_ == nullptr) return;
   if (!outcome.ok()) {
-    // Else those behind it would wait for as long as its lease lives. A key
-    // from an earlier claim stays: whoever made that may hold the name.
+    // Delete the key, or later claimants would wait until its lease ends. A key
+    // from an earlier claim stays: that claimant may hold the name.
     if (made_key_) TakeBack();
     outcome = Status(Code::kUnknown, outcome.status().message());
   }
@@ -202,7 +202,7 @@ void Claim::Abandon() {
   });
 }
 
-// In the name of the member: whoever asked may have lost the right meanwhile.
+// Deletes the key as root: the caller may have lost its permission meanwhile.
 void Claim::TakeBack() {
   auto request = std::make_shared<InternalRaftRequest>();
   etcdserverpb::TxnRequest* const txn = request->mutable_txn();
@@ -212,7 +212,7 @@ void Claim::TakeBack() {
   InternalRaftRequest* const borrowed = request.get();
   world_.node->Propose(borrowed, [self = shared_from_this(), request](
                                      const StatusOr<ApplyResult>& result) {
-    // Users or roles have changed on the way.
+    // Retry if users or roles changed while the proposal was in flight.
     if (result.status() != errors::AuthOldRevision()) return;
     self->world_.loop->Post([self] { self->TakeBack(); });
   });

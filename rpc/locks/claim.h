@@ -15,60 +15,60 @@
 
 namespace strata {
 
-// The transaction holds only while the key is the one created at `created`; 0:
-// while there is none.
+// Adds the condition that `key` was created at revision `created` or, if that
+// is 0, that `key` does not exist.
 void AddCreateCompare(const std::string& key, Revision created,
                       etcdserverpb::TxnRequest* txn);
 
-// What a claim works on. All outlive it.
+// The dependencies of a claim. All of them outlive the claim.
 struct ClaimWorld {
   Node* node = nullptr;
   WatchHub* hub = nullptr;
-  Loop* loop = nullptr;  // the claim's own steps
+  Loop* loop = nullptr;  // runs the claim's steps
 };
 
-// Waits to be the first of those who claim a name, by etcd's recipe for locks
-// and elections, which clients play too: each claimant puts a key of its own,
-// "name/" and its lease in hexadecimal; the key that was created first holds
-// the name; the others each wait for the key created just before theirs to go.
-// After the wait the own key is looked at once more: its lease may have ended
-// meanwhile, and then nothing is held.
+// Waits to hold a name, by etcd's recipe for locks and elections, which clients
+// also follow. Each claimant puts its own key: "name/" and its lease in
+// hexadecimal. The oldest key holds the name; every other claimant waits for
+// the deletion of the key created just before its own. After the wait the claim
+// checks its own key again, and fails if the lease has ended meanwhile.
 class Claim : public std::enable_shared_from_this<Claim> {
  public:
   static constexpr int64_t kGrantedSeconds = 60;
 
   struct Request {
     std::string name;
-    LeaseId lease;  // 0: one of kGrantedSeconds is granted
-    // What an election's candidate says, also by a key that is there already
-    // from an earlier claim of the same lease. None: a lock, which leaves such
-    // a key as it is.
+    LeaseId lease;  // 0: grant a lease of kGrantedSeconds
+    // A candidate's value in an election. It also overwrites a key left by an
+    // earlier claim with the same lease. Unset for a lock, which leaves such a
+    // key unchanged.
     std::optional<std::string> value;
-    Status lost;  // the answer if the key went while it waited
-    KeptCredentials credentials = {};  // who asks
+    Status lost;  // the error if the key is deleted during the wait
+    KeptCredentials credentials = {};  // the caller's
   };
   struct Held {
     std::string key;
     Revision created;
     LeaseId lease;
-    // Of an election's key when it was entered, however long it waited; of a
-    // lock, the last look at it.
+    // The header from when the key was put. For a lock that had to wait, the
+    // header from the last check of the key.
     ResponseHeader header;
   };
   using Done = std::function<void(StatusOr<Held>)>;
 
-  // Any thread; `done` is called once, on the loop. Its errors are Unknown with
-  // etcd's text: etcd's locks are clients of its own, whose errors come out so.
+  // Any thread; `done` is called once, on the loop. Errors have the code
+  // Unknown and etcd's text, because etcd runs its locks through an internal
+  // client.
   static std::shared_ptr<Claim> Start(const ClaimWorld& world, Request request,
                                       Done done);
   Claim(const ClaimWorld& world, Request request, Done done);
 
-  // Nobody waits any more: takes the key back unless `done` has been called.
-  // Any thread.
+  // Gives up the claim and deletes its key, unless `done` has been called. Any
+  // thread.
   void Abandon();
 
  private:
-  // Each on the loop, one after the other.
+  // These steps run on the loop, one after the other.
   void GrantLease();
   void Enter();
   void Entered(const TxnResult& result);
@@ -76,7 +76,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
   void AddPut(etcdserverpb::TxnRequest* txn) const;
   void Look();
   void LookNow();
-  // Whoever claims has to read the keys of the others.
+  // A claimant needs permission to read the other claimants' keys.
   Status CheckMayRead() const;
   void CheckOwnKey();
   void End(StatusOr<Held> outcome);
@@ -88,18 +88,18 @@ class Claim : public std::enable_shared_from_this<Claim> {
 
   const ClaimWorld world_;
   const Request request_;
-  Done done_;  // null: over
+  Done done_;  // null once the claim has ended
   LeaseId lease_;
   std::string key_;
   Revision created_;
-  bool made_key_ = false;  // else it was there, from an earlier claim
+  bool made_key_ = false;  // false: an earlier claim created the key
   bool waited_ = false;
-  ResponseHeader entered_ = {};  // of the answer to that
+  ResponseHeader entered_ = {};  // the header of Enter's response
   EventReader reader_;
 };
 
-// etcd's locks and elections are clients of its own: whatever these are refused
-// comes out as Unknown, with etcd's text.
+// Wraps `reply` so that errors keep their text but get the code Unknown, as in
+// etcd, whose locks and elections use an internal client.
 Reply AsOwnClient(Reply reply);
 
 }  // namespace strata

@@ -16,7 +16,7 @@ using v3electionpb::CampaignRequest;
 using v3electionpb::LeaderRequest;
 using v3electionpb::LeaderResponse;
 
-// Of those who campaign, the one whose key was created first.
+// Returns a request for the candidate whose key was created first.
 RangeRequest FirstOf(const std::string& prefix, const std::string& end) {
   return {.range = {prefix, end},
           .limit = 1,
@@ -28,7 +28,7 @@ std::string PrefixOf(const LeaderRequest& request) {
   return request.name() + "/";
 }
 
-// The answer about `kv`, an encoded KeyValue.
+// Encodes a LeaderResponse for `kv`, an encoded KeyValue.
 std::string EncodeLeader(const ResponseHeader& header, std::string_view kv) {
   LeaderResponse response;
   FillHeader(header, response.mutable_header());
@@ -39,7 +39,7 @@ std::string EncodeLeader(const ResponseHeader& header, std::string_view kv) {
   return response.SerializeAsString();
 }
 
-// The first of those who campaign, for who may see them all.
+// Returns the first candidate, if the caller may read all candidates' keys.
 StatusOr<RangeResult> FindLeader(Node* node, const Credentials& credentials,
                                  const std::string& prefix) {
   const std::string end = PathPrefixEnd(prefix);
@@ -51,7 +51,7 @@ StatusOr<RangeResult> FindLeader(Node* node, const Credentials& credentials,
   return first;
 }
 
-// A transaction that changes a leader's key as long as it leads.
+// Returns a transaction that succeeds only while the leader still leads.
 template <typename Request>
 etcdserverpb::InternalRaftRequest* NewLeaderTxn(Request* request) {
   auto* const proposal = NewRaftRequest(request);
@@ -88,7 +88,7 @@ class Observer : public StreamHandler,
     });
     return false;
   }
-  // What changed while the client did not read is told by its last state.
+  // A client that fell behind gets only the latest state.
   void OnWritable() override {
     Post([this] {
       if (behind_) Look();
@@ -128,7 +128,7 @@ class Observer : public StreamHandler,
     const bool anyone = !range.single();
     reader_.Start({.range = range, .start = start, .no_delete = anyone},
                   [this, anyone](const WatchEvent* event, Revision) {
-                    // Also if who watches may not any more.
+                    // With auth on, Look() rechecks the caller's permission.
                     if (event == nullptr || event->is_delete() || anyone ||
                         world_.node->auth()->store().enabled()) {
                       reader_.Stop();
@@ -138,7 +138,7 @@ class Observer : public StreamHandler,
                   });
   }
 
-  // False: the client does not read; OnWritable goes on.
+  // Returns false if the sink is full; OnWritable then resumes.
   bool Tell(Revision revision, std::string_view kv) {
     if (!sink_->Writable()) {
       behind_ = true;
@@ -227,7 +227,7 @@ void ElectionService::Proclaim(const Credentials& credentials,
   }
   const Status known = world_.node->auth()->CheckUser(credentials);
   if (!known.ok()) return reply(known);
-  // Without a lease it gets one that nobody renews.
+  // A request without a lease gets one that is never renewed.
   auto* const grant = NewRaftRequest(request);
   grant->mutable_lease_grant()->set_id(world_.node->NewLeaseId().value());
   grant->mutable_lease_grant()->set_ttl(Claim::kGrantedSeconds);
@@ -263,7 +263,7 @@ void ElectionService::Put(const Credentials& credentials,
             });
 }
 
-// Whoever leads no more has nothing to resign, and that is fine.
+// Succeeds without effect if the caller is no longer the leader.
 void ElectionService::Resign(const Credentials& credentials,
                              v3electionpb::ResignRequest* request,
                              Reply reply) {

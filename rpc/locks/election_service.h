@@ -10,8 +10,8 @@
 
 namespace strata {
 
-// v3electionpb.Election: the first of those who campaign under a name leads,
-// as long as its lease lasts.
+// v3electionpb.Election: the first candidate for a name leads for as long as
+// its lease lasts.
 class ElectionService {
  public:
   explicit ElectionService(const ClaimWorld& world) : world_(world) {}

@@ -4,7 +4,7 @@
 
 namespace strata {
 
-// What the hub's callback finds, or finds gone. Bound to the loop.
+// The state that the hub's callback holds weakly. Bound to the loop.
 struct EventReader::Session {
   void ReadSome() {
     while (stream != nullptr) {
@@ -15,7 +15,7 @@ struct EventReader::Session {
         return read(nullptr, response->revision);
       }
       for (const auto& event : response->events) {
-        if (stream == nullptr) return;  // stopped by what it read
+        if (stream == nullptr) return;  // `read` called Stop
         read(event.get(), response->revision);
       }
     }

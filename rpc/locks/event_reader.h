@@ -13,7 +13,7 @@ namespace strata {
 // Bound to the loop.
 class EventReader {
  public:
-  // Nullptr: the watcher was cancelled, for its revision has been compacted.
+  // `event` is null if the watcher was cancelled by a compaction.
   using Read = std::function<void(const WatchEvent* event, Revision revision)>;
 
   EventReader(WatchHub* hub, Loop* loop);
@@ -21,8 +21,8 @@ class EventReader {
   EventReader(const EventReader&) = delete;
   EventReader& operator=(const EventReader&) = delete;
 
-  // Calls `read` on the loop for each event, until it is stopped (by `read`
-  // too) or has been cancelled. Ends what was read before.
+  // Calls `read` on the loop for each event, until Stop (which `read` may call)
+  // or until the watcher is cancelled. Stops any previous watcher.
   void Start(const WatchRequest& request, Read read);
   void Stop();
 

@@ -11,8 +11,8 @@
 
 namespace strata {
 
-// v3lockpb.Lock: locks that leases hold. A client that goes while it waits lets
-// go of its place. Thread-safe.
+// v3lockpb.Lock: locks held by leases. A client that disconnects while waiting
+// loses its place in the queue. Thread-safe.
 class LockService {
  public:
   explicit LockService(const ClaimWorld& world) : world_(world) {}

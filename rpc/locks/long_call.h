@@ -12,14 +12,14 @@
 
 namespace strata {
 
-// Begins a call of `credentials`, which are borrowed until it is over; what it
-// returns is called once the call is over, answered or
-// not: its client may have gone.
+// Begins a call; `credentials` are borrowed until it ends. The returned
+// function is called when the call ends, even without a response, since the
+// client may have gone.
 template <typename Request>
 using LongCall = std::function<std::function<void()>(
     const Credentials& credentials, const Request& request, Reply reply)>;
 
-// A method with one request and one answer that may be long in coming.
+// Handles a call with one request and one response that may take long.
 template <typename Request>
 class LongCallHandler : public StreamHandler {
  public:

@@ -12,7 +12,7 @@ namespace strata::peer {
 namespace {
 
 constexpr Duration kJoinTimeout = std::chrono::seconds(10);
-// Members of a new cluster start one after another: nobody waits for long.
+// Short, because the other members of a new cluster may not have started yet.
 constexpr Duration kStartTimeout = std::chrono::seconds(1);
 
 StatusOr<HttpResponse> Get(HttpClient* client, const std::string& url,
@@ -80,7 +80,7 @@ StatusOr<ExistingCluster> FetchCluster(HttpClient* client,
       "information from the given URLs");
 }
 
-// The member at `urls`; names are looked up only where none has just these.
+// Finds the member at `urls`. Resolves host names only if none matches exactly.
 std::vector<MemberRecord>::const_iterator FindByUrls(
     const std::vector<MemberRecord>& members,
     const std::vector<std::string>& urls, Names* names) {
@@ -93,7 +93,7 @@ std::vector<MemberRecord>::const_iterator FindByUrls(
   });
 }
 
-// Finds this member in the cluster, and all others of the flags.
+// Matches the members of --initial-cluster to `cluster`, and sets its `self`.
 Status Match(const JoinRequest& request, Names* names,
              ExistingCluster* cluster) {
   if (request.initial_cluster.size() != cluster->members.size()) {
@@ -114,7 +114,7 @@ Status Match(const JoinRequest& request, Names* names,
   return Status::Ok();
 }
 
-// The version that the others say the cluster has.
+// Returns the lowest cluster version that the other members report.
 StatusOr<Level> FindLevel(HttpClient* client, const ExistingCluster& cluster,
                           Logger* logger) {
   const Status incompatible =

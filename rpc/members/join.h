@@ -13,31 +13,31 @@
 #include "rpc/peer/http_client.h"
 #include "server/node/node.h"
 
-// How a new member finds the cluster that it is to be part of, and a cluster a
-// new member. The errors are etcd's.
+// How a new member finds its cluster, and how a cluster probes a new member.
+// The errors are etcd's.
 namespace strata::peer {
 
 struct JoinRequest {
   std::string name = {};                           // of this member
-  std::vector<MemberRecord> initial_cluster = {};  // it among them
-  std::optional<Level> level = {};                 // that it is to have
+  std::vector<MemberRecord> initial_cluster = {};  // includes this member
+  std::optional<Level> level = {};                 // the required level, if any
 };
 
 struct JoinedCluster {
   ExistingCluster cluster = {};
-  Level level = Level::V3_5();  // the cluster's: the new member takes it
+  Level level = Level::V3_5();  // the cluster's; the new member adopts it
 };
 
-// Blocks. Asks the members of a cluster that is there who they are: those of
-// the request must be the same, by their URLs, and have been told of this one.
-// At least one must say a version that we can follow, and the request must not
-// ask for another one: the cluster cannot read what a later release writes.
+// Blocks. Fetches the members of an existing cluster. They must match those of
+// `request` by URL and already include this member. At least one must report a
+// supported version, and `request` must not ask for another: the cluster cannot
+// read what a later release writes.
 StatusOr<JoinedCluster> JoinCluster(HttpClient* client, Names* names,
                                     const JoinRequest& request, Logger* logger);
 
-// Blocks. For a new cluster: fails if another member says that this one has
-// been started before, and so has lost its directory. Who does not answer is
-// passed over.
+// Blocks. For a new cluster: fails if another member reports that this member
+// has started before, and so has lost its directory. Members that do not
+// respond are skipped.
 Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request);
 
 // Calls `done` on the client's thread with whether anybody serves HTTP at one

@@ -21,7 +21,7 @@ constexpr Duration kTimeout = std::chrono::seconds(5);
 
 using Answer = std::function<void(StatusOr<HttpResponse>)>;
 
-// At one URL after the other, until somebody answers. REQUIRES: there are some
+// Tries the URLs in order until one responds. REQUIRES: `urls` is not empty.
 void Ask(HttpClient* client, std::vector<std::string> urls,
          FetchRequest request, const Answer& done) {
   request.url = urls.front();
@@ -161,7 +161,7 @@ void HttpLeaderClient::PromoteMember(
        });
 }
 
-// What etcd's store says of a compacted and of a future one begins with it.
+// The prefix of etcd's errors for a compacted and for a future revision.
 constexpr std::string_view kRevisionRefused = "mvcc: required revision ";
 
 // Bodies are Go's JSON of the messages of Maintenance.HashKV.

@@ -55,8 +55,8 @@ HttpResponse PromoteRefusal(const Status& status) {
   return Text(is_refused ? 412 : 500, reason);
 }
 
-// Who asks takes us for the leader. If we are not, it must not be passed on: it
-// could go round for ever.
+// The sender takes this member for the leader. A follower must not forward the
+// request, which could then circulate forever.
 bool Leads(const Node& node) {
   return node.replication().leader == node.member_id();
 }
@@ -109,7 +109,7 @@ void RenewLease(Node* node, const HttpRequest& request, std::string_view body,
   });
 }
 
-// The request in its wrapping.
+// Parses the request out of its wrapper message.
 bool ParseTimeToLive(std::string_view body,
                      etcdserverpb::LeaseTimeToLiveRequest* request) {
   wire::Reader reader(body);
@@ -151,7 +151,7 @@ void LeaseTimeToLive(Node* node, const HttpRequest& request,
                       });
 }
 
-// In the form of Go's JSON of a HashKVResponse.
+// Encodes `result` as Go encodes a HashKVResponse in JSON.
 std::string EncodeHash(const Node& node, const HashKvResult& result) {
   std::string json =
       R"({"header":{"cluster_id":)" +
@@ -160,7 +160,7 @@ std::string EncodeHash(const Node& node, const HashKvResult& result) {
       std::to_string(result.current.value()) + R"(,"raft_term":)" +
       std::to_string(node.replication().term.value()) + R"(},"hash":)" +
       std::to_string(result.hash);
-  // Go leaves out what is zero.
+  // Go omits zero fields.
   if (result.compact_revision != Revision()) {
     json += R"(,"compact_revision":)" +
             std::to_string(result.compact_revision.value());
@@ -171,7 +171,7 @@ std::string EncodeHash(const Node& node, const HashKvResult& result) {
 void HashKv(Node* node, Loop* worker, const HttpRequest& request,
             std::string_view body, const HttpReply& reply) {
   if (request.method != "GET") return reply(MethodNotAllowed("GET"));
-  // Members before 3.4.28 and 3.5.10 do not say which they are in.
+  // Members before 3.4.28 and 3.5.10 do not send their cluster's id.
   const std::string* const cluster = request.Find("X-Etcd-Cluster-ID");
   if (cluster != nullptr && !cluster->empty() &&
       *cluster != HexId(node->cluster_id().value())) {
@@ -206,7 +206,7 @@ HttpRoute GetRoute(std::string path, std::function<HttpResponse()> get) {
       });
 }
 
-// Members of 3.4 do not have it. As of now, not of what this one knows.
+// etcd 3.4 does not have this path. The read is linearizable.
 void DowngradeEnabled(Node* node, const HttpRequest& request,
                       const HttpReply& reply) {
   if (node->level() < Level::V3_5()) {

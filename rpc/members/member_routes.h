@@ -8,8 +8,8 @@
 
 namespace strata::peer {
 
-// In etcd's messages between members: what wraps a LeaseTimeToLiveRequest and
-// its answer.
+// The field that wraps a LeaseTimeToLiveRequest or its response in etcd's
+// messages between members.
 inline constexpr uint32_t kTimeToLiveField = 1;
 
 // The paths of the peer port beside raft's, as etcd has them: /version,

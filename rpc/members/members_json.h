@@ -10,8 +10,8 @@
 
 namespace strata::peer {
 
-// The members as /members answers them: a JSON list. Of the rest of Membership
-// nothing is said.
+// The body of /members: a JSON list of the members. The rest of Membership is
+// omitted.
 std::string EncodeMembersJson(const Membership& membership);
 StatusOr<Membership> DecodeMembersJson(std::string_view json);
 
@@ -21,8 +21,8 @@ struct Versions {
   std::string server;
   std::string cluster;  // empty: not decided
 };
-// The header that members of ours add to it: they know of new voters without a
-// vote (server/state/new_voter.h).
+// The header that Strata adds to its /version response to say that it supports
+// new voters without a vote (server/state/new_voter.h).
 inline HttpRequest::Header KnowsNewVoters() {
   return {"X-Strata-Accept", "new-voters"};
 }

@@ -44,7 +44,7 @@ std::string Names::Resolve(const std::string& url) {
   const size_t end = url.rfind(':');
   if (!url.starts_with("http") || end < begin) return url;
   std::string host = url.substr(begin, end - begin);
-  // As in etcd, it is no other name of 127.0.0.1.
+  // As in etcd, "localhost" is not an alias of 127.0.0.1.
   if (host == "localhost") return url;
   if (host.starts_with('[') && host.ends_with(']')) {
     host = host.substr(1, host.size() - 2);

@@ -38,7 +38,7 @@ void CountEnd(CallStats* stats, Code code, Duration took) {
   CountIfSlow(CallStats::kDoubling, took, &stats->slower_by_outcome[ok]);
 }
 
-// Of `all` values, those that are not in `slower` are in the first bucket.
+// `all` is the total count; values not in `slower` go into the first bucket.
 HistogramValue ValueOf(std::span<const double> bounds,
                        std::span<const std::atomic<uint64_t>> slower,
                        uint64_t all, uint64_t nanoseconds) {
@@ -50,7 +50,7 @@ HistogramValue ValueOf(std::span<const double> bounds,
   return value;
 }
 
-// One call that is no stream.
+// Wraps the reply of a unary call to record its outcome.
 struct Watched {
   CallStats* stats;
   SlowLog* slow_log;
@@ -73,7 +73,7 @@ struct Watched {
   }
 };
 
-// How a stream ended: by its own word, or by its client's.
+// Counts a stream's sent messages and its end, by the handler or the client.
 class CountingSink : public StreamSink {
  public:
   CountingSink(CallStats* stats, const SlowLog* clock, Level level,

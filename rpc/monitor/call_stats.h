@@ -19,21 +19,20 @@
 
 namespace strata {
 
-// What was done with one method, in the words of Go's gRPC metrics.
-// Thread-safe.
+// The counters of one method, named after Go's gRPC metrics. Thread-safe.
 struct CallStats {
-  static constexpr size_t kCodes = 17;  // Code's
+  static constexpr size_t kCodes = 17;  // the number of values of Code
 
-  // Of "/etcdserverpb.KV/Range". CHECKs that the API has it.
+  // `path` is like "/etcdserverpb.KV/Range". CHECKs that the method exists.
   explicit CallStats(std::string_view path);
 
-  // Messages. A unary call has one each way, if it succeeds.
+  // Message counts. A successful unary call has one message each way.
   uint64_t received() const;
   uint64_t sent() const;
   // How long calls took, in seconds.
   HistogramValue handling() const;
-  // The same of those that succeeded, or that did not, with the bounds of
-  // etcd_server_request_duration_seconds.
+  // Like handling(), for only the successful or the failed calls, with the
+  // bounds of etcd_server_request_duration_seconds.
   HistogramValue took(bool ok) const;
 
   std::string service;
@@ -51,20 +50,20 @@ struct CallStats {
   static constexpr std::array<double, 11> kSeconds = {
       0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10};
   static constexpr auto kDoubling = DoublingBounds<14>(0.001);  // of took()
-  // Calls that took longer than each bound, up to the next. The others, nearly
-  // all, are not counted once more.
+  // Counts the calls between each bound and the next. Nearly all calls are
+  // within the first bound; their count is derived from `handled`.
   template <size_t size>
   using Slower = std::array<std::atomic<uint64_t>, size>;
   Slower<kSeconds.size()> slower = {};
   std::array<Slower<kDoubling.size()>, 2> slower_by_outcome = {};  // [ok]
   std::atomic<uint64_t> total_nanoseconds{0};
-  std::atomic<uint64_t> failed_nanoseconds{0};  // of that
+  std::atomic<uint64_t> failed_nanoseconds{0};  // part of the total
 };
 
-// Counts calls on their way to their methods, whichever transport they came by,
-// and tells of unary ones that took longer than `warning_duration` (0: of
-// none). Errors leave it with the codes that etcd of `level` sends, which are
-// those counted (sent_status.h). Outlives what it gave.
+// Counts calls from every transport, and logs unary calls that take longer than
+// `warning_duration` (0: never). Errors are counted and returned with the codes
+// that etcd sends at `level` (sent_status.h). Must outlive the methods that
+// Observe returns.
 class CallObserver {
  public:
   CallObserver(Duration warning_duration, Loop* clock, Logger* logger,
@@ -77,7 +76,7 @@ class CallObserver {
   const std::vector<std::unique_ptr<CallStats>>& stats() const {
     return stats_;
   }
-  // Of "etcdserverpb.KV" and "Range"; null: it is not observed.
+  // For example Find("etcdserverpb.KV", "Range"). Null if not observed.
   const CallStats* Find(std::string_view service,
                         std::string_view method) const;
 

@@ -13,9 +13,8 @@
 
 namespace strata {
 
-// Calls by the version that their clients say they are of, the metadata
-// "client-api-version". Thread-safe; no lock for a version that was seen
-// before.
+// Counts calls by the version that clients send in the metadata
+// "client-api-version". Thread-safe; takes no lock for a version seen before.
 class ClientRequests {
  public:
   struct Count {
@@ -26,9 +25,9 @@ class ClientRequests {
 
   ClientRequests() { seen_[0].version = "unknown"; }
 
-  // An empty version: the client says none. InvalidArgument, in etcd's words,
-  // if it is no text. Clients can make up no more than kVersions: the rest
-  // counts as if it said none.
+  // `version` is empty if the client sent none. Returns InvalidArgument, with
+  // etcd's text, if it is not UTF-8. At most kVersions are tracked; further
+  // ones count as "unknown".
   Status Add(bool is_stream, std::string_view version);
   std::vector<Count> Read() const;
 
@@ -42,13 +41,13 @@ class ClientRequests {
     std::atomic<uint64_t> streams{0};
   };
 
-  // Of seen_; kVersions: not there.
+  // Returns an index into seen_, or kVersions if `version` is not there.
   size_t Find(std::string_view version) const;
   size_t AddVersion(std::string_view version);
 
   std::array<Seen, kVersions> seen_;
-  std::atomic<size_t> size_{1};  // what is before it does not change
-  Mutex mutex_;                  // held to add one
+  std::atomic<size_t> size_{1};  // versions below this index never change
+  Mutex mutex_;                  // held to add a version
 };
 
 }  // namespace strata

@@ -8,17 +8,17 @@
 
 namespace strata {
 
-// Looks for a leader once an election timeout, and notices when it has found
-// none three times in a row, as etcd does before it ends the streams that ask
-// for one. Thread-safe.
+// Checks for a leader once per election timeout and reports three misses in a
+// row, as etcd does before it ends the streams that require a leader.
+// Thread-safe.
 class LeaderMonitor {
  public:
   static constexpr int kTimeouts = 3;
 
-  // `lost` is called on `loop`, once for each such time.
+  // `lost` is called on `loop`, once for each such run of misses.
   LeaderMonitor(Loop* loop, Duration election_timeout,
                 std::function<bool()> has_leader, std::function<void()> lost);
-  // Neither function is called after it has returned. Not on the loop.
+  // Neither callback runs after this returns. Must not be called on the loop.
   ~LeaderMonitor();
 
  private:

@@ -22,7 +22,7 @@ const char* NameOf(MetricType type) {
   return "untyped";
 }
 
-// The shortest text that is read as just this number.
+// Returns the shortest text that parses back to exactly `value`.
 std::string NumberText(double value) {
   if (std::isinf(value)) return value > 0 ? "+Inf" : "-Inf";
   if (std::isnan(value)) return "NaN";
@@ -32,7 +32,7 @@ std::string NumberText(double value) {
   return {text.data(), end};
 }
 
-// Of the characters that have a meaning those in `escaped` get a backslash.
+// Escapes the characters listed in `escaped` with a backslash.
 std::string Escape(std::string_view text, std::string_view escaped) {
   std::string result;
   for (const char c : text) {

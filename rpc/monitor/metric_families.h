@@ -38,7 +38,7 @@ class Families {
     Family(name, help, MetricType::kGauge);
     Sample(static_cast<double>(value));
   }
-  // 1 for what the label says.
+  // Adds a gauge that is always 1; the information is in its label.
   void Fact(const char* name, const char* help, const char* label,
             std::string value) {
     Family(name, help, MetricType::kGauge);
@@ -50,7 +50,7 @@ class Families {
     AddHistogram(value, {});
   }
 
-  // Begins one with labels; its samples follow.
+  // Begins a family; the caller adds its labelled samples next.
   void Family(std::string_view name, std::string_view help, MetricType type);
   void Sample(double value, const Labels& labels = {}) {
     Line("", labels, value);
@@ -60,7 +60,7 @@ class Families {
   const std::string& Text() const { return text_; }
 
  private:
-  // Of the current family; `suffix` is part of the name.
+  // Appends a sample of the current family, with `suffix` added to the name.
   void Line(std::string_view suffix, const Labels& labels, double value);
 
   std::string name_;  // of the current family

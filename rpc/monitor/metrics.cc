@@ -58,7 +58,7 @@ void AddMember(Node* node, Families* out) {
   }
 }
 
-// What there is to count in a cluster alone; else it is 0.
+// Metrics that stay 0 unless the cluster has several members.
 void AddCluster(const NodeStats& stats, Families* out) {
   out->Counter("etcd_server_heartbeat_send_failures_total",
                "Heartbeats that this member, as the leader, sent too late.",
@@ -125,7 +125,7 @@ void AddTimes(const RequestTimes& times, Families* out) {
   }
 }
 
-// As clients see it. What only reads does not go through the log.
+// Durations as clients see them. Reads bypass the log and are timed separately.
 void AddDurations(const RequestTimes& times, const CallObserver* calls,
                   Families* out) {
   out->Family("etcd_server_request_duration_seconds",
@@ -263,8 +263,8 @@ void AddHandlingTimes(const CallObserver& calls, Families* out) {
   }
 }
 
-// Streams that ended as what came on them could not be understood. What cannot
-// be sent is a client that has gone, which etcd does not count either.
+// Counts streams that ended on a malformed request. A failed send means that
+// the client has gone, which etcd does not count either.
 void AddStreamFailures(const CallObserver& calls, Families* out) {
   out->Family("etcd_network_server_stream_failures_total",
               "Streams whose clients sent what is no request.",
@@ -280,7 +280,7 @@ void AddStreamFailures(const CallObserver& calls, Families* out) {
   }
 }
 
-// By what clients say of their version; only what there was.
+// Calls by the client's reported version; zero counts are omitted.
 void AddClients(const ClientRequests& requests, Families* out) {
   out->Family("etcd_server_client_requests_total", "Calls by clients.",
               MetricType::kCounter);

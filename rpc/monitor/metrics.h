@@ -21,27 +21,26 @@ struct FeatureGate {
   bool on = false;
 };
 
-// Where the numbers are. All outlive their use.
+// Where the metrics are read from. All sources outlive their use.
 struct MetricsSources {
   Node* node = nullptr;
   const CallObserver* calls = nullptr;
-  const ClientRequests* client_requests = nullptr;  // null: not told
-  std::function<HealthCounts()> health = nullptr;   // null: not told
-  // Of all other members; null: there are none.
+  const ClientRequests* client_requests = nullptr;  // null: omitted
+  std::function<HealthCounts()> health = nullptr;   // null: omitted
+  // Returns the statistics of all other members; null if there are none.
   std::function<std::vector<peer::PeerStats>()> peers = nullptr;
   std::vector<FeatureGate> features = {};
-  // Whether each method's grpc_server_handling_seconds is told. That is nearly
-  // a third of all lines.
+  // Whether to report grpc_server_handling_seconds for each method, which makes
+  // up nearly a third of all lines.
   bool handling_times = false;
 };
 
-// All there is to be measured, in Prometheus' text format: etcd's metrics by
-// etcd's names, types and labels as far as what they count exists here, and our
-// own by names that begin with strata_. Nothing is kept for it: each is read
-// where it is counted. Any thread.
+// Returns all metrics in Prometheus' text format. Those of etcd that apply here
+// keep etcd's names, types and labels; our own begin with strata_. There is no
+// registry: each value is read where it is counted. Any thread.
 std::string MetricsText(const MetricsSources& sources);
 
-// The parts of it that are not only a member's: of calls, and of the process.
+// The parts of MetricsText that need no member: call and process metrics.
 void AddCalls(const CallObserver& calls, Families* out);
 void AddProcess(Families* out);
 

@@ -15,7 +15,7 @@ Labels Of(const char* direction, const PeerStats& peer) {
   return {{direction, HexId(peer.member.value())}};
 }
 
-// Bounds as etcd's: 0.1 ms, doubled.
+// Uses etcd's bounds, which double from 0.1 ms.
 HistogramValue RoundTrips(const PeerStats& peer) {
   static constexpr auto kBounds =
       DoublingBounds<PeerStats::kRoundTripBuckets - 1>(0.0001);
@@ -49,7 +49,7 @@ void AddPeerCounts(const std::vector<PeerStats>& peers, Families* out) {
   }
 }
 
-// `direction`: of the label, "To" or "From"; `verb` as in the metric's name.
+// `direction` is the label, "To" or "From"; `verb` goes into the metric's name.
 void AddSnapshots(const std::vector<PeerStats>& peers, const char* direction,
                   const std::string& verb,
                   peer::SnapshotStats PeerStats::*snapshots, Families* out) {

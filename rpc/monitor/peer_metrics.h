@@ -9,8 +9,8 @@
 
 namespace strata {
 
-// What there is to say of the other members, by etcd's names; nothing if there
-// are none.
+// Adds the metrics about other members, under etcd's names. Adds nothing if
+// `peers` is empty.
 void AddPeers(const std::vector<peer::PeerStats>& peers, MemberId self,
               Families* out);
 

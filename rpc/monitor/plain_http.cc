@@ -34,7 +34,7 @@ bool TakesGzip(const HttpRequest& request) {
   return accepted != nullptr && accepted->find("gzip") != std::string::npos;
 }
 
-// Why an alarm makes us unwell; nullopt if none that counts is raised.
+// Returns /health's reason for the first alarm that is not excluded, if any.
 std::optional<std::string> AlarmReason(const std::vector<AlarmRecord>& alarms,
                                        const std::set<std::string>& excluded) {
   for (const AlarmRecord& alarm : alarms) {
@@ -46,7 +46,7 @@ std::optional<std::string> AlarmReason(const std::vector<AlarmRecord>& alarms,
   return std::nullopt;
 }
 
-// Values that are said, of a name that may be given more than once.
+// Returns the non-empty values of the repeatable query parameter `name`.
 std::set<std::string> NonEmpty(const HttpRequest& request,
                                std::string_view name) {
   std::set<std::string> values;
@@ -56,7 +56,7 @@ std::set<std::string> NonEmpty(const HttpRequest& request,
   return values;
 }
 
-// Calls back once, with whichever comes first.
+// Passes only the status of the first Call to `done`.
 class Once {
  public:
   explicit Once(std::function<void(const Status&)> done)
@@ -183,7 +183,7 @@ void PlainHttp::ServeHealth(const HttpRequest& request,
   });
 }
 
-// An empty reason: all is well.
+// An empty `reason` means healthy.
 void PlainHttp::AnswerHealth(const std::string& reason,
                              const HttpReply& reply) {
   {
@@ -241,7 +241,7 @@ HttpRoute PlainHttp::CheckRoute(const std::string& path,
   });
 }
 
-// One after another.
+// Runs the checks one after another.
 void PlainHttp::RunChecks(const std::string& type,
                           std::vector<NamedCheck> checks,
                           std::function<void(const Report&)> done) {
@@ -254,7 +254,7 @@ void PlainHttp::RunChecks(const std::string& type,
   run->left = std::move(checks);
   run->done = std::move(done);
   std::ranges::reverse(run->left);
-  // Holds itself while a check is under way, not longer.
+  // Only a running check's callback keeps `next` alive, so there is no cycle.
   const auto next = std::make_shared<std::function<void()>>();
   *next = [this, type, run, weak = std::weak_ptr(next)] {
     if (run->left.empty()) return run->done(run->report);
@@ -273,7 +273,7 @@ void PlainHttp::RunChecks(const std::string& type,
   (*next)();
 }
 
-// Any key will do; there is none with an empty name.
+// Any key will do, so this reads the empty key, which never exists.
 void PlainHttp::Read(bool serializable,
                      const std::function<void(const Status&)>& done) const {
   const auto read = [node = options_.node, done](const Status& status) {

@@ -28,10 +28,10 @@ struct PlainHttpOptions {
   uint64_t file_descriptor_limit = 0;
 };
 
-// What was found by those who asked for our health.
+// The outcomes of the health checks that clients requested.
 struct HealthCounts {
   struct Check {
-    bool ok = false;  // the last time
+    bool ok = false;  // the latest outcome
     uint64_t succeeded = 0;
     uint64_t failed = 0;
   };
@@ -49,13 +49,13 @@ class PlainHttp {
   explicit PlainHttp(PlainHttpOptions options);
 
   std::vector<HttpRoute> Routes();
-  // Those of --listen-metrics-urls: /metrics and what tells of health.
+  // The routes of --listen-metrics-urls: /metrics and the health checks.
   std::vector<HttpRoute> MetricsRoutes();
 
   HealthCounts counts() const;
 
  private:
-  // Finds out, and calls back once, on any thread.
+  // Runs a check and calls back once, on any thread.
   using Check = std::function<void(std::function<void(const Status&)>)>;
   struct NamedCheck {
     std::string name;

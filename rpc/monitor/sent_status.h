@@ -6,9 +6,9 @@
 
 namespace strata {
 
-// An error as etcd's server sends it. Its own clients go by the text, and give
-// some errors another code than they have on the wire: server/errors.h has what
-// those clients see, this is for all others.
+// Returns an error as etcd's server sends it. etcd's own clients match on the
+// text and give some errors a different code than the wire has. server/errors.h
+// has the codes that those clients see; all other clients see these.
 Status AsSent(Status status, Level level);
 
 }  // namespace strata
