@@ -13,7 +13,7 @@
 namespace strata {
 namespace {
 
-// A member that is alone may skip releases. Beside others it may not: they
+// A member that is alone may skip releases. A member with peers may not: they
 // would get entries that they cannot read.
 StatusOr<Level> LevelOf(const std::string& version, std::optional<Level> wanted,
                         bool alone) {
@@ -37,9 +37,9 @@ StatusOr<Level> LevelOf(const std::string& version, std::optional<Level> wanted,
   return *wanted;
 }
 
-// Says in dir->alone whether the cluster is this member alone. In a cluster of
-// several, entries that are not known to be committed may still be replaced: so
-// they count for nothing here.
+// Sets dir->alone to whether this is the only member. With several members,
+// entries not known to be committed may still be replaced, so they are ignored
+// here.
 Status CheckMembers(const NodeWorld& world, const Cluster& cluster,
                     bool undecided_change, DataDir* dir) {
   const Membership membership = cluster.membership();
@@ -97,7 +97,7 @@ Status CheckLog(const NodeOptions& options, const NodeWorld& world,
   const Membership members = cluster.membership();
   const bool one = cluster.IsAlone(dir->member);
   if (options.force_new_cluster && !members.members.empty()) {
-    // A member that was the only one has decided all that it has logged.
+    // A sole member has committed everything in its log.
     departure->emplace();
     (*departure)->last = decided + (one ? undecided.size() : 0);
     ASSIGN_OR_RETURN(

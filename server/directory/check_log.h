@@ -13,17 +13,17 @@
 
 namespace strata {
 
-// How a member leaves its cluster (--force-new-cluster): by these entries after
-// the one at `last`, which replace what is there.
+// How a member leaves its cluster (--force-new-cluster): `entries` replace
+// everything in the log after index `last`.
 struct Departure {
   LogIndex last = {};
   std::vector<raft::Entry> entries = {};
 };
 
 // Looks at the whole log before any of it is applied, or repaired, and refuses
-// what this version cannot honour. Says in *dir who the member is, whether it
-// is alone and at which level. *dir has what the backend and the newest
-// snapshot say. Sets *departure if the member is to leave its cluster.
+// what this version cannot honour. Sets the ids, `alone` and `level` in *dir,
+// which must already hold the state of the backend and the newest snapshot.
+// Sets *departure if the member is to leave its cluster.
 Status CheckLog(const NodeOptions& options, const NodeWorld& world,
                 const WalContent& log, DataDir* dir,
                 std::optional<Departure>* departure);

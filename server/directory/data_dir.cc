@@ -40,7 +40,7 @@ Status OpenDatabase(const NodeOptions& options, const NodeWorld& world,
                     const DataPaths& paths, DataDir* dir) {
   ASSIGN_OR_RETURN(dir->backend, OpenTables(options, world, paths));
   ASSIGN_OR_RETURN(const auto view, dir->backend->NewView());
-  // What cannot be read is as what is not there: the log says it, too.
+  // Treat an undecodable ConfState as missing: the log has it too.
   ASSIGN_OR_RETURN(const auto counted,
                    view->Get(Table::kMeta, meta::kConfState));
   const auto state = DecodeConfStateJson(counted.value_or(""));
@@ -84,7 +84,8 @@ Status LoadSnapshot(const NodeOptions& options, const NodeWorld& world,
                return r.index == index && r.term == term;
              });
     };
-    // The end of the log tells of the newest file, and Wal::Open reads it too.
+    // Try the log's tail first: it names the newest file, and Wal::Open reads
+    // it anyway.
     if (has(Wal::ReadSnapshots(world.env, paths.wal, index))) return true;
     if (!records) records = Wal::ReadSnapshots(world.env, paths.wal);
     return has(*records);
@@ -122,7 +123,7 @@ struct Flags {
   ClusterId cluster;
 };
 
-// The log goes on as that of a cluster of this member alone.
+// Turns the log into that of a cluster with only this member.
 Status Depart(Departure departure, const NodeWorld& world, DataDir* dir) {
   const size_t had = dir->entries.size();
   std::erase_if(dir->entries, [&](const raft::Entry& entry) {
@@ -196,8 +197,8 @@ Status CreateLog(const NodeOptions& options, const NodeWorld& world,
 }
 
 // Nearly always the log knows of the newest `.snap` file, and the database has
-// all of it. To ask the log first would be to read it twice. If it is not so,
-// nothing is changed, and `dir` has no log.
+// all of it. Checking the log first would read it twice. If the guess is wrong,
+// nothing is changed and dir->wal stays null.
 Status OpenAtNewestSnapshot(const NodeWorld& world, const DataPaths& paths,
                             const WalOptions& wal, DataDir* dir,
                             WalContent* content) {
@@ -231,7 +232,7 @@ Status OpenAtKnownSnapshot(const NodeOptions& options, const NodeWorld& world,
       Wal::Open(world.env, paths.wal, {dir->snapshot_index, dir->snapshot_term},
                 dir->applied, wal, world.logger, content);
   if (!log.ok() && !damaged.empty()) {
-    // Nothing was changed: what is mended can be started on.
+    // Nothing was changed: the member can start once the file is repaired.
     return DataLossError(damaged.front().error.message() +
                          "; without it: " + log.status().message());
   }
@@ -306,7 +307,7 @@ StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
     RETURN_IF_ERROR(CreateLog(options, world, paths));
   }
   DataDir dir;
-  // A database that is missing is made last, when all else is found good.
+  // A missing database is created last, after all checks have passed.
   ASSIGN_OR_RETURN(const auto there, FindBackend(world.env, paths.snap));
   if (there.has_value()) {
     RETURN_IF_ERROR(OpenDatabase(options, world, paths, &dir));

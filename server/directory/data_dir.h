@@ -32,36 +32,34 @@ struct DataDir {
   Level level = Level::V3_5();
   std::unique_ptr<Backend> backend;
   std::unique_ptr<Wal> wal;
-  LogIndex applied;                                  // what the backend has
-  std::optional<raft::ConfState> stored_conf_state;  // and whom it counts
+  LogIndex applied;                                  // the backend's index
+  std::optional<raft::ConfState> stored_conf_state;  // as stored in the backend
   raft::HardState hard_state;
   LogIndex last_index;  // of the log, durable
   Term last_term;
   std::vector<raft::Entry> entries;  // those after the newest raft snapshot
   LogIndex snapshot_index;           // of that snapshot; 0 if there is none
   Term snapshot_term;
-  Membership snapshot_membership;  // what it says of the cluster
+  Membership snapshot_membership;  // as of that snapshot
   raft::ConfState snapshot_conf_state;
-  // A cluster of one: all that is in its log is decided.
+  // A cluster of one: every entry in its log is committed.
   bool alone = true;
 };
 
-// The tables in the directory; makes them if there are none.
+// Opens the tables in the directory, creating them if there are none.
 StatusOr<std::unique_ptr<Backend>> OpenTables(const NodeOptions& options,
                                               const NodeWorld& world,
                                               const DataPaths& paths);
 
-// Opens what is there, or makes a new directory; takes the locks. All that this
-// version cannot honour (other members without a transport, entries it
-// cannot apply, a higher level) is found before anything in the directory is
-// changed.
+// Opens or creates the directory and takes the locks. Anything this version
+// cannot honour (other members without a transport, entries it cannot apply, a
+// higher level) is found before anything in the directory is changed.
 //
 // A new cluster's log begins, on every member, with the same entries that add
-// them all, as etcd writes it. That of a member that joins a cluster is empty:
-// the leader fills it. A member that is forced into a new cluster keeps what is
-// known to be committed, and its log says that the others are gone. A snapshot
-// of another member that had come whole, but
-// was not installed when the process ended, is installed.
+// them all, as etcd writes it. A joining member's log is empty: the leader
+// fills it. A member that is forced into a new cluster keeps what is known to
+// be committed, and its log says that the others are gone. A snapshot that was
+// fully received but not yet installed when the process ended is installed now.
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
                               const NodeWorld& world);
 

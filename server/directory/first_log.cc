@@ -71,10 +71,10 @@ StatusOr<std::vector<raft::Entry>> RemoveOthers(const Membership& membership,
         "left");
   }
   std::vector<raft::Entry> entries;
-  // The voter first: a cluster is never without one.
+  // Promote `self` first: a cluster must always have a voter.
   if (std::ranges::count(counted.learners, self) > 0) {
     if (!here->second.is_learner) {
-      // An update has taken its mark, without which it could not be promoted.
+      // An update cleared is_learner, which promotion requires. Set it again.
       MemberRecord marked = here->second;
       marked.is_learner = marked.becomes_voter = true;
       entries.push_back(MakeEntry({.type = raft::ConfChangeType::kUpdateNode,

@@ -12,8 +12,8 @@
 
 namespace strata {
 
-// What a log begins with, and how one member's log becomes that of a cluster of
-// its own: in the form of etcd's. Pure functions.
+// Pure functions that build, in etcd's format, the start of a log and the
+// entries that turn one member into a cluster of its own.
 
 // The log's metadata record: whose log it is.
 struct LogOwner {
@@ -32,9 +32,9 @@ struct FirstLog {
 };
 FirstLog MakeFirstLog(std::vector<MemberRecord> members);
 
-// The entries that make `self` the only member, and a voter: those after
-// `last`, in `term`. `counted` is whom raft counts. FailedPrecondition if it is
-// no member (it has been removed).
+// Returns the entries that make `self` the only member and a voter. They follow
+// `last`, in `term`. `counted` is raft's configuration. FailedPrecondition if
+// `self` has been removed.
 StatusOr<std::vector<raft::Entry>> RemoveOthers(const Membership& membership,
                                                 const raft::ConfState& counted,
                                                 MemberId self, LogIndex last,

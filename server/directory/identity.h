@@ -19,17 +19,17 @@ namespace strata {
 MemberId MakeMemberId(std::vector<std::string> peer_urls,
                       std::string_view cluster_token);
 
-// The same over the sorted member ids, 8 bytes big-endian each.
+// Like MakeMemberId, but over the sorted member ids, 8 bytes big-endian each.
 ClusterId MakeClusterId(std::vector<MemberId> members);
 
-// Reads --initial-cluster ("a=http://h:2380,b=http://i:2380"; a name may stand
+// Reads --initial-cluster ("a=http://h:2380,b=http://i:2380"; a name may appear
 // more than once, with one URL each) into members with their ids, sorted by
 // name. InvalidArgument says what is wrong with it.
 StatusOr<std::vector<MemberRecord>> ParseInitialCluster(
     std::string_view text, std::string_view cluster_token);
 
 // Finds the member called `name` and checks that its URLs are those it
-// advertises, in etcd's words.
+// advertises. Errors use etcd's wording.
 StatusOr<MemberRecord> FindLocalMember(
     const std::vector<MemberRecord>& members, std::string_view name,
     std::vector<std::string> advertise_peer_urls);

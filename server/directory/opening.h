@@ -14,8 +14,8 @@
 
 namespace strata {
 
-// By which a member tells the cluster its name and client URLs, and a leader
-// the cluster's version, in the form of the level. Without an id.
+// The requests by which a member publishes its name and client URLs, and a
+// leader the cluster version, in the format of `level`. The id is left unset.
 etcdserverpb::InternalRaftRequest SelfAttributesRequest(
     const Level& level, MemberId self, const NodeOptions& options);
 etcdserverpb::InternalRaftRequest ClusterVersionRequest(

@@ -21,7 +21,7 @@ bool Says(Table table, const std::string& record, const std::string& wanted) {
   return member.ok() && EncodeMemberJson(*member) == wanted;
 }
 
-// `table` has `wanted`, and nothing else.
+// Makes `table` hold exactly the records in `wanted`.
 StatusOr<size_t> Repair(Table table, const Records& wanted, Store* store) {
   ASSIGN_OR_RETURN(const auto list, store->List(table));
   const Records there(list.begin(), list.end());
@@ -40,7 +40,7 @@ StatusOr<size_t> Repair(Table table, const Records& wanted, Store* store) {
   return wrong;
 }
 
-// The record is as wanted, or there is none.
+// Sets the record to `wanted`, or erases it if `wanted` is nullopt.
 StatusOr<size_t> RepairMeta(std::string_view key,
                             const std::optional<std::string>& wanted,
                             Store* store) {

@@ -10,14 +10,14 @@
 
 namespace strata {
 
-// Makes the tables of `store` say of the cluster what the log says: who is a
-// member, who was removed, whom raft counts, and the storage version. Returns
-// how many records were wrong; the caller ends the entry if there were any.
+// Makes the tables of `store` agree with the log on the members, the removed
+// members, raft's configuration and the storage version. Returns how many
+// records were wrong; the caller ends the entry if there were any.
 //
-// They are wrong in many real directories. Etcd 3.5.1 to 3.5.19 leave promoted
-// learners as learners, and what etcdctl 3.4 has restored still has the members
-// of the cluster that the backup is of. Etcd from 3.6 on takes its members from
-// there.
+// The tables are wrong in many real directories. Etcd 3.5.1 to 3.5.19 leave
+// promoted learners as learners, and a directory restored by etcdctl 3.4 still
+// lists the members of the backed-up cluster. Etcd 3.6 and later read their
+// members from these tables.
 StatusOr<size_t> RepairTables(const Membership& membership,
                               const raft::ConfState& counted, Store* store);
 

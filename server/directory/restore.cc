@@ -22,7 +22,7 @@ namespace {
 constexpr uint64_t kSectorBytes = 512;
 constexpr uint64_t kPieceBytes = 1 << 20;
 
-// etcd's, from 3.5 on, of the voters: the log says it anew.
+// The key of the voters in etcd 3.5 and later. The new log supersedes it.
 constexpr std::string_view kConfState = "confState";
 
 // The cluster that is made, and which of its members this is.
@@ -78,8 +78,8 @@ Status CheckIsNew(Env* env, const RestoreOptions& options,
   return Status::Ok();
 }
 
-// Copies the database of `from`, without the sum behind it, which is checked on
-// the way.
+// Copies the snapshot's database without the trailing checksum, which is
+// verified during the copy.
 Status CopyDatabase(Env* env, const RestoreOptions& options,
                     const std::string& to) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> from,
@@ -113,10 +113,10 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
 }
 
 // The newest revision of the key table; 0 if there is none. The table is in the
-// order of revisions, so it is searched by halves.
+// order of revisions, so this is a binary search.
 StatusOr<Revision> NewestRevision(const View& view) {
   const auto keys = view.NewIterator(Table::kKey);
-  uint64_t low = 0;  // there is one from here on, or none at all
+  uint64_t low = 0;  // a revision >= low exists, unless the table is empty
   uint64_t high = uint64_t{1} << 63;
   while (high - low > 1) {
     const uint64_t middle = low + (high - low) / 2;
@@ -136,8 +136,8 @@ Status EraseAll(const View& view, Table table, Batch* batch) {
   return rows->status();
 }
 
-// What etcdutl leaves at the bumped revision: a change of no key. From it the
-// revision is known, and what was before it is compacted.
+// Like etcdutl, writes a change without a key at the bumped revision. That sets
+// the store's revision, and all earlier revisions are compacted.
 void Bump(Revision newest, Batch* batch) {
   const RevisionKey key({.main = newest}, /*tombstone=*/false);
   batch->Put(Table::kKey, key.view(), "");
@@ -152,7 +152,7 @@ Status CheckPages(Backend* backend, const std::string& path) {
   return first;
 }
 
-// The database becomes that of the new cluster. Returns its newest revision.
+// Rewrites the database for the new cluster. Returns its newest revision.
 StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
                            const std::string& path, const NewMember& made,
                            const FirstLog& log, Logger* logger) {
@@ -240,7 +240,7 @@ StatusOr<RestoredMember> RestoreSnapshot(Env* env,
     made_db = newest.status();
   }
   if (!made_db.ok()) {
-    // Nothing of ours was there before; the first error is the one to tell.
+    // This call created all that it removes. Report the first error.
     env->RemoveAll(is_new ? node.data_dir : paths.member).IgnoreError();
     return made_db;
   }

@@ -12,7 +12,7 @@
 
 namespace strata {
 
-// What `etcdutl snapshot restore` is told.
+// The arguments of `etcdutl snapshot restore`.
 struct RestoreOptions {
   std::string snapshot = {};  // what `snapshot save` wrote, or a db file
   std::string name = "default";
@@ -21,11 +21,11 @@ struct RestoreOptions {
   std::string initial_cluster = {};
   std::string initial_cluster_token = "etcd-cluster";
   std::vector<std::string> initial_advertise_peer_urls = {};
-  // A file without a SHA-256 at its end is fine, and one that there is does not
-  // count.
+  // Accept a file without a trailing SHA-256, and do not verify one that is
+  // present.
   bool skip_hash_check = false;
-  // The cluster begins so many revisions further on, and what was before counts
-  // as compacted: clients that know more than the snapshot learn of it. Both or
+  // Advance the revision by this amount and mark earlier revisions compacted,
+  // so that clients ahead of the snapshot notice the restore. Set both or
   // neither.
   uint64_t bump_revision = 0;
   bool mark_compacted = false;
@@ -39,13 +39,13 @@ struct RestoredMember {
 };
 
 // Makes the data directory of one member of a new cluster, whose store is that
-// of a snapshot: the db with the new members in place of the old, a raft
-// snapshot and a log that say the same. Each member of the new cluster is
-// restored from the same file. Refusals are in etcd's words.
+// of a snapshot: the db with the new members in place of the old, and a
+// matching raft snapshot and log. Each member of the new cluster is restored
+// from the same file. Errors use etcd's wording.
 //
 // Every page of the snapshot is checked. A directory that is not empty is left
-// alone. What an interrupted restore leaves is no directory that a server would
-// start on: the log comes last.
+// alone. The log is written last, so a server will not start on an interrupted
+// restore.
 StatusOr<RestoredMember> RestoreSnapshot(Env* env,
                                          const RestoreOptions& options,
                                          Logger* logger);

@@ -10,7 +10,7 @@
 namespace strata {
 namespace {
 
-// Before one that the cluster wants is tried again.
+// Delay before retrying a failed snapshot that the cluster requested.
 constexpr Duration kRetryPause = std::chrono::seconds(5);
 
 }  // namespace
@@ -125,7 +125,7 @@ void Snapshotter::Recorded(const Point& point, const Status& status) {
   }
   world_.logger->Info("took a raft snapshot", {{"index", point.index.value()}});
   taken_ = point.wanted;
-  // What the cluster has wanted meanwhile does not wait for the next entry.
+  // A snapshot requested meanwhile does not wait for the next entry.
   if (cluster_->snapshots_wanted() != taken_ && !Stopped()) return TakeNow();
   Done();
 }

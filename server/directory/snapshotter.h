@@ -13,30 +13,30 @@
 
 namespace strata {
 
-// Takes a raft snapshot every so many entries, or bytes of the log if they are
-// large: has the store written to the backend, then a `.snap` file with the
-// cluster's members, then a record of it in the log, then lets go of log
-// segments and files that are not needed any more. One at a time, in the
-// background; a failed one is tried again later. Also after an entry that etcd
-// must not read (Cluster::snapshots_wanted): then no other member gets the log
-// up to there any more. Must be stopped, or its loops have ended, before it is
-// destroyed.
+// Takes a raft snapshot after a set number of entries or log bytes: flushes the
+// store, writes a `.snap` file with the cluster's members, records it in the
+// log, then releases obsolete log segments and files. Snapshots run one at a
+// time in the background, and a failed one is retried later. One is also taken
+// after an entry that etcd must not read (Cluster::snapshots_wanted); the log
+// up to there is then no longer sent to other members. Must be stopped, or its
+// loops have ended, before it is destroyed.
 class Snapshotter {
  public:
-  // All outlive the snapshotter; `last` is the newest snapshot's index.
+  // The pointees outlive the snapshotter; `last` is the newest snapshot's
+  // index.
   Snapshotter(const NodeOptions& options, const NodeWorld& world, Level level,
               Store* store, Cluster* cluster, Replicator* replicator,
               LogIndex last, NodeCounters* counters);
 
-  // Tells what has been applied. Bound to the node's loop.
+  // Reports the last applied entry. Bound to the node's loop.
   void Applied(LogIndex index, Term term);
 
-  // The state is now that of a snapshot of another member, whose file is there.
+  // Reports that another member's snapshot was installed and its file exists.
   // Bound to the node's loop.
   void Installed(LogIndex index);
 
-  // Waits for the one under way; starts none after it. Blocks; not on a loop of
-  // the node.
+  // Waits for a running snapshot and starts no more. Blocks, so it must not be
+  // called on a loop of the node.
   void Stop();
 
  private:
@@ -45,8 +45,8 @@ class Snapshotter {
     Term term;
     Membership membership;
     raft::ConfState conf_state;
-    uint64_t wanted = 0;     // by the cluster, until then
-    bool hides_log = false;  // nobody may read what is before it in the log
+    uint64_t wanted = 0;     // snapshots_wanted() at this point
+    bool hides_log = false;  // the log up to here must not be sent
   };
 
   bool IsDue() const;
@@ -77,10 +77,10 @@ class Snapshotter {
   // Bound to the node's loop.
   LogIndex applied_;
   Term applied_term_;
-  LogIndex last_;            // taken or tried
-  uint64_t last_bytes_ = 0;  // of the log then
-  uint64_t taken_ = 0;       // of those that the cluster wants
-  Time retry_at_ = {};       // after one that failed
+  LogIndex last_;            // last snapshot taken or tried
+  uint64_t last_bytes_ = 0;  // log bytes written at that time
+  uint64_t taken_ = 0;       // snapshots_wanted() satisfied so far
+  Time retry_at_ = {};       // set when a snapshot fails
 
   Mutex mutex_;
   CondVar idle_;

@@ -17,12 +17,12 @@
 
 namespace strata {
 
-// What raft has decided and the state machine has not yet taken, in log order:
-// entries, and snapshots of other members. Applies them, tells raft, and
-// matches entries with the proposals that they come from.
+// Queues committed entries and other members' snapshots, in log order, until
+// the state machine takes them. Applies them, tells raft, and matches entries
+// with the proposals that they come from.
 //
 // Entries wait while the machine has no room, and while a snapshot before them
-// is being installed. A snapshot waits until the log knows of it.
+// is being installed. A snapshot waits until it is recorded in the log.
 //
 // Used by RaftShell, on the node's loop only.
 class ApplyQueue {
@@ -35,7 +35,7 @@ class ApplyQueue {
     NodeCounters* counters = nullptr;
   };
   struct Events {
-    // A snapshot has been installed: what is behind it may be applied.
+    // A snapshot has been installed: the entries after it may be applied.
     std::function<void()> installed;
     // The member can go no further. The queue is not used any more.
     std::function<void(const Status&)> failed;
@@ -47,16 +47,16 @@ class ApplyQueue {
   LogIndex applied() const { return applied_; }
   // The state is being replaced by that of a snapshot.
   bool installing() const { return installing_; }
-  // Whether what is decided now can be applied now.
+  // Whether newly committed entries can be applied at once.
   bool IsOpen() const { return queue_.empty() && world_.machine->HasRoom(); }
 
   void Add(std::vector<raft::Entry> entries);
-  // `sequence` is of the output that had the snapshot.
+  // `sequence` identifies the raft output that carried the snapshot.
   void Add(raft::Snapshot snapshot, raft::OutputSequence sequence);
-  // The log has everything of the outputs up to `sequence`.
+  // All raft outputs up to `sequence` are durable.
   void Persisted(raft::OutputSequence sequence);
 
-  // Applies `entries`, which are not in the queue. False: it has failed.
+  // Applies `entries`, which are not in the queue. Returns false on failure.
   // REQUIRES: IsOpen(), and `entries` is not empty
   bool Apply(const std::vector<raft::Entry>& entries);
   // Applies the next entries of the queue, or begins to install its next

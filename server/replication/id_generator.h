@@ -9,8 +9,8 @@
 namespace strata {
 
 // Request ids as etcd makes them: two bytes of the member id, five of the wall
-// clock in milliseconds, one that counts on; so that ids of one member do not
-// repeat across restarts, and those of two members not at all. Thread-safe.
+// clock in milliseconds, one of a counter. So ids repeat neither across
+// restarts nor between members. Thread-safe.
 class IdGenerator {
  public:
   IdGenerator(MemberId member, int64_t wall_nanoseconds)

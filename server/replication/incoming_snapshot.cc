@@ -7,8 +7,8 @@
 namespace strata {
 namespace {
 
-// All that is unsynced at the end would go to the disk at once, and all that
-// others sync there would wait for it.
+// Sync after this many bytes. One large sync at the end would stall all other
+// syncs on the disk.
 constexpr uint64_t kUnsyncedBytes = 4 << 20;
 constexpr std::string_view kSuffix = ".snap.db";
 constexpr std::string_view kUnfinished = ".snap.db.part";
@@ -79,7 +79,7 @@ class DatabaseFile final : public IncomingSnapshot {
   const std::function<void()> finished_;
   uint64_t size_ = 0;
   uint64_t unsynced_ = 0;
-  Duration syncing_ = {};  // all of its syncs
+  Duration syncing_ = {};  // total time spent in Sync()
 };
 
 }  // namespace

@@ -21,21 +21,21 @@ std::string IncomingDatabasePath(const std::string& snap_directory,
 
 // Receives the database of the snapshot at `index` into `snap_directory`.
 // `finished` is called by Finish() once the file has its name, durably. A file
-// that is not finished has a name that nobody reads, and is removed. Two may
-// come at once, from a leader and from the one before: `number` is another one
-// for each. What it took is counted, by the time of `clock`, when it finishes.
+// that is not finished has a name that nobody reads, and is removed. The
+// current and the previous leader may both be sending, so `number` must be
+// unique per call. Finish() records the time taken, measured by `clock`.
 StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveDatabase(
     Env* env, const Loop* clock, NodeCounters* counters,
     const std::string& snap_directory, LogIndex index, uint64_t number,
     std::function<void()> finished);
 
-// Removes what came for snapshots other than that at `keep`, and what was left
-// unfinished.
+// Removes unfinished files, and all received databases except the one at index
+// `keep`.
 Status RemoveIncoming(Env* env, const std::string& snap_directory,
                       LogIndex keep);
 
-// Removes what came for snapshots up to `applied`: nobody installs them any
-// more. What is still coming stays.
+// Removes received databases up to index `applied`, which will never be
+// installed. Files still being received stay.
 Status RemoveOutrun(Env* env, const std::string& snap_directory,
                     LogIndex applied);
 

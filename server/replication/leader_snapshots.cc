@@ -22,8 +22,8 @@ void LeaderSnapshots::Postpone(MemberId to) {
   offers_.Failed(to, world_.loop->Now());
 }
 
-// A snapshot takes long to make. One of an earlier reign is neither sent nor
-// waited for.
+// A snapshot takes long to make. One begun in an earlier term is neither sent
+// nor waited for.
 void LeaderSnapshots::Hand(MemberId to, Term term,
                            StatusOr<OutgoingSnapshot> snapshot) {
   if (stopped_ || !LeadsIn(term)) return;

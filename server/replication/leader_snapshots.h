@@ -18,7 +18,7 @@ namespace strata {
 // snapshot as soon as it hears that one has failed, so it hears of that only
 // after a pause.
 //
-// What a snapshot comes to is of interest only in the reign that began it.
+// A snapshot's outcome matters only in the term in which it was begun.
 //
 // Used by RaftShell, on the node's loop only.
 class LeaderSnapshots {
@@ -34,11 +34,11 @@ class LeaderSnapshots {
   void Postpone(MemberId to);
   // Tells raft of the failures whose pause is over. Does nothing at a follower.
   void ReportFailures();
-  // How much of the log may go, if `wanted` is to go.
+  // Returns the index, at most `wanted`, up to which the log may be released.
   LogIndex LimitRelease(LogIndex wanted);
-  // Another reign begins: forgets all members.
+  // Forgets all members. Called when leadership changes.
   void Clear();
-  // No snapshot that is still being made is sent any more.
+  // Snapshots that are still being made will not be sent.
   void Stop() { stopped_ = true; }
 
  private:

@@ -92,7 +92,7 @@ void LocalReplicator::Drain() {
     scheduled_ = false;
     idle_.NotifyAll();
   } else {
-    // Not a loop here: what else is posted gets its turn between batches.
+    // Post instead of looping, so that other tasks run between batches.
     loop_->Post([this] { Drain(); });
   }
 }
@@ -125,8 +125,8 @@ Status LocalReplicator::WriteLog(Batch batch) {
   RETURN_IF_ERROR(failed_);
   LogIndex index = last_index_;
   for (const auto& proposal : batch) AppendToLog(*proposal, ++index);
-  // What the batches before have decided; this one's end is decided by being
-  // durable, and a restart finds it.
+  // The commit index covers only earlier batches. This batch is committed once
+  // it is durable, and a restart finds it.
   wal_->AppendHardState({.term = term_, .vote = self_, .commit = last_index_});
   Status synced = WriteOrSync();
   if (synced.ok()) return synced;
@@ -146,7 +146,7 @@ Status LocalReplicator::WriteOrSync() {
   if (durability_.mode == DurabilityMode::kInterval && !sync_timer_) {
     sync_timer_ = loop_->After(durability_.interval, [this] {
       sync_timer_.reset();
-      SyncNow().IgnoreError();  // it has told the state machine
+      SyncNow().IgnoreError();  // already reported by Fail()
     });
   }
   return wal_->Write();
@@ -252,7 +252,7 @@ Status LocalReplicator::HandOver(const Successor& make) {
   {
     const MutexLock lock(&mutex_);
     if (stopped_) return errors::Stopped();
-    // Nobody takes a proposal on while the log changes hands.
+    // The lock keeps new proposals out while the log changes hands.
     next = make(std::move(wal_), {.term = term_, .last_index = last_index_});
     queue.swap(queue_);
     queued_bytes_ = 0;
@@ -273,7 +273,7 @@ void LocalReplicator::Stop() {
   while (scheduled_) idle_.Wait(&mutex_);
   if (durability_.mode != DurabilityMode::kInterval) return;
   lock.Unlock();
-  // Nothing sets the timer again, and on the loop it is stopped for good.
+  // Nothing sets the timer again, so cancelling it on the loop is final.
   std::promise<void> stopped;
   loop_->Post([this, &stopped] {
     if (sync_timer_) loop_->Cancel(*sync_timer_);

@@ -18,9 +18,9 @@
 
 namespace strata {
 
-// Where a log goes on: what the replay of it has established.
+// The position at which a log continues, as found by replaying it.
 struct LogPosition {
-  Term term;            // the one this process writes in
+  Term term;            // the term this process writes in
   LogIndex last_index;  // durable and applied
 };
 
@@ -37,7 +37,7 @@ struct LogPosition {
 class LocalReplicator : public Replicator {
  public:
   // `loop`, `logger`, `state_machine` and `counters` outlive the replicator.
-  // Segments of the log are kept back to `max_wals` when they are released.
+  // Releasing the log keeps `max_wals` segments.
   LocalReplicator(MemberId self, LogPosition position, std::unique_ptr<Wal> wal,
                   uint64_t max_wals, const Durability& durability,
                   StateMachine* state_machine, Loop* loop, Logger* logger,
@@ -51,14 +51,14 @@ class LocalReplicator : public Replicator {
   void Stop() override;
   Status SyncLog() override;
 
-  // What goes on with the log from here on: all that is in it is durable,
-  // applied and answered.
+  // Creates the replicator that takes over the log. Every entry in the log is
+  // durable, applied and answered.
   using Successor =
       std::function<Replicator*(std::unique_ptr<Wal> wal, LogPosition at)>;
-  // Gives the log to another replicator, which `make` makes of it and which
-  // outlives this one; it gets what waits now, and every call from then on.
-  // Bound to the loop. On an error, that of a log that has failed or of having
-  // been stopped, all stays as it was.
+  // Gives the log to the replicator that `make` creates, which must outlive
+  // this one. The successor gets the queued proposals and all later calls.
+  // Bound to the loop. Returns an error and changes nothing if the log has
+  // failed or this replicator is stopped.
   Status HandOver(const Successor& make);
 
  private:
@@ -66,7 +66,7 @@ class LocalReplicator : public Replicator {
 
   using Batch = std::span<std::unique_ptr<Proposal>>;
 
-  // Null: this one works.
+  // Null until HandOver succeeds.
   Replicator* successor() const {
     return successor_.load(std::memory_order_acquire);
   }

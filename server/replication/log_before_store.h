@@ -9,10 +9,10 @@
 
 namespace strata {
 
-// Keeps the store's files behind the log (StoreOptions::before_flush): what
-// they hold after a power loss, the log has too. `log` outlives the store, and
-// is null while the member is opened: until then all that is in the store has
-// been read from the disk or synced by the start.
+// Keeps the store's files behind the log (StoreOptions::before_flush): after a
+// power loss, the log has everything they hold. `log` outlives the store and is
+// null while the member is opening, when everything in the store was either
+// read from disk or synced during startup.
 inline std::function<Status()> LogBeforeStore(
     const std::atomic<Replicator*>* log) {
   return [log] {

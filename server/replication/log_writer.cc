@@ -49,7 +49,7 @@ void LogWriter::Write(LogBatch batch) {
   options_.log->Post([this] { Run(); });
 }
 
-// One takes the place of another: what waits for a write is bounded by it.
+// Consecutive batches that need no sync replace each other, bounding the queue.
 void LogWriter::Gather(LogBatch batch) {
   if (!queue_.empty() && !queue_.back().must_sync) queue_.pop_back();
   queue_.push_back(std::move(batch));
@@ -82,7 +82,7 @@ void LogWriter::Run() {
   options_.persisted(last);
 }
 
-// What need not be synced is only gathered: the next write takes it along.
+// Batches that need no sync are only buffered, and go out with the next write.
 Status LogWriter::WriteAll() {
   const Time began = options_.log->Now();
   bool sync = false;
@@ -117,8 +117,8 @@ Status LogWriter::SaveSnapshot(const RaftSnapshot& snapshot) {
   return Status::Ok();
 }
 
-// The commit index goes before the entries, as far as it is about what was
-// there before: no entry may be durable without what was committed before it.
+// Writes the commit index, capped to the existing log, before the new entries:
+// no entry may be durable without the commit index that preceded it.
 void LogWriter::Append(const LogBatch& batch) {
   if (batch.snapshot) {
     WalSnapshot record{.index = batch.snapshot->index,
@@ -130,7 +130,7 @@ void LogWriter::Append(const LogBatch& batch) {
     last_index_ = std::max(last_index_, record.index);
   }
   if (batch.hard_state) state_ = *batch.hard_state;
-  // What these entries replace was not what is committed.
+  // The commit index must not cover the entries that this batch replaces.
   AppendState(batch.records.empty()
                   ? last_index_
                   : std::min(last_index_, batch.records.front().index - 1));
@@ -145,14 +145,14 @@ void LogWriter::Append(const LogBatch& batch) {
   AppendState(last_index_);
 }
 
-// As much of it as is true of a log up to `end`.
+// Appends the hard state, with its commit index capped at `end`.
 void LogWriter::AppendState(LogIndex end) {
   raft::HardState state = state_;
   state.commit = std::min(state.commit, end);
   wal_->AppendHardState(state);
 }
 
-// The log dropped what did not fit, as a whole.
+// On a full disk the WAL drops the whole write, so all of it is retried.
 void LogWriter::TryAgain(const Status& status) {
   if (status.code() != Code::kResourceExhausted) return Fail(status);
   options_.logger->Warn("the log's disk is full; will try again",
@@ -172,7 +172,7 @@ void LogWriter::Fail(const Status& status) {
 void LogWriter::SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
                               uint64_t keep, std::function<void(Status)> done) {
   options_.log->Post([this, snapshot, release, keep, done = std::move(done)] {
-    Run();  // a commit index may wait
+    Run();  // a commit index may be queued
     Status status = failed_;
     if (status.ok() && !writing_.empty()) {
       status = ResourceExhaustedError("the log's disk is full");

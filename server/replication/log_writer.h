@@ -20,16 +20,16 @@
 
 namespace strata {
 
-// What one output of raft has for the disk.
+// The part of one raft output that must be written to disk.
 struct LogBatch {
   LogBatch() = default;
-  // Takes what is to be persisted; the entries stay where they are.
+  // Copies what must be persisted, leaving the entries in `output`.
   explicit LogBatch(const raft::Output& output);
 
   struct Record {
     LogIndex index = {};
     Term term = {};
-    size_t end = 0;  // of its bytes
+    size_t end = 0;  // offset in `bytes` at which the entry ends
   };
 
   raft::OutputSequence sequence = {};
@@ -42,11 +42,11 @@ struct LogBatch {
 
 // Makes raft's outputs durable, on a loop of its own, so that no tick and no
 // heartbeat ever waits for the disk. While one write and sync is under way the
-// next outputs gather: they share one. A commit index alone wakes nobody: it
-// goes with the next write.
+// next outputs gather: they share the next sync. A commit index alone does not
+// wake the loop: it goes with the next write.
 //
-// A full disk is not the end: what did not fit is tried again until it does,
-// and waiting() tells that it takes long. Any other failure is the end.
+// A full disk is not fatal: the write is retried until it fits, and Waiting()
+// shows the delay. Any other failure is fatal.
 //
 // Must be stopped, or its loops have ended, before it is destroyed.
 class LogWriter {
@@ -58,12 +58,12 @@ class LogWriter {
     Logger* logger = nullptr;
     NodeCounters* counters = nullptr;
     std::string snap_directory = {};
-    // Of the log that is there.
+    // The state of the existing log.
     LogIndex last_index = {};
     raft::HardState hard_state = {};
-    // A snapshot's record names the members.
+    // Whether a snapshot's record names the members.
     bool conf_state_in_log = true;
-    // Everything of the outputs up to this one is durable. Called on `log`.
+    // Reports that all outputs up to this one are durable. Called on `log`.
     std::function<void(raft::OutputSequence)> persisted = nullptr;
     // Called on `node`.
     std::function<void(const Status&)> failed = nullptr;
@@ -71,17 +71,17 @@ class LogWriter {
 
   LogWriter(std::unique_ptr<Wal> wal, Options options);
 
-  // The node's loop.
+  // Called on the node's loop.
   void Write(LogBatch batch);
   // Records that a `.snap` file covers the log, once all that was given before
   // is durable, and lets go of old segments. `done` is called on the node's
   // loop.
   void SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
                      uint64_t keep, std::function<void(Status)> done);
-  // For how long the oldest of what is not yet durable has waited.
+  // How long the oldest batch that is not yet durable has waited.
   Duration Waiting() const;
 
-  // Writes what it has and ends. Blocks; not on one of the two loops.
+  // Writes pending batches and stops. Blocks; do not call on either loop.
   Status Stop();
 
  private:
@@ -101,7 +101,7 @@ class LogWriter {
   std::vector<LogBatch> writing_;  // until it is durable
   LogIndex written_index_;         // the log's end after the last write
   raft::HardState written_state_;
-  LogIndex last_index_;    // and with what was appended since
+  LogIndex last_index_;    // the log's end, including later appends
   raft::HardState state_;  // the newest
   Status failed_;
   bool retrying_ = false;

@@ -19,7 +19,7 @@ uint64_t BytesOf(const raft::Message& message) {
   return bytes;
 }
 
-// False: there is no room for it.
+// Returns false if the queue has no room for `message`.
 bool Queue(raft::Message message, std::vector<raft::Message>* queue,
            uint64_t* queue_bytes) {
   const uint64_t bytes = BytesOf(message);

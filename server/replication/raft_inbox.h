@@ -22,13 +22,14 @@
 
 namespace strata {
 
-// What other threads bring to a RaftReplicator, until the node's loop takes it:
-// clients' proposals and reads, the messages of other members, and tasks. All
-// of it is bounded but the tasks, which come from the member itself.
+// Holds work from other threads for a RaftReplicator until the node's loop
+// takes it: clients' proposals and reads, the messages of other members, and
+// tasks. Everything is bounded except the tasks, which come from the member
+// itself.
 //
-// Whatever comes wakes the loop, once for all that comes before it has run.
-// Proposals wait for their turn. Those that followers have sent on are lost if
-// raft cannot take them, so theirs may come later than that of our own clients.
+// New work wakes the loop, once for everything that arrives before it runs.
+// Proposals wait for their turn. Those forwarded by followers are lost if raft
+// cannot take them, so they may wait longer than those of our own clients.
 class RaftInbox {
  public:
   using Done = std::function<void(const Status&)>;
@@ -41,7 +42,7 @@ class RaftInbox {
     std::vector<raft::Message> forwarded;  // of kind kPropose
   };
 
-  // What has come beside proposals.
+  // Queued work other than proposals.
   struct Work {
     std::vector<Done> reads;
     std::vector<raft::Message> messages;
@@ -63,15 +64,15 @@ class RaftInbox {
   // If too many proposals are in flight, or after Stop, the proposal is refused
   // on the caller's thread.
   void Propose(std::unique_ptr<Proposal> proposal) EXCLUDES(mutex_);
-  // The same for a linearizable read.
+  // Like Propose, for a linearizable read.
   void ReadIndex(Done done) EXCLUDES(mutex_);
   // False: too many messages wait, and this one is dropped, as a network may.
   bool Receive(raft::Message message) EXCLUDES(mutex_);
   void Run(Task task) EXCLUDES(mutex_);
   // Clients are refused from now on, and messages are dropped. Tasks still run.
   void Stop() EXCLUDES(mutex_);
-  // Counts the proposals that were taken on and not yet answered. Who answers
-  // one lowers the count.
+  // Counts the proposals that were taken on and not yet answered. The code that
+  // answers one decrements the count.
   std::atomic<uint64_t>* in_flight() { return &in_flight_; }
   uint64_t proposals_in_flight() const {
     return in_flight_.load(std::memory_order_relaxed);
@@ -79,13 +80,13 @@ class RaftInbox {
 
   // --- The node's loop ---
 
-  // `turn` is called with whether the proposals of followers are as many as one
-  // write of the log takes, and says whose turn it is. A template, because a
-  // put asks it several times.
+  // `turn` is told whether the forwarded proposals fill a log batch, and
+  // returns whose turn it is. It is a template parameter because each put calls
+  // it several times.
 
-  // Moves what has come to *work, which is empty. False: there is nothing to
-  // do, and what comes next wakes the loop. If only proposals wait, *work stays
-  // empty: TakeProposals gives them.
+  // Moves the queued work to *work, which must be empty. Returns false if there
+  // is nothing to do; the next arrival then wakes the loop. If only proposals
+  // wait, *work stays empty: TakeProposals gives them.
   template <typename AskTurn>
   bool Take(const AskTurn& turn, Work* work) EXCLUDES(mutex_) {
     const MutexLock lock(&mutex_);
@@ -123,16 +124,16 @@ class RaftInbox {
   Proposals proposals_ GUARDED_BY(mutex_);
   uint64_t own_bytes_ GUARDED_BY(mutex_) = 0;
   uint64_t forwarded_bytes_ GUARDED_BY(mutex_) = 0;
-  // Proposals wait for more of them, and wake nobody.
+  // Proposals are being batched, so a new one does not wake the loop.
   bool gathering_ GUARDED_BY(mutex_) = false;
   // wake_ is posted or running.
   bool woken_ GUARDED_BY(mutex_) = false;
   bool stopped_ GUARDED_BY(mutex_) = false;
 };
 
-// What a RaftReplicator hears from the other members. The transport calls it on
-// any thread; all but the database of a snapshot goes through the inbox to the
-// node's loop.
+// Receives other members' messages for a RaftReplicator. The transport calls it
+// on any thread; all but the database of a snapshot goes through the inbox to
+// the node's loop.
 class RaftReceiver final : public Receiver {
  public:
   // All arguments, and what `world` points to, outlive the receiver.

@@ -12,27 +12,27 @@ namespace strata {
 
 // The newest part of a member's log, in memory: what raft reads when it brings
 // another member up to date. It has each output's entries from the moment they
-// are taken, and lets go of old ones when a snapshot covers them or they are
-// too many bytes. Bound to the node's loop.
+// are taken, and releases old entries when a snapshot covers them or the byte
+// limit is exceeded. Bound to the node's loop.
 class RaftLog final : public raft::LogStorage {
  public:
   // The state as it is applied now: what would be sent to a member for whom the
   // log does not go back far enough.
   using Newest = std::function<raft::SnapshotMetadata()>;
 
-  // The log goes on with `entries` after the one at `before`, of `term`.
+  // `entries` follow the entry at index `before`, whose term is `term`.
   RaftLog(LogIndex before, Term term, std::vector<raft::Entry> entries,
           uint64_t max_bytes, Newest newest);
 
-  // They follow the log, or replace it from the first one's index on.
-  // REQUIRES: the first one's index is not let go
+  // Appends `entries`, replacing any existing ones from their first index on.
+  // REQUIRES: the first entry's index has not been released
   void Append(std::vector<raft::Entry> entries);
-  // A snapshot has replaced all.
+  // Drops all entries, because a snapshot has replaced them.
   void Restart(LogIndex index, Term term);
-  // Lets go of entries up to `index`.
+  // Releases entries up to `index`.
   void ReleaseTo(LogIndex index);
-  // Lets go of the oldest up to `applied`, while they are more than the bytes
-  // that may be kept.
+  // Releases the oldest entries, up to `applied`, while the log exceeds
+  // `max_bytes`.
   void Bound(LogIndex applied);
 
   uint64_t bytes() const { return bytes_; }

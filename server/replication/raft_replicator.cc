@@ -14,8 +14,8 @@
 namespace strata {
 namespace {
 
-// So often the loop takes what has come while it was busy, before others have
-// their turn.
+// How many times Drain() takes new work before it yields to other tasks on the
+// loop.
 constexpr int kMaxRounds = 8;
 // As etcd: a request waits for five seconds, and two elections.
 constexpr Duration kPatience = std::chrono::seconds(5);
@@ -106,8 +106,8 @@ void RaftReplicator::Stop() {
 
 // --- on the loop ---
 
-// What comes meanwhile is done at once: the disk and the others often answer
-// one after another, and another thread would have to wake for the second.
+// Handles work that arrives meanwhile at once: the disk and the peers often
+// respond back to back, and the second response would otherwise wake a thread.
 void RaftReplicator::Drain() {
   for (int round = 0; round < kMaxRounds; ++round) {
     RaftInbox::Work work;
@@ -155,7 +155,7 @@ Status RaftReplicator::SubmitToRaft(const Proposal& proposal) {
       (!leading() || raft().term() != proposal.only_in)) {
     return errors::NotLeader();
   }
-  // Nobody would take it, and the parked proposals are tried at every tick.
+  // Fail early without a leader: parked proposals are retried at every tick.
   if (raft().leader() == MemberId()) return UnavailableError("no leader");
   return proposal.conf_change
              ? shell_.raft()->ProposeConfChange(*proposal.conf_change)
@@ -175,7 +175,7 @@ bool RaftReplicator::Submit(uint64_t id, const Proposal& proposal) {
     case Code::kUnavailable:
       return false;
     case Code::kFailedPrecondition:
-      // Raft takes one change of members at a time; this one's turn comes.
+      // Raft takes one membership change at a time, so retry this one later.
       if (proposal.conf_change) return false;
       waiting->GiveUp(id, status);
       return true;
@@ -279,7 +279,8 @@ Time RaftReplicator::Deadline() const {
   return world_.loop->Now() + kPatience + 2 * options_.election_timeout;
 }
 
-// As etcd, it tells whether a leader was lost while the request waited.
+// As in etcd, the error tells whether a leader was lost while the request
+// waited.
 Status RaftReplicator::TimeoutError() const {
   const bool lost = leader_lost_at_.has_value() &&
                     world_.loop->Now() - *leader_lost_at_ <

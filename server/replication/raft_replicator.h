@@ -25,8 +25,8 @@ namespace strata {
 // One member of several: an entry is decided when a quorum has it on disk.
 //
 // This class tells raft what happens: what clients and other members want
-// (raft_inbox.h), and that time passes. What raft then says is done by its
-// RaftShell. Both work on the node's loop.
+// (raft_inbox.h), and that time passes. RaftShell carries out raft's outputs.
+// Both work on the node's loop.
 //
 // A proposal waits until it is applied here, wherever it was logged: entries
 // and proposals are matched by the request's id. One whose fate is not known in
@@ -47,8 +47,8 @@ class RaftReplicator : public Replicator {
                  ReplicatedMachine* machine);
   ~RaftReplicator() override;
 
-  // Applies what is known to be committed, then takes part. Once, on the loop,
-  // before anything else that was posted.
+  // Applies what is known to be committed, then starts taking part in raft.
+  // Call once, on the loop, before anything else that was posted.
   void Start();
 
   // Replicator.
@@ -72,13 +72,13 @@ class RaftReplicator : public Replicator {
   void Reply(uint64_t id, StatusOr<ApplyResult> result, Time now);
   bool leading() const { return raft().is_leader(); }
   // How much of the log `member` is known to have. Empty if this member does
-  // not lead or `member` is none.
+  // not lead or `member` is not a peer.
   std::optional<LogIndex> MatchOf(MemberId member) const;
   LogIndex last_index() const { return raft().log().last_index(); }
   std::optional<Term> TermAt(LogIndex index) const {
     return raft().log().TermAt(index);
   }
-  // The members that raft counts.
+  // The members in raft's configuration.
   const raft::Configuration& members() const { return raft().configuration(); }
   // A voter that is up to date and can be reached; 0 if there is none.
   MemberId BestSuccessor() const;
@@ -102,7 +102,7 @@ class RaftReplicator : public Replicator {
   void HelpElection();
   void CheckDisk();
   void LeaderChanged(const raft::SoftState& now);
-  // Until when a request that comes now may wait for its answer.
+  // The deadline for a request that arrives now.
   Time Deadline() const;
   Status TimeoutError() const;
 
@@ -121,7 +121,7 @@ class RaftReplicator : public Replicator {
   std::optional<Loop::TimerId> tick_;
   MemberId leader_;
   std::optional<Time> leader_lost_at_;
-  // When the last heartbeats of this reign went out.
+  // When the last heartbeats of this term went out.
   std::optional<Time> heartbeat_at_;
 
   RaftReceiver receiver_;  // thread-safe

@@ -18,7 +18,7 @@
 
 namespace strata {
 
-// What a RaftReplicator is told when it is made.
+// Options for constructing a RaftReplicator.
 struct RaftReplicatorOptions {
   MemberId self = {};
   raft::RaftStart start = {};
@@ -33,9 +33,9 @@ struct RaftReplicatorOptions {
   Duration heartbeat_interval = std::chrono::milliseconds(100);
   Duration election_timeout = std::chrono::seconds(1);
   bool pre_vote = true;
-  // Whether the first election is helped (leadership/first_election.h).
+  // Whether to speed up the first election (leadership/first_election.h).
   bool election_tick_advance = true;
-  // Another one in each life of each member.
+  // Must differ between members and between restarts.
   uint64_t random_seed = 0;
   uint64_t max_wals = 5;
   std::string snap_directory = {};
@@ -49,7 +49,7 @@ struct RaftReplicatorOptions {
   }
 };
 
-// What a RaftReplicator works with. All of it outlives the replicator.
+// The dependencies of a RaftReplicator. All of them outlive it.
 struct RaftReplicatorWorld {
   Env* env = nullptr;
   Loop* loop = nullptr;  // the node's

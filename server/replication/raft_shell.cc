@@ -9,9 +9,9 @@
 namespace strata {
 namespace {
 
-// So many entries take about as long to apply as another thread to wake.
+// Applying this many entries takes about as long as waking another thread.
 constexpr size_t kManyEntries = 8;
-// Of the log, at once: to free entries takes time.
+// Limits the log entries released in one step, as freeing them takes time.
 constexpr uint64_t kReleasedEntries = 1024;
 
 raft::RaftOptions MakeRaftOptions(const RaftReplicatorOptions& options) {
@@ -74,8 +74,8 @@ LogWriter::Options RaftShell::WriterOptions() {
 
 void RaftShell::Step(raft::Message message) {
   if (machine_->IsRemoved(message.from)) return;
-  // What is not applied stays in memory. While the state takes no more, the
-  // leader is to wait, as if its message had been lost.
+  // Unapplied entries stay in memory. While too many have piled up, drop
+  // appends: the leader waits as if its message had been lost.
   if (message.type == raft::MessageType::kAppend && !message.entries.empty() &&
       log_.bytes() > 2 * options_.max_log_bytes) {
     return;
@@ -89,11 +89,10 @@ void RaftShell::Step(raft::Message message) {
   }
 }
 
-// A leader's proposals, and those that followers send on to it, gather while
-// those before are on their way, for two ticks at most: they would wait for the
-// next sync of the log anyway, and all members make one append of them, which
-// also says what is committed. Where a quorum is far away they do not wait for
-// it.
+// A leader batches its own and forwarded proposals while earlier ones are in
+// flight, for two ticks at most. They would wait for the next log sync anyway,
+// and each member gets them in one append, which also carries the commit index.
+// Proposals do not wait for a slow quorum.
 bool RaftShell::Gathers() const {
   if (!raft_.is_leader()) return false;
   const Duration log_waits = writer_.Waiting();
@@ -103,8 +102,8 @@ bool RaftShell::Gathers() const {
   return pace_.IsNear(options_.heartbeat_interval);
 }
 
-// Our own that raft does not take are tried again; nobody would do that for the
-// others, so they wait for a leader.
+// Our own proposals are retried if raft refuses them. Forwarded ones are not,
+// so they stay in the inbox until there is a leader.
 RaftInbox::Turn RaftShell::Turn(bool full) const {
   if (ended()) return RaftInbox::Turn::kAll;
   if (!full && Gathers()) return RaftInbox::Turn::kNobodys;
@@ -144,8 +143,8 @@ void RaftShell::HandleOutput(raft::Output* output) {
 }
 
 // The leader's clients wait for the committed entries, and a few are applied
-// quickly: so the other members hear of the commit after that. But what they or
-// our own disk have to write never waits.
+// quickly: so the other members hear of the commit after that. Entries that any
+// member has to write are never delayed.
 bool RaftShell::AnswersFirst(const raft::Output& output) const {
   return raft_.is_leader() && !output.must_sync && !output.committed.empty() &&
          output.committed.size() < kManyEntries;
@@ -158,7 +157,7 @@ void RaftShell::SendMessages(std::vector<raft::Message>* messages) {
     if (message.type != raft::MessageType::kSnapshot) {
       plain.push_back(std::move(message));
     } else if (apply_.installing()) {
-      // Until the installation has ended, no newer state is whole.
+      // Until the installation has ended, there is no complete state to send.
       snapshots_.Postpone(message.to);
     } else {
       snapshots_.Send(std::move(message));
@@ -185,7 +184,7 @@ void RaftShell::OnPersisted(raft::OutputSequence sequence) {
   if (raft_.is_leader()) {
     pace_.Persisted(raft_.log().last_index());
   } else {
-    HandleOutputs();  // the acknowledgement goes before what is to be applied
+    HandleOutputs();  // send the acknowledgement before applying entries
   }
   ApplyReady();
 }

@@ -27,8 +27,8 @@ namespace strata {
 
 // Does what one raft::Raft says, by the rules of docs/raft.md ("How the shell
 // drives it"): sends its messages, writes its log, applies what it has decided
-// and answers who waits for that. RaftReplicator tells raft what happens; after
-// each such call HandleOutputs() must follow before the loop goes on.
+// and answers the waiting requests. RaftReplicator tells raft what happens;
+// after each such call HandleOutputs() must follow before the loop goes on.
 //
 // Bound to the node's loop; only status() may be called on any thread. The log
 // is written on a loop of its own (log_writer.h), so that neither ticks nor
@@ -37,7 +37,7 @@ namespace strata {
 class RaftShell {
  public:
   // Called on the node's loop, in the middle of an output: raft must not be
-  // told anything then.
+  // re-entered from them.
   struct Events {
     std::function<void(const raft::SoftState& now)> leader_changed;
     // The member can go no further, and the machine knows it. All proposals
@@ -57,30 +57,30 @@ class RaftShell {
   // No client is served any more: the member has failed or is being stopped.
   bool ended() const { return failed_ || stopped_; }
   bool failed() const { return failed_; }
-  // For how long the oldest of what the log has to write has waited.
+  // How long the oldest pending log write has waited.
   Duration LogWaits() const { return writer_.Waiting(); }
-  // Whose proposals are to be taken now. `full`: those that followers have sent
-  // on are enough for a batch.
+  // Whose proposals are to be taken now. `full` means that the forwarded
+  // proposals fill a batch.
   RaftInbox::Turn Turn(bool full) const;
 
-  // A message of another member has come.
+  // Passes a message from another member to raft.
   void Step(raft::Message message);
   // To be called when messages have been handled: a quorum may have the log.
   void NoteQuorum() { pace_.Committed(raft_.log().committed()); }
   // Takes raft's outputs and does what they say, until there is no more.
   void HandleOutputs();
-  // Does what had to wait and is due now. To be called at every tick.
+  // Runs deferred work that is now due. To be called at every tick.
   void OnTick();
-  // As Replicator.
+  // See Replicator::SnapshotTaken.
   void SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
                      std::function<void(const Status&)> done);
 
   // Ends the work on the loop.
   void Stop();
-  // Writes what the log still has to write. Blocks; not on one of the loops.
+  // Finishes pending log writes. Blocks; do not call on either loop.
   void StopLog();
 
-  // As it was after the last HandleOutputs. Any thread.
+  // The status as of the last HandleOutputs. Any thread.
   ReplicatorStatus status() const;
 
  private:
@@ -99,7 +99,7 @@ class RaftShell {
   void Publish();
   void Fail(const Status& status);
 
-  // What any thread may know of raft.
+  // A copy of raft's state that any thread may read.
   struct Seen {
     std::atomic<uint64_t> term{0};
     std::atomic<uint64_t> leader{0};

@@ -16,16 +16,16 @@ namespace strata {
 // What a RaftReplicator drives, beyond entries. Bound to the node's loop.
 class ReplicatedMachine : public StateMachine {
  public:
-  // Whether the change of members in `entry` can be; every member must say the
-  // same.
+  // Checks whether the membership change in `entry` is allowed. Every member
+  // must reach the same result.
   virtual Status CheckConfChange(const raft::Entry& entry) = 0;
-  // If `admitted` is OK, raft counts so from now on, and so shall the state;
-  // else the change has no effect. Replies to who proposed it.
+  // If `admitted` is OK, raft has adopted the change and the state must follow.
+  // Otherwise the change has no effect. Replies to the proposer.
   virtual void ApplyConfChange(const raft::Entry& entry,
                                const Status& admitted) = 0;
   // Whether more can be applied: what the backend has not taken yet is bounded.
   virtual bool HasRoom() const = 0;
-  // What is applied now.
+  // Describes the state applied so far.
   virtual raft::SnapshotMetadata Applied() const = 0;
   // Completes a kSnapshot message with the state as it is now or a little
   // later; calls `done` on the loop.
@@ -33,14 +33,14 @@ class ReplicatedMachine : public StateMachine {
       raft::Message message,
       std::function<void(StatusOr<OutgoingSnapshot>)> done) = 0;
   // Replaces the state by that of a snapshot from another member, whose
-  // database is on the disk and which the log knows; then calls `done`, on the
-  // loop.
+  // database is on the disk and which is recorded in the log; then calls
+  // `done`, on the loop.
   virtual void InstallSnapshot(const raft::Snapshot& snapshot,
                                std::function<void(const Status&)> done) = 0;
   virtual void LeaderChanged(const raft::SoftState& now) = 0;
-  // The cluster has removed this member, another one says.
+  // Another member reports that this member was removed from the cluster.
   virtual void Removed() = 0;
-  // As Receiver.
+  // See Receiver::IsRemoved.
   virtual bool IsRemoved(MemberId member) const = 0;  // any thread
 };
 

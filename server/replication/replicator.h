@@ -27,15 +27,16 @@ struct Proposal {
   // What is logged and applied. Borrowed: stays valid until `reply` has
   // returned.
   const etcdserverpb::InternalRaftRequest* request = nullptr;
-  // Of the encoded request, which caches the sizes of its parts: it must not
-  // change after ByteSizeLong().
+  // The encoded size of `request`. The request caches the sizes of its parts,
+  // so it must not change after ByteSizeLong().
   uint64_t bytes = 0;
   // Instead of a request: a change of the cluster's members.
   std::optional<raft::ConfChange> conf_change = std::nullopt;
-  // To be logged by this member as the leader of this term, or refused; 0: by
-  // whoever leads.
+  // If nonzero, the proposal is refused unless this member leads in this term.
+  // If 0, any leader may log it.
   Term only_in = {};
-  // When it was taken on, and when its batch was begun and was durable.
+  // When the proposal was accepted, and when its batch began and became
+  // durable.
   Time proposed = {};
   Time batch_began = {};
   Time logged = {};
@@ -44,8 +45,8 @@ struct Proposal {
   std::function<void(StatusOr<ApplyResult>)> reply;
 };
 
-// What is durable and decided, in log order. `proposal` is the one it came from
-// if that is known without a look at the entry, which then need not be decoded.
+// A durable, committed entry, delivered in log order. `proposal` is its origin,
+// if known without reading the entry, which then need not be decoded.
 struct CommittedEntry {
   LogIndex index;
   Term term;
@@ -78,8 +79,8 @@ class Replicator {
  public:
   virtual ~Replicator() = default;
 
-  // Any thread. Too many waiting: `reply` gets ResourceExhausted "etcdserver:
-  // too many requests", on the caller's thread.
+  // Any thread. If too many proposals wait, `reply` gets ResourceExhausted
+  // "etcdserver: too many requests", on the caller's thread.
   virtual void Propose(std::unique_ptr<Proposal> proposal) = 0;
 
   // Calls `done` once reads of the store see every change that was acknowledged
@@ -87,13 +88,13 @@ class Replicator {
   virtual void ReadIndex(std::function<void(const Status&)> done) = 0;
 
   // Records that a raft snapshot file covers the log up to `snapshot.index`,
-  // and lets go of segments before `release`; then calls `done`. Bound to the
+  // and releases segments before `release`; then calls `done`. Bound to the
   // node's loop.
   virtual void SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
                              std::function<void(const Status&)> done) = 0;
 
-  // Makes all that is acknowledged durable, where it is not yet (durability.h).
-  // Any thread but the node's loop, which it waits for.
+  // Makes every acknowledged change durable (durability.h). Any thread but the
+  // node's loop, which it waits for.
   virtual Status SyncLog() = 0;
 
   // Any thread.

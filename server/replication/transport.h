@@ -28,36 +28,36 @@ struct OutgoingSnapshot {
   // called once, on a thread for such work. Dropped uncalled if the transport
   // gives up before.
   std::function<Status(const Sink& sink)> write_database;
-  uint64_t database_bytes = 0;  // as far as known before; for progress
-  // The receiver has just been sent one that was too old when it was there: at
-  // no bounded rate, then.
+  uint64_t database_bytes = 0;  // an estimate, for reporting progress
+  // Send without a rate limit: the receiver's previous snapshot was already too
+  // old when it arrived.
   bool hurry = false;
-  // Whether the receiver has got all of it. Called once, on any thread.
+  // Reports whether the whole snapshot arrived. Called once, on any thread.
   std::function<void(bool ok)> done;
 };
 
-// Where the database of a snapshot that comes in goes. One thread at a time.
+// Stores the database of an incoming snapshot. One thread at a time.
 class IncomingSnapshot {
  public:
-  virtual ~IncomingSnapshot() = default;  // unfinished: what came is removed
+  virtual ~IncomingSnapshot() = default;  // removes an unfinished file
   virtual Status Write(std::string_view bytes) = 0;
-  // All of it has come: makes it durable, then hands the message to raft.
+  // Makes the complete database durable, then hands the message to raft.
   virtual Status Finish() = 0;
 };
 
-// Who gets what members send. Any thread; must not block but for Write and
-// Finish above.
+// Receives what other members send. Called on any thread. Only Write and Finish
+// above may block.
 class Receiver {
  public:
   virtual ~Receiver() = default;
-  // False: it is dropped, as too many wait.
+  // Returns false if the message is dropped because too many are queued.
   virtual bool Receive(raft::Message message) = 0;
   virtual StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveSnapshot(
       raft::Message message) = 0;
-  // Nothing reached `member` for now.
+  // Messages to `member` are not getting through.
   virtual void Unreachable(MemberId member) = 0;
-  // The process of `member`, which was there before, is not: nobody listens at
-  // its addresses.
+  // The process of `member` was running and has gone: nothing listens at its
+  // addresses.
   virtual void Gone(MemberId member) = 0;
   // A removed member never comes back: it is told so, and not listened to.
   virtual bool IsRemoved(MemberId member) const = 0;
@@ -71,17 +71,17 @@ class Transport {
 
   // Begins to deliver to `receiver`, which outlives the transport or its Stop.
   virtual void Start(Receiver* receiver) = 0;
-  // No call to the receiver is running or will come after it. Blocks.
+  // Blocks until no call to the receiver is running. None follows.
   virtual void Stop() = 0;
 
-  // The following from any thread; none of them blocks.
+  // The following may be called on any thread; none of them blocks.
 
-  // In order as far as it gets there. What does not fit into the bounded queue
-  // of its member is dropped, which Receiver::Unreachable tells.
+  // Sends in order, best effort. A message that does not fit into its member's
+  // bounded queue is dropped, and Receiver::Unreachable reports that.
   virtual void Send(std::vector<raft::Message> messages) = 0;
   virtual void SendSnapshot(OutgoingSnapshot snapshot) = 0;
 
-  // Who there is to send to. Setting new URLs drops the old connections.
+  // Adds or updates a peer. Setting new URLs drops the old connections.
   virtual void SetPeer(MemberId member, std::vector<std::string> urls) = 0;
   virtual void RemovePeer(MemberId member) = 0;
   // Whether the connections to `member` work at present.

@@ -37,7 +37,7 @@ const Proposal* WaitingProposals::Find(uint64_t id) const {
   return at == waiting_.end() ? nullptr : at->second.get();
 }
 
-// Entries of an earlier reign from this index on may still be committed. So
+// Entries of an earlier term from this index on may still be committed. So
 // their proposals are not given up here: the entries that come to be applied
 // say whether they are lost, or their deadlines end the wait.
 void WaitingProposals::Logged(uint64_t id, LogIndex index, Term term) {

@@ -16,9 +16,9 @@
 
 namespace strata {
 
-// The proposals that a member of several has taken on and not yet answered.
-// Each is known by the id of its request. The log's entry carries that id too,
-// so the proposal is found whichever member logged the entry.
+// The proposals that a raft member has accepted and not yet answered. Each is
+// known by the id of its request. The log's entry carries that id too, so the
+// proposal is found whichever member logged the entry.
 //
 // A proposal is answered exactly once: by Reply, when its entry is applied; by
 // GiveUp or Expire, when nobody knows whether it ever will be; or by the caller
@@ -55,17 +55,17 @@ class WaitingProposals {
   // `index`.
   void Logged(uint64_t id, LogIndex index, Term term);
   // The proposal that `entry` comes from, if this member logged it: the entry
-  // then need not be decoded. The caller replies to the proposal and tells
+  // then need not be decoded. The caller replies to the proposal and calls
   // Answered. Null for other entries and for changes of members. If another
   // leader's entry has taken the proposal's place, the proposal is given up.
   // REQUIRES: the entries come in log order.
   std::unique_ptr<Proposal> TakeOwn(const raft::Entry& entry);
-  // The caller has replied to so many proposals of TakeOwn.
+  // The caller has replied to `count` proposals from TakeOwn.
   void Answered(uint64_t count) { *in_flight_ -= count; }
 
   // The following do nothing for an id that does not wait here.
 
-  // Answers with what the state machine says of the applied entry.
+  // Answers with the state machine's result for the applied entry.
   void Reply(uint64_t id, StatusOr<ApplyResult> result, Time now);
   // Answers a proposal whose fate is not known, or which will not be logged.
   void GiveUp(uint64_t id, const Status& why);

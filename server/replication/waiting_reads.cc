@@ -53,7 +53,7 @@ void WaitingReads::GiveUpAll(const Status& why) {
   for (auto& [id, read] : std::exchange(reads_, {})) read.done(why);
 }
 
-// The read goes first: `done` may bring others.
+// Erases the read first, because `done` may add other reads.
 void WaitingReads::Answer(Reads::iterator read, const Status& status) {
   const Done done = std::move(read->second.done);
   reads_.erase(read);

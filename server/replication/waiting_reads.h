@@ -12,10 +12,10 @@
 
 namespace strata {
 
-// The linearizable reads that a member of several has taken on and not yet
-// answered. A read waits for two things, one after the other: raft finds the
-// index from which on the read is safe, then this member applies that index.
-// Each read is answered once, and none waits longer than its deadline.
+// The linearizable reads that a raft member has accepted and not yet answered.
+// A read waits for two things, one after the other: raft finds the index at
+// which the read is safe, then this member applies that index. Each read is
+// answered once, and none waits longer than its deadline.
 //
 // Used by RaftReplicator and its RaftShell, on the node's loop only.
 class WaitingReads {
@@ -25,15 +25,15 @@ class WaitingReads {
   // `counters` outlives this object.
   explicit WaitingReads(NodeCounters* counters) : counters_(counters) {}
 
-  // The name that raft is to know the next read by.
+  // Returns the id that identifies the next read to raft.
   raft::ReadId NextId() { return ++last_id_; }
   // Whether limits::kMaxPendingReads wait. Raft has a bound too, but counts
   // only the reads that it has not answered.
   bool full() const;
   // Answers a read for which there is no room.
   void Refuse(const Done& done);
-  // REQUIRES: raft has been asked for `id`, which is of the last NextId, and
-  // deadlines never go back.
+  // REQUIRES: raft has been asked for `id`, which came from the last NextId,
+  // and deadlines never go back.
   void Add(raft::ReadId id, Done done, Time deadline);
 
   // Raft's answer: the read is safe once `index` is applied.

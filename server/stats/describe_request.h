@@ -8,8 +8,8 @@
 
 namespace strata {
 
-// A request in one short line for the log, much as etcd prints it; of values
-// only how long they are.
+// Describes a request in one short log line, much as etcd prints it. Values are
+// shown only by their length.
 std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request);
 std::string DescribeRange(const etcdserverpb::RangeRequest& request);
 

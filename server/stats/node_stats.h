@@ -20,16 +20,16 @@ struct NodeStats {
   uint64_t log_bytes = 0;           // written
   HistogramValue log_sync = {};     // a batch, written and synced
   HistogramValue snap_save = {};    // a .snap file
-  HistogramValue snap_encode = {};  // of that, the state as its text
-  HistogramValue snap_write = {};   // and writing it, synced
+  HistogramValue snap_encode = {};  // the encoding part of snap_save
+  HistogramValue snap_write = {};   // the write and sync part of snap_save
 
-  uint64_t leader_changes = 0;  // to another than before
+  uint64_t leader_changes = 0;  // changes to a different leader
   uint64_t proposals_pending = 0;
   uint64_t proposals_failed = 0;
   uint64_t slow_applies = 0;
   int64_t quota_bytes = 0;
 
-  // One of several.
+  // The following apply to a cluster of several members.
   uint64_t late_heartbeats = 0;  // as the leader; one to each other member
   uint64_t reads_refused = 0;    // linearizable ones
   uint64_t reads_timed_out = 0;
@@ -37,7 +37,7 @@ struct NodeStats {
   std::map<std::string, uint64_t> promotions_refused = {};  // by etcd's reasons
   bool installing = false;            // a snapshot of another member
   HistogramValue received_save = {};  // its database, until it is durable
-  HistogramValue received_sync = {};  // of that, the syncs
+  HistogramValue received_sync = {};  // the sync part of received_save
 
   uint64_t leases_granted = 0;
   uint64_t leases_revoked = 0;
@@ -46,7 +46,7 @@ struct NodeStats {
   HistogramValue lease_ttl = {};
 };
 
-// Counts what is rare by names that are not known before. Thread-safe.
+// Counts rare events by names not known in advance. Thread-safe.
 class NamedCounts {
  public:
   void Add(const std::string& name) {
@@ -63,7 +63,7 @@ class NamedCounts {
   std::map<std::string, uint64_t> counts_ GUARDED_BY(mutex_);
 };
 
-// The same while it is counted, with etcd's bounds. Thread-safe.
+// The live counters behind NodeStats, with etcd's bucket bounds. Thread-safe.
 struct NodeCounters {
   static constexpr auto kSyncBounds = DoublingBounds<14>(0.001);
   static constexpr auto kTtlBounds = DoublingBounds<24>(1);

@@ -20,25 +20,25 @@ namespace strata {
 // How long requests took, with etcd's names and bounds.
 class RequestTimes {
  public:
-  // The following two are bound to the node's loop: nobody else counts, so that
-  // it costs next to nothing.
+  // The following two are bound to the node's loop: with a single writer,
+  // counting costs next to nothing.
 
-  // The store's part of what came through the log.
+  // Records the time the store took to apply a request from the log.
   void AddApplied(const etcdserverpb::InternalRaftRequest& request, bool ok,
                   Duration took) {
     Add(request, ok, took, kBounds, &applied_);
   }
-  // All of it, since it was proposed here. `decided`: by the log; what the
-  // store then said of it does not matter.
+  // Records the total time since the request was proposed here. `decided` says
+  // whether it was committed, whatever the store's result.
   void AddProposed(const etcdserverpb::InternalRaftRequest& request,
                    bool decided, Duration took) {
     Add(request, decided, took, kLongBounds, &proposed_);
   }
-  // The store's part of a range that did not come through it. Any thread.
+  // Records the store's time for a range that bypassed the log. Any thread.
   void AddRange(bool ok, Duration took) {
     ranges_[ok ? 1 : 0].AddSeconds(took);
   }
-  // All of a transaction of ranges. Any thread.
+  // Records the total time of a read-only transaction. Any thread.
   void AddReadTxn(bool ok, Duration took) {
     read_txns_[ok ? 1 : 0].AddSeconds(took);
   }
@@ -48,7 +48,7 @@ class RequestTimes {
     bool ok;
     HistogramValue took;
   };
-  // Of the kinds that there were. Any thread.
+  // Only the kinds of request that occurred are returned. Any thread.
   std::vector<Value> Applied() const { return Read(applied_, kBounds); }
   std::vector<Value> Proposed() const { return Read(proposed_, kLongBounds); }
   HistogramValue Ranges(bool ok) const { return ranges_[ok ? 1 : 0].Read(); }

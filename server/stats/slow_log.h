@@ -15,8 +15,8 @@
 
 namespace strata {
 
-// Lines about requests that took long, in etcd's words, so few a second that
-// they do not make matters worse: what was not said is counted in the next one.
+// Logs slow requests in etcd's wording, rate-limited so that logging does not
+// make matters worse. Each line counts the lines suppressed before it.
 // Thread-safe.
 class SlowLog {
  public:
@@ -25,8 +25,8 @@ class SlowLog {
     Duration took{};
   };
 
-  // Of work that takes `expected`, what takes longer is told. Zero or less:
-  // nothing is.
+  // Work that takes longer than `expected` is slow. If `expected` is zero or
+  // less, nothing is.
   SlowLog(Duration expected, Loop* clock, Logger* logger)
       : expected_(expected), clock_(clock), logger_(logger) {}
 
@@ -36,13 +36,13 @@ class SlowLog {
   }
 
   // "apply request took too long". `prefix`: "" or "read-only range ".
-  // `describe` is called only if it is going to be told.
+  // `describe` is called only if the line is logged.
   void ApplyTook(Duration took, std::string_view prefix, const Status& status,
                  const std::function<std::string()>& describe);
-  // A request's way as a whole, with what it spent its time on.
+  // Logs a request's total time and the time of each step.
   void RequestTook(Duration took, const std::vector<Step>& steps,
                    const std::function<std::string()>& describe);
-  // A call's way through a service: etcd's "request stats".
+  // Logs a slow call to a service, as etcd's "request stats".
   void CallTook(Duration took, std::string_view method, uint64_t request_bytes,
                 uint64_t response_bytes, const Status& status);
 
@@ -51,7 +51,8 @@ class SlowLog {
   }
 
  private:
-  // Whether one more may be said now, and how many were not before it.
+  // Whether a line may be logged now. If so, *left_out gets the number of lines
+  // suppressed before it.
   bool Take(uint64_t* left_out);
 
   const Duration expected_;
@@ -59,7 +60,7 @@ class SlowLog {
   Logger* const logger_;
   std::atomic<uint64_t> slow_applies_{0};
   Mutex mutex_;
-  Time second_ GUARDED_BY(mutex_) = {};  // of the lines counted
+  Time second_ GUARDED_BY(mutex_) = {};  // start of the second in said_
   int said_ GUARDED_BY(mutex_) = 0;
   uint64_t left_out_ GUARDED_BY(mutex_) = 0;
 };

@@ -7,23 +7,22 @@
 
 namespace strata {
 
-// Says when a leader is to hand over because its disk keeps it waiting. What a
-// leader cannot write it cannot commit either once the others are slow, and its
-// own share of a quorum is missing.
+// Decides when a leader should transfer leadership because its disk is slow. A
+// leader that cannot write does not count towards the quorum, so it cannot
+// commit once other members are slow too.
 //
-// Two waits count: that of the log for its sync, and that of the state machine
-// for room, which the backend makes. Half an election timeout is too long.
-// After a hand-over the next one is not tried before an election timeout has
-// passed.
+// Two waits count: the log waiting for its sync, and the state machine waiting
+// for the backend to make room. Half an election timeout is too long. After a
+// hand-over the next one is not tried before an election timeout has passed.
 //
 // A value without a clock of its own. RaftReplicator asks it at each tick.
 class DiskWatch {
  public:
   explicit DiskWatch(Duration election_timeout) : timeout_(election_timeout) {}
 
-  // Whether the disk has been waited for too long. `log_waits`: for how long
-  // the oldest of what the log has to write has waited. To be asked at every
-  // tick, by a follower too: it notes since when there has been no room.
+  // Whether the disk has been waited for too long. `log_waits` is the age of
+  // the oldest pending log write. Call at every tick, on followers too: the
+  // call tracks how long there has been no room.
   bool IsTooSlow(bool has_room, Duration log_waits, Time now);
   void HandedOver(Time now) { handed_over_at_ = now; }
 

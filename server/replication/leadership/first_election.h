@@ -13,16 +13,16 @@
 namespace strata {
 
 // Shortens the wait for a leader after a member's start, as etcd does: once a
-// quorum can be reached and none of it leads, most of the election timeout
+// quorum can be reached and no leader is known, most of the election timeout
 // counts as over. That happens at most once in a member's life, in its first
 // five seconds.
 //
 // A value without a clock of its own. RaftReplicator asks it at each tick.
 class FirstElection {
  public:
-  // As etcd: for so long after the start the others may still turn up.
+  // How long after the start to wait for other members, as in etcd.
   static constexpr Duration kPatience = std::chrono::seconds(5);
-  // As etcd: what is left of the timeout, for a leader to be heard of.
+  // Ticks left unskipped, to hear from an existing leader, as in etcd.
   static constexpr uint32_t kTicksLeft = 2;
 
   explicit FirstElection(uint32_t election_ticks)
@@ -30,11 +30,11 @@ class FirstElection {
 
   // The member has started. Without this call nothing is ever skipped.
   void Start(Time now) { until_ = now + kPatience; }
-  // Whether the election is still to be helped.
+  // Whether ticks may still be skipped.
   bool pending() const { return until_.has_value(); }
-  // How many ticks raft is to be given at once; mostly 0. `leader` is whom raft
-  // knows, `reaches` tells whether a voter can be reached; this member itself
-  // can. REQUIRES: pending()
+  // Returns how many ticks to give raft at once, usually 0. `leader` is the
+  // leader known to raft. `reaches` tells whether a voter is reachable, and is
+  // true for this member. REQUIRES: pending()
   uint32_t TicksToSkip(MemberId leader, const raft::MemberSet& voters,
                        const std::function<bool(MemberId)>& reaches, Time now);
 

@@ -10,9 +10,9 @@
 
 namespace strata {
 
-// The transfer of leadership that a client has asked this member for, until it
-// has come about or its time is over. At most one is under way. It only waits:
-// the caller asks raft for the transfer.
+// Tracks a leadership transfer that a client requested, until it completes or
+// times out. At most one is under way. This class only waits: the caller asks
+// raft for the transfer.
 //
 // Used by RaftReplicator, on the node's loop only.
 class LeaderTransfer {
@@ -22,8 +22,7 @@ class LeaderTransfer {
   bool pending() const { return pending_.has_value(); }
   // `done` is called once, by Check or GiveUp. REQUIRES: !pending()
   void Begin(MemberId to, Time deadline, Done done);
-  // Answers if `leader` is whom the client wants, or if the deadline has
-  // passed.
+  // Answers if `leader` is the requested member, or if the deadline has passed.
   void Check(MemberId leader, Time now);
   void GiveUp(const Status& why);
 

@@ -10,12 +10,12 @@
 
 namespace strata {
 
-// What of a leader's log members need who are being sent a snapshot: all that
-// comes after it. Without it, a member that takes longer for a snapshot than
-// the log goes back would be sent the next one, and so for ever. As in etcd it
-// is kept for half a minute more, in which the member installs the snapshot and
-// asks for what follows. How many bytes a log may keep bounds this, too. A
-// value without a clock of its own.
+// Keeps a leader from releasing the entries that follow a snapshot it is
+// sending. Otherwise a member that receives snapshots more slowly than the log
+// is released would need one after another, for ever. As in etcd, a hold lasts
+// half a minute past the transfer, while the member installs the snapshot and
+// asks for what follows. The log's byte limit still applies. A value without a
+// clock of its own.
 class LogHolds {
  public:
   static constexpr Duration kAfterwards = std::chrono::seconds(30);
@@ -23,13 +23,13 @@ class LogHolds {
   // A snapshot up to `index` is on its way.
   void Sending(MemberId to, LogIndex index);
   void Sent(MemberId to, Time now);
-  // Whether one was sent whole to `to`, of late.
+  // Whether a complete snapshot was recently sent to `to`.
   bool WasSent(MemberId to) const;
   void Failed(MemberId to) { holds_.erase(to); }
   void Clear() { holds_.clear(); }
   bool empty() const { return holds_.empty(); }
 
-  // How much of what is wanted to go may go. Forgets those whose time is over.
+  // Drops expired holds, then returns `wanted` capped at the lowest held index.
   LogIndex Limit(LogIndex wanted, Time now);
 
  private:

@@ -9,14 +9,14 @@
 
 namespace strata {
 
-// How long after a leader's own disk a quorum has the same entries. If that was
-// quick the last time, it is worth waiting for: the proposals that come
-// meanwhile share one append and one sync.
+// Tracks how long a quorum lags behind the leader's own disk. If the quorum was
+// quick last time, it is worth waiting for: the proposals that come meanwhile
+// share one append and one sync.
 //
 // Bound to the node's loop, whose clock it reads only when it must.
 class QuorumPace {
  public:
-  // A quorum that is so near is worth waiting for.
+  // A quorum that lags less than this is worth waiting for.
   static constexpr Duration kQuick = std::chrono::milliseconds(2);
 
   // `loop` outlives this object.
@@ -26,13 +26,13 @@ class QuorumPace {
   void Persisted(LogIndex last);
   // A quorum has the log up to `committed`.
   void Committed(LogIndex committed);
-  // Whether a quick quorum is still to confirm what the own disk has had for
-  // less than `patience`.
+  // Whether the quorum was quick last time and has yet to confirm entries that
+  // the leader persisted less than `patience` ago.
   bool IsNear(Duration patience) const;
 
  private:
   const Loop* const loop_;
-  // When the own disk had all up to last_. Empty: a quorum has it too.
+  // When the leader persisted last_. Empty once a quorum has it too.
   std::optional<Time> persisted_at_;
   LogIndex last_;
   bool quick_ = false;

@@ -12,26 +12,26 @@
 
 namespace strata {
 
-// When a leader offers its snapshot again to a member that could not take the
-// last one, because its disk is full, say: after 100 ms, then after twice as
-// long each time, up to 5 s. Each offer costs a flush of the store and as many
-// bytes as the store has. Remembers only members that have failed and not yet
-// been forgotten. A value without a clock of its own.
+// Decides when a leader offers its snapshot again to a member that could not
+// take the last one, because its disk is full, say: after 100 ms, then after
+// twice as long each time, up to 5 s. Each offer costs a flush of the store and
+// as many bytes as the store has. Remembers only members that have failed and
+// not yet been forgotten. A value without a clock of its own.
 class SnapshotOffers {
  public:
   static constexpr Duration kFirstPause = std::chrono::milliseconds(100);
   static constexpr Duration kLongestPause = std::chrono::seconds(5);
 
-  // The offer to `member` has come to nothing; TakeDue will name it.
+  // The offer to `member` failed. TakeDue returns it after the pause.
   void Failed(MemberId member, Time now);
-  // A new one is on its way: how the last one ended is of no interest any more.
+  // A new offer has begun, so the last failure is no longer reported.
   void Begun(MemberId member);
-  // Those for whom `takes` is true: their next failure is a first one.
+  // Resets the backoff of the members for which `takes` is true.
   void Forget(const std::function<bool(MemberId)>& takes);
   void Clear() { pauses_.clear(); }
   bool empty() const { return pauses_.empty(); }
 
-  // Whose pause is over; each failure is named once.
+  // Returns the members whose pause is over, once per failure.
   std::vector<MemberId> TakeDue(Time now);
 
  private:
