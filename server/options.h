@@ -26,8 +26,8 @@ namespace strata {
 class LeaderClient;  // server/members/leader_client.h
 class Transport;     // server/replication/transport.h
 
-// What to keep of the history, without being asked: the revisions of the last
-// `period`, or the last `revisions`. Neither (both zero): all.
+// How much history automatic compaction keeps: the revisions of the last
+// `period`, or the last `revisions`. If both are zero, everything is kept.
 struct AutoCompaction {
   Duration period = Duration::zero();
   int64_t revisions = 0;
@@ -39,7 +39,7 @@ struct AutoCompaction {
 struct CorruptionCheckOptions {
   // Between checks by the leader; 0: none (--corrupt-check-time).
   Duration period = {};
-  // Whether it looks for new compactions, and how often
+  // Whether the leader checks new compactions, and how often
   // (--compact-hash-check-time).
   bool compactions = false;
   Duration compaction_period = std::chrono::minutes(1);
@@ -47,10 +47,10 @@ struct CorruptionCheckOptions {
 
 // How snapshots are sent.
 struct SnapshotSendOptions {
-  // Of the database; 0: no bound. A gigabyte takes half a minute, beside which
-  // others that use the same processors and disk hardly wait any longer.
+  // Rate limit for the database; 0: none. At the default a gigabyte takes half
+  // a minute, and other users of the processors and disk are hardly delayed.
   uint64_t bytes_per_second = 32 << 20;
-  bool compress = true;  // if the receiver reads it
+  bool compress = true;  // if the receiver supports compression
 };
 
 // --auth-token=jwt,...
@@ -64,15 +64,15 @@ struct JwtOptions {
 // How users log in, once authentication is enabled.
 struct AuthOptions {
   std::optional<JwtOptions> jwt = std::nullopt;  // unset: simple tokens
-  // A simple token that is not used for so long ends.
+  // A simple token expires after being unused for this long.
   Duration token_ttl = std::chrono::minutes(5);
-  int bcrypt_cost = 10;  // twice the time for each more
+  int bcrypt_cost = 10;  // each increment doubles the time
 };
 
-// A cluster that is there, which a new member joins: as its members tell.
+// The running cluster that a new member joins, as its members describe it.
 struct ExistingCluster {
   ClusterId id = {};
-  MemberId self = {};  // as it was added
+  MemberId self = {};  // the id under which this member was added
   std::vector<MemberRecord> members = {};
 };
 
@@ -82,8 +82,8 @@ struct NodeOptions {
   std::string wal_dir = {};  // empty: data_dir/member/wal
   // Unset: the level of the directory, and 3.5 for a new one.
   std::optional<Level> level;
-  // As given to a new member; an existing directory keeps what it has, but for
-  // the client URLs.
+  // These configure a new member. An existing directory keeps its own values,
+  // except for the client URLs.
   std::vector<std::string> initial_advertise_peer_urls;
   std::string initial_cluster =
       {};  // "name=url,name=url"; empty: this member alone
@@ -102,21 +102,21 @@ struct NodeOptions {
   uint64_t batch_changes = limits::kMemtableChanges;
   ScrubOptions scrub = {};
   ShrinkOptions shrink = {};
-  // Where they lie is the directory's affair (DataPaths). changes = 0: there
-  // are none, and each start makes the index anew.
+  // DataPaths decides where the index files are. With changes = 0 there are no
+  // such files, and each start rebuilds the index.
   IndexFileOptions index_file = {};
-  uint64_t snapshot_count = limits::kSnapshotCount;  // 0: as many
-  uint64_t snapshot_bytes = uint64_t{512} << 20;  // of the log; 0: any number
-  // 0: as many.
+  uint64_t snapshot_count = limits::kSnapshotCount;  // 0: the default
+  uint64_t snapshot_bytes = uint64_t{512} << 20;     // log bytes; 0: no limit
+  // 0: the default.
   uint64_t snapshot_catch_up_entries = limits::kSnapshotCatchUpEntries;
-  // Of what is not needed any more; 0: all of it is kept.
+  // How many files to keep when obsolete ones are removed; 0: keep all.
   uint64_t max_wals = limits::kMaxWals;
   uint64_t max_snapshots = limits::kMaxSnapshots;
   uint64_t wal_segment_bytes = limits::kLogSegmentBytes;
   uint64_t max_request_bytes = limits::kMaxRequestBytes;
   // Between progress notices to watchers that ask for them.
   Duration watch_progress_interval = std::chrono::minutes(10);
-  // What a change has survived when it is answered.
+  // Which failures a change survives once it is acknowledged.
   Durability durability = {};
   // Off: nothing is ever synced, and after a power loss the directory may not
   // open any more (--unsafe-no-fsync).
@@ -127,34 +127,35 @@ struct NodeOptions {
   AutoCompaction auto_compaction = {};
   CorruptionCheckOptions corruption_check = {};
   AuthOptions auth = {};
-  // What takes longer to apply, or to read, is logged; 0: nothing is.
+  // An apply or read that takes longer than this is logged; 0: none is.
   Duration warning_apply_duration = std::chrono::milliseconds(100);
-  // No lease lasts less: as etcd's, one and a half election timeouts.
+  // The minimum TTL of a lease: as in etcd, one and a half election timeouts.
   int64_t min_lease_ttl_seconds = limits::kMinLeaseTtlSeconds;
-  // What is left of long leases is told to the log now and then, and (with the
-  // second, or from level 3.6 on) kept over restarts: server/state/lessor.h.
+  // Periodically logs the remaining time of long leases
+  // (server/state/lessor.h). That time survives restarts with the second
+  // option, or from level 3.6 on.
   bool lease_checkpoints = false;
   bool persist_lease_checkpoints = false;
 
-  // More than this that the backend has not yet is refused (kMemtableBytesMax).
+  // Proposals are refused while the memtable is larger than this.
   uint64_t max_memtable_bytes = limits::kMemtableBytesMax;
 
-  // Of a member of several.
+  // Options for a member that uses raft.
   SnapshotSendOptions snapshot_send = {};
-  // With more entries decided and not yet applied here, requests are refused.
+  // Requests are refused while more entries are committed but not applied here.
   uint64_t max_applied_gap = 5000;  // as etcd's
   Duration heartbeat_interval = std::chrono::milliseconds(100);
   Duration election_timeout = std::chrono::seconds(1);
   bool pre_vote = true;
   // A change of members that could cost the quorum is refused.
   bool strict_reconfig_check = true;
-  // A start without a leader does not wait for the whole election timeout, once
-  // enough others are there.
+  // A member that starts without a leader does not wait for the whole election
+  // timeout, once enough other members are up.
   bool initial_election_tick_advance = true;
   // How often the leader looks at all members' versions.
   Duration downgrade_check_period = std::chrono::seconds(5);
   size_t max_learners = 1;
-  // A leader makes learners voters as soon as they can be.
+  // The leader promotes learners as soon as they are ready.
   bool auto_promote_learners = false;
 };
 
@@ -168,22 +169,21 @@ struct NodeWorld {
   // A thread that has nothing to do while the node is opened and shares that
   // work; null: there is none.
   Loop* helper = nullptr;
-  Loop* watch_feeder = nullptr;  // watchers are fed; null: on `background`
-  // Passwords are checked; none: on `background`.
+  Loop* watch_feeder = nullptr;  // feeds watchers; null: `background` does
+  // Loops that check passwords; if empty, `background` does.
   std::vector<Loop*> logins = {};
-  // Fills the bytes with what nobody can guess, for tokens and salts; null:
-  // with the system's.
+  // Fills the span with unpredictable bytes, for tokens and salts; null: the
+  // system's random source is used.
   std::function<void(std::span<char>)> secrets = nullptr;
-  // To the other members. Null: this is a cluster of one, for good.
+  // Connects to the other members. Null: this stays a cluster of one.
   Transport* transport = nullptr;
-  Loop* log =
-      nullptr;  // a member of several writes its log; set with the above
+  Loop* log = nullptr;  // writes the raft log; set with `transport`
   LeaderClient* leader_client = nullptr;  // null: followers refuse
-  // Mixed into what raft leaves to chance.
+  // Mixed into raft's random seed.
   uint64_t random_seed = 0;
   Logger* logger = nullptr;
-  // As StoreOptions has it; for who holds up callers while the memtable is
-  // full.
+  // Passed on to StoreOptions, for code that blocks callers while the memtable
+  // is full.
   std::function<void(const Status&)> after_flush = nullptr;
   // The node can not go on (a failed sync): stop the process, exit code 1.
   std::function<void(const Status&)> on_fatal;

@@ -14,8 +14,8 @@
 namespace strata {
 namespace {
 
-// A new cluster has no version until all members have answered. The leader
-// looks this often, and after so many looks takes the least version there is.
+// A new cluster has no version until all members have answered. The leader asks
+// every kFirstPeriod, and after kFirstLooks tries proposes kLeastVersion.
 constexpr Duration kFirstPeriod = std::chrono::milliseconds(500);
 constexpr int kFirstLooks = 20;
 
@@ -31,7 +31,7 @@ void ClusterVersion::Look() {
   const Term term = member_->ReignTerm();
   if (!consensus_->alone() && term == Term()) return;
   AskReleases(member_, [this, term](const Releases& others) {
-    // A member that leads in another term by now has looked for itself.
+    // If this member now leads in another term, it has already asked again.
     if (member_->timers.stopped() || member_->ReignTerm() != term) return;
     others_ = others;
     Decide(others);
@@ -78,8 +78,8 @@ void ClusterVersion::DecideFirst() {
   member_->timers.After(kFirstPeriod, [this] { Look(); });
 }
 
-// Members of etcd 3.5 end when the version falls below theirs. So they have to
-// be replaced first; members of ours can go on with their directories.
+// Members of etcd 3.5 exit when the cluster's version falls below theirs, so
+// they must be replaced first. Strata members can keep their directories.
 bool ClusterVersion::EndsAMember(const Releases& others) {
   const auto ends = std::ranges::find_if(others, [](const auto& other) {
     const auto& [id, said] = other;

@@ -22,13 +22,13 @@ class ClusterVersion {
   ClusterVersion(MemberContext* member, Consensus* consensus)
       : member_(member), consensus_(consensus) {}
 
-  // Looks now, and then again and again until the member's timers stop. To be
-  // called once, on the member's loop.
+  // Calls Look() now and then periodically until the member's timers stop. Call
+  // once, on the member's loop.
   void Watch();
-  // Looks now. On the member's loop.
+  // Checks the members' releases now. On the member's loop.
   void Look();
-  // What the others said at the last look; of a member that has never led,
-  // nothing. On the member's loop.
+  // The other members' responses to the last Look(); empty if this member has
+  // never led. On the member's loop.
   const Releases& others() const { return others_; }
 
   // Node's methods of the same names. Any thread.

@@ -12,8 +12,8 @@
 
 namespace strata {
 
-// What the parts of a member ask of whoever decides: of raft, or of the log of
-// a member that is alone. A test gives them server/testing/fake_member.h.
+// The interface through which the parts of a member use raft, or the local log
+// if the member is alone. Tests use server/testing/fake_member.h.
 class Consensus {
  public:
   using Request = std::shared_ptr<etcdserverpb::InternalRaftRequest>;
@@ -31,9 +31,8 @@ class Consensus {
   // any leader may log it. `done` is called as for Node::Propose.
   virtual void ProposeOwn(const Request& request, Term only_in,
                           std::function<void(Status)> done) = 0;
-  // Proposes a change of the cluster's members; its id is set here. `done` is
-  // called when the change is applied, on the loop, or with what kept it from
-  // being so.
+  // Proposes a membership change and sets its id. `done` is called on the loop
+  // when the change is applied, or with the error that prevented it.
   virtual void ProposeChange(raft::ConfChange change,
                              std::function<void(const Status&)> done) = 0;
   // As Node::ReadIndex.

@@ -17,7 +17,7 @@ namespace strata {
 // What a member says of its program.
 struct MemberRelease {
   std::string version = {};  // of etcd, or of the etcd that it stands in for
-  // Whether the program is ours: it knows new voters that have no vote yet.
+  // True for strata, which supports new voters that have no vote yet.
   bool knows_new_voters = false;
 };
 
@@ -28,9 +28,9 @@ struct LeaseDescription {
   std::vector<std::string> keys = {};  // if they were asked for
 };
 
-// Asks other members what does not go through raft, over etcd's peer paths. Any
-// thread. Each `reply` is called once, on any thread. It gets TimedOut if the
-// leader says nothing for `timeout`.
+// Sends other members the requests that bypass raft, over etcd's peer paths.
+// Any thread. Each `reply` is called once, on any thread, and gets TimedOut if
+// the leader does not respond within `timeout`.
 class LeaderClient {
  public:
   virtual ~LeaderClient() = default;

@@ -183,8 +183,8 @@ void MemberChanges::PromoteMember(MemberId id, MembersReply reply) {
   client->PromoteMember(leader, id, std::move(reply));
 }
 
-// Only refusals of what a client asked for are counted: for new voters this
-// member asks itself again and again.
+// Counts only refusals of client requests, because this member retries the
+// promotion of new voters by itself.
 void MemberChanges::CountRefusedPromotion(const Status& status) {
   if (status.ok() || status == errors::NotLeader()) return;
   member_->counters.promotions_refused.Add(errors::PromotionReason(status));

@@ -17,9 +17,9 @@
 
 namespace strata {
 
-// What all parts of a member share: who the member is, what it was told, the
-// world it lives in, and who else is in the cluster. The context is made before
-// the parts and outlives them.
+// State shared by all parts of a member: its identity, options and environment,
+// and the cluster's membership. The context is created before the parts and
+// outlives them.
 struct MemberContext {
   MemberContext(const NodeOptions& node_options, const NodeWorld& node_world,
                 const DataDir& dir)
@@ -49,9 +49,9 @@ struct MemberContext {
         "--listen-peer-urls or --initial-cluster");
   }
 
-  // Whether the member itself is a learner, and stays one. Before its first
-  // snapshot a new member is not in its own table: then what the cluster said
-  // when it joined holds. Any thread.
+  // Whether this member is a learner that does not become a voter by itself.
+  // Before its first snapshot a new member is not in its own table, so the
+  // record it got when it joined is used. Any thread.
   bool IsLearner() const {
     return cluster.IsLearner(self) ||
            (joins_as_learner && !cluster.Find(self).has_value());

@@ -11,12 +11,12 @@
 namespace strata {
 namespace {
 
-// A new voter has caught up if it lacks no more entries than these, which a
-// leader sends at once. If it lacked more, all others would wait for its vote.
+// A new voter has caught up if it lacks at most this many entries, which a
+// leader sends at once. If it lacked more, the others would wait for its vote.
 constexpr uint64_t kNearlyAll = 1000;
 
-// A new voter may be silent for so long before the first warning, and then
-// between warnings.
+// How long a new voter may be silent before the first warning, and the interval
+// between later warnings.
 constexpr Duration kFirstWarning = std::chrono::seconds(5);
 constexpr Duration kNextWarning = std::chrono::seconds(30);
 
@@ -57,7 +57,7 @@ bool NewVoters::HasCaughtUp(MemberId id) const {
   return match && *match + kNearlyAll >= consensus_->last_index();
 }
 
-// Whoever added the member takes it for a voter, and its address may be wrong.
+// The client that added the member believes it votes, but its URL may be wrong.
 void NewVoters::WarnOfSilence(const MemberRecord& learner) {
   const Time now = member_->world.loop->Now();
   Time& next =

@@ -15,7 +15,7 @@ class Peers {
   // `member` outlives this object.
   explicit Peers(MemberContext* member) : member_(member) {}
 
-  // At the start of a member of several, before its log is applied.
+  // Called when a member that uses raft starts, before its log is applied.
   void Start();
   // A snapshot has brought another membership.
   void Replace(const Membership& membership);

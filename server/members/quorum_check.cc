@@ -10,7 +10,7 @@ namespace {
 
 size_t Quorum(size_t voters) { return voters / 2 + 1; }
 
-// The records of those whom raft counts.
+// Returns the records of the voters in `counted`.
 std::vector<const MemberRecord*> Voters(const Membership& membership,
                                         const raft::ConfState& counted) {
   std::vector<const MemberRecord*> voters;
@@ -38,9 +38,9 @@ size_t QuorumCheck::CountUp(
       }));
 }
 
-// The members that have started must be a quorum of the voters and the new one,
-// and all voters must be up. A member that is going to be a voter is waited for
-// as a voter of etcd is.
+// The started members must form a quorum of the voters plus the new one, and
+// all voters must be up. A member marked becomes_voter counts as a voter here,
+// as it would in etcd.
 Status QuorumCheck::CheckAdd() const {
   if (!member_->options.strict_reconfig_check) return Status::Ok();
   const Membership membership = member_->cluster.membership();

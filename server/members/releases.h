@@ -24,7 +24,7 @@ std::optional<Release> ParseRelease(std::string_view text);
 // The first version of the release: "3.4.0".
 std::string ToVersion(const Release& release);
 
-// What the other members say of their programs, or why one says nothing.
+// The release of each other member, or the error from asking for it.
 using Releases = std::map<MemberId, StatusOr<MemberRelease>>;
 
 // Asks all other members. `done` is called on the member's loop when each has

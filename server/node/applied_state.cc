@@ -57,8 +57,8 @@ Status AppliedState::Replace(const raft::SnapshotMetadata& snapshot) {
 }
 
 Status AppliedState::MendTables() {
-  // Without an entry there is no cluster yet. What the tables say all the same
-  // goes with the first one.
+  // Before the first entry there is no cluster. Any records that the tables
+  // have anyway are repaired once that entry is applied.
   if (index_ < store_->applied() || index_ == LogIndex()) return Status::Ok();
   tables_mended_ = true;
   ASSIGN_OR_RETURN(const size_t wrong,

@@ -12,9 +12,9 @@
 
 namespace strata {
 
-// Which entry of the log was applied last, and what follows from that: the
-// tables of the database are mended, and the snapshotter hears of it. Bound to
-// the member's loop, or to the thread that opens the member.
+// Tracks the last applied log entry, repairs the database's tables to match it,
+// and notifies the snapshotter. Bound to the member's loop, or to the thread
+// that opens the member.
 class AppliedState {
  public:
   // Both outlive this object.
@@ -38,25 +38,25 @@ class AppliedState {
     if (snapshotter_ != nullptr) snapshotter_->Applied(index_, term_);
   }
 
-  // At the start of a member that is alone: applies all entries in `dir`, which
-  // are decided, through `applier`. Those that the store has already change the
-  // cluster's members only, for which see below.
+  // For the start of a single member: applies all entries in `dir`, which are
+  // committed, through `applier`. Entries that the store already has change
+  // only the membership, as in ReplayMembers.
   Status Replay(const DataDir& dir, Applier* applier);
-  // At the start of one of several, whose raft hands out later what is decided:
-  // applies to the cluster's members the entries up to `last`, which the store
-  // has already. Who is in the cluster is known from the log alone.
+  // For the start of a member that uses raft, which delivers committed entries
+  // later: applies the entries up to `last`, which the store already has, to
+  // the membership only. The log is the only source of the membership.
   Status ReplayMembers(const DataDir& dir, LogIndex last);
   // The state of a snapshot has taken the place of everything.
   Status Replace(const raft::SnapshotMetadata& snapshot);
-  // Makes the tables say of the cluster what the log says
-  // (server/directory/repair_tables.h), once everything that the store has is
-  // applied here too. Before that, the tables may be of a later entry.
+  // Makes the tables match the membership in the log
+  // (server/directory/repair_tables.h). Does nothing until index() has caught
+  // up with the store: before that, the tables may reflect a later entry.
   Status MendTables();
 
   LogIndex index() const { return index_; }
   Term term() const { return term_; }
   bool tables_mended() const { return tables_mended_; }
-  // The last entry, and whom raft counts since then.
+  // The last applied entry, and raft's configuration at that entry.
   raft::SnapshotMetadata Metadata() const {
     return {.conf_state = member_->cluster.conf_state(),
             .index = index_,

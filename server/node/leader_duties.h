@@ -15,8 +15,8 @@ namespace strata {
 // the leases, looks after the cluster's version, and gives new voters their
 // vote. Bound to the member's loop.
 //
-// A leader begins when the first entry of its own term is applied. Then it
-// knows what the leaders before it have done to leases, revocations among it.
+// The duties begin when the first entry of the leader's own term is applied. By
+// then it knows all lease changes of earlier leaders, including revocations.
 class LeaderDuties {
  public:
   // All outlive this object.

@@ -17,8 +17,8 @@
 namespace strata {
 
 // Asks the leader for what only the leader knows. While there is no leader, or
-// a member answers that does not lead any more, the question is asked again,
-// for as long as etcd lets a request take. Any thread.
+// the member asked no longer leads, retries for as long as etcd lets a request
+// take. Any thread.
 class LeaderQuestions {
  public:
   template <typename Result>

@@ -17,8 +17,8 @@
 
 namespace strata {
 
-// What clients ask of leases without a change of the log. The time that a lease
-// has left is known to the leader alone, so another member asks the leader.
+// Serves the lease requests that bypass the log. Only the leader knows how much
+// time a lease has left, so other members ask the leader.
 // Node's methods of the same names say what each does. Any thread.
 class LeaseRequests {
  public:

@@ -27,8 +27,8 @@ std::vector<SlowLog::Step> StepsOf(const Proposal& proposal, Time applying,
       {"applied", applied - applying}};
 }
 
-// Whether a request counts as a success. One that compacts what is compacted
-// already does, as in etcd.
+// Whether a request counts as a success. As in etcd, compacting an already
+// compacted revision does.
 bool Counts(const Status& status) {
   return status.ok() || status == errors::Compacted();
 }
@@ -75,7 +75,7 @@ void MemberMachine::Apply(std::span<const CommittedEntry> entries) {
   room_ = quota_.Left(store_->memtable_bytes());
   for (const CommittedEntry& entry : entries) ApplyOne(entry);
   watch_hub_->Published();
-  // Some may have lost the right to what they watch.
+  // Some watchers may have lost permission for the keys they watch.
   const uint64_t auth_changes = auth_->changes();
   if (std::exchange(auth_changes_, auth_changes) != auth_changes) {
     watch_hub_->CallAll();
@@ -107,8 +107,8 @@ void MemberMachine::ApplyProposed(const CommittedEntry& entry) {
   Answer(had_room, std::move(result), entry.proposal->reply);
 }
 
-// Counts the request and logs it if it took long. Returns the time, at which
-// the next entry begins.
+// Counts the request and logs it if it was slow. Returns the current time,
+// which is the start time of the next entry.
 Time MemberMachine::TellIfSlow(const CommittedEntry& entry, Time began,
                                const Status& status) {
   const Time now = loop_->Now();

@@ -28,12 +28,12 @@
 
 namespace strata {
 
-// Does what the log says: applies entries to the store and answers those who
-// proposed them, changes the members, and replaces everything by a snapshot.
+// The state machine: applies entries to the store, responds to their proposers,
+// changes the membership, and installs snapshots.
 // The replicator calls it on the member's loop.
 class MemberMachine final : public ReplicatedMachine {
  public:
-  // What the log changes, and who is told; all outlive the machine.
+  // The parts that the machine changes or notifies; all outlive it.
   struct Parts {
     const MemberStore* store = nullptr;
     WatchHub* watch_hub = nullptr;
@@ -114,8 +114,8 @@ class MemberMachine final : public ReplicatedMachine {
   LeaderDuties duties_;
   SnapshotMaker snapshot_maker_;
   SnapshotInstaller snapshot_installer_;
-  Time apply_began_ = {};      // of the next entry
-  uint64_t auth_changes_ = 0;  // when watchers were last told of them
+  Time apply_began_ = {};      // start time of the next entry
+  uint64_t auth_changes_ = 0;  // auth_->changes() as watchers last saw it
   uint64_t room_ = 0;          // left in the quota for the batch being applied
 };
 

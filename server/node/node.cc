@@ -14,8 +14,8 @@
 namespace strata {
 namespace {
 
-// Every lease gets so much more time when its clock starts anew, because its
-// client could not renew it meanwhile: etcd's default election timeout.
+// Extra time that every lease gets when its clock restarts, because its client
+// could not renew it meanwhile. Equals etcd's default election timeout.
 constexpr Duration kLeaseExtension = std::chrono::seconds(1);
 
 Lessor::Checkpoint MakeCheckpointer(const NodeOptions& options,
@@ -83,7 +83,7 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
 
 StatusOr<std::unique_ptr<Node>> Node::Open(const NodeOptions& options,
                                            const NodeWorld& world) {
-  // Before anything is made or changed.
+  // Check the options before anything is created or changed.
   RETURN_IF_ERROR(Auth::CheckOptions(options, world));
   ASSIGN_OR_RETURN(DataDir dir, OpenDataDir(options, world));
   ASSIGN_OR_RETURN(std::unique_ptr<Auth> auth,
@@ -136,8 +136,8 @@ Status NodeImpl::StartAlone(DataDir* dir) {
   return Status::Ok();
 }
 
-// Of the log of one of several only what the store has is known to be decided.
-// Raft hands out the rest when it is.
+// With raft, only the entries that the store has are known to be committed.
+// Raft delivers the rest once they are.
 Status NodeImpl::StartMember(DataDir* dir) {
   RETURN_IF_ERROR(Replicators::CheckBackend(member_->options));
   const LogIndex applied = dir->applied;
@@ -157,8 +157,8 @@ Status NodeImpl::StartMember(DataDir* dir) {
   return Status::Ok();
 }
 
-// Joint configurations are never of our making, and the cluster's state does
-// not say which voters are of which half.
+// Skips joint configurations: strata never creates them, and the cluster's
+// state does not say which voters belong to which half.
 Status NodeImpl::CheckMembers() const {
   const RaftReplicator* const raft = proposals_.raft();
   if (raft == nullptr || raft->members().joint()) return Status::Ok();
@@ -231,8 +231,8 @@ Status NodeImpl::Stop() {
     workers_.StopChecker();
   }
   replicators_.Stop();
-  // What these propose is refused by now. They stop before the store is closed,
-  // which they use.
+  // By now any proposal of these workers is refused. They use the store, so
+  // they stop before it is closed.
   workers_.StopCompactor();
   lessor_.Stop();
   workers_.StopSnapshotter();

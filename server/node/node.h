@@ -28,8 +28,8 @@ class RequestTimes;  // server/stats/request_times.h
 // Another member, as its leader knows it.
 struct FollowerState {
   MemberId id;
-  LogIndex match;            // it has all of the log up to here
-  std::string version = {};  // of its program; empty: not heard of yet
+  LogIndex match;            // the member has the log up to this index
+  std::string version = {};  // the member's release; empty: not known yet
 };
 
 // One member: the place where engine, log, snapshot and replication meet. The
@@ -57,38 +57,36 @@ class Node {
   // May call back before it returns (one member always does). Any thread.
   virtual void ReadIndex(std::function<void(const Status&)> done) = 0;
 
-  // Compaction that waits for the space to be freed (`physical`): calls `done`
-  // when it is, for a revision that has been compacted through Propose. Any
-  // thread.
+  // For a `physical` compaction: calls `done` once the space is freed.
+  // `revision` must have been compacted through Propose. Any thread.
   virtual void WaitCompacted(Revision revision, std::function<void()> done) = 0;
 
   // --- leases; any thread ---
 
   // An id for a lease whose client leaves the choice to us.
   virtual LeaseId NewLeaseId() = 0;
-  // Gives the lease its full time again and tells how much that is, in seconds;
-  // NotFound if it has ended, and then its keys are gone. While there is no
-  // leader, or it does not answer, it is asked again, for as long as a request
-  // may take.
+  // Gives the lease its full time again and replies with that time in seconds.
+  // NotFound if the lease has ended; its keys are then gone. While there is no
+  // leader or it does not respond, retries for as long as a request may take.
   virtual void RenewLease(LeaseId id,
                           std::function<void(StatusOr<int64_t>)> reply) = 0;
-  // What is left of it; NotFound if it has ended, be its keys gone or not. Only
-  // the leader knows: FailedPrecondition "not leader" from others.
+  // The lease's remaining time; NotFound if it has ended, even if its keys
+  // still exist. FailedPrecondition "not leader" unless this member leads.
   virtual StatusOr<Duration> LeaseTimeLeft(LeaseId id) const = 0;
-  // All that the leader knows of it, who is asked as for a renewal.
+  // Asks the leader to describe the lease, retrying as RenewLease does.
   virtual void DescribeLease(
       LeaseId id, bool with_keys,
       std::function<void(StatusOr<LeaseDescription>)> reply) = 0;
-  // All there are; where this member leads, by the time they end.
+  // Returns all leases; on the leader they are sorted by expiry.
   virtual std::vector<LeaseId> Leases() const = 0;
 
   // --- the cluster's members; any thread ---
   // Refusals are etcd's. Unimplemented without a transport.
 
   using MembersReply = std::function<void(StatusOr<Membership>)>;
-  // A new member at these URLs. The id is made as etcd's, from them and the
-  // time. Where all members are ours a voter has no vote before it has caught
-  // up: new_voter.h.
+  // Adds a member at these URLs. As in etcd, its id is derived from the URLs
+  // and the time. If all members run strata, a voter has no vote until it has
+  // caught up: see new_voter.h.
   virtual void AddMember(const std::vector<std::string>& peer_urls,
                          bool is_learner,
                          std::function<void(StatusOr<MemberRecord>)> reply) = 0;
@@ -96,8 +94,8 @@ class Node {
   virtual void UpdateMember(MemberId id,
                             const std::vector<std::string>& peer_urls,
                             MembersReply reply) = 0;
-  // A learner becomes a voter, once it has nearly all of the log. Asks the
-  // leader, who alone knows.
+  // Makes a learner a voter if it has nearly all of the log. The request goes
+  // to the leader, because only the leader knows the learner's progress.
   virtual void PromoteMember(MemberId id, MembersReply reply) = 0;
   // The others, as this member knows them; none if it does not lead. `done` is
   // called on the node's loop.
@@ -122,23 +120,23 @@ class Node {
   virtual std::vector<AlarmRecord> alarms() const = 0;  // any thread
   virtual Auth* auth() = 0;                             // users and roles
   virtual Store* store() = 0;                           // reads only
-  // Told of all that is applied. Its streams must end before the node.
+  // Notified of every applied change. Its streams must end before the node.
   virtual WatchHub* watch_hub() = 0;
   virtual MemberId member_id() const = 0;
-  // Not one that becomes a voter by itself.
+  // False for a learner that becomes a voter by itself.
   virtual bool is_learner() const = 0;
   virtual ClusterId cluster_id() const = 0;
   virtual Level level() const = 0;
   virtual ReplicatorStatus replication() const = 0;  // term, leader, indexes
   virtual Membership membership() const = 0;         // a copy
-  // The last entry applied, and whom raft counts since then. Bound to the
-  // node's loop.
+  // The last applied entry, and raft's configuration at that entry. Bound to
+  // the node's loop.
   virtual raft::SnapshotMetadata Applied() const = 0;
-  // Internal, and what differs, if raft counts others than those whom the
-  // applied entries give; for tests. Bound to the node's loop.
+  // For tests: returns Internal, with both configurations, if raft's differs
+  // from the one that the applied entries give. Bound to the node's loop.
   virtual Status CheckMembers() const = 0;
   virtual NodeStats stats() const = 0;  // any thread
-  // Where reads that took long are told of; the node tells of the others.
+  // Callers report slow reads here; the node reports other slow requests.
   virtual SlowLog* slow_log() = 0;
   virtual RequestTimes* request_times() = 0;
 

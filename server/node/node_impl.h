@@ -51,7 +51,7 @@ class NodeImpl final : public Node {
   NodeImpl(std::unique_ptr<MemberContext> member, std::unique_ptr<Auth> auth,
            MemberStore store);
 
-  // The rest of opening: what can fail. `dir` has no backend any more.
+  // The part of opening that can fail. The store has taken `dir`'s backend.
   Status Start(DataDir dir);
 
   // Node.
@@ -142,8 +142,8 @@ class NodeImpl final : public Node {
   Status StartAlone(DataDir* dir);
   Status StartMember(DataDir* dir);
 
-  // In the order of making. The replicators are destroyed first, because they
-  // call the others.
+  // In construction order. The replicators are destroyed first, because they
+  // call the other parts.
   const std::unique_ptr<MemberContext> member_;
   const std::unique_ptr<Auth> auth_;
   Alarms alarms_;

@@ -23,16 +23,16 @@
 
 namespace strata {
 
-// The way of every request into the log. A request gets its id here, and is
-// refused if it is too large, if the quota has no room for it, or if too much
-// waits already; else the replicator gets it. Any thread, but for what
-// Consensus binds to the loop.
+// Every request enters the log through this class, which assigns its id and
+// passes it to the replicator. A request is refused if it is too large, if it
+// exceeds the quota, or if the backlog is too long. Any thread, except for the
+// methods that Consensus binds to the loop.
 //
 // Every put comes through here, so what Propose needs is in this object itself.
 class Proposals final : public Consensus {
  public:
   using Reply = std::function<void(StatusOr<ApplyResult>)>;
-  // Has others decide too, if this member is alone, so that it can be joined.
+  // Switches a single member over to raft, so that others can join it.
   // Calls back at once or on the loop.
   using Grow = std::function<void(std::function<void(const Status&)> done)>;
 
@@ -40,7 +40,7 @@ class Proposals final : public Consensus {
   Proposals(MemberContext* member, const Alarms* alarms, const Store* store,
             Grow grow);
 
-  // Before anything else is called, but for ids().
+  // Must be called before any other method except ids().
   void Start(Replicator* replicator) { replicator_ = replicator; }
   // `raft` decides from now on. On the loop, or before anything is proposed.
   void UseRaft(RaftReplicator* raft) { raft_ = raft; }

@@ -9,8 +9,8 @@
 
 namespace strata {
 
-// How much data a member may have, and how much more than it has now. A small
-// value, made for one store; any thread.
+// A member's quota, and the room left in it. A small value type, tied to one
+// store; any thread.
 class QuotaRoom {
  public:
   // `quota_backend_bytes` is the option of that name. `store` outlives this

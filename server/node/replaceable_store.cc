@@ -7,8 +7,8 @@
 namespace strata {
 namespace {
 
-// What was read, and the store that must not be destroyed before it: members
-// are destroyed from the last to the first.
+// Pins a read result and its store. The store must outlive the pin, so it is
+// declared first.
 struct Hold {
   std::shared_ptr<Store> store;
   std::shared_ptr<const void> pin;

@@ -12,9 +12,9 @@
 
 namespace strata {
 
-// A store whose whole content a snapshot of another member replaces while calls
-// go on: each call sees either the old content or the new one. What was read
-// stays valid as long as it is held.
+// A store whose whole content can be replaced by another member's snapshot
+// while calls go on: each call sees either the old content or the new. A read
+// result stays valid as long as the caller holds it.
 //
 // Reads may come from any thread. Changes, Abandon and Replace are bound to the
 // apply thread.
@@ -59,7 +59,7 @@ class ReplaceableStore final : public Store {
   }
   StatusOr<std::vector<std::pair<std::string, std::string>>> List(
       Table table) const override;
-  // The reference must not be kept: it ends with the content.
+  // Do not keep the reference: it dangles once replaced content is dropped.
   const LeaseTable& leases() const override { return get()->leases(); }
   void HoldChanges(Revision from) override;
 
@@ -85,9 +85,8 @@ class ReplaceableStore final : public Store {
 
  private:
   std::shared_ptr<Store> get() const;
-  // Whether the changes from `from` on are there for a reader that may have
-  // asked to hold them. What was compacted in the content that came is gone for
-  // everybody.
+  // Whether a reader's hold (`held`) still covers the changes from `from` on.
+  // Revisions that were compacted in the new content are gone for all readers.
   bool Held(bool held, Revision from) const;
 
   // Bound to the apply thread, which needs no lock for it.

@@ -15,11 +15,11 @@
 
 namespace strata {
 
-// Owns who decides what is applied: the log of a member that is alone, or raft.
+// Owns the replicator: the local log if the member is alone, or else raft.
 // A member that is alone goes over to raft when another member is to be added.
 //
-// Must be stopped, or its loops have ended, before it is destroyed. It is
-// destroyed before what the replicators call.
+// Before this object is destroyed, it must be stopped or its loops must have
+// ended. It is destroyed before the parts that the replicators call.
 class Replicators {
  public:
   // All outlive this object. `start_raft` is called on the member's loop when a
@@ -31,13 +31,12 @@ class Replicators {
         proposals_(proposals),
         start_raft_(std::move(start_raft)) {}
 
-  // Whether this member can be one of several: not with every backend.
+  // Fails if the backend does not support a cluster of several members.
   static Status CheckBackend(const NodeOptions& options);
 
-  // One of these is called before anything is proposed. The first one is for a
-  // member that is alone and has applied its whole log. The second one takes
-  // the log of `dir`, of which the entries up to `applied` are applied; the
-  // caller starts raft then.
+  // Call one of these before anything is proposed. OpenAlone is for a single
+  // member that has applied its whole log. OpenRaft takes the log of `dir`,
+  // which is applied up to `applied`; the caller then starts raft.
   void OpenAlone(LogPosition position, std::unique_ptr<Wal> wal);
   void OpenRaft(DataDir* dir, LogIndex applied);
 
@@ -66,8 +65,8 @@ class Replicators {
 
   bool stays_alone_ = false;  // bound to the member's loop
   std::unique_ptr<Replicator> replicator_;
-  // After a member that was alone has gone over: what replicator_ passes
-  // everything on to.
+  // Set once a single member has switched to raft; replicator_ then forwards
+  // everything to it.
   std::unique_ptr<RaftReplicator> grown_;
 };
 

@@ -13,8 +13,8 @@
 namespace strata {
 namespace {
 
-// Whoever has got only a reference into the replaced store may use it for so
-// long.
+// How long the replaced store stays alive for callers that hold only a
+// reference into it.
 constexpr Duration kOldContentTime = std::chrono::seconds(10);
 
 }  // namespace
@@ -57,7 +57,7 @@ Status SnapshotInstaller::Adopt(std::unique_ptr<Store> store,
   ASSIGN_OR_RETURN(const Membership membership, DecodeV2Store(snapshot.data));
   member_->cluster.Replace(membership, snapshot.metadata.conf_state);
   state_.peers->Replace(membership);
-  // Before anybody can read what it protects.
+  // Restore auth first, before anybody can read the keys that it protects.
   RETURN_IF_ERROR(state_.auth->Restore(*store));
   ReplaceableStore* const current = state_.store;
   current->Replace(std::move(store));

@@ -25,7 +25,7 @@ StatusOr<MemberId> ParseId(const std::string& hex) {
   return MemberId(LoadBig64(bytes.data()));
 }
 
-// Who was in the cluster in the state that `image` shows.
+// Returns the membership stored in `image`.
 StatusOr<Membership> MembersOf(const StoreImage& image) {
   Membership membership;
   ASSIGN_OR_RETURN(const auto members, image.List(Table::kMembers));
@@ -46,7 +46,7 @@ StatusOr<Membership> MembersOf(const StoreImage& image) {
   return membership;
 }
 
-// Whom raft counted in that state.
+// Returns the raft configuration stored in `image`.
 StatusOr<raft::ConfState> ConfStateOf(const StoreImage& image) {
   ASSIGN_OR_RETURN(const auto records, image.List(Table::kMeta));
   for (const auto& [key, json] : records) {

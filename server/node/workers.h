@@ -15,10 +15,9 @@
 
 namespace strata {
 
-// Owns what works beside the requests of clients: the snapshotter, the
-// automatic compaction, and among several members the comparison of their keys.
-// Each of the methods is called once, by the thread that opens or stops the
-// member unless it says something else.
+// Owns the background workers: the snapshotter, the automatic compactor and,
+// with several members, the corruption checker. Each method is called once, by
+// the thread that opens or stops the member unless noted otherwise.
 class Workers {
  public:
   // All outlive this object.
@@ -29,12 +28,12 @@ class Workers {
         proposals_(proposals),
         requests_(requests) {}
 
-  // REQUIRES: `proposals` are started. `snapshot_index` is the entry of the
-  // last raft snapshot. The snapshotter hears from `applied` what is applied;
-  // there is none for a backend that keeps nothing.
+  // REQUIRES: `proposals` is started. `snapshot_index` is the index of the last
+  // raft snapshot. `applied` notifies the snapshotter of applied entries; the
+  // in-memory backend has no snapshotter.
   void Start(LogIndex snapshot_index, AppliedState* applied);
-  // The first two for a member that is or becomes one of several: the first one
-  // by the thread that opens it or on the loop, the second one on the loop.
+  // For a member that uses raft or switches to it. MakeChecker runs on the
+  // opening thread or on the loop, StartChecker on the loop.
   void MakeChecker();
   void StartChecker() { checker_->Start(); }
 

@@ -30,7 +30,7 @@ bool IsRefusedWhenCorrupt(const InternalRaftRequest& request) {
 
 }  // namespace
 
-// No kind of no member is a record with an empty key, which no backend takes.
+// An alarm without type and member would have an empty key; backends reject it.
 bool CanBeRaised(const AlarmRecord& alarm, std::string_view cluster_version) {
   const StatusOr<Level> level = Level::OfClusterVersion(cluster_version);
   if (!level.ok() || level->RaisesAnyAlarm()) return alarm != AlarmRecord();

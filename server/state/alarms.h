@@ -15,8 +15,8 @@
 
 namespace strata {
 
-// Whether an alarm can be raised in a cluster of this version. What cannot
-// answers nothing; it must not be proposed, as it ends members of etcd.
+// Whether the alarm can be raised in a cluster of this version. If not, the
+// response is empty, and the alarm must not be proposed: it stops etcd members.
 bool CanBeRaised(const AlarmRecord& alarm, std::string_view cluster_version);
 
 // The alarms that members have raised: part of the replicated state, kept in
@@ -25,18 +25,19 @@ bool CanBeRaised(const AlarmRecord& alarm, std::string_view cluster_version);
 // thread; read by any.
 class Alarms {
  public:
-  // What the store holds: before any other call, and when its content has been
-  // replaced.
+  // Loads the alarms from the store. Call before any other method, and whenever
+  // the store's content has been replaced.
   Status Restore(const Store& store);
 
-  // Lists, raises or clears, as the request says; returns what it was about. An
-  // alarm that is raised already stays so; clearing one that is not answers
-  // nothing.
+  // Lists, raises or clears alarms as requested, and returns the alarms
+  // concerned. Raising an alarm again changes nothing; clearing one that is not
+  // raised returns an empty result.
   AlarmResult Apply(const etcdserverpb::AlarmRequest& request, Store* store);
 
-  // Why a request cannot be applied now; OK if it can. Under NOSPACE what adds
-  // data is refused: a put, a transaction with a put of its own (not one nested
-  // deeper: as etcd), a lease. Under CORRUPT nearly all is.
+  // Why a request cannot be applied now; OK if it can. NOSPACE refuses requests
+  // that add data: a put, a transaction with a top-level put (as in etcd,
+  // nested ones do not count), a lease grant. CORRUPT refuses nearly all
+  // requests.
   Status Refusal(const etcdserverpb::InternalRaftRequest& request) const;
 
   std::vector<AlarmRecord> List() const;
@@ -46,7 +47,7 @@ class Alarms {
   std::vector<AlarmRecord> ListType(int type) const;  // 0: all
   void Raise(const AlarmRecord& alarm, Store* store);
   void Clear(const AlarmRecord& alarm, Store* store);
-  // Says in the two flags below which kinds are raised.
+  // Recomputes no_space_ and corrupt_ from raised_.
   void Count() REQUIRES(mutex_);
   bool AnyOf(int type) const REQUIRES(mutex_);
 

@@ -103,8 +103,8 @@ StatusOr<ApplyResult> Applier::RevokeLease(LeaseId id) {
   return ApplyResult();
 }
 
-// What is left is for the next leader: this one's clock goes on. The first
-// lease that is gone ends it, as in etcd.
+// The remaining times are for the next leader; this leader's clock goes on. As
+// in etcd, the request stops at the first lease that no longer exists.
 StatusOr<ApplyResult> Applier::CheckpointLeases(
     const etcdserverpb::LeaseCheckpointRequest& request) {
   for (const etcdserverpb::LeaseCheckpoint& lease : request.checkpoints()) {
@@ -124,7 +124,7 @@ Status Applier::Replay(const raft::Entry& entry) {
   RETURN_IF_ERROR(DecodeCommand(entry, &command));
   if (const auto* request =
           std::get_if<etcdserverpb::InternalRaftRequest>(&command)) {
-    // What was refused the first time is refused again; damage is not that.
+    // A request refused the first time is refused again; only damage is fatal.
     Admit(*request, entry.index).status().IgnoreError();
     RETURN_IF_ERROR(damage_);
   } else {

@@ -16,7 +16,7 @@
 
 namespace strata {
 
-// What entries change; all outlive the applier. And how.
+// The parts that entries change, which all outlive the applier, and its option.
 struct AppliedTo {
   Store* store = nullptr;
   Cluster* cluster = nullptr;
@@ -24,8 +24,8 @@ struct AppliedTo {
   Lessor* lessor = nullptr;
   AuthStore* auth = nullptr;
   NodeCounters* counters = nullptr;
-  // What is left of a lease at a checkpoint goes into the lease table, at
-  // levels at which it otherwise does not.
+  // Stores a lease's checkpointed remaining time in the lease table, even at
+  // levels that otherwise do not.
   bool persist_lease_checkpoints = false;
 };
 
@@ -59,7 +59,7 @@ class Applier {
   const Status& damage() const { return damage_; }
 
  private:
-  // Refuses what an alarm or auth forbids, on all members alike; else does it.
+  // Applies the request unless an alarm or auth forbids it; all members agree.
   StatusOr<ApplyResult> Admit(const etcdserverpb::InternalRaftRequest& request,
                               LogIndex index);
   Status CheckCaller(const etcdserverpb::InternalRaftRequest& request) const;

@@ -11,12 +11,12 @@
 namespace strata {
 
 struct CompactResult {
-  Revision revision;  // of the store
+  Revision revision;  // the store's current revision
 };
 
 struct LeaseGrantResult {
   LeaseId id;
-  int64_t ttl_seconds = 0;  // as granted: not below the least there is
+  int64_t ttl_seconds = 0;  // as granted: at least the minimum TTL
 };
 
 // A member's alarm; `type` is an etcdserverpb::AlarmType.

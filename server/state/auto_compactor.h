@@ -17,14 +17,14 @@ namespace strata {
 
 // Compacts as etcd's automatic compaction does.
 //
-// Periodic: a revision is noted ten times in each hour (or in each period, if
-// that is shorter); once a first period has passed, the oldest note, which is a
-// period old, is compacted to every hour (or period). By revision: every five
-// minutes, up to so many revisions ago. What did not work is tried again at the
-// next note. Works on the loop, from Start on until it is destroyed.
+// Periodic mode notes the revision ten times an hour (or a period, if that is
+// shorter). After the first period it compacts every hour (or period) up to the
+// oldest note, which is a period old. Revision mode compacts every five minutes
+// and keeps the last `revisions`. A failed compaction is retried at the next
+// step. Runs on the loop, from Start until destruction.
 class AutoCompactor {
  public:
-  // `revision` tells the current one; `compact` proposes a compaction.
+  // `revision` returns the current revision; `compact` proposes a compaction.
   struct Store {
     std::function<Revision()> revision;
     std::function<void(Revision, std::function<void(Status)> done)> compact;
@@ -39,7 +39,7 @@ class AutoCompactor {
   void Start();
 
  private:
-  // Timers find the compactor through it, or find it gone.
+  // Lets a timer reach the compactor, or see that it has been destroyed.
   struct Anchor {
     Mutex mutex;
     AutoCompactor* compactor GUARDED_BY(mutex);
@@ -59,9 +59,9 @@ class AutoCompactor {
   const std::shared_ptr<Anchor> anchor_;
 
   // Bound to loop_, from Start on.
-  std::deque<Revision> notes_;  // a period's, the oldest first
+  std::deque<Revision> notes_;  // one period's revisions, oldest first
   Time last_success_{};
-  Duration wait_{};  // before the next
+  Duration wait_{};  // from last_success_ to the next compaction
   Revision last_;
 };
 

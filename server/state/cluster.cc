@@ -53,7 +53,7 @@ void SaveStorageVersion(const std::string& cluster_version, Store* store) {
   }
 }
 
-// Whether it has the hash of a password and not the password.
+// Whether the request carries a password's hash but not the password.
 bool HasHashAlone(const etcdserverpb::InternalRaftRequest& request) {
   const auto alone = [](const auto& asked) {
     return asked.password().empty() && !asked.hashedpassword().empty();
@@ -64,7 +64,7 @@ bool HasHashAlone(const etcdserverpb::InternalRaftRequest& request) {
 }
 
 // Members of a cluster at this version hash passwords themselves, and would
-// take such a one for empty.
+// read a request that has only a hash as an empty password.
 bool HashesPasswords(const std::string& version) {
   const StatusOr<Level> level = Level::OfClusterVersion(version);
   return !level.ok() || level->LogsPasswords();
@@ -124,7 +124,7 @@ Status Cluster::ApplyV2(const etcdserverpb::Request& request, Store* store) {
     return Status::Ok();
   }
   const auto attributes = DecodeMemberJson(put.value);
-  // No damage: whoever asked has written it so.
+  // This is not corruption: the proposer sent invalid attributes.
   if (!attributes.ok()) {
     return InvalidArgumentError(request.path() + ": " +
                                 attributes.status().message());
@@ -167,7 +167,7 @@ Status Cluster::ApplyConfChange(const raft::ConfChange& change, Store* store) {
   }
   ASSIGN_OR_RETURN(MemberRecord member, DecodeMemberJson(change.context));
   member.id = change.node;
-  // For raft the kind of change says it.
+  // Raft takes the role from the type of the change, so the record does too.
   if (change.type == raft::ConfChangeType::kAddNode) member.is_learner = false;
   if (change.type == raft::ConfChangeType::kAddLearnerNode) {
     member.is_learner = true;
@@ -181,12 +181,12 @@ Status Cluster::ApplyConfChange(const raft::ConfChange& change, Store* store) {
   return Status::Ok();
 }
 
-// It may have been asked for before the member was promoted: the mark is for
-// those alone that have no vote.
+// The update may have been proposed before the member was promoted, so the
+// learner mark is set only if raft still counts the member as a learner.
 void Cluster::Update(const MemberRecord& update, MemberRecord* member) const {
   member->peer_urls = update.peer_urls;
   const bool marks = update.is_learner && CountsAsLearner(member->id);
-  // With `becomes_voter` it is ours, and gives back a mark that was lost.
+  // An update with `becomes_voter` comes from strata and restores a lost mark.
   if (UpdateReplacesMark() || (marks && update.becomes_voter)) {
     member->is_learner = marks;
   }
@@ -201,7 +201,7 @@ void Cluster::SetStored(std::optional<raft::ConfState> stored) {
   stored_ = std::move(stored);
 }
 
-// All members must agree on it, so it goes by the cluster's version.
+// All members must agree on this rule, so it depends on the cluster's version.
 bool Cluster::UpdateReplacesMark() const {
   const StatusOr<Level> level =
       Level::OfClusterVersion(membership_.cluster_version);
@@ -214,7 +214,8 @@ Status Cluster::SetAttributes(MemberId id, const std::string& name,
   const MutexLock lock(&mutex_);
   auto at = membership_.members.find(id);
   if (at == membership_.members.end()) return Status::Ok();  // removed since
-  // As the tables and a snapshot give them back: what is no UTF-8 is replaced.
+  // Replace invalid UTF-8, to match what the tables and a snapshot would
+  // return.
   ASSIGN_OR_RETURN(MemberRecord kept,
                    DecodeMemberJson(EncodeAttributesJson(name, client_urls)));
   at->second.name = std::move(kept.name);
@@ -239,7 +240,7 @@ void Cluster::SetVersion(const std::string& version, Store* store) {
 // As etcd: {"target-version":"3.4.0","enabled":true}
 void Cluster::SetDowngrade(const Downgrade& downgrade, Store* store) {
   ++snapshots_wanted_;
-  if (store == nullptr) return;  // Restore has it
+  if (store == nullptr) return;  // Restore has loaded the downgrade
   const MutexLock lock(&mutex_);
   downgrade_ = downgrade;
   if (!downgrade.enabled) downgrade_.target.clear();

@@ -27,7 +27,7 @@ inline constexpr size_t kMaxLearners = 1;
 // The value of each record of the removed members.
 inline constexpr std::string_view kRemovedMark = "removed";
 
-// The record of it in the meta table; before 3.6 there is none.
+// The storage version to record in the meta table; there is none before 3.6.
 std::optional<std::string> StorageVersion(const std::string& cluster_version);
 
 // The context of a change that makes a learner a voter.
@@ -43,11 +43,10 @@ struct Downgrade {
 // Who is in the cluster and at which version, as the log says. Changed on one
 // thread (replay, then the node's loop); copied from any.
 //
-// Two things are kept apart, as in etcd. The members table has names, URLs and
-// the learner's mark: it is for people and addresses, and in many directories
-// it is wrong. Whom raft counts is its own configuration, which begins with
-// that of a snapshot and changes by each applied entry. Only that says who
-// votes.
+// As in etcd, two things are kept apart. The members table has names, URLs and
+// the learner mark: it serves for display and addressing, and in many
+// directories it is wrong. Raft's configuration starts from a snapshot and
+// changes with the applied entries. Only that configuration says who votes.
 class Cluster {
  public:
   Cluster() = default;
@@ -63,47 +62,47 @@ class Cluster {
   // one that is refused. `store` gets the same change in its tables; null while
   // entries are replayed that the backend already has.
   Status Apply(const Command& command, Store* store);
-  // Says why it was refused, if it was: the same on every member.
+  // Returns the reason if the request is refused; all members get the same one.
   Status Apply(const etcdserverpb::InternalRaftRequest& request, Store* store);
 
-  // While entries that the database has are applied again: whom it counts after
-  // them. Whether a promotion after an update was made the log does not say
-  // (docs/levels.md).
+  // Sets the raft configuration stored in the database, for use while entries
+  // that the database has are replayed. The log does not say whether a
+  // promotion that follows an update took effect (docs/levels.md).
   void SetStored(std::optional<raft::ConfState> stored);
 
-  // Whether a change of members has any effect, in etcd's words; every member
-  // says the same. One for which it says no changes nobody, in the table or in
-  // raft.
+  // OK if the membership change would take effect, else etcd's error; all
+  // members agree. A refused change alters neither the table nor raft's
+  // configuration.
   Status Check(const raft::ConfChange& change) const;
 
-  // What is in the store and not in a Membership: before any other call, and
-  // when its content has been replaced.
+  // Loads the downgrade state, which a Membership lacks. Call before any other
+  // method, and whenever the store's content has been replaced.
   Status Restore(const Store& store);
   // A snapshot of another member has taken the place of everything.
   void Replace(Membership membership, const raft::ConfState& counted);
 
   Membership membership() const;
   Downgrade downgrade() const;
-  // How many entries have been applied that a member of etcd must not read from
-  // the log: requests of downgrades, of their ends and of versions meanwhile,
-  // learners beyond etcd's number, the v2 requests before the version that ends
-  // them, and hashes of passwords at the versions that hash them themselves. A
-  // raft snapshot after each hides it.
+  // Counts the applied entries that an etcd member must not read from the log:
+  // the start and end of a downgrade and version changes during it, learners
+  // beyond etcd's limit, the v2 requests before the version that ends them, and
+  // password hashes at versions whose members hash passwords themselves. A raft
+  // snapshot after each such entry hides it.
   uint64_t snapshots_wanted() const { return snapshots_wanted_; }
   std::optional<MemberRecord> Find(MemberId id) const;
   bool IsRemoved(MemberId id) const;
-  // Not one that becomes a voter by itself.
+  // False for a learner that becomes a voter by itself.
   bool IsLearner(MemberId id) const;
-  // Whom raft counts.
+  // Raft's configuration: its voters and learners.
   raft::ConfState conf_state() const;
-  // Whether `self` is the only one, in the table and for raft, and votes.
+  // Whether `self` is a voter and the only member, in the table and in raft.
   bool IsAlone(MemberId self) const;
 
  private:
   Status ApplyConfChange(const raft::ConfChange& change, Store* store);
   Status CheckLocked(const raft::ConfChange& change) const REQUIRES(mutex_);
   Status CheckAdd(const raft::ConfChange& change) const REQUIRES(mutex_);
-  // With or without those that become voters by themselves.
+  // `with_new_voters` includes learners that become voters by themselves.
   size_t CountLearners(bool with_new_voters) const REQUIRES(mutex_);
   Status CheckUrls(const MemberRecord& member) const REQUIRES(mutex_);
   Status ApplyV2(const etcdserverpb::Request& request, Store* store);

@@ -42,7 +42,7 @@ Status Cluster::CheckLocked(const raft::ConfChange& change) const {
       return CheckAdd(change);
     case raft::ConfChangeType::kRemoveNode:
       if (!known) return errors::MemberNotFound();
-      // Raft refuses to go without a voter, so the members must not.
+      // Raft refuses to remove the last voter, so the table must keep it too.
       return raft::ChangedBy(counted_, raft::AsV2(change)).ok()
                  ? Status::Ok()
                  : errors::NotEnoughStarted();

@@ -26,12 +26,12 @@ constexpr std::string_view kMembersPath = "/0/members/";
 constexpr std::string_view kAttributesSuffix = "/attributes";
 constexpr std::string_view kVersionPath = "/0/version";
 
-// Messages in each other. A nested transaction is two, and etcd's bound on its
-// operations is one on their depth too: 128, unless --max-txn-ops says more.
+// Maximum nesting of messages; a nested transaction takes two levels. etcd's
+// limit on operations (128, unless --max-txn-ops raises it) bounds depth too.
 constexpr int kMaxDepth = 2000;
 
-// Of several kinds in one request etcd does the first of these; then the others
-// come by their numbers.
+// If a request has several kinds, etcd applies the first one in this list.
+// Kinds that are not listed follow in order of field number.
 constexpr int kFirstKinds[] = {
     InternalRaftRequest::kV2FieldNumber,
     InternalRaftRequest::kClusterVersionSetFieldNumber,
@@ -59,7 +59,7 @@ bool IsKind(uint32_t field) {
          field != InternalRaftRequest::kIDFieldNumber;
 }
 
-// What is set beside the header: one field, in all that etcd and we write.
+// Returns the fields set besides header and id. etcd and strata set just one.
 Fields KindsOf(const InternalRaftRequest& request) {
   Fields fields;
   request.GetReflection()->ListFields(request, &fields);
@@ -69,7 +69,7 @@ Fields KindsOf(const InternalRaftRequest& request) {
   return fields;
 }
 
-// Counted in the bytes, as nearly every entry has one.
+// Counts kinds in the encoded bytes: a fast path, as most entries have one.
 bool HasOneKind(std::string_view bytes) {
   wire::Reader reader(bytes);
   int kinds = 0;
@@ -91,7 +91,7 @@ void KeepOneKind(InternalRaftRequest* request) {
   }
 }
 
-// As deep as etcd may have nested it: the library's own bound is 100.
+// Parses as deeply as etcd may nest; the protobuf library's own limit is 100.
 bool ParseDeep(std::string_view bytes, InternalRaftRequest* request) {
   google::protobuf::io::CodedInputStream input(
       reinterpret_cast<const uint8_t*>(bytes.data()),
@@ -100,9 +100,9 @@ bool ParseDeep(std::string_view bytes, InternalRaftRequest* request) {
   return request->ParseFromCodedStream(&input) && input.ConsumedEntireMessage();
 }
 
-// The names of users and roles need not be text for etcd 3.4 and 3.5, and the
-// protobuf library reads no message with such a name. So it is written out, the
-// same on all members of ours. Nothing if the bytes are no message at all.
+// etcd 3.4 and 3.5 allow user and role names that are not UTF-8, which the
+// protobuf library rejects. Returns the message with such names escaped, alike
+// on all strata members, or nothing if the bytes are not a message.
 std::optional<std::string> WithReadableNames(
     const google::protobuf::Descriptor& type, std::string_view bytes) {
   std::string out;
@@ -157,7 +157,7 @@ bool IsKnown(const InternalRaftRequest& request) {
 
 Status CheckVersionIsKnown(std::string_view version) {
   const Status known = Level::OfClusterVersion(version).status();
-  // What is no version is refused when it is applied.
+  // A malformed version is refused when it is applied.
   return known.code() == Code::kFailedPrecondition ? known : Status::Ok();
 }
 
@@ -170,10 +170,10 @@ Status CheckV2(const etcdserverpb::Request& request) {
   return status.code() == Code::kUnimplemented ? status : Status::Ok();
 }
 
-// Nearly all can be done, or refused by all members alike. What would change
-// that which this version cannot keep stops a member: keys of the v2 API, the
-// rules of a later release. No client of this version can ask for it, only one
-// of an etcd in the same cluster.
+// Nearly every request can be applied, or refused by all members alike. A
+// request stops the member if it needs something this version lacks: keys of
+// the v2 API, or the rules of a later release. Only a client of an etcd member
+// in the same cluster can make such a request.
 Status CheckRequest(const InternalRaftRequest& request) {
   if (request.has_v2()) return CheckV2(request.v2());
   if (request.has_cluster_version_set()) {
@@ -181,7 +181,7 @@ Status CheckRequest(const InternalRaftRequest& request) {
   }
   if (IsKnown(request)) return Status::Ok();
   const Fields kinds = KindsOf(request);
-  // One without a kind asks for nothing.
+  // A request without a kind is a no-op.
   if (kinds.empty() &&
       request.GetReflection()->GetUnknownFields(request).empty()) {
     return Status::Ok();
@@ -193,11 +193,11 @@ Status CheckRequest(const InternalRaftRequest& request) {
                             ", which this version of strata does not have yet");
 }
 
-// A change of one member in the newer form, which neither etcd nor we write.
-// Several at once, or in two steps, have no records of the members.
+// Decodes a ConfChangeV2 of one member, which neither etcd nor strata writes.
+// Changes of several members, or in two steps, carry no member records.
 StatusOr<raft::ConfChange> DecodeSingleChange(std::string_view data) {
   ASSIGN_OR_RETURN(raft::ConfChangeV2 change, raft::DecodeConfChangeV2(data));
-  // The end of one in two steps: none has begun, and member 0 is nobody.
+  // No joint change has begun, so leaving one is a no-op: a change of member 0.
   if (change.LeavesJoint()) return raft::ConfChange();
   if (change.transition != raft::ConfChangeTransition::kAuto ||
       change.changes.size() != 1) {
@@ -210,8 +210,8 @@ StatusOr<raft::ConfChange> DecodeSingleChange(std::string_view data) {
                           .context = std::move(change.context)};
 }
 
-// Whether it makes a key of the v2 API. What wants one that is there finds
-// none, and what deletes one too.
+// Whether the request creates a key of the v2 API. Requests that need an
+// existing key, including deletes, find none.
 bool MakesV2Key(const etcdserverpb::Request& request) {
   if (request.method() == "POST") return true;
   if (request.method() != "PUT") return false;

@@ -14,17 +14,16 @@ namespace strata {
 using Command = std::variant<std::monostate, raft::ConfChange,
                              etcdserverpb::InternalRaftRequest>;
 
-// Decodes an entry as etcd does: a normal entry that is no InternalRaftRequest
-// is a bare v2 request. Of a request of several kinds the one is left that etcd
-// would do. DataLoss, naming the entry, if it is neither.
+// Decodes an entry as etcd does: a normal entry that is not an
+// InternalRaftRequest is a bare v2 request. DataLoss, naming the entry, if it
+// is neither. A request of several kinds keeps the one that etcd would apply.
 StatusOr<Command> DecodeCommand(const raft::Entry& entry);
-// The same for entry after entry: what *command was is overwritten.
+// As above, but overwrites *command, which can be reused for many entries.
 Status DecodeCommand(const raft::Entry& entry, Command* command);
 
-// OK if every member that applies the command can do it, or refuse it, and stay
-// like the others: nearly always. Otherwise it names the entry and what it
-// needs, and stops the member. Asked for a whole log before anything is
-// changed.
+// OK if every member can apply or refuse the command and stay like the others,
+// which is nearly always so. Otherwise the error names the entry and what it
+// needs, and the member stops. A whole log is checked before anything changes.
 Status CheckCommand(const Command& command, LogIndex index);
 
 // The v2 request by which members up to etcd 3.5 announce their name and client

@@ -9,7 +9,7 @@
 
 namespace strata {
 
-// Who waits for a compaction to have freed its space. Thread-safe.
+// The callers that wait for a compaction to free its space. Thread-safe.
 class CompactionWaiters {
  public:
   // Calls `done` once a compaction at or above `revision` has finished: at

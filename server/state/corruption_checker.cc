@@ -109,7 +109,7 @@ void CorruptionChecker::State::CheckByTime() {
   });
 }
 
-// That we led when the others answered, and have what they may have.
+// Confirms that this member still leads and has all that the others had hashed.
 void CorruptionChecker::State::Confirm(const HashKvResult& before,
                                        const Answers& answers) {
   world_.read_index(
@@ -154,8 +154,8 @@ void CorruptionChecker::State::Compare(const HashKvResult& before,
 
 // --- after a compaction ---
 
-// What a compaction leaves is the same at all members, however far they are;
-// where there is no such hash, all keys of now are compared.
+// A compaction's hash is equal on all members, however far they have applied.
+// At levels without such a hash, the keys are compared at the current revision.
 void CorruptionChecker::State::CheckCompaction() {
   Later(options_.compaction_period, &State::CheckCompaction);
   const Revision compacted = world_.store->compact_revision();
@@ -172,8 +172,8 @@ void CorruptionChecker::State::CheckCompaction() {
   });
 }
 
-// Of those not yet checked the newest; if a member does not have it, the one
-// before.
+// Checks the newest unchecked compaction. If a member does not have it, falls
+// back to the compaction before.
 void CorruptionChecker::State::CheckNewest(std::vector<HashKvResult> hashes) {
   if (hashes.empty()) return;
   const HashKvResult own = hashes.back();
@@ -192,7 +192,7 @@ void CorruptionChecker::State::CheckNewest(std::vector<HashKvResult> hashes) {
 bool CorruptionChecker::State::CompareCompaction(Revision compacted,
                                                  const HashKvResult& own,
                                                  const Answers& answers) {
-  // Who has them with which hash.
+  // Group the members by hash.
   std::map<uint32_t, std::vector<MemberId>> members = {
       {own.hash, {world_.self}}};
   size_t answered = 0;
@@ -211,8 +211,8 @@ bool CorruptionChecker::State::CompareCompaction(Revision compacted,
                          {"members", static_cast<uint64_t>(answered)}});
     return true;
   }
-  // A member that has not yet made a compaction which leaves no key has another
-  // hash for it, too: what is wrong still is so the next time.
+  // The hash also differs on a member that has yet to run a compaction that
+  // leaves no key. So wait for the next check: real corruption will persist.
   if (suspected_.insert(compacted).second) return false;
   suspected_.clear();
   const size_t quorum = (answers.size() + 1) / 2 + 1;

@@ -15,19 +15,19 @@
 
 namespace strata {
 
-// What a member tells of its keys, up to a revision that it was asked for.
+// A member's hash of its keys, up to the requested revision.
 struct MemberHash {
   uint32_t hash = 0;
-  Revision current = {};  // the member's own
+  Revision current = {};  // the member's current revision
   Revision compact_revision = {};
 };
 
 // While this member leads it compares the hashes of all members' keys, and
 // raises the CORRUPT alarm for a member whose keys differ, as etcd does.
 //
-// By time: a member is wrong that is ahead of the leader, or has other keys
-// than the leader with the same compactions. After a compaction: the majority
-// is right; if there is none, the alarm names nobody.
+// In the periodic check, a member is corrupt if it is ahead of the leader, or
+// has another hash at the same compact revision. In the check after a
+// compaction, the majority is right; without one, the alarm names no member.
 //
 // Start and Stop once; all else happens on the loop and the worker.
 class CorruptionChecker {
@@ -47,14 +47,14 @@ class CorruptionChecker {
                        std::function<void(StatusOr<MemberHash>)>)>
         ask = {};
     std::function<void(std::function<void(const Status&)>)> read_index = {};
-    std::function<void(MemberId)> raise = {};  // 0: it is not known which
+    std::function<void(MemberId)> raise = {};  // 0: the member is unknown
   };
 
   CorruptionChecker(const CorruptionCheckOptions& options, World world);
   ~CorruptionChecker();
 
   void Start();  // on the loop
-  // Nothing of it runs any more. Blocks; not on the loop or the worker.
+  // Blocks until no check runs any more. Not on the loop or the worker.
   void Stop();
 
  private:

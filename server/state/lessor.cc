@@ -13,7 +13,7 @@ namespace {
 
 // Leases looked at in one step of the loop.
 constexpr size_t kStepLeases = 1000;
-// A revocation that was refused (too many requests) is tried again after it.
+// Delay before a refused revocation (too many requests) is retried.
 constexpr Duration kRetry = std::chrono::seconds(1);
 
 }  // namespace
@@ -57,7 +57,7 @@ void Lessor::Demote() {
     ended_.clear();
     checkpoints_.clear();
   }
-  // Whether it ends is the next leader's to say.
+  // The next leader decides whether these leases end.
   for (const auto& reply : waiting) reply(errors::LeaderChanged());
 }
 
@@ -74,7 +74,7 @@ void Lessor::Start(const LeaseRecord& record, Duration extend) {
   lease.ttl_seconds = record.ttl_seconds;
   const int64_t left = record.remaining_seconds > 0 ? record.remaining_seconds
                                                     : record.ttl_seconds;
-  // Seconds that a Time can count.
+  // The most seconds that can be added without overflowing Time.
   const int64_t most =
       (Time::max() - loop_->Now() - extend) / std::chrono::seconds(1);
   SetDue(&lease, std::chrono::seconds(std::min(left, most - 1)) + extend);
@@ -215,7 +215,7 @@ void Lessor::StartRevokes() {
       if (ended_.empty() || revoking_ >= limits::kMaxPendingRevokes) break;
       id = ended_.front();
       ended_.pop_front();
-      // Revoked by another, it may have been granted anew.
+      // Someone else may have revoked the lease, and even granted it again.
       const auto at = leases_.find(id);
       if (at == leases_.end() || !at->second.ended) continue;
       ++revoking_;
@@ -226,7 +226,7 @@ void Lessor::StartRevokes() {
   starting_ = false;
 }
 
-// What was not revoked is tried again; it stays ended for its clients.
+// A failed revocation is retried; clients still see the lease as ended.
 void Lessor::EndRevoke(LeaseId id, const Status& status) {
   {
     const MutexLock lock(&mutex_);

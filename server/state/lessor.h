@@ -21,20 +21,20 @@
 
 namespace strata {
 
-// When leases end, by the leader's clock. The log says which leases there are
-// and for how long (engine/store/lease_table.h); here is the time each has
-// left. Only the leader keeps it: a lease whose time has passed is revoked
-// through the log, by one entry, many of them under way at a time.
+// Expires leases by the leader's clock. The log says which leases exist and
+// their TTLs (engine/store/lease_table.h); this class tracks their remaining
+// time, on the leader only. Each expired lease is revoked by one log entry, and
+// many revocations can be in flight at a time.
 //
 // A lease never ends before its time has passed on this clock since it was
 // granted, renewed or taken over here, whichever was last. After a restart or
 // with a new leader all begin anew, at most with their full time (or what was
 // left at their last checkpoint) and a little more.
 //
-// With checkpoints, the log is told every five minutes how much a lease that
-// lasts longer has left: so a lease that nobody renews ends however often the
-// leader changes. The next renewal takes that back, through the log too, before
-// its client hears of it.
+// With checkpoints, the remaining time of each long lease is logged every five
+// minutes, so a lease that nobody renews ends however often the leader changes.
+// The next renewal clears the checkpoint, also through the log, before its
+// client gets the response.
 //
 // Thread-safe; replies come from the caller's thread or the loop.
 class Lessor {
@@ -42,15 +42,15 @@ class Lessor {
   // Proposes the revocation and calls back with its outcome. Called without a
   // lock, on the loop.
   using Revoke = std::function<void(LeaseId, std::function<void(Status)> done)>;
-  // Proposes what leases have left, in seconds (0: all of their time again),
-  // and calls back. Called without a lock, on the loop or by who renews.
+  // Proposes the leases' remaining seconds (0: the full TTL again) and calls
+  // back. Called without a lock, on the loop or by the caller of Renew.
   using LeftOf = std::vector<std::pair<LeaseId, int64_t>>;
   using Checkpoint =
       std::function<void(const LeftOf&, std::function<void(Status)> done)>;
 
   static constexpr Duration kCheckpointInterval = std::chrono::minutes(5);
 
-  // Without `checkpoint` none are made. No lease lasts less than
+  // If `checkpoint` is null, no checkpoints are made. No lease lasts less than
   // `least_seconds`.
   Lessor(Loop* loop, Revoke revoke, Checkpoint checkpoint = nullptr,
          int64_t least_seconds = 0);
@@ -58,23 +58,23 @@ class Lessor {
   Lessor(const Lessor&) = delete;
   Lessor& operator=(const Lessor&) = delete;
 
-  // This member becomes the leader: the clock of all `leases` starts, with
-  // `extend` added for the time in which nobody could renew them. And the
-  // reverse: nothing ends here any more.
+  // Promote is called when this member becomes the leader. It starts the clock
+  // of all `leases`, adding `extend` for the time in which nobody could renew
+  // them. After Demote, this member expires no leases.
   void Promote(const std::vector<LeaseRecord>& leases, Duration extend);
   void Demote();
-  // Nothing is revoked from here on. Waits for what runs on the loop; not on
-  // it. What a revocation needs must live until then.
+  // Stops revoking, and waits for work running on the loop; do not call it on
+  // the loop. Everything that a revocation needs must live until Stop returns.
   void Stop();
 
-  // How long a lease lasts of which `asked_seconds` are asked.
+  // Returns the TTL that is granted when a client asks for `asked_seconds`.
   int64_t LastingSeconds(int64_t asked_seconds) const {
     return std::max(asked_seconds, least_seconds_);
   }
   // The log has granted or revoked a lease. A revoked one may be unknown.
   void Granted(const LeaseRecord& lease);
   void Revoked(LeaseId id);
-  // It has recorded what is left of it, or (0) that it has all of its time.
+  // The log has recorded the lease's remaining time; 0 means its full TTL.
   void Checkpointed(LeaseId id, int64_t remaining_seconds);
 
   bool leading() const;
@@ -86,7 +86,7 @@ class Lessor {
 
   // Not below zero. Nothing for a lease that is not there or has ended.
   std::optional<Duration> Remaining(LeaseId id) const;
-  // By the time they end.
+  // Returns the leases, sorted by expiry.
   std::vector<LeaseId> List() const;
 
   struct Counts {
@@ -101,12 +101,12 @@ class Lessor {
     int64_t ttl_seconds = 0;
     Time due{};
     bool ended = false;
-    bool checkpointed = false;   // the log may know less time than it has
-    bool checkpointing = false;  // an entry that says so is under way
-    Time checkpoint_at{};        // in checkpoints_; zero: it is not
+    bool checkpointed = false;   // the log may show less than the full TTL
+    bool checkpointing = false;  // a checkpoint entry is in flight
+    Time checkpoint_at{};        // key in checkpoints_; zero: not scheduled
     std::vector<std::function<void(StatusOr<int64_t>)>> waiting;
   };
-  // Timers find the lessor through it, or find it gone.
+  // Lets a timer reach the lessor, or see that it has stopped.
   struct Anchor {
     Mutex mutex;
     Lessor* lessor GUARDED_BY(mutex);
@@ -127,7 +127,7 @@ class Lessor {
   // `cleared`: the log has been told that the lease has all of its time.
   void Renew(LeaseId id, bool cleared,
              std::function<void(StatusOr<int64_t>)> reply);
-  // Tells the log, and then renews.
+  // Clears the lease's checkpoint through the log, and then renews the lease.
   void Clear(LeaseId id, std::function<void(StatusOr<int64_t>)> reply);
 
   Loop* const loop_;
@@ -142,10 +142,10 @@ class Lessor {
   TimingWheel wheel_ GUARDED_BY(mutex_);
   // Empty unless leading_.
   std::unordered_map<LeaseId, Lease> leases_ GUARDED_BY(mutex_);
-  // To be revoked: as soon as fewer are under way.
+  // Expired leases, revoked as soon as fewer revocations are in flight.
   std::deque<LeaseId> ended_ GUARDED_BY(mutex_);
   int revoking_ GUARDED_BY(mutex_) = 0;
-  // When the log is to be told of which. One batch is under way at a time.
+  // When each lease's next checkpoint is due. One batch is in flight at a time.
   std::set<std::pair<Time, LeaseId>> checkpoints_ GUARDED_BY(mutex_);
   bool checkpointing_ GUARDED_BY(mutex_) = false;
   Counts counts_ GUARDED_BY(mutex_);

@@ -3,18 +3,18 @@
 
 #include "server/state/lessor.h"
 
-// How the log learns what long leases have left.
+// Checkpoints, which record the remaining time of long leases in the log.
 namespace strata {
 namespace {
 
-// Leases of one entry with checkpoints, as etcd's.
+// The most leases in one checkpoint entry, as in etcd.
 constexpr size_t kCheckpointLeases = 1000;
-// Checkpoints that the log has not taken are tried again after it.
+// Delay before a failed checkpoint is retried.
 constexpr Duration kCheckpointRetry = std::chrono::seconds(1);
 
 }  // namespace
 
-// A lease that ends before has no checkpoint.
+// Schedules a checkpoint, unless the lease expires within `after`.
 void Lessor::SetCheckpoint(Lease* lease, Duration after) {
   if (checkpoint_ == nullptr) return;
   ClearCheckpoint(lease);

@@ -8,24 +8,24 @@
 
 // Voters that come in without a vote.
 //
-// A voter that was added and is not there counts for the quorum all the same:
-// with a wrong address the second member of a cluster would end it. So where
-// all members are ours, a new voter is added as a learner with a mark
-// (MemberRecord::becomes_voter), and the leader gives it its vote as soon as it
-// has caught up. Clients are shown the voter that they asked for.
+// A new voter counts for the quorum even if it is unreachable, so a second
+// member with a wrong address would halt the cluster. If all members run
+// strata, a new voter is therefore added as a learner with a mark
+// (MemberRecord::becomes_voter), and the leader promotes it as soon as it has
+// caught up. Clients are shown the voter that they asked for.
 //
-// What decides is in the log entry, so that all members decide alike: the
-// context of a change that adds a learner has the field "becomesVoter", true or
-// false, if whoever proposed it knew that all members were ours. Marked
-// learners then do not count as learners. etcd passes over the field; a change
-// without it follows etcd's rule. A member of etcd that comes later must not
-// read a change from the log that goes beyond its own rule: it gets a raft
-// snapshot instead (Cluster::snapshots_wanted).
+// The log entry selects the rule, so that all members decide alike: the context
+// of a change that adds a learner has the field "becomesVoter", true or false,
+// if the proposer knew that all members ran strata. Marked learners then do not
+// count as learners. etcd ignores the field; a change without it follows etcd's
+// rule. An etcd member that joins later must not read a change from the log
+// that goes beyond its own rule: it gets a raft snapshot instead
+// (Cluster::snapshots_wanted).
 namespace strata {
 
 // The context of a change that adds a member.
 std::string EncodeNewMember(const MemberRecord& member, bool among_ours);
-// Whether the change was proposed by one who knew that all members were ours.
+// Whether the proposer of the change knew that all members ran strata.
 bool IsAmongOurs(const raft::ConfChange& change);
 
 }  // namespace strata

@@ -8,11 +8,11 @@
 
 namespace strata {
 
-// --quota-backend-bytes, when it is 0: etcd's.
+// etcd's default quota, used when --quota-backend-bytes is 0.
 inline constexpr int64_t kDefaultQuotaBytes = int64_t{2} << 30;
 
 // The bytes by which a request may make the data grow, as etcd counts them; 0
-// for one that adds nothing, and for puts nested in a transaction's own.
+// for a request that adds nothing. Puts in nested transactions are not counted.
 uint64_t QuotaCost(const etcdserverpb::InternalRaftRequest& request);
 
 // While the alarm NOSPACE is raised: refuses a request that has such a cost.

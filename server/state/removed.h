@@ -5,7 +5,7 @@
 
 namespace strata {
 
-// How a node ends, or does not open, whose member was removed: nothing is
+// The status with which a removed member stops, or refuses to open. Nothing is
 // wrong, and nothing is left to do.
 inline Status MemberRemovedError() {
   return FailedPreconditionError(

@@ -50,7 +50,7 @@ Status CheckLimits(const etcdserverpb::TxnRequest& txn, int64_t max_ops,
   return Status::Ok();
 }
 
-// A set of keys, as half-open intervals that do not touch each other's inside.
+// A set of keys, as half-open intervals that do not overlap.
 class KeySet {
  public:
   void Add(std::string_view begin, std::string_view end) {
@@ -143,17 +143,17 @@ Status CollectOverlaps(const Ops& ops, Changes* changes) {
   return Status::Ok();
 }
 
-// Where the end of the key space begins that is deleted by now; nothing: none
-// is.
+// All keys from this one to the end of the key space have been deleted so far;
+// nullopt if there was no such delete.
 using DeletedFrom = std::optional<std::string_view>;
 
 DeletedFrom Lower(DeletedFrom a, DeletedFrom b) {
   return a && b ? std::min(a, b) : std::max(a, b);
 }
 
-// A put that keeps the value or the lease finds none behind a delete. Only
-// those in etcd's blind spot come so far, and there etcd ends, at each start
-// again.
+// Refuses a put that keeps the value or lease of a key deleted before it. Only
+// deletes in etcd's blind spot get this far; etcd crashes on such a put, and
+// again at every restart.
 Status CheckKept(const Ops& ops, DeletedFrom* deleted) {
   for (const etcdserverpb::RequestOp& op : ops) {
     if (op.has_request_txn()) {

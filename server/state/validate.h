@@ -6,9 +6,9 @@
 #include "base/status.h"
 #include "rpc/proto/rpc.pb.h"
 
-// What etcd refuses before it proposes anything, in its order and its words.
-// Functions of the message alone. Whether a revision is there, or a request is
-// too large, is found later: by the store and by the node.
+// The checks that etcd makes before it proposes a request, in etcd's order and
+// with its errors. They depend only on the message. Later, the store checks
+// that a revision exists, and the node that the request is not too large.
 namespace strata {
 
 // An unknown sort order or target is refused at every level, as from etcd 3.5.x
@@ -17,10 +17,10 @@ Status CheckRange(const etcdserverpb::RangeRequest& request);
 Status CheckPut(const etcdserverpb::PutRequest& request);
 Status CheckDeleteRange(const etcdserverpb::DeleteRangeRequest& request);
 
-// `max_ops` bounds the compares and each branch of a transaction; what the
-// largest of the three leaves over is the bound of those nested in it. A key
-// must not be put twice in a branch, nor put and deleted, those nested in it
-// included; but the two branches of a nested one exclude each other.
+// `max_ops` limits the compares and each branch of a transaction. The limit for
+// nested transactions is `max_ops` minus the largest of the three. A branch,
+// including its nested transactions, must not put a key twice, nor put and
+// delete it; but the two branches of a nested transaction exclude each other.
 //
 // etcd's own blind spot is kept, as members must agree: a delete that goes on
 // to the end of the key space (range_end "\0") is never found to overlap. Only
