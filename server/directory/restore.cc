@@ -169,6 +169,11 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
     RETURN_IF_ERROR(EraseAll(*view, Table::kMembers, &batch));
     RETURN_IF_ERROR(EraseAll(*view, Table::kMembersRemoved, &batch));
   }
+  if (options.bump_revision >=
+      static_cast<uint64_t>(INT64_MAX - newest.value())) {
+    return InvalidArgumentError(
+        "--bump-revision is too large: a revision must be below 2^63");
+  }
   if (options.bump_revision > 0) {
     newest =
         Revision(newest.value() + static_cast<int64_t>(options.bump_revision));

@@ -216,6 +216,7 @@ class RestoreTest(unittest.TestCase):
         self.assertEqual(len(hashes), 1)
         for flags in ((f"--bump-revision={BUMP}",), ("--mark-compacted",)):
             self.refused("--mark-compacted required if --revision-bump > 0", *self.single(), *flags)
+        self.refused("--bump-revision is too large", *self.single(), f"--bump-revision={2**63 - 1}", "--mark-compacted")
 
     def test_refusals(self):
         there = self.directory()

@@ -16,12 +16,12 @@ class RunWalk {
  public:
   RunWalk(const std::string& directory, std::vector<SegmentName> names,
           std::vector<uint64_t> sizes, bool last_run,
-          const std::function<bool(const LogPiece&)>& visit)
+          std::function<bool(const LogPiece&)> visit)
       : directory_(directory),
         names_(std::move(names)),
         sizes_(std::move(sizes)),
         last_run_(last_run),
-        visit_(visit) {}
+        visit_(std::move(visit)) {}
 
   // Returns at the first damage, with the number of segments that are done.
   StatusOr<size_t> Walk(std::vector<wal::Segment> segments, Progress* progress);
@@ -36,7 +36,7 @@ class RunWalk {
   const std::vector<SegmentName> names_;
   const std::vector<uint64_t> sizes_;
   const bool last_run_;
-  const std::function<bool(const LogPiece&)>& visit_;
+  const std::function<bool(const LogPiece&)> visit_;
   size_t current_ = 0;
   uint64_t end_ = 0;  // bytes of the current segment visited so far
 };
