@@ -32,23 +32,23 @@ void Sha256::Update(std::string_view piece) {
 }
 
 std::string Sha256::Finish() {
-  std::string sum(kSha256Bytes, '\0');
+  std::string checksum(kSha256Bytes, '\0');
   unsigned int size = 0;
-  CHECK_EQ(
-      EVP_DigestFinal_ex(state_->context,
-                         reinterpret_cast<unsigned char*>(sum.data()), &size),
-      1);
+  CHECK_EQ(EVP_DigestFinal_ex(state_->context,
+                              reinterpret_cast<unsigned char*>(checksum.data()),
+                              &size),
+           1);
   CHECK_EQ(size, kSha256Bytes);
-  return sum;
+  return checksum;
 }
 
 Status StreamDbSnapshot(const DatabaseWriter& database, const ByteSink& sink) {
-  Sha256 sum;
+  Sha256 checksum;
   RETURN_IF_ERROR(database([&](std::string_view piece) {
-    sum.Update(piece);
+    checksum.Update(piece);
     return sink(piece);
   }));
-  return sink(sum.Finish());
+  return sink(checksum.Finish());
 }
 
 Status WriteDbSnapshotFile(Env* env, const std::string& path,
@@ -83,16 +83,16 @@ StatusOr<uint64_t> VerifyDbSnapshotFile(Env* env, const std::string& path) {
                          std::to_string(size) + " bytes");
   }
   const uint64_t database_bytes = size - kSha256Bytes;
-  Sha256 sum;
+  Sha256 checksum;
   std::string piece;
   for (uint64_t at = 0; at < database_bytes; at += piece.size()) {
     piece.resize(std::min(kPieceBytes, database_bytes - at));
     RETURN_IF_ERROR(file->ReadAt(at, piece.size(), piece.data()));
-    sum.Update(piece);
+    checksum.Update(piece);
   }
   std::string expected(kSha256Bytes, '\0');
   RETURN_IF_ERROR(file->ReadAt(database_bytes, kSha256Bytes, expected.data()));
-  if (sum.Finish() != expected) {
+  if (checksum.Finish() != expected) {
     return DataLossError(path + " offset " + std::to_string(database_bytes) +
                          ": the SHA-256 does not match the database");
   }

@@ -50,13 +50,13 @@ Status Useless(const std::string& path, const std::string& why) {
 // disk error in a mapping would kill the process.
 StatusOr<uint32_t> ChecksumOf(const File& file, uint64_t begin, uint64_t end) {
   std::vector<char> piece(kReadBytes);
-  uint32_t sum = 0;
+  uint32_t checksum = 0;
   for (uint64_t at = begin; at < end; at += piece.size()) {
     const size_t bytes = std::min<uint64_t>(piece.size(), end - at);
     RETURN_IF_ERROR(file.ReadAt(at, bytes, piece.data()));
-    sum = crc32c::Extend(sum, {piece.data(), bytes});
+    checksum = crc32c::Extend(checksum, {piece.data(), bytes});
   }
-  return sum;
+  return checksum;
 }
 
 StatusOr<uint32_t> ChecksumInHalves(const File& file, uint64_t size,
@@ -114,9 +114,10 @@ StatusOr<std::shared_ptr<const IndexFile>> IndexFile::Open(
   }
   if (!IsSound(*footer, content_bytes)) return Useless(path, "bad footer");
   if (check) {
-    ASSIGN_OR_RETURN(const uint32_t sum,
+    ASSIGN_OR_RETURN(const uint32_t checksum,
                      ChecksumInHalves(*file, content_bytes, helper));
-    if (sum != footer->checksum) return Useless(path, "its checksum is wrong");
+    if (checksum != footer->checksum)
+      return Useless(path, "its checksum is wrong");
   }
   // Leaves are read at random. With readahead each would load half a megabyte,
   // and evict other pages when memory is short.

@@ -335,8 +335,8 @@ void AddOurOwn(const NodeStats& stats, Node* node, Families* out) {
              node->store()->flushed().value());
   out->Counter("strata_scrub_passes_total",
                "Times that all checksums were checked.", scrub.passes);
-  out->Counter("strata_scrub_bytes_total", "Bytes whose sums were checked.",
-               scrub.bytes);
+  out->Counter("strata_scrub_bytes_total",
+               "Bytes whose checksums were checked.", scrub.bytes);
   out->Counter("strata_checksum_failures_total",
                "Places found damaged; one that stays counts in each pass.",
                scrub.faults);

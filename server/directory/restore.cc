@@ -93,18 +93,18 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
   const uint64_t bytes = has_hash ? size - kSha256Bytes : size;
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    env->Open(to, OpenMode::kCreateNew));
-  Sha256 sum;
+  Sha256 checksum;
   std::string piece;
   for (uint64_t at = 0; at < bytes; at += piece.size()) {
     piece.resize(std::min(kPieceBytes, bytes - at));
     RETURN_IF_ERROR(from->ReadAt(at, piece.size(), piece.data()));
-    sum.Update(piece);
+    checksum.Update(piece);
     RETURN_IF_ERROR(file->WriteAt(at, piece));
   }
   if (has_hash && !options.skip_hash_check) {
     std::string expected(kSha256Bytes, '\0');
     RETURN_IF_ERROR(from->ReadAt(bytes, kSha256Bytes, expected.data()));
-    if (const std::string found = sum.Finish(); found != expected) {
+    if (const std::string found = checksum.Finish(); found != expected) {
       return DataLossError("expected sha256 " + ByteList(expected) + ", got " +
                            ByteList(found));
     }
