@@ -357,7 +357,7 @@ void LeveldbEnv::Resized(const std::string& name, uint64_t bytes) {
 
 void LeveldbEnv::Closed(const Output* output, const std::string& name) {
   // Only the writer may read log_, and other threads close tables.
-  if (name.ends_with(".log") && log_ == output) log_ = nullptr;
+  if (IsLog(name) && log_ == output) log_ = nullptr;
   const MutexLock lock(&mutex_);
   if (auto found = files_.find(name); found != files_.end()) {
     found->second.open = false;
