@@ -87,14 +87,14 @@ Status ParseCost(const std::string& value, int* cost,
 
 void AddAuthFlags(AuthOptions* auth, std::vector<std::string>* warnings,
                   FlagSet* flags) {
-  flags->Add(
-      {.name = "auth-token",
-       .shown_default = "simple",
-       .help = "Type of auth token: simple, or "
-               "jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.",
-       .set = [=](const std::string& value) {
-         return ParseToken(value, auth, warnings);
-       }});
+  flags->Add({.name = "auth-token",
+              .shown_default = "simple",
+              .help =
+                  "Type of auth token: simple, or "
+                  "jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.",
+              .set = [=](const std::string& value) {
+                return ParseToken(value, auth, warnings);
+              }});
   flags->Add({.name = "auth-token-ttl",
               .shown_default = "300",
               .help = "Seconds until an unused simple token expires.",
