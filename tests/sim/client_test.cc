@@ -59,6 +59,8 @@ class Program {
         name_(name),
         random_(seed),
         history_(history) {}
+  // The loop is destroyed last, and must not run what uses the other members.
+  ~Program() { loop_->Halt(); }
 
   // Calls, one after the other.
   void Act() {
