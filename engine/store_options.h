@@ -16,6 +16,8 @@
 
 namespace strata {
 
+class IndexFileOpener;  // engine/index/index_file.h
+
 // Where the key index is kept, so that a start need not rebuild it.
 struct IndexFileOptions {
   Env* env = nullptr;          // null: nowhere
@@ -31,6 +33,8 @@ struct IndexFileOptions {
   // as long as the last file took, unless very many changes are waiting.
   Duration pause = std::chrono::seconds(5);
   int rest = 4;
+  // A larger file is not expected to stay in memory: see Store::Prefetch.
+  uint64_t resident_bytes = UINT64_MAX;
 };
 
 struct StoreOptions {
@@ -63,6 +67,8 @@ struct StoreOptions {
   // because of a disk error or corruption: the process must stop rather than go
   // on without it. Null: CHECK.
   std::function<void(const Status&)> on_fatal = nullptr;
+  // From Store::BeginOpen, or null. Used only by Open.
+  IndexFileOpener* index_opener = nullptr;
 };
 
 }  // namespace strata

@@ -4,11 +4,11 @@
 #include <bit>
 #include <cstddef>
 #include <cstring>
-#include <future>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "engine/index/file_checksum.h"
 
 namespace strata {
 namespace {
@@ -27,10 +27,10 @@ static_assert(sizeof(DirectoryEntry) == 24);
 // Bytes of the directory per write; limited because the log needs the disk too.
 constexpr size_t kPieceBytes = 1 << 20;
 
-// Bytes per read while verifying a file; few enough to stay in the CPU cache.
+// A scan asks the disk for more each time it has passed so many bytes.
 constexpr size_t kReadBytes = 1 << 18;
-// A smaller file is not worth a second thread.
-constexpr size_t kHalvedBytes = 4 << 20;
+// A larger leaf has long keys or histories, of which a search reads few.
+constexpr size_t kLeafPrefetchBytes = 32 << 10;
 
 template <typename Value>
 std::string_view BytesOf(const Value& value) {
@@ -46,34 +46,6 @@ Status Useless(const std::string& path, const std::string& why) {
   return DataLossError(path + ": " + why);
 }
 
-// The checksum of the bytes from `begin` to `end`. They are read, not mapped: a
-// disk error in a mapping would kill the process.
-StatusOr<uint32_t> ChecksumOf(const File& file, uint64_t begin, uint64_t end) {
-  std::vector<char> piece(kReadBytes);
-  uint32_t checksum = 0;
-  for (uint64_t at = begin; at < end; at += piece.size()) {
-    const size_t bytes = std::min<uint64_t>(piece.size(), end - at);
-    RETURN_IF_ERROR(file.ReadAt(at, bytes, piece.data()));
-    checksum = crc32c::Extend(checksum, {piece.data(), bytes});
-  }
-  return checksum;
-}
-
-StatusOr<uint32_t> ChecksumInHalves(const File& file, uint64_t size,
-                                    Loop* helper) {
-  if (helper == nullptr || size < kHalvedBytes)
-    return ChecksumOf(file, 0, size);
-  const uint64_t half = size / 2 / kReadBytes * kReadBytes;
-  const auto helped = std::make_shared<std::promise<StatusOr<uint32_t>>>();
-  auto future = helped->get_future();
-  helper->Post(
-      [&, helped] { helped->set_value(ChecksumOf(file, half, size)); });
-  const StatusOr<uint32_t> first = ChecksumOf(file, 0, half);
-  ASSIGN_OR_RETURN(const uint32_t second, future.get());
-  RETURN_IF_ERROR(first.status());
-  return crc32c::Combine(*first, second, size - half);
-}
-
 // Whether all the places are inside the file and in order.
 bool IsSound(const IndexFileFooter& footer, uint64_t content_bytes) {
   return footer.notes_place <= footer.directory_place &&
@@ -81,26 +53,10 @@ bool IsSound(const IndexFileFooter& footer, uint64_t content_bytes) {
          footer.notes_place % 8 == 0 && footer.directory_place % 8 == 0;
 }
 
-}  // namespace
-
-// --- reading ---
-
-StatusOr<std::shared_ptr<const IndexFile>> IndexFile::Open(
-    Env* env, const std::string& path, Loop* helper) {
-  return Open(env, path, /*check=*/true, helper);
-}
-
-StatusOr<std::shared_ptr<const IndexFile>> IndexFile::OpenOwn(
-    Env* env, const std::string& path) {
-  return Open(env, path, /*check=*/false, /*helper=*/nullptr);
-}
-
-StatusOr<std::shared_ptr<const IndexFile>> IndexFile::Open(
-    Env* env, const std::string& path, bool check, Loop* helper) {
-  ASSIGN_OR_RETURN(const auto file, env->Open(path, OpenMode::kReadOnly));
+// Returns the number of bytes before the footer.
+StatusOr<uint64_t> ReadFooter(File* file, IndexFileFooter* footer) {
+  const std::string& path = file->path();
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  std::shared_ptr<IndexFile> index(new IndexFile);
-  IndexFileFooter* const footer = &index->footer_;
   if (size < sizeof(*footer)) return Useless(path, "it is cut off");
   const uint64_t content_bytes = size - sizeof(*footer);
   RETURN_IF_ERROR(file->ReadAt(content_bytes, sizeof(*footer),
@@ -113,16 +69,55 @@ StatusOr<std::shared_ptr<const IndexFile>> IndexFile::Open(
     return Useless(path, "it is of version " + std::to_string(footer->version));
   }
   if (!IsSound(*footer, content_bytes)) return Useless(path, "bad footer");
-  if (check) {
-    ASSIGN_OR_RETURN(const uint32_t checksum,
-                     ChecksumInHalves(*file, content_bytes, helper));
-    if (checksum != footer->checksum)
-      return Useless(path, "its checksum is wrong");
-  }
+  return content_bytes;
+}
+
+}  // namespace
+
+// --- reading ---
+
+IndexFileOpener::IndexFileOpener(Env* env, std::string path, Loop* helper)
+    : path_(std::move(path)), begun_(Begin(env, helper)) {}
+
+IndexFileOpener::~IndexFileOpener() = default;
+
+Status IndexFileOpener::Begin(Env* env, Loop* helper) {
+  ASSIGN_OR_RETURN(file_, env->Open(path_, OpenMode::kReadOnly));
+  ASSIGN_OR_RETURN(const uint64_t bytes, ReadFooter(file_.get(), &footer_));
+  checksum_ = std::make_unique<FileChecksum>(file_.get(), bytes, helper);
+  return Status::Ok();
+}
+
+StatusOr<std::shared_ptr<const IndexFile>> IndexFileOpener::Finish() {
+  RETURN_IF_ERROR(begun_);
+  ASSIGN_OR_RETURN(const uint32_t checksum, checksum_->Finish());
+  if (checksum != footer_.checksum)
+    return Useless(path_, "its checksum is wrong");
+  return IndexFile::Map(file_.get(), footer_);
+}
+
+StatusOr<std::shared_ptr<const IndexFile>> IndexFile::Open(
+    Env* env, const std::string& path, Loop* helper) {
+  return IndexFileOpener(env, path, helper).Finish();
+}
+
+StatusOr<std::shared_ptr<const IndexFile>> IndexFile::OpenOwn(
+    Env* env, const std::string& path) {
+  ASSIGN_OR_RETURN(const auto file, env->Open(path, OpenMode::kReadOnly));
+  IndexFileFooter footer;
+  RETURN_IF_ERROR(ReadFooter(file.get(), &footer).status());
+  return Map(file.get(), footer);
+}
+
+StatusOr<std::shared_ptr<const IndexFile>> IndexFile::Map(
+    File* file, const IndexFileFooter& footer) {
+  std::shared_ptr<IndexFile> index(new IndexFile);
+  index->footer_ = footer;
+  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   // Leaves are read at random. With readahead each would load half a megabyte,
   // and evict other pages when memory is short.
   ASSIGN_OR_RETURN(index->mapping_, file->Map(size, {.random = true}));
-  RETURN_IF_ERROR(index->ReadDirectory(path));
+  RETURN_IF_ERROR(index->ReadDirectory(file->path()));
   return std::shared_ptr<const IndexFile>(std::move(index));
 }
 
@@ -152,6 +147,19 @@ void IndexFile::ReadAhead(const void* address) const {
       (static_cast<const char*>(address) - mapping_->data()) / kReadBytes;
   if (walk_at_.exchange(piece, std::memory_order_relaxed) == piece) return;
   mapping_->Prefetch(piece * kReadBytes, 3 * kReadBytes);
+}
+
+void IndexFile::PrefetchLeaf(const void* address) const {
+  const auto offset = [this](const void* place) -> size_t {
+    return static_cast<const char*>(place) - mapping_->data();
+  };
+  const auto next = std::ranges::upper_bound(
+      leaves_, offset(address), {},
+      [&](const PackedLeafEntry& entry) { return offset(entry.leaf); });
+  const size_t begin = offset(std::prev(next)->leaf);
+  const size_t end =
+      next == leaves_.end() ? footer_.notes_place : offset(next->leaf);
+  mapping_->Prefetch(begin, std::min(end - begin, kLeafPrefetchBytes));
 }
 
 std::string_view IndexFile::notes() const {

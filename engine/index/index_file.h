@@ -16,6 +16,8 @@
 
 namespace strata {
 
+class FileChecksum;  // engine/index/file_checksum.h
+
 // The key index in a file, so that a start need not make it anew:
 //
 //   file      = leaf* notes directory footer      ; each at a multiple of 8
@@ -63,7 +65,7 @@ static_assert(sizeof(IndexFileFooter) == 72);
 class IndexFile {
  public:
   // NotFound if the file is missing; DataLoss, naming the file, if it is
-  // unusable. `helper`, another thread, checks one half of a large file.
+  // unusable. `helper`, another thread, checks a part of a large file.
   static StatusOr<std::shared_ptr<const IndexFile>> Open(
       Env* env, const std::string& path, Loop* helper = nullptr);
   // Like Open(), for a file that this process has just written: its content is
@@ -87,11 +89,15 @@ class IndexFile {
   // lock.
   // REQUIRES: Has(address)
   void ReadAhead(const void* address) const;
+  // Prefetches the leaf in which `address` lies. REQUIRES: there is one
+  void PrefetchLeaf(const void* address) const;
 
  private:
+  friend class IndexFileOpener;
+
   IndexFile() = default;
-  static StatusOr<std::shared_ptr<const IndexFile>> Open(
-      Env* env, const std::string& path, bool check, Loop* helper);
+  static StatusOr<std::shared_ptr<const IndexFile>> Map(
+      File* file, const IndexFileFooter& footer);
   Status ReadDirectory(const std::string& path);
 
   std::unique_ptr<Mapping> mapping_;
@@ -99,6 +105,26 @@ class IndexFile {
   std::vector<PackedLeafEntry> leaves_;
   mutable std::atomic<size_t> walk_at_ =
       SIZE_MAX;  // the piece of the file that the scan has reached
+};
+
+// IndexFile::Open in two steps, between which `helper` verifies the file. Used
+// by one thread.
+class IndexFileOpener {
+ public:
+  IndexFileOpener(Env* env, std::string path, Loop* helper);
+  ~IndexFileOpener();
+
+  const std::string& path() const { return path_; }
+  StatusOr<std::shared_ptr<const IndexFile>> Finish();
+
+ private:
+  Status Begin(Env* env, Loop* helper);
+
+  const std::string path_;
+  std::unique_ptr<File> file_;
+  IndexFileFooter footer_;
+  std::unique_ptr<FileChecksum> checksum_;
+  const Status begun_;
 };
 
 // Writes an index file from front to back. Used by one thread.

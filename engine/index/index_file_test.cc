@@ -24,11 +24,15 @@ std::string Key(uint64_t number) {
          std::to_string(number);
 }
 
-// All keys and histories, as text.
+// All keys and histories, as text, without what compactions have removed.
 std::string Dump(const KeyIndex& index) {
   std::string text;
   for (KeyIndex::Cursor at = index.First(); at.Valid(); at.Next()) {
-    text += std::string(at->key()) + " " + at->history.ToString() + "\n";
+    KeyHistory left;
+    left.CopyFrom(at->history);
+    if (const size_t removed = index.CountRemoved(*at))
+      left.EraseFront(removed);
+    text += std::string(at->key()) + " " + left.ToString() + "\n";
   }
   return text;
 }
@@ -119,6 +123,11 @@ TEST(IndexFileTest, AnIndexInFilesIsAsOneInMemory) {
       ASSERT_EQ(Dump(filed), Dump(plain));
       ASSERT_EQ(filed.live(), plain.live());
     }
+    // A loaded index knows of no compaction: the file must lack what was
+    // removed.
+    KeyIndex loaded;
+    loaded.Load(Write(&filed, &env, "last", 7));
+    ASSERT_EQ(Dump(loaded), Dump(plain));
   }
 }
 
@@ -276,6 +285,66 @@ TEST(IndexFileTest, ChangedKeysTakeNoMemoryForTheirLeaves) {
   EXPECT_LE(bytes / kChanged, 80u);
 }
 
+TEST(IndexFileTest, ACompactionCopiesNoRecordOutOfItsFile) {
+  constexpr int kKeys = 3000;
+  FakeEnv env;
+  KeyIndex first;
+  int64_t now = 0;
+  for (int i = 0; i < 3 * kKeys; ++i)
+    first.Put(Key(i % kKeys), {Revision(++now), 0});
+  // Leaves become small enough to be merged.
+  for (int i = 0; i < kKeys; ++i) {
+    if (i % 10 != 0) first.Delete(Key(i), {Revision(++now), 0});
+  }
+  const auto file = Write(&first, &env, "index", 1);
+  KeyIndex index;
+  index.Load(file);
+  for (const int64_t at : {now / 2, now / 2 + 100, now - 500, now}) {
+    const std::vector<RemovedChange> removed = Compact(&index, at);
+    EXPECT_GE(removed.size(), 100u);
+    ASSERT_EQ(removed, Compact(&first, at));
+    for (KeyIndex::Cursor key = index.First(); key.Valid(); key.Next())
+      ASSERT_TRUE(file->Has(&*key));
+  }
+  index.Check();
+  EXPECT_EQ(index.size(), kKeys / 10u);
+}
+
+// Records move between the heap and two files while a compaction is on its way.
+TEST(IndexFileTest,
+     ACompactionNamesEachChangeOnceWhateverComesBetweenItsSteps) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    Random random(seed);
+    FakeEnv env;
+    KeyIndex plain;
+    KeyIndex filed;
+    int64_t now = 1;
+    for (uint64_t round = 1; round <= 6; ++round) {
+      Change({&plain, &filed}, 1000, 2000, &random, &now);
+      const auto file = Write(&filed, &env, std::to_string(round), round);
+      const int64_t at = now - static_cast<int64_t>(random.Below(1000));
+      std::vector<RemovedChange> removed;
+      std::string compacted_to;
+      std::string adopted_to;
+      Files released;
+      for (bool compacted = false, adopted = false; !compacted || !adopted;) {
+        Change({&plain, &filed}, 1000, 5, &random, &now);
+        if (random.OneIn(2)) {
+          adopted = adopted || filed.AdoptStep(file, 1, &adopted_to, &released);
+        } else {
+          compacted = compacted || filed.CompactStep(Revision(at), true, 1,
+                                                     &compacted_to, &removed);
+        }
+      }
+      std::ranges::sort(removed);
+      ASSERT_EQ(removed, Compact(&plain, at, /*keep_tombstone=*/true));
+      filed.Check();
+      ASSERT_EQ(Dump(filed), Dump(plain));
+    }
+  }
+}
+
 TEST(IndexFileTest, TwoThreadsFindDamageInEitherHalf) {
   FakeEnv env({.file_bytes_max = 16 << 20});
   KeyIndex index;
@@ -284,6 +353,8 @@ TEST(IndexFileTest, TwoThreadsFindDamageInEitherHalf) {
   }
   const uint64_t bytes = Write(&index, &env, "index", 1)->bytes();
   const auto helper = NewThreadedLoop("helper");
+  // An opener that is dropped calls its helper off.
+  EXPECT_EQ(IndexFileOpener(&env, "index", helper.get()).path(), "index");
   for (const uint64_t offset : {bytes / 4, bytes / 4 * 3}) {
     EXPECT_TRUE(IndexFile::Open(&env, "index", helper.get()).ok());
     env.FlipBit("index", offset, 0);

@@ -209,15 +209,12 @@ size_t KeyHistory::CountForgettable(Revision at, bool keep_tombstone) const {
   return !newest.tombstone() || kept_tombstone ? old - 1 : old;
 }
 
-void KeyHistory::Compact(Revision at, bool keep_tombstone,
-                         std::vector<RemovedChange>* removed) {
+void KeyHistory::List(size_t begin, size_t end,
+                      std::vector<RemovedChange>* to) const {
   const Spread now = spread();
-  const size_t drop = CountForgettable(at, keep_tombstone);
-  for (size_t i = 0; i < drop; ++i) {
-    const Change& change = now[i];
-    removed->push_back({Revision(change.main), change.sub, change.tombstone()});
+  for (size_t i = begin; i < end; ++i) {
+    to->push_back({Revision(now[i].main), now[i].sub, now[i].tombstone()});
   }
-  if (drop > 0) EraseFront(drop);
 }
 
 void KeyHistory::EraseFront(size_t count) {

@@ -72,11 +72,14 @@ class KeyHistory {
   // change of each revision. A tombstone has the version 0.
   std::vector<KeyState> Last(Revision at, size_t max) const;
 
-  // Forgets what no read at `at` or later can see: all before the last change
-  // at or before `at`, and that one too if it is a tombstone (unless it is
-  // exactly at `at` and `keep_tombstone`). They are appended to `removed`.
-  void Compact(Revision at, bool keep_tombstone,
-               std::vector<RemovedChange>* removed);
+  // How many of the oldest changes no read at `at` or later can see: all before
+  // the last change at or before `at`, and that one too if it is a tombstone
+  // (unless it is exactly at `at` and `keep_tombstone`).
+  size_t CountForgettable(Revision at, bool keep_tombstone) const;
+  // Appends the changes from number `begin` to before `end`; the oldest is 0.
+  void List(size_t begin, size_t end, std::vector<RemovedChange>* to) const;
+  // Forgets the `count` oldest changes. REQUIRES: 0 < count <= size()
+  void EraseFront(size_t count);
 
   size_t size() const;
   // "{2.0 4.0 6.0t} {8.0}", a generation's first known version in front of it
@@ -97,8 +100,6 @@ class KeyHistory {
 
   // The id of the last change. REQUIRES: !empty()
   ChangeId last() const { return spread().last().id(); }
-  // How many changes Compact would remove.
-  size_t CountForgettable(Revision at, bool keep_tombstone) const;
 
  private:
   // `ordinal` counts the puts of a generation from the oldest that is left,
@@ -160,7 +161,6 @@ class KeyHistory {
   bool StoreInline(const Change& change, int64_t create, int64_t version);
   void StoreFirst(const Change& change, int64_t create, int64_t version);
   void Append(const Change& change);
-  void EraseFront(size_t count);
   void Replace(const Spread& left);
   void MoveToBlock(const Spread& from, uint32_t capacity);
   void Release();

@@ -82,6 +82,15 @@ KeyIndex::Leaf* KeyIndex::Descend(std::string_view key, Path* path) const {
   return static_cast<Leaf*>(node);
 }
 
+std::string_view KeyIndex::KeyOfNextLeaf(const Path& path) {
+  size_t level = path.depth;
+  do {
+    CHECK_GT(level, 0u);
+    --level;
+  } while (path.slots[level] + 1 == path.nodes[level]->size());
+  return path.nodes[level]->separators[path.slots[level]]->key();
+}
+
 const KeyRecord* KeyIndex::Find(std::string_view key) const {
   Path path;
   const Leaf* leaf = Descend(key, &path);
@@ -340,46 +349,57 @@ bool KeyIndex::CompactStep(Revision at, bool keep_tombstone, size_t max_keys,
   while (keys < max_keys) {
     Path path;
     Leaf* const leaf = Descend(*resume, &path);
-    ReadAhead(*leaf);
+    const uint64_t emptied =
+        CompactRecords(*leaf, *resume, at, keep_tombstone, removed);
     const bool end = leaf->next == nullptr;
-    if (!end) *resume = leaf->next->record(0)->key();
+    if (!end) *resume = KeyOfNextLeaf(path);
     keys += leaf->settled ? 1 : leaf->size();
-    if (!CompactInFile(leaf, at, keep_tombstone, removed)) {
+    if (emptied != 0 || leaf->packed == nullptr) {
       OpenLeaf* const open = Open(leaf, path);
-      CompactLeaf(open, at, keep_tombstone, removed);
+      EraseRecords(open, emptied);
       TidyLeaf(open, path);
     }
-    if (end) return true;
+    if (!end) continue;
+    if (at > compacted_ || (at == compacted_ && !keep_tombstone)) {
+      compacted_ = at;
+      kept_tombstone_ = keep_tombstone;
+    }
+    return true;
   }
   return false;
 }
 
-// False if the leaf is open, or must be opened to remove a key.
-bool KeyIndex::CompactInFile(Leaf* leaf, Revision at, bool keep_tombstone,
-                             std::vector<RemovedChange>* removed) {
-  if (leaf->packed == nullptr) return false;
-  if (leaf->settled) return true;
-  for (size_t i = 0; i < leaf->size(); ++i) {
-    const KeyHistory& history = leaf->record(i)->history;
-    const size_t count = history.CountForgettable(at, keep_tombstone);
-    if (count == history.size()) return false;
-    if (count > 0) leaf->Patch(i)->history.Compact(at, keep_tombstone, removed);
+// Returns a bit for each record of which nothing is left. The keys before
+// `from` are done already: TidyLeaf has merged their leaf with the next.
+uint64_t KeyIndex::CompactRecords(const Leaf& leaf, std::string_view from,
+                                  Revision at, bool keep_tombstone,
+                                  std::vector<RemovedChange>* removed) {
+  if (leaf.settled) return 0;
+  ReadAhead(leaf);
+  uint64_t emptied = 0;
+  bool equal;
+  for (size_t i = leaf.LowerBound(from, &equal); i < leaf.size(); ++i) {
+    const KeyRecord* const record = leaf.record(i);
+    const size_t count = record->history.CountForgettable(at, keep_tombstone);
+    if (count == 0) continue;
+    record->history.List(CountRemoved(*record), count, removed);
+    if (count == record->history.size()) {
+      emptied |= uint64_t{1} << i;
+    } else if (!InFile(record)) {
+      const_cast<KeyRecord*>(record)->history.EraseFront(count);
+    }
   }
-  return true;
+  return emptied;
 }
 
-void KeyIndex::CompactLeaf(OpenLeaf* leaf, Revision at, bool keep_tombstone,
-                           std::vector<RemovedChange>* removed) {
-  for (size_t i = leaf->records.size(); i-- > 0;) {
-    const KeyHistory& history = leaf->records[i]->history;
-    if (history.CountForgettable(at, keep_tombstone) == 0) continue;
-    KeyRecord* const record = Own(leaf, i);
-    record->history.Compact(at, keep_tombstone, removed);
-    if (!record->history.empty()) continue;
+void KeyIndex::EraseRecords(OpenLeaf* leaf, uint64_t slots) {
+  for (size_t i = std::bit_width(slots); i-- > 0;) {
+    if ((slots >> i & 1) == 0) continue;
+    const KeyRecord* const record = leaf->records[i];
     leaf->records.Erase(i);
     leaf->live = (leaf->live & BitsBelow(i)) |
                  (i == 63 ? 0 : leaf->live >> (i + 1) << i);
-    KeyRecord::Delete(record);
+    DeleteRecord(record);
     --size_;
   }
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -70,11 +71,31 @@ class KeyIndex {
   Revision newest() const { return newest_; }
 
   // Compacts about `max_keys` keys from `*resume` on and advances `*resume`.
-  // Returns true at the end of the index. See KeyHistory::Compact.
+  // Returns true at the end of the index; no other compaction may begin before
+  // that. See KeyHistory::CountForgettable.
+  //
+  // A record in a file is not copied to be shortened: it keeps its removed
+  // changes, which no read at `at` or later sees, until the next file. Each
+  // change is appended to `removed` once all the same.
   bool CompactStep(Revision at, bool keep_tombstone, size_t max_keys,
                    std::string* resume, std::vector<RemovedChange>* removed);
+  // How many of the record's oldest changes finished compactions have removed.
+  size_t CountRemoved(const KeyRecord& record) const {
+    return record.history.CountForgettable(compacted_, kept_tombstone_);
+  }
 
   // --- in a file ---
+
+  // The size of the newest file; 0 if there is none.
+  uint64_t file_bytes() const {
+    return files_.empty() ? 0 : files_.back()->bytes();
+  }
+  // Asks the disk for what a search for `key` will read. Does not wait for it.
+  void Prefetch(std::string_view key) const;
+  // Brings what searches for `keys` will read into the CPU caches. It waits for
+  // memory as often as one search does. REQUIRES: at most kWarmKeys keys
+  static constexpr size_t kWarmKeys = 8;
+  void Warm(std::span<const std::string_view> keys) const;
 
   // Loads the index from the file. REQUIRES: the index is empty
   void Load(std::shared_ptr<const IndexFile> file);
@@ -83,7 +104,7 @@ class KeyIndex {
   // call it; a shared lock is enough. Changes made between steps may or may not
   // be in the file. No compaction may run between steps.
   bool PackStep(size_t max_bytes, std::string* resume, IndexFileWriter* to);
-  // Replaces records that are unchanged since they were added to `file` with
+  // Replaces records that are unchanged since the revision of `file` with
   // their copies there, in steps like PackStep. Pass the same file until it
   // returns true. Older files are then unused, and are moved to `released`.
   // Invalidates pointers to records.
@@ -111,6 +132,9 @@ class KeyIndex {
   };
 
   Leaf* Descend(std::string_view key, Path* path) const;
+  // The least key that leads to the leaf after the path's. Reads no file.
+  // REQUIRES: there is such a leaf
+  static std::string_view KeyOfNextLeaf(const Path& path);
   // Returns the leaf in its mutable, in-memory form, and marks it changed.
   OpenLeaf* Open(Leaf* leaf, const Path& path);
   void Replace(Leaf* old, Leaf* leaf, const Path& path);
@@ -132,13 +156,16 @@ class KeyIndex {
   void GrowRoot(Separator* separator, Node* child, uint64_t child_live);
   void RemoveChild(const Path& path, size_t level, size_t slot);
   void RemoveNext(OpenLeaf* leaf, const Path& path);
-  static bool CompactInFile(Leaf* leaf, Revision at, bool keep_tombstone,
-                            std::vector<RemovedChange>* removed);
-  void CompactLeaf(OpenLeaf* leaf, Revision at, bool keep_tombstone,
-                   std::vector<RemovedChange>* removed);
+  uint64_t CompactRecords(const Leaf& leaf, std::string_view from, Revision at,
+                          bool keep_tombstone,
+                          std::vector<RemovedChange>* removed);
+  void EraseRecords(OpenLeaf* leaf, uint64_t slots);
   void TidyLeaf(OpenLeaf* leaf, const Path& path);
+  uint32_t PackLeaf(const Leaf& leaf, IndexFileWriter* to) const;
   void AdoptLeaf(const IndexFile& file, Leaf* leaf, const Path& path);
   void AdoptRecords(const IndexFile& file, OpenLeaf* leaf);
+  // An address in the leaf's part of a file; null if all of it is on the heap.
+  const void* PlaceInFile(const Leaf& leaf) const;
   // Prefetches for a scan of all leaves that has reached `leaf`.
   void ReadAhead(const Leaf& leaf) const;
   uint64_t LiveBefore(std::string_view key) const;
@@ -152,6 +179,9 @@ class KeyIndex {
   uint64_t root_live_ = 0;
   uint64_t size_ = 0;
   Revision newest_;
+  // The arguments of the compaction that has removed the most.
+  Revision compacted_;
+  bool kept_tombstone_ = true;
   // The files that may hold leaves and records; two while leaves move from one
   // file to the next.
   std::vector<std::shared_ptr<const IndexFile>> files_;

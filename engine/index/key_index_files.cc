@@ -2,6 +2,7 @@
 // memory when something in them changes.
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <utility>
 
@@ -14,18 +15,13 @@ namespace {
 // A leaf's array of patches grows by this many slots at a time.
 constexpr size_t kPatchesAtOnce = 4;
 
-// Whether a record still equals its packed copy. Size and last change suffice:
-// a history only grows at its end and shrinks at its front.
-bool IsUnchanged(const KeyRecord& record, const KeyRecord& copy) {
-  return copy.history.last() == record.history.last() &&
-         copy.history.size() == record.history.size();
-}
-
-// The copy of `record` in a leaf, unless the record has changed since.
+// The copy of `record` in a leaf, unless the record has changed since. It may
+// have more of the changes that compactions have removed, or fewer.
 const KeyRecord* TwinIn(const PackedLeaf& leaf, const KeyRecord& record) {
   const size_t slot = leaf.Find(record.key());
   if (slot == PackedLeaf::kNowhere) return nullptr;
-  return IsUnchanged(record, *leaf.record(slot)) ? leaf.record(slot) : nullptr;
+  const KeyRecord* const copy = leaf.record(slot);
+  return copy->history.last() == record.history.last() ? copy : nullptr;
 }
 
 }  // namespace
@@ -93,11 +89,42 @@ void KeyIndex::Leaf::AddPatch(size_t slot, KeyRecord* record) {
   settled = false;
 }
 
+const void* KeyIndex::PlaceInFile(const Leaf& leaf) const {
+  if (leaf.packed != nullptr) return leaf.packed;
+  for (size_t i = 0; i < leaf.size(); ++i) {
+    if (InFile(leaf.record(i))) return leaf.record(i);
+  }
+  return nullptr;
+}
+
 void KeyIndex::ReadAhead(const Leaf& leaf) const {
-  const void* place = leaf.packed;
-  if (place == nullptr && leaf.size() > 0) place = leaf.record(0);
+  const void* const place = PlaceInFile(leaf);
   for (const auto& file : files_) {
     if (file->Has(place)) file->ReadAhead(place);
+  }
+}
+
+void KeyIndex::Prefetch(std::string_view key) const {
+  Path path;
+  const void* const place = PlaceInFile(*Descend(key, &path));
+  for (const auto& file : files_) {
+    if (file->Has(place)) file->PrefetchLeaf(place);
+  }
+}
+
+void KeyIndex::Warm(std::span<const std::string_view> keys) const {
+  CHECK_LE(keys.size(), kWarmKeys);
+  std::array<const Leaf*, kWarmKeys> leaves = {};
+  for (size_t i = 0; i < keys.size(); ++i) {
+    Path path;
+    leaves[i] = Descend(keys[i], &path);
+    PrefetchLines(leaves[i], sizeof(Leaf));
+  }
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (leaves[i]->packed != nullptr) leaves[i]->packed->WarmHeads();
+  }
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (leaves[i]->packed != nullptr) leaves[i]->packed->WarmRecord(keys[i]);
   }
 }
 
@@ -170,12 +197,29 @@ bool KeyIndex::PackStep(size_t max_bytes, std::string* resume,
     }
     ReadAhead(*leaf);
     if (leaf->size() == 0) continue;
-    leaf->file_leaf = to->AddLeaf(leaf->size(), leaf->live,
-                                  [leaf](size_t i) { return leaf->record(i); });
+    leaf->file_leaf = PackLeaf(*leaf, to);
     leaf->file_id = to->id();
     leaf->changed = false;
   }
   return true;
+}
+
+// Leaves out the changes that compactions have removed.
+uint32_t KeyIndex::PackLeaf(const Leaf& leaf, IndexFileWriter* to) const {
+  std::array<const KeyRecord*, kFanout> records = {};
+  std::vector<KeyRecord*> shortened;
+  for (size_t i = 0; i < leaf.size(); ++i) {
+    records[i] = leaf.record(i);
+    const size_t count = leaf.settled ? 0 : CountRemoved(*records[i]);
+    if (count == 0) continue;
+    CHECK_LT(count, records[i]->history.size());
+    records[i] = shortened.emplace_back(KeyRecord::Copy(*records[i]));
+    shortened.back()->history.EraseFront(count);
+  }
+  const uint32_t number = to->AddLeaf(
+      leaf.size(), leaf.live, [&records](size_t i) { return records[i]; });
+  for (KeyRecord* const record : shortened) KeyRecord::Delete(record);
+  return number;
 }
 
 bool KeyIndex::AdoptStep(
@@ -186,9 +230,8 @@ bool KeyIndex::AdoptStep(
   for (size_t i = 0; i < max_leaves; ++i) {
     Path path;
     Leaf* const leaf = Descend(*resume, &path);
-    ReadAhead(*leaf);
     const bool end = leaf->next == nullptr;
-    if (!end) *resume = leaf->next->record(0)->key();
+    if (!end) *resume = KeyOfNextLeaf(path);
     AdoptLeaf(*file, leaf, path);
     if (!end) continue;
     released->assign(files_.begin(), files_.end() - 1);
@@ -198,9 +241,7 @@ bool KeyIndex::AdoptStep(
   return false;
 }
 
-// REQUIRES: this leaf, or the one it was split from, was packed as `other`
 bool KeyIndex::Leaf::HasKeysOf(const PackedLeaf& other) const {
-  if (!changed || packed != nullptr) return true;
   if (size() != other.size()) return false;
   for (size_t i = 0; i < size(); ++i) {
     if (record(i)->key() != other.record(i)->key()) return false;
@@ -209,25 +250,29 @@ bool KeyIndex::Leaf::HasKeysOf(const PackedLeaf& other) const {
 }
 
 // Under writes to random keys nearly every leaf changes while a file is
-// written, but few of its records do: those become its patches.
+// written, but few of its records do: those become its patches. Writes wait
+// meanwhile, so the files are read only for a leaf whose keys may have changed.
 void KeyIndex::AdoptLeaf(const IndexFile& file, Leaf* leaf, const Path& path) {
   if (leaf->file_id != file.id()) return AdoptRecords(file, Open(leaf, path));
   const PackedLeafEntry& entry = file.leaves()[leaf->file_leaf];
-  file.ReadAhead(entry.leaf);
-  if (!leaf->HasKeysOf(*entry.leaf))
-    return AdoptRecords(file, Open(leaf, path));
-  CHECK_EQ(entry.leaf->size(), leaf->size());
+  const bool open = leaf->packed == nullptr;
+  if (open && leaf->changed) {
+    ReadAhead(*leaf);
+    file.ReadAhead(entry.leaf);
+    if (!leaf->HasKeysOf(*entry.leaf))
+      return AdoptRecords(file, Open(leaf, path));
+  }
   auto* const packed = new Leaf;
   packed->packed = entry.leaf;
   packed->settled = entry.settled;
-  for (size_t i = 0, size = leaf->size(); i < size; ++i) {
-    if (leaf->packed != nullptr ? !leaf->IsPatched(i) : InFile(leaf->record(i)))
-      continue;
+  const size_t end = open ? leaf->size() : std::bit_width(leaf->patched);
+  for (size_t i = 0; i < end; ++i) {
+    if (open ? InFile(leaf->record(i)) : !leaf->IsPatched(i)) continue;
     auto* const own = const_cast<KeyRecord*>(leaf->record(i));
-    if (!leaf->changed || IsUnchanged(*own, *entry.leaf->record(i))) {
-      KeyRecord::Delete(own);
-    } else {
+    if (leaf->changed && own->history.last().main > file.revision()) {
       packed->AddPatch(i, own);
+    } else {
+      KeyRecord::Delete(own);
     }
   }
   Replace(leaf, packed, path);

@@ -110,7 +110,12 @@ class Files {
     for (auto a = loaded.First(), b = index_->First(); a.Valid();
          a.Next(), b.Next()) {
       RC_ASSERT(a->key() == b->key());
-      RC_ASSERT(a->history.ToString() == b->history.ToString());
+      // The new file lacks the removed changes that an older one still has.
+      KeyHistory left;
+      left.CopyFrom(b->history);
+      if (const size_t removed = index_->CountRemoved(*b))
+        left.EraseFront(removed);
+      RC_ASSERT(a->history.ToString() == left.ToString());
     }
   }
 

@@ -82,8 +82,10 @@ class HistoryScript {
 
   std::string Compact(const TranscriptCommand& command) {
     std::vector<RemovedChange> removed;
-    history_->Compact(Revision(std::stoll(command.args[0])),
-                      command.args.size() > 1, &removed);
+    const size_t count = history_->CountForgettable(
+        Revision(std::stoll(command.args[0])), command.args.size() > 1);
+    history_->List(0, count, &removed);
+    if (count > 0) history_->EraseFront(count);
     history_->Check();
     std::string text = history_->ToString() + " removed:";
     for (const RemovedChange& change : removed) {

@@ -132,7 +132,11 @@ std::vector<KeyChange> ReadKeyChanges(const Keyspace& keyspace,
   if (record == nullptr) return changes;
   // The index may be ahead of what readers see.
   at = std::min(at, keyspace.revision());
+  // The index may still have what a compaction has made unreadable.
+  const std::optional<KeyState> kept = record->history.Get(keyspace.compacted);
+  const Revision oldest = kept ? kept->id.main : keyspace.compacted;
   for (const KeyState& state : record->history.Last(at, max)) {
+    if (state.id.main < oldest) break;
     changes.push_back({state.id.main, state.create_revision, state.version});
   }
   return changes;

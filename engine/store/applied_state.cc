@@ -22,8 +22,7 @@ StatusOr<Restored> AppliedState::Open(std::shared_ptr<const View> view,
                                       const StoreOptions& options,
                                       Logger* logger) {
   ASSIGN_OR_RETURN(Restored restored,
-                   Restore(*view, options.helper, options.index_file,
-                           &keyspace_, &leases_, logger));
+                   Restore(*view, options, &keyspace_, &leases_, logger));
   flusher_.Open(std::move(view), restored.applied);
   return restored;
 }

@@ -330,5 +330,47 @@ TEST(IndexKeeperTest, ManyChangesEndTheRestBetweenFiles) {
   EXPECT_NE(files_after(400), first);
 }
 
+TEST_F(IndexFilesTest, AnOpenerOfAnotherFileIsIgnored) {
+  IndexFileOpener opener(&env_, "missing", /*helper=*/nullptr);
+  StoreOptions options = MakeOptions(&env_, true);
+  options.index_opener = &opener;
+  const Bed bed(&env_, options);
+  EXPECT_EQ(Names().size(), 1u) << "a file of no use would be removed";
+}
+
+TEST_F(IndexFilesTest, KeysAreAskedForOnlyIfTheFileOutgrowsMemory) {
+  for (const uint64_t resident : {100, 1'000'000}) {
+    StoreOptions options = MakeOptions(&env_, true);
+    options.index_file.resident_bytes = resident;
+    Bed bed(&env_, options);
+    bool asked = false;
+    bed.store()->Prefetch([&] {
+      asked = true;
+      return std::vector<std::string>{"", "key200", "zzz"};
+    });
+    EXPECT_EQ(asked, resident == 100);
+  }
+}
+
+// The file still has the compacted changes, before a start and after it.
+TEST_F(IndexFilesTest, AKeysChangesAreThoseThatCanBeRead) {
+  const auto changes = [](Bed* bed) {
+    return bed->store()->KeyChanges("k", bed->store()->revision(), 10).size();
+  };
+  {
+    Bed bed(&env_, true);
+    for (int i = 0; i < 5; ++i) {
+      CHECK_OK(bed.store()->Put({.key = "k", .value = "v"}));
+      bed.EndEntry();
+    }
+    EXPECT_EQ(changes(&bed), 5u);
+    bed.Compact(1);
+    bed.Work(seconds(10));
+    EXPECT_EQ(changes(&bed), 2u);
+  }
+  Bed bed(&env_, true);
+  EXPECT_EQ(changes(&bed), 2u);
+}
+
 }  // namespace
 }  // namespace strata

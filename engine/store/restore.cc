@@ -58,11 +58,12 @@ Status RestoreLeases(const View& view, LeaseTable* leases) {
 }
 
 // The file that the backend names, if it is of use.
-std::shared_ptr<const IndexFile> FindIndexFile(const IndexFileOptions& options,
+std::shared_ptr<const IndexFile> FindIndexFile(const StoreOptions& options,
                                                const IndexFileRecord& record,
-                                               Revision compacted, Loop* helper,
+                                               Revision compacted,
                                                Logger* logger) {
-  const std::string path = JoinPath(options.directory, record.FileName());
+  const std::string path =
+      JoinPath(options.index_file.directory, record.FileName());
   const auto useless = [&](std::string_view why) {
     logger->Info("makes the key index anew: its file is of no use",
                  {{"path", path}, {"reason", why}});
@@ -71,7 +72,12 @@ std::shared_ptr<const IndexFile> FindIndexFile(const IndexFileOptions& options,
   if (compacted > record.revision) {
     return useless("a compaction has erased changes after it");
   }
-  auto file = IndexFile::Open(options.env, path, helper);
+  // A snapshot's database may have replaced the one that the opener was for.
+  IndexFileOpener* const opener = options.index_opener;
+  auto file =
+      opener != nullptr && opener->path() == path
+          ? opener->Finish()
+          : IndexFile::Open(options.index_file.env, path, options.helper);
   if (!file.ok()) return useless(file.status().message());
   if ((*file)->id() != record.id || (*file)->revision() != record.revision) {
     return useless("it is another one");
@@ -81,14 +87,13 @@ std::shared_ptr<const IndexFile> FindIndexFile(const IndexFileOptions& options,
 
 // Opens the index's file and takes its notes; null if there is none of use.
 StatusOr<std::shared_ptr<const IndexFile>> OpenIndexFile(
-    const View& view, Loop* helper, const IndexFileOptions& options,
-    LeaseTable* leases, Restored* restored, Logger* logger) {
+    const View& view, const StoreOptions& options, LeaseTable* leases,
+    Restored* restored, Logger* logger) {
   std::shared_ptr<const IndexFile> file;
-  if (options.env == nullptr) return file;
-  ASSIGN_OR_RETURN(const auto named, view.Get(Table::kMeta, meta::kIndexFile));
-  const auto record = IndexFileRecord::Decode(named.value_or(""));
+  if (options.index_file.env == nullptr) return file;
+  ASSIGN_OR_RETURN(const auto record, ReadIndexFileRecord(view));
   if (!record) return file;
-  file = FindIndexFile(options, *record, restored->compacted(), helper, logger);
+  file = FindIndexFile(options, *record, restored->compacted(), logger);
   if (file == nullptr) return file;
   // The file's checksum is right, so the notes are as they were written.
   ASSIGN_OR_RETURN(IndexNotes notes, DecodeNotes(file->notes()));
@@ -105,11 +110,23 @@ void LoadIndex(const std::shared_ptr<const IndexFile>& file,
   keyspace->index.Load(file);
 }
 
+// The changes after a file are few beside its keys, so each is in another leaf.
+// Called before each row, this warms the caches for a group of rows at a time.
+void WarmIndex(const KeyIndex& index, const RestoreBatch& batch, size_t row) {
+  if (row % KeyIndex::kWarmKeys != 0) return;
+  std::array<std::string_view, KeyIndex::kWarmKeys> keys;
+  const size_t count = std::min(keys.size(), batch.size() - row);
+  for (size_t i = 0; i < count; ++i) keys[i] = batch.key(row + i);
+  index.Warm(std::span(keys).first(count));
+}
+
 void RestoreRows(const RestoreBatch& batch, bool in_file, Keyspace* keyspace,
                  LeaseTable* leases, std::vector<RemovedChange>* orphans) {
   const WriterLock lock(&keyspace->lock);
   KeyIndex* const index = &keyspace->index;
+  size_t number = 0;
   batch.ForEach([&](const RestoreBatch::Row& row) {
+    if (in_file) WarmIndex(*index, batch, number++);
     leases->Attach(row.key, row.lease);  // a tombstone has none
     if (in_file && index->Has(row.key, row.id)) return;
     if (row.tombstone) {
@@ -170,10 +187,15 @@ Status RestoreIndex(const View& view,
 
 }  // namespace
 
-StatusOr<Restored> Restore(const View& view, Loop* helper,
-                           const IndexFileOptions& index_file,
+StatusOr<std::optional<IndexFileRecord>> ReadIndexFileRecord(const View& view) {
+  ASSIGN_OR_RETURN(const auto named, view.Get(Table::kMeta, meta::kIndexFile));
+  return IndexFileRecord::Decode(named.value_or(""));
+}
+
+StatusOr<Restored> Restore(const View& view, const StoreOptions& options,
                            Keyspace* keyspace, LeaseTable* leases,
                            Logger* logger) {
+  Loop* const helper = options.helper;
   CHECK(helper == nullptr || !helper->InLoop());
   Restored restored;
   ASSIGN_OR_RETURN(restored.finished_compaction,
@@ -184,8 +206,8 @@ StatusOr<Restored> Restore(const View& view, Loop* helper,
                    ReadNumber(view, meta::kConsistentIndex));
   restored.applied = LogIndex(applied);
   RETURN_IF_ERROR(RestoreLeases(view, leases));
-  ASSIGN_OR_RETURN(const auto file, OpenIndexFile(view, helper, index_file,
-                                                  leases, &restored, logger));
+  ASSIGN_OR_RETURN(const auto file,
+                   OpenIndexFile(view, options, leases, &restored, logger));
   RETURN_IF_ERROR(
       RestoreIndex(view, file, helper, keyspace, leases, &restored));
   // The changes of the newest revisions may all have been compacted away, so

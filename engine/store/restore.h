@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/logger.h"
-#include "base/loop.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/backend.h"
@@ -33,13 +32,15 @@ struct Restored {
   std::optional<IndexFileRecord> index_file;
 };
 
+// The index file that the backend names, if any.
+StatusOr<std::optional<IndexFileRecord>> ReadIndexFileRecord(const View& view);
+
 // Rebuilds the index, revisions and leases from the tables. With a usable index
 // file, loads it and reads only the later changes. A stretch of the key table
 // is read and sorted while the stretch before it goes into the index, on two
-// threads if there is a `helper`. Returns DataLoss for invalid data; `keyspace`
+// threads if there is a helper. Returns DataLoss for invalid data; `keyspace`
 // and `leases` are then unusable.
-StatusOr<Restored> Restore(const View& view, Loop* helper,
-                           const IndexFileOptions& index_file,
+StatusOr<Restored> Restore(const View& view, const StoreOptions& options,
                            Keyspace* keyspace, LeaseTable* leases,
                            Logger* logger);
 

@@ -37,6 +37,9 @@ class RestoreBatch {
   // are. DataLoss for a record that is not a valid change.
   Status Read(View::Iterator* iterator, size_t max_rows);
   bool empty() const { return rows_.empty(); }
+  size_t size() const { return rows_.size(); }
+  // The key of the row that ForEach visits as number `i`.
+  std::string_view key(size_t i) const { return rows_[order_[i].row].key; }
   // REQUIRES: !empty()
   Revision newest() const { return rows_.back().id.main; }
 
@@ -61,7 +64,7 @@ class RestoreBatch {
     uint32_t row;
   };
 
-  static constexpr size_t kAhead = 8;
+  static constexpr size_t kAhead = 16;
 
   void Sort();
   void SortGroup(std::span<Item> items, size_t common, int depth);

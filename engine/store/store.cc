@@ -27,10 +27,20 @@ StatusOr<std::unique_ptr<Store>> Store::Open(std::unique_ptr<Backend> backend,
   return store;
 }
 
+std::shared_ptr<IndexFileOpener> Store::BeginOpen(
+    const View& view, Env* env, const std::string& index_directory,
+    Loop* helper) {
+  const auto record = ReadIndexFileRecord(view);
+  if (!record.ok() || !*record) return nullptr;  // Open reports an error
+  return std::make_shared<IndexFileOpener>(
+      env, JoinPath(index_directory, (*record)->FileName()), helper);
+}
+
 StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
                      const StoreOptions& options, Logger* logger)
     : backend_(std::move(backend)),
       level_(options.level),
+      resident_index_bytes_(options.index_file.resident_bytes),
       worker_(options.flusher),
       state_(
           &worker_, backend_.get(), options,
@@ -134,6 +144,18 @@ StatusOr<std::vector<std::pair<std::string, std::string>>> StoreImpl::List(
 }
 
 // --- changes ---
+
+void StoreImpl::Prefetch(const Keys& keys) {
+  const Keyspace& space = keyspace();
+  {
+    const ReaderLock lock(&space.lock);
+    if (space.index.file_bytes() <= resident_index_bytes_) return;
+  }
+  for (const std::string& key : keys()) {
+    const ReaderLock lock(&space.lock);
+    space.index.Prefetch(key);
+  }
+}
 
 StatusOr<TxnResult> StoreImpl::Txn(const TxnRequest& request) {
   StatusOr<TxnResult> result = Transaction(request, &state_).Run();

@@ -47,6 +47,12 @@ class Store {
   static StatusOr<std::unique_ptr<Store>> Open(std::unique_ptr<Backend> backend,
                                                const StoreOptions& options,
                                                Logger* logger);
+  // Lets `helper` verify the index file that `view` names, while the caller has
+  // other work to do before Open (StoreOptions::index_opener). Changes nothing.
+  // Null if no file is named.
+  static std::shared_ptr<IndexFileOpener> BeginOpen(
+      const View& view, Env* env, const std::string& index_directory,
+      Loop* helper);
   virtual ~Store() = default;  // flushes nothing: see Close
 
   // --- reads: any thread ---
@@ -87,7 +93,7 @@ class Store {
                                                           Revision revision,
                                                           bool held) const = 0;
   // What became of `key` at or before `at`: the last `max` changes, the newest
-  // first. What a compaction has made unreadable may be among them.
+  // first, without those that a compaction has made unreadable.
   virtual std::vector<KeyChange> KeyChanges(std::string_view key, Revision at,
                                             size_t max) const = 0;
   // All of a small table, in key order, memtable included.
@@ -102,6 +108,12 @@ class Store {
   virtual void HoldChanges(Revision from) = 0;
 
   // --- writes: the apply thread ---
+
+  // Announces the keys of the next writes, so that the disk reads their parts
+  // of the index side by side. `keys` is called only if the index is too large
+  // to stay in memory.
+  using Keys = std::function<std::vector<std::string>()>;
+  virtual void Prefetch(const Keys& /*keys*/) {}
 
   virtual StatusOr<PutResult> Put(const PutRequest& request) = 0;
   virtual StatusOr<DeleteRangeResult> DeleteRange(

@@ -73,6 +73,7 @@ class StoreImpl final : public Store {
   }
   void HoldChanges(Revision from) override { compactor_.HoldChanges(from); }
 
+  void Prefetch(const Keys& keys) override;
   StatusOr<PutResult> Put(const PutRequest& request) override {
     return state_.Put(request);
   }
@@ -125,6 +126,7 @@ class StoreImpl final : public Store {
 
   const std::unique_ptr<Backend> backend_;
   const Level level_;
+  const uint64_t resident_index_bytes_;
 
   Worker worker_;
   AppliedState state_;

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "engine/backends/backend_dir.h"
 #include "engine/meta.h"
+#include "engine/store/store.h"
 #include "server/directory/check_log.h"
 #include "server/directory/first_log.h"
 #include "server/directory/identity.h"
@@ -45,6 +46,9 @@ Status OpenDatabase(const NodeOptions& options, const NodeWorld& world,
                    view->Get(Table::kMeta, meta::kConfState));
   const auto state = DecodeConfStateJson(counted.value_or(""));
   dir->stored_conf_state = state.ok() ? std::optional(*state) : std::nullopt;
+  // The index file is verified while the log is read.
+  dir->index_opener =
+      Store::BeginOpen(*view, world.env, paths.index, world.helper);
   return ReadApplied(*view, &dir->applied);
 }
 

@@ -31,6 +31,7 @@ struct DataDir {
   ClusterId cluster;
   Level level = Level::V3_5();
   std::unique_ptr<Backend> backend;
+  std::shared_ptr<IndexFileOpener> index_opener;  // may be null
   std::unique_ptr<Wal> wal;
   LogIndex applied;                                  // the backend's index
   std::optional<raft::ConfState> stored_conf_state;  // as stored in the backend

@@ -9,6 +9,7 @@
 #include "server/errors.h"
 #include "server/state/command.h"
 #include "server/state/quota.h"
+#include "server/state/written_keys.h"
 #include "server/stats/describe_request.h"
 
 namespace strata {
@@ -31,6 +32,22 @@ std::vector<SlowLog::Step> StepsOf(const Proposal& proposal, Time applying,
 // compacted revision does.
 bool Counts(const Status& status) {
   return status.ok() || status == errors::Compacted();
+}
+
+// An entry that cannot be decoded is reported when it is applied.
+std::vector<std::string> KeysOf(std::span<const CommittedEntry> entries) {
+  std::vector<std::string> keys;
+  Command command;
+  for (const CommittedEntry& entry : entries) {
+    const etcdserverpb::InternalRaftRequest* request = nullptr;
+    if (entry.proposal != nullptr) {
+      request = entry.proposal->request;
+    } else if (DecodeCommand(*entry.entry, &command).ok()) {
+      request = std::get_if<etcdserverpb::InternalRaftRequest>(&command);
+    }
+    if (request != nullptr) AddWrittenKeys(*request, &keys);
+  }
+  return keys;
 }
 
 }  // namespace
@@ -71,6 +88,7 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
                                    .applied = &applied_}) {}
 
 void MemberMachine::Apply(std::span<const CommittedEntry> entries) {
+  store_->Prefetch([entries] { return KeysOf(entries); });
   apply_began_ = loop_->Now();
   room_ = quota_.Left(store_->memtable_bytes());
   for (const CommittedEntry& entry : entries) ApplyOne(entry);

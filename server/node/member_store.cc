@@ -38,9 +38,11 @@ StoreOptions MakeStoreOptions(MemberContext* member) {
 
 StatusOr<MemberStore> OpenMemberStore(MemberContext* member, DataDir* dir) {
   MemberStore opened;
-  ASSIGN_OR_RETURN(opened.store,
-                   Store::Open(std::move(dir->backend),
-                               MakeStoreOptions(member), member->world.logger));
+  StoreOptions options = MakeStoreOptions(member);
+  const auto opener = std::move(dir->index_opener);
+  options.index_opener = opener.get();
+  ASSIGN_OR_RETURN(opened.store, Store::Open(std::move(dir->backend), options,
+                                             member->world.logger));
   if (dir->alone && member->world.transport == nullptr) return opened;
   auto replaceable =
       std::make_unique<ReplaceableStore>(std::move(opened.store));

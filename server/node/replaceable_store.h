@@ -63,6 +63,7 @@ class ReplaceableStore final : public Store {
   const LeaseTable& leases() const override { return get()->leases(); }
   void HoldChanges(Revision from) override;
 
+  void Prefetch(const Keys& keys) override { current_->Prefetch(keys); }
   StatusOr<PutResult> Put(const PutRequest& request) override;
   StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) override;

@@ -668,7 +668,10 @@ Flags::Flags(StratadOptions* options) : set(&options->warnings) {
   options->listen_peer_urls = {"http://localhost:2380"};
   options->grpc.threads =
       static_cast<int>(std::max(1U, std::thread::hardware_concurrency() / 2));
-  options->grpc.memory_bytes = AvailableMemoryBytes() / 4;
+  const uint64_t memory = AvailableMemoryBytes();
+  options->grpc.memory_bytes = memory / 4;
+  // At times there are two files, and the database wants memory too.
+  options->node.index_file.resident_bytes = memory / 4;
   options->node.scrub.bytes_per_second = kScrubBytesPerSecond;
   options->node.advertise_client_urls = {"http://localhost:2379"};
   options->node.initial_advertise_peer_urls = {"http://localhost:2380"};

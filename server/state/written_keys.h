@@ -1,0 +1,18 @@
+#ifndef STRATA_SERVER_STATE_WRITTEN_KEYS_H_
+#define STRATA_SERVER_STATE_WRITTEN_KEYS_H_
+
+#include <string>
+#include <vector>
+
+#include "rpc/proto/raft_internal.pb.h"
+
+namespace strata {
+
+// Appends the keys that a request probably writes, for Store::Prefetch: of a
+// range the first, and of a transaction those that it writes if it succeeds.
+void AddWrittenKeys(const etcdserverpb::InternalRaftRequest& request,
+                    std::vector<std::string>* keys);
+
+}  // namespace strata
+
+#endif  // STRATA_SERVER_STATE_WRITTEN_KEYS_H_
