@@ -25,6 +25,9 @@ inline void PrefetchLines(const void* begin, size_t bytes) {
   constexpr size_t kLineBytes = 64;
   for (size_t at = 0; at < bytes; at += kLineBytes) {
     __builtin_prefetch(static_cast<const char*>(begin) + at);
+    // Without this gcc takes a function that only prefetches for one without
+    // effect, and removes the calls to it.
+    asm volatile("");
   }
 }
 
