@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -97,6 +98,11 @@ class View {
 
   virtual StatusOr<std::optional<std::string_view>> Get(
       Table table, std::string_view key) const = 0;
+  // A hint that Get() will be called for these keys next. Their searches then
+  // wait for memory side by side. More than kWarmKeys gain nothing.
+  static constexpr size_t kWarmKeys = 16;
+  virtual void Warm(Table /*table*/,
+                    std::span<const std::string_view> /*keys*/) const {}
   virtual std::unique_ptr<Iterator> NewIterator(Table table) const = 0;
 
   // A view of the same state for one piece of work, if Get() has to copy values

@@ -1,5 +1,9 @@
 #include "engine/btree/cursor.h"
 
+#include <algorithm>
+#include <utility>
+
+#include "base/memory.h"
 #include "engine/btree/page/descent.h"
 
 namespace strata::btree {
@@ -80,6 +84,29 @@ StatusOr<std::optional<Item>> Find(const PageSource& source,
   return TooDeep(source, id);
 }
 
+// All searches go down a level before any reads the page that it has asked for.
+// All leaves are on one level, so the first leaf ends the work.
+void WarmSearches(const PageSource& source, const Bucket& bucket,
+                  std::span<const std::string_view> keys) {
+  if (bucket.root == 0 || keys.empty()) return;
+  std::vector<std::pair<Descent, PageId>> searches;
+  searches.reserve(keys.size());
+  for (const std::string_view key : keys)
+    searches.emplace_back(Descent(key), PageId(bucket.root));
+  for (int depth = 0; depth <= kMaxDepth; ++depth) {
+    for (auto& [descent, id] : searches) {
+      const StatusOr<Page> page = source.Read(id);
+      if (!page.ok() || page->is_leaf()) return;
+      const int at = descent.Enter(*page);
+      Item item;
+      if (at < 0 || !page->Get(at, &item) || item.child >= source.high_water())
+        return;
+      id = item.child;
+      descent.Prefetch({source.at(id), source.page_size()});
+    }
+  }
+}
+
 StatusOr<Bucket> FindBucket(const PageSource& source, PageId root,
                             std::string_view name) {
   ASSIGN_OR_RETURN(std::optional<Item> item,
@@ -96,12 +123,23 @@ void Cursor::SeekToFirst() { Start(nullptr); }
 void Cursor::Seek(std::string_view key) { Start(&key); }
 
 void Cursor::Next() {
+  if (ahead_ != nullptr) PrefetchAhead();
   ++path_.back().at;
   Settle();
 }
 
+// The processor does not read ahead from one page into another. So for each
+// item that a scan passes, it is asked for the same bytes of the next leaf.
+void Cursor::PrefetchAhead() const {
+  const size_t begin = path_.back().page.PositionOf(item_);
+  const size_t end = std::min<size_t>(
+      begin + item_.key.size() + item_.value.size(), source_->page_size());
+  if (begin < end) PrefetchLines(ahead_ + begin, end - begin);
+}
+
 void Cursor::Start(const std::string_view* key) {
   path_.clear();
+  ahead_ = nullptr;
   valid_ = false;
   status_ = Status::Ok();
   if (!bucket_->exists) return;
@@ -175,7 +213,23 @@ bool Cursor::NextLeaf() {
     return false;
   }
   Descend(*child, *page, nullptr);
+  if (status_.ok()) LookAhead();
   return status_.ok();
+}
+
+// Damage is left for NextLeaf to report. REQUIRES: the leaf has a parent
+void Cursor::LookAhead() {
+  ahead_ = nullptr;
+  const Level& parent = path_[path_.size() - 2];
+  Item next;
+  if (parent.at + 1 == parent.page.count() ||
+      !parent.page.Get(parent.at + 1, &next) ||
+      next.child >= source_->high_water()) {
+    return;
+  }
+  ahead_ = source_->at(next.child);
+  PrefetchLines(ahead_,
+                kHeaderBytes + path_.back().page.count() * kElementBytes);
 }
 
 void Cursor::Fail(Status status) {

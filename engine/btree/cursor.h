@@ -2,6 +2,7 @@
 #define STRATA_ENGINE_BTREE_CURSOR_H_
 
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -34,6 +35,11 @@ StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
 // The element of exactly this key, with whichever flags.
 StatusOr<std::optional<Item>> Find(const PageSource& source,
                                    const Bucket& bucket, std::string_view key);
+
+// Brings what Find reads for these keys into the processor's caches. Leaves
+// damage for Find to report.
+void WarmSearches(const PageSource& source, const Bucket& bucket,
+                  std::span<const std::string_view> keys);
 
 // The bucket of this name in the bucket of buckets.
 StatusOr<Bucket> FindBucket(const PageSource& source, PageId root,
@@ -68,12 +74,17 @@ class Cursor : public View::Iterator {
   // From the position on, which may be a leaf's end, to the next value.
   void Settle();
   bool NextLeaf();
+  // Finds the leaf after the current one, if their parent is the same.
+  void LookAhead();
+  void PrefetchAhead() const;
   void Fail(Status status);
 
   const PageSource* const source_;
   const Bucket* const bucket_;
   const uint32_t flags_;     // of the elements shown: 0 or kBucketFlag
   std::vector<Level> path_;  // from the root to the leaf
+  // The first page of the next leaf, once the cursor has left a leaf; or null.
+  const char* ahead_ = nullptr;
   Item item_;
   bool valid_ = false;
   Status status_;

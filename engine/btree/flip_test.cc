@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <map>
 #include <memory>
 #include <string>
@@ -57,6 +58,9 @@ std::vector<Kind> Kinds() {
 StatusOr<Content> ReadAll(Backend* backend) {
   Content content;
   ASSIGN_OR_RETURN(auto view, backend->NewView());
+  // A hint must neither stumble over damage nor hide it.
+  view->Warm(Table::kKey,
+             std::array<std::string_view, 3>{"key1000", "key1020", "z"});
   for (int table = 0; table < kTableCount; ++table) {
     auto it = view->NewIterator(static_cast<Table>(table));
     for (it->SeekToFirst(); it->Valid(); it->Next()) {

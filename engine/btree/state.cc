@@ -24,6 +24,11 @@ StatusOr<std::optional<std::string_view>> StateView::Get(
   return std::optional<std::string_view>(item->value);
 }
 
+void StateView::Warm(Table table,
+                     std::span<const std::string_view> keys) const {
+  WarmSearches(state_->source(), state_->table(table), keys);
+}
+
 std::unique_ptr<View::Iterator> StateView::NewIterator(Table table) const {
   return std::make_unique<Cursor>(&state_->source(), &state_->table(table));
 }

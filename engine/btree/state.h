@@ -67,6 +67,7 @@ class StateView : public View {
 
   StatusOr<std::optional<std::string_view>> Get(
       Table table, std::string_view key) const override;
+  void Warm(Table table, std::span<const std::string_view> keys) const override;
   std::unique_ptr<Iterator> NewIterator(Table table) const override;
 
   const State& state() const { return *state_; }

@@ -1,6 +1,10 @@
 #include "engine/keyspace/range.h"
 
+#include <algorithm>
+#include <array>
+#include <cstdlib>
 #include <deque>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -17,6 +21,8 @@ class Gatherer {
  public:
   Gatherer(const RangeRequest& request, std::shared_ptr<const ReadState> state)
       : keys_only_(request.keys_only), state_(std::move(state)) {}
+
+  const ReadState& state() const { return *state_; }
 
   Status Add(ChangeId id, RangeResult* result) {
     ASSIGN_OR_RETURN(std::string_view bytes, state_->Value(id));
@@ -56,6 +62,23 @@ class Gatherer {
   std::shared_ptr<const ReadState> state_;
   std::shared_ptr<Copies> copies_;  // shared with the result
 };
+
+// Keys that follow each other were mostly written far apart, so each value is a
+// search of its own. Those written right after the key before need no hint.
+void WarmValues(const ReadState& state, std::span<const KeyState> next) {
+  next = next.first(std::min(next.size(), View::kWarmKeys));
+  std::vector<RevisionKey> stored;
+  for (size_t i = 1; i < next.size(); ++i) {
+    const ChangeId id = next[i].id;
+    if (id.main >= state.first_in_memtables()) continue;
+    if (std::abs(id.main - next[i - 1].id.main) <= 1) continue;
+    stored.reserve(next.size());
+    stored.emplace_back(id, /*tombstone=*/false);
+  }
+  std::array<std::string_view, View::kWarmKeys> keys;
+  std::ranges::transform(stored, keys.begin(), &RevisionKey::view);
+  state.view->Warm(Table::kKey, std::span(keys).first(stored.size()));
+}
 
 StatusOr<RangeResult> ReadOne(const Keyspace& keyspace,
                               const RangeRequest& request,
@@ -99,8 +122,10 @@ StatusOr<RangeResult> ReadMany(const Keyspace& keyspace,
   result.kvs.reserve(found.size());
   Gatherer gatherer(request, selection.TakeState());
   uint64_t bytes = 0;
-  for (const KeyState& key : found) {
-    RETURN_IF_ERROR(gatherer.Add(key.id, &result));
+  for (size_t i = 0; i < found.size(); ++i) {
+    if (i % View::kWarmKeys == 0)
+      WarmValues(gatherer.state(), std::span(found).subspan(i));
+    RETURN_IF_ERROR(gatherer.Add(found[i].id, &result));
     bytes += result.kvs.back().size();
     const bool too_much = request.max_bytes > 0 && bytes > request.max_bytes;
     if (!too_much || result.kvs.size() == 1) continue;

@@ -182,6 +182,24 @@ TEST_P(BackendSuite, SeekFindsTheNextKey) {
   EXPECT_FALSE(it->Valid());
 }
 
+TEST_P(BackendSuite, AnyKeysMayBeAnnounced) {
+  Batch batch;
+  for (int i = 0; i < 4000; i += 2)
+    batch.Put(Table::kKey, KeyOfRevision(i), std::string(300, 'v'));
+  batch.Put(Table::kMeta, "small", "table");
+  ASSERT_TRUE(backend_->Write(batch).ok());
+  auto view = ViewOf(backend_.get());
+  const std::string there = KeyOfRevision(1000);
+  const std::string missing = KeyOfRevision(3001);
+  const std::vector<std::string_view> keys = {there, missing, "", "\xff"};
+  for (Table table : kTables) {
+    view->Warm(table, keys);
+    view->Warm(table, {});
+  }
+  EXPECT_EQ(Get(*view, Table::kKey, there), std::string(300, 'v'));
+  EXPECT_EQ(Get(*view, Table::kKey, missing), std::nullopt);
+}
+
 TEST_P(BackendSuite, BinaryKeysSortAsBytes) {
   Batch batch;
   std::vector<std::string> keys = {std::string(1, '\0'),
