@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <ctime>
@@ -38,6 +39,7 @@ struct Flags {
   std::string json;
   std::string label;
   uint64_t cache_bytes = 64 << 20;
+  int rounds = 1;
 };
 
 // --- the help ---
@@ -171,6 +173,26 @@ std::optional<Json> RunApart(const std::string& engine, const Flags& flags) {
   return results;
 }
 
+// Of each engine and workload, the round with the median rate.
+Json Medians(const std::vector<Json>& results) {
+  std::vector<std::vector<Json>> groups;
+  for (const Json& one : results) {
+    auto group = std::ranges::find_if(groups, [&one](const auto& some) {
+      return some[0]["engine"] == one["engine"] &&
+             some[0]["workload"] == one["workload"];
+    });
+    (group == groups.end() ? groups.emplace_back() : *group).push_back(one);
+  }
+  Json medians = Json::array();
+  for (std::vector<Json>& group : groups) {
+    std::ranges::sort(group, {}, [](const Json& one) {
+      return one["ops_per_s"].get<double>();
+    });
+    medians.push_back(group[group.size() / 2]);
+  }
+  return medians;
+}
+
 // --- printing ---
 
 std::string Number(double value) {
@@ -254,6 +276,7 @@ Json Heading(const Flags& flags, const std::string& command) {
           {"batch", flags.sizes.batch},
           {"sync_batch", flags.sizes.sync_batch},
           {"threads", flags.sizes.threads},
+          {"rounds", flags.rounds},
           {"cache_bytes", flags.cache_bytes}};
 }
 
@@ -299,6 +322,11 @@ void AddFlags(CLI::App* app, Flags* flags) {
   app->add_option("--threads", sizes->threads, "Threads that read.")
       ->check(CLI::Range(1, 64))
       ->capture_default_str();
+  app->add_option("--rounds", flags->rounds,
+                  "Runs the engines by turns so often, and reports of each "
+                  "workload the round with the median rate.")
+      ->check(CLI::Range(1, 100))
+      ->capture_default_str();
   app->add_option("--seed", sizes->seed, "Of keys and values.")
       ->capture_default_str();
   app->add_option("--cache_bytes", flags->cache_bytes,
@@ -314,14 +342,16 @@ void AddFlags(CLI::App* app, Flags* flags) {
 int Run(const Flags& flags, const std::string& command) {
   std::filesystem::create_directories(flags.directory);
   Json all = Heading(flags, command);
-  all["results"] = Json::array();
+  std::vector<Json> found;
   bool failed = false;
-  for (const std::string& engine : flags.engines) {
-    const auto results = RunApart(engine, flags);
-    failed = failed || !results.has_value();
-    if (!results.has_value()) continue;
-    for (const Json& one : *results) all["results"].push_back(one);
+  for (int round = 0; round < flags.rounds; ++round) {
+    for (const std::string& engine : flags.engines) {
+      const auto results = RunApart(engine, flags);
+      failed = failed || !results.has_value();
+      if (results) found.insert(found.end(), results->begin(), results->end());
+    }
   }
+  all["results"] = Medians(found);
   std::cout << all["machine"].get<std::string>() << "\n\n";
   PrintTable(flags, all["results"]);
   if (!flags.json.empty()) {

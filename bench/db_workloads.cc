@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "bench/process_stat.h"
+#include "engine/backend.h"
 #include "engine/key_value.h"
 
 namespace strata::bench {
@@ -329,10 +330,20 @@ std::optional<WorkloadResult> WorkloadRunner::ReadRange() {
       std::max<uint64_t>(1, sizes_.reads_or_num() / sizes_.range);
   auto result = ReadWith(ranges, [this](Slot* slot) {
     auto at = index_->LowerBound(KeyOf(slot->random.Below(sizes_.num)));
+    // As a store does it (engine/keyspace/range.cc): the index, then the
+    // values.
+    std::vector<RevisionKey> found;
     for (uint64_t i = 0; i < sizes_.range && at.Valid(); ++i, at.Next()) {
-      const auto state = at->history.Get(revision_);
-      if (!state.has_value()) continue;
-      slot->reader->Get(RevisionKey(state->id, false).view());
+      if (const auto state = at->history.Get(revision_))
+        found.emplace_back(state->id, false);
+    }
+    std::vector<std::string_view> keys;
+    for (size_t i = 0; i < found.size(); ++i) {
+      keys.push_back(found[i].view());
+      if (keys.size() < View::kWarmKeys && i + 1 < found.size()) continue;
+      slot->reader->Warm(keys);
+      for (const std::string_view key : keys) slot->reader->Get(key);
+      keys.clear();
     }
   });
   result.latency_of = "range of " + std::to_string(sizes_.range);

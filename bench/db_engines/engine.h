@@ -41,6 +41,8 @@ class Engine {
     virtual ~Reader() = default;
     // The value of a key that is there; valid until the next call.
     virtual std::string_view Get(std::string_view key) = 0;
+    // A hint that these keys are got next, for an engine that takes one.
+    virtual void Warm(std::span<const std::string_view> /*keys*/) {}
     // Every row, in order of keys.
     virtual void Scan(const Row& row) = 0;
   };

@@ -32,6 +32,10 @@ class StrataReader : public Engine::Reader {
     return **value;
   }
 
+  void Warm(std::span<const std::string_view> keys) override {
+    view_->Warm(Table::kKey, keys);
+  }
+
   void Scan(const Row& row) override {
     auto at = view_->NewIterator(Table::kKey);
     for (at->SeekToFirst(); at->Valid(); at->Next())
