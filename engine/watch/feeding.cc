@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/memory.h"
 #include "engine/watch/hub_impl.h"
 
 // Feeds new changes to synced watchers, and past changes to watchers that are
@@ -19,6 +20,14 @@ constexpr size_t kToldAtOnce = 16;
 constexpr uint64_t kUsualStep = ChangeRequest().max_changes;
 constexpr uint64_t kMaxStepFactor = 8;
 constexpr uint64_t kEventsEach = 8;
+// A step through the past is larger than the processor's cache, so each change
+// is fetched this many changes before it is matched.
+constexpr size_t kAhead = 4;
+
+// The processor reads on by itself in a larger value.
+void Prefetch(const Change& change) {
+  PrefetchLines(change.kv.data(), std::min<size_t>(change.kv.size(), 512));
+}
 
 }  // namespace
 
@@ -280,6 +289,8 @@ void WatchHubImpl::DeliverBehind(const ChangeList& list, Revision from,
       next = change.id.main;
       break;
     }
+    if (used + kAhead < list.changes.size())
+      Prefetch(list.changes[used + kAhead]);
     Match(
         change, /*live=*/false, /*header=*/now,
         [&change](const Watcher* watcher) {

@@ -339,6 +339,21 @@ TEST(WatchHubTest, DamageEndsTheWatch) {
   EXPECT_EQ(world.TakeAll("now").size(), 1u);
 }
 
+TEST(WatchHubTest, ALongStepMeetsDamageNoSoonerThanAUsualOne) {
+  World world;
+  for (int64_t i = 0; i < 12'000; ++i)
+    world.Put(i % 1000 == 0 ? "rare" : "k", "v");
+  world.Flush();
+  world.Damage(9500);
+  world.Put("k", "v");
+  world.Flush();
+  world.stream("rare")->Watch({.range = {.key = "rare"}, .start = Revision(2)});
+  const auto taken = world.TakeAll("rare");
+  ASSERT_GE(taken.size(), 3u);
+  EXPECT_TRUE(taken.back().canceled);
+  EXPECT_EQ(taken.end()[-2].events.back()->revision(), Revision(8002));
+}
+
 // Many slow clients of different keys: what waits for all of them is bounded.
 TEST(WatchHubTest, TheWindowIsBounded) {
   World world;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/limits.h"
 #include "base/wire.h"
 #include "rpc/proto/rpc.pb.h"
 
@@ -17,10 +18,8 @@ using EventPtr = std::shared_ptr<const WatchEvent>;
 
 // Larger pieces of an event are referenced, not copied.
 constexpr size_t kCopiedBytes = 1024;
-// The usual size of a response without its events, and the most memory reserved
-// in advance for events.
+// The usual size of a response without its events.
 constexpr size_t kFrontBytes = 64;
-constexpr size_t kReservedBytes = 4096;
 // Responses up to this size are copied into a batch.
 constexpr size_t kSmallBytes = 4096;
 
@@ -159,7 +158,8 @@ bool WatchBatch::Add(const WatchResponse& response, uint64_t max_bytes) {
     batch_.End();
     return true;
   }
-  if (batch_.empty()) out->reserve(std::min(responses_ * size, kReservedBytes));
+  if (batch_.empty())
+    out->reserve(std::min(responses_ * size, limits::kWatchResponseBytes));
   header_.revision = response.revision;
   header_at_ = out->size();
   AppendHeader(header_, out);
@@ -181,14 +181,14 @@ std::vector<StreamMessage> EncodeWatchResponse(ResponseHeader header,
                                                const WatchResponse& response,
                                                uint64_t max_bytes) {
   size_t events_size = 0;
-  size_t copied = 0;  // estimate of the event bytes that are copied
+  size_t copied = 0;  // bytes of the events before the first large one
   for (const EventPtr& event : response.events) {
     const size_t size = EventSize(*event, response.prev_kv);
+    if (copied == events_size && size <= kCopiedBytes)
+      copied += BytesFieldSize(size);
     events_size += BytesFieldSize(size);
-    copied += std::min(size, kCopiedBytes);
   }
-  std::string front =
-      EncodeFront(header, response, std::min(copied, kReservedBytes));
+  std::string front = EncodeFront(header, response, copied);
   const size_t fragment_mark = 2;
   const bool split = response.fragment && response.events.size() > 1 &&
                      front.size() + events_size >= max_bytes;
