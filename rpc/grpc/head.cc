@@ -29,15 +29,6 @@ bool IsAllowed(std::string_view name, std::string_view value) {
          nghttp2_check_header_value(bytes(value), value.size()) != 0;
 }
 
-// Headers that all calls have. Comparing them is quicker than checking each
-// byte.
-bool IsUsual(std::string_view name, std::string_view value) {
-  return (name == ":method" && value == "POST") ||
-         (name == ":scheme" && (value == "http" || value == "https")) ||
-         (name == "content-type" && value == kContentType) ||
-         (name == "te" && value == "trailers");
-}
-
 std::string Quoted(std::string_view text) {
   return "\"" + std::string(text) + "\"";
 }
@@ -83,7 +74,7 @@ void HeadReader::Begin() {
 }
 
 void HeadReader::Add(std::string_view name, std::string_view value) {
-  if (!IsUsual(name, value) && !IsAllowed(name, value)) {
+  if (!IsAllowed(name, value)) {
     malformed_ = true;
     return;
   }
