@@ -11,31 +11,7 @@ namespace {
 constexpr uint64_t kStepChanges = 4096;
 constexpr uint64_t kStepBytes = 1 << 20;
 
-// A CRC is a polynomial over GF(2), the highest bit its constant term.
-// Appending n bits multiplies it by x^n, modulo kPolynomial.
-constexpr uint32_t kPolynomial = 0x82f63b78;
-constexpr uint32_t kOne = uint32_t{1} << 31;
-constexpr uint32_t kByte = kOne >> 8;  // x^8
-
-constexpr uint32_t Multiply(uint32_t a, uint32_t b) {
-  uint32_t product = 0;
-  for (uint32_t term = kOne; term != 0; term >>= 1) {
-    if ((a & term) != 0) product ^= b;
-    b = (b >> 1) ^ ((b & 1) != 0 ? kPolynomial : 0);
-  }
-  return product;
-}
-
 }  // namespace
-
-uint32_t CombineCrc32c(uint32_t a, uint32_t b, uint64_t b_bytes) {
-  uint32_t shift = kOne;
-  for (uint32_t power = kByte; b_bytes != 0; b_bytes >>= 1) {
-    if ((b_bytes & 1) != 0) shift = Multiply(shift, power);
-    power = Multiply(power, power);
-  }
-  return Multiply(a, shift) ^ b;
-}
 
 CompactionHash::CompactionHash(Revision previous, Revision at)
     : previous_(previous), at_(at) {
@@ -79,7 +55,7 @@ StatusOr<bool> CompactionHash::Add(const View& view, Revision end,
 }
 
 uint32_t CompactionHash::hash() const {
-  return CombineCrc32c(old_.crc, new_.crc, new_.bytes);
+  return crc32c::Combine(old_.crc, new_.crc, new_.bytes);
 }
 
 }  // namespace strata

@@ -45,9 +45,6 @@ class CompactionHash {
   Part new_;
 };
 
-// The CRC-32C of a + b, from the checksums of a and b and the length of b.
-uint32_t CombineCrc32c(uint32_t a, uint32_t b, uint64_t b_bytes);
-
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_KEYSPACE_COMPACTION_HASH_H_
