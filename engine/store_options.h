@@ -33,7 +33,9 @@ struct IndexFileOptions {
   // as long as the last file took, unless very many changes are waiting.
   Duration pause = std::chrono::seconds(5);
   int rest = 4;
-  // A larger file is not expected to stay in memory: see Store::Prefetch.
+  // The memory that the index may count on. A larger file is not expected to
+  // stay in it (Store::Prefetch), and the missing index of a larger database is
+  // made on the disk.
   uint64_t resident_bytes = UINT64_MAX;
 };
 

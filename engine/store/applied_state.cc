@@ -19,10 +19,11 @@ AppliedState::AppliedState(Worker* worker, Backend* backend,
                logger) {}
 
 StatusOr<Restored> AppliedState::Open(std::shared_ptr<const View> view,
+                                      uint64_t stored_bytes,
                                       const StoreOptions& options,
                                       Logger* logger) {
-  ASSIGN_OR_RETURN(Restored restored,
-                   Restore(*view, options, &keyspace_, &leases_, logger));
+  ASSIGN_OR_RETURN(Restored restored, Restore(*view, stored_bytes, options,
+                                              &keyspace_, &leases_, logger));
   flusher_.Open(std::move(view), restored.applied);
   return restored;
 }

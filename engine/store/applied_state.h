@@ -34,9 +34,11 @@ class AppliedState {
   AppliedState(Worker* worker, Backend* backend, const StoreOptions& options,
                MemtableFlusher::Callback after_run, Logger* logger);
 
-  // Loads the state from the backend. Call once, before any other method.
+  // Loads the state from the backend: see Restore. Call once, before any other
+  // method.
   StatusOr<Restored> Open(std::shared_ptr<const View> view,
-                          const StoreOptions& options, Logger* logger);
+                          uint64_t stored_bytes, const StoreOptions& options,
+                          Logger* logger);
 
   Keyspace* keyspace() { return &keyspace_; }
   const Keyspace* keyspace() const { return &keyspace_; }

@@ -19,7 +19,8 @@ struct Bed {
   Bed() {
     auto view = backend->NewView();
     CHECK_OK(view);
-    CHECK_OK(state.Open(std::move(*view), {}, Logger::Null()));
+    CHECK_OK(
+        state.Open(std::move(*view), /*stored_bytes=*/0, {}, Logger::Null()));
   }
 
   // "value@mod", or "" if the key does not exist; as readers see it.

@@ -40,12 +40,13 @@ IndexKeeper::IndexKeeper(Worker* worker, Backend* backend, Keyspace* keyspace,
       logger_(logger),
       reclaimer_(worker->loop()) {}
 
-Status IndexKeeper::Open(const std::optional<IndexFileRecord>& loaded) {
-  if (options_.env == nullptr) return Status::Ok();
+void IndexKeeper::Open(const std::optional<IndexFileRecord>& loaded,
+                       bool named) {
+  if (options_.env == nullptr) return;
   const WorkScope work(worker_);
   current_ = loaded;
+  unnamed_ = loaded && !named;
   RemoveAllBut(loaded);
-  return Status::Ok();
 }
 
 // --- when ---
@@ -67,6 +68,8 @@ void IndexKeeper::PostStep(Duration delay) {
 
 void IndexKeeper::GoOn() {
   if (options_.env == nullptr) return;
+  // Not at the open, whose caller may still refuse the database.
+  if (unnamed_) unnamed_ = !WriteMeta(current_).ok();
   if (phase_ == Phase::kWait) return PostStep(kPause);
   if (phase_ != Phase::kIdle || !IsWorthIt()) return;
   const Time next =
@@ -135,22 +138,13 @@ Status IndexKeeper::Pack() {
   }
   RETURN_IF_ERROR(writer_->Flush());
   if (!end) return Status::Ok();
-  AddNotes();
+  AddNotes(compactor_->orphans(), *leases_, writer_.get());
   RETURN_IF_ERROR(writer_->Finish());
   writer_ = nullptr;
   RETURN_IF_ERROR(options_.env->SyncDir(options_.directory));
   sequence_ = flusher_->newest_sequence();
   phase_ = Phase::kWait;
   return Status::Ok();
-}
-
-void IndexKeeper::AddNotes() {
-  writer_->AddNotes(EncodeOrphans(compactor_->orphans()));
-  for (const LeaseRecord& lease : leases_->List()) {
-    const std::vector<std::string> keys = leases_->Keys(lease.id);
-    if (!keys.empty()) writer_->AddNotes(EncodeLeaseKeys(lease.id, keys));
-  }
-  writer_->AddNotes(EncodeEndOfNotes());
 }
 
 Status IndexKeeper::Record() {

@@ -48,8 +48,10 @@ class IndexKeeper {
               Compactor* compactor, IndexFileOptions options, Logger* logger);
 
   // Call once, before any other method. `loaded` is the file that the index
-  // came from, if any. Removes all other files. Fails as the backend does.
-  Status Open(const std::optional<IndexFileRecord>& loaded) EXCLUDES(kWork);
+  // came from, if any; unless it is `named` by the backend, it will be after
+  // the first flush. Removes all other files.
+  void Open(const std::optional<IndexFileRecord>& loaded, bool named)
+      EXCLUDES(kWork);
 
   // After each flush.
   void GoOn() REQUIRES(kWork);
@@ -68,7 +70,6 @@ class IndexKeeper {
   bool IsWorthIt(uint64_t times = 1) const REQUIRES(kWork);
   Status Begin() REQUIRES(kWork);
   Status Pack() REQUIRES(kWork);
-  void AddNotes() REQUIRES(kWork);
   Status Record() REQUIRES(kWork);
   void Adopt() REQUIRES(kWork);
   // Abandons the file being written; a later step tries again.
@@ -94,6 +95,7 @@ class IndexKeeper {
   std::optional<Time> posted_for_ GUARDED_BY(kWork);
   bool awaited_ GUARDED_BY(kWork) = false;  // by a compaction
   std::optional<IndexFileRecord> current_ GUARDED_BY(kWork);
+  bool unnamed_ GUARDED_BY(kWork) = false;  // current_, by the backend
   // No file is begun before pause_end_, and only an overdue file before
   // rest_end_.
   Time pause_end_ GUARDED_BY(kWork) = {};

@@ -44,6 +44,13 @@ StoreOptions MakeOptions(Env* env, bool index_files) {
   return options;
 }
 
+// A missing index is made on the disk.
+StoreOptions ShortOfMemory(Env* env) {
+  StoreOptions options = MakeOptions(env, true);
+  options.index_file.resident_bytes = 0;
+  return options;
+}
+
 class Bed : public testing::DiskBed {
  public:
   Bed(Env* env, bool index_files)
@@ -142,18 +149,27 @@ void Live(Bed* bed, uint64_t seed) {
   }
 }
 
-// Two starts from the same disk, with the file and without, and what they make
-// of the same work after it.
+// Three starts from the same disk, and what they make of the same work after
+// it: with the file, without any, and with one that is made first.
 void ExpectSame(const FakeEnv& disk, uint64_t seed) {
   const auto with = disk.AfterPowerLoss(PowerLoss::Everything());
   const auto without = disk.AfterPowerLoss(PowerLoss::Everything());
+  const auto anew = disk.AfterPowerLoss(PowerLoss::Everything());
+  CHECK_OK(anew->RemoveAll(kDirectory));
   {
     Bed a(with.get(), true);
     Bed b(without.get(), false);
-    ASSERT_TRUE(a.open() && b.open());
-    static_cast<StoreImpl*>(a.store())->Check();
-    ASSERT_EQ(Reads(*a.store()), Reads(*b.store()));
-    for (Bed* const bed : {&a, &b}) {
+    Bed c(anew.get(), ShortOfMemory(anew.get()));
+    ASSERT_TRUE(a.open() && b.open() && c.open());
+    const auto expect_same = [&] {
+      const std::string expected = Reads(*b.store());
+      for (Bed* const bed : {&a, &c}) {
+        static_cast<StoreImpl*>(bed->store())->Check();
+        ASSERT_EQ(Reads(*bed->store()), expected);
+      }
+    };
+    ASSERT_NO_FATAL_FAILURE(expect_same());
+    for (Bed* const bed : {&a, &b, &c}) {
       Random random(seed);
       bed->Change(&random, 30);
       bed->Compact(0);
@@ -161,10 +177,10 @@ void ExpectSame(const FakeEnv& disk, uint64_t seed) {
       bed->Change(&random, 1);
       bed->Work(seconds(1));
     }
-    static_cast<StoreImpl*>(a.store())->Check();
-    ASSERT_EQ(Reads(*a.store()), Reads(*b.store()));
+    ASSERT_NO_FATAL_FAILURE(expect_same());
   }
   ASSERT_EQ(Rows(with.get()), Rows(without.get()));
+  ASSERT_EQ(Rows(anew.get()), Rows(without.get()));
 }
 
 // Loses power at every `stride`th operation of the disk in a store's life.
@@ -350,6 +366,84 @@ TEST_F(IndexFilesTest, KeysAreAskedForOnlyIfTheFileOutgrowsMemory) {
     });
     EXPECT_EQ(asked, resident == 100);
   }
+}
+
+TEST_F(IndexFilesTest, AFileMadeAtTheStartServesTheNextOne) {
+  const std::vector<std::string> lost = Names();
+  env_.FlipBit(JoinPath(kDirectory, lost[0]), 100, 3);
+  std::vector<std::string> made;
+  {
+    Bed bed(&env_, ShortOfMemory(&env_));
+    made = Names();
+    ASSERT_EQ(made.size(), 1u);
+    Random random(2);
+    bed.Change(&random, 1);
+    bed.Work(seconds(1));
+  }
+  ExpectSameAsWithout();
+  const Bed bed(&env_, true);
+  EXPECT_EQ(Names(), made);
+}
+
+TEST_F(IndexFilesTest, PowerIsLostWhileAFileIsMadeAtTheStart) {
+  CHECK_OK(env_.RemoveAll(kDirectory));
+  uint64_t point = 1;
+  for (;; ++point) {
+    const auto env = env_.AfterPowerLoss(PowerLoss::Everything());
+    env->PowerOffAt(point);
+    {
+      Bed bed(env.get(), ShortOfMemory(env.get()));
+      Random random(4);
+      if (bed.open()) bed.Change(&random, 5);
+      bed.Work(seconds(1));
+    }
+    if (!env->powered_off()) break;
+    ASSERT_NO_FATAL_FAILURE(
+        ExpectSame(*env->AfterPowerLoss(PowerLoss::Random(point)), point))
+        << "point " << point;
+  }
+  EXPECT_GT(point, 15u);
+}
+
+TEST_F(IndexFilesTest, WithoutRoomToSortTheIndexIsMadeInMemory) {
+  const std::string expected = Reads(*Bed(&env_, false).store());
+  for (const char* const full : {"scratch", ".index"}) {
+    const auto env = env_.AfterPowerLoss(PowerLoss::Everything());
+    CHECK_OK(env->RemoveAll(kDirectory));
+    env->Inject({.operation = DiskOperation::kWrite,
+                 .path_part = full,
+                 .status = ErrnoError("injected", 28)});
+    Bed bed(env.get(), ShortOfMemory(env.get()));
+    ASSERT_TRUE(bed.open());
+    EXPECT_EQ(Reads(*bed.store()), expected);
+    EXPECT_TRUE(env->List(kDirectory)->empty()) << full;
+  }
+}
+
+// More keys than are in memory at a time, each with several changes.
+TEST(IndexKeeperTest, AFileOfManyKeysIsMadeAtTheStart) {
+  FakeEnv env({.file_bytes_max = 16 << 20});
+  const auto all = [](Bed* bed, int64_t at) {
+    return testing::ToString(*bed->store()->Range(
+        {.range = {kAll, kAll}, .revision = Revision(at)}));
+  };
+  std::string earlier;
+  std::string now;
+  {
+    Bed bed(&env, false);
+    for (int i = 0; i < 30'000; ++i) {
+      CHECK_OK(bed.store()->Put({.key = std::to_string(i % 10'000)}));
+      bed.EndEntry();
+    }
+    bed.Work(seconds(1));
+    earlier = all(&bed, 15'000);
+    now = all(&bed, 0);
+  }
+  Bed bed(&env, ShortOfMemory(&env));
+  EXPECT_EQ(env.List(kDirectory)->size(), 1u);
+  static_cast<StoreImpl*>(bed.store())->Check();
+  EXPECT_TRUE(all(&bed, 15'000) == earlier);
+  EXPECT_TRUE(all(&bed, 0) == now);
 }
 
 // The file still has the compacted changes, before a start and after it.

@@ -30,26 +30,6 @@ class NotesReader {
   bool ok_ = true;
 };
 
-}  // namespace
-
-std::string IndexFileRecord::Encode() const {
-  std::string bytes;
-  AppendBig64(&bytes, id);
-  AppendBig64(&bytes, static_cast<uint64_t>(revision.value()));
-  return bytes;
-}
-
-std::optional<IndexFileRecord> IndexFileRecord::Decode(std::string_view bytes) {
-  if (bytes.size() != kRecordBytes) return std::nullopt;
-  return IndexFileRecord{
-      .id = LoadBig64(bytes.data()),
-      .revision = Revision(static_cast<int64_t>(LoadBig64(bytes.data() + 8)))};
-}
-
-std::string IndexFileRecord::FileName() const {
-  return ToHex(Encode().substr(0, 8)) + ".index";
-}
-
 std::string EncodeOrphans(const std::vector<RemovedChange>& orphans) {
   std::string notes;
   AppendBig64(&notes, orphans.size());
@@ -72,7 +52,35 @@ std::string EncodeLeaseKeys(LeaseId lease,
   return notes;
 }
 
-std::string EncodeEndOfNotes() { return std::string(sizeof(uint64_t), '\0'); }
+}  // namespace
+
+std::string IndexFileRecord::Encode() const {
+  std::string bytes;
+  AppendBig64(&bytes, id);
+  AppendBig64(&bytes, static_cast<uint64_t>(revision.value()));
+  return bytes;
+}
+
+std::optional<IndexFileRecord> IndexFileRecord::Decode(std::string_view bytes) {
+  if (bytes.size() != kRecordBytes) return std::nullopt;
+  return IndexFileRecord{
+      .id = LoadBig64(bytes.data()),
+      .revision = Revision(static_cast<int64_t>(LoadBig64(bytes.data() + 8)))};
+}
+
+std::string IndexFileRecord::FileName() const {
+  return ToHex(Encode().substr(0, 8)) + ".index";
+}
+
+void AddNotes(const std::vector<RemovedChange>& orphans,
+              const LeaseTable& leases, IndexFileWriter* to) {
+  to->AddNotes(EncodeOrphans(orphans));
+  for (const LeaseRecord& lease : leases.List()) {
+    const std::vector<std::string> keys = leases.Keys(lease.id);
+    if (!keys.empty()) to->AddNotes(EncodeLeaseKeys(lease.id, keys));
+  }
+  to->AddNotes(std::string(sizeof(uint64_t), '\0'));  // no lease has the id 0
+}
 
 StatusOr<IndexNotes> DecodeNotes(std::string_view notes) {
   IndexNotes found;

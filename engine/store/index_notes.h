@@ -9,7 +9,9 @@
 
 #include "base/status.h"
 #include "base/types.h"
+#include "engine/index/index_file.h"
 #include "engine/index/key_history.h"
+#include "engine/store/lease_table.h"
 
 // What goes with a key index into its file, and how the backend names the file.
 namespace strata {
@@ -28,12 +30,10 @@ struct IndexFileRecord {
   std::string FileName() const;
 };
 
-// The notes of an index file (IndexFileWriter::AddNotes), in this order: the
-// tombstones that no index entry leads to, the keys of each lease, the end.
-std::string EncodeOrphans(const std::vector<RemovedChange>& orphans);
-std::string EncodeLeaseKeys(LeaseId lease,
-                            const std::vector<std::string>& keys);
-std::string EncodeEndOfNotes();
+// Adds the notes of an index file, in this order: the tombstones that no index
+// entry leads to, the keys of each lease, the end.
+void AddNotes(const std::vector<RemovedChange>& orphans,
+              const LeaseTable& leases, IndexFileWriter* to);
 
 struct IndexNotes {
   struct LeasedKey {

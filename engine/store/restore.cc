@@ -8,16 +8,17 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/random.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
+#include "engine/store/index_builder.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/restore_batch.h"
 
 namespace strata {
 namespace {
 
-// Changes that are sorted, and in memory, at a time: 5 MB, which caches hold.
-constexpr size_t kRestoreRows = 64 << 10;
+constexpr size_t kRestoreRows = RestoreBatch::kUsualRows;
 
 StatusOr<uint64_t> ReadNumber(const View& view, std::string_view name) {
   ASSIGN_OR_RETURN(auto bytes, view.Get(Table::kMeta, name));
@@ -85,19 +86,44 @@ std::shared_ptr<const IndexFile> FindIndexFile(const StoreOptions& options,
   return *std::move(file);
 }
 
-// Opens the index's file and takes its notes; null if there is none of use.
+// If that fails the index is made in memory, which reports damage of the table.
+std::shared_ptr<const IndexFile> MakeIndexFile(const View& view,
+                                               const StoreOptions& options,
+                                               Revision compacted,
+                                               LeaseTable* leases,
+                                               Logger* logger) {
+  const IndexFileOptions& files = options.index_file;
+  logger->Info("sorts the keys on the disk, as they may not fit into memory",
+               {{"directory", files.directory}});
+  const auto wall = static_cast<uint64_t>(options.flusher->WallNow());
+  const auto record = BuildIndexFile(
+      view, files, Random(wall ^ files.owner).Next(), compacted, leases);
+  auto file = record.ok()
+                  ? IndexFile::OpenOwn(files.env, JoinPath(files.directory,
+                                                           record->FileName()))
+                  : record.status();
+  if (file.ok()) return *std::move(file);
+  logger->Warn("makes the key index in memory after all",
+               {{"error", file.status()}});
+  return nullptr;
+}
+
+// Opens or makes the index's file and takes its notes; null if there is none.
 StatusOr<std::shared_ptr<const IndexFile>> OpenIndexFile(
-    const View& view, const StoreOptions& options, LeaseTable* leases,
-    Restored* restored, Logger* logger) {
+    const View& view, uint64_t stored_bytes, const StoreOptions& options,
+    LeaseTable* leases, Restored* restored, Logger* logger) {
   std::shared_ptr<const IndexFile> file;
   if (options.index_file.env == nullptr) return file;
+  const Revision compacted = restored->compacted();
   ASSIGN_OR_RETURN(const auto record, ReadIndexFileRecord(view));
-  if (!record) return file;
-  file = FindIndexFile(options, *record, restored->compacted(), logger);
+  if (record) file = FindIndexFile(options, *record, compacted, logger);
+  restored->index_file_is_named = file != nullptr;
+  if (file == nullptr && stored_bytes > options.index_file.resident_bytes)
+    file = MakeIndexFile(view, options, compacted, leases, logger);
   if (file == nullptr) return file;
-  // The file's checksum is right, so the notes are as they were written.
+  // The file is verified or was just written, so the notes are sound.
   ASSIGN_OR_RETURN(IndexNotes notes, DecodeNotes(file->notes()));
-  restored->index_file = record;
+  restored->index_file = {.id = file->id(), .revision = file->revision()};
   restored->orphans = std::move(notes.orphans);
   for (const auto& [lease, key] : notes.leased) leases->Attach(key, lease);
   return file;
@@ -129,15 +155,7 @@ void RestoreRows(const RestoreBatch& batch, bool in_file, Keyspace* keyspace,
     if (in_file) WarmIndex(*index, batch, number++);
     leases->Attach(row.key, row.lease);  // a tombstone has none
     if (in_file && index->Has(row.key, row.id)) return;
-    if (row.tombstone) {
-      if (index->RestoreTombstone(row.key, row.id)) return;
-      orphans->push_back({row.id.main, row.id.sub, true});
-    } else {
-      // etcdutl's --bump-revision leaves a change without key and version; it
-      // is not a tombstone, which version 0 would mean.
-      index->Restore(row.key, row.id, Revision(row.create),
-                     std::max<int64_t>(row.version, 1));
-    }
+    AddToIndex(row, index, orphans);
   });
   keyspace->newest.store(batch.newest().value(), std::memory_order_relaxed);
 }
@@ -192,9 +210,9 @@ StatusOr<std::optional<IndexFileRecord>> ReadIndexFileRecord(const View& view) {
   return IndexFileRecord::Decode(named.value_or(""));
 }
 
-StatusOr<Restored> Restore(const View& view, const StoreOptions& options,
-                           Keyspace* keyspace, LeaseTable* leases,
-                           Logger* logger) {
+StatusOr<Restored> Restore(const View& view, uint64_t stored_bytes,
+                           const StoreOptions& options, Keyspace* keyspace,
+                           LeaseTable* leases, Logger* logger) {
   Loop* const helper = options.helper;
   CHECK(helper == nullptr || !helper->InLoop());
   Restored restored;
@@ -206,8 +224,8 @@ StatusOr<Restored> Restore(const View& view, const StoreOptions& options,
                    ReadNumber(view, meta::kConsistentIndex));
   restored.applied = LogIndex(applied);
   RETURN_IF_ERROR(RestoreLeases(view, leases));
-  ASSIGN_OR_RETURN(const auto file,
-                   OpenIndexFile(view, options, leases, &restored, logger));
+  ASSIGN_OR_RETURN(const auto file, OpenIndexFile(view, stored_bytes, options,
+                                                  leases, &restored, logger));
   RETURN_IF_ERROR(
       RestoreIndex(view, file, helper, keyspace, leases, &restored));
   // The changes of the newest revisions may all have been compacted away, so

@@ -28,8 +28,9 @@ struct Restored {
   }
   // Tombstones in the key table that no index entry leads to.
   std::vector<RemovedChange> orphans;
-  // The file that the index came from; nullopt if the index was rebuilt.
+  // The file that the index came from; nullopt if the index was made in memory.
   std::optional<IndexFileRecord> index_file;
+  bool index_file_is_named = false;  // by the backend; else it was just made
 };
 
 // The index file that the backend names, if any.
@@ -38,11 +39,13 @@ StatusOr<std::optional<IndexFileRecord>> ReadIndexFileRecord(const View& view);
 // Rebuilds the index, revisions and leases from the tables. With a usable index
 // file, loads it and reads only the later changes. A stretch of the key table
 // is read and sorted while the stretch before it goes into the index, on two
-// threads if there is a helper. Returns DataLoss for invalid data; `keyspace`
-// and `leases` are then unusable.
-StatusOr<Restored> Restore(const View& view, const StoreOptions& options,
-                           Keyspace* keyspace, LeaseTable* leases,
-                           Logger* logger);
+// threads if there is a helper. If there is no usable file and `stored_bytes`,
+// the size of the tables, is above IndexFileOptions::resident_bytes, it makes a
+// file first. Returns DataLoss for invalid data; `keyspace` and `leases` are
+// then unusable.
+StatusOr<Restored> Restore(const View& view, uint64_t stored_bytes,
+                           const StoreOptions& options, Keyspace* keyspace,
+                           LeaseTable* leases, Logger* logger);
 
 }  // namespace strata
 

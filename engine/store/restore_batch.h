@@ -33,6 +33,9 @@ class RestoreBatch {
     bool tombstone = false;
   };
 
+  // So many rows take 5 MB, which caches hold.
+  static constexpr size_t kUsualRows = 64 << 10;
+
   // Replaces the rows with the next `max_rows` changes, or as many as there
   // are. DataLoss for a record that is not a valid change.
   Status Read(View::Iterator* iterator, size_t max_rows);

@@ -8,7 +8,9 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/testing/fake_env.h"
 #include "engine/backends/mem_backend.h"
+#include "engine/store/sorted_runs.h"
 
 namespace strata {
 namespace {
@@ -83,6 +85,48 @@ TEST(RestoreBatchTest, HandsOnInKeyOrder) {
     ASSERT_TRUE(batch.Read(iterator.get(), 700).ok());
     EXPECT_TRUE(batch.empty());
   }
+}
+
+// Runs of several blocks each.
+std::vector<Change> AddRandomRuns(uint64_t seed, SortedRuns* runs) {
+  Random random(seed);
+  auto backend = NewMemBackend();
+  std::vector<Change> table = RandomTable(&random, 2000, backend.get());
+  auto view = backend->NewView();
+  auto iterator = (*view)->NewIterator(Table::kKey);
+  RestoreBatch batch;
+  for (iterator->SeekToFirst(); iterator->Valid();) {
+    CHECK_OK(batch.Read(iterator.get(), 1 + random.Below(300)));
+    CHECK_OK(runs->Add(batch));
+  }
+  return table;
+}
+
+TEST(SortedRunsTest, HandsOnAllBatchesInKeyOrder) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    FakeEnv env;
+    SortedRuns runs(*env.Open("scratch", OpenMode::kCreateNew), 500);
+    std::vector<Change> table = AddRandomRuns(seed, &runs);
+    std::sort(table.begin(), table.end());
+    std::vector<Change> found;
+    CHECK_OK(runs.Merge([&found](const SortedRuns::Row& row) {
+      found.push_back({std::string(row.key), row.id, row.tombstone});
+      EXPECT_EQ(row.create, row.tombstone ? 0 : row.id.main.value());
+      return Status::Ok();
+    }));
+    ASSERT_EQ(found, table) << "seed " << seed;
+  }
+}
+
+TEST(SortedRunsTest, AFlippedBitIsFound) {
+  FakeEnv env;
+  SortedRuns runs(*env.Open("scratch", OpenMode::kCreateNew), 500);
+  AddRandomRuns(1, &runs);
+  env.FlipBit("scratch", 50'000, 0);
+  const Status status =
+      runs.Merge([](const SortedRuns::Row&) { return Status::Ok(); });
+  EXPECT_EQ(status.code(), Code::kDataLoss);
+  EXPECT_TRUE(status.message().starts_with("scratch offset ")) << status;
 }
 
 TEST(RestoreBatchTest, OneKeyStaysInRevisionOrder) {

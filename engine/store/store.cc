@@ -73,8 +73,9 @@ StoreImpl::~StoreImpl() { worker_.Stop(); }
 Status StoreImpl::Restore(const StoreOptions& options, Logger* logger) {
   ASSIGN_OR_RETURN(std::shared_ptr<const View> view, backend_->NewView());
   ASSIGN_OR_RETURN(Restored restored,
-                   state_.Open(std::move(view), options, logger));
-  RETURN_IF_ERROR(index_keeper_.Open(restored.index_file));
+                   state_.Open(std::move(view), backend_->Sizes().in_use_bytes,
+                               options, logger));
+  index_keeper_.Open(restored.index_file, restored.index_file_is_named);
   compactor_.Open(restored.finished_compaction, restored.scheduled_compaction,
                   std::move(restored.orphans));
   scrub_.Start();

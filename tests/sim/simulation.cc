@@ -68,10 +68,12 @@ class Simulation {
     node.batch_interval = milliseconds(random_.Between(20, 300));
     node.watch_progress_interval = seconds(1);
     // Not of random_: old seeds stay what they were.
-    node.index_file = {.changes = 10 + options_.seed % 100,
-                       .piece_bytes = 2000,
-                       .pause = milliseconds(100),
-                       .rest = 1};
+    node.index_file = {
+        .changes = 10 + options_.seed % 100,
+        .piece_bytes = 2000,
+        .pause = milliseconds(100),
+        .rest = 1,
+        .resident_bytes = options_.seed % 2 == 0 ? 0 : UINT64_MAX};
     return options;
   }
 

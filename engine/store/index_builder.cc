@@ -1,0 +1,101 @@
+#include "engine/store/index_builder.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "engine/store/sorted_runs.h"
+
+namespace strata {
+namespace {
+
+// Keys that are in memory at a time: a whole number of full leaves.
+constexpr uint64_t kChunkKeys = 4096;
+
+// The file has no name, so that no end of the process leaves it behind.
+StatusOr<std::unique_ptr<File>> NewScratch(Env* env,
+                                           const std::string& directory) {
+  RETURN_IF_ERROR(env->MakeDirs(directory));
+  ASSIGN_OR_RETURN(const auto names, env->List(directory));
+  for (const std::string& name : names)
+    RETURN_IF_ERROR(env->Remove(JoinPath(directory, name)));
+  const std::string path = JoinPath(directory, "scratch");
+  ASSIGN_OR_RETURN(auto file, env->Open(path, OpenMode::kCreateNew));
+  RETURN_IF_ERROR(env->Remove(path));
+  return file;
+}
+
+// Returns the newest revision; 0 if the table is empty.
+StatusOr<Revision> AddKeyTable(const View& view, SortedRuns* runs) {
+  const auto iterator = view.NewIterator(Table::kKey);
+  iterator->SeekToFirst();
+  RestoreBatch batch;
+  for (Revision newest(0);; newest = batch.newest()) {
+    RETURN_IF_ERROR(batch.Read(iterator.get(), RestoreBatch::kUsualRows));
+    if (batch.empty()) return newest;
+    RETURN_IF_ERROR(runs->Add(batch));
+  }
+}
+
+// The keys pass through a small index, which is written and begun anew.
+Status WriteLeavesAndNotes(const SortedRuns& runs, size_t piece_bytes,
+                           LeaseTable* leases, IndexFileWriter* writer) {
+  std::optional<KeyIndex> chunk(std::in_place);
+  std::vector<RemovedChange> orphans;
+  const auto pack = [&] {
+    std::string from;
+    CHECK(chunk->PackStep(SIZE_MAX, &from, writer));
+    chunk.emplace();
+    return writer->pending_bytes() < piece_bytes ? Status::Ok()
+                                                 : writer->Flush();
+  };
+  RETURN_IF_ERROR(runs.Merge([&](const SortedRuns::Row& row) -> Status {
+    if (chunk->size() == kChunkKeys && chunk->Find(row.key) == nullptr)
+      RETURN_IF_ERROR(pack());
+    leases->Attach(row.key, row.lease);
+    AddToIndex(row, &*chunk, &orphans);
+    return Status::Ok();
+  }));
+  RETURN_IF_ERROR(pack());
+  AddNotes(orphans, *leases, writer);
+  return Status::Ok();
+}
+
+}  // namespace
+
+void AddToIndex(const RestoreBatch::Row& row, KeyIndex* index,
+                std::vector<RemovedChange>* orphans) {
+  if (!row.tombstone) {
+    // etcdutl's --bump-revision leaves a change without key and version; it is
+    // not a tombstone, which version 0 would mean.
+    index->Restore(row.key, row.id, Revision(row.create),
+                   std::max<int64_t>(row.version, 1));
+  } else if (!index->RestoreTombstone(row.key, row.id)) {
+    orphans->push_back({row.id.main, row.id.sub, true});
+  }
+}
+
+StatusOr<IndexFileRecord> BuildIndexFile(const View& view,
+                                         const IndexFileOptions& options,
+                                         uint64_t id, Revision compacted,
+                                         LeaseTable* leases) {
+  ASSIGN_OR_RETURN(auto scratch, NewScratch(options.env, options.directory));
+  SortedRuns runs(std::move(scratch));
+  ASSIGN_OR_RETURN(const Revision newest, AddKeyTable(view, &runs));
+  const IndexFileRecord record{.id = id,
+                               .revision = std::max(newest, compacted)};
+  ASSIGN_OR_RETURN(
+      const auto writer,
+      IndexFileWriter::Create(options.env,
+                              JoinPath(options.directory, record.FileName()),
+                              record.id, record.revision));
+  RETURN_IF_ERROR(
+      WriteLeavesAndNotes(runs, options.piece_bytes, leases, writer.get()));
+  RETURN_IF_ERROR(writer->Finish());
+  RETURN_IF_ERROR(options.env->SyncDir(options.directory));
+  return record;
+}
+
+}  // namespace strata
