@@ -36,7 +36,9 @@ ROW_BYTES = KEY_BYTES + VALUE_BYTES + 32  # in the file
 PAGE_KEYS = 10_000
 OF_THE_PROGRAM = 128 << 20  # whatever it stores
 HOURS_S = 6 * 3600
-FLAGS = ["--log-level=warn", f"--quota-backend-bytes={1 << 40}", "--snapshot-send-bytes-per-second=0"]
+# A member that shrinks its file unasked does a part of that work during other steps.
+FLAGS = ["--log-level=warn", f"--quota-backend-bytes={1 << 40}", "--snapshot-send-bytes-per-second=0",
+         "--backend-auto-shrink-percent=0"]
 LEAST_S = 0.01  # what the kernel counts processor time in
 # By how much a cost for each key may rise before it is marked: lookups in a tree of ten
 # times the keys, and the noise of two runs.
