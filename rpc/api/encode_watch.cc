@@ -188,7 +188,9 @@ std::vector<StreamMessage> EncodeWatchResponse(ResponseHeader header,
       copied += BytesFieldSize(size);
     events_size += BytesFieldSize(size);
   }
-  std::string front = EncodeFront(header, response, copied);
+  // One revision may be far larger than a usual response, and go in fragments.
+  std::string front = EncodeFront(
+      header, response, std::min(copied, 2 * limits::kWatchResponseBytes));
   const size_t fragment_mark = 2;
   const bool split = response.fragment && response.events.size() > 1 &&
                      front.size() + events_size >= max_bytes;
