@@ -202,9 +202,21 @@ void WatchHubImpl::Finish(Fed* fed) {
 }
 
 void WatchHubImpl::Tell(const Told& told) {
-  for (const auto& stream : told) stream->on_ready();
+  std::vector<std::pair<const void*, size_t>> order;  // outlet, place in `told`
+  order.reserve(told.size());
   for (const auto& stream : told) {
-    if (stream->on_told != nullptr) stream->on_told();
+    order.emplace_back(stream->outlet.id, order.size());
+  }
+  std::sort(order.begin(), order.end());
+  for (size_t at = 0, flushed = 0; at < order.size(); ++at) {
+    told[order[at].second]->on_ready();
+    if (at + 1 < order.size() && order[at + 1].first == order[at].first) {
+      continue;
+    }
+    for (; flushed <= at; ++flushed) {
+      const WatchOutlet& outlet = told[order[flushed].second]->outlet;
+      if (outlet.flush != nullptr) outlet.flush();
+    }
   }
 }
 

@@ -48,23 +48,15 @@ class WatchHubImpl::Handle final : public WatchStream {
     if (response.has_value()) ReadPrev(*response);
     return response;
   }
-  bool NextAll(std::vector<WatchResponse>* responses) override {
+  bool NextAll(std::vector<SharedResponse>* responses) override {
     const size_t before = responses->size();
-    size_t bytes = 0;
     bool more = true;
     {
       const MutexLock lock(&hub_->mutex_);
-      while (more && bytes < limits::kWatchResponseBytes) {
-        std::optional<WatchResponse> response = hub_->Next(stream_.get());
-        more = response.has_value();
-        if (!more) break;
-        bytes += sizeof(WatchResponse);
-        for (const auto& event : response->events) bytes += event->bytes();
-        responses->push_back(*std::move(response));
-      }
+      more = hub_->NextAll(stream_.get(), responses);
     }
     for (size_t i = before; i < responses->size(); ++i) {
-      ReadPrev((*responses)[i]);
+      ReadPrev((*responses)[i].response);
     }
     return more;
   }
@@ -113,9 +105,9 @@ WatchHubImpl::~WatchHubImpl() {
 }
 
 std::unique_ptr<WatchStream> WatchHubImpl::NewStream(
-    std::function<void()> on_ready, std::function<void()> on_told) {
+    std::function<void()> on_ready, WatchOutlet outlet) {
   auto stream =
-      std::make_shared<Stream>(std::move(on_ready), std::move(on_told));
+      std::make_shared<Stream>(std::move(on_ready), std::move(outlet));
   const MutexLock lock(&mutex_);
   streams_.insert(stream);
   return std::make_unique<Handle>(this, std::move(stream));

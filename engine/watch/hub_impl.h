@@ -31,8 +31,8 @@ class WatchHubImpl final : public WatchHub {
   ~WatchHubImpl() override;
 
   using WatchHub::NewStream;
-  std::unique_ptr<WatchStream> NewStream(
-      std::function<void()> on_ready, std::function<void()> on_told) override;
+  std::unique_ptr<WatchStream> NewStream(std::function<void()> on_ready,
+                                         WatchOutlet outlet) override;
   void Published() override;
   void CallAll() override;
   WatchCounters counters() const override;
@@ -76,6 +76,14 @@ class WatchHubImpl final : public WatchHub {
 
   // --- take.cc ---
   std::optional<WatchResponse> Next(Stream* stream) REQUIRES(mutex_);
+  bool NextAll(Stream* stream, std::vector<SharedResponse>* responses)
+      REQUIRES(mutex_);
+  // Whether the watcher's next response would be `response` but for the id, and
+  // would leave nothing pending.
+  bool WaitsFor(const Watcher& watcher, const WatchResponse& response) const
+      REQUIRES(mutex_);
+  // The watcher's first `count` pending events are in a response.
+  void Taken(Watcher* watcher, size_t count) REQUIRES(mutex_);
   // The watcher has nothing pending any more.
   void Emptied(Watcher* watcher) REQUIRES(mutex_);
   std::optional<WatchResponse> TakeEvents(Watcher* watcher) REQUIRES(mutex_);

@@ -508,22 +508,43 @@ TEST(WatchHubTest, NobodyIsCalledUnlessItHasSaidThatThereIsNothing) {
 }
 
 // What streams share is written to once for all that they are told together.
-TEST(WatchHubTest, AllAreToldBeforeAnybodyHearsThatTheyAre) {
+TEST(WatchHubTest, TheStreamsOfAnOutletAreToldAndFlushedTogether) {
   World world;
   std::string calls;
+  const std::string outlets = "ab";
   std::vector<std::unique_ptr<WatchStream>> streams;
-  for (int i = 0; i < 3; ++i) {
-    streams.push_back(world.hub()->NewStream([&calls] { calls += "ready "; },
-                                             [&calls] { calls += "told "; }));
+  for (size_t i = 0; i < 5; ++i) {
+    const char& outlet = outlets[i % 2];
+    streams.push_back(world.hub()->NewStream(
+        [&calls, i] { calls += std::to_string(i); },
+        {.id = &outlet, .flush = [&calls, &outlet] { calls += outlet; }}));
     streams.back()->Watch({.range = {.key = "a"}});
-    std::vector<WatchResponse> created;
+    std::vector<SharedResponse> created;
     EXPECT_FALSE(streams.back()->NextAll(&created));
     EXPECT_EQ(created.size(), 1u);
   }
   world.Put("a", "1");
   world.Put("a", "2");
   world.Feed();
-  EXPECT_EQ(calls, "ready ready ready told told told ");
+  EXPECT_EQ(calls, "024aaa13bb");
+}
+
+// "0+ 1- 0,2:a": 0 is created, 1 cancelled, 0 and 2 share an event of key a.
+std::string Describe(const std::vector<SharedResponse>& responses) {
+  std::string all;
+  for (const auto& [response, also_for] : responses) {
+    all += (all.empty() ? "" : " ") + std::to_string(response.id.value());
+    for (const WatchId id : also_for) all += "," + std::to_string(id.value());
+    all += response.created ? "+" : response.canceled ? "-" : ":";
+    for (const auto& event : response.events) all += event->key();
+  }
+  return all;
+}
+
+std::string DescribeNextAll(WatchStream* stream) {
+  std::vector<SharedResponse> responses;
+  EXPECT_FALSE(stream->NextAll(&responses));
+  return Describe(responses);
 }
 
 TEST(WatchHubTest, NextAllIsWhatNextSaysOneByOne) {
@@ -533,15 +554,55 @@ TEST(WatchHubTest, NextAllIsWhatNextSaysOneByOne) {
   world.Put("a", "1");
   world.Feed();
   stream->Cancel(WatchId(1));
-  std::vector<WatchResponse> responses;
-  EXPECT_FALSE(stream->NextAll(&responses));
-  std::string all;
-  for (const WatchResponse& response : responses) {
-    all += std::to_string(response.id.value());
-    all += response.created ? "+ " : response.canceled ? "- " : " ";
-  }
-  EXPECT_EQ(all, "0+ 1+ 2+ 1- 0 2 ");
+  EXPECT_EQ(DescribeNextAll(stream.get()), "0+ 1+ 2+ 1- 0,2:a");
   EXPECT_FALSE(stream->Next().has_value());
+  EXPECT_EQ(world.hub()->counters().events_total, 2u);
+  EXPECT_EQ(world.hub()->counters().pending_events_total, 0);
+}
+
+TEST(WatchHubTest, WatchersShareOnlyWhatIsTheSame) {
+  const std::pair<WatchRequest, std::string> cases[] = {
+      {{.range = {.key = "a"}}, "0,1:a"},
+      {{.range = {.key = "a"}, .prev_kv = true}, "0:a 1:a"},
+      {{.range = {.key = "a"}, .fragment = true}, "0:a 1:a"},
+      {{.range = {.key = "b"}}, "0:a 1:b"},
+      {{.range = {.key = "a", .end = "c"}}, "0:a 1:ab"},
+  };
+  for (const auto& [second, expected] : cases) {
+    World world;
+    const auto stream = world.hub()->NewStream([] {});
+    stream->Watch({.range = {.key = "a"}});
+    stream->Watch(second);
+    EXPECT_EQ(DescribeNextAll(stream.get()), "0+ 1+");
+    // In one revision, so that the headers are the same.
+    TxnRequest txn;
+    txn.success.emplace_back(PutRequest{.key = "a"});
+    txn.success.emplace_back(PutRequest{.key = "b"});
+    CHECK_OK(world.store()->Txn(txn));
+    world.Put("z", "");
+    world.Feed();
+    EXPECT_EQ(DescribeNextAll(stream.get()), expected);
+  }
+}
+
+TEST(WatchHubTest, DroppedEventsStayWithTheOtherWatchers) {
+  const std::pair<std::vector<WatchId>, std::string> cases[] = {
+      {{WatchId(0)}, "0+ 1+ 2+ 1,2:a"},
+      {{WatchId(1)}, "0+ 1+ 2+ 0,2:a"},
+      {{WatchId(0), WatchId(1)}, "0+ 1+ 2+ 2:a"},
+      {{WatchId(0), WatchId(1), WatchId(2)}, "0+ 1+ 2+"},
+  };
+  for (const auto& [dropped, expected] : cases) {
+    World world;
+    const auto stream = world.hub()->NewStream([] {});
+    for (int i = 0; i < 3; ++i) stream->Watch({.range = {.key = "a"}});
+    world.Put("a", "1");
+    world.Feed();
+    std::vector<SharedResponse> responses;
+    EXPECT_FALSE(stream->NextAll(&responses));
+    DropEvents(dropped, &responses);
+    EXPECT_EQ(Describe(responses), expected);
+  }
 }
 
 // A client that reads slowly is not given all at once.
@@ -549,13 +610,13 @@ TEST(WatchHubTest, NextAllIsBounded) {
   World world;
   const auto stream = world.hub()->NewStream([] {});
   for (int i = 0; i < 10; ++i) stream->Watch({.range = {.key = "a"}});
-  std::vector<WatchResponse> responses;
+  std::vector<SharedResponse> responses;
   EXPECT_FALSE(stream->NextAll(&responses));
   world.Put("a", std::string(limits::kWatchResponseBytes / 2, 'x'));
   world.Feed();
   responses.clear();
   EXPECT_TRUE(stream->NextAll(&responses));
-  EXPECT_EQ(responses.size(), 2u);
+  EXPECT_EQ(Describe(responses), "0,1:a");
 }
 
 // Readers of the hub from many threads; for tsan.

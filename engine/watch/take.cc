@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -7,6 +8,31 @@
 // A stream's next response: first the outcomes of its requests, then events,
 // then progress.
 namespace strata {
+namespace {
+
+// An emptied watcher keeps its memory for so many events: most get one at a
+// time.
+constexpr size_t kKeptPending = 2;
+// Room that SharedResponse::also_for begins with.
+constexpr size_t kFirstSharers = 16;
+
+}  // namespace
+
+void DropEvents(const std::vector<WatchId>& watchers,
+                std::vector<SharedResponse>* responses) {
+  const auto dropped = [&watchers](WatchId id) {
+    return std::ranges::find(watchers, id) != watchers.end();
+  };
+  for (auto& [response, also_for] : *responses) {
+    std::erase_if(also_for, dropped);
+    if (also_for.empty() || !dropped(response.id)) continue;
+    response.id = also_for.front();
+    also_for.erase(also_for.begin());
+  }
+  std::erase_if(*responses, [&dropped](const SharedResponse& shared) {
+    return !shared.response.events.empty() && dropped(shared.response.id);
+  });
+}
 
 std::optional<WatchResponse> WatchHubImpl::Next(Stream* stream) {
   stream->idle = false;
@@ -24,10 +50,46 @@ std::optional<WatchResponse> WatchHubImpl::Next(Stream* stream) {
   return response;
 }
 
+bool WatchHubImpl::NextAll(Stream* stream,
+                           std::vector<SharedResponse>* responses) {
+  for (size_t bytes = 0; bytes < limits::kWatchResponseBytes;) {
+    std::optional<WatchResponse> next = Next(stream);
+    if (!next.has_value()) return false;
+    responses->push_back({.response = *std::move(next)});
+    auto& [response, also_for] = responses->back();
+    size_t each = sizeof(WatchResponse);
+    for (const auto& event : response.events) each += event->bytes();
+    for (bytes += each; bytes < limits::kWatchResponseBytes; bytes += each) {
+      Watcher* const watcher = stream->ready.front();
+      if (watcher == nullptr || !WaitsFor(*watcher, response)) break;
+      also_for.reserve(kFirstSharers);
+      also_for.push_back(watcher->id);
+      Taken(watcher, watcher->pending.size());
+    }
+  }
+  return true;
+}
+
+bool WatchHubImpl::WaitsFor(const Watcher& watcher,
+                            const WatchResponse& response) const {
+  if (watcher.pending.size() != response.events.size() ||
+      watcher.pending_header != response.revision ||
+      watcher.prev_kv != response.prev_kv ||
+      watcher.fragment != response.fragment ||
+      !window_.Has(watcher.pending.front())) {
+    return false;
+  }
+  for (size_t i = 0; i < watcher.pending.size(); ++i) {
+    if (window_.at(watcher.pending[i]) != response.events[i]) return false;
+  }
+  return true;
+}
+
 // An emptied watcher may let the stream's watchers that are behind be fed.
 void WatchHubImpl::Emptied(Watcher* watcher) {
   Stream* const stream = watcher->stream;
-  watcher->pending.shrink_to_fit();
+  if (watcher->pending.capacity() > kKeptPending)
+    watcher->pending.shrink_to_fit();
   if (watcher->fed) --stream->fed;
   watcher->fed = false;
   if (stream->behind > 0 && stream->fed == 0) Post();
@@ -57,21 +119,25 @@ std::optional<WatchResponse> WatchHubImpl::TakeEvents(Watcher* watcher) {
     bytes += event->bytes();
     response.events.push_back(event);
   }
-  for (size_t i = 0; i < taken; ++i) window_.Release(watcher->pending[i]);
+  Taken(watcher, taken);
+  return response;
+}
+
+void WatchHubImpl::Taken(Watcher* watcher, size_t count) {
+  for (size_t i = 0; i < count; ++i) window_.Release(watcher->pending[i]);
   Stream* const stream = watcher->stream;
   stream->ready.Erase(watcher);
   watcher->pending.erase(watcher->pending.begin(),
-                         watcher->pending.begin() + static_cast<long>(taken));
+                         watcher->pending.begin() + static_cast<long>(count));
   if (watcher->pending.empty()) {
     Emptied(watcher);
   } else {
     stream->ready.PushBack(watcher);
   }
-  stream->pending_events -= taken;
-  pending_events_ -= taken;
-  events_taken_ += taken;
+  stream->pending_events -= count;
+  pending_events_ -= count;
+  events_taken_ += count;
   watcher->quiet = false;
-  return response;
 }
 
 void WatchHubImpl::ReleasePending(Watcher* watcher) {

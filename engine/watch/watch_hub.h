@@ -80,6 +80,16 @@ struct WatchResponse {
   bool fragment = false;  // as was asked for
 };
 
+// One response for several watchers of a stream, which differs only in the id.
+struct SharedResponse {
+  WatchResponse response = {};
+  std::vector<WatchId> also_for = {};  // after response.id, in this order
+};
+
+// Takes the events for `watchers` out of `responses`; others keep theirs.
+void DropEvents(const std::vector<WatchId>& watchers,
+                std::vector<SharedResponse>* responses);
+
 // The watchers of one client. Any thread; calls on one stream, one at a time.
 //
 // Nothing is queued for a client but its responses to Watch and Cancel (its
@@ -112,7 +122,7 @@ class WatchStream {
   virtual std::optional<WatchResponse> Next() = 0;
   // Like Next(), but appends the available responses, up to about the size of
   // one large response. False means none is left, like nullopt from Next().
-  virtual bool NextAll(std::vector<WatchResponse>* responses) = 0;
+  virtual bool NextAll(std::vector<SharedResponse>* responses) = 0;
 
   // Responses to Watch and Cancel that wait for Next().
   virtual size_t controls() const = 0;
@@ -134,6 +144,12 @@ struct WatchHubOptions {
   uint64_t random_seed = 1;
 };
 
+// What several streams write to, such as a connection.
+struct WatchOutlet {
+  const void* id = nullptr;  // only compared
+  std::function<void()> flush = nullptr;
+};
+
 // All watchers of a store. Thread-safe.
 class WatchHub {
  public:
@@ -147,13 +163,13 @@ class WatchHub {
   // `on_ready` is called on the feeder, one at a time, and perhaps once more
   // while or after the stream is destroyed: it must be safe to call then.
   std::unique_ptr<WatchStream> NewStream(std::function<void()> on_ready) {
-    return NewStream(std::move(on_ready), /*on_told=*/nullptr);
+    return NewStream(std::move(on_ready), WatchOutlet());
   }
-  // `on_told` is called after `on_ready` has run for all streams affected by
-  // the same changes, so that a shared resource, such as a connection, is
-  // written to once.
-  virtual std::unique_ptr<WatchStream> NewStream(
-      std::function<void()> on_ready, std::function<void()> on_told) = 0;
+  // Of the streams that the same changes affect, those of one outlet have their
+  // `on_ready` called, and then their `flush`, before those of the next. So an
+  // outlet is written to once, while its bytes are in the processor's cache.
+  virtual std::unique_ptr<WatchStream> NewStream(std::function<void()> on_ready,
+                                                 WatchOutlet outlet) = 0;
 
   // Call when new changes become visible. Costs next to nothing if there are no
   // watchers, and wakes the feeder at most once until it has run.

@@ -93,11 +93,11 @@ class BehindList {
 // The stream as the hub sees it. What clients hold is a handle to it.
 class Stream : public std::enable_shared_from_this<Stream> {
  public:
-  Stream(std::function<void()> on_ready, std::function<void()> on_told)
-      : on_ready(std::move(on_ready)), on_told(std::move(on_told)) {}
+  Stream(std::function<void()> on_ready, WatchOutlet outlet)
+      : on_ready(std::move(on_ready)), outlet(std::move(outlet)) {}
 
   const std::function<void()> on_ready;
-  const std::function<void()> on_told;  // may be empty
+  const WatchOutlet outlet;
   std::map<WatchId, std::unique_ptr<Watcher>> watchers;
   WatchId next_id{0};
   std::deque<WatchResponse> controls;

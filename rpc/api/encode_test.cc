@@ -128,28 +128,28 @@ TEST(EncodeTest, WatchersOfTheSameEvents) {
         Change{.id = {Revision(revision), 0}, .kv = kv}, /*live=*/true);
   };
   const auto first = event("a", 130), second = event("b", 131);
-  std::vector<WatchResponse> responses;
-  for (const int64_t id : {0, 7, 300}) {
-    responses.push_back(
-        {.id = WatchId(id), .revision = kRevision, .events = {first}});
-  }
-  responses.push_back(
-      {.id = WatchId(5), .revision = kRevision, .created = true});
-  responses.push_back(
-      {.id = WatchId(8), .revision = Revision(131), .events = {first, second}});
-  responses.push_back(
-      {.id = WatchId(9), .revision = Revision(131), .events = {first, second}});
+  const std::vector<SharedResponse> responses = {
+      {{.id = WatchId(0), .revision = kRevision, .events = {first}},
+       {WatchId(7), WatchId(300)}},
+      {{.id = WatchId(5), .revision = kRevision, .created = true}},
+      {{.id = WatchId(8), .revision = Revision(131), .events = {first, second}},
+       {WatchId(0)}}};
   WatchBatch batch(kHeader, responses.size());
   std::vector<std::string> expected;
-  for (const WatchResponse& response : responses) {
-    EXPECT_TRUE(batch.Add(response, /*max_bytes=*/10'000));
+  for (const SharedResponse& shared : responses) {
+    EXPECT_TRUE(batch.Add(shared, /*max_bytes=*/10'000));
+    WatchResponse response = shared.response;
     ResponseHeader header = kHeader;
     header.revision = response.revision;
-    const auto alone = EncodeWatchResponse(header, response, 10'000);
-    ASSERT_EQ(alone.size(), 1u);
-    expected.push_back(alone.front().pieces().front().own);
+    std::vector<WatchId> ids = shared.also_for;
+    ids.insert(ids.begin(), response.id);
+    for (const WatchId id : ids) {
+      response.id = id;
+      const auto alone = EncodeWatchResponse(header, response, 10'000);
+      ASSERT_EQ(alone.size(), 1u);
+      expected.push_back(alone.front().pieces().front().own);
+    }
   }
-  EXPECT_EQ(batch.encoded(), 3u);
   std::vector<std::string> messages;
   for (const StreamMessage& message : batch.Take().Split()) {
     messages.push_back(message.pieces().front().own);
@@ -166,7 +166,7 @@ TEST(EncodeTest, ALargeResponseGoesAlone) {
       .events = {std::make_shared<const WatchEvent>(
           Change{.id = {Revision(2), 0}, .kv = kv}, /*live=*/true)}};
   WatchBatch batch(kHeader, 1);
-  EXPECT_FALSE(batch.Add(response, /*max_bytes=*/1'000'000));
+  EXPECT_FALSE(batch.Add({response}, /*max_bytes=*/1'000'000));
   EXPECT_TRUE(batch.empty());
 }
 

@@ -138,42 +138,37 @@ class Builder {
 
 }  // namespace
 
-bool WatchBatch::HasSameEvents(const WatchResponse& response) const {
-  return last_ != nullptr && last_->revision == response.revision &&
-         last_->prev_kv == response.prev_kv && last_->events == response.events;
-}
-
-bool WatchBatch::Add(const WatchResponse& response, uint64_t max_bytes) {
+bool WatchBatch::Add(const SharedResponse& shared, uint64_t max_bytes) {
+  const WatchResponse& response = shared.response;
   size_t size = kFrontBytes;
   for (const EventPtr& event : response.events) {
     size += BytesFieldSize(EventSize(*event, response.prev_kv));
   }
   if (size > kSmallBytes || size >= max_bytes) return false;
-  const bool has_fate = response.created || response.canceled;
   std::string* const out = batch_.Begin();
-  if (!has_fate && HasSameEvents(response)) {
-    out->append(*out, header_at_, id_at_ - header_at_);
-    AppendId(response.id, out);
-    out->append(*out, id_end_, end_ - id_end_);
-    batch_.End();
-    return true;
+  if (batch_.empty()) {
+    out->reserve(std::min((responses_ + shared.also_for.size()) * size,
+                          limits::kWatchResponseBytes));
   }
-  if (batch_.empty())
-    out->reserve(std::min(responses_ * size, limits::kWatchResponseBytes));
   header_.revision = response.revision;
-  header_at_ = out->size();
+  const size_t header_at = out->size();
   AppendHeader(header_, out);
-  id_at_ = out->size();
+  const size_t id_at = out->size();
   AppendId(response.id, out);
-  id_end_ = out->size();
+  const size_t id_end = out->size();
   AppendFate(response, out);
   for (const EventPtr& event : response.events) {
     AppendEvent(*event, response.prev_kv, out);
   }
-  end_ = out->size();
+  const size_t end = out->size();
   batch_.End();
-  ++encoded_;
-  last_ = has_fate ? nullptr : &response;
+  for (const WatchId id : shared.also_for) {
+    batch_.Begin();
+    out->append(*out, header_at, id_at - header_at);
+    AppendId(id, out);
+    out->append(*out, id_end, end - id_end);
+    batch_.End();
+  }
   return true;
 }
 

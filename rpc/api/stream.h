@@ -119,6 +119,8 @@ class StreamSink {
     for (StreamMessage& message : batch.Split()) Write(std::move(message));
   }
   virtual void Flush() {}
+  // The same for all sinks that one Flush sends for. Only to be compared.
+  virtual const void* outlet() const { return nullptr; }
   // Resumes reading after OnMessage has returned false.
   virtual void ReadMore() = 0;
   // Ends the call once all written messages are sent. Only the first Finish

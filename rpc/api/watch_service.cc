@@ -1,6 +1,5 @@
 #include "rpc/api/watch_service.h"
 
-#include <algorithm>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -56,10 +55,10 @@ class WatchService::Handler : public StreamHandler {
         [weak] {
           if (const auto self = weak.lock()) self->OnReady();
         },
-        [weak] {
-          // Needs no lock: the sink is thread-safe.
-          if (const auto self = weak.lock()) self->sink_->Flush();
-        });
+        {.id = handler->sink_->outlet(), .flush = [weak] {
+           // Needs no lock: the sink is thread-safe.
+           if (const auto self = weak.lock()) self->sink_->Flush();
+         }});
     const MutexLock lock(&handler->mutex_);
     handler->stream_ = std::move(stream);
     return handler;
@@ -169,15 +168,12 @@ class WatchService::Handler : public StreamHandler {
 
   // Takes the next responses; returns false if no more are ready. Drops the
   // events of watchers that lost read permission meanwhile.
-  bool NextAllowed(std::vector<WatchResponse>* responses) REQUIRES(mutex_) {
+  bool NextAllowed(std::vector<SharedResponse>* responses) REQUIRES(mutex_) {
     CheckAgain();
     const bool more = stream_->NextAll(responses);
     const std::vector<WatchId> ended = CheckAgain();
     if (ended.empty()) return more;
-    std::erase_if(*responses, [&ended](const WatchResponse& response) {
-      return !response.events.empty() &&
-             std::ranges::find(ended, response.id) != ended.end();
-    });
+    DropEvents(ended, responses);
     return true;  // the cancellations remain to be sent
   }
 
@@ -191,17 +187,24 @@ class WatchService::Handler : public StreamHandler {
     const uint64_t max_bytes =
         service_->options_.max_request_bytes + limits::kGrpcOverheadBytes;
     WatchBatch batch(header, responses_.size());
-    for (const WatchResponse& response : responses_) {
-      if (messages_.empty() && batch.Add(response, max_bytes)) continue;
-      header.revision = response.revision;
-      for (StreamMessage& message :
-           EncodeWatchResponse(header, response, max_bytes)) {
-        messages_.push_back(std::move(message));
+    for (SharedResponse& shared : responses_) {
+      if (messages_.empty() && batch.Add(shared, max_bytes)) continue;
+      header.revision = shared.response.revision;
+      Queue(EncodeWatchResponse(header, shared.response, max_bytes));
+      for (const WatchId id : shared.also_for) {
+        shared.response.id = id;
+        Queue(EncodeWatchResponse(header, shared.response, max_bytes));
       }
     }
     if (!batch.empty()) sink_->WriteAll(batch.Take());
     responses_.clear();
     return more;
+  }
+
+  void Queue(std::vector<StreamMessage> messages) REQUIRES(mutex_) {
+    for (StreamMessage& message : messages) {
+      messages_.push_back(std::move(message));
+    }
   }
 
   Node* node() const { return service_->node_; }
@@ -214,7 +217,7 @@ class WatchService::Handler : public StreamHandler {
   std::unique_ptr<WatchStream> stream_ GUARDED_BY(mutex_);
   std::string user_ GUARDED_BY(mutex_);         // empty: no user
   uint64_t checked_at_ GUARDED_BY(mutex_) = 0;  // auth's changes() last seen
-  std::vector<WatchResponse> responses_ GUARDED_BY(mutex_);  // reused
+  std::vector<SharedResponse> responses_ GUARDED_BY(mutex_);  // reused
   // Unsent messages of a large response and of the responses after it.
   std::deque<StreamMessage> messages_ GUARDED_BY(mutex_);
   // Whether reading from the client is paused.

@@ -193,6 +193,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   bool flush_asked_ GUARDED_BY(mutex_) = false;  // the poller will flush
   bool settled_ GUARDED_BY(mutex_) = false;  // the client's settings have come
   bool over_ GUARDED_BY(mutex_) = false;     // the client is to be sent away
+  size_t last_flush_bytes_ GUARDED_BY(mutex_) = 0;
   PingGuard ping_guard_ GUARDED_BY(mutex_);
   RateGuard settings_guard_ GUARDED_BY(mutex_);
   Time now_ GUARDED_BY(mutex_);          // of the last read

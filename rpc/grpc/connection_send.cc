@@ -22,8 +22,11 @@ constexpr size_t kTurnBytes = 1 << 20;
 // on one without.
 constexpr size_t kKeptBytes = 16 << 10;
 constexpr size_t kKeptIdleBytes = 1 << 10;
-// The buffer begins with room for a usual batch of answers.
-constexpr size_t kFirstBytes = 4 << 10;
+// Growing the buffer copies what is in it. So it begins with room for a bit
+// more than the last flush: at least a usual batch of answers, at most one
+// write and the frame that fills it.
+constexpr size_t kFirstBytesMin = 4 << 10;
+constexpr size_t kFirstBytesMax = kSendBytes + (17 << 10);
 // A larger message of a stream is left to the poller: the thread it comes from
 // may have a low priority, and would keep the poller waiting for the
 // connection.
@@ -329,17 +332,21 @@ void GrpcConnection::FlushHeld() {
   size_t sent = 0;
   while (!blocked_ && !failed_) {
     if (sent >= kTurnBytes) return AskFlush();
+    if (nghttp2_session_want_write(session_) != 0) {
+      out_.reserve(std::clamp(last_flush_bytes_ / 4 * 5, kFirstBytesMin,
+                              kFirstBytesMax));
+    }
     while (out_.size() < kSendBytes) {
       const uint8_t* bytes = nullptr;
       const ssize_t size = nghttp2_session_mem_send(session_, &bytes);
       failed_ |= size < 0;
       if (size <= 0) break;
-      if (out_.empty()) out_.reserve(kFirstBytes);
       out_.append(reinterpret_cast<const char*>(bytes),
                   static_cast<size_t>(size));
     }
     if (out_.empty()) break;
     sent += WriteOut();
+    last_flush_bytes_ = sent;
   }
   if (!out_.empty()) return;
   if (out_.capacity() > (calls_.empty() ? kKeptIdleBytes : kKeptBytes)) {

@@ -32,6 +32,7 @@ class GrpcStreamCall : public GrpcCall, public StreamSink {
   void Write(StreamMessage message) override;
   void WriteAll(StreamBatch batch) override;
   void Flush() override;
+  const void* outlet() const override { return connection(); }
   void ReadMore() override;
   void Finish(const Status& status) override;
 

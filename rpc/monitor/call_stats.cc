@@ -98,6 +98,7 @@ class CountingSink : public StreamSink {
     sink_->WriteAll(std::move(batch));
   }
   void Flush() override { sink_->Flush(); }
+  const void* outlet() const override { return sink_->outlet(); }
   void ReadMore() override { sink_->ReadMore(); }
   void Finish(const Status& status) override {
     const Status sent = AsSent(status, level_);
