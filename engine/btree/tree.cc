@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/memory.h"
 #include "engine/btree/page/checksum.h"
 
 namespace strata::btree {
@@ -30,6 +31,13 @@ bool FillTogether(const Node& left, const Node& right) {
   const bool shrunk =
       left.shrunk && right.shrunk && !left.grown && !right.grown;
   return left.leaf && right.leaf && (shrunk || (left.touched && right.touched));
+}
+
+// A page that is taken apart is read whole, for its checksum.
+void Prefetch(const PageSource& source, PageId id) {
+  constexpr uint32_t kMostBytes = 4096;  // the processor reads on by itself
+  if (id >= source.high_water()) return;
+  PrefetchLines(source.at(id), std::min(source.page_size(), kMostBytes));
 }
 
 Status KindMismatch(const Change& change) {
@@ -138,6 +146,7 @@ StatusOr<std::optional<Node>> TreeMerge::MergeBranch(
   children.done = buffers_->TakeItems();
   int next = 0;
   for (const Part& part : parts) {
+    if (&part != &parts.back()) Prefetch(*source_, (&part + 1)->page);
     const bool last = part.child + 1 == page.count();
     ASSIGN_OR_RETURN(
         std::optional<Node> node,

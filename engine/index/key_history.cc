@@ -6,6 +6,7 @@
 #include <new>
 
 #include "base/check.h"
+#include "base/memory.h"
 
 namespace strata {
 
@@ -24,6 +25,10 @@ KeyHistory::Block* KeyHistory::block() const {
   const auto place = std::bit_cast<uint64_t>(place_);
   if (version_ == kBlock) return reinterpret_cast<Block*>(place);
   return reinterpret_cast<Block*>(reinterpret_cast<uint64_t>(this) + place);
+}
+
+void KeyHistory::Prefetch() const {
+  if (in_block()) PrefetchLines(block(), sizeof(Block) + 3 * sizeof(Change));
 }
 
 KeyHistory::Spread KeyHistory::spread() const {

@@ -81,6 +81,9 @@ class KeyHistory {
   // Forgets the `count` oldest changes. REQUIRES: 0 < count <= size()
   void EraseFront(size_t count);
 
+  // Asks for the changes that lie outside of the object to be cached.
+  void Prefetch() const;
+
   size_t size() const;
   // "{2.0 4.0 6.0t} {8.0}", a generation's first known version in front of it
   // if it is not 1: "v3{9.0}".
