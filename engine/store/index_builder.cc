@@ -27,8 +27,15 @@ StatusOr<std::unique_ptr<File>> NewScratch(Env* env,
   return file;
 }
 
+// Counts the changes, and tells of them.
+struct Meter {
+  const TellProgress& tell;
+  IndexBuildProgress progress = {};
+};
+
 // Returns the newest revision; 0 if the table is empty.
-StatusOr<Revision> AddKeyTable(const View& view, SortedRuns* runs) {
+StatusOr<Revision> AddKeyTable(const View& view, SortedRuns* runs,
+                               Meter* meter) {
   const auto iterator = view.NewIterator(Table::kKey);
   iterator->SeekToFirst();
   RestoreBatch batch;
@@ -36,18 +43,22 @@ StatusOr<Revision> AddKeyTable(const View& view, SortedRuns* runs) {
     RETURN_IF_ERROR(batch.Read(iterator.get(), RestoreBatch::kUsualRows));
     if (batch.empty()) return newest;
     RETURN_IF_ERROR(runs->Add(batch));
+    meter->progress.read += batch.size();
+    meter->tell(meter->progress);
   }
 }
 
 // The keys pass through a small index, which is written and begun anew.
 Status WriteLeavesAndNotes(const SortedRuns& runs, size_t piece_bytes,
-                           LeaseTable* leases, IndexFileWriter* writer) {
+                           LeaseTable* leases, IndexFileWriter* writer,
+                           Meter* meter) {
   std::optional<KeyIndex> chunk(std::in_place);
   std::vector<RemovedChange> orphans;
   const auto pack = [&] {
     std::string from;
     CHECK(chunk->PackStep(SIZE_MAX, &from, writer));
     chunk.emplace();
+    meter->tell(meter->progress);
     return writer->pending_bytes() < piece_bytes ? Status::Ok()
                                                  : writer->Flush();
   };
@@ -56,6 +67,7 @@ Status WriteLeavesAndNotes(const SortedRuns& runs, size_t piece_bytes,
       RETURN_IF_ERROR(pack());
     leases->Attach(row.key, row.lease);
     AddToIndex(row, &*chunk, &orphans);
+    ++meter->progress.written;
     return Status::Ok();
   }));
   RETURN_IF_ERROR(pack());
@@ -80,10 +92,12 @@ void AddToIndex(const RestoreBatch::Row& row, KeyIndex* index,
 StatusOr<IndexFileRecord> BuildIndexFile(const View& view,
                                          const IndexFileOptions& options,
                                          uint64_t id, Revision compacted,
-                                         LeaseTable* leases) {
+                                         LeaseTable* leases,
+                                         const TellProgress& tell) {
+  Meter meter{.tell = tell};
   ASSIGN_OR_RETURN(auto scratch, NewScratch(options.env, options.directory));
   SortedRuns runs(std::move(scratch));
-  ASSIGN_OR_RETURN(const Revision newest, AddKeyTable(view, &runs));
+  ASSIGN_OR_RETURN(const Revision newest, AddKeyTable(view, &runs, &meter));
   const IndexFileRecord record{.id = id,
                                .revision = std::max(newest, compacted)};
   ASSIGN_OR_RETURN(
@@ -91,8 +105,8 @@ StatusOr<IndexFileRecord> BuildIndexFile(const View& view,
       IndexFileWriter::Create(options.env,
                               JoinPath(options.directory, record.FileName()),
                               record.id, record.revision));
-  RETURN_IF_ERROR(
-      WriteLeavesAndNotes(runs, options.piece_bytes, leases, writer.get()));
+  RETURN_IF_ERROR(WriteLeavesAndNotes(runs, options.piece_bytes, leases,
+                                      writer.get(), &meter));
   RETURN_IF_ERROR(writer->Finish());
   RETURN_IF_ERROR(options.env->SyncDir(options.directory));
   return record;

@@ -16,6 +16,7 @@
 #include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "engine/meta.h"
+#include "engine/store/index_builder.h"
 #include "engine/store/store_impl.h"
 #include "engine/testing/disk_bed.h"
 #include "engine/testing/store_testing.h"
@@ -444,6 +445,29 @@ TEST(IndexKeeperTest, AFileOfManyKeysIsMadeAtTheStart) {
   static_cast<StoreImpl*>(bed.store())->Check();
   EXPECT_TRUE(all(&bed, 15'000) == earlier);
   EXPECT_TRUE(all(&bed, 0) == now);
+}
+
+TEST(IndexKeeperTest, MakingAFileTellsHowFarItIs) {
+  FakeEnv env({.file_bytes_max = 16 << 20});
+  {
+    Bed bed(&env, false);
+    for (int i = 0; i < 10'000; ++i) {
+      CHECK_OK(bed.store()->Put({.key = std::to_string(i)}));
+      bed.EndEntry();
+    }
+    bed.Work(seconds(1));
+  }
+  const auto backend = Bed::OpenDatabase(&env).value();
+  const auto view = backend->NewView().value();
+  LeaseTable leases;
+  std::string told;
+  CHECK_OK(BuildIndexFile(*view, ShortOfMemory(&env).index_file, /*id=*/1,
+                          Revision(0), &leases,
+                          [&told](const IndexBuildProgress& progress) {
+                            told += std::to_string(progress.written) + "/" +
+                                    std::to_string(progress.read) + " ";
+                          }));
+  EXPECT_EQ(told, "0/10000 4096/10000 8192/10000 10000/10000 ");
 }
 
 // The file still has the compacted changes, before a start and after it.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <future>
 #include <memory>
 #include <string>
@@ -19,6 +20,7 @@ namespace strata {
 namespace {
 
 constexpr size_t kRestoreRows = RestoreBatch::kUsualRows;
+constexpr Duration kTellEvery = std::chrono::seconds(5);
 
 StatusOr<uint64_t> ReadNumber(const View& view, std::string_view name) {
   ASSIGN_OR_RETURN(auto bytes, view.Get(Table::kMeta, name));
@@ -96,8 +98,16 @@ std::shared_ptr<const IndexFile> MakeIndexFile(const View& view,
   logger->Info("sorts the keys on the disk, as they may not fit into memory",
                {{"directory", files.directory}});
   const auto wall = static_cast<uint64_t>(options.flusher->WallNow());
+  Time told = options.flusher->Now();
+  const auto tell = [&](const IndexBuildProgress& progress) {
+    if (options.flusher->Now() - told < kTellEvery) return;
+    told = options.flusher->Now();
+    logger->Info("still sorts the keys",
+                 {{"changes-read", progress.read},
+                  {"changes-written", progress.written}});
+  };
   const auto record = BuildIndexFile(
-      view, files, Random(wall ^ files.owner).Next(), compacted, leases);
+      view, files, Random(wall ^ files.owner).Next(), compacted, leases, tell);
   auto file = record.ok()
                   ? IndexFile::OpenOwn(files.env, JoinPath(files.directory,
                                                            record->FileName()))
