@@ -65,6 +65,11 @@ class File {
 
   // Makes content and length durable (fdatasync).
   virtual Status Sync() = 0;
+  // A hint that the disk should begin with what was written. Makes nothing
+  // durable; a failure is told by the next Sync().
+  virtual void StartWriteback() {}
+  // A hint that what was read from `offset` on need not stay in memory.
+  virtual void DropCache(uint64_t /*offset*/) {}
 
   virtual StatusOr<uint64_t> Size() const = 0;
 

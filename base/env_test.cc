@@ -142,6 +142,17 @@ TEST_P(EnvTest, AllocateGrowsButNeverShrinks) {
   EXPECT_EQ("abc" + std::string(9997, '\0'), Read("a"));
 }
 
+TEST_P(EnvTest, HintsChangeNoContent) {
+  auto file = Open("a");
+  CHECK_OK(file->WriteAt(0, "abc"));
+  file->StartWriteback();
+  CHECK_OK(file->WriteAt(2, "de"));
+  file->DropCache(0);
+  CHECK_OK(file->Sync());
+  file->DropCache(0);
+  EXPECT_EQ(*ReadFile(env_, At("a"), 100), "abde");
+}
+
 TEST_P(EnvTest, SyncOfFileAndDirectory) {
   auto file = Open("a");
   CHECK_OK(file->WriteAt(0, "abc"));

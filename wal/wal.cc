@@ -130,6 +130,9 @@ StatusOr<std::unique_ptr<Wal>> Wal::Open(Env* env, const std::string& directory,
     RETURN_IF_ERROR(
         SettleRecords(env, directory, tail, image, options.max_batch_bytes));
   }
+  // Linux may have cached the unused rest in units of megabytes, and would
+  // count all of a unit as written with each record in it.
+  tail->DropCache(image.end);
   RETURN_IF_ERROR(SegmentPreparer::RemoveLeftovers(env, directory));
   const LogPoint point{.crc = image.crc,
                        .last_index = image.last_index,

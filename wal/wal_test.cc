@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <fstream>
 #include <string>
 #include <vector>
 
@@ -87,6 +88,31 @@ TEST_F(WalTest, WhatIsSyncedComesBack) {
   EXPECT_EQ(content_.hard_state, State(1, 2));
   EXPECT_EQ(content_.snapshots, std::vector<WalSnapshot>{WalSnapshot{}});
   EXPECT_FALSE(content_.cut_tail.has_value());
+}
+
+// What `iotop` shows of this process; 0 if the kernel does not count it.
+uint64_t BytesCountedAsWritten() {
+  std::ifstream counters("/proc/self/io");
+  uint64_t bytes = 0;
+  for (std::string name; counters >> name >> bytes;) {
+    if (name == "write_bytes:") return bytes;
+  }
+  return 0;
+}
+
+// An open reads the whole segment, which Linux may then cache in large units.
+TEST_F(WalTest, ASmallRecordCountsAsASmallWrite) {
+  options_.segment_bytes = 32 << 20;
+  Create();
+  const auto wal = Open();
+  for (uint64_t i = 1; i <= 8; ++i) {
+    const Entry entry = MakeEntry(i, std::string(1 << 20, 'x'));
+    wal->Append(std::span(&entry, 1), State(1, i));
+    ASSERT_TRUE(wal->Sync().ok());
+  }
+  const uint64_t before = BytesCountedAsWritten();
+  Fill(wal.get(), 9, 108);
+  EXPECT_LT((BytesCountedAsWritten() - before) / 100, 128U << 10);
 }
 
 TEST_F(WalTest, RotatesAndGoesOn) {

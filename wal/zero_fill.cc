@@ -10,6 +10,9 @@ namespace {
 // Small enough that a sync of it does not hold up a batch's for long.
 constexpr uint64_t kPieceBytes = uint64_t{256} << 10;
 constexpr uint64_t kBlockBytes = 4096;
+// Linux may cache what one write brings as one unit, and would count all of it
+// as written with each record in it.
+constexpr uint64_t kWriteBytes = uint64_t{16} << 10;
 // What a busy log writes in about a second, and how much slower it is done
 // beyond.
 constexpr uint64_t kSoonBytes = uint64_t{8} << 20;
@@ -31,7 +34,7 @@ ZeroFill::ZeroFill(std::unique_ptr<File> file, uint64_t begin, uint64_t end,
     : end_(end),
       loop_(loop),
       pause_(PauseFor(bytes_per_second)),
-      zeros_(std::min(kPieceBytes, end), '\0'),
+      zeros_(std::min(kWriteBytes, end), '\0'),
       file_(std::move(file)),
       next_(RoundUp(begin)),
       claimed_(begin) {}
@@ -78,9 +81,12 @@ Duration ZeroFill::Pause() {
 bool ZeroFill::WritePiece() {
   MutexLock lock(&claim_mutex_);
   if (next_ >= end_ || !status_.ok()) return false;
-  const uint64_t bytes = std::min<uint64_t>(zeros_.size(), end_ - next_);
-  status_ = file_->WriteAt(next_, std::string_view(zeros_).substr(0, bytes));
-  next_ += bytes;
+  const uint64_t end = std::min(next_ + kPieceBytes, end_);
+  while (next_ < end && status_.ok()) {
+    const uint64_t bytes = std::min<uint64_t>(zeros_.size(), end - next_);
+    status_ = file_->WriteAt(next_, std::string_view(zeros_).substr(0, bytes));
+    next_ += bytes;
+  }
   return status_.ok();
 }
 

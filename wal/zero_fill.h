@@ -48,7 +48,7 @@ class ZeroFill : public std::enable_shared_from_this<ZeroFill> {
   const uint64_t end_;
   Loop* const loop_;
   const Duration pause_;     // between two pieces that are needed soon
-  const std::string zeros_;  // a piece
+  const std::string zeros_;  // for one write
 
   // Held while a step runs.
   Mutex step_mutex_ ACQUIRED_BEFORE(claim_mutex_);

@@ -66,6 +66,13 @@ class PosixFile : public File {
   Status Resize(uint64_t size) override;
   Status Allocate(uint64_t size) override;
   Status Sync() override;
+  void StartWriteback() override {
+    sync_file_range(descriptor_, 0, /*count=*/0, SYNC_FILE_RANGE_WRITE);
+  }
+  void DropCache(uint64_t offset) override {
+    posix_fadvise(descriptor_, static_cast<off_t>(offset), /*len=*/0,
+                  POSIX_FADV_DONTNEED);
+  }
   StatusOr<uint64_t> Size() const override;
   StatusOr<std::unique_ptr<Mapping>> Map(size_t size,
                                          const MapOptions& options) override;

@@ -19,6 +19,9 @@ constexpr uint64_t kSmallestFile = 32 << 10;
 // Neighbours in the file that are apart in memory are copied for one write, up
 // to this many bytes: for more a write of its own costs less.
 constexpr size_t kCopiedBytes = 64 << 10;
+// Once so much is written without a sync, the disk begins with it beside the
+// work that follows, instead of getting all of it at once much later.
+constexpr uint64_t kWritebackBytes = 4 << 20;
 
 uint64_t GrownSize(uint64_t bytes) {
   const uint64_t step =
@@ -170,12 +173,21 @@ Status PageFile::WriteRuns(const std::vector<DirtyRun>& dirty,
       together_ += run.bytes;
       waiting = together_;
     } else {
-      if (!waiting.empty()) RETURN_IF_ERROR(file_->WriteAt(offset, waiting));
+      if (!waiting.empty()) RETURN_IF_ERROR(WritePages(offset, waiting));
       waiting = run.bytes;
       offset = at;
     }
   }
-  return file_->WriteAt(offset, waiting);
+  return WritePages(offset, waiting);
+}
+
+Status PageFile::WritePages(uint64_t offset, std::string_view pages) {
+  if (cached_bytes_ >= kWritebackBytes) {
+    file_->StartWriteback();
+    cached_bytes_ = 0;
+  }
+  cached_bytes_ += pages.size();
+  return file_->WriteAt(offset, pages);
 }
 
 // Over the older of the two metas.
@@ -186,7 +198,9 @@ Status PageFile::WriteMeta(const Meta& meta, const std::optional<Mark>& mark) {
 }
 
 Status PageFile::Sync() {
-  return options_.fsync ? Final(file_->Sync()) : Status::Ok();
+  if (!options_.fsync) return Status::Ok();
+  cached_bytes_ = 0;
+  return Final(file_->Sync());
 }
 
 }  // namespace strata::btree
