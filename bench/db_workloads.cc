@@ -87,13 +87,15 @@ const std::vector<WorkloadRunner::Named>& WorkloadRunner::All() {
        &WorkloadRunner::ReadRange},
       {"readhot", "readkey of one key in a hundred", &WorkloadRunner::ReadHot},
       {"scanhistory", "every revision, in order", &WorkloadRunner::ScanHistory},
-      {"mixed", "readkey while a thread puts", &WorkloadRunner::Mixed},
       {"compact",
        "erases every revision that a later one supersedes, the oldest first",
        &WorkloadRunner::Compact},
       {"shrink", "gives free space back", &WorkloadRunner::Shrink},
       {"open", "closes and opens; the index is read anew apart",
        &WorkloadRunner::Open},
+      // The last: slower reads leave time for more puts, so after it the
+      // engines no longer have the same rows.
+      {"mixed", "readkey while a thread puts", &WorkloadRunner::Mixed},
   };
   return all;
 }

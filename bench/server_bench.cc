@@ -9,6 +9,7 @@
 #include <CLI/CLI.hpp>
 #include <atomic>
 #include <chrono>
+#include <ctime>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <thread>
@@ -65,20 +66,24 @@ StatusOr<Json> LoadServer(const LoadOptions& options,
 // What one put of 256 bytes takes in the log, about.
 constexpr size_t kRecordBytes = 512;
 constexpr size_t kFileBytes = 16 << 20;
+constexpr size_t kZerosBytes = 16 << 10;  // in one write, as the log's
 
 StatusOr<Json> SyncDisk(const std::string& path,
                         std::chrono::milliseconds duration) {
   const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC, 0600);
   if (fd < 0) return ErrnoError("open " + path, errno);
-  const std::string zeros(kFileBytes, '\0');
+  const std::string zeros(kZerosBytes, '\0');
   const std::string record(kRecordBytes, 'r');
   Status status;
-  if (write(fd, zeros.data(), zeros.size()) !=
-          static_cast<ssize_t>(zeros.size()) ||
-      fsync(fd) != 0) {
-    status = ErrnoError("prewrite " + path, errno);
+  bool written = true;
+  for (size_t at = 0; written && at < kFileBytes; at += zeros.size()) {
+    written = write(fd, zeros.data(), zeros.size()) ==
+              static_cast<ssize_t>(zeros.size());
   }
+  if (!written || fsync(fd) != 0)
+    status = ErrnoError("prewrite " + path, errno);
   Histogram latency;
+  const std::clock_t cpu_before = std::clock();
   const auto end = std::chrono::steady_clock::now() + duration;
   for (size_t offset = 0; status.ok();
        offset = (offset + record.size()) % kFileBytes) {
@@ -92,12 +97,15 @@ StatusOr<Json> SyncDisk(const std::string& path,
     latency.Add(static_cast<uint64_t>(
         (std::chrono::steady_clock::now() - before).count()));
   }
+  const auto cpu_us =
+      static_cast<double>(std::clock() - cpu_before) * 1e6 / CLOCKS_PER_SEC;
   close(fd);
   unlink(path.c_str());
   if (!status.ok()) return status;
   Json json;
   json["op"] = "fdatasync";
   json["calls"] = latency.total();
+  json["cpu_us"] = cpu_us / static_cast<double>(latency.total());
   AddLatency(latency, &json);
   return json;
 }

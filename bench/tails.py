@@ -35,6 +35,7 @@ STRETCH_S = 0.002  # the load tells the slowest put of each
 PROBE_PAUSE_S = 0.005
 STALL_S = 0.01
 LEAST_S = 3  # of a load
+INDEX_FILES = 5  # beside only one, a single stall of the disk is over a thousandth of the puts
 PATIENCE_S = 1800
 TIMES_P50, OWN_MS = 5, 50  # the targets
 
@@ -81,11 +82,15 @@ class Tails:
                         "--warm-up-ms=0", f"--duration-ms={PATIENCE_S * 1000}"], check=True, stdout=subprocess.DEVNULL)
 
     def index_file(self) -> None:
-        """Waits for one that is begun and finished meanwhile."""
+        """Waits for several that are begun and finished meanwhile."""
         def files() -> set[pathlib.Path]:
             return set(pathlib.Path(self.member.data_dir).glob("member/index/*"))
-        before = files()
-        cluster.wait("a file of the index", lambda: files() and not files() & before, PATIENCE_S)
+
+        def next_file() -> None:
+            before = files()
+            cluster.wait("a file of the index", lambda: files() and not files() & before, PATIENCE_S)
+        for _ in range(INDEX_FILES):
+            next_file()
 
     def snapshot(self) -> None:
         """Not to the member's disk, as a backup is not."""

@@ -2,22 +2,28 @@
 """Watches stratad and etcd in turn, each on a fresh directory, several
 rounds; prints the figures (the median of the rounds) beside the targets.
 
-  bazel build -c opt //cmd:stratad //bench:watch_bench
+  bazel build -c opt //cmd:stratad //bench:watch_bench //bench:server_bench //bench:echo_server
   bench/watch_compare.py              # --rounds 3 --scale 1 for figures of record
 
---scale 0.1 makes a tenth of the watchers, the history and the time.
+--scale 0.1 makes a tenth of the watchers, the history and the time. The floor is the
+processor time of a bare sync and of a bare echo that comes alone: what a put costs at
+least, before its event, while puts are too few to share either.
 """
 import argparse
 import json
 import statistics
 import subprocess
 import sys
+import tempfile
 
 import server_compare as common
 from cluster_compare import ETCD
 from tables import table
 
 BENCH = common.TOP / "bazel-bin/bench/watch_bench"
+LOAD = common.TOP / "bazel-bin/bench/server_bench"
+ECHO = common.TOP / "bazel-bin/bench/echo_server"
+RATE = 4000  # puts a second, of the cases that are not at full load
 STRATAD = common.TOP / "bazel-bin/cmd/stratad"
 
 
@@ -27,10 +33,10 @@ def cases(scale):
         "1 key": ["--op=deliver", f"--watchers={int(1000 * scale)}", "--streams=100", "--rate=200",
                   f"--duration-ms={milliseconds}"],
         "distinct keys": ["--op=deliver", "--distinct-keys", f"--watchers={int(10000 * scale)}", "--streams=100",
-                          "--rate=4000", f"--duration-ms={milliseconds}"],
+                          f"--rate={RATE}", f"--duration-ms={milliseconds}"],
         "distinct keys, full load": ["--op=deliver", "--distinct-keys", f"--watchers={int(10000 * scale)}",
                                      "--streams=100", f"--rate={1 << 30}", "--duration-ms=3000"],
-        "catch-up": ["--op=catch-up", "--streams=100", f"--history={int(500000 * scale)}", "--rate=4000",
+        "catch-up": ["--op=catch-up", "--streams=100", f"--history={int(500000 * scale)}", f"--rate={RATE}",
                      f"--duration-ms={milliseconds}"],
     }
 
@@ -44,6 +50,19 @@ def run(name, binary, flags, extra, directory):
         if done.returncode:
             raise SystemExit(f"{name}: {done.stderr}")
         return json.loads(done.stdout)
+
+
+def floor():
+    """Processor time of a write with fdatasync, and of an echo, in us."""
+    def load(*flags):
+        return json.loads(subprocess.run([str(LOAD), "--duration-ms=2000", *flags], check=True,
+                                         stdout=subprocess.PIPE).stdout)
+    address, directory = f"127.0.0.1:{common.free_port()}", tempfile.mkdtemp(prefix="strata-watch-bench-")
+    with common.Process([str(ECHO), address], address, directory) as server:
+        sync = load("--op=fdatasync", f"--path={directory}/file")
+        echo = load("--op=echo", f"--rate={RATE}", "--outstanding=256", f"--target={address}",
+                    f"--server-pid={server.process.pid}")
+    return sync["cpu_us"], echo["server_cpu_us"]
 
 
 def verdicts(found):
@@ -69,7 +88,6 @@ def main():
     parser.add_argument("--cases", nargs="*")
     parser.add_argument("--json", help="a file for all figures")
     args = parser.parse_args()
-    import tempfile
     found, samples = {}, {}
     for case, flags in cases(args.scale).items():
         if args.cases and case not in args.cases:
@@ -87,6 +105,9 @@ def main():
     rows = [(what, f"{ours:,.0f}", f"{allowed:,.0f}", "PASS" if good else "MISS")
             for what, ours, allowed, good in verdicts(found)]
     print(table(rows, ["target", "ours", "allowed", ""]))
+    sync, echo = map(statistics.median, zip(*(floor() for _ in range(args.rounds))))
+    print(f"floor at {RATE:,} puts a second: a sync {sync:.0f} us, an echo {echo:.0f} us; "
+          f"{1e6 / (sync + echo):,.0f} of both per CPU second")
     if args.json:
         with open(args.json, "w", encoding="utf-8") as out:
             json.dump(samples, out, indent=1)

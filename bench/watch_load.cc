@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <future>
 #include <thread>
 #include <utility>
 
@@ -59,9 +60,18 @@ Status WatchLoad::Start() {
   client.endpoints = {options_.target};
   client.connections = options_.connections;
   ASSIGN_OR_RETURN(channel_, client::Channel::New(client));
+  // A channel gives each turn of its loop the next connection, if that is up.
+  // So all are dialed first, and each stream is opened in a turn of its own.
+  for (int i = 0; i < 2 * options_.connections; ++i) {
+    RETURN_IF_ERROR(
+        channel_->CallAndWait("/etcdserverpb.Maintenance/Status", "").status());
+  }
   for (int i = 0; i < options_.streams; ++i) {
     streams_.push_back(channel_->Open("/etcdserverpb.Watch/Watch", {},
                                       std::make_shared<Reader>(&counts_)));
+    const auto turn = std::make_shared<std::promise<void>>();
+    channel_->loop()->Post([turn] { turn->set_value(); });
+    turn->get_future().wait();
   }
   for (int i = 0; i < options_.watchers; ++i) {
     streams_[static_cast<size_t>(i) % streams_.size()]->Write(
