@@ -104,7 +104,8 @@ class Tails:
         self.ctl("defrag")
 
     def new_member(self) -> None:
-        learner = self.cluster.add(self.args.stratad)
+        """At the lowest priority: it would have processors of its own, of which it takes two to make its index."""
+        learner = self.cluster.add(self.args.stratad, wrap=["nice", "-n", "19"])
         learner.wait("its store", lambda: "installed a snapshot" in learner.log(), PATIENCE_S)
 
     def beside(self, work: Callable[["Tails"], None]) -> dict[str, float]:

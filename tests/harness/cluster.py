@@ -191,9 +191,11 @@ class Cluster:
 
     # --- changes ---
 
-    def add(self, binary, learner=True, through=None):
+    def add(self, binary, learner=True, through=None, wrap=None):
         """`etcdctl member add`, and starts it; its id is known afterwards."""
         member = self.new_member(binary, f"m{self.next_number}")
+        if wrap is not None:
+            member.wrap = wrap
         self.next_number += 1
         kind = ["--learner"] if learner else []
         def added():
