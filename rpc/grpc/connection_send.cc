@@ -332,7 +332,8 @@ void GrpcConnection::FlushHeld() {
   size_t sent = 0;
   while (!blocked_ && !failed_) {
     if (sent >= kTurnBytes) return AskFlush();
-    if (nghttp2_session_want_write(session_) != 0) {
+    if (out_.capacity() < kFirstBytesMin &&
+        nghttp2_session_want_write(session_) != 0) {
       out_.reserve(std::clamp(last_flush_bytes_ / 4 * 5, kFirstBytesMin,
                               kFirstBytesMax));
     }
