@@ -66,7 +66,7 @@ StatusOr<Json> LoadServer(const LoadOptions& options,
 // What one put of 256 bytes takes in the log, about.
 constexpr size_t kRecordBytes = 512;
 constexpr size_t kFileBytes = 16 << 20;
-constexpr size_t kZerosBytes = 16 << 10;  // in one write, as the log's
+constexpr size_t kZerosBytes = 64 << 10;  // in one write, as the log's
 
 StatusOr<Json> SyncDisk(const std::string& path,
                         std::chrono::milliseconds duration) {

@@ -11,8 +11,8 @@ namespace {
 constexpr uint64_t kPieceBytes = uint64_t{256} << 10;
 constexpr uint64_t kBlockBytes = 4096;
 // Linux may cache what one write brings as one unit, and would count all of it
-// as written with each record in it.
-constexpr uint64_t kWriteBytes = uint64_t{16} << 10;
+// as written with each record in it. Smaller units cost a busy log more time.
+constexpr uint64_t kWriteBytes = uint64_t{64} << 10;
 // What a busy log writes in about a second, and how much slower it is done
 // beyond.
 constexpr uint64_t kSoonBytes = uint64_t{8} << 20;
