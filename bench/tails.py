@@ -104,8 +104,7 @@ class Tails:
         self.ctl("defrag")
 
     def new_member(self) -> None:
-        """At the lowest priority: it would have processors of its own, of which it takes two to make its index."""
-        learner = self.cluster.add(self.args.stratad, wrap=["nice", "-n", "19"])
+        learner = self.cluster.add(self.args.stratad, wrap=["nice", "-n", str(self.args.new_member_nice)])
         learner.wait("its store", lambda: "installed a snapshot" in learner.log(), PATIENCE_S)
 
     def beside(self, work: Callable[["Tails"], None]) -> dict[str, float]:
@@ -143,6 +142,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--megabytes", type=int, default=1000)
     parser.add_argument("--keys", type=int, default=500_000)
     parser.add_argument("--beside", nargs="+", choices=WORK, default=list(WORK))
+    parser.add_argument("--new-member-nice", type=int, default=0, metavar="N",
+                        help="19 leaves the processors to the leader, as a member on another machine would")
     parser.add_argument("--slow", type=float, default=float("inf"), metavar="MS")
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
     parser.add_argument("--bench", default=str(TOP / "bazel-bin/bench/server_bench"))
