@@ -113,6 +113,7 @@ void Raft::AppendAsLeader(Entry entry) {
   if (!entry.data.empty()) {
     self->uncommitted.Add(entry.index, EntryBytes(entry));
   }
+  self->proposed_bytes += EntryBytes(entry);
   if (entry.type != EntryType::kNormal) self->pending_conf_index = entry.index;
   log_.Append(std::move(entry));
 }

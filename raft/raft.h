@@ -202,7 +202,8 @@ class Raft {
 
   // replication.cc
   void SendAppends();
-  bool SendAppend(Peer* peer);
+  bool HasAppend(const Progress& progress, uint64_t allowed) const;
+  bool SendAppend(Peer* peer, uint64_t* allowed);
   bool SendSnapshot(Peer* peer);
   void HandleAppendResponse(const Message& message);
   void HandleAccepted(Peer* peer, LogIndex index);

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -7,20 +8,40 @@
 // progress.h. Appends are made when an output is taken, so that all that was
 // proposed since the last one goes as one.
 namespace strata::raft {
+namespace {
 
+// More than one, so that what is in flight grows until it fills a long line.
+constexpr uint64_t kAppendsAfterAnswer = 2;
+
+}  // namespace
+
+// An output has for each member as many bytes as were proposed since the last
+// one, and a few appends more if the member has answered meanwhile. So one who
+// is behind gains on the leader, and no output takes long to make: to copy all
+// that may be in flight would stop the leader's clients for a tenth of a
+// second.
 void Raft::SendAppends() {
+  const uint64_t proposed = std::exchange(leading()->proposed_bytes, 0);
   for (Peer& peer : leading()->peers) {
     Progress& progress = peer.progress;
-    while (!progress.Paused() &&
-           (progress.must_send || progress.next() <= log_.last_index() ||
-            progress.sent_commit < log_.committed())) {
-      if (!SendAppend(&peer)) break;
+    uint64_t allowed = proposed;
+    if (std::exchange(progress.answered, false) ||
+        progress.state() == ProgressState::kProbe) {
+      allowed += kAppendsAfterAnswer * options_.max_append_bytes;
+    }
+    while (!progress.Paused() && HasAppend(progress, allowed)) {
+      if (!SendAppend(&peer, &allowed)) break;
     }
   }
 }
 
-// False if nothing could be sent.
-bool Raft::SendAppend(Peer* peer) {
+bool Raft::HasAppend(const Progress& progress, uint64_t allowed) const {
+  if (progress.next() <= log_.last_index()) return allowed > 0;
+  return progress.must_send || progress.sent_commit < log_.committed();
+}
+
+// Takes what it sends from *allowed. False if nothing could be sent.
+bool Raft::SendAppend(Peer* peer, uint64_t* allowed) {
   Progress& progress = peer->progress;
   const LogIndex before = progress.next() - 1;
   const std::optional<Term> term = log_.TermAt(before);
@@ -30,12 +51,14 @@ bool Raft::SendAppend(Peer* peer) {
                  .log_term = *term,
                  .index = before,
                  .commit = log_.committed()};
-  const Status read = log_.Read(progress.next(), log_.last_index() + 1,
-                                options_.max_append_bytes, &append.entries);
+  const Status read =
+      log_.Read(progress.next(), log_.last_index() + 1,
+                std::min(*allowed, options_.max_append_bytes), &append.entries);
   if (read.code() == Code::kOutOfRange) return SendSnapshot(peer);
   if (!read.ok()) return false;
   uint64_t bytes = 0;
   for (const Entry& entry : append.entries) bytes += EntryBytes(entry);
+  *allowed -= std::min(*allowed, bytes);
   progress.sent_commit = log_.committed();
   progress.Sent(before + append.entries.size(), bytes, !append.entries.empty());
   Send(std::move(append));

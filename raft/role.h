@@ -60,6 +60,7 @@ struct Leader {
   // It has no vote any more, and leads until this is committed; 0: it has.
   LogIndex retire_at = {};
   uint32_t heartbeat_elapsed = 0;
+  uint64_t proposed_bytes = 0;  // appended since the last output
   Uncommitted uncommitted = {};
   ReadRounds reads = {};
 

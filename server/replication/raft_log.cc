@@ -68,13 +68,17 @@ Status RaftLog::Entries(LogIndex low, LogIndex high, uint64_t max_bytes,
     return OutOfRangeError("the log no longer has entry " +
                            std::to_string(low.value()));
   }
-  uint64_t bytes = 0;
-  for (LogIndex at = low; at < high; ++at) {
-    const raft::Entry& entry = entries_[at - before_ - 1];
-    bytes += raft::EntryBytes(entry);
-    if (bytes > max_bytes && at > low) break;
-    entries->push_back(entry);
+  const auto place = [this](LogIndex index) {
+    return entries_.begin() + static_cast<ptrdiff_t>(index - FirstIndex());
+  };
+  const auto first = place(low);
+  const auto limit = place(high);
+  auto end = first;
+  for (uint64_t bytes = 0; end != limit; ++end) {
+    bytes += raft::EntryBytes(*end);
+    if (bytes > max_bytes && end != first) break;
   }
+  entries->insert(entries->end(), first, end);
   return Status::Ok();
 }
 
