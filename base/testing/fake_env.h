@@ -1,6 +1,7 @@
 #ifndef STRATA_BASE_TESTING_FAKE_ENV_H_
 #define STRATA_BASE_TESTING_FAKE_ENV_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -120,6 +121,8 @@ class FakeEnv : public Env {
   bool powered_off() const;
   // Operations so far, without reads.
   uint64_t operations() const;
+  // Calls of Mapping::Prefetch so far.
+  uint64_t prefetches() const { return *prefetches_; }
 
   // Faults. Each operation takes the first one that fits it.
   void Inject(const DiskFault& fault);
@@ -159,6 +162,10 @@ class FakeEnv : public Env {
 
   // Set before use.
   std::function<void(const DiskAccess&)> observer_;
+
+  // Shared with the mappings.
+  const std::shared_ptr<std::atomic<uint64_t>> prefetches_ =
+      std::make_shared<std::atomic<uint64_t>>();
 
   mutable std::mutex mutex_;
   // Guarded by mutex_.

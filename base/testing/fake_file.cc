@@ -11,16 +11,21 @@ namespace {
 
 class FakeMapping : public Mapping {
  public:
-  FakeMapping(std::shared_ptr<FakeRegion> region, size_t size)
-      : region_(std::move(region)), size_(size) {}
+  FakeMapping(std::shared_ptr<FakeRegion> region, size_t size,
+              std::shared_ptr<std::atomic<uint64_t>> prefetches)
+      : region_(std::move(region)),
+        size_(size),
+        prefetches_(std::move(prefetches)) {}
 
   const char* data() const override { return region_->data(); }
   size_t size() const override { return size_; }
+  void Prefetch(size_t, size_t) const override { ++*prefetches_; }
 
  private:
   // Shared with the file, so that the memory lasts as long as the mapping.
   const std::shared_ptr<FakeRegion> region_;
   const size_t size_;
+  const std::shared_ptr<std::atomic<uint64_t>> prefetches_;
 };
 
 }  // namespace
@@ -167,7 +172,8 @@ StatusOr<std::unique_ptr<Mapping>> FakeFile::Map(size_t size,
   if (size > content().bytes_max()) {
     return ErrnoError(What("map", size), ENOMEM);
   }
-  return std::make_unique<FakeMapping>(content().region(), size);
+  return std::make_unique<FakeMapping>(content().region(), size,
+                                       env_->prefetches_);
 }
 
 Status FakeFile::Lock() {

@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstring>
+#include <functional>
 #include <utility>
 
 #include "base/bytes.h"
@@ -126,9 +127,18 @@ Status IndexFile::ReadDirectory(const std::string& path) {
   const char* const end =
       mapping_->data() + mapping_->size() - sizeof(IndexFileFooter);
   leaves_.reserve(footer_.leaves);
+  // A leaf ends where the next thing begins.
+  const auto end_last_leaf = [this](uint64_t place) {
+    if (leaves_.empty()) return;
+    const auto* const begin =
+        reinterpret_cast<const char*>(leaves_.back().leaf);
+    leaves_.back().search_bytes = static_cast<uint16_t>(
+        std::min<size_t>(mapping_->data() + place - begin, kLeafPrefetchBytes));
+  };
   while (at < end) {
     DirectoryEntry entry;
     std::memcpy(&entry, at, sizeof(entry));
+    end_last_leaf(entry.place);
     leaves_.push_back(
         {.leaf = reinterpret_cast<const PackedLeaf*>(mapping_->data() +
                                                      entry.place),
@@ -137,6 +147,7 @@ Status IndexFile::ReadDirectory(const std::string& path) {
          .separator = {at + sizeof(entry), entry.separator_bytes}});
     at += RoundUpTo8(sizeof(entry) + entry.separator_bytes);
   }
+  end_last_leaf(footer_.notes_place);
   if (leaves_.size() == footer_.leaves) return Status::Ok();
   return Useless(path, "its directory has " + std::to_string(leaves_.size()) +
                            " leaves, not " + std::to_string(footer_.leaves));
@@ -149,17 +160,15 @@ void IndexFile::ReadAhead(const void* address) const {
   mapping_->Prefetch(piece * kReadBytes, 3 * kReadBytes);
 }
 
+void IndexFile::Prefetch(const void* address, size_t bytes) const {
+  mapping_->Prefetch(static_cast<const char*>(address) - mapping_->data(),
+                     bytes);
+}
+
 void IndexFile::PrefetchLeaf(const void* address) const {
-  const auto offset = [this](const void* place) -> size_t {
-    return static_cast<const char*>(place) - mapping_->data();
-  };
-  const auto next = std::ranges::upper_bound(
-      leaves_, offset(address), {},
-      [&](const PackedLeafEntry& entry) { return offset(entry.leaf); });
-  const size_t begin = offset(std::prev(next)->leaf);
-  const size_t end =
-      next == leaves_.end() ? footer_.notes_place : offset(next->leaf);
-  mapping_->Prefetch(begin, std::min(end - begin, kLeafPrefetchBytes));
+  const PackedLeafEntry& entry = *std::prev(std::ranges::upper_bound(
+      leaves_, address, std::less<const void*>(), &PackedLeafEntry::leaf));
+  Prefetch(entry.leaf, entry.search_bytes);
 }
 
 std::string_view IndexFile::notes() const {

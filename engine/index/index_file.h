@@ -35,6 +35,8 @@ struct PackedLeafEntry {
   uint64_t live = 0;  // bit i: record i exists
   // Each record is one put, so that no compaction finds anything to remove.
   bool settled = false;
+  // How many of its first bytes are worth reading ahead for a search.
+  uint16_t search_bytes = 0;
   // <= all keys of this leaf, and > all keys of the one before.
   std::string_view separator = {};
 };
@@ -89,6 +91,8 @@ class IndexFile {
   // lock.
   // REQUIRES: Has(address)
   void ReadAhead(const void* address) const;
+  // Prefetches so many bytes from `address` on. REQUIRES: Has(address)
+  void Prefetch(const void* address, size_t bytes) const;
   // Prefetches the leaf in which `address` lies. REQUIRES: there is one
   void PrefetchLeaf(const void* address) const;
 

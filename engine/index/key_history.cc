@@ -31,6 +31,10 @@ void KeyHistory::Prefetch() const {
   if (in_block()) PrefetchLines(block(), sizeof(Block) + 3 * sizeof(Change));
 }
 
+void KeyHistory::PrefetchLast() const {
+  if (in_block()) PrefetchLines(block()->changes() + block()->size - 1, 1);
+}
+
 KeyHistory::Spread KeyHistory::spread() const {
   Spread spread;
   if (empty()) return spread;

@@ -81,8 +81,10 @@ class KeyHistory {
   // Forgets the `count` oldest changes. REQUIRES: 0 < count <= size()
   void EraseFront(size_t count);
 
-  // Asks for the changes that lie outside of the object to be cached.
+  // Asks for the first changes that lie outside of the object to be cached, and
+  // for the last one, whose place is written before the first.
   void Prefetch() const;
+  void PrefetchLast() const;
 
   size_t size() const;
   // "{2.0 4.0 6.0t} {8.0}", a generation's first known version in front of it

@@ -74,6 +74,7 @@ KeyIndex::Leaf* KeyIndex::Descend(std::string_view key, Path* path) const {
   path->depth = height_;
   for (size_t level = 0; level < height_; ++level) {
     auto* inner = static_cast<Inner*>(node);
+    PrefetchLines(inner->children, sizeof(inner->children));
     const size_t slot = inner->separators.UpperBound(key);
     path->nodes[level] = inner;
     path->slots[level] = slot;

@@ -56,6 +56,11 @@ class KeyIndex {
   // Null if the index has no such key.
   const KeyRecord* Find(std::string_view key) const;
 
+  // Brings what changes of `keys` will read into the CPU caches. It waits for
+  // memory as often as one search does. REQUIRES: at most kWarmKeys keys
+  static constexpr size_t kWarmKeys = 16;
+  void Warm(std::span<const std::string_view> keys) const;
+
   // At the first key >= `key`; at the last key < `key`.
   Cursor LowerBound(std::string_view key) const;
   Cursor Before(std::string_view key) const;
@@ -90,12 +95,9 @@ class KeyIndex {
   uint64_t file_bytes() const {
     return files_.empty() ? 0 : files_.back()->bytes();
   }
-  // Asks the disk for what a search for `key` will read. Does not wait for it.
-  void Prefetch(std::string_view key) const;
-  // Brings what searches for `keys` will read into the CPU caches. It waits for
-  // memory as often as one search does. REQUIRES: at most kWarmKeys keys
-  static constexpr size_t kWarmKeys = 8;
-  void Warm(std::span<const std::string_view> keys) const;
+  // Asks the disk for what searches for `keys` will read. Does not wait for it.
+  // REQUIRES: at most kWarmKeys keys
+  void Prefetch(std::span<const std::string_view> keys) const;
 
   // Loads the index from the file. REQUIRES: the index is empty
   void Load(std::shared_ptr<const IndexFile> file);
@@ -130,8 +132,11 @@ class KeyIndex {
     std::array<Inner*, kMaxDepth> nodes;
     std::array<size_t, kMaxDepth> slots;
   };
+  using Leaves = std::array<const Leaf*, kWarmKeys>;
 
   Leaf* Descend(std::string_view key, Path* path) const;
+  // The leaf of each key. REQUIRES: at most kWarmKeys keys
+  Leaves DescendAll(std::span<const std::string_view> keys) const;
   // The least key that leads to the leaf after the path's. Reads no file.
   // REQUIRES: there is such a leaf
   static std::string_view KeyOfNextLeaf(const Path& path);

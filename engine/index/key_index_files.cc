@@ -115,30 +115,6 @@ void KeyIndex::ReadAhead(const Leaf& leaf) const {
   }
 }
 
-void KeyIndex::Prefetch(std::string_view key) const {
-  Path path;
-  const void* const place = PlaceInFile(*Descend(key, &path));
-  for (const auto& file : files_) {
-    if (file->Has(place)) file->PrefetchLeaf(place);
-  }
-}
-
-void KeyIndex::Warm(std::span<const std::string_view> keys) const {
-  CHECK_LE(keys.size(), kWarmKeys);
-  std::array<const Leaf*, kWarmKeys> leaves = {};
-  for (size_t i = 0; i < keys.size(); ++i) {
-    Path path;
-    leaves[i] = Descend(keys[i], &path);
-    PrefetchLines(leaves[i], sizeof(Leaf));
-  }
-  for (size_t i = 0; i < keys.size(); ++i) {
-    if (leaves[i]->packed != nullptr) leaves[i]->packed->WarmHeads();
-  }
-  for (size_t i = 0; i < keys.size(); ++i) {
-    if (leaves[i]->packed != nullptr) leaves[i]->packed->WarmRecord(keys[i]);
-  }
-}
-
 void KeyIndex::Load(std::shared_ptr<const IndexFile> file) {
   CHECK_EQ(size_, 0u);
   const std::vector<PackedLeafEntry>& entries = file->leaves();
@@ -159,8 +135,7 @@ void KeyIndex::Load(std::shared_ptr<const IndexFile> file) {
     leaf->live = entry.live;
     leaf->prev = before;
     if (before != nullptr) before->next = leaf;
-    leaf->packed = entry.leaf;
-    leaf->settled = entry.settled;
+    leaf->LieIn(entry);
     before = leaf;
     const auto live = static_cast<uint64_t>(std::popcount(entry.live));
     level.push_back({leaf, live, entry.separator});
@@ -274,8 +249,7 @@ void KeyIndex::AdoptLeaf(const IndexFile& file, Leaf* leaf, const Path& path) {
       return AdoptRecords(file, Open(leaf, path));
   }
   auto* const packed = new Leaf;
-  packed->packed = entry.leaf;
-  packed->settled = entry.settled;
+  packed->LieIn(entry);
   const size_t end = open ? leaf->size() : std::bit_width(leaf->patched);
   for (size_t i = 0; i < end; ++i) {
     if (open ? InFile(leaf->record(i)) : !leaf->IsPatched(i)) continue;

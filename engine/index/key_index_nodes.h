@@ -23,9 +23,19 @@ struct KeyIndex::Leaf : Node {
   // See the methods of the same names in KeySlots.
   size_t LowerBound(std::string_view key, bool* equal) const;
   size_t Find(std::string_view key) const;
+  // Two steps that bring what Find() reads into the CPU caches. The second
+  // returns the record that it will probably find, or null.
+  void WarmHeads() const;
+  const KeyRecord* WarmRecord(std::string_view key) const;
   bool IsPatched(size_t slot) const { return (patched >> slot & 1) != 0; }
   size_t PatchesBefore(size_t slot) const {
     return std::popcount(patched & ((uint64_t{1} << slot) - 1));
+  }
+  // Makes a new leaf a packed one.
+  void LieIn(const PackedLeafEntry& entry) {
+    packed = entry.leaf;
+    settled = entry.settled;
+    search_bytes = entry.search_bytes;
   }
   // Packed leaves only. Returns the record's mutable copy on the heap.
   KeyRecord* Patch(size_t slot);
@@ -42,7 +52,8 @@ struct KeyIndex::Leaf : Node {
   // which are in the order of their slots.
   uint64_t patched = 0;
   std::unique_ptr<KeyRecord*[]> patches;
-  // Packed leaves only. True if each record is one put.
+  // Packed leaves only; see PackedLeafEntry.
+  uint16_t search_bytes = 0;
   bool settled = false;
   // The file to which the leaf, or the one that it was split from, was added
   // last (0: none), its number there, and whether it has changed since.

@@ -170,6 +170,7 @@ RC_GTEST_PROP(KeyIndexProperty, KnowsWhatAListOfAllChangesKnows,
     }
     const std::string from = Key(what);
     const std::string to = from + "\x7f";
+    index.Warm(std::vector<std::string_view>{"", key, from, to});
     RC_ASSERT(index.CountLive({from, to}) == model.Live(from, to, now));
     RC_ASSERT(index.live() == model.Live("", "\x7f", now));
     if (what % 8 >= 4) files.Step();

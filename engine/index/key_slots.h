@@ -39,6 +39,13 @@ inline size_t CountHeadsBelow(const uint64_t* heads, size_t size,
   return count;
 }
 
+// The slot in which `key` probably is, by the heads alone; `size` if in none.
+inline size_t GuessByHead(const uint64_t* heads, size_t size, size_t common,
+                          std::string_view key) {
+  if (key.size() < common) return size;
+  return CountHeadsBelow(heads, size, HeadOfKey(key, common));
+}
+
 // The first of `size` sorted keys that is >= `key`; `*equal` says whether it is
 // equal. `heads` are the heads of those keys, `head` is that of `key`; only
 // ties look at the keys themselves, which `key_at` gives.
@@ -91,11 +98,8 @@ class KeySlots {
 
   // The first slot whose key is >= `key`; `*equal` says whether it is equal.
   size_t LowerBound(std::string_view key, bool* equal) const {
-    *equal = false;
-    if (size_ == 0) return 0;
-    const int side = CompareCommon(key);
-    if (side != 0) return side < 0 ? 0 : size_;
-    return LowerBoundAfterCommon(key, equal);
+    WarmItems();
+    return Search(key, equal);
   }
 
   // The slot whose key is `key`, or kNowhere. Skips the check of the common
@@ -103,15 +107,26 @@ class KeySlots {
   static constexpr size_t kNowhere = SIZE_MAX;
   size_t Find(std::string_view key) const {
     if (key.size() < common_) return kNowhere;
+    WarmItems();
     bool equal = false;
     const size_t slot = LowerBoundAfterCommon(key, &equal);
     return equal ? slot : kNowhere;
   }
 
-  // The number of slots with keys <= `key`.
+  // See GuessByHead.
+  size_t Guess(std::string_view key) const {
+    return GuessByHead(heads_, size_, common_, key);
+  }
+  // Ask for what a search reads, but for the keys, to be cached.
+  void WarmHeads() const {
+    PrefetchLines(this, sizeof(*this) - sizeof(items_));
+  }
+  void WarmItems() const { PrefetchLines(items_, size_ * sizeof(void*)); }
+
+  // The number of slots with keys <= `key`. Seldom reads an item.
   size_t UpperBound(std::string_view key) const {
     bool equal;
-    const size_t slot = LowerBound(key, &equal);
+    const size_t slot = Search(key, &equal);
     return slot + (equal ? 1 : 0);
   }
 
@@ -166,9 +181,16 @@ class KeySlots {
   }
 
  private:
+  size_t Search(std::string_view key, bool* equal) const {
+    *equal = false;
+    if (size_ == 0) return 0;
+    const int side = CompareCommon(key);
+    if (side != 0) return side < 0 ? 0 : size_;
+    return LowerBoundAfterCommon(key, equal);
+  }
+
   // `*equal` is always right; the slot only if `key` has the common prefix.
   size_t LowerBoundAfterCommon(std::string_view key, bool* equal) const {
-    PrefetchLines(items_, size_ * sizeof(void*));
     return LowerBoundByHead(
         heads_, size_, HeadOfKey(key, common_), key,
         [this](size_t i) { return items_[i]->key(); }, equal);

@@ -21,14 +21,6 @@ void PackedLeaf::WarmHeads() const {
   PrefetchLines(this, kMaxRecords * (sizeof(*heads()) + sizeof(*places())));
 }
 
-void PackedLeaf::WarmRecord(std::string_view key) const {
-  if (key.size() < common_) return;
-  const size_t slot = CountHeadsBelow(heads(), size_, HeadOfKey(key, common_));
-  // A record begins anywhere in a cache line.
-  if (slot < size_)
-    PrefetchLines(record(slot), 2 * sizeof(KeyRecord) + key.size());
-}
-
 size_t PackedLeaf::Find(std::string_view key) const {
   WarmHeads();
   if (key.size() < common_) return kNowhere;

@@ -37,9 +37,10 @@ class PackedLeaf {
   // See the methods of the same names in KeySlots.
   size_t LowerBound(std::string_view key, bool* equal) const;
   size_t Find(std::string_view key) const;
-  // Two steps that bring what Find() reads into the CPU caches.
+  size_t Guess(std::string_view key) const {
+    return GuessByHead(heads(), size_, common_, key);
+  }
   void WarmHeads() const;
-  void WarmRecord(std::string_view key) const;
   size_t common() const { return common_; }
   const uint64_t* heads() const {
     return reinterpret_cast<const uint64_t*>(this + 1);

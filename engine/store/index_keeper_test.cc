@@ -355,17 +355,14 @@ TEST_F(IndexFilesTest, AnOpenerOfAnotherFileIsIgnored) {
   EXPECT_EQ(Names().size(), 1u) << "a file of no use would be removed";
 }
 
-TEST_F(IndexFilesTest, KeysAreAskedForOnlyIfTheFileOutgrowsMemory) {
+TEST_F(IndexFilesTest, TheDiskIsAskedAheadOnlyIfTheFileOutgrowsMemory) {
   for (const uint64_t resident : {100, 1'000'000}) {
     StoreOptions options = MakeOptions(&env_, true);
     options.index_file.resident_bytes = resident;
     Bed bed(&env_, options);
-    bool asked = false;
-    bed.store()->Prefetch([&] {
-      asked = true;
-      return std::vector<std::string>{"", "key200", "zzz"};
-    });
-    EXPECT_EQ(asked, resident == 100);
+    const uint64_t before = env_.prefetches();
+    bed.store()->Prefetch(std::vector<std::string_view>{"", "key200", "zzz"});
+    EXPECT_EQ(env_.prefetches() - before, resident == 100 ? 3u : 0u);
   }
 }
 

@@ -146,15 +146,22 @@ StatusOr<std::vector<std::pair<std::string, std::string>>> StoreImpl::List(
 
 // --- changes ---
 
-void StoreImpl::Prefetch(const Keys& keys) {
+// What waits for the disk here lets reads go on, as a write would not.
+void StoreImpl::Prefetch(std::span<const std::string_view> keys) {
+  if (keys.size() < 2) return;
   const Keyspace& space = keyspace();
-  {
+  const auto group = [keys](size_t from) {
+    return keys.subspan(from,
+                        std::min(keys.size() - from, KeyIndex::kWarmKeys));
+  };
+  for (size_t i = 0; i < keys.size(); i += KeyIndex::kWarmKeys) {
     const ReaderLock lock(&space.lock);
-    if (space.index.file_bytes() <= resident_index_bytes_) return;
+    if (space.index.file_bytes() <= resident_index_bytes_) break;
+    space.index.Prefetch(group(i));
   }
-  for (const std::string& key : keys()) {
+  for (size_t i = 0; i < keys.size(); i += KeyIndex::kWarmKeys) {
     const ReaderLock lock(&space.lock);
-    space.index.Prefetch(key);
+    space.index.Warm(group(i));
   }
 }
 

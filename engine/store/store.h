@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -109,11 +110,11 @@ class Store {
 
   // --- writes: the apply thread ---
 
-  // Announces the keys of the next writes, so that the disk reads their parts
-  // of the index side by side. `keys` is called only if the index is too large
-  // to stay in memory.
-  using Keys = std::function<std::vector<std::string>()>;
-  virtual void Prefetch(const Keys& /*keys*/) {}
+  // Announces the keys of the next writes, so that their parts of the index
+  // come from memory, or from the disk, side by side. More than kPrefetchKeys
+  // push each other out of the CPU caches.
+  static constexpr size_t kPrefetchKeys = 128;
+  virtual void Prefetch(std::span<const std::string_view> /*keys*/) {}
 
   virtual StatusOr<PutResult> Put(const PutRequest& request) = 0;
   virtual StatusOr<DeleteRangeResult> DeleteRange(

@@ -73,7 +73,7 @@ class StoreImpl final : public Store {
   }
   void HoldChanges(Revision from) override { compactor_.HoldChanges(from); }
 
-  void Prefetch(const Keys& keys) override;
+  void Prefetch(std::span<const std::string_view> keys) override;
   StatusOr<PutResult> Put(const PutRequest& request) override {
     return state_.Put(request);
   }

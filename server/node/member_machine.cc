@@ -34,22 +34,6 @@ bool Counts(const Status& status) {
   return status.ok() || status == errors::Compacted();
 }
 
-// An entry that cannot be decoded is reported when it is applied.
-std::vector<std::string> KeysOf(std::span<const CommittedEntry> entries) {
-  std::vector<std::string> keys;
-  Command command;
-  for (const CommittedEntry& entry : entries) {
-    const etcdserverpb::InternalRaftRequest* request = nullptr;
-    if (entry.proposal != nullptr) {
-      request = entry.proposal->request;
-    } else if (DecodeCommand(*entry.entry, &command).ok()) {
-      request = std::get_if<etcdserverpb::InternalRaftRequest>(&command);
-    }
-    if (request != nullptr) AddWrittenKeys(*request, &keys);
-  }
-  return keys;
-}
-
 }  // namespace
 
 MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
@@ -88,10 +72,13 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
                                    .applied = &applied_}) {}
 
 void MemberMachine::Apply(std::span<const CommittedEntry> entries) {
-  store_->Prefetch([entries] { return KeysOf(entries); });
   apply_began_ = loop_->Now();
   room_ = quota_.Left(store_->memtable_bytes());
-  for (const CommittedEntry& entry : entries) ApplyOne(entry);
+  while (!entries.empty()) {
+    const size_t count = std::min(entries.size(), Store::kPrefetchKeys);
+    ApplyGroup(entries.first(count));
+    entries = entries.subspan(count);
+  }
   watch_hub_->Published();
   // Some watchers may have lost permission for the keys they watch.
   const uint64_t auth_changes = auth_->changes();
@@ -102,15 +89,41 @@ void MemberMachine::Apply(std::span<const CommittedEntry> entries) {
   if (applier_.damage().ok()) applied_.TellSnapshotter();
 }
 
-void MemberMachine::ApplyOne(const CommittedEntry& entry) {
+// Decodes all entries first, to tell the store their keys.
+void MemberMachine::ApplyGroup(std::span<const CommittedEntry> entries) {
+  std::vector<Decoded> logged(static_cast<size_t>(
+      std::ranges::count(entries, nullptr, &CommittedEntry::proposal)));
+  std::vector<std::string_view> keys;
+  keys.reserve(entries.size());
+  Decoded* next = logged.data();
+  for (const CommittedEntry& entry : entries) {
+    if (entry.proposal != nullptr) {
+      AddWrittenKeys(*entry.proposal->request, &keys);
+      continue;
+    }
+    next->status = DecodeCommand(*entry.entry, &next->command);
+    const auto* const request =
+        std::get_if<etcdserverpb::InternalRaftRequest>(&next->command);
+    if (request != nullptr) AddWrittenKeys(*request, &keys);
+    ++next;
+  }
+  store_->Prefetch(keys);
+  next = logged.data();
+  for (const CommittedEntry& entry : entries) {
+    ApplyOne(entry, entry.proposal == nullptr ? next++ : nullptr);
+  }
+}
+
+void MemberMachine::ApplyOne(const CommittedEntry& entry,
+                             const Decoded* logged) {
   if (!applier_.damage().ok()) {
-    if (entry.proposal != nullptr) entry.proposal->reply(applier_.damage());
+    if (logged == nullptr) entry.proposal->reply(applier_.damage());
     return;
   }
-  if (entry.proposal != nullptr) {
+  if (logged == nullptr) {
     ApplyProposed(entry);
   } else {
-    ApplyLogged(*entry.entry);
+    ApplyLogged(*entry.entry, *logged);
   }
   applied_.Advance(entry.index, entry.term);
   duties_.Applied(entry.term);
@@ -146,10 +159,11 @@ Time MemberMachine::TellIfSlow(const CommittedEntry& entry, Time began,
 
 // Applies an entry that another member has proposed, or this one before it was
 // started. An entry that the backend has already is not applied again.
-void MemberMachine::ApplyLogged(const raft::Entry& entry) {
+void MemberMachine::ApplyLogged(const raft::Entry& entry,
+                                const Decoded& decoded) {
   const bool stored = entry.index <= store_->applied();
-  Command command;
-  Status status = DecodeCommand(entry, &command);
+  const Command& command = decoded.command;
+  Status status = decoded.status;
   if (status.ok() && !stored) status = CheckCommand(command, entry.index);
   if (!status.ok()) return Fail(status);
   if (stored) {

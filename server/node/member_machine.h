@@ -24,6 +24,7 @@
 #include "server/node/snapshot_maker.h"
 #include "server/replication/raft_replicator.h"
 #include "server/state/applier.h"
+#include "server/state/command.h"
 #include "server/stats/slow_log.h"
 
 namespace strata {
@@ -85,9 +86,17 @@ class MemberMachine final : public ReplicatedMachine {
   const SlowLog& slow_log() const { return slow_log_; }
 
  private:
-  void ApplyOne(const CommittedEntry& entry);
+  // An entry that has no proposal here, as the log has it.
+  struct Decoded {
+    Status status;  // an error is reported when the entry's turn has come
+    Command command;
+  };
+
+  void ApplyGroup(std::span<const CommittedEntry> entries);
+  // `logged` is null if the entry has a proposal.
+  void ApplyOne(const CommittedEntry& entry, const Decoded* logged);
   void ApplyProposed(const CommittedEntry& entry);
-  void ApplyLogged(const raft::Entry& entry);
+  void ApplyLogged(const raft::Entry& entry, const Decoded& decoded);
   bool TakeRoom(const etcdserverpb::InternalRaftRequest& request);
   void Answer(bool had_room, StatusOr<ApplyResult> result,
               const std::function<void(StatusOr<ApplyResult>)>& reply);

@@ -63,7 +63,9 @@ class ReplaceableStore final : public Store {
   const LeaseTable& leases() const override { return get()->leases(); }
   void HoldChanges(Revision from) override;
 
-  void Prefetch(const Keys& keys) override { current_->Prefetch(keys); }
+  void Prefetch(std::span<const std::string_view> keys) override {
+    current_->Prefetch(keys);
+  }
   StatusOr<PutResult> Put(const PutRequest& request) override;
   StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) override;

@@ -3,7 +3,7 @@
 namespace strata {
 
 void AddWrittenKeys(const etcdserverpb::InternalRaftRequest& request,
-                    std::vector<std::string>* keys) {
+                    std::vector<std::string_view>* keys) {
   if (request.has_put()) keys->push_back(request.put().key());
   if (request.has_delete_range()) keys->push_back(request.delete_range().key());
   for (const etcdserverpb::RequestOp& op : request.txn().success()) {

@@ -1,7 +1,7 @@
 #ifndef STRATA_SERVER_STATE_WRITTEN_KEYS_H_
 #define STRATA_SERVER_STATE_WRITTEN_KEYS_H_
 
-#include <string>
+#include <string_view>
 #include <vector>
 
 #include "rpc/proto/raft_internal.pb.h"
@@ -10,8 +10,9 @@ namespace strata {
 
 // Appends the keys that a request probably writes, for Store::Prefetch: of a
 // range the first, and of a transaction those that it writes if it succeeds.
+// They are borrowed from the request.
 void AddWrittenKeys(const etcdserverpb::InternalRaftRequest& request,
-                    std::vector<std::string>* keys);
+                    std::vector<std::string_view>* keys);
 
 }  // namespace strata
 

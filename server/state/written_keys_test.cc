@@ -15,9 +15,9 @@ TEST(WrittenKeysTest, PutsDeletesAndTheSuccessOfATransaction) {
   txn->add_success()->mutable_request_range()->set_key("read");
   txn->add_success()->mutable_request_delete_range()->set_key("d");
   txn->add_failure()->mutable_request_put()->set_key("failure");
-  std::vector<std::string> keys;
+  std::vector<std::string_view> keys;
   for (const auto& request : requests) AddWrittenKeys(request, &keys);
-  EXPECT_EQ(keys, (std::vector<std::string>{"a", "b", "c", "d"}));
+  EXPECT_EQ(keys, (std::vector<std::string_view>{"a", "b", "c", "d"}));
 }
 
 }  // namespace
