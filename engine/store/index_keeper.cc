@@ -169,12 +169,13 @@ Status IndexKeeper::Record() {
 void IndexKeeper::Adopt() {
   std::vector<std::shared_ptr<const IndexFile>> released;
   bool end = false;
-  const Time began = worker_->loop()->Now();
+  Duration took = {};  // for which writes have waited, not this for them
   flusher_->BetweenEntries([&]() REQUIRES(kWork) {
     const WriterLock lock(&keyspace_->lock);
+    const Time began = worker_->loop()->Now();
     end = keyspace_->index.AdoptStep(file_, kAdoptLeaves, &resume_, &released);
+    took = worker_->loop()->Now() - began;
   });
-  const Duration took = worker_->loop()->Now() - began;
   if (!end) return PostStep(std::max(kAdoptPause, kAdoptRest * took));
   released.clear();  // what is mapped cannot be freed in pieces
   RemoveAllBut(current_);
