@@ -2,8 +2,8 @@
 """What a large store costs beside one of a tenth of its keys: loads both, one after
 the other, counts and pages through all keys, writes half of them again, compacts,
 saves and restores a snapshot, lets a member join, shrinks the file and starts anew
-after kill -9. Prints seconds and processor time of each, and by how much they grew;
-what grew faster than the data is marked.
+after kill -9. Prints seconds, processor time and bytes read from the disk of each, and
+by how much the processor time grew; what grew faster than the data is marked.
 
   bazel build -c opt //cmd/... //bench:server_bench
   bench/growth.py                    # 2 and 20 million keys: some 30 GB of disk
@@ -23,7 +23,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "tests/harness"))
@@ -39,10 +39,22 @@ HOURS_S = 6 * 3600
 # A member that shrinks its file unasked does a part of that work during other steps.
 FLAGS = ["--log-level=warn", f"--quota-backend-bytes={1 << 40}", "--snapshot-send-bytes-per-second=0",
          "--backend-auto-shrink-percent=0"]
-LEAST_S = 0.01  # what the kernel counts processor time in
 # By how much a cost for each key may rise before it is marked: lookups in a tree of ten
 # times the keys, and the noise of two runs.
 ALLOWED = 1.3
+
+
+class Cost(NamedTuple):
+    seconds: float
+    processor_seconds: float
+    read_bytes: int  # from the disk, not from the kernel's pages
+
+    def since(self, before: "Cost") -> "Cost":
+        return Cost(self.seconds - before.seconds, self.processor_seconds - before.processor_seconds,
+                    self.read_bytes - before.read_bytes)
+
+    def cells(self) -> str:
+        return f"{self.seconds:,.2f} | {self.processor_seconds:,.3f} | {self.read_bytes / 1e6:,.0f}"
 
 
 class Memory:
@@ -64,10 +76,16 @@ class Memory:
         self.folder.rmdir()
 
 
-def tools_seconds() -> float:
-    """Processor time of all commands that have ended."""
+def cost_of_tools() -> Cost:
+    """So far, of all commands that have ended."""
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return used.ru_utime + used.ru_stime
+    return Cost(time.monotonic(), used.ru_utime + used.ru_stime, used.ru_inblock * 512)
+
+
+def cost_of(pid: int) -> Cost:
+    """So far, of a process that runs."""
+    counts = dict(line.split(": ") for line in pathlib.Path(f"/proc/{pid}/io").read_text(encoding="utf-8").splitlines())
+    return Cost(time.monotonic(), cpu_seconds(pid), int(counts["read_bytes"]))
 
 
 class Store:
@@ -75,19 +93,19 @@ class Store:
 
     def __init__(self, args: argparse.Namespace, keys: int, wrap: list[str]) -> None:
         self.args, self.keys, self.wrap = args, keys, wrap
-        self.found: dict[str, tuple[float, float]] = {}  # step -> seconds, and those of the processors
+        self.found: dict[str, Cost] = {}  # by step
         self.cluster = cluster.Cluster([args.stratad], flags=FLAGS)
         self.member = self.cluster.members[0]
         self.member.wrap = wrap
 
     def step(self, name: str, work: Callable[[], Any], tool: bool = False) -> Any:
         """Measures a member's part in the work, or, of a tool that works by itself, the tool's."""
-        def used() -> float:
-            return tools_seconds() if tool else cpu_seconds(self.member.process.pid)
+        def so_far() -> Cost:
+            return cost_of_tools() if tool else cost_of(self.member.process.pid)
         print(f"{self.keys:,} keys: {name}", end="", file=sys.stderr, flush=True)
-        before, start = used(), time.monotonic()
+        before = so_far()
         result = work()
-        self.found[name] = time.monotonic() - start, used() - before
+        self.found[name] = so_far().since(before)
         print(": {:,.2f} s, {:,.2f} s of processor time".format(*self.found[name]), file=sys.stderr)
         return result
 
@@ -143,9 +161,9 @@ class Store:
         self.step("a member joins", self.join)
         self.step("shrink", lambda: self.ctl("defrag"))
         self.member.kill()
-        start = time.monotonic()
+        nothing = Cost(time.monotonic(), 0, 0)
         self.start_again()
-        self.found["start after kill -9"] = time.monotonic() - start, cpu_seconds(self.member.process.pid)
+        self.found["start after kill -9"] = cost_of(self.member.process.pid).since(nothing)
 
 
 @contextlib.contextmanager
@@ -161,7 +179,7 @@ def limited(share: float, keys: int) -> Iterator[list[str]]:
         memory.close()
 
 
-def measured(args: argparse.Namespace, keys: int) -> dict[str, tuple[float, float]]:
+def measured(args: argparse.Namespace, keys: int) -> dict[str, Cost]:
     with limited(args.memory_share, keys) as wrap:
         store = Store(args, keys, wrap)
         with store.cluster:
@@ -182,14 +200,15 @@ def parse() -> argparse.Namespace:
 def main() -> int:
     args = parse()
     small, large = measured(args, args.keys // TIMES), measured(args, args.keys)
-    print(f"| | {args.keys // TIMES:,} keys, s | processor, s | {args.keys:,} keys, s | processor, s | grew by | |")
-    print("|---|---:|---:|---:|---:|---:|---|")
+    heads = (f"{keys:,} keys, s | processor, s | read, MB" for keys in (args.keys // TIMES, args.keys))
+    print(f"| | {' | '.join(heads)} | grew by | |")
+    print(f"|---|{'---:|' * 7}---|")
     faults = 0
-    for name, (took, used) in small.items():
-        grown = large[name][1] / max(used, LEAST_S)
-        fault = grown > TIMES * ALLOWED and large[name][1] > 1
+    for name, cost in small.items():
+        grown = large[name].processor_seconds / cost.processor_seconds
+        fault = grown > TIMES * ALLOWED and large[name].processor_seconds > 1
         faults += fault
-        print(f"| {name} | {took:,.2f} | {used:,.2f} | {large[name][0]:,.2f} | {large[name][1]:,.2f} | {grown:.1f} "
+        print(f"| {name} | {cost.cells()} | {large[name].cells()} | {grown:.1f} "
               f"| {'**faster than the data**' if fault else ''} |")
     return 1 if faults else 0
 

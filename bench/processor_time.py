@@ -1,11 +1,12 @@
 """What a process has used of the processors."""
+import ctypes
 import os
-import pathlib
-
-TICKS = os.sysconf("SC_CLK_TCK")
+import time
 
 
 def cpu_seconds(pid: int) -> float:
-    """Of all its threads, counted in hundredths of a second."""
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS
+    """Of all its threads. By its clock, as /proc counts only hundredths of a second."""
+    clock = ctypes.c_int()
+    if error := ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)):
+        raise OSError(error, os.strerror(error), f"process {pid}")
+    return time.clock_gettime(clock.value)
