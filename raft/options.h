@@ -41,6 +41,8 @@ struct RaftOptions {
   bool apply_unpersisted = false;
   // Bounds, in EntryBytes() (log_storage.h). One entry is always let through.
   uint64_t max_append_bytes = limits::kMaxAppendBytes;  // of one message
+  // For a member that is behind, in one output, besides what was proposed.
+  uint64_t catch_up_bytes = 128 << 10;
   // Sent ahead of the answers, to each member (thesis 10.2.1).
   uint64_t max_inflight_appends = limits::kMaxInflightAppends;
   uint64_t max_inflight_bytes = limits::kMaxInflightAppendBytes;
@@ -91,6 +93,9 @@ struct Output {
   // 2. To send now, in any order; losing some is no harm. A kSnapshot message
   // has metadata only: see Raft::ReportSnapshot.
   std::vector<Message> messages = {};
+  // A member is behind, and the next output has more for it. That may go on for
+  // long, so a shell does its other work in between.
+  bool more_appends = false;
   // 3. To apply, after `snapshot` and what earlier outputs had.
   std::vector<Entry> committed = {};
   // 4. Reads that may be served when applied() has reached their index; and

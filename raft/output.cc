@@ -20,6 +20,7 @@ void Output::Clear() {
   hard_state.reset();
   entries.clear();
   messages.clear();
+  more_appends = false;
   committed.clear();
   reads.clear();
   lost_reads.clear();
@@ -56,7 +57,7 @@ void Raft::TakeOutput(Output* output) {
   FlushReads();
   if (is_leader()) {
     StartReadRound();
-    SendAppends();
+    output->more_appends = SendAppends();
   }
   MaybeRetire();
   TakeDurable(output);

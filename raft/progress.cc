@@ -89,7 +89,6 @@ void Progress::Sent(LogIndex last, uint64_t bytes, bool entries) {
 }
 
 bool Progress::Accepted(LogIndex index) {
-  answered = true;
   next_ = std::max(next_, index + 1);
   inflights_.FreeTo(index);
   if (index <= match_) return false;
@@ -112,7 +111,6 @@ bool Progress::Rejected(LogIndex rejected, LogIndex hint) {
 }
 
 void Progress::HeartbeatAnswered() {
-  answered = true;
   probe_sent_ = false;
   if (inflights_.Full()) inflights_.FreeFirst();
 }

@@ -90,8 +90,6 @@ class Progress {
 
   // Set by the leader: it wants to hear of this member, entries or not.
   bool must_send = true;
-  // It has accepted an append or answered a heartbeat since the last output.
-  bool answered = false;
   // The commit index it was last told.
   LogIndex sent_commit = {};
   // Heard of since check-quorum last looked.

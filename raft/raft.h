@@ -201,9 +201,8 @@ class Raft {
   void FinishTransfer(Peer* peer);
 
   // replication.cc
-  void SendAppends();
-  bool HasAppend(const Progress& progress, uint64_t allowed) const;
-  bool SendAppend(Peer* peer, uint64_t* allowed);
+  bool SendAppends();
+  bool SendAppend(Peer* peer, uint64_t max_bytes, uint64_t* sent);
   bool SendSnapshot(Peer* peer);
   void HandleAppendResponse(const Message& message);
   void HandleAccepted(Peer* peer, LogIndex index);

@@ -72,6 +72,7 @@ class Story {
     raft.apply_unpersisted = command.Number("apply_unpersisted") != 0;
     raft.max_inflight_appends = command.Number("inflight", 256);
     raft.max_append_bytes = command.Number("append_bytes", 1 << 20);
+    raft.catch_up_bytes = command.Number("catch_up_bytes", 1 << 20);
     raft.max_uncommitted_bytes = command.Number("uncommitted", 1 << 20);
     raft.max_applying_bytes = command.Number("applying", 1 << 20);
     // By hand, the storage has to be asked for what is durable.

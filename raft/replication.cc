@@ -8,40 +8,33 @@
 // progress.h. Appends are made when an output is taken, so that all that was
 // proposed since the last one goes as one.
 namespace strata::raft {
-namespace {
 
-// More than one, so that what is in flight grows until it fills a long line.
-constexpr uint64_t kAppendsAfterAnswer = 2;
-
-}  // namespace
-
-// An output has for each member as many bytes as were proposed since the last
-// one, and a few appends more if the member has answered meanwhile. So one who
-// is behind gains on the leader, and no output takes long to make: to copy all
-// that may be in flight would stop the leader's clients for a tenth of a
-// second.
-void Raft::SendAppends() {
+// An output has for each member what was proposed since the last one, and for a
+// member that is behind one piece more: so it gains on the leader, and no
+// output takes long to make. True if one of them could be sent more.
+bool Raft::SendAppends() {
   const uint64_t proposed = std::exchange(leading()->proposed_bytes, 0);
+  bool more = false;
   for (Peer& peer : leading()->peers) {
-    Progress& progress = peer.progress;
-    uint64_t allowed = proposed;
-    if (std::exchange(progress.answered, false) ||
-        progress.state() == ProgressState::kProbe) {
-      allowed += kAppendsAfterAnswer * options_.max_append_bytes;
-    }
-    while (!progress.Paused() && HasAppend(progress, allowed)) {
-      if (!SendAppend(&peer, &allowed)) break;
+    const Progress& progress = peer.progress;
+    uint64_t sent = 0;
+    while (!progress.Paused() &&
+           (progress.must_send || progress.next() <= log_.last_index() ||
+            progress.sent_commit < log_.committed())) {
+      if (sent > proposed) {
+        more = true;
+        break;
+      }
+      const uint64_t max_bytes = std::min(
+          options_.max_append_bytes, proposed - sent + options_.catch_up_bytes);
+      if (!SendAppend(&peer, max_bytes, &sent)) break;
     }
   }
+  return more;
 }
 
-bool Raft::HasAppend(const Progress& progress, uint64_t allowed) const {
-  if (progress.next() <= log_.last_index()) return allowed > 0;
-  return progress.must_send || progress.sent_commit < log_.committed();
-}
-
-// Takes what it sends from *allowed. False if nothing could be sent.
-bool Raft::SendAppend(Peer* peer, uint64_t* allowed) {
+// Adds the bytes of its entries to *sent. False if nothing could be sent.
+bool Raft::SendAppend(Peer* peer, uint64_t max_bytes, uint64_t* sent) {
   Progress& progress = peer->progress;
   const LogIndex before = progress.next() - 1;
   const std::optional<Term> term = log_.TermAt(before);
@@ -51,14 +44,13 @@ bool Raft::SendAppend(Peer* peer, uint64_t* allowed) {
                  .log_term = *term,
                  .index = before,
                  .commit = log_.committed()};
-  const Status read =
-      log_.Read(progress.next(), log_.last_index() + 1,
-                std::min(*allowed, options_.max_append_bytes), &append.entries);
+  const Status read = log_.Read(progress.next(), log_.last_index() + 1,
+                                max_bytes, &append.entries);
   if (read.code() == Code::kOutOfRange) return SendSnapshot(peer);
   if (!read.ok()) return false;
   uint64_t bytes = 0;
   for (const Entry& entry : append.entries) bytes += EntryBytes(entry);
-  *allowed -= std::min(*allowed, bytes);
+  *sent += bytes;
   progress.sent_commit = log_.committed();
   progress.Sent(before + append.entries.size(), bytes, !append.entries.empty());
   Send(std::move(append));

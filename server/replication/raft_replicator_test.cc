@@ -335,6 +335,25 @@ TEST_F(RaftReplicatorTest, ReadsThatWaitAreBounded) {
   EXPECT_EQ(answers, (Answers{{"", 10}}));
 }
 
+TEST_F(RaftReplicatorTest, OtherWorkGoesOnWhileAMemberCatchesUp) {
+  constexpr size_t kEntries = 30;
+  deaf_ = kOthers[1];
+  ProposeMany(kEntries, 100'000);
+  Settle();
+  deaf_ = MemberId();
+  transport_.receiver()->Unreachable(kOthers[1]);
+  world_.RunUntilIdle();
+  ASSERT_EQ(Appends(kOthers[1]), std::vector<size_t>{1}) << "the probe";
+  AnswerAll();
+  size_t sent_by_then = kEntries;
+  loop_->Post([&] { sent_by_then = Appends(kOthers[1]).size(); });
+  world_.RunUntilIdle();
+  EXPECT_GT(sent_by_then, 0u);
+  EXPECT_LT(sent_by_then, kEntries / 2);
+  EXPECT_EQ(Appends(kOthers[1]), std::vector<size_t>(kEntries - 1, 1))
+      << "the rest waits for no answer";
+}
+
 // It does not pile up what it cannot apply, and goes on when it can.
 TEST_F(RaftReplicatorTest, AFollowerWhoseStateIsStuckTakesNoMoreOfTheLog) {
   const Term term = replicator_->GetStatus().term + 1;

@@ -119,6 +119,10 @@ void RaftShell::HandleOutputs() {
     if (output_.empty()) break;
     HandleOutput(&output_);
     if (failed_) break;
+    if (output_.more_appends) {
+      inbox_->Run([] {});  // brings us here again, with what has come meanwhile
+      break;
+    }
   }
   handling_outputs_ = false;
   Publish();

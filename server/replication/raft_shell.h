@@ -67,7 +67,8 @@ class RaftShell {
   void Step(raft::Message message);
   // To be called when messages have been handled: a quorum may have the log.
   void NoteQuorum() { pace_.Committed(raft_.log().committed()); }
-  // Takes raft's outputs and does what they say, until there is no more.
+  // Takes raft's outputs and does what they say, until there is no more, or
+  // a member that is behind has had its piece: the rest then follows by itself.
   void HandleOutputs();
   // Runs deferred work that is now due. To be called at every tick.
   void OnTick();
