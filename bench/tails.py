@@ -65,6 +65,11 @@ def own_seconds(put: Span, syncs: list[Span]) -> float:
     return end - began - sum(max(0, min(end, to) - max(began, since)) for since, to in near if to - since > STALL_S)
 
 
+def revision(member: Any) -> int:
+    """Without a process of etcdctl, which would disturb the puts."""
+    return int(member.ask("maintenance/status", {})["header"]["revision"])
+
+
 class Tails:
     """A member with a store, and the work that puts go on beside."""
 
@@ -98,7 +103,7 @@ class Tails:
             self.ctl("snapshot", "save", f"{folder}/saved.db")
 
     def compaction(self) -> None:
-        self.ctl("compact", "--physical", str(self.member.status()["header"]["revision"]))
+        self.ctl("compact", "--physical", str(revision(self.member)))
 
     def shrinking(self) -> None:
         self.ctl("defrag")
@@ -106,6 +111,9 @@ class Tails:
     def new_member(self) -> None:
         learner = self.cluster.add(self.args.stratad, wrap=["nice", "-n", str(self.args.new_member_nice)])
         learner.wait("its store", lambda: "installed a snapshot" in learner.log(), PATIENCE_S)
+        learner.wait("its port", lambda: "ready to serve client requests" in learner.log(), PATIENCE_S)
+        newest = revision(self.member)
+        learner.wait("the log after its store", lambda: revision(learner) >= newest, PATIENCE_S)
 
     def beside(self, work: Callable[["Tails"], None]) -> dict[str, float]:
         command = [*self.load, "--op=put", "--until-input-ends", f"--timeline-ms={STRETCH_S * 1000:.0f}"]
