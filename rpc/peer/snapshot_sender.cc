@@ -47,6 +47,12 @@ class Pace {
   Time due_;  // of what was let through
 };
 
+bool IsLate(const OutgoingSnapshot& snapshot, uint64_t sent_bytes) {
+  const double due = snapshot.due();
+  return due >= 1 || static_cast<double>(sent_bytes) <
+                         due * static_cast<double>(snapshot.database_bytes);
+}
+
 // Passes on what comes after the first `offset` bytes.
 class Rest {
  public:
@@ -208,10 +214,13 @@ SnapshotSender::Outcome SnapshotSender::SendFrom(
   });
   if (fetch == nullptr) return {.status = Cut()};
 
-  Pace pace(snapshot.hurry ? 0 : options_.bytes_per_second,
-            options_.client->Now());
+  Pace pace(options_.bytes_per_second, options_.client->Now());
+  uint64_t sent = offset;
   const auto wait = [&](std::string_view bytes) {
-    Wait(pace.After(bytes.size(), options_.client->Now()));
+    if (!IsLate(snapshot, sent)) {
+      Wait(pace.After(bytes.size(), options_.client->Now()));
+    }
+    sent += bytes.size();
     return Status::Ok();
   };
   const auto send = [&](std::string_view bytes) {

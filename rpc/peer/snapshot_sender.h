@@ -27,7 +27,7 @@ class SnapshotSender {
     std::shared_ptr<Urls> urls = {};
     std::function<std::vector<HttpRequest::Header>()> headers = {};
     std::shared_ptr<PeerCounters> counters = {};
-    // Of the database; 0: no bound.
+    // Of the database, unless it would be late; 0: no bound.
     uint64_t bytes_per_second = 0;
     bool compress = true;  // for members of ours
   };

@@ -150,9 +150,21 @@ TEST_F(SnapshotsTest, ASnapshotInAHurryIsSentAsFastAsItGoes) {
   Member three(3, 0xc, {}, {}, {.bytes_per_second = 10'000});
   three.transport->SetPeer(MemberId(2), {two_.url()});
   OutgoingSnapshot snapshot = Snapshot(36'000'000, Told());
-  snapshot.hurry = true;
+  snapshot.due = [] { return 1.0; };
   three.transport->SendSnapshot(std::move(snapshot));
   EXPECT_TRUE(one_.inbox.Await([&] { return sent_ == 1; }));
+}
+
+// At the allowed rate all would take 100 s, and what is not due takes one.
+TEST_F(SnapshotsTest, OnlyWhatIsDueIsSentFasterThanAllowed) {
+  Member three(3, 0xc, {}, {}, {.bytes_per_second = 200'000});
+  three.transport->SetPeer(MemberId(2), {two_.url()});
+  OutgoingSnapshot snapshot = Snapshot(20'000'000, Told());
+  snapshot.due = [] { return 0.99; };
+  const auto begin = std::chrono::steady_clock::now();
+  three.transport->SendSnapshot(std::move(snapshot));
+  EXPECT_TRUE(one_.inbox.Await([&] { return sent_ == 1; }));
+  EXPECT_GT(std::chrono::steady_clock::now() - begin, milliseconds(500));
 }
 
 // Others that use the disk get as much of it.

@@ -22,6 +22,17 @@ void LeaderSnapshots::Postpone(MemberId to) {
   offers_.Failed(to, world_.loop->Now());
 }
 
+// The log keeps only so many bytes of what follows a snapshot. Half of them may
+// come during the transfer, and the rest while the member installs it. If the
+// last snapshot came too late all the same, this one is due at once.
+std::function<double()> LeaderSnapshots::Due(MemberId to) const {
+  if (holds_.WasSent(to)) return [] { return 1.0; };
+  return [logged = logged_bytes_, before = logged_bytes_->load(),
+          room = static_cast<double>(max_log_bytes_) / 2] {
+    return static_cast<double>(logged->load() - before) / room;
+  };
+}
+
 // A snapshot takes long to make. One begun in an earlier term is neither sent
 // nor waited for.
 void LeaderSnapshots::Hand(MemberId to, Term term,
@@ -33,7 +44,7 @@ void LeaderSnapshots::Hand(MemberId to, Term term,
     return Postpone(to);
   }
   const LogIndex index = snapshot->message.snapshot->metadata.index;
-  snapshot->hurry = holds_.WasSent(to);
+  snapshot->due = Due(to);
   holds_.Sending(to, index);
   snapshot->done = [this, to, term](bool ok) {
     inbox_->Run([this, to, term, ok] { Sent(to, term, ok); });

@@ -1,6 +1,11 @@
 #ifndef STRATA_SERVER_REPLICATION_LEADER_SNAPSHOTS_H_
 #define STRATA_SERVER_REPLICATION_LEADER_SNAPSHOTS_H_
 
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
 #include "base/status.h"
 #include "base/types.h"
 #include "raft/raft.h"
@@ -23,10 +28,15 @@ namespace strata {
 // Used by RaftShell, on the node's loop only.
 class LeaderSnapshots {
  public:
-  // All arguments, and what `world` points to, outlive this object.
-  LeaderSnapshots(const RaftReplicatorWorld& world, raft::Raft* raft,
-                  ReplicatedMachine* machine, RaftInbox* inbox)
-      : world_(world), raft_(raft), machine_(machine), inbox_(inbox) {}
+  // All pointers, and what `world` points to, outlive this object.
+  LeaderSnapshots(const RaftReplicatorWorld& world, uint64_t max_log_bytes,
+                  raft::Raft* raft, ReplicatedMachine* machine,
+                  RaftInbox* inbox)
+      : world_(world),
+        max_log_bytes_(max_log_bytes),
+        raft_(raft),
+        machine_(machine),
+        inbox_(inbox) {}
 
   // Has the kSnapshot message completed with the state, and sends it.
   void Send(raft::Message message);
@@ -34,6 +44,10 @@ class LeaderSnapshots {
   void Postpone(MemberId to);
   // Tells raft of the failures whose pause is over. Does nothing at a follower.
   void ReportFailures();
+  // The log has grown by so much, which hastens the snapshots on their way.
+  void Logged(uint64_t bytes) {
+    logged_bytes_->fetch_add(bytes, std::memory_order_relaxed);
+  }
   // Returns the index, at most `wanted`, up to which the log may be released.
   LogIndex LimitRelease(LogIndex wanted);
   // Forgets all members. Called when leadership changes.
@@ -45,14 +59,19 @@ class LeaderSnapshots {
   bool LeadsIn(Term term) const {
     return raft_->is_leader() && raft_->term() == term;
   }
+  std::function<double()> Due(MemberId to) const;
   void Hand(MemberId to, Term term, StatusOr<OutgoingSnapshot> snapshot);
   void Sent(MemberId to, Term term, bool ok);
 
   const RaftReplicatorWorld world_;
+  const uint64_t max_log_bytes_;
   raft::Raft* const raft_;
   ReplicatedMachine* const machine_;
   RaftInbox* const inbox_;
 
+  // Shared with the threads that send.
+  const std::shared_ptr<std::atomic<uint64_t>> logged_bytes_ =
+      std::make_shared<std::atomic<uint64_t>>();
   SnapshotOffers offers_;
   LogHolds holds_;
   bool stopped_ = false;

@@ -67,22 +67,34 @@ class LeaderSnapshotsTest : public testing::Test {
                                      .logger = Logger::Null(),
                                      .counters = &counters_};
   RaftInbox inbox_{loop_.get(), &counters_, [] {}};
-  LeaderSnapshots snapshots_{outside_, &raft_, &machine_, &inbox_};
+  LeaderSnapshots snapshots_{outside_, /*max_log_bytes=*/1000, &raft_,
+                             &machine_, &inbox_};
   RaftReceiver receiver_{&options_, outside_, &raft_, &machine_, &inbox_};
 };
 
 TEST_F(LeaderSnapshotsTest, TheLogStaysUntilTheReceiverHasTakenItUp) {
   Send(LogIndex(5), raft_.term());
   ASSERT_EQ(transport_.snapshots.size(), 1U);
-  EXPECT_FALSE(transport_.snapshots[0].hurry);
+  EXPECT_EQ(transport_.snapshots[0].due(), 0);
   EXPECT_EQ(snapshots_.LimitRelease(LogIndex(9)), LogIndex(5));
   End(true);
   EXPECT_EQ(snapshots_.LimitRelease(LogIndex(9)), LogIndex(5));
   Send(LogIndex(7), raft_.term());
-  EXPECT_TRUE(transport_.snapshots[1].hurry) << "the first came too late";
+  EXPECT_EQ(transport_.snapshots[1].due(), 1) << "the first came too late";
   End(true);
   world_.RunFor(LogHolds::kAfterwards);
   EXPECT_EQ(snapshots_.LimitRelease(LogIndex(9)), LogIndex(9));
+}
+
+TEST_F(LeaderSnapshotsTest, AllIsDueWhenHalfOfTheLogsRoomIsTaken) {
+  snapshots_.Logged(5000);
+  Send(LogIndex(5), raft_.term());
+  const OutgoingSnapshot& snapshot = transport_.snapshots.at(0);
+  EXPECT_EQ(snapshot.due(), 0);
+  snapshots_.Logged(125);
+  EXPECT_EQ(snapshot.due(), 0.25);
+  snapshots_.Logged(375);
+  EXPECT_EQ(snapshot.due(), 1);
 }
 
 TEST_F(LeaderSnapshotsTest, OneThatFailsHoldsNothing) {

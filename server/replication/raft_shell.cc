@@ -48,7 +48,7 @@ RaftShell::RaftShell(RaftReplicatorOptions* options,
              options->start.applied,
              {.installed = [this] { CatchUp(); },
               .failed = [this](const Status& status) { Fail(status); }}),
-      snapshots_(world, &raft_, machine, inbox),
+      snapshots_(world, options->max_log_bytes, &raft_, machine, inbox),
       pace_(world.loop),
       writer_(std::move(wal), WriterOptions()) {}
 
@@ -177,7 +177,9 @@ void RaftShell::Persist(raft::Output* output) {
     log_.Restart(metadata.index, metadata.term);
     apply_.Add(*std::move(output->snapshot), output->sequence);
   }
+  const uint64_t before = log_.bytes();
   log_.Append(std::move(output->entries));
+  if (log_.bytes() > before) snapshots_.Logged(log_.bytes() - before);
   writer_.Write(std::move(batch));
 }
 

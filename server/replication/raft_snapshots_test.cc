@@ -81,11 +81,15 @@ TEST_F(RaftReplicatorTest, WhatFollowsASnapshotIsKeptForIt) {
 TEST_F(RaftReplicatorTest, OneThatCameTooLateIsFollowedByAFastOne) {
   FallBehind();
   const OutgoingSnapshot offer = NextOffer();
-  EXPECT_FALSE(offer.hurry);
+  EXPECT_EQ(offer.due(), 0);
+  Propose();
+  Settle();
+  EXPECT_GT(offer.due(), 0);
+  EXPECT_LT(offer.due(), 0.01);
   offer.done(true);
   Settle();
   RefuseAppend();
-  EXPECT_TRUE(NextOffer().hurry);
+  EXPECT_EQ(NextOffer().due(), 1);
 }
 
 // Its sender has not heard of it, but the member has the snapshot.

@@ -28,10 +28,11 @@ struct OutgoingSnapshot {
   // called once, on a thread for such work. Dropped uncalled if the transport
   // gives up before.
   std::function<Status(const Sink& sink)> write_database;
-  uint64_t database_bytes = 0;  // an estimate, for reporting progress
-  // Send without a rate limit: the receiver's previous snapshot was already too
-  // old when it arrived.
-  bool hurry = false;
+  uint64_t database_bytes = 0;  // an estimate
+  // The share of the database that has to be sent by now, or it will be too old
+  // when it arrives; all of it from 1 on. A rate limit gives way to that. Any
+  // thread.
+  std::function<double()> due = [] { return 0.0; };
   // Reports whether the whole snapshot arrived. Called once, on any thread.
   std::function<void(bool ok)> done;
 };

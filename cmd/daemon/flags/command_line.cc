@@ -455,8 +455,9 @@ void AddHttpFlags(StratadOptions* options, FlagSet* flags) {
 void AddSnapshotSendFlags(NodeOptions* node, FlagSet* flags) {
   flags->Add(NumberFlag(
       "snapshot-send-bytes-per-second", &node->snapshot_send.bytes_per_second,
-      "Rate limit for sending a snapshot to a member (0: no limit). If a "
-      "snapshot arrives too late, the next is sent without the limit."));
+      "Rate limit for sending a snapshot to a member (0: no limit). It is "
+      "exceeded as far as needed for the snapshot to arrive while the leader "
+      "still has the log that follows it."));
   flags->Add(SwitchFlag("snapshot-send-compressed",
                         &node->snapshot_send.compress,
                         "Compress snapshots to strata members with zstd."));
