@@ -23,6 +23,8 @@ constexpr uint64_t kShare = 100;
 // At this multiple of the changes that justify a file, the rest between files
 // ends: each change holds memory until the next file, and a start redoes it.
 constexpr uint64_t kOverdue = 15;
+// Memory of a changed key of usual length: its record, and a block of changes.
+constexpr uint64_t kChangeBytes = 150;
 
 }  // namespace
 
@@ -51,9 +53,18 @@ void IndexKeeper::Open(const std::optional<IndexFileRecord>& loaded,
 
 // --- when ---
 
-bool IndexKeeper::IsWorthIt(uint64_t times) const {
+uint64_t IndexKeeper::Changes() const {
   const Revision since = current_ ? current_->revision : Revision(0);
-  const auto changes = static_cast<uint64_t>(keyspace_->revision() - since);
+  return static_cast<uint64_t>(keyspace_->revision() - since);
+}
+
+bool IndexKeeper::IsOverdue() const {
+  return IsWorthIt(kOverdue) ||
+         Changes() > options_.resident_bytes / kChangeBytes;
+}
+
+bool IndexKeeper::IsWorthIt(uint64_t times) const {
+  const uint64_t changes = Changes();
   if (changes / times < options_.changes) return false;
   const ReaderLock lock(&keyspace_->lock);
   return changes / times >= keyspace_->index.size() / kShare;
@@ -72,8 +83,7 @@ void IndexKeeper::GoOn() {
   if (unnamed_) unnamed_ = !WriteMeta(current_).ok();
   if (phase_ == Phase::kWait) return PostStep(kPause);
   if (phase_ != Phase::kIdle || !IsWorthIt()) return;
-  const Time next =
-      IsWorthIt(kOverdue) ? pause_end_ : std::max(pause_end_, rest_end_);
+  const Time next = IsOverdue() ? pause_end_ : std::max(pause_end_, rest_end_);
   PostStep(std::max(next - worker_->loop()->Now(), kPause));
 }
 

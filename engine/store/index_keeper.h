@@ -65,6 +65,10 @@ class IndexKeeper {
   void PostStep(Duration delay) REQUIRES(kWork);
   void Step() REQUIRES(kWork);
   void TakeStep() REQUIRES(kWork);
+  // Revisions since the current file.
+  uint64_t Changes() const REQUIRES(kWork);
+  // Whether the next file may not wait for the end of the rest.
+  bool IsOverdue() const REQUIRES(kWork);
   // Whether a start would have to redo at least `times` times the number of
   // changes that justifies a new file.
   bool IsWorthIt(uint64_t times = 1) const REQUIRES(kWork);

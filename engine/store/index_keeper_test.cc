@@ -331,10 +331,13 @@ TEST_F(IndexFilesTest, ACompactionGoesOnWithoutAFile) {
   EXPECT_TRUE(Names().empty());
 }
 
-TEST(IndexKeeperTest, ManyChangesEndTheRestBetweenFiles) {
+// Expects that after a first file and `few` changes there is no new one, and
+// that there is after `more`.
+void ExpectRestToEnd(uint64_t resident_bytes, int few, int more) {
   FakeEnv env;
   StoreOptions options = MakeOptions(&env, true);
   options.index_file.rest = 1'000'000;
+  options.index_file.resident_bytes = resident_bytes;
   Bed bed(&env, options);
   Random random(1);
   const auto files_after = [&](int changes) {
@@ -343,8 +346,16 @@ TEST(IndexKeeperTest, ManyChangesEndTheRestBetweenFiles) {
     return *env.List(kDirectory);
   };
   const std::vector<std::string> first = files_after(200);
-  EXPECT_EQ(files_after(200), first);
-  EXPECT_NE(files_after(400), first);
+  EXPECT_EQ(files_after(few), first);
+  EXPECT_NE(files_after(more), first);
+}
+
+TEST(IndexKeeperTest, ManyChangesEndTheRestBetweenFiles) {
+  ExpectRestToEnd(UINT64_MAX, 200, 400);
+}
+
+TEST(IndexKeeperTest, FewerEndItIfMemoryIsShort) {
+  ExpectRestToEnd(20'000, 100, 100);
 }
 
 TEST_F(IndexFilesTest, AnOpenerOfAnotherFileIsIgnored) {
