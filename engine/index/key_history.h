@@ -81,9 +81,9 @@ class KeyHistory {
   // Forgets the `count` oldest changes. REQUIRES: 0 < count <= size()
   void EraseFront(size_t count);
 
-  // Asks for the first changes that lie outside of the object to be cached, and
-  // for the last one, whose place is written before the first.
+  // Asks for the first changes that lie outside of the object to be cached.
   void Prefetch() const;
+  // Asks for the last one. Reads what Prefetch() has asked for.
   void PrefetchLast() const;
 
   size_t size() const;
