@@ -115,6 +115,7 @@ PageSource PageFile::Source(const Meta& meta) const {
 Status PageFile::Commit(const Meta& meta, const std::optional<Mark>& mark,
                         const std::vector<DirtyRun>& dirty, bool* decided) {
   *decided = true;
+  RETURN_IF_ERROR(RewriteNewestMeta());
   RETURN_IF_ERROR(Grow(meta.high_water * meta.page_size));
   RETURN_IF_ERROR(WriteRuns(dirty, meta.page_size));
   *decided = false;
@@ -129,6 +130,7 @@ Status PageFile::Commit(const Meta& meta, const std::optional<Mark>& mark,
 Status PageFile::Cut(uint64_t pages) {
   const uint64_t bytes = std::max(pages, meta_pages()) * page_size_;
   if (bytes >= file_bytes_) return Status::Ok();
+  RETURN_IF_ERROR(RewriteNewestMeta());
   RETURN_IF_ERROR(file_->Resize(bytes));
   file_bytes_ = bytes;
   return Sync();
@@ -195,6 +197,21 @@ Status PageFile::WriteMeta(const Meta& meta, const std::optional<Mark>& mark) {
   const int slot = 1 - slot_;
   return file_->WriteAt(uint64_t{meta.page_size} * slot,
                         EncodeMeta(meta, slot, mark));
+}
+
+// The meta that an open finds may be only in the kernel's cache: its writer was
+// killed before the sync, or the sync failed. The disk then has the meta
+// before, whose pages count as free. A sync alone would not help, because Linux
+// marks the page clean after a failed one.
+Status PageFile::RewriteNewestMeta() {
+  if (meta_is_durable_ || !options_.fsync) return Status::Ok();
+  const uint64_t offset = uint64_t{page_size_} * slot_;
+  std::string page(page_size_, '\0');
+  RETURN_IF_ERROR(file_->ReadAt(offset, page.size(), page.data()));
+  RETURN_IF_ERROR(file_->WriteAt(offset, page));
+  RETURN_IF_ERROR(Sync());
+  meta_is_durable_ = true;
+  return Status::Ok();
 }
 
 Status PageFile::Sync() {

@@ -64,13 +64,15 @@ class PageFile {
   Status WriteRuns(const std::vector<DirtyRun>& dirty, uint32_t page_size);
   Status WritePages(uint64_t offset, std::string_view pages);
   Status WriteMeta(const Meta& meta, const std::optional<Mark>& mark);
+  Status RewriteNewestMeta();
   Status Sync();
 
   std::unique_ptr<File> file_;
   const BtreeOptions options_;
   uint64_t file_bytes_ = 0;
-  uint64_t cached_bytes_ = 0;  // written, and not yet asked of the disk
-  int slot_ = 0;               // of the newest meta
+  uint64_t cached_bytes_ = 0;     // written, and not yet asked of the disk
+  bool meta_is_durable_ = false;  // the newest; not known after an open
+  int slot_ = 0;                  // of the newest meta
   // High water marks of the newest meta and the older one.
   std::array<uint64_t, 2> pages_ = {};
   uint32_t page_size_ = 0;
