@@ -25,8 +25,8 @@ namespace strata {
 
 // Memory backed by a file. Reads show what was written to the file through any
 // handle (a shared mapping). The memory stays valid until the Mapping is
-// destroyed, even after the File is closed; touching a page beyond the file's
-// end is an error of ours (SIGBUS).
+// destroyed, even after the File is closed. For pages that the file lacks or
+// the disk cannot read, see base/posix/mapping_faults.h.
 class Mapping {
  public:
   virtual ~Mapping() = default;
@@ -41,6 +41,8 @@ struct MapOptions {
   bool populate = false;  // read the whole range in before returning
   bool lock = false;      // keep it in memory (mlock)
   bool random = true;     // no read-ahead: pages are used one by one
+  // Unreadable pages read as zeros. For a reader that verifies every byte.
+  bool zero_on_fault = false;
 };
 
 // An open file. Thread-safe, as pread and pwrite are. Closed by its destructor.

@@ -8,9 +8,11 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/posix/mapping_faults.h"
 #include "base/posix/posix_lock.h"
 
 namespace strata {
@@ -19,8 +21,15 @@ namespace {
 
 class PosixMapping : public Mapping {
  public:
-  PosixMapping(char* data, size_t size) : data_(data), size_(size) {}
-  ~PosixMapping() override { munmap(data_, size_); }
+  PosixMapping(char* data, size_t size, const std::string& path,
+               bool zero_on_fault)
+      : data_(data),
+        size_(size),
+        guard_(std::in_place, data, size, path, zero_on_fault) {}
+  ~PosixMapping() override {
+    guard_.reset();
+    munmap(data_, size_);
+  }
 
   const char* data() const override { return data_; }
   size_t size() const override { return size_; }
@@ -38,6 +47,7 @@ class PosixMapping : public Mapping {
  private:
   char* const data_;
   const size_t size_;
+  std::optional<MappingGuard> guard_;
 };
 
 // Faults in the first `size` bytes of a mapping. Touches each page if the
@@ -181,7 +191,8 @@ StatusOr<std::unique_ptr<Mapping>> PosixFile::Map(size_t size,
   void* memory = mmap(nullptr, size, PROT_READ, MAP_SHARED, descriptor_, 0);
   if (memory == MAP_FAILED) return ErrnoError(What("map", size), errno);
   auto* data = static_cast<char*>(memory);
-  auto mapping = std::make_unique<PosixMapping>(data, size);
+  auto mapping =
+      std::make_unique<PosixMapping>(data, size, path_, options.zero_on_fault);
   if (options.random && madvise(data, size, MADV_RANDOM) != 0) {
     return ErrnoError(What("madvise"), errno);
   }
