@@ -179,7 +179,7 @@ void WorkloadRunner::CommitPuts(const std::vector<std::string>& keys,
   Revision revision = revision_;
   for (const std::string& key : keys) {
     const ChangeId id{++revision, 0};
-    const KeyState state = index_->Put(key, id);
+    const KeyState state = index_->Put(key, id).value();
     const KeyValue kv{.key = key,
                       .create_revision = state.create_revision,
                       .mod_revision = id.main,
@@ -281,7 +281,7 @@ void WorkloadRunner::GetKey(Slot* slot, std::string_view key) {
   std::optional<KeyState> state;
   {
     std::shared_lock<std::shared_mutex> lock(mutex_);
-    state = index_->Get(key, slot->at);
+    state = index_->Get(key, slot->at).value();
   }
   CHECK(state.has_value()) << "no key " << key;
   const auto bytes = slot->reader->Get(RevisionKey(state->id, false).view());
@@ -303,7 +303,7 @@ std::optional<WorkloadResult> WorkloadRunner::ReadRev() {
       continue;
     }
     const auto key = KeyOf(random_.Below(sizes_.num));
-    const auto state = index_->Get(key, revision_);
+    const auto state = index_->Get(key, revision_).value();
     if (state.has_value()) revisions.push_back(state->id.main);
   }
   return ReadWith(sizes_.reads_or_num(), [&](Slot* slot) {
@@ -408,8 +408,8 @@ std::optional<WorkloadResult> WorkloadRunner::Compact() {
   std::string resume;
   std::vector<RemovedChange> removed;
   const auto begin = Clock::now();
-  while (
-      !index_->CompactStep(revision_, true, kCompactKeys, &resume, &removed)) {
+  while (!index_->CompactStep(revision_, true, kCompactKeys, &resume, &removed)
+              .value()) {
   }
   // The order in which a store erases them (engine/work/compactor.h).
   std::sort(removed.begin(), removed.end());
@@ -448,21 +448,21 @@ std::optional<WorkloadResult> WorkloadRunner::Shrink() {
 
 void WorkloadRunner::RebuildIndex() {
   index_ = std::make_unique<KeyIndex>();
-  engine_->NewReader()->Scan(
-      [this](std::string_view key, std::string_view value) {
-        ChangeId id;
-        bool tombstone = false;
-        CHECK(ParseRevisionKey(key, &id, &tombstone));
-        const auto kv = DecodeKeyValue(value);
-        CHECK_OK(kv);
-        index_->Restore(kv->key, id, kv->create_revision, kv->version);
-      });
+  engine_->NewReader()->Scan([this](std::string_view key,
+                                    std::string_view value) {
+    ChangeId id;
+    bool tombstone = false;
+    CHECK(ParseRevisionKey(key, &id, &tombstone));
+    const auto kv = DecodeKeyValue(value);
+    CHECK_OK(kv);
+    CHECK_OK(index_->Restore(kv->key, {id, kv->create_revision, kv->version}));
+  });
 }
 
 std::optional<WorkloadResult> WorkloadRunner::Open() {
   if (!IsDurable(name_)) return std::nullopt;
   WorkloadResult result{.unit = "open"};
-  const auto last = index_->Get(KeyOf(order_[0]), revision_);
+  const auto last = index_->Get(KeyOf(order_[0]), revision_).value();
   CHECK(last.has_value());
   for (int i = 0; i < kOpens; ++i) {
     engine_.reset();

@@ -236,8 +236,8 @@ void BM_IndexMemory(benchmark::State& state) {
     const size_t empty = mallinfo2().uordblks + mallinfo2().hblkhd;
     KeyIndex index;
     for (uint64_t i = 0; i < kMillion; ++i) {
-      index.Put(Key(i * 7919 % kMillion),
-                {Revision(static_cast<int64_t>(i) + 2), 0});
+      CHECK_OK(index.Put(Key(i * 7919 % kMillion),
+                         {Revision(static_cast<int64_t>(i) + 2), 0}));
     }
     state.counters["MB"] =
         static_cast<double>(mallinfo2().uordblks + mallinfo2().hblkhd - empty) /

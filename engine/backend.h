@@ -98,6 +98,12 @@ class View {
 
   virtual StatusOr<std::optional<std::string_view>> Get(
       Table table, std::string_view key) const = 0;
+  // Like Get(), but may miss damage. For a caller that has a checksum of the
+  // value, and calls Get() if the value is missing or does not match.
+  virtual StatusOr<std::optional<std::string_view>> GetUnverified(
+      Table table, std::string_view key) const {
+    return Get(table, key);
+  }
   // A hint that Get() will be called for these keys next. Their searches then
   // wait for memory side by side. More than kWarmKeys gain nothing.
   static constexpr size_t kWarmKeys = 16;
@@ -163,6 +169,9 @@ class Backend {
   // CheckBatch() is refused and changes nothing, not even later writes.
   virtual Status Write(const Batch& batch) = 0;
   virtual Status Sync() = 0;
+  // Whether this error of a write came from damaged data that it had to read,
+  // and not from writing to the disk.
+  virtual bool IsDamage(const Status& /*error*/) const { return false; }
 
   // Walks everything and reports each fault found (as text naming the place) to
   // `report`. Not OK only if the walk itself could not be done.

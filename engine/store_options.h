@@ -37,6 +37,9 @@ struct IndexFileOptions {
   // stay in it (Store::Prefetch), and the missing index of a larger database is
   // made on the disk.
   uint64_t resident_bytes = UINT64_MAX;
+  // A range that needs a damaged part of the index waits for the rebuild if the
+  // backend has at most this many bytes. Otherwise it fails with Unavailable.
+  uint64_t rebuild_wait_bytes = UINT64_MAX;
 };
 
 struct StoreOptions {
@@ -66,9 +69,13 @@ struct StoreOptions {
   // could not be.
   std::function<void(const Status&)> after_flush = nullptr;
   // Called once, on the flusher, when the backend refuses a write for good,
-  // because of a disk error or corruption: the process must stop rather than go
+  // because of a disk error: the process must stop rather than go
   // on without it. Null: CHECK.
   std::function<void(const Status&)> on_fatal = nullptr;
+  // Called on any thread, each time that damage is found in the backend. With
+  // `halted`, a write needed the damaged data: nothing is written any more, and
+  // no change may follow. If null, a flush that meets damage calls on_fatal.
+  std::function<void(const Status&, bool halted)> on_damage = nullptr;
   // From Store::BeginOpen, or null. Used only by Open.
   IndexFileOpener* index_opener = nullptr;
 };

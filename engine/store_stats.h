@@ -31,7 +31,8 @@ struct StoreStats {
   HistogramValue shrink = {};  // on request
   bool shrinking = false;
   uint64_t shrink_written_bytes = 0;
-  uint64_t readers = 0;  // of states that are no longer the newest
+  uint64_t readers = 0;         // of states that are no longer the newest
+  uint64_t index_rebuilds = 0;  // after damage
 };
 
 // The hash of the whole store, as etcd's Maintenance.Hash.

@@ -69,7 +69,7 @@ StatusOr<std::optional<Item>> Find(const PageSource& source,
                                    const Bucket& bucket, std::string_view key) {
   if (!bucket.exists) return std::optional<Item>();
   if (bucket.root == 0) {
-    RETURN_IF_ERROR(source.ChecksumStateOf(bucket.where));
+    RETURN_IF_ERROR(source.Verify(bucket.where));
     return FindOnLeaf(source, bucket.where, bucket.leaf, Descent(key));
   }
   PageId id(bucket.root);
@@ -144,7 +144,7 @@ void Cursor::Start(const std::string_view* key) {
   status_ = Status::Ok();
   if (!bucket_->exists) return;
   if (bucket_->root == 0) {
-    status_ = source_->ChecksumStateOf(bucket_->where);
+    status_ = source_->Verify(bucket_->where);
     if (!status_.ok()) return;
     Descend(bucket_->where, bucket_->leaf, key);
   } else {

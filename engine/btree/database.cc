@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "base/posix/mapping_faults.h"
 #include "engine/btree/checker.h"
 #include "engine/btree/free_search.h"
 #include "engine/btree/scrubber.h"
@@ -56,6 +57,9 @@ class Database : public Backend {
   StatusOr<std::shared_ptr<const View>> NewView() override;
   Status Write(const Batch& batch) override;
   Status Sync() override { return failed_; }
+  bool IsDamage(const Status& error) const override {
+    return error.code() == Code::kDataLoss && !disk_failed_;
+  }
   Status Check(const std::function<void(const std::string&)>& report) override;
   StatusOr<ScrubProgress> ScrubStep(
       uint64_t max_bytes,
@@ -111,6 +115,7 @@ class Database : public Backend {
   Scrubber scrubber_;
   std::shared_ptr<PageNotes> notes_;
   Status failed_;                       // what ended writing for good
+  bool disk_failed_ = false;            // in the last write to the file
   std::unique_ptr<Shrinker> shrinker_;  // while shrinking
   uint64_t shrink_written_ = 0;         // pages, since it began
   bool cut_goes_on_ = false;            // the last one has left some
@@ -126,7 +131,8 @@ Status Database::Load() {
   const Meta& meta = found.meta;
   const ChecksumRule rule =
       found.mark ? ChecksumRule::kEverywhere : ChecksumRule::kIfThere;
-  MakeNotes(meta.high_water);
+  notes_ = std::make_shared<PageNotes>(2 * meta.high_water,
+                                       found.mark ? 0 : meta.high_water);
   if (CanSearchLater(found)) {
     search_ = std::make_unique<FreeSearch>(found);
     scrubber_.Start(PageId(meta.high_water), {});
@@ -187,9 +193,7 @@ void Database::SearchBeside(const Batch& batch) {
 
 // Twice the room that is needed, so that more is seldom asked for.
 void Database::MakeNotes(uint64_t pages) {
-  if (notes_ == nullptr) {
-    notes_ = std::make_shared<PageNotes>(2 * pages);
-  } else if (notes_->pages() < pages) {
+  if (notes_->pages() < pages) {
     notes_ = std::make_shared<PageNotes>(2 * pages, *notes_);
   }
 }
@@ -297,7 +301,7 @@ Status Database::TryCommit(const Changes& changes, bool shrink, bool* decided) {
   const State& current = Current();
   // What rotted since it was found sound must not be copied under a new
   // checksum.
-  Transaction tx(current.source().CheckedAgain(), current.meta(), &freelist_,
+  Transaction tx(current.verifying_source(), current.meta(), &freelist_,
                  &buffers_,
                  {.fill = shrink ? 1.0 : options_.fill_fraction,
                   .freelist_sync = options_.freelist_sync,
@@ -313,9 +317,11 @@ Status Database::TryCommit(const Changes& changes, bool shrink, bool* decided) {
     ASSIGN_OR_RETURN(bool changed, tx.Finish());
     if (!changed) return Status::Ok();
     const Mark mark = MarkAfter(tx);
+    disk_failed_ = true;
     RETURN_IF_ERROR(file_->Commit(
         tx.meta(), all_checksums ? std::optional(mark) : std::nullopt,
         tx.dirty(), decided));
+    disk_failed_ = false;
     *decided = false;
     MakeNotes(tx.meta().high_water);
     scrubber_.Commit(tx, notes_.get());
@@ -379,10 +385,10 @@ StatusOr<ShrinkProgress> Database::ShrinkStep(uint64_t max_bytes) {
   }
   const State& current = Current();
   const uint32_t page_size = current.meta().page_size;
-  ASSIGN_OR_RETURN(
-      const Shrinker::Step step,
-      shrinker_->Next(current.source(), PageId(current.meta().root.root),
-                      ShrinkFile(), max_bytes / page_size));
+  ASSIGN_OR_RETURN(const Shrinker::Step step,
+                   shrinker_->Next(current.verifying_source(),
+                                   PageId(current.meta().root.root),
+                                   ShrinkFile(), max_bytes / page_size));
   if (step.commit) {
     auto touch = [&step](Transaction* tx) -> Status {
       for (const auto& [bucket, keys] : step.touches.keys) {
@@ -447,6 +453,7 @@ Status Database::CutFile(uint64_t least_bytes) {
     pages = (file_->file_bytes() - kLongestCut) / Current().meta().page_size;
   }
   Status status = file_->Cut(pages);
+  disk_failed_ = !status.ok();
   if (!status.ok() && status.code() != Code::kResourceExhausted) {
     failed_ = status;
   }
@@ -469,7 +476,7 @@ Status Database::Check(const std::function<void(const std::string&)>& report) {
   SearchFreePages(UINT64_MAX);
   const State& current = Current();
   bool faultless = true;
-  const PageSource source = current.source().CheckedAgain();
+  const PageSource source = current.verifying_source();
   Checker checker(source, current.meta(), CheckDepth::kStrict,
                   [&](const Status& fault) {
                     faultless = false;
@@ -527,7 +534,7 @@ StatusOr<ScrubProgress> Database::ScrubStep(
     Status metas = file_->CheckMetas();
     if (!metas.ok()) report(metas.message());
   }
-  ScrubProgress progress = scrubber_.Step(Current().source().CheckedAgain(),
+  ScrubProgress progress = scrubber_.Step(Current().verifying_source(),
                                           max_bytes - searched, report);
   progress.checked_bytes += searched;
   return progress;
@@ -539,7 +546,7 @@ Status Database::WriteSnapshot(const View& view, const Sink& sink) {
   Meta older = meta;
   --older.tx;
   // A copy is for others: it must not take damage along.
-  const PageSource source = state.source().CheckedAgain();
+  const PageSource source = state.verifying_source();
   Status fault;
   Checker checker(source, meta, CheckDepth::kBranches, [&](const Status& s) {
     fault = s;
@@ -558,6 +565,9 @@ Status Database::WriteSnapshot(const View& view, const Sink& sink) {
     const uint64_t end = std::min(id + step, meta.high_water);
     for (uint64_t i = id; i < end; ++i) {
       if (checker.heads()[i]) RETURN_IF_ERROR(source.Verify(PageId(i)));
+    }
+    if (!IsReadable(source.at(PageId(end - 1)))) {
+      return source.Damaged(PageId(end - 1), kUnreadable);
     }
     RETURN_IF_ERROR(sink({source.at(PageId(id)), (end - id) * meta.page_size}));
   }

@@ -1,6 +1,17 @@
 #include "engine/btree/state.h"
 
 namespace strata::btree {
+namespace {
+
+StatusOr<std::optional<std::string_view>> FindValue(const PageSource& source,
+                                                    const Bucket& table,
+                                                    std::string_view key) {
+  ASSIGN_OR_RETURN(std::optional<Item> item, Find(source, table, key));
+  if (!item || item->flags != 0) return std::optional<std::string_view>();
+  return std::optional<std::string_view>(item->value);
+}
+
+}  // namespace
 
 StatusOr<std::unique_ptr<State>> State::Make(
     const PageSource& source, const Meta& meta, const Mark& mark,
@@ -9,19 +20,22 @@ StatusOr<std::unique_ptr<State>> State::Make(
   std::unique_ptr<State> state(
       new State(source, meta, mark, std::move(mapping), std::move(notes)));
   for (int i = 0; i < kTableCount; ++i) {
-    ASSIGN_OR_RETURN(state->tables_[i],
-                     FindBucket(source, PageId(meta.root.root),
-                                TableName(static_cast<Table>(i))));
+    ASSIGN_OR_RETURN(
+        state->tables_[i],
+        FindBucket(state->verifying_source_, PageId(meta.root.root),
+                   TableName(static_cast<Table>(i))));
   }
   return state;
 }
 
 StatusOr<std::optional<std::string_view>> StateView::Get(
     Table table, std::string_view key) const {
-  ASSIGN_OR_RETURN(std::optional<Item> item,
-                   Find(state_->source(), state_->table(table), key));
-  if (!item || item->flags != 0) return std::optional<std::string_view>();
-  return std::optional<std::string_view>(item->value);
+  return FindValue(state_->verifying_source(), state_->table(table), key);
+}
+
+StatusOr<std::optional<std::string_view>> StateView::GetUnverified(
+    Table table, std::string_view key) const {
+  return FindValue(state_->source(), state_->table(table), key);
 }
 
 void StateView::Warm(Table table,
@@ -30,7 +44,8 @@ void StateView::Warm(Table table,
 }
 
 std::unique_ptr<View::Iterator> StateView::NewIterator(Table table) const {
-  return std::make_unique<Cursor>(&state_->source(), &state_->table(table));
+  return std::make_unique<Cursor>(&state_->verifying_source(),
+                                  &state_->table(table));
 }
 
 }  // namespace strata::btree

@@ -27,7 +27,9 @@ class State {
   // As it is in the file if every page has a checksum.
   const Mark& mark() const { return mark_; }
   TxId id() const { return TxId(meta_.tx); }
+  // Verifies a page at its first use only; the other one at each use.
   const PageSource& source() const { return source_; }
+  const PageSource& verifying_source() const { return verifying_source_; }
   const Bucket& table(Table table) const {
     return tables_[static_cast<int>(table)];
   }
@@ -42,12 +44,14 @@ class State {
         std::shared_ptr<const Mapping> mapping,
         std::shared_ptr<const PageNotes> notes)
       : source_(source),
+        verifying_source_(source.CheckedAgain()),
         meta_(meta),
         mark_(mark),
         mapping_(std::move(mapping)),
         notes_(std::move(notes)) {}
 
   const PageSource source_;
+  const PageSource verifying_source_;
   const Meta meta_;
   const Mark mark_;
   // What source_ points to. Shared with other states, until the file is mapped
@@ -66,6 +70,8 @@ class StateView : public View {
   ~StateView() override { state_->Unpin(); }
 
   StatusOr<std::optional<std::string_view>> Get(
+      Table table, std::string_view key) const override;
+  StatusOr<std::optional<std::string_view>> GetUnverified(
       Table table, std::string_view key) const override;
   void Warm(Table table, std::span<const std::string_view> keys) const override;
   std::unique_ptr<Iterator> NewIterator(Table table) const override;

@@ -20,7 +20,8 @@ static_assert(std::endian::native == std::endian::little);
 struct DirectoryEntry {
   uint64_t place;
   uint64_t live;
-  uint32_t settled;
+  uint16_t settled;
+  uint16_t size;
   uint32_t separator_bytes;
 };
 static_assert(sizeof(DirectoryEntry) == 24);
@@ -113,19 +114,23 @@ StatusOr<std::shared_ptr<const IndexFile>> IndexFile::OpenOwn(
 StatusOr<std::shared_ptr<const IndexFile>> IndexFile::Map(
     File* file, const IndexFileFooter& footer) {
   std::shared_ptr<IndexFile> index(new IndexFile);
+  index->path_ = file->path();
   index->footer_ = footer;
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   // Leaves are read at random. With readahead each would load half a megabyte,
   // and evict other pages when memory is short.
-  ASSIGN_OR_RETURN(index->mapping_, file->Map(size, {.random = true}));
-  RETURN_IF_ERROR(index->ReadDirectory(file->path()));
+  ASSIGN_OR_RETURN(index->mapping_,
+                   file->Map(size, {.random = true, .zero_on_fault = true}));
+  RETURN_IF_ERROR(index->ReadDirectory());
   return std::shared_ptr<const IndexFile>(std::move(index));
 }
 
-Status IndexFile::ReadDirectory(const std::string& path) {
+Status IndexFile::ReadDirectory() {
   const char* at = mapping_->data() + footer_.directory_place;
   const char* const end =
       mapping_->data() + mapping_->size() - sizeof(IndexFileFooter);
+  const char* const tail = notes().data();
+  if (crc32c::Value({tail, end}) != footer_.tail_checksum) return Damaged(tail);
   leaves_.reserve(footer_.leaves);
   // A leaf ends where the next thing begins.
   const auto end_last_leaf = [this](uint64_t place) {
@@ -144,25 +149,29 @@ Status IndexFile::ReadDirectory(const std::string& path) {
                                                      entry.place),
          .live = entry.live,
          .settled = entry.settled != 0,
+         .size = static_cast<uint8_t>(entry.size),
          .separator = {at + sizeof(entry), entry.separator_bytes}});
     at += RoundUpTo8(sizeof(entry) + entry.separator_bytes);
   }
   end_last_leaf(footer_.notes_place);
   if (leaves_.size() == footer_.leaves) return Status::Ok();
-  return Useless(path, "its directory has " + std::to_string(leaves_.size()) +
-                           " leaves, not " + std::to_string(footer_.leaves));
+  return Useless(path_, "its directory has " + std::to_string(leaves_.size()) +
+                            " leaves, not " + std::to_string(footer_.leaves));
+}
+
+Status IndexFile::Damaged(const void* address) const {
+  return DataLossError(path_ + " offset " + std::to_string(OffsetOf(address)) +
+                       ": checksum mismatch");
 }
 
 void IndexFile::ReadAhead(const void* address) const {
-  const size_t piece =
-      (static_cast<const char*>(address) - mapping_->data()) / kReadBytes;
+  const size_t piece = OffsetOf(address) / kReadBytes;
   if (walk_at_.exchange(piece, std::memory_order_relaxed) == piece) return;
   mapping_->Prefetch(piece * kReadBytes, 3 * kReadBytes);
 }
 
 void IndexFile::Prefetch(const void* address, size_t bytes) const {
-  mapping_->Prefetch(static_cast<const char*>(address) - mapping_->data(),
-                     bytes);
+  mapping_->Prefetch(OffsetOf(address), bytes);
 }
 
 void IndexFile::PrefetchLeaf(const void* address) const {
@@ -192,26 +201,26 @@ IndexFileWriter::IndexFileWriter(std::unique_ptr<File> file, uint64_t id,
   footer_.revision = revision.value();
 }
 
-void IndexFileWriter::Align() { pending_.resize(RoundUpTo8(pending_.size())); }
-
-void IndexFileWriter::BeginLeaf(std::string_view first_key) {
-  leaf_place_ = bytes();
+uint32_t IndexFileWriter::AddLeaf(std::span<const KeyRecord* const> records,
+                                  uint64_t live) {
   // The shortest separator above the previous leaf's last key.
-  const size_t common = CommonOfKeys(last_key_, first_key);
-  separator_ = first_key.substr(0, common + 1);
-}
-
-uint32_t IndexFileWriter::EndLeaf(size_t size, uint64_t live, bool settled,
-                                  std::string_view last_key) {
-  last_key_ = last_key;
+  const std::string_view first = records.front()->key();
+  const std::string_view separator =
+      first.substr(0, CommonOfKeys(last_key_, first) + 1);
+  const bool settled = std::ranges::all_of(records, [](const KeyRecord* one) {
+    return one->history.size() == 1 && one->history.live();
+  });
   const DirectoryEntry entry{
-      .place = leaf_place_,
+      .place = bytes(),
       .live = live,
-      .settled = settled ? 1u : 0u,
-      .separator_bytes = static_cast<uint32_t>(separator_.size())};
-  directory_.append(BytesOf(entry)).append(separator_);
+      .settled = settled,
+      .size = static_cast<uint16_t>(records.size()),
+      .separator_bytes = static_cast<uint32_t>(separator.size())};
+  PackedLeaf::Append(records, footer_.id, entry.place, &pending_);
+  last_key_ = records.back()->key();
+  directory_.append(BytesOf(entry)).append(separator);
   directory_.resize(RoundUpTo8(directory_.size()));
-  footer_.keys += size;
+  footer_.keys += records.size();
   return static_cast<uint32_t>(footer_.leaves++);
 }
 
@@ -219,9 +228,14 @@ void IndexFileWriter::BeginNotes() {
   if (!std::exchange(notes_begun_, true)) footer_.notes_place = bytes();
 }
 
+void IndexFileWriter::AddTail(std::string_view bytes) {
+  footer_.tail_checksum = crc32c::Extend(footer_.tail_checksum, bytes);
+  pending_ += bytes;
+}
+
 void IndexFileWriter::AddNotes(std::string_view notes) {
   BeginNotes();
-  pending_ += notes;
+  AddTail(notes);
 }
 
 Status IndexFileWriter::Flush() {
@@ -235,10 +249,10 @@ Status IndexFileWriter::Flush() {
 
 Status IndexFileWriter::Finish() {
   BeginNotes();
-  Align();
+  AddTail(std::string(RoundUpTo8(bytes()) - bytes(), '\0'));
   footer_.directory_place = bytes();
   for (size_t at = 0; at < directory_.size(); at += kPieceBytes) {
-    pending_.append(directory_, at, kPieceBytes);
+    AddTail(std::string_view(directory_).substr(at, kPieceBytes));
     RETURN_IF_ERROR(Flush());
   }
   RETURN_IF_ERROR(Flush());

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,11 +24,13 @@ class FileChecksum;  // engine/index/file_checksum.h
 //   file      = leaf* notes directory footer      ; each at a multiple of 8
 //   leaf      = PackedLeaf
 //   notes     = other data that the writer wants to keep
-//   directory = (place:u64 live:u64 flags:u32 separator_bytes:u32 separator)*
+//   directory = (place:u64 live:u64 settled:u16 size:u16
+//                separator_bytes:u32 separator)*
 //   footer    = IndexFileFooter                   ; with a checksum of all
 //
 // Opening rejects a file that is torn, damaged, or from another version or
-// machine. No data is lost with it: the file only copies what the backend has.
+// machine. Leaves and records are verified again whenever they are used. No
+// data is lost with a file: it only copies what the backend has.
 
 // What is known of a leaf without reading it.
 struct PackedLeafEntry {
@@ -35,6 +38,7 @@ struct PackedLeafEntry {
   uint64_t live = 0;  // bit i: record i exists
   // Each record is one put, so that no compaction finds anything to remove.
   bool settled = false;
+  uint8_t size = 0;  // records
   // How many of its first bytes are worth reading ahead for a search.
   uint16_t search_bytes = 0;
   // <= all keys of this leaf, and > all keys of the one before.
@@ -46,7 +50,7 @@ struct IndexFileFooter {
   static constexpr uint64_t kMagic = 0x3178644961727453;  // "StraIdx1"
   // Increment on every change to the file's layout: this footer, PackedLeaf,
   // KeyRecord, KeyHistory, or the notes.
-  static constexpr uint32_t kVersion = 1;
+  static constexpr uint32_t kVersion = 2;
 
   uint64_t magic = kMagic;
   uint32_t version = kVersion;
@@ -57,8 +61,8 @@ struct IndexFileFooter {
   uint64_t keys = 0;
   uint64_t notes_place = 0;
   uint64_t directory_place = 0;
-  uint32_t reserved = 0;
-  uint32_t own_checksum = 0;  // of the footer up to here
+  uint32_t tail_checksum = 0;  // of the notes and the directory
+  uint32_t own_checksum = 0;   // of the footer up to here
 };
 static_assert(sizeof(IndexFileFooter) == 72);
 
@@ -70,7 +74,7 @@ class IndexFile {
   // unusable. `helper`, another thread, checks a part of a large file.
   static StatusOr<std::shared_ptr<const IndexFile>> Open(
       Env* env, const std::string& path, Loop* helper = nullptr);
-  // Like Open(), for a file that this process has just written: its content is
+  // Like Open(), for a file that this process has just written: its leaves are
   // not read again.
   static StatusOr<std::shared_ptr<const IndexFile>> OpenOwn(
       Env* env, const std::string& path);
@@ -86,6 +90,19 @@ class IndexFile {
     return at >= mapping_->data() && at < mapping_->data() + mapping_->size();
   }
   uint64_t bytes() const { return mapping_->size(); }
+
+  // See the methods of PackedLeaf and KeyRecord. REQUIRES: the pointer comes
+  // from leaves(), or from a verified leaf of this file
+  bool Verify(const PackedLeaf* leaf, size_t size) const {
+    return leaf->Verify(ChecksumSeed(id(), OffsetOf(leaf)), size);
+  }
+  bool Verify(const KeyRecord* record) const {
+    return record->Verify(ChecksumSeed(id(), OffsetOf(record)),
+                          mapping_->data() + footer_.notes_place);
+  }
+  // DataLoss that names the file and the offset of `address`.
+  Status Damaged(const void* address) const;
+
   // Prefetches the bytes after `address` for a sequential scan. Otherwise each
   // page that is not in memory would need a separate read, under the index's
   // lock.
@@ -102,8 +119,12 @@ class IndexFile {
   IndexFile() = default;
   static StatusOr<std::shared_ptr<const IndexFile>> Map(
       File* file, const IndexFileFooter& footer);
-  Status ReadDirectory(const std::string& path);
+  Status ReadDirectory();
+  size_t OffsetOf(const void* address) const {
+    return static_cast<const char*>(address) - mapping_->data();
+  }
 
+  std::string path_;
   std::unique_ptr<Mapping> mapping_;
   IndexFileFooter footer_;
   std::vector<PackedLeafEntry> leaves_;
@@ -139,17 +160,7 @@ class IndexFileWriter {
 
   uint64_t id() const { return footer_.id; }
   // Adds a leaf behind all others and returns its number. Memory only.
-  template <typename RecordAt>
-  uint32_t AddLeaf(size_t size, uint64_t live, const RecordAt& record_at) {
-    BeginLeaf(record_at(0)->key());
-    bool settled = true;
-    for (size_t i = 0; i < size; ++i) {
-      const KeyHistory& history = record_at(i)->history;
-      settled = settled && history.size() == 1 && history.live();
-    }
-    PackedLeaf::Append(size, record_at, &pending_);
-    return EndLeaf(size, live, settled, record_at(size - 1)->key());
-  }
+  uint32_t AddLeaf(std::span<const KeyRecord* const> records, uint64_t live);
   // Call after the last leaf.
   void AddNotes(std::string_view notes);
 
@@ -164,20 +175,15 @@ class IndexFileWriter {
 
  private:
   IndexFileWriter(std::unique_ptr<File> file, uint64_t id, Revision revision);
-  void BeginLeaf(std::string_view first_key);
-  uint32_t EndLeaf(size_t size, uint64_t live, bool settled,
-                   std::string_view last_key);
   void BeginNotes();
-  void Align();
+  void AddTail(std::string_view bytes);
 
   const std::unique_ptr<File> file_;
   IndexFileFooter footer_;
   std::string pending_;
   uint64_t written_ = 0;
   std::string directory_;
-  std::string separator_;
   std::string last_key_;  // of the leaf before
-  uint64_t leaf_place_ = 0;
   bool notes_begun_ = false;
 };
 

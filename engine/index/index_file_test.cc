@@ -43,14 +43,14 @@ void Change(const std::vector<KeyIndex*>& indexes, uint64_t keys, int changes,
   for (int i = 0; i < changes; ++i) {
     const std::string key = Key(random->Below(keys));
     const ChangeId id{Revision(++*now), 0};
-    const KeyRecord* const known = indexes[0]->Find(key);
+    const KeyRecord* const known = indexes[0]->Find(key).value();
     const bool erase =
         random->Below(4) == 0 && known != nullptr && known->history.live();
     for (KeyIndex* const index : indexes) {
       if (erase) {
-        index->Delete(key, id);
+        CHECK_OK(index->Delete(key, id));
       } else {
-        index->Put(key, id);
+        CHECK_OK(index->Put(key, id));
       }
     }
   }
@@ -60,8 +60,9 @@ std::vector<RemovedChange> Compact(KeyIndex* index, int64_t at,
                                    bool keep_tombstone = false) {
   std::vector<RemovedChange> removed;
   std::string resume;
-  while (!index->CompactStep(Revision(at), keep_tombstone, 100, &resume,
-                             &removed)) {
+  while (
+      !index->CompactStep(Revision(at), keep_tombstone, 100, &resume, &removed)
+           .value()) {
   }
   std::ranges::sort(removed);
   return removed;
@@ -72,7 +73,7 @@ std::shared_ptr<const IndexFile> Write(KeyIndex* index, Env* env,
   auto writer = IndexFileWriter::Create(env, path, id, index->newest());
   CHECK_OK(writer);
   std::string resume;
-  while (!index->PackStep(1000, &resume, writer->get())) {
+  while (!index->PackStep(1000, &resume, writer->get()).value()) {
     CHECK_OK((*writer)->Flush());
   }
   (*writer)->AddNotes("notes");
@@ -100,7 +101,7 @@ TEST(IndexFileTest, AnIndexInFilesIsAsOneInMemory) {
       ASSERT_TRUE(writer.ok());
       std::string resume;
       // Changes come between the steps, and one that is in the file or not.
-      while (!filed.PackStep(4000, &resume, writer->get())) {
+      while (!filed.PackStep(4000, &resume, writer->get()).value()) {
         Change({&plain, &filed}, keys, 5, &random, &now);
       }
       ASSERT_TRUE((*writer)->Finish().ok());
@@ -108,7 +109,8 @@ TEST(IndexFileTest, AnIndexInFilesIsAsOneInMemory) {
       ASSERT_TRUE(file.ok()) << file.status().ToString();
       Change({&plain, &filed}, keys, 100, &random, &now);
       resume.clear();
-      for (Files released; !filed.AdoptStep(*file, 3, &resume, &released);) {
+      for (Files released;
+           !filed.AdoptStep(*file, 3, &resume, &released).value();) {
         Change({&plain, &filed}, keys, 2, &random, &now);
         if (random.Below(10) == 0) {
           const int64_t at = now - static_cast<int64_t>(random.Below(1000));
@@ -167,7 +169,7 @@ TEST(IndexFileTest, RedoingBringsItUpToDate) {
     auto writer = IndexFileWriter::Create(&env, "index", 1, Revision(since));
     ASSERT_TRUE(writer.ok());
     std::string resume;
-    while (!index.PackStep(1000, &resume, writer->get())) {
+    while (!index.PackStep(1000, &resume, writer->get()).value()) {
       Change({&index}, keys, 10, &random, &now);
     }
     ASSERT_TRUE((*writer)->Finish().ok());
@@ -178,12 +180,12 @@ TEST(IndexFileTest, RedoingBringsItUpToDate) {
     loaded.Load(*IndexFile::Open(&env, "index"));
     for (KeyIndex::Cursor at = index.First(); at.Valid(); at.Next()) {
       for (const ChangeId id : at->history.Since(Revision(since + 1))) {
-        if (loaded.Has(at->key(), id)) continue;
+        if (loaded.Has(at->key(), id).value()) continue;
         const auto state = at->history.Get(id.main);
         if (state) {
-          loaded.Restore(at->key(), id, state->create_revision, state->version);
+          CHECK_OK(loaded.Restore(at->key(), *state));
         } else {
-          ASSERT_TRUE(loaded.RestoreTombstone(at->key(), id));
+          ASSERT_TRUE(loaded.RestoreTombstone(at->key(), id).value());
         }
       }
     }
@@ -220,37 +222,105 @@ TEST(IndexFileTest, DamageIsNoticed) {
   EXPECT_EQ(IndexFile::Open(&env, "other").status().code(), Code::kNotFound);
 }
 
+// Every way to read one key at one revision; an error reads as "damaged".
+std::vector<std::string> ReadsOf(const KeyIndex& index, const std::string& key,
+                                 Revision at) {
+  const auto describe = [](const std::optional<KeyState>& state) {
+    if (!state) return std::string("none");
+    return std::to_string(state->id.main.value()) + " " +
+           std::to_string(state->create_revision.value()) + " " +
+           std::to_string(state->version) + " " +
+           std::to_string(state->checksum);
+  };
+  const auto of_cursor = [&](const KeyIndex::Cursor& cursor) -> std::string {
+    if (!cursor.status().ok()) return "damaged";
+    if (!cursor.Valid()) return "end";
+    return std::string(cursor->key()) + describe(cursor->history.Get(at));
+  };
+  const auto got = index.Get(key, at);
+  const auto count = index.CountLive({key, "z"});
+  return {got.ok() ? describe(*got) : "damaged",
+          count.ok() ? std::to_string(*count) : "damaged",
+          of_cursor(index.LowerBound(key, at)),
+          of_cursor(index.Before(key, at))};
+}
+
+// The history of "hot" has several groups of changes, of which a read verifies
+// only those that it needs.
+TEST(IndexFileTest, NoByteThatFlipsAfterTheOpenChangesARead) {
+  FakeEnv env;
+  KeyIndex plain;
+  int64_t now = 1;
+  const auto checksum = [&](const KeyState&) {
+    return static_cast<uint32_t>(now);
+  };
+  for (int i = 0; i < 100; ++i) {
+    const ChangeId id{Revision(++now), 0};
+    CHECK_OK(i == 30 ? plain.Delete("hot", id)
+                     : plain.Put("hot", id, checksum).status());
+  }
+  const std::vector<std::string> keys = {"a", "hot", "long/prefix/1",
+                                         "long/prefix/2"};
+  for (const std::string& key : keys) {
+    CHECK_OK(plain.Put(key, {Revision(++now), 0}, checksum));
+  }
+  KeyIndex loaded;
+  loaded.Load(Write(&plain, &env, "index", 1));
+  uint64_t errors = 0;
+  for (uint64_t offset = 0; offset < loaded.file_bytes(); ++offset) {
+    env.FlipBit("index", offset, static_cast<int>(offset % 8));
+    for (const std::string& key : keys) {
+      for (int64_t at = now; at > 0; at -= key == "hot" ? 5 : now) {
+        const auto expected = ReadsOf(plain, key, Revision(at));
+        auto got = ReadsOf(loaded, key, Revision(at));
+        for (size_t i = 0; i < got.size(); ++i) {
+          if (got[i] != "damaged") continue;
+          ++errors;
+          got[i] = expected[i];
+        }
+        ASSERT_EQ(got, expected) << offset << " " << key << " " << at;
+      }
+    }
+    env.FlipBit("index", offset, static_cast<int>(offset % 8));
+  }
+  EXPECT_GT(errors, 1000u);
+  EXPECT_EQ(loaded.damage().code(), Code::kDataLoss);
+}
+
 // What lies in a file is the memory of some classes. Whoever changes them finds
 // another sum here, and has to raise IndexFileFooter::kVersion with it.
 TEST(IndexFileTest, TheFormatIsThatOfItsVersion) {
   FakeEnv env;
   KeyIndex index;
-  index.Put("a", {Revision(2), 0});
-  index.Put("a", {Revision(3), 1});
-  index.Put("bcd", {Revision(4), 0});
-  index.Delete("bcd", {Revision(5), 0});
-  index.Put("e", {Revision(6), 0});
+  CHECK_OK(index.Put("a", {Revision(2), 0}));
+  CHECK_OK(index.Put("a", {Revision(3), 1}));
+  CHECK_OK(index.Put("bcd", {Revision(4), 0}));
+  CHECK_OK(index.Delete("bcd", {Revision(5), 0}));
+  CHECK_OK(index.Put("e", {Revision(6), 0}));
   const uint64_t bytes = Write(&index, &env, "index", 1)->bytes();
   const auto content = ReadFile(&env, "index", 1 << 20);
   ASSERT_TRUE(content.ok());
-  ASSERT_EQ(IndexFileFooter::kVersion, 1u);
-  EXPECT_EQ(bytes, 376u);
-  EXPECT_EQ(crc32c::Value(*content), 4209329750u);
+  ASSERT_EQ(IndexFileFooter::kVersion, 2u);
+  EXPECT_EQ(bytes, 432u);
+  EXPECT_EQ(crc32c::Value(*content), 1436123986u);
 }
 
 TEST(IndexFileTest, OnlyWhatHasChangedSinceItWasPackedStaysInMemory) {
   FakeEnv env;
   KeyIndex index;
   int64_t now = 1;
-  for (int i = 0; i < 5000; ++i) index.Put(Key(i), {Revision(++now), 0});
+  for (int i = 0; i < 5000; ++i)
+    CHECK_OK(index.Put(Key(i), {Revision(++now), 0}));
   const auto file = Write(&index, &env, "index", 1);
   // Old keys in every leaf, and new ones that split some.
-  for (int i = 0; i < 5000; i += 10) index.Put(Key(i), {Revision(++now), 0});
-  for (int i = 10'000; i < 11'000; ++i) index.Put(Key(i), {Revision(++now), 0});
+  for (int i = 0; i < 5000; i += 10)
+    CHECK_OK(index.Put(Key(i), {Revision(++now), 0}));
+  for (int i = 10'000; i < 11'000; ++i)
+    CHECK_OK(index.Put(Key(i), {Revision(++now), 0}));
   const std::string before = Dump(index);
   std::string resume;
   Files released;
-  ASSERT_TRUE(index.AdoptStep(file, SIZE_MAX, &resume, &released));
+  ASSERT_TRUE(index.AdoptStep(file, SIZE_MAX, &resume, &released).value());
   EXPECT_EQ(Dump(index), before);
   int in_memory = 0;
   for (KeyIndex::Cursor at = index.First(); at.Valid(); at.Next()) {
@@ -267,17 +337,18 @@ TEST(IndexFileTest, ChangedKeysTakeNoMemoryForTheirLeaves) {
   FakeEnv env;
   KeyIndex first;
   int64_t now = 1;
-  for (int i = 0; i < kKeys; ++i) first.Put(key(i), {Revision(++now), 0});
+  for (int i = 0; i < kKeys; ++i)
+    CHECK_OK(first.Put(key(i), {Revision(++now), 0}));
   const auto older = Write(&first, &env, "older", 1);
   KeyIndex index;
   index.Load(older);
   const auto file = Write(&index, &env, "index", 2);
   const size_t before = mallinfo2().uordblks;
   for (int i = 0; i < kChanged; ++i)
-    index.Put(key(8 * i), {Revision(++now), 0});
+    CHECK_OK(index.Put(key(8 * i), {Revision(++now), 0}));
   std::string resume;
   Files released;
-  ASSERT_TRUE(index.AdoptStep(file, SIZE_MAX, &resume, &released));
+  ASSERT_TRUE(index.AdoptStep(file, SIZE_MAX, &resume, &released).value());
   EXPECT_EQ(std::ssize(Compact(&index, now)), kChanged);
   index.Check();
   const size_t bytes = mallinfo2().uordblks - before;
@@ -291,10 +362,10 @@ TEST(IndexFileTest, ACompactionCopiesNoRecordOutOfItsFile) {
   KeyIndex first;
   int64_t now = 0;
   for (int i = 0; i < 3 * kKeys; ++i)
-    first.Put(Key(i % kKeys), {Revision(++now), 0});
+    CHECK_OK(first.Put(Key(i % kKeys), {Revision(++now), 0}));
   // Leaves become small enough to be merged.
   for (int i = 0; i < kKeys; ++i) {
-    if (i % 10 != 0) first.Delete(Key(i), {Revision(++now), 0});
+    if (i % 10 != 0) CHECK_OK(first.Delete(Key(i), {Revision(++now), 0}));
   }
   const auto file = Write(&first, &env, "index", 1);
   KeyIndex index;
@@ -331,10 +402,13 @@ TEST(IndexFileTest,
       for (bool compacted = false, adopted = false; !compacted || !adopted;) {
         Change({&plain, &filed}, 1000, 5, &random, &now);
         if (random.OneIn(2)) {
-          adopted = adopted || filed.AdoptStep(file, 1, &adopted_to, &released);
+          adopted = adopted ||
+                    filed.AdoptStep(file, 1, &adopted_to, &released).value();
         } else {
-          compacted = compacted || filed.CompactStep(Revision(at), true, 1,
-                                                     &compacted_to, &removed);
+          compacted =
+              compacted ||
+              filed.CompactStep(Revision(at), true, 1, &compacted_to, &removed)
+                  .value();
         }
       }
       std::ranges::sort(removed);
@@ -349,7 +423,8 @@ TEST(IndexFileTest, TwoThreadsFindDamageInEitherHalf) {
   FakeEnv env({.file_bytes_max = 16 << 20});
   KeyIndex index;
   for (int i = 0; i < 500; ++i) {
-    index.Put(Key(i) + std::string(10'000, 'x'), {Revision(i + 2), 0});
+    CHECK_OK(
+        index.Put(Key(i) + std::string(10'000, 'x'), {Revision(i + 2), 0}));
   }
   const uint64_t bytes = Write(&index, &env, "index", 1)->bytes();
   const auto helper = NewThreadedLoop("helper");

@@ -5,7 +5,9 @@
 #include <cstring>
 #include <new>
 
+#include "base/bytes.h"
 #include "base/check.h"
+#include "base/crc32c.h"
 #include "base/memory.h"
 
 namespace strata {
@@ -51,7 +53,8 @@ KeyHistory::Spread KeyHistory::spread() const {
   spread.first_create = std::bit_cast<int64_t>(create_);
   spread.only = {.main = static_cast<int64_t>(place >> kSubBits),
                  .sub = static_cast<uint32_t>(place & ((1 << kSubBits) - 1)),
-                 .ordinal = version_ == 0 ? 0u : 1u};
+                 .ordinal = version_ == 0 ? 0u : 1u,
+                 .checksum = checksum_};
   spread.first_forgotten = version_ == 0 ? 0 : int64_t{version_} - 1;
   return spread;
 }
@@ -67,6 +70,7 @@ bool KeyHistory::StoreInline(const Change& change, int64_t create,
                                                   uint64_t{change.sub});
   create_ = std::bit_cast<std::array<uint32_t, 2>>(create);
   version_ = static_cast<uint32_t>(version);
+  checksum_ = change.checksum;
   return true;
 }
 
@@ -139,6 +143,14 @@ KeyState KeyHistory::Put(ChangeId id) {
   return now.StateOf(now.size - 1);
 }
 
+void KeyHistory::SetChecksum(uint32_t checksum) {
+  if (in_block()) {
+    block()->changes()[block()->size - 1].checksum = checksum;
+  } else {
+    checksum_ = checksum;
+  }
+}
+
 void KeyHistory::Delete(ChangeId id) {
   CHECK(live()) << "delete of a key that is not there at " << id.main;
   Append({id.main.value(), id.sub, 0});
@@ -169,9 +181,10 @@ KeyState KeyHistory::Spread::StateOf(size_t index) const {
   const size_t first = index - (change.ordinal - 1);
   if (first == 0) {
     return {change.id(), Revision(first_create),
-            first_forgotten + change.ordinal};
+            first_forgotten + change.ordinal, change.checksum};
   }
-  return {change.id(), Revision((*this)[first].main), change.ordinal};
+  return {change.id(), Revision((*this)[first].main), change.ordinal,
+          change.checksum};
 }
 
 std::optional<KeyState> KeyHistory::Get(Revision at) const {
@@ -271,7 +284,46 @@ void KeyHistory::Replace(const Spread& left) {
 // --- in a file ---
 
 size_t KeyHistory::OutsideBytes() const {
-  return in_block() ? sizeof(Block) + block()->size * sizeof(Change) : 0;
+  if (!in_block()) return 0;
+  return RoundUpTo8(sizeof(Block) + block()->size * sizeof(Change) +
+                    block()->groups() * sizeof(uint32_t));
+}
+
+uint32_t KeyHistory::Block::ChecksumOf(size_t group) const {
+  const size_t first = group * kGroup;
+  return crc32c::Value({reinterpret_cast<const char*>(changes() + first),
+                        std::min(kGroup, size - first) * sizeof(Change)});
+}
+
+bool KeyHistory::Block::Verify(size_t group) const {
+  const auto* const stored =
+      reinterpret_cast<const uint32_t*>(changes() + size);
+  return stored[group] == ChecksumOf(group);
+}
+
+// The search runs on unverified changes, but stays inside the block. Its result
+// is right if the two changes on either side of `at` are.
+bool KeyHistory::VerifyChanges(std::optional<Revision> at) const {
+  if (version_ != kNear) return true;
+  const Block* const many = block();
+  const size_t last = many->groups() - 1;
+  const auto verify = [many, last](size_t change) {
+    return change / kGroup >= last || many->Verify(change / kGroup);
+  };
+  if (!many->Verify(last)) return false;
+  if (last == 0) return true;
+  if (!at.has_value()) {
+    for (size_t change = 0; change < many->size; change += kGroup) {
+      if (!verify(change)) return false;
+    }
+    return true;
+  }
+  const size_t count = spread().CountUpTo(*at);
+  if (!verify(count)) return false;
+  if (count == 0) return true;
+  if (!verify(count - 1)) return false;
+  const Change& found = many->changes()[count - 1];
+  return found.tombstone() || verify(count - found.ordinal);  // its creation
 }
 
 void KeyHistory::Pack(char* to, char* outside) const {
@@ -279,6 +331,7 @@ void KeyHistory::Pack(char* to, char* outside) const {
   packed.place_ = place_;
   packed.create_ = create_;
   packed.version_ = version_;
+  packed.checksum_ = checksum_;
   if (in_block()) {
     const Block* const many = block();
     const Block head{.size = many->size,
@@ -288,6 +341,12 @@ void KeyHistory::Pack(char* to, char* outside) const {
     std::memcpy(outside, &head, sizeof(head));
     std::memcpy(outside + sizeof(head), many->changes(),
                 many->size * sizeof(Change));
+    char* const sums = outside + sizeof(head) + many->size * sizeof(Change);
+    for (size_t group = 0; group < many->groups(); ++group) {
+      const uint32_t sum = many->ChecksumOf(group);
+      std::memcpy(sums + group * sizeof(sum), &sum, sizeof(sum));
+    }
+    packed.checksum_ = 0;
     packed.place_ = std::bit_cast<std::array<uint32_t, 2>>(
         static_cast<uint64_t>(outside - to));
     packed.create_ = {};
@@ -305,6 +364,7 @@ void KeyHistory::CopyFrom(const KeyHistory& packed) {
   place_ = packed.place_;
   create_ = packed.create_;
   version_ = packed.version_;
+  checksum_ = packed.checksum_;
 }
 
 // --- printing and checking ---

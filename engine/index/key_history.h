@@ -30,6 +30,7 @@ struct KeyState {
   ChangeId id;  // of the last change at or before the revision
   Revision create_revision;
   int64_t version = 0;
+  uint32_t checksum = 0;  // CRC-32C of the change's encoded KeyValue
 };
 
 // The changes of one key, in order: generations, each a run of puts that ends
@@ -39,7 +40,7 @@ struct KeyState {
 //   at 5: change 4, create 2, version 2      at 7: no such key
 //
 // Guarded by its owner's lock. One change, which is what a compaction
-// leaves of most keys, takes 20 bytes; more lie in a block of their own, 16
+// leaves of most keys, takes 24 bytes; more lie in a block of their own, 20
 // bytes each.
 class KeyHistory {
  public:
@@ -54,6 +55,8 @@ class KeyHistory {
 
   // REQUIRES: `id` is after every other change
   KeyState Put(ChangeId id);
+  // Sets KeyState::checksum of the last change.
+  void SetChecksum(uint32_t checksum);
   // REQUIRES: live(), and `id` is after every other change
   void Delete(ChangeId id);
 
@@ -95,13 +98,24 @@ class KeyHistory {
 
   // --- in a file (packed_leaf.h), where a history can be read, not changed ---
 
-  // Bytes needed for changes stored outside the object; 0 if there are none.
+  // Changes stored outside the object have a checksum for each group of
+  // kGroup, so that reading a long history does not verify all of it:
+  //
+  //   outside = Block Change* checksum:u32*    ; padded to a multiple of 8
+  //
+  // Bytes needed for them; 0 if there are none.
   size_t OutsideBytes() const;
   // Writes the object to `to`, and its changes to `outside`, which comes after
   // `to` and is 8-byte aligned. Their distance must never change.
   void Pack(char* to, char* outside) const;
   // Makes this an in-memory copy of `packed`. REQUIRES: empty()
   void CopyFrom(const KeyHistory& packed);
+  // The bytes of the Block, which the owner's checksum must cover; 0 if there
+  // is none. Reads only the object.
+  size_t BlockBytes() const { return version_ == kNear ? sizeof(Block) : 0; }
+  // Verifies the changes that live() and Get(*at) read; without `at`, all.
+  // REQUIRES: the object and its Block are verified
+  bool VerifyChanges(std::optional<Revision> at) const;
 
   // The id of the last change. REQUIRES: !empty()
   ChangeId last() const { return spread().last().id(); }
@@ -109,15 +123,17 @@ class KeyHistory {
  private:
   // `ordinal` counts the puts of a generation from the oldest that is left,
   // which is 1; a tombstone has 0.
-  struct Change {
+  struct [[gnu::packed, gnu::aligned(4)]] Change {
     int64_t main;
     uint32_t sub;
     uint32_t ordinal;
+    uint32_t checksum = 0;
 
     bool tombstone() const { return ordinal == 0; }
     ChangeId id() const { return {Revision(main), sub}; }
   };
-  static_assert(sizeof(Change) == 16);
+  static_assert(sizeof(Change) == 20);
+  static constexpr size_t kGroup = 16;
 
   // Holds the changes if there are several, or one that does not fit inline.
   struct Block {
@@ -132,6 +148,10 @@ class KeyHistory {
     const Change* changes() const {
       return reinterpret_cast<const Change*>(this + 1);
     }
+    size_t groups() const { return (size + kGroup - 1) / kGroup; }
+    uint32_t ChecksumOf(size_t group) const;
+    // In a file only.
+    bool Verify(size_t group) const;
   };
   static_assert(sizeof(Block) % alignof(Change) == 0);
 
@@ -177,8 +197,9 @@ class KeyHistory {
   std::array<uint32_t, 2> place_ = {};
   std::array<uint32_t, 2> create_ = {};
   uint32_t version_ = kEmpty;
+  uint32_t checksum_ = 0;  // of the only change
 };
-static_assert(sizeof(KeyHistory) == 20 && alignof(KeyHistory) == 4);
+static_assert(sizeof(KeyHistory) == 24 && alignof(KeyHistory) == 4);
 
 }  // namespace strata
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 #include "base/check.h"
 #include "engine/index/key_index_nodes.h"
@@ -49,9 +50,17 @@ void KeyIndex::DeleteLeaf(Leaf* leaf) {
   }
 }
 
-bool KeyIndex::InFile(const KeyRecord* record) const {
-  return std::ranges::any_of(
-      files_, [record](const auto& file) { return file->Has(record); });
+void KeyIndex::Swap(KeyIndex* other) {
+  std::swap(root_, other->root_);
+  std::swap(height_, other->height_);
+  std::swap(root_live_, other->root_live_);
+  std::swap(size_, other->size_);
+  std::swap(changes_, other->changes_);
+  std::swap(newest_, other->newest_);
+  std::swap(compacted_, other->compacted_);
+  std::swap(kept_tombstone_, other->kept_tombstone_);
+  std::swap(files_, other->files_);
+  damaged_at_ = other->damaged_at_.exchange(damaged_at_);
 }
 
 void KeyIndex::DeleteRecord(const KeyRecord* record) {
@@ -92,70 +101,32 @@ std::string_view KeyIndex::KeyOfNextLeaf(const Path& path) {
   return path.nodes[level]->separators[path.slots[level]]->key();
 }
 
-const KeyRecord* KeyIndex::Find(std::string_view key) const {
+StatusOr<const KeyRecord*> KeyIndex::Find(std::string_view key,
+                                          ReadAt at) const {
   Path path;
+  Verifier verifier(this);
   const Leaf* leaf = Descend(key, &path);
-  const size_t slot = leaf->Find(key);
-  return slot == PackedLeaf::kNowhere ? nullptr : leaf->record(slot);
+  const size_t slot = leaf->Find(key, &verifier);
+  const KeyRecord* const record =
+      slot == PackedLeaf::kNowhere ? nullptr : leaf->record(slot);
+  if (record != nullptr) verifier.Record(record, at);
+  RETURN_IF_ERROR(verifier.status());
+  return record;
 }
 
-KeyIndex::Cursor KeyIndex::LowerBound(std::string_view key) const {
+StatusOr<std::optional<KeyState>> KeyIndex::Get(std::string_view key,
+                                                Revision at) const {
+  ASSIGN_OR_RETURN(const KeyRecord* const record, Find(key, at));
+  return record == nullptr ? std::nullopt : record->history.Get(at);
+}
+
+StatusOr<uint64_t> KeyIndex::LiveBefore(std::string_view key) const {
   Path path;
-  const Leaf* leaf = Descend(key, &path);
-  bool found;
-  const size_t slot = leaf->LowerBound(key, &found);
-  if (slot < leaf->size()) return Cursor(leaf, slot);
-  return Cursor(leaf->next, 0);
-}
-
-KeyIndex::Cursor KeyIndex::Before(std::string_view key) const {
-  Path path;
-  const Leaf* leaf = Descend(key, &path);
-  bool found;
-  Cursor cursor(leaf, leaf->LowerBound(key, &found));
-  cursor.Prev();
-  return cursor;
-}
-
-KeyIndex::Cursor KeyIndex::First() const {
-  return LowerBound(std::string_view());
-}
-
-KeyIndex::Cursor KeyIndex::Last() const {
-  const Node* node = root_;
-  for (size_t level = 0; level < height_; ++level) {
-    auto* inner = static_cast<const Inner*>(node);
-    node = inner->children[inner->size() - 1];
-  }
-  auto* leaf = static_cast<const Leaf*>(node);
-  Cursor cursor(leaf, leaf->size());
-  cursor.Prev();
-  return cursor;
-}
-
-const KeyRecord& KeyIndex::Cursor::operator*() const {
-  return *leaf_->record(slot_);
-}
-
-void KeyIndex::Cursor::Next() {
-  if (++slot_ < leaf_->size()) return;
-  leaf_ = leaf_->next;
-  slot_ = 0;
-}
-
-void KeyIndex::Cursor::Prev() {
-  if (slot_ == 0) {
-    leaf_ = leaf_->prev;
-    slot_ = leaf_ == nullptr ? 0 : leaf_->size();
-  }
-  if (leaf_ != nullptr) --slot_;
-}
-
-uint64_t KeyIndex::LiveBefore(std::string_view key) const {
-  Path path;
+  Verifier verifier(this);
   const Leaf* leaf = Descend(key, &path);
   bool found;
-  const size_t slot = leaf->LowerBound(key, &found);
+  const size_t slot = leaf->LowerBound(key, &found, &verifier);
+  RETURN_IF_ERROR(verifier.status());
   uint64_t live = std::popcount(leaf->live & BitsBelow(slot));
   for (size_t level = 0; level < path.depth; ++level) {
     const Inner* inner = path.nodes[level];
@@ -164,89 +135,115 @@ uint64_t KeyIndex::LiveBefore(std::string_view key) const {
   return live;
 }
 
-uint64_t KeyIndex::CountLive(const KeyRange& range) const {
+StatusOr<uint64_t> KeyIndex::CountLive(const KeyRange& range) const {
   if (range.single()) {
-    const KeyRecord* record = Find(range.key);
-    return record != nullptr && record->history.live() ? 1 : 0;
+    ASSIGN_OR_RETURN(const KeyRecord* const record, Find(range.key, newest_));
+    return uint64_t{record != nullptr && record->history.live()};
   }
-  const uint64_t before = LiveBefore(range.key);
-  const uint64_t end = range.open_ended() ? root_live_ : LiveBefore(range.end);
+  ASSIGN_OR_RETURN(const uint64_t before, LiveBefore(range.key));
+  if (range.open_ended()) return root_live_ - before;
+  ASSIGN_OR_RETURN(const uint64_t end, LiveBefore(range.end));
   return end > before ? end - before : 0;
 }
 
 // --- growing ---
 
-KeyState KeyIndex::Put(std::string_view key, ChangeId id) {
+StatusOr<KeyState> KeyIndex::Put(std::string_view key, ChangeId id,
+                                 const Encode& encode) {
   Path path;
   Leaf* leaf;
   size_t slot;
-  KeyRecord* record = FindOrAdd(key, &path, &leaf, &slot);
+  ASSIGN_OR_RETURN(KeyRecord* const record,
+                   FindOrAdd(key, &path, &leaf, &slot));
   newest_ = id.main;
-  const KeyState state = record->history.Put(id);
-  UpdateLive(leaf, slot, path);
+  KeyState state = record->history.Put(id);
+  if (encode != nullptr) state.checksum = encode(state);
+  record->history.SetChecksum(state.checksum);
+  CountChange(leaf, slot, path);
   return state;
 }
 
-void KeyIndex::Delete(std::string_view key, ChangeId id) {
+Status KeyIndex::Delete(std::string_view key, ChangeId id) {
   Path path;
   Leaf* leaf;
   size_t slot;
-  KeyRecord* record = FindOrAdd(key, &path, &leaf, &slot);
+  ASSIGN_OR_RETURN(KeyRecord* const record,
+                   FindOrAdd(key, &path, &leaf, &slot));
   CHECK(!record->history.empty()) << "delete of a key that is not known";
-  newest_ = id.main;
+  newest_ = std::max(newest_, id.main);
   record->history.Delete(id);
-  UpdateLive(leaf, slot, path);
+  CountChange(leaf, slot, path);
+  return Status::Ok();
 }
 
-void KeyIndex::Restore(std::string_view key, ChangeId id,
-                       Revision create_revision, int64_t version) {
+Status KeyIndex::Restore(std::string_view key, const KeyState& state) {
   Path path;
   Leaf* leaf;
   size_t slot;
-  KeyRecord* record = FindOrAdd(key, &path, &leaf, &slot);
-  newest_ = std::max(newest_, id.main);
+  ASSIGN_OR_RETURN(KeyRecord* const record,
+                   FindOrAdd(key, &path, &leaf, &slot));
+  newest_ = std::max(newest_, state.id.main);
   if (record->history.empty()) {
-    record->history.Restore(id, create_revision, version);
+    record->history.Restore(state.id, state.create_revision, state.version);
   } else {
-    record->history.Put(id);
+    record->history.Put(state.id);
   }
-  UpdateLive(leaf, slot, path);
+  record->history.SetChecksum(state.checksum);
+  CountChange(leaf, slot, path);
+  return Status::Ok();
 }
 
-bool KeyIndex::RestoreTombstone(std::string_view key, ChangeId id) {
+StatusOr<bool> KeyIndex::RestoreTombstone(std::string_view key, ChangeId id) {
   newest_ = std::max(newest_, id.main);
-  const KeyRecord* known = Find(key);
-  if (known != nullptr && known->history.live()) {
-    const Revision newest = newest_;
-    Delete(key, id);
-    newest_ = newest;
+  ASSIGN_OR_RETURN(const KeyRecord* const known, Find(key, newest_));
+  if (known != nullptr) {
+    if (!known->history.live()) return false;
+    RETURN_IF_ERROR(Delete(key, id));
     return true;
   }
-  if (known != nullptr) return false;
   Path path;
   Leaf* leaf;
   size_t slot;
-  FindOrAdd(key, &path, &leaf, &slot)->history.RestoreTombstone(id);
+  ASSIGN_OR_RETURN(KeyRecord* const record,
+                   FindOrAdd(key, &path, &leaf, &slot));
+  record->history.RestoreTombstone(id);
   return true;
 }
 
-KeyRecord* KeyIndex::FindOrAdd(std::string_view key, Path* path, Leaf** leaf,
-                               size_t* slot) {
+StatusOr<KeyRecord*> KeyIndex::FindOrAdd(std::string_view key, Path* path,
+                                         Leaf** leaf, size_t* slot) {
+  Verifier verifier(this);
   *leaf = Descend(key, path);
-  if ((*leaf)->packed != nullptr) {
-    *slot = (*leaf)->Find(key);
-    if (*slot != PackedLeaf::kNowhere) return (*leaf)->Patch(*slot);
+  bool found = false;
+  const bool packed = (*leaf)->packed != nullptr;
+  if (packed) {
+    *slot = (*leaf)->Find(key, &verifier);
+    found = *slot != PackedLeaf::kNowhere;
   }
+  if (!found) *slot = (*leaf)->LowerBound(key, &found, &verifier);
+  if (found) verifier.Record((*leaf)->record(*slot), std::nullopt);
+  RETURN_IF_ERROR(verifier.status());
+  if (!found) return Add(key, path, leaf, slot);
+  return packed ? (*leaf)->Patch(*slot) : Own(Open(*leaf, *path), *slot);
+}
+
+// Inserts a new key at `*slot`, which a search has returned.
+StatusOr<KeyRecord*> KeyIndex::Add(std::string_view key, Path* path,
+                                   Leaf** leaf, size_t* slot) {
+  Verifier verifier(this);
   OpenLeaf* open = Open(*leaf, *path);
-  bool found;
-  *slot = open->records.LowerBound(key, &found);
-  if (!found && open->records.full()) {
+  // A split, or a shorter common prefix, reads all keys.
+  if (open->records.full() || !open->records.SharesPrefix(key, verifier)) {
+    verifier.All(*open);
+  }
+  RETURN_IF_ERROR(verifier.status());
+  if (open->records.full()) {
     SplitLeaf(open, *slot, key, *path);
     open = Open(Descend(key, path), *path);
-    *slot = open->records.LowerBound(key, &found);
+    bool found;
+    *slot = open->records.LowerBound(key, &found, PlainKey());
   }
   *leaf = open;
-  if (found) return Own(open, *slot);
   KeyRecord* record = KeyRecord::New(key);
   open->records.Insert(*slot, record);
   const uint64_t below = open->live & BitsBelow(*slot);
@@ -255,7 +252,8 @@ KeyRecord* KeyIndex::FindOrAdd(std::string_view key, Path* path, Leaf** leaf,
   return record;
 }
 
-void KeyIndex::UpdateLive(Leaf* leaf, size_t slot, const Path& path) {
+void KeyIndex::CountChange(Leaf* leaf, size_t slot, const Path& path) {
+  ++changes_;
   const uint64_t bit = uint64_t{1} << slot;
   const bool now = leaf->record(slot)->history.live();
   if (now == ((leaf->live & bit) != 0)) return;
@@ -343,13 +341,18 @@ void KeyIndex::GrowRoot(Separator* separator, Node* child,
 
 // --- compaction ---
 
-bool KeyIndex::CompactStep(Revision at, bool keep_tombstone, size_t max_keys,
-                           std::string* resume,
-                           std::vector<RemovedChange>* removed) {
+StatusOr<bool> KeyIndex::CompactStep(Revision at, bool keep_tombstone,
+                                     size_t max_keys, std::string* resume,
+                                     std::vector<RemovedChange>* removed) {
   size_t keys = 0;
   while (keys < max_keys) {
     Path path;
     Leaf* const leaf = Descend(*resume, &path);
+    if (!leaf->settled) {
+      ReadAhead(*leaf);
+      Verifier verifier(this);
+      if (!verifier.All(*leaf)) return verifier.status();
+    }
     const uint64_t emptied =
         CompactRecords(*leaf, *resume, at, keep_tombstone, removed);
     const bool end = leaf->next == nullptr;
@@ -358,7 +361,7 @@ bool KeyIndex::CompactStep(Revision at, bool keep_tombstone, size_t max_keys,
     if (emptied != 0 || leaf->packed == nullptr) {
       OpenLeaf* const open = Open(leaf, path);
       EraseRecords(open, emptied);
-      TidyLeaf(open, path);
+      RETURN_IF_ERROR(TidyLeaf(open, path));
     }
     if (!end) continue;
     if (at > compacted_ || (at == compacted_ && !keep_tombstone)) {
@@ -372,14 +375,15 @@ bool KeyIndex::CompactStep(Revision at, bool keep_tombstone, size_t max_keys,
 
 // Returns a bit for each record of which nothing is left. The keys before
 // `from` are done already: TidyLeaf has merged their leaf with the next.
+// REQUIRES: the leaf is verified, or settled
 uint64_t KeyIndex::CompactRecords(const Leaf& leaf, std::string_view from,
                                   Revision at, bool keep_tombstone,
                                   std::vector<RemovedChange>* removed) {
   if (leaf.settled) return 0;
-  ReadAhead(leaf);
   uint64_t emptied = 0;
-  bool equal;
-  for (size_t i = leaf.LowerBound(from, &equal); i < leaf.size(); ++i) {
+  size_t first = 0;
+  while (first < leaf.size() && leaf.record(first)->key() < from) ++first;
+  for (size_t i = first; i < leaf.size(); ++i) {
     const KeyRecord* const record = leaf.record(i);
     const size_t count = record->history.CountForgettable(at, keep_tombstone);
     if (count == 0) continue;
@@ -407,20 +411,23 @@ void KeyIndex::EraseRecords(OpenLeaf* leaf, uint64_t slots) {
 
 // Merges the next leaf into `leaf` if together they are at most half full.
 // Deletes `leaf` if it is empty.
-void KeyIndex::TidyLeaf(OpenLeaf* leaf, const Path& path) {
-  if (path.depth == 0) return;
+Status KeyIndex::TidyLeaf(OpenLeaf* leaf, const Path& path) {
+  if (path.depth == 0) return Status::Ok();
+  Verifier verifier(this);
   const size_t level = path.depth - 1;
   Inner* parent = path.nodes[level];
   const size_t slot = path.slots[level];
   if (slot + 1 < parent->size() &&
-      leaf->size() + leaf->next->size() <= kFanout / 2) {
+      leaf->size() + leaf->next->size() <= kFanout / 2 &&
+      verifier.All(*leaf->next)) {
     RemoveNext(leaf, path);
   }
-  if (leaf->records.size() > 0) return;
+  if (leaf->records.size() > 0) return verifier.status();
   if (leaf->prev != nullptr) leaf->prev->next = leaf->next;
   if (leaf->next != nullptr) leaf->next->prev = leaf->prev;
   delete leaf;
   RemoveChild(path, level, slot);
+  return verifier.status();
 }
 
 void KeyIndex::RemoveNext(OpenLeaf* leaf, const Path& path) {
@@ -503,7 +510,7 @@ uint64_t KeyIndex::CheckLeaf(const Leaf& leaf) const {
     const KeyHistory& history = leaf.record(i)->history;
     history.Check();
     CHECK(!history.empty());
-    CHECK(Find(leaf.record(i)->key()) == leaf.record(i));
+    CHECK(Find(leaf.record(i)->key()).value() == leaf.record(i));
     if (history.live()) live |= uint64_t{1} << i;
   }
   CHECK_EQ(live, leaf.live);

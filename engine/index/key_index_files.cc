@@ -18,7 +18,7 @@ constexpr size_t kPatchesAtOnce = 4;
 // The copy of `record` in a leaf, unless the record has changed since. It may
 // have more of the changes that compactions have removed, or fewer.
 const KeyRecord* TwinIn(const PackedLeaf& leaf, const KeyRecord& record) {
-  const size_t slot = leaf.Find(record.key());
+  const size_t slot = leaf.Find(record.key(), PlainKey());
   if (slot == PackedLeaf::kNowhere) return nullptr;
   const KeyRecord* const copy = leaf.record(slot);
   return copy->history.last() == record.history.last() ? copy : nullptr;
@@ -99,9 +99,7 @@ const void* KeyIndex::PlaceInFile(const Leaf& leaf) const {
 
 void KeyIndex::ReadAhead(const Leaf& leaf) const {
   const void* const place = PlaceInFile(leaf);
-  for (const auto& file : files_) {
-    if (file->Has(place)) file->ReadAhead(place);
-  }
+  if (const IndexFile* const file = FileOf(place)) file->ReadAhead(place);
   // Records on the heap lie anywhere: wait for all of them at once.
   const auto on_heap = [&leaf](size_t slot) {
     return leaf.packed == nullptr || leaf.IsPatched(slot);
@@ -113,6 +111,11 @@ void KeyIndex::ReadAhead(const Leaf& leaf) const {
   for (size_t i = 0; i < leaf.size(); ++i) {
     if (on_heap(i)) leaf.record(i)->history.Prefetch();
   }
+}
+
+Status KeyIndex::damage() const {
+  const void* const address = damaged_at_;
+  return address == nullptr ? Status::Ok() : FileOf(address)->Damaged(address);
 }
 
 void KeyIndex::Load(std::shared_ptr<const IndexFile> file) {
@@ -171,17 +174,19 @@ void KeyIndex::Load(std::shared_ptr<const IndexFile> file) {
 
 // --- from memory into a file ---
 
-bool KeyIndex::PackStep(size_t max_bytes, std::string* resume,
-                        IndexFileWriter* to) {
+StatusOr<bool> KeyIndex::PackStep(size_t max_bytes, std::string* resume,
+                                  IndexFileWriter* to) {
   const uint64_t begin = to->bytes();
   Path path;
   for (Leaf* leaf = Descend(*resume, &path); leaf != nullptr;
        leaf = leaf->next) {
+    ReadAhead(*leaf);
+    Verifier verifier(this);
+    if (!verifier.All(*leaf)) return verifier.status();
     if (to->bytes() - begin >= max_bytes) {
       *resume = leaf->record(0)->key();
       return false;
     }
-    ReadAhead(*leaf);
     if (leaf->size() == 0) continue;
     leaf->file_leaf = PackLeaf(*leaf, to);
     leaf->file_id = to->id();
@@ -202,23 +207,24 @@ uint32_t KeyIndex::PackLeaf(const Leaf& leaf, IndexFileWriter* to) const {
     records[i] = shortened.emplace_back(KeyRecord::Copy(*records[i]));
     shortened.back()->history.EraseFront(count);
   }
-  const uint32_t number = to->AddLeaf(
-      leaf.size(), leaf.live, [&records](size_t i) { return records[i]; });
+  const uint32_t number =
+      to->AddLeaf(std::span(records).first(leaf.size()), leaf.live);
   for (KeyRecord* const record : shortened) KeyRecord::Delete(record);
   return number;
 }
 
-bool KeyIndex::AdoptStep(
+StatusOr<bool> KeyIndex::AdoptStep(
     const std::shared_ptr<const IndexFile>& file, size_t max_leaves,
     std::string* resume,
     std::vector<std::shared_ptr<const IndexFile>>* released) {
+  RETURN_IF_ERROR(damage());  // its file must stay
   if (files_.empty() || files_.back() != file) files_.push_back(file);
   for (size_t i = 0; i < max_leaves; ++i) {
     Path path;
     Leaf* const leaf = Descend(*resume, &path);
     const bool end = leaf->next == nullptr;
     if (!end) *resume = KeyOfNextLeaf(path);
-    AdoptLeaf(*file, leaf, path);
+    RETURN_IF_ERROR(AdoptLeaf(*file, leaf, path));
     if (!end) continue;
     released->assign(files_.begin(), files_.end() - 1);
     files_ = {file};
@@ -238,15 +244,23 @@ bool KeyIndex::Leaf::HasKeysOf(const PackedLeaf& other) const {
 // Under writes to random keys nearly every leaf changes while a file is
 // written, but few of its records do: those become its patches. Writes wait
 // meanwhile, so the files are read only for a leaf whose keys may have changed.
-void KeyIndex::AdoptLeaf(const IndexFile& file, Leaf* leaf, const Path& path) {
-  if (leaf->file_id != file.id()) return AdoptRecords(file, Open(leaf, path));
+Status KeyIndex::AdoptLeaf(const IndexFile& file, Leaf* leaf,
+                           const Path& path) {
+  Verifier verifier(this);
+  if (leaf->file_id != file.id()) {
+    if (verifier.All(*leaf)) AdoptRecords(file, Open(leaf, path));
+    return verifier.status();
+  }
   const PackedLeafEntry& entry = file.leaves()[leaf->file_leaf];
   const bool open = leaf->packed == nullptr;
   if (open && leaf->changed) {
     ReadAhead(*leaf);
     file.ReadAhead(entry.leaf);
-    if (!leaf->HasKeysOf(*entry.leaf))
-      return AdoptRecords(file, Open(leaf, path));
+    if (!verifier.All(*leaf) || !verifier.All(entry)) return verifier.status();
+    if (!leaf->HasKeysOf(*entry.leaf)) {
+      AdoptRecords(file, Open(leaf, path));
+      return Status::Ok();
+    }
   }
   auto* const packed = new Leaf;
   packed->LieIn(entry);
@@ -261,9 +275,11 @@ void KeyIndex::AdoptLeaf(const IndexFile& file, Leaf* leaf, const Path& path) {
     }
   }
   Replace(leaf, packed, path);
+  return Status::Ok();
 }
 
 // Adopts the records of a leaf whose keys differ from those in the file.
+// REQUIRES: the leaf and its copy in the file are verified
 void KeyIndex::AdoptRecords(const IndexFile& file, OpenLeaf* leaf) {
   const PackedLeaf* const packed = leaf->file_id == file.id()
                                        ? file.leaves()[leaf->file_leaf].leaf
@@ -283,8 +299,8 @@ void KeyIndex::AdoptRecords(const IndexFile& file, OpenLeaf* leaf) {
 }
 
 // Changes are replayed in order, so comparing with the last one is enough.
-bool KeyIndex::Has(std::string_view key, ChangeId id) {
-  const KeyRecord* const known = Find(key);
+StatusOr<bool> KeyIndex::Has(std::string_view key, ChangeId id) {
+  ASSIGN_OR_RETURN(const KeyRecord* const known, Find(key, id.main));
   if (known == nullptr || known->history.last() < id) return false;
   newest_ = std::max(newest_, id.main);
   return true;

@@ -19,12 +19,15 @@ struct KeyIndex::Node {};
 // removed, because opening it takes as much memory as ten changed records.
 struct KeyIndex::Leaf : Node {
   size_t size() const;
+  // REQUIRES: the leaf is verified, or the record is on the heap
   const KeyRecord* record(size_t slot) const;
-  // See the methods of the same names in KeySlots.
-  size_t LowerBound(std::string_view key, bool* equal) const;
-  size_t Find(std::string_view key) const;
+  // See the methods of the same names in KeySlots. The results are valid only
+  // if `verifier` has found no damage.
+  size_t LowerBound(std::string_view key, bool* equal,
+                    Verifier* verifier) const;
+  size_t Find(std::string_view key, Verifier* verifier) const;
   // Two steps that bring what Find() reads into the CPU caches. The second
-  // returns the record that it will probably find, or null.
+  // returns the record that it will probably find, unverified, or null.
   void WarmHeads() const;
   const KeyRecord* WarmRecord(std::string_view key) const;
   bool IsPatched(size_t slot) const { return (patched >> slot & 1) != 0; }
@@ -35,9 +38,11 @@ struct KeyIndex::Leaf : Node {
   void LieIn(const PackedLeafEntry& entry) {
     packed = entry.leaf;
     settled = entry.settled;
+    packed_size = entry.size;
     search_bytes = entry.search_bytes;
   }
   // Packed leaves only. Returns the record's mutable copy on the heap.
+  // REQUIRES: the record is verified
   KeyRecord* Patch(size_t slot);
   // Takes ownership of `record`. REQUIRES: !IsPatched(slot)
   void AddPatch(size_t slot, KeyRecord* record);
@@ -54,7 +59,8 @@ struct KeyIndex::Leaf : Node {
   std::unique_ptr<KeyRecord*[]> patches;
   // Packed leaves only; see PackedLeafEntry.
   uint16_t search_bytes = 0;
-  bool settled = false;
+  uint8_t packed_size : 7 = 0;
+  bool settled : 1 = false;
   // The file to which the leaf, or the one that it was split from, was added
   // last (0: none), its number there, and whether it has changed since.
   bool changed = false;
@@ -94,8 +100,76 @@ struct KeyIndex::Inner : Node {
   uint64_t live[kFanout];  // existing keys below each child
 };
 
+// Verifies the parts of files that one operation uses, and remembers the first
+// that is damaged. What is on the heap passes without being read.
+class KeyIndex::Verifier {
+ public:
+  explicit Verifier(const KeyIndex* index) : index_(index) {}
+
+  // All of a leaf but its records.
+  bool Header(const PackedLeaf* leaf, size_t size) {
+    return index_->FileOf(leaf)->Verify(leaf, size) || Fail(leaf);
+  }
+  bool Header(const Leaf& leaf) {
+    return leaf.packed == nullptr || Header(leaf.packed, leaf.size());
+  }
+  bool Record(const KeyRecord* record, ReadAt at) {
+    const IndexFile* const file = index_->FileOf(record);
+    return file == nullptr ||
+           (file->Verify(record) && record->history.VerifyChanges(at)) ||
+           Fail(record);
+  }
+  // The key of a record, for searches; empty if the record is damaged.
+  std::string_view operator()(const KeyRecord* record) {
+    const IndexFile* const file = index_->FileOf(record);
+    const bool sound = file == nullptr || file->Verify(record) || Fail(record);
+    return sound ? record->key() : std::string_view();
+  }
+  // A leaf with all its records.
+  bool All(const Leaf& leaf) {
+    if (index_->files_.empty()) return true;
+    if (!Header(leaf)) return false;
+    for (size_t i = 0; i < leaf.size(); ++i) {
+      if (!Record(leaf.record(i), std::nullopt)) return false;
+    }
+    return true;
+  }
+  bool All(const PackedLeafEntry& entry) {
+    if (!Header(entry.leaf, entry.size)) return false;
+    for (size_t i = 0; i < entry.size; ++i) {
+      if (!Record(entry.leaf->record(i), std::nullopt)) return false;
+    }
+    return true;
+  }
+
+  bool ok() const { return damaged_at_ == nullptr; }
+  Status status() const {
+    return ok() ? Status::Ok()
+                : index_->FileOf(damaged_at_)->Damaged(damaged_at_);
+  }
+
+ private:
+  // Returns false.
+  bool Fail(const void* address) {
+    if (ok()) damaged_at_ = address;
+    const void* none = nullptr;
+    index_->damaged_at_.compare_exchange_strong(none, address);
+    return false;
+  }
+
+  const KeyIndex* const index_;
+  const void* damaged_at_ = nullptr;
+};
+
+inline const IndexFile* KeyIndex::FileOf(const void* address) const {
+  for (const auto& file : files_) {
+    if (file->Has(address)) return file.get();
+  }
+  return nullptr;
+}
+
 inline size_t KeyIndex::Leaf::size() const {
-  return packed != nullptr ? packed->size()
+  return packed != nullptr ? packed_size
                            : static_cast<const OpenLeaf*>(this)->records.size();
 }
 
@@ -105,18 +179,26 @@ inline const KeyRecord* KeyIndex::Leaf::record(size_t slot) const {
   return IsPatched(slot) ? patches[PatchesBefore(slot)] : packed->record(slot);
 }
 
-inline size_t KeyIndex::Leaf::LowerBound(std::string_view key,
-                                         bool* equal) const {
-  return packed != nullptr
-             ? packed->LowerBound(key, equal)
-             : static_cast<const OpenLeaf*>(this)->records.LowerBound(key,
-                                                                      equal);
+inline size_t KeyIndex::Leaf::LowerBound(std::string_view key, bool* equal,
+                                         Verifier* verifier) const {
+  *equal = false;
+  if (packed == nullptr) {
+    const auto& records = static_cast<const OpenLeaf*>(this)->records;
+    return records.LowerBound(key, equal, *verifier);
+  }
+  packed->WarmHeads();
+  return verifier->Header(*this) ? packed->LowerBound(key, equal, *verifier)
+                                 : 0;
 }
 
-inline size_t KeyIndex::Leaf::Find(std::string_view key) const {
-  return packed != nullptr
-             ? packed->Find(key)
-             : static_cast<const OpenLeaf*>(this)->records.Find(key);
+inline size_t KeyIndex::Leaf::Find(std::string_view key,
+                                   Verifier* verifier) const {
+  if (packed == nullptr) {
+    return static_cast<const OpenLeaf*>(this)->records.Find(key, *verifier);
+  }
+  packed->WarmHeads();
+  return verifier->Header(*this) ? packed->Find(key, *verifier)
+                                 : PackedLeaf::kNowhere;
 }
 
 }  // namespace strata

@@ -62,8 +62,10 @@ class Model {
 void Compact(KeyIndex* index, int64_t at, size_t step_keys) {
   std::string resume;
   std::vector<RemovedChange> removed;
-  while (!index->CompactStep(Revision(at), /*keep_tombstone=*/false, step_keys,
-                             &resume, &removed)) {
+  while (!index
+              ->CompactStep(Revision(at), /*keep_tombstone=*/false, step_keys,
+                            &resume, &removed)
+              .value()) {
   }
 }
 
@@ -76,11 +78,12 @@ class Files {
   void Step() {
     if (file_ != nullptr) {
       std::vector<std::shared_ptr<const IndexFile>> released;
-      if (index_->AdoptStep(file_, 1, &resume_, &released)) file_ = nullptr;
+      if (index_->AdoptStep(file_, 1, &resume_, &released).value())
+        file_ = nullptr;
       return;
     }
     if (writer_ == nullptr) Begin();
-    if (!index_->PackStep(1, &resume_, writer_.get())) return;
+    if (!index_->PackStep(1, &resume_, writer_.get()).value()) return;
     RC_ASSERT(writer_->Finish().ok());
     writer_ = nullptr;
     file_ = *IndexFile::Open(&env_, Path());
@@ -96,7 +99,7 @@ class Files {
     file_ = nullptr;
     Abort();
     Begin();
-    while (!index_->PackStep(100, &resume_, writer_.get())) {
+    while (!index_->PackStep(100, &resume_, writer_.get()).value()) {
     }
     RC_ASSERT(writer_->Finish().ok());
     Abort();
@@ -138,7 +141,7 @@ void Compare(const KeyIndex& index, const Model& model, int64_t from,
              int64_t now) {
   for (const auto& [key, history] : model.keys()) {
     for (int64_t at = from; at <= now; ++at) {
-      const auto got = index.Get(key, Revision(at));
+      const auto got = index.Get(key, Revision(at)).value();
       const auto expected = model.At(key, at);
       RC_ASSERT(got.has_value() == expected.has_value());
       if (!got) continue;
@@ -162,16 +165,16 @@ RC_GTEST_PROP(KeyIndexProperty, KnowsWhatAListOfAllChangesKnows,
       compacted = std::max(compacted, now - number % 10);
       Compact(&index, compacted, 1 + number % 20);
     } else if (what % 4 == 1 && model.At(key, now)) {
-      index.Delete(key, {Revision(++now), 0});
+      CHECK_OK(index.Delete(key, {Revision(++now), 0}));
       model.Delete(key, now);
     } else {
-      index.Put(key, {Revision(++now), 0});
+      CHECK_OK(index.Put(key, {Revision(++now), 0}));
       model.Put(key, now);
     }
     const std::string from = Key(what);
     const std::string to = from + "\x7f";
     index.Warm(std::vector<std::string_view>{"", key, from, to});
-    RC_ASSERT(index.CountLive({from, to}) == model.Live(from, to, now));
+    RC_ASSERT(index.CountLive({from, to}).value() == model.Live(from, to, now));
     RC_ASSERT(index.live() == model.Live("", "\x7f", now));
     if (what % 8 >= 4) files.Step();
     index.Check();

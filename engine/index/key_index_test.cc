@@ -152,17 +152,17 @@ void ExpectSeeks(const KeyIndex& index, const std::set<std::string>& all,
   if (before.Valid()) {
     ASSERT_EQ(before->key(), *std::prev(bound));
   }
-  ASSERT_EQ(index.Find(key) != nullptr, all.contains(key));
+  ASSERT_EQ(index.Find(key).value() != nullptr, all.contains(key));
 }
 
 // Compacts all, in steps of a few keys, and drops from `all` what it empties.
 void CompactAll(KeyIndex* index, Revision at, std::set<std::string>* all) {
   std::string resume;
   std::vector<RemovedChange> removed;
-  while (!index->CompactStep(at, false, 100, &resume, &removed)) {
+  while (!index->CompactStep(at, false, 100, &resume, &removed).value()) {
   }
   std::erase_if(*all, [index](const std::string& key) {
-    return index->Find(key) == nullptr;
+    return index->Find(key).value() == nullptr;
   });
   ASSERT_EQ(index->size(), all->size());
 }
@@ -176,10 +176,10 @@ TEST(KeyIndexTest, AgreesWithASet) {
     for (int64_t main = 2; main < 30000; ++main) {
       const std::string key = RandomKey(&random, keys);
       if (live.contains(key) && random.OneIn(2)) {
-        index.Delete(key, At(main));
+        CHECK_OK(index.Delete(key, At(main)));
         live.erase(key);
       } else {
-        index.Put(key, At(main));
+        CHECK_OK(index.Put(key, At(main)));
         live.insert(key);
         all.insert(key);
       }
@@ -188,7 +188,7 @@ TEST(KeyIndexTest, AgreesWithASet) {
         const std::string a = RandomKey(&random, keys);
         const std::string b =
             random.OneIn(4) ? std::string(1, '\0') : RandomKey(&random, keys);
-        ASSERT_EQ(index.CountLive({a, b}), CountIn(live, {a, b}));
+        ASSERT_EQ(index.CountLive({a, b}).value(), CountIn(live, {a, b}));
       }
       if (random.OneIn(4000)) CompactAll(&index, Revision(main), &all);
       if (random.OneIn(2000)) {
@@ -199,12 +199,12 @@ TEST(KeyIndexTest, AgreesWithASet) {
     ASSERT_EQ(index.live(), live.size());
     // What is deleted and compacted leaves nothing behind.
     int64_t main = 30000;
-    for (const std::string& key : live) index.Delete(key, At(main++));
+    for (const std::string& key : live) CHECK_OK(index.Delete(key, At(main++)));
     CompactAll(&index, Revision(main), &all);
     index.Check();
     ASSERT_EQ(index.size(), 0u);
     ASSERT_TRUE(all.empty());
-    index.Put("again", At(main + 1));
+    CHECK_OK(index.Put("again", At(main + 1)));
     index.Check();
   }
 }
@@ -217,13 +217,15 @@ TEST(KeyIndexTest, KeysInOrderBothWays) {
     for (int i = 0; i < 20000; ++i) {
       char key[32];
       std::snprintf(key, sizeof key, "/key/%08d", up ? i : 20000 - i);
-      index.Put(key, At(i + 2));
+      CHECK_OK(index.Put(key, At(i + 2)));
       all.insert(key);
     }
     index.Check();
     ExpectWalks(index, all);
-    EXPECT_EQ(index.CountLive({"/key/00000100", "/key/00000200"}), 100u);
-    EXPECT_EQ(index.CountLive({"/", std::string_view("\0", 1)}), 20000u);
+    EXPECT_EQ(index.CountLive({"/key/00000100", "/key/00000200"}).value(),
+              100u);
+    EXPECT_EQ(index.CountLive({"/", std::string_view("\0", 1)}).value(),
+              20000u);
   }
 }
 
@@ -244,7 +246,7 @@ TEST(KeyIndexTest, MemoryOfAKey) {
       std::snprintf(
           key, sizeof key, "/registry/pods/%017llu",
           static_cast<unsigned long long>(in_order ? i : i * 7919 % kKeys));
-      index.Put(key, At(static_cast<int64_t>(i) + 2));
+      CHECK_OK(index.Put(key, At(static_cast<int64_t>(i) + 2)));
     }
     ASSERT_EQ(index.size(), kKeys);
     const size_t bytes =
@@ -258,12 +260,12 @@ TEST(KeyIndexTest, MemoryOfAKey) {
 
 TEST(KeyIndexTest, RestoresWhatACompactionLeft) {
   KeyIndex index;
-  index.Restore("a", At(7), Revision(2), 4);
-  EXPECT_EQ(index.Get("a", Revision(9))->version, 4);
-  EXPECT_TRUE(index.RestoreTombstone("gone", At(8)));
-  EXPECT_TRUE(index.RestoreTombstone("a", At(9)));
-  EXPECT_FALSE(index.RestoreTombstone("a", At(10)));
-  EXPECT_FALSE(index.Get("gone", Revision(8)).has_value());
+  CHECK_OK(index.Restore("a", {At(7), Revision(2), 4}));
+  EXPECT_EQ(index.Get("a", Revision(9)).value()->version, 4);
+  EXPECT_TRUE(index.RestoreTombstone("gone", At(8)).value());
+  EXPECT_TRUE(index.RestoreTombstone("a", At(9)).value());
+  EXPECT_FALSE(index.RestoreTombstone("a", At(10)).value());
+  EXPECT_FALSE(index.Get("gone", Revision(8)).value().has_value());
   EXPECT_EQ(index.size(), 2u);
   EXPECT_EQ(index.live(), 0u);
   index.Check();

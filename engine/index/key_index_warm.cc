@@ -9,6 +9,12 @@
 #include "engine/index/key_index_nodes.h"
 
 namespace strata {
+namespace {
+
+// A short history's block, which follows its record in a file.
+constexpr size_t kBlockBytes = 64;
+
+}  // namespace
 
 KeyIndex::Leaves KeyIndex::DescendAll(
     std::span<const std::string_view> keys) const {
@@ -64,13 +70,16 @@ void KeyIndex::Leaf::WarmHeads() const {
 const KeyRecord* KeyIndex::Leaf::WarmRecord(std::string_view key) const {
   const size_t slot =
       packed != nullptr
-          ? packed->Guess(key)
+          ? packed->Guess(key, size())
           : static_cast<const OpenLeaf*>(this)->records.Guess(key);
   if (slot >= size()) return nullptr;
   // A record begins anywhere in a cache line.
   const size_t bytes = 2 * sizeof(KeyRecord) + key.size();
   // A search compares with the key in the file, even of a patched record.
-  if (packed != nullptr) PrefetchLines(packed->record(slot), bytes);
+  if (packed != nullptr) {
+    PrefetchLines(packed->RecordAddress(slot, size()), bytes + kBlockBytes);
+    if (!IsPatched(slot)) return nullptr;
+  }
   PrefetchLines(record(slot), bytes);
   return record(slot);
 }
@@ -81,6 +90,7 @@ void KeyIndex::Warm(std::span<const std::string_view> keys) const {
   std::array<const KeyRecord*, kWarmKeys> records = {};
   for (size_t i = 0; i < keys.size(); ++i) {
     records[i] = leaves[i]->WarmRecord(keys[i]);
+    if (InFile(records[i])) records[i] = nullptr;  // not verified
   }
   for (const KeyRecord* const record : records) {
     if (record != nullptr) record->history.Prefetch();

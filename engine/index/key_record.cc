@@ -4,6 +4,7 @@
 #include <new>
 
 #include "base/bytes.h"
+#include "base/crc32c.h"
 
 namespace strata {
 
@@ -25,16 +26,36 @@ void KeyRecord::Delete(KeyRecord* record) {
   ::operator delete(record);
 }
 
-// The object, the key, and the history's block, if any.
-size_t KeyRecord::PackedBytes() const {
-  return RoundUpTo8(sizeof(KeyRecord) + key_size_) + history.OutsideBytes();
+size_t KeyRecord::InlineBytes() const {
+  return RoundUpTo8(kChecksumBytes + sizeof(KeyRecord) + key_size_);
 }
 
-void KeyRecord::Pack(char* to) const {
+size_t KeyRecord::PackedBytes() const {
+  return InlineBytes() + history.OutsideBytes();
+}
+
+std::string_view KeyRecord::ChecksummedBytes() const {
+  return {reinterpret_cast<const char*>(this),
+          InlineBytes() - kChecksumBytes + history.BlockBytes()};
+}
+
+void KeyRecord::Pack(char* to, uint32_t seed) const {
   static_assert(sizeof(KeyHistory) + sizeof(key_size_) == sizeof(KeyRecord));
-  history.Pack(to, to + RoundUpTo8(sizeof(KeyRecord) + key_size_));
-  std::memcpy(to + sizeof(KeyHistory), &key_size_, sizeof(key_size_));
-  std::memcpy(to + sizeof(KeyRecord), key().data(), key_size_);
+  char* const object = to + kChecksumBytes;
+  history.Pack(object, to + InlineBytes());
+  std::memcpy(object + sizeof(KeyHistory), &key_size_, sizeof(key_size_));
+  std::memcpy(object + sizeof(KeyRecord), key().data(), key_size_);
+  const uint32_t checksum = crc32c::Extend(
+      seed, reinterpret_cast<const KeyRecord*>(object)->ChecksummedBytes());
+  std::memcpy(to, &checksum, sizeof(checksum));
+}
+
+bool KeyRecord::Verify(uint32_t seed, const char* end) const {
+  const std::string_view bytes = ChecksummedBytes();
+  if (bytes.size() > static_cast<size_t>(end - bytes.data())) return false;
+  uint32_t checksum;
+  std::memcpy(&checksum, bytes.data() - kChecksumBytes, sizeof(checksum));
+  return checksum == crc32c::Extend(seed, bytes);
 }
 
 }  // namespace strata

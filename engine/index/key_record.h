@@ -9,7 +9,11 @@
 namespace strata {
 
 // A key and its history, in one block of memory: the key's bytes lie behind the
-// object. The layout in a file is the same (packed_leaf.h).
+// object. In a file (packed_leaf.h) a checksum precedes it:
+//
+//   checksum:u32 KeyRecord key padding [outside]     ; see KeyHistory
+//
+// The checksum covers all up to the changes in `outside`.
 class KeyRecord {
  public:
   static KeyRecord* New(std::string_view key);
@@ -23,7 +27,14 @@ class KeyRecord {
 
   // The bytes that Pack() needs, a multiple of 8.
   size_t PackedBytes() const;
-  void Pack(char* to) const;
+  // The record then begins kChecksumBytes after `to`, which is zeroed and
+  // 8-byte aligned. `seed` is the start value of the checksum.
+  static constexpr size_t kChecksumBytes = sizeof(uint32_t);
+  void Pack(char* to, uint32_t seed) const;
+  // Verifies a record in a file, except for its changes (see
+  // KeyHistory::VerifyChanges). Reads nothing at or after `end`.
+  // REQUIRES: the object itself is before `end`
+  bool Verify(uint32_t seed, const char* end) const;
 
   KeyHistory history;
 
@@ -32,9 +43,13 @@ class KeyRecord {
       : key_size_(static_cast<uint32_t>(key_size)) {}
   ~KeyRecord() = default;
 
+  // From the checksum to the history's block.
+  size_t InlineBytes() const;
+  std::string_view ChecksummedBytes() const;
+
   uint32_t key_size_;
 };
-static_assert(sizeof(KeyRecord) == 24);
+static_assert(sizeof(KeyRecord) == 28);
 
 }  // namespace strata
 

@@ -80,6 +80,14 @@ inline size_t CommonOfKeys(std::string_view a, std::string_view b) {
   return i;
 }
 
+// How a search reads an item's key, unless its caller has to verify it first.
+struct PlainKey {
+  template <typename T>
+  std::string_view operator()(const T* item) const {
+    return item->key();
+  }
+};
+
 // A small sorted array of things that have a key(), searched with few cache
 // misses: beside each pointer lie the 8 bytes of its key that follow what all
 // keys of the array have in common, as a number that sorts as they do. Only
@@ -97,19 +105,22 @@ class KeySlots {
   T* operator[](size_t i) const { return items_[i]; }
 
   // The first slot whose key is >= `key`; `*equal` says whether it is equal.
-  size_t LowerBound(std::string_view key, bool* equal) const {
+  // Searches read keys only through `key_of`.
+  template <typename KeyOf>
+  size_t LowerBound(std::string_view key, bool* equal, KeyOf&& key_of) const {
     WarmItems();
-    return Search(key, equal);
+    return Search(key, equal, key_of);
   }
 
   // The slot whose key is `key`, or kNowhere. Skips the check of the common
   // prefix: a match is confirmed on the whole key.
   static constexpr size_t kNowhere = SIZE_MAX;
-  size_t Find(std::string_view key) const {
+  template <typename KeyOf>
+  size_t Find(std::string_view key, KeyOf&& key_of) const {
     if (key.size() < common_) return kNowhere;
     WarmItems();
     bool equal = false;
-    const size_t slot = LowerBoundAfterCommon(key, &equal);
+    const size_t slot = LowerBoundAfterCommon(key, &equal, key_of);
     return equal ? slot : kNowhere;
   }
 
@@ -126,13 +137,20 @@ class KeySlots {
   // The number of slots with keys <= `key`. Seldom reads an item.
   size_t UpperBound(std::string_view key) const {
     bool equal;
-    const size_t slot = Search(key, &equal);
+    const size_t slot = Search(key, &equal, PlainKey());
     return slot + (equal ? 1 : 0);
+  }
+
+  // Whether `key` has the prefix that all keys have in common. If so, inserting
+  // it reads no more keys than this call; if not, it reads all.
+  template <typename KeyOf>
+  bool SharesPrefix(std::string_view key, KeyOf&& key_of) const {
+    return size_ > 0 && CompareCommon(key, key_of) == 0;
   }
 
   // REQUIRES: !full(), and the keys stay sorted
   void Insert(size_t slot, T* item) {
-    const bool fits = size_ > 0 && CompareCommon(item->key()) == 0;
+    const bool fits = SharesPrefix(item->key(), PlainKey());
     std::copy_backward(items_ + slot, items_ + size_, items_ + size_ + 1);
     std::copy_backward(heads_ + slot, heads_ + size_, heads_ + size_ + 1);
     items_[slot] = item;
@@ -181,28 +199,33 @@ class KeySlots {
   }
 
  private:
-  size_t Search(std::string_view key, bool* equal) const {
+  template <typename KeyOf>
+  size_t Search(std::string_view key, bool* equal, KeyOf&& key_of) const {
     *equal = false;
     if (size_ == 0) return 0;
-    const int side = CompareCommon(key);
+    const int side = CompareCommon(key, key_of);
     if (side != 0) return side < 0 ? 0 : size_;
-    return LowerBoundAfterCommon(key, equal);
+    return LowerBoundAfterCommon(key, equal, key_of);
   }
 
   // `*equal` is always right; the slot only if `key` has the common prefix.
-  size_t LowerBoundAfterCommon(std::string_view key, bool* equal) const {
+  template <typename KeyOf>
+  size_t LowerBoundAfterCommon(std::string_view key, bool* equal,
+                               KeyOf&& key_of) const {
     return LowerBoundByHead(
         heads_, size_, HeadOfKey(key, common_), key,
-        [this](size_t i) { return items_[i]->key(); }, equal);
+        [&](size_t i) { return key_of(items_[i]); }, equal);
   }
 
   // Compares `key` with the common prefix: negative if it sorts before all
   // keys, positive if after them, 0 if it has the prefix.
-  int CompareCommon(std::string_view key) const {
+  template <typename KeyOf>
+  int CompareCommon(std::string_view key, KeyOf&& key_of) const {
     const size_t n = std::min<size_t>(common_, key.size());
-    const char* const common =
-        common_ <= kInline ? inline_ : items_[0]->key().data();
-    const int order = key.substr(0, n).compare(std::string_view(common, n));
+    const std::string_view common = common_ <= kInline
+                                        ? std::string_view(inline_, common_)
+                                        : key_of(items_[0]);
+    const int order = key.substr(0, n).compare(common.substr(0, n));
     if (order != 0) return order;
     return key.size() < common_ ? -1 : 0;
   }

@@ -1,5 +1,6 @@
 #include "engine/index/memtable.h"
 
+#include "base/crc32c.h"
 #include "engine/meta.h"
 
 namespace strata {
@@ -120,19 +121,25 @@ uint64_t ReadState::memtable_bytes() const {
   return bytes;
 }
 
-StatusOr<std::string_view> ReadState::Value(ChangeId id) const {
-  const Memtable* memtable = MemtableOf(id.main);
+// A record's own checksum costs less than those of the pages that lead to it.
+// Only after a mismatch are the pages verified, to name the damaged one.
+StatusOr<std::string_view> ReadState::Value(const KeyState& key) const {
+  const ChangeId id = key.id;
   std::optional<std::string_view> value;
-  if (memtable != nullptr) {
+  if (const Memtable* const memtable = MemtableOf(id.main)) {
     value = memtable->Find(id);
+    if (value.has_value()) return *value;
   } else {
-    const RevisionKey key(id, /*tombstone=*/false);
-    ASSIGN_OR_RETURN(value, view->Get(Table::kKey, key.view()));
+    const RevisionKey stored(id, /*tombstone=*/false);
+    ASSIGN_OR_RETURN(value, view->GetUnverified(Table::kKey, stored.view()));
+    if (value && crc32c::Value(*value) == key.checksum) return *value;
+    ASSIGN_OR_RETURN(value, view->Get(Table::kKey, stored.view()));
   }
-  if (value.has_value()) return *value;
-  return DataLossError("the key table lacks revision " +
-                       std::to_string(id.main.value()) + "." +
-                       std::to_string(id.sub));
+  return DataLossError(
+      std::string(value ? "the key table has other bytes than were written for"
+                        : "the key table lacks") +
+      " revision " + std::to_string(id.main.value()) + "." +
+      std::to_string(id.sub));
 }
 
 StatusOr<std::optional<std::string>> ReadState::Record(

@@ -15,6 +15,7 @@
 #include "engine/arena.h"
 #include "engine/backend.h"
 #include "engine/index/append_array.h"
+#include "engine/index/key_history.h"
 #include "engine/key_value.h"
 #include "engine/level.h"
 
@@ -168,8 +169,9 @@ struct ReadState {
   std::vector<std::shared_ptr<const Memtable>> frozen;
   std::shared_ptr<const View> view;
 
-  // The value of a change that exists. DataLoss if it does not.
-  StatusOr<std::string_view> Value(ChangeId id) const;
+  // The encoded KeyValue of a change that the index has. DataLoss if the
+  // backend lacks it, or has other bytes than the index's checksum describes.
+  StatusOr<std::string_view> Value(const KeyState& key) const;
   StatusOr<std::optional<std::string>> Record(Table table,
                                               std::string_view key) const;
   StatusOr<std::vector<std::pair<std::string, std::string>>> Records(

@@ -101,7 +101,7 @@ StatusOr<Kept> KeptAt(const Keyspace& keyspace, Revision at,
   for (bool more = true; more;) {
     const ReaderLock lock(&keyspace.lock);
     if (keyspace.compacted > at && at > Revision(0)) return errors::Compacted();
-    KeyIndex::Cursor cursor = keyspace.index.LowerBound(resume);
+    KeyIndex::Cursor cursor = keyspace.index.LowerBound(resume, at);
     for (size_t n = 0; cursor.Valid() && n < limits::kRangeChunkKeys; ++n) {
       if (const auto found = cursor->history.Get(at)) {
         kept.any = true;
@@ -109,6 +109,7 @@ StatusOr<Kept> KeptAt(const Keyspace& keyspace, Revision at,
       }
       cursor.Next();
     }
+    RETURN_IF_ERROR(cursor.status());
     more = cursor.Valid();
     if (more) resume = cursor->key();
   }
@@ -147,7 +148,8 @@ StatusOr<HashKvResult> HashUpTo(const Keyspace& keyspace, Revision revision) {
   if (kept.ok() && !kept->any && result.compact_revision > Revision(0)) {
     kept = KeptAt(keyspace, result.compact_revision, result.compact_revision);
   }
-  if (!kept.ok()) return HashUpTo(keyspace, revision);  // was compacted
+  if (kept.status() == errors::Compacted()) return HashUpTo(keyspace, revision);
+  RETURN_IF_ERROR(kept.status());
   Hasher hasher(at, result.compact_revision, std::move(kept->old));
   RETURN_IF_ERROR(AddView(*state->view, at, &hasher));
   for (const auto& memtable : state->frozen)

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 
 #include "base/thread_annotations.h"
@@ -41,7 +42,14 @@ struct Keyspace {
     return state;
   }
 
+  // Background work calls this, without the lock, when the index has returned
+  // an error. Set before any work begins.
+  std::function<void()> on_index_damage = [] {};
+
   mutable RwLock lock;
+  // Set from the discovery of damage in the index until background work has
+  // been told of the new index. Such work must leave the index alone meanwhile.
+  bool rebuilding GUARDED_BY(lock) = false;
   KeyIndex index GUARDED_BY(lock);
   std::shared_ptr<const ReadState> state GUARDED_BY(lock);
   Revision compacted GUARDED_BY(lock){-1};  // -1: never

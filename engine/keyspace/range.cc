@@ -24,8 +24,8 @@ class Gatherer {
 
   const ReadState& state() const { return *state_; }
 
-  Status Add(ChangeId id, RangeResult* result) {
-    ASSIGN_OR_RETURN(std::string_view bytes, state_->Value(id));
+  Status Add(const KeyState& key, RangeResult* result) {
+    ASSIGN_OR_RETURN(std::string_view bytes, state_->Value(key));
     if (keys_only_) RETURN_IF_ERROR(DropValue(&bytes));
     result->kvs.push_back(bytes);
     return Status::Ok();
@@ -92,14 +92,14 @@ StatusOr<RangeResult> ReadOne(const Keyspace& keyspace,
     const Revision at =
         request.revision > Revision(0) ? request.revision : result.revision;
     RETURN_IF_ERROR(CheckRevision(at, result.revision, keyspace.compacted));
-    found = keyspace.index.Get(request.range.key, at);
+    ASSIGN_OR_RETURN(found, keyspace.index.Get(request.range.key, at));
     if (found.has_value()) state = keyspace.state;
   }
   if (!found.has_value()) return result;
   result.count = 1;
   if (request.count_only || !Passes(request, *found)) return result;
   Gatherer gatherer(request, ForOneRange(std::move(state)));
-  RETURN_IF_ERROR(gatherer.Add(found->id, &result));
+  RETURN_IF_ERROR(gatherer.Add(*found, &result));
   gatherer.Finish(&result);
   return result;
 }
@@ -125,7 +125,7 @@ StatusOr<RangeResult> ReadMany(const Keyspace& keyspace,
   for (size_t i = 0; i < found.size(); ++i) {
     if (i % View::kWarmKeys == 0)
       WarmValues(gatherer.state(), std::span(found).subspan(i));
-    RETURN_IF_ERROR(gatherer.Add(found[i].id, &result));
+    RETURN_IF_ERROR(gatherer.Add(found[i], &result));
     bytes += result.kvs.back().size();
     const bool too_much = request.max_bytes > 0 && bytes > request.max_bytes;
     if (!too_much || result.kvs.size() == 1) continue;
@@ -146,13 +146,15 @@ StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
                                 : ReadMany(keyspace, request, current);
 }
 
-std::vector<std::string_view> LiveKeys(const Keyspace& keyspace,
-                                       const KeyRange& range) {
+StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
+                                                 const KeyRange& range,
+                                                 Arena* copies) {
   std::vector<std::string_view> keys;
   std::string resume(range.key);
   for (bool end = false; !end;) {
     const ReaderLock lock(&keyspace.lock);
-    KeyIndex::Cursor at = keyspace.index.LowerBound(resume);
+    KeyIndex::Cursor at =
+        keyspace.index.LowerBound(resume, keyspace.index.newest());
     for (size_t looked_at = 0;; at.Next(), ++looked_at) {
       end = !at.Valid() || !range.Contains(at->key());
       if (end) break;
@@ -160,8 +162,9 @@ std::vector<std::string_view> LiveKeys(const Keyspace& keyspace,
         resume = at->key();
         break;
       }
-      if (at->history.live()) keys.push_back(at->key());
+      if (at->history.live()) keys.push_back(copies->Copy(at->key()));
     }
+    RETURN_IF_ERROR(at.status());
   }
   return keys;
 }

@@ -16,17 +16,16 @@ namespace strata {
 // apply thread sets it, because its own changes are not published yet.
 //
 // OutOfRange if the revision has been compacted or is yet to come, DataLoss if
-// the backend lacks or has damaged what the index names.
+// the index or the backend is damaged (see DamageHandler).
 StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
                                 const RangeRequest& request,
                                 std::optional<Revision> current);
 
 // The keys of the range that exist, the open transaction's changes included.
-// For the apply thread. The views stay valid until the transaction ends: a
-// compaction keeps every key that exists, or has a tombstone, at a later
-// revision.
-std::vector<std::string_view> LiveKeys(const Keyspace& keyspace,
-                                       const KeyRange& range);
+// For the apply thread. The keys are stored in `copies`.
+StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
+                                                 const KeyRange& range,
+                                                 Arena* copies);
 
 }  // namespace strata
 

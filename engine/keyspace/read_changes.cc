@@ -114,21 +114,21 @@ StatusOr<std::optional<std::string>> ReadBefore(const Keyspace& keyspace,
   {
     const ReaderLock lock(&keyspace.lock);
     if (!held && revision - 1 < keyspace.compacted) return errors::Compacted();
-    found = keyspace.index.Get(key, revision - 1);
+    ASSIGN_OR_RETURN(found, keyspace.index.Get(key, revision - 1));
     if (!found.has_value()) return std::optional<std::string>();
     state = keyspace.state;
   }
   state = ForOneRange(std::move(state));
-  ASSIGN_OR_RETURN(const std::string_view value, state->Value(found->id));
+  ASSIGN_OR_RETURN(const std::string_view value, state->Value(*found));
   return std::optional<std::string>(value);
 }
 
-std::vector<KeyChange> ReadKeyChanges(const Keyspace& keyspace,
-                                      std::string_view key, Revision at,
-                                      size_t max) {
+StatusOr<std::vector<KeyChange>> ReadKeyChanges(const Keyspace& keyspace,
+                                                std::string_view key,
+                                                Revision at, size_t max) {
   std::vector<KeyChange> changes;
   const ReaderLock lock(&keyspace.lock);
-  const KeyRecord* const record = keyspace.index.Find(key);
+  ASSIGN_OR_RETURN(const KeyRecord* const record, keyspace.index.Find(key));
   if (record == nullptr) return changes;
   // The index may be ahead of what readers see.
   at = std::min(at, keyspace.revision());

@@ -22,9 +22,9 @@ StatusOr<std::optional<std::string>> ReadBefore(const Keyspace& keyspace,
                                                 std::string_view key,
                                                 Revision revision, bool held);
 
-std::vector<KeyChange> ReadKeyChanges(const Keyspace& keyspace,
-                                      std::string_view key, Revision at,
-                                      size_t max);
+StatusOr<std::vector<KeyChange>> ReadKeyChanges(const Keyspace& keyspace,
+                                                std::string_view key,
+                                                Revision at, size_t max);
 
 }  // namespace strata
 

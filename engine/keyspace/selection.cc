@@ -81,7 +81,7 @@ Status Selection::Find(std::optional<Revision> current) {
       } else if (keyspace_.compacted > at_) {
         return errors::Compacted();
       }
-      more = TakeChunk();
+      ASSIGN_OR_RETURN(more, TakeChunk());
     }
     RETURN_IF_ERROR(SortChunk());
   }
@@ -98,7 +98,7 @@ Status Selection::Pin(std::optional<Revision> current) {
     counted_ = true;
   } else if (at_ >= keyspace_.index.newest()) {
     counted_ = true;
-    count_ = keyspace_.index.CountLive(request_.range);
+    ASSIGN_OR_RETURN(count_, keyspace_.index.CountLive(request_.range));
   }
   return Status::Ok();
 }
@@ -108,20 +108,21 @@ KeyIndex::Cursor Selection::Start() const {
   const KeyIndex& index = keyspace_.index;
   const KeyRange& range = request_.range;
   if (reverse_) {
-    if (started_) return index.Before(resume_);
-    return range.open_ended() ? index.Last() : index.Before(range.end);
+    if (started_) return index.Before(resume_, at_);
+    return range.open_ended() ? index.Last(at_) : index.Before(range.end, at_);
   }
-  KeyIndex::Cursor at = index.LowerBound(started_ ? resume_ : range.key);
+  KeyIndex::Cursor at = index.LowerBound(started_ ? resume_ : range.key, at_);
   if (started_ && at.Valid() && at->key() == resume_) at.Next();
   return at;
 }
 
-bool Selection::TakeChunk() {
+StatusOr<bool> Selection::TakeChunk() {
   const KeyRange& range = request_.range;
   KeyIndex::Cursor at = Start();
   started_ = true;
   for (size_t looked_at = 0; looked_at < limits::kRangeChunkKeys; ++looked_at) {
     if (counted_ && full()) return false;
+    RETURN_IF_ERROR(at.status());
     if (!at.Valid() || !range.Contains(at->key())) return false;
     if (looked_at + 1 == limits::kRangeChunkKeys) resume_ = at->key();
     const std::optional<KeyState> state = at->history.Get(at_);

@@ -49,7 +49,7 @@ class Selection {
   Status Pin(std::optional<Revision> current) REQUIRES_SHARED(keyspace_.lock);
   KeyIndex::Cursor Start() const REQUIRES_SHARED(keyspace_.lock);
   // False when nothing is left to look at.
-  bool TakeChunk() REQUIRES_SHARED(keyspace_.lock);
+  StatusOr<bool> TakeChunk() REQUIRES_SHARED(keyspace_.lock);
   Status SortChunk();
 
   const Keyspace& keyspace_;

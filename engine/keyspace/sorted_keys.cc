@@ -28,7 +28,7 @@ Status SortedKeys::Fill(const KeyState& key, Row* row) const {
       row->number = key.id.main.value();
       break;
     case SortTarget::kValue: {
-      ASSIGN_OR_RETURN(const std::string_view bytes, state_->Value(key.id));
+      ASSIGN_OR_RETURN(const std::string_view bytes, state_->Value(key));
       ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(bytes));
       row->value = kv.value;
       break;

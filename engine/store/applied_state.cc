@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/crc32c.h"
 #include "base/limits.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
@@ -14,9 +15,15 @@ namespace strata {
 
 AppliedState::AppliedState(Worker* worker, Backend* backend,
                            const StoreOptions& options,
-                           MemtableFlusher::Callback after_run, Logger* logger)
+                           MemtableFlusher::Callback after_run,
+                           std::function<void(Restored)> rebuilt,
+                           Logger* logger)
     : flusher_(worker, backend, &keyspace_, options, std::move(after_run),
-               logger) {}
+               logger),
+      damage_(worker, backend, &keyspace_, options, std::move(rebuilt),
+              logger) {
+  keyspace_.on_index_damage = [this] { damage_.NoteIndexDamage(); };
+}
 
 StatusOr<Restored> AppliedState::Open(std::shared_ptr<const View> view,
                                       uint64_t stored_bytes,
@@ -41,6 +48,7 @@ void AppliedState::Count(StoreStats* stats) const {
 }
 
 void AppliedState::EndEntry(LogIndex index, Term term) {
+  if (halted_) return;
   CHECK_EQ(changes_, 0u);
   memtable_ = nullptr;
   flusher_.EndEntry(index, term);
@@ -58,12 +66,29 @@ Revision AppliedState::EndChanges() {
   return now;
 }
 
+Status AppliedState::Fail(Status error) {
+  if (error.code() != Code::kDataLoss) {
+    EndChanges();
+    return error;
+  }
+  halted_ = true;
+  memtable_ = nullptr;
+  flusher_.Halt(error);
+  return error;
+}
+
 // --- the key table ---
+
+StatusOr<RangeResult> AppliedState::Read(const RangeRequest& request,
+                                         Revision current) const {
+  return damage_.Run([&] { return ReadRange(keyspace_, request, current); });
+}
 
 StatusOr<PutResult> AppliedState::Put(const PutRequest& request) {
   RETURN_IF_ERROR(CheckLease(request.lease));
   BeginEntry();
   auto result = AddPut(request);
+  if (!result.ok()) return Fail(result.status());
   EndChanges();
   return result;
 }
@@ -74,8 +99,7 @@ StatusOr<PutResult> AppliedState::AddPut(const PutRequest& request) {
   LeaseId lease = request.lease;
   RangeResult prev;
   if (request.prev_kv || request.ignore_value || request.ignore_lease) {
-    ASSIGN_OR_RETURN(prev, ReadRange(keyspace_, {.range = {request.key, {}}},
-                                     ReadRevision()));
+    ASSIGN_OR_RETURN(prev, Read({.range = {request.key, {}}}, ReadRevision()));
   }
   if (request.ignore_value || request.ignore_lease) {
     if (prev.kvs.empty()) return errors::KeyNotFound();
@@ -83,7 +107,7 @@ StatusOr<PutResult> AppliedState::AddPut(const PutRequest& request) {
     if (request.ignore_value) value = kv.value;
     if (request.ignore_lease) lease = kv.lease;
   }
-  Write(request.key, value, lease);
+  RETURN_IF_ERROR(Write(request.key, value, lease));
   Bump(&puts_);
   Bump(&put_bytes_, request.key.size() + value.size());
   result.revision = ReadRevision();
@@ -91,29 +115,34 @@ StatusOr<PutResult> AppliedState::AddPut(const PutRequest& request) {
   return result;
 }
 
-void AppliedState::Write(std::string_view key, std::string_view value,
-                         LeaseId lease) {
+// The index and the memtable change under one hold of the lock, so that a
+// rebuilt index can take over at any time.
+Status AppliedState::Write(std::string_view key, std::string_view value,
+                           LeaseId lease) {
   const ChangeId id = NextChange();
-  leases_.Attach(key, lease);
-  KeyState state;
-  {
+  KeyValue kv{
+      .key = key, .mod_revision = id.main, .value = value, .lease = lease};
+  const KeyIndex::Encode encode = [this, &kv](const KeyState& state) {
+    kv.create_revision = state.create_revision;
+    kv.version = state.version;
+    const size_t size = KeyValueSize(kv);
+    char* const bytes = memtable_->Append(state.id, size, /*tombstone=*/false);
+    EncodeKeyValue(kv, bytes);
+    return crc32c::Value({bytes, size});
+  };
+  RETURN_IF_ERROR(damage_.Run([&] {
     const WriterLock lock(&keyspace_.lock);
-    state = keyspace_.index.Put(key, id);
-  }
-  const KeyValue kv{.key = key,
-                    .create_revision = state.create_revision,
-                    .mod_revision = id.main,
-                    .version = state.version,
-                    .value = value,
-                    .lease = lease};
-  const size_t size = KeyValueSize(kv);
-  EncodeKeyValue(kv, memtable_->Append(id, size, /*tombstone=*/false));
+    return keyspace_.index.Put(key, id, encode).status();
+  }));
+  leases_.Attach(key, lease);
+  return Status::Ok();
 }
 
 StatusOr<DeleteRangeResult> AppliedState::DeleteRange(
     const DeleteRangeRequest& request) {
   BeginEntry();
   auto result = AddDeletes(request);
+  if (!result.ok()) return Fail(result.status());
   EndChanges();
   return result;
 }
@@ -123,27 +152,33 @@ StatusOr<DeleteRangeResult> AppliedState::AddDeletes(
   DeleteRangeResult result;
   Bump(&deletes_);
   if (request.prev_kv) {
-    ASSIGN_OR_RETURN(result.prev, ReadRange(keyspace_, {.range = request.range},
-                                            ReadRevision()));
+    ASSIGN_OR_RETURN(result.prev,
+                     Read({.range = request.range}, ReadRevision()));
   }
-  for (const std::string_view key : LiveKeys(keyspace_, request.range)) {
-    WriteTombstone(key);
+  Arena copies;
+  ASSIGN_OR_RETURN(const auto keys, damage_.Run([&] {
+    return LiveKeys(keyspace_, request.range, &copies);
+  }));
+  for (const std::string_view key : keys) {
+    RETURN_IF_ERROR(WriteTombstone(key));
     ++result.deleted;
   }
   result.revision = ReadRevision();
   return result;
 }
 
-void AppliedState::WriteTombstone(std::string_view key) {
+Status AppliedState::WriteTombstone(std::string_view key) {
   const ChangeId id = NextChange();
-  leases_.Attach(key, LeaseId(0));
-  {
-    const WriterLock lock(&keyspace_.lock);
-    keyspace_.index.Delete(key, id);
-  }
   const KeyValue kv{.key = key};
-  const size_t size = KeyValueSize(kv);
-  EncodeKeyValue(kv, memtable_->Append(id, size, /*tombstone=*/true));
+  RETURN_IF_ERROR(damage_.Run([&]() -> Status {
+    const WriterLock lock(&keyspace_.lock);
+    RETURN_IF_ERROR(keyspace_.index.Delete(key, id));
+    const size_t size = KeyValueSize(kv);
+    EncodeKeyValue(kv, memtable_->Append(id, size, /*tombstone=*/true));
+    return Status::Ok();
+  }));
+  leases_.Attach(key, LeaseId(0));
+  return Status::Ok();
 }
 
 StatusOr<Revision> AppliedState::SetCompacted(Revision revision) {
@@ -192,7 +227,9 @@ StatusOr<Revision> AppliedState::RevokeLease(LeaseId id) {
   RETURN_IF_ERROR(CheckLease(id));
   if (id == LeaseId(0)) return errors::LeaseNotFound();
   BeginEntry();
-  for (const std::string& key : leases_.Keys(id)) WriteTombstone(key);
+  for (const std::string& key : leases_.Keys(id)) {
+    if (Status status = WriteTombstone(key); !status.ok()) return Fail(status);
+  }
   leases_.Remove(id);
   EraseRecord(Table::kLease, LeaseRecordKey(id));
   return EndChanges();

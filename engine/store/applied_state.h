@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 
@@ -11,6 +12,7 @@
 #include "engine/backend.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/requests.h"
+#include "engine/store/damage_handler.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/restore.h"
 #include "engine/store_options.h"
@@ -30,9 +32,10 @@ namespace strata {
 // rest (MemtableFlusher).
 class AppliedState {
  public:
-  // For the arguments see MemtableFlusher.
+  // For the arguments see MemtableFlusher and DamageHandler.
   AppliedState(Worker* worker, Backend* backend, const StoreOptions& options,
-               MemtableFlusher::Callback after_run, Logger* logger);
+               MemtableFlusher::Callback after_run,
+               std::function<void(Restored)> rebuilt, Logger* logger);
 
   // Loads the state from the backend: see Restore. Call once, before any other
   // method.
@@ -44,6 +47,7 @@ class AppliedState {
   const Keyspace* keyspace() const { return &keyspace_; }
   MemtableFlusher* flusher() { return &flusher_; }
   const MemtableFlusher* flusher() const { return &flusher_; }
+  DamageHandler* damage() const { return &damage_; }
   const LeaseTable& leases() const { return leases_; }
   void Count(StoreStats* stats) const;  // any thread
 
@@ -82,11 +86,18 @@ class AppliedState {
   StatusOr<DeleteRangeResult> AddDeletes(const DeleteRangeRequest& request);
   // Shows the changes to readers. Returns the revision after them.
   Revision EndChanges();
+  // Instead of EndChanges; returns `error`. After DataLoss the entry cannot be
+  // applied as other members apply it, so the store halts: the changes stay
+  // hidden, EndEntry does nothing, and the backend stays at an earlier entry.
+  Status Fail(Status error);
+  // A range as the apply thread sees it at `current`.
+  StatusOr<RangeResult> Read(const RangeRequest& request,
+                             Revision current) const;
 
  private:
   ChangeId NextChange();
-  void Write(std::string_view key, std::string_view value, LeaseId lease);
-  void WriteTombstone(std::string_view key);
+  Status Write(std::string_view key, std::string_view value, LeaseId lease);
+  Status WriteTombstone(std::string_view key);
 
   Keyspace keyspace_;
   LeaseTable leases_;
@@ -94,11 +105,13 @@ class AppliedState {
   // Written only by the apply thread.
   uint32_t changes_ = 0;          // made at the next revision
   Memtable* memtable_ = nullptr;  // the active memtable; null between entries
+  bool halted_ = false;
   std::atomic<uint64_t> puts_{0};
   std::atomic<uint64_t> deletes_{0};
   std::atomic<uint64_t> put_bytes_{0};
 
   MemtableFlusher flusher_;
+  mutable DamageHandler damage_;
 };
 
 }  // namespace strata

@@ -39,8 +39,8 @@ struct Bed {
   std::unique_ptr<SimLoop> loop = world.NewLoop("worker");
   std::unique_ptr<Backend> backend = NewMemBackend();
   Worker worker{loop.get()};
-  AppliedState state{&worker, backend.get(), StoreOptions(), [] {},
-                     Logger::Null()};
+  AppliedState state{&worker, backend.get(),          StoreOptions(),
+                     [] {},   [](const Restored&) {}, Logger::Null()};
 };
 
 TEST(AppliedStateTest, AChangeIsSeenWhenItIsMade) {

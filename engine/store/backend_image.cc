@@ -5,16 +5,27 @@
 
 namespace strata {
 
+Status WriteImageOf(Backend* backend, const View& view,
+                    const DamageHandler* damage, const Backend::Sink& sink) {
+  Status written;  // an error of the sink says nothing about the backend
+  Status status = backend->WriteSnapshot(
+      view, [&](std::string_view piece) { return written = sink(piece); });
+  if (written.ok()) damage->ReportBackend(status);
+  return status;
+}
+
 StatusOr<std::shared_ptr<const StoreImage>> BackendImage::Make(
-    Backend* backend, std::shared_ptr<const View> view) {
-  ASSIGN_OR_RETURN(const auto index,
-                   view->Get(Table::kMeta, meta::kConsistentIndex));
+    Backend* backend, std::shared_ptr<const View> view,
+    const DamageHandler* damage) {
+  const auto read = view->Get(Table::kMeta, meta::kConsistentIndex);
+  damage->ReportBackend(read.status());
+  ASSIGN_OR_RETURN(const auto index, read);
   if (!index || index->size() != sizeof(uint64_t)) {
     return DataLossError("the backend does not say what it has");
   }
   const LogIndex applied(LoadBig64(index->data()));
-  return std::shared_ptr<const StoreImage>(
-      std::make_shared<BackendImage>(backend, std::move(view), applied));
+  return std::shared_ptr<const StoreImage>(std::make_shared<BackendImage>(
+      backend, std::move(view), damage, applied));
 }
 
 StatusOr<std::vector<std::pair<std::string, std::string>>> BackendImage::List(
@@ -24,6 +35,7 @@ StatusOr<std::vector<std::pair<std::string, std::string>>> BackendImage::List(
   for (at->SeekToFirst(); at->Valid(); at->Next()) {
     rows.emplace_back(at->key(), at->value());
   }
+  damage_->ReportBackend(at->status());
   RETURN_IF_ERROR(at->status());
   return rows;
 }

@@ -6,31 +6,41 @@
 #include <utility>
 #include <vector>
 
+#include "engine/store/damage_handler.h"
 #include "engine/store/store.h"
 
 namespace strata {
 
-// A StoreImage of one view. The backend outlives it.
+// Backend::WriteSnapshot, which also reports damage to `damage`.
+Status WriteImageOf(Backend* backend, const View& view,
+                    const DamageHandler* damage, const Backend::Sink& sink);
+
+// A StoreImage of one view. The backend and `damage` outlive it.
 class BackendImage final : public StoreImage {
  public:
   // DataLoss if the view does not say which log entry it has.
   static StatusOr<std::shared_ptr<const StoreImage>> Make(
-      Backend* backend, std::shared_ptr<const View> view);
+      Backend* backend, std::shared_ptr<const View> view,
+      const DamageHandler* damage);
 
   BackendImage(Backend* backend, std::shared_ptr<const View> view,
-               LogIndex applied)
-      : backend_(backend), view_(std::move(view)), applied_(applied) {}
+               const DamageHandler* damage, LogIndex applied)
+      : backend_(backend),
+        view_(std::move(view)),
+        damage_(damage),
+        applied_(applied) {}
 
   LogIndex applied() const override { return applied_; }
   StatusOr<std::vector<std::pair<std::string, std::string>>> List(
       Table table) const override;
   Status Write(const Backend::Sink& sink) const override {
-    return backend_->WriteSnapshot(*view_, sink);
+    return WriteImageOf(backend_, *view_, damage_, sink);
   }
 
  private:
   Backend* const backend_;
   const std::shared_ptr<const View> view_;
+  const DamageHandler* const damage_;
   const LogIndex applied_;
 };
 

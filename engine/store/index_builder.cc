@@ -48,7 +48,8 @@ StatusOr<Revision> AddKeyTable(const View& view, SortedRuns* runs,
   }
 }
 
-// The keys pass through a small index, which is written and begun anew.
+// The keys pass through a small index, which is written and then emptied.
+// It has no part in a file, so its methods cannot fail.
 Status WriteLeavesAndNotes(const SortedRuns& runs, size_t piece_bytes,
                            LeaseTable* leases, IndexFileWriter* writer,
                            Meter* meter) {
@@ -56,19 +57,18 @@ Status WriteLeavesAndNotes(const SortedRuns& runs, size_t piece_bytes,
   std::vector<RemovedChange> orphans;
   const auto pack = [&] {
     std::string from;
-    CHECK(chunk->PackStep(SIZE_MAX, &from, writer));
+    CHECK(*chunk->PackStep(SIZE_MAX, &from, writer));
     chunk.emplace();
     meter->tell(meter->progress);
     return writer->pending_bytes() < piece_bytes ? Status::Ok()
                                                  : writer->Flush();
   };
   RETURN_IF_ERROR(runs.Merge([&](const SortedRuns::Row& row) -> Status {
-    if (chunk->size() == kChunkKeys && chunk->Find(row.key) == nullptr)
+    if (chunk->size() == kChunkKeys && *chunk->Find(row.key) == nullptr)
       RETURN_IF_ERROR(pack());
     leases->Attach(row.key, row.lease);
-    AddToIndex(row, &*chunk, &orphans);
     ++meter->progress.written;
-    return Status::Ok();
+    return AddToIndex(row, &*chunk, &orphans);
   }));
   RETURN_IF_ERROR(pack());
   AddNotes(orphans, *leases, writer);
@@ -77,16 +77,20 @@ Status WriteLeavesAndNotes(const SortedRuns& runs, size_t piece_bytes,
 
 }  // namespace
 
-void AddToIndex(const RestoreBatch::Row& row, KeyIndex* index,
-                std::vector<RemovedChange>* orphans) {
+Status AddToIndex(const RestoreBatch::Row& row, KeyIndex* index,
+                  std::vector<RemovedChange>* orphans) {
   if (!row.tombstone) {
     // etcdutl's --bump-revision leaves a change without key and version; it is
     // not a tombstone, which version 0 would mean.
-    index->Restore(row.key, row.id, Revision(row.create),
-                   std::max<int64_t>(row.version, 1));
-  } else if (!index->RestoreTombstone(row.key, row.id)) {
-    orphans->push_back({row.id.main, row.id.sub, true});
+    return index->Restore(row.key,
+                          {.id = row.id,
+                           .create_revision = Revision(row.create),
+                           .version = std::max<int64_t>(row.version, 1),
+                           .checksum = row.checksum});
   }
+  ASSIGN_OR_RETURN(const bool added, index->RestoreTombstone(row.key, row.id));
+  if (!added) orphans->push_back({row.id.main, row.id.sub, true});
+  return Status::Ok();
 }
 
 StatusOr<IndexFileRecord> BuildIndexFile(const View& view,

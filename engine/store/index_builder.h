@@ -19,8 +19,8 @@ namespace strata {
 
 // Adds a row to the index, or to `orphans` if it is a tombstone to which no
 // entry can lead. REQUIRES: the key's earlier rows were added
-void AddToIndex(const RestoreBatch::Row& row, KeyIndex* index,
-                std::vector<RemovedChange>* orphans);
+Status AddToIndex(const RestoreBatch::Row& row, KeyIndex* index,
+                  std::vector<RemovedChange>* orphans);
 
 // Changes of the key table: all are read before the first is written.
 struct IndexBuildProgress {

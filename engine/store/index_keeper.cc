@@ -51,11 +51,28 @@ void IndexKeeper::Open(const std::optional<IndexFileRecord>& loaded,
   RemoveAllBut(loaded);
 }
 
+void IndexKeeper::IndexRebuilt(const std::optional<IndexFileRecord>& file) {
+  writer_ = nullptr;
+  file_ = nullptr;
+  phase_ = Phase::kIdle;
+  awaited_ = false;
+  current_ = file;
+  current_changes_ = 0;
+  unnamed_ = true;
+  RemoveAllBut(current_);
+  worker_->Post(this, &IndexKeeper::GoOn);
+}
+
 // --- when ---
 
+bool IndexKeeper::Rebuilding() const {
+  const ReaderLock lock(&keyspace_->lock);
+  return keyspace_->rebuilding;
+}
+
 uint64_t IndexKeeper::Changes() const {
-  const Revision since = current_ ? current_->revision : Revision(0);
-  return static_cast<uint64_t>(keyspace_->revision() - since);
+  const ReaderLock lock(&keyspace_->lock);
+  return keyspace_->index.changes() - current_changes_;
 }
 
 bool IndexKeeper::IsOverdue() const {
@@ -78,7 +95,7 @@ void IndexKeeper::PostStep(Duration delay) {
 }
 
 void IndexKeeper::GoOn() {
-  if (options_.env == nullptr) return;
+  if (options_.env == nullptr || !flusher_->broken().ok()) return;
   // Not at the open, whose caller may still refuse the database.
   if (unnamed_) unnamed_ = !WriteMeta(current_).ok();
   if (phase_ == Phase::kWait) return PostStep(kPause);
@@ -103,7 +120,7 @@ void IndexKeeper::Step() {
 }
 
 void IndexKeeper::TakeStep() {
-  if (!flusher_->broken().ok()) return;
+  if (!flusher_->broken().ok() || Rebuilding()) return;
   if (phase_ == Phase::kAdopt) return Adopt();
   if (phase_ == Phase::kIdle) {
     if (!awaited_ && !IsWorthIt()) return;
@@ -116,6 +133,7 @@ void IndexKeeper::TakeStep() {
       flusher_->HasFlushed(sequence_)) {
     status = Record();
   }
+  if (Rebuilding()) return;  // IndexRebuilt() follows
   if (!status.ok()) return GiveUp(status);
   // In kWait, GoOn() posts the next step after the flush.
   if (phase_ != Phase::kWait) PostStep(kPause);
@@ -130,6 +148,7 @@ Status IndexKeeper::Begin() {
   const uint64_t before = current_ ? current_->id : options_.owner;
   coming_ = {.id = Random(wall ^ before).Next(),
              .revision = keyspace_->revision()};
+  coming_changes_ = current_changes_ + Changes();
   resume_.clear();
   ASSIGN_OR_RETURN(writer_,
                    IndexFileWriter::Create(options_.env, PathOf(coming_),
@@ -139,15 +158,20 @@ Status IndexKeeper::Begin() {
 }
 
 Status IndexKeeper::Pack() {
-  bool end = false;
+  StatusOr<bool> end = false;
   const size_t piece = options_.piece_bytes;
-  while (!end && writer_->pending_bytes() < piece) {
+  while (end.ok() && !*end && writer_->pending_bytes() < piece) {
     const ReaderLock lock(&keyspace_->lock);
+    if (keyspace_->rebuilding) return Status::Ok();
     end = keyspace_->index.PackStep(std::min(piece, kPackBytes), &resume_,
                                     writer_.get());
   }
+  if (!end.ok()) {
+    keyspace_->on_index_damage();
+    return end.status();
+  }
   RETURN_IF_ERROR(writer_->Flush());
-  if (!end) return Status::Ok();
+  if (!*end) return Status::Ok();
   AddNotes(compactor_->orphans(), *leases_, writer_.get());
   RETURN_IF_ERROR(writer_->Finish());
   writer_ = nullptr;
@@ -160,6 +184,7 @@ Status IndexKeeper::Pack() {
 Status IndexKeeper::Record() {
   RETURN_IF_ERROR(WriteMeta(coming_));
   current_ = coming_;
+  current_changes_ = coming_changes_;
   awaited_ = false;
   ASSIGN_OR_RETURN(file_, IndexFile::OpenOwn(options_.env, PathOf(coming_)));
   const Duration took = worker_->loop()->Now() - began_;
@@ -175,18 +200,20 @@ Status IndexKeeper::Record() {
   return Status::Ok();
 }
 
-// Runs between entries: it moves records that an open entry may refer to.
+// Runs between entries, so that it never delays one that has begun.
 void IndexKeeper::Adopt() {
   std::vector<std::shared_ptr<const IndexFile>> released;
-  bool end = false;
+  StatusOr<bool> end = false;
   Duration took = {};  // for which writes have waited, not this for them
   flusher_->BetweenEntries([&]() REQUIRES(kWork) {
     const WriterLock lock(&keyspace_->lock);
+    if (keyspace_->rebuilding) return;
     const Time began = worker_->loop()->Now();
     end = keyspace_->index.AdoptStep(file_, kAdoptLeaves, &resume_, &released);
     took = worker_->loop()->Now() - began;
   });
-  if (!end) return PostStep(std::max(kAdoptPause, kAdoptRest * took));
+  if (!end.ok()) return keyspace_->on_index_damage();
+  if (!*end) return PostStep(std::max(kAdoptPause, kAdoptRest * took));
   released.clear();  // what is mapped cannot be freed in pieces
   RemoveAllBut(current_);
   file_ = nullptr;
@@ -207,6 +234,7 @@ void IndexKeeper::GiveUp(const Status& why) {
 void IndexKeeper::Drop() {
   if (!WriteMeta(std::nullopt).ok()) return;  // the compactor asks again
   current_.reset();
+  current_changes_ = 0;
   awaited_ = false;
 }
 

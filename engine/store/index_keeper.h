@@ -53,6 +53,10 @@ class IndexKeeper {
   void Open(const std::optional<IndexFileRecord>& loaded, bool named)
       EXCLUDES(kWork);
 
+  // The index was replaced by one that came from `file`, if any. Forgets all
+  // other files.
+  void IndexRebuilt(const std::optional<IndexFileRecord>& file) REQUIRES(kWork);
+
   // After each flush.
   void GoOn() REQUIRES(kWork);
   // Whether a compaction at `at` may begin to erase. If not, takes a step
@@ -65,8 +69,9 @@ class IndexKeeper {
   void PostStep(Duration delay) REQUIRES(kWork);
   void Step() REQUIRES(kWork);
   void TakeStep() REQUIRES(kWork);
-  // Revisions since the current file.
+  // Changes since the current file was begun; a revision may have many.
   uint64_t Changes() const REQUIRES(kWork);
+  bool Rebuilding() const;
   // Whether the next file may not wait for the end of the rest.
   bool IsOverdue() const REQUIRES(kWork);
   // Whether a start would have to redo at least `times` times the number of
@@ -99,7 +104,8 @@ class IndexKeeper {
   std::optional<Time> posted_for_ GUARDED_BY(kWork);
   bool awaited_ GUARDED_BY(kWork) = false;  // by a compaction
   std::optional<IndexFileRecord> current_ GUARDED_BY(kWork);
-  bool unnamed_ GUARDED_BY(kWork) = false;  // current_, by the backend
+  bool unnamed_ GUARDED_BY(kWork) = false;          // current_, by the backend
+  uint64_t current_changes_ GUARDED_BY(kWork) = 0;  // KeyIndex::changes() then
   // No file is begun before pause_end_, and only an overdue file before
   // rest_end_.
   Time pause_end_ GUARDED_BY(kWork) = {};
@@ -107,6 +113,7 @@ class IndexKeeper {
 
   // State of the file being written.
   IndexFileRecord coming_ GUARDED_BY(kWork);
+  uint64_t coming_changes_ GUARDED_BY(kWork) = 0;
   std::unique_ptr<IndexFileWriter> writer_ GUARDED_BY(kWork);
   Time began_ GUARDED_BY(kWork) = {};
   uint64_t sequence_ GUARDED_BY(kWork) = 0;  // of the memtable, at its end

@@ -18,7 +18,7 @@
 #include "engine/meta.h"
 #include "engine/store/index_builder.h"
 #include "engine/store/store_impl.h"
-#include "engine/testing/disk_bed.h"
+#include "engine/testing/index_bed.h"
 #include "engine/testing/store_testing.h"
 #include "tests/plants/planted.h"
 
@@ -28,104 +28,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr char kDirectory[] = "index";
-const std::string kAll("\0", 1);
-
-StoreOptions MakeOptions(Env* env, bool index_files) {
-  StoreOptions options;
-  options.compaction_batch = 2;
-  options.compaction_stage = 100;
-  if (!index_files) return options;
-  options.index_file = {.env = env,
-                        .directory = kDirectory,
-                        .changes = 20,
-                        .piece_bytes = 500,
-                        .pause = milliseconds(1),
-                        .rest = 0};
-  return options;
-}
-
-// A missing index is made on the disk.
-StoreOptions ShortOfMemory(Env* env) {
-  StoreOptions options = MakeOptions(env, true);
-  options.index_file.resident_bytes = 0;
-  return options;
-}
-
-class Bed : public testing::DiskBed {
- public:
-  Bed(Env* env, bool index_files)
-      : DiskBed(env, MakeOptions(env, index_files)) {}
-  Bed(Env* env, const StoreOptions& options) : DiskBed(env, options) {}
-
-  // Puts, deletes and leases; nothing fails of itself.
-  void Change(Random* random, int changes) {
-    for (int i = 0; i < changes; ++i) {
-      const std::string key = "key" + std::to_string(random->Below(400));
-      const LeaseId lease(static_cast<int64_t>(random->Below(8)));
-      if (random->OneIn(4)) {
-        CHECK_OK(store()->DeleteRange({.range = {key, {}}}));
-      } else if (lease != LeaseId(0) && random->OneIn(10)) {
-        if (store()->leases().Find(lease)) {
-          CHECK_OK(store()->RevokeLease(lease));
-        } else {
-          CHECK_OK(store()->GrantLease({.id = lease, .ttl_seconds = 60}));
-        }
-      } else {
-        const bool there = store()->leases().Find(lease).has_value();
-        CHECK_OK(store()->Put({.key = key,
-                               .value = "value",
-                               .lease = there ? lease : LeaseId(0)}));
-      }
-      EndEntry();
-    }
-  }
-
-  void Compact(int64_t revisions_ago) {
-    const Revision at = store()->revision() - revisions_ago;
-    if (at > store()->compact_revision())
-      CHECK_OK(store()->Compact(at, nullptr));
-    EndEntry();
-  }
-};
-
-// All that can be read: each revision, the keys of each lease, the hash.
-std::string Reads(const Store& store) {
-  std::string text;
-  const int64_t from = std::max<int64_t>(1, store.compact_revision().value());
-  for (int64_t at = from; at <= store.revision().value(); ++at) {
-    const auto result =
-        store.Range({.range = {kAll, kAll}, .revision = Revision(at)});
-    CHECK_OK(result);
-    text += std::to_string(at) + ": " + testing::ToString(*result) + "\n";
-  }
-  std::vector<LeaseRecord> leases = store.leases().List();
-  std::ranges::sort(leases, {}, &LeaseRecord::id);
-  for (const LeaseRecord& lease : leases) {
-    text += "lease " + std::to_string(lease.id.value());
-    for (const std::string& key : store.leases().Keys(lease.id)) {
-      text += " " + key;
-    }
-    text += "\n";
-  }
-  const auto hash = store.HashKv(Revision(0));
-  CHECK_OK(hash);
-  return text + "hash " + std::to_string(hash->hash);
-}
-
-// The keys of the key table.
-std::string Rows(Env* env) {
-  const auto backend = Bed::OpenDatabase(env);
-  CHECK_OK(backend);
-  const auto view = (*backend)->NewView();
-  CHECK_OK(view);
-  std::string text;
-  const auto row = (*view)->NewIterator(Table::kKey);
-  for (row->SeekToFirst(); row->Valid(); row->Next()) {
-    text += ToHex(row->key()) + "\n";
-  }
-  return text;
-}
+using namespace testing::index_bed;
 
 bool NamesFile(Env* env) {
   const auto backend = Bed::OpenDatabase(env);

@@ -68,7 +68,7 @@ std::shared_ptr<const IndexFile> FindIndexFile(const StoreOptions& options,
   const std::string path =
       JoinPath(options.index_file.directory, record.FileName());
   const auto useless = [&](std::string_view why) {
-    logger->Info("makes the key index anew: its file is of no use",
+    logger->Info("rebuilding the key index: its file is unusable",
                  {{"path", path}, {"reason", why}});
     return nullptr;
   };
@@ -121,12 +121,15 @@ std::shared_ptr<const IndexFile> MakeIndexFile(const View& view,
 // Opens or makes the index's file and takes its notes; null if there is none.
 StatusOr<std::shared_ptr<const IndexFile>> OpenIndexFile(
     const View& view, uint64_t stored_bytes, const StoreOptions& options,
-    LeaseTable* leases, Restored* restored, Logger* logger) {
+    NamedIndexFile named, LeaseTable* leases, Restored* restored,
+    Logger* logger) {
   std::shared_ptr<const IndexFile> file;
   if (options.index_file.env == nullptr) return file;
   const Revision compacted = restored->compacted();
   ASSIGN_OR_RETURN(const auto record, ReadIndexFileRecord(view));
-  if (record) file = FindIndexFile(options, *record, compacted, logger);
+  if (record && named == NamedIndexFile::kUse) {
+    file = FindIndexFile(options, *record, compacted, logger);
+  }
   restored->index_file_is_named = file != nullptr;
   if (file == nullptr && stored_bytes > options.index_file.resident_bytes)
     file = MakeIndexFile(view, options, compacted, leases, logger);
@@ -156,18 +159,26 @@ void WarmIndex(const KeyIndex& index, const RestoreBatch& batch, size_t row) {
   index.Warm(std::span(keys).first(count));
 }
 
-void RestoreRows(const RestoreBatch& batch, bool in_file, Keyspace* keyspace,
-                 LeaseTable* leases, std::vector<RemovedChange>* orphans) {
+Status RestoreRows(const RestoreBatch& batch, bool in_file, Keyspace* keyspace,
+                   LeaseTable* leases, std::vector<RemovedChange>* orphans) {
   const WriterLock lock(&keyspace->lock);
   KeyIndex* const index = &keyspace->index;
   size_t number = 0;
-  batch.ForEach([&](const RestoreBatch::Row& row) {
+  const auto add = [&](const RestoreBatch::Row& row) -> Status {
     if (in_file) WarmIndex(*index, batch, number++);
     leases->Attach(row.key, row.lease);  // a tombstone has none
-    if (in_file && index->Has(row.key, row.id)) return;
-    AddToIndex(row, index, orphans);
+    if (in_file) {
+      ASSIGN_OR_RETURN(const bool has, index->Has(row.key, row.id));
+      if (has) return Status::Ok();
+    }
+    return AddToIndex(row, index, orphans);
+  };
+  Status status;
+  batch.ForEach([&](const RestoreBatch::Row& row) {
+    if (status.ok()) status = add(row);
   });
   keyspace->newest.store(batch.newest().value(), std::memory_order_relaxed);
+  return status;
 }
 
 // Does `work`, and reads the next batch: meanwhile, if there is a helper.
@@ -204,11 +215,14 @@ Status RestoreIndex(const View& view,
                                        helper, iterator.get(), &batches[0])
                           : batches[0].Read(iterator.get(), kRestoreRows));
   for (size_t turn = 0; !batches[turn].empty(); turn ^= 1) {
+    Status added;
     const auto restore = [&] {
-      RestoreRows(batches[turn], in_file, keyspace, leases, &restored->orphans);
+      added = RestoreRows(batches[turn], in_file, keyspace, leases,
+                          &restored->orphans);
     };
     RETURN_IF_ERROR(
         ReadBeside(restore, helper, iterator.get(), &batches[turn ^ 1]));
+    RETURN_IF_ERROR(added);
   }
   return iterator->status();
 }
@@ -222,7 +236,8 @@ StatusOr<std::optional<IndexFileRecord>> ReadIndexFileRecord(const View& view) {
 
 StatusOr<Restored> Restore(const View& view, uint64_t stored_bytes,
                            const StoreOptions& options, Keyspace* keyspace,
-                           LeaseTable* leases, Logger* logger) {
+                           LeaseTable* leases, Logger* logger,
+                           NamedIndexFile named) {
   Loop* const helper = options.helper;
   CHECK(helper == nullptr || !helper->InLoop());
   Restored restored;
@@ -234,8 +249,9 @@ StatusOr<Restored> Restore(const View& view, uint64_t stored_bytes,
                    ReadNumber(view, meta::kConsistentIndex));
   restored.applied = LogIndex(applied);
   RETURN_IF_ERROR(RestoreLeases(view, leases));
-  ASSIGN_OR_RETURN(const auto file, OpenIndexFile(view, stored_bytes, options,
-                                                  leases, &restored, logger));
+  ASSIGN_OR_RETURN(const auto file,
+                   OpenIndexFile(view, stored_bytes, options, named, leases,
+                                 &restored, logger));
   RETURN_IF_ERROR(
       RestoreIndex(view, file, helper, keyspace, leases, &restored));
   // The changes of the newest revisions may all have been compacted away, so

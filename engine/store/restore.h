@@ -36,6 +36,8 @@ struct Restored {
 // The index file that the backend names, if any.
 StatusOr<std::optional<IndexFileRecord>> ReadIndexFileRecord(const View& view);
 
+enum class NamedIndexFile { kUse, kIgnore };
+
 // Rebuilds the index, revisions and leases from the tables. With a usable index
 // file, loads it and reads only the later changes. A stretch of the key table
 // is read and sorted while the stretch before it goes into the index, on two
@@ -45,7 +47,8 @@ StatusOr<std::optional<IndexFileRecord>> ReadIndexFileRecord(const View& view);
 // then unusable.
 StatusOr<Restored> Restore(const View& view, uint64_t stored_bytes,
                            const StoreOptions& options, Keyspace* keyspace,
-                           LeaseTable* leases, Logger* logger);
+                           LeaseTable* leases, Logger* logger,
+                           NamedIndexFile named = NamedIndexFile::kUse);
 
 }  // namespace strata
 

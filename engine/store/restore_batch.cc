@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/crc32c.h"
 
 namespace strata {
 namespace {
@@ -22,20 +23,28 @@ uint64_t HeadAt(std::string_view key, size_t at) {
 
 StatusOr<RestoreBatch::Row> Decode(std::string_view key,
                                    std::string_view value) {
-  RestoreBatch::Row row;
-  if (!ParseRevisionKey(key, &row.id, &row.tombstone)) {
+  ChangeId id;
+  bool tombstone;
+  if (!ParseRevisionKey(key, &id, &tombstone)) {
     return DataLossError("the key table has a key that is no revision: " +
                          Printable(key));
   }
-  ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(value));
-  row.key = kv.key;
-  row.create = kv.create_revision.value();
-  row.version = kv.version;
-  row.lease = kv.lease;
-  return row;
+  return RestoreBatch::RowOf(id, tombstone, value);
 }
 
 }  // namespace
+
+StatusOr<RestoreBatch::Row> RestoreBatch::RowOf(ChangeId id, bool tombstone,
+                                                std::string_view value) {
+  ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(value));
+  return Row{.key = kv.key,
+             .id = id,
+             .create = kv.create_revision.value(),
+             .version = kv.version,
+             .lease = kv.lease,
+             .tombstone = tombstone,
+             .checksum = crc32c::Value(value)};
+}
 
 Status RestoreBatch::Read(View::Iterator* iterator, size_t max_rows) {
   rows_.clear();

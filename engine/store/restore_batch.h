@@ -31,10 +31,15 @@ class RestoreBatch {
     int64_t version = 0;
     LeaseId lease{};
     bool tombstone = false;
+    uint32_t checksum = 0;  // see KeyState
   };
 
   // So many rows take 5 MB, which caches hold.
   static constexpr size_t kUsualRows = 64 << 10;
+
+  // The row of a change, which borrows `value`, its encoded KeyValue.
+  static StatusOr<Row> RowOf(ChangeId id, bool tombstone,
+                             std::string_view value);
 
   // Replaces the rows with the next `max_rows` changes, or as many as there
   // are. DataLoss for a record that is not a valid change.

@@ -11,16 +11,17 @@ namespace strata {
 namespace {
 
 // A row in a block; its key follows. Only this process reads it.
-struct RowHead {
+struct [[gnu::packed]] RowHead {
   int64_t main;
   int64_t create;
   int64_t version;
   int64_t lease;
   uint32_t sub;
+  uint32_t checksum;
   uint32_t key_bytes : 31;
   uint32_t tombstone : 1;
 };
-static_assert(sizeof(RowHead) == 40);
+static_assert(sizeof(RowHead) == 44);
 
 void AppendRow(const SortedRuns::Row& row, std::string* to) {
   const RowHead head{.main = row.id.main.value(),
@@ -28,6 +29,7 @@ void AppendRow(const SortedRuns::Row& row, std::string* to) {
                      .version = row.version,
                      .lease = row.lease.value(),
                      .sub = row.id.sub,
+                     .checksum = row.checksum,
                      .key_bytes = static_cast<uint32_t>(row.key.size()),
                      .tombstone = row.tombstone};
   to->append(reinterpret_cast<const char*>(&head), sizeof(head));
@@ -57,7 +59,8 @@ class SortedRuns::Reader {
             .create = head.create,
             .version = head.version,
             .lease = LeaseId(head.lease),
-            .tombstone = head.tombstone != 0};
+            .tombstone = head.tombstone != 0,
+            .checksum = head.checksum};
     at_ += head.key_bytes;
     return true;
   }

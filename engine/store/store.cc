@@ -49,6 +49,10 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
             compactor_.GoOn();
             index_keeper_.GoOn();
           },
+          [this](Restored restored) REQUIRES(kWork) {
+            compactor_.IndexRebuilt(std::move(restored.orphans));
+            index_keeper_.IndexRebuilt(restored.index_file);
+          },
           logger),
       shrinker_(&worker_, backend_.get(), state_.flusher(), options.shrink,
                 logger),
@@ -58,7 +62,8 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
           [this](Revision at)
               REQUIRES(kWork) { return index_keeper_.MayCompact(at); },
           options, logger),
-      scrub_(&worker_, backend_.get(), options.scrub, logger),
+      scrub_(&worker_, backend_.get(), options.scrub, logger,
+             [this](const Status& fault) { damage()->ReportBackend(fault); }),
       index_keeper_(&worker_, backend_.get(), state_.keyspace(),
                     &state_.leases(), state_.flusher(), &compactor_,
                     options.index_file, logger),
@@ -86,23 +91,35 @@ Status StoreImpl::Restore(const StoreOptions& options, Logger* logger) {
 
 StatusOr<RangeResult> StoreImpl::Range(const RangeRequest& request) const {
   keyspace().ranges.fetch_add(1, std::memory_order_relaxed);
-  return ReadRange(keyspace(), request, std::nullopt);
+  return damage()->Run(
+      [&] { return ReadRange(keyspace(), request, std::nullopt); },
+      DamageHandler::Wait::kIfShort);
 }
 
 StatusOr<ChangeList> StoreImpl::ReadChanges(
     const ChangeRequest& request) const {
-  return strata::ReadChanges(keyspace(), request);
+  return damage()->Run(
+      [&] { return strata::ReadChanges(keyspace(), request); });
 }
 
 StatusOr<std::optional<std::string>> StoreImpl::ReadBefore(std::string_view key,
                                                            Revision revision,
                                                            bool held) const {
-  return strata::ReadBefore(keyspace(), key, revision, held);
+  return damage()->Run(
+      [&] { return strata::ReadBefore(keyspace(), key, revision, held); });
+}
+
+std::vector<KeyChange> StoreImpl::KeyChanges(std::string_view key, Revision at,
+                                             size_t max) const {
+  auto changes =
+      damage()->Run([&] { return ReadKeyChanges(keyspace(), key, at, max); });
+  return changes.ok() ? *std::move(changes) : std::vector<KeyChange>();
 }
 
 StatusOr<HashKvResult> StoreImpl::HashKv(Revision revision) const {
   const Time began = worker_.loop()->Now();
-  StatusOr<HashKvResult> result = HashUpTo(keyspace(), revision);
+  StatusOr<HashKvResult> result =
+      damage()->Run([&] { return HashUpTo(keyspace(), revision); });
   hash_revision_.AddSeconds(worker_.loop()->Now() - began);
   return result;
 }
@@ -115,7 +132,8 @@ StatusOr<HashResult> StoreImpl::Hash() {
   const Time began = worker_.loop()->Now();
   ASSIGN_OR_RETURN(const std::shared_ptr<const View> view,
                    state_.flusher()->FlushedView());
-  ASSIGN_OR_RETURN(const uint32_t hash, HashTables(*view, level_));
+  ASSIGN_OR_RETURN(const uint32_t hash,
+                   damage()->Run([&] { return HashTables(*view, level_); }));
   hash_.AddSeconds(worker_.loop()->Now() - began);
   return HashResult{hash, revision().value()};
 }
@@ -126,6 +144,7 @@ StoreStats StoreImpl::stats() const {
   state_.Count(&stats);
   compactor_.Count(&stats);
   shrinker_.Count(&stats);
+  stats.index_rebuilds = damage()->rebuilds();
   stats.hash = hash_.Read();
   stats.hash_revision = hash_revision_.Read();
   stats.snapshot = snapshot_.Read();
@@ -135,13 +154,15 @@ StoreStats StoreImpl::stats() const {
 StatusOr<std::optional<std::string>> StoreImpl::Get(
     Table table, std::string_view key) const {
   CHECK(table != Table::kKey);
-  return keyspace().CurrentState()->Record(table, key);
+  return damage()->Run(
+      [&] { return keyspace().CurrentState()->Record(table, key); });
 }
 
 StatusOr<std::vector<std::pair<std::string, std::string>>> StoreImpl::List(
     Table table) const {
   CHECK(table != Table::kKey);
-  return keyspace().CurrentState()->Records(table);
+  return damage()->Run(
+      [&] { return keyspace().CurrentState()->Records(table); });
 }
 
 // --- changes ---
@@ -167,7 +188,8 @@ void StoreImpl::Prefetch(std::span<const std::string_view> keys) {
 
 StatusOr<TxnResult> StoreImpl::Txn(const TxnRequest& request) {
   StatusOr<TxnResult> result = Transaction(request, &state_).Run();
-  if (result.ok() && result->responses.size() > 1) Bump(&txns_);
+  if (!result.ok()) return state_.Fail(result.status());
+  if (result->responses.size() > 1) Bump(&txns_);
   return result;
 }
 
@@ -193,13 +215,14 @@ Status StoreImpl::WriteSnapshot(const Backend::Sink& sink) {
   const Time began = worker_.loop()->Now();
   ASSIGN_OR_RETURN(const std::shared_ptr<const View> view,
                    state_.flusher()->FlushedView());
-  RETURN_IF_ERROR(backend_->WriteSnapshot(*view, sink));
+  RETURN_IF_ERROR(WriteImageOf(backend_.get(), *view, damage(), sink));
   snapshot_.AddSeconds(worker_.loop()->Now() - began);
   return Status::Ok();
 }
 
 StatusOr<std::shared_ptr<const StoreImage>> StoreImpl::Image() const {
-  return BackendImage::Make(backend_.get(), keyspace().CurrentState()->view);
+  return BackendImage::Make(backend_.get(), keyspace().CurrentState()->view,
+                            damage());
 }
 
 Status StoreImpl::Close() {
@@ -214,6 +237,7 @@ Status StoreImpl::Close() {
 
 void StoreImpl::Abandon() {
   CHECK(!state_.in_entry()) << "Abandon in the middle of an entry";
+  damage()->Abandon();
   const WorkScope work(&worker_);
   worker_.StopAfter();
   state_.flusher()->Close(UnavailableError("the store was replaced"));

@@ -94,7 +94,8 @@ class Store {
                                                           Revision revision,
                                                           bool held) const = 0;
   // What became of `key` at or before `at`: the last `max` changes, the newest
-  // first, without those that a compaction has made unreadable.
+  // first, without those that a compaction has made unreadable. None if both
+  // the index and the backend are damaged.
   virtual std::vector<KeyChange> KeyChanges(std::string_view key, Revision at,
                                             size_t max) const = 0;
   // All of a small table, in key order, memtable included.
@@ -119,8 +120,8 @@ class Store {
   virtual StatusOr<PutResult> Put(const PutRequest& request) = 0;
   virtual StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) = 0;
-  // DataLoss from Txn or from the writes above, may leave the change half made:
-  // no write may follow it.
+  // After DataLoss from any write the store is halted: readers see nothing of
+  // that write, EndEntry is ignored, and no other write may follow.
   //
   // All or nothing: what a chosen branch cannot do (a compacted or future
   // revision, a missing lease, ...) is found before anything is changed. All

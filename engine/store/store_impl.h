@@ -68,9 +68,7 @@ class StoreImpl final : public Store {
                                                   Revision revision,
                                                   bool held) const override;
   std::vector<KeyChange> KeyChanges(std::string_view key, Revision at,
-                                    size_t max) const override {
-    return ReadKeyChanges(keyspace(), key, at, max);
-  }
+                                    size_t max) const override;
   void HoldChanges(Revision from) override { compactor_.HoldChanges(from); }
 
   void Prefetch(std::span<const std::string_view> keys) override;
@@ -122,6 +120,7 @@ class StoreImpl final : public Store {
   void Check() const;
 
  private:
+  DamageHandler* damage() const { return state_.damage(); }
   const Keyspace& keyspace() const { return *state_.keyspace(); }
 
   const std::unique_ptr<Backend> backend_;

@@ -137,7 +137,7 @@ TEST_F(StoreScrubTest, DamageIsLoggedCountedAndNotRead) {
   Open(1 << 20);
   Fill();
   const uint64_t at = Rot(500);
-  EXPECT_TRUE(Get(500).ok()) << "found sound when it was written";
+  EXPECT_EQ(Get(500).code(), Code::kDataLoss);
   world_.RunFor(hours(5));  // to the next pass
   EXPECT_EQ(store_->scrub_stats().faults, 1u);
   const std::string fault = "d/db offset " + std::to_string(at / 4096 * 4096) +

@@ -55,16 +55,14 @@ StatusOr<TxnResult> Transaction::Run() {
   }
   at_ = 0;
   StatusOr<TxnResult> result = Apply(request_);
-  const Revision now = state_->EndChanges();
-  if (result.ok()) result->revision = now;
+  if (result.ok()) result->revision = state_->EndChanges();
   return result;
 }
 
 StatusOr<bool> Transaction::Holds(const Compare& compare) const {
   const Keyspace& keyspace = *state_->keyspace();
-  ASSIGN_OR_RETURN(
-      const RangeResult found,
-      ReadRange(keyspace, {.range = compare.range}, keyspace.revision()));
+  ASSIGN_OR_RETURN(const RangeResult found,
+                   state_->Read({.range = compare.range}, keyspace.revision()));
   if (found.kvs.empty()) {
     if (compare.target == CompareTarget::kValue) return false;
     return HoldsFor(compare, KeyValue());
@@ -121,11 +119,10 @@ Status Transaction::CheckPut(const Op& op) const {
   const auto* put = std::get_if<PutRequest>(&op);
   if (put == nullptr) return Status::Ok();
   if (put->ignore_value || put->ignore_lease) {
-    const Keyspace& keyspace = *state_->keyspace();
-    const ReaderLock lock(&keyspace.lock);
-    if (!keyspace.index.Get(put->key, keyspace.revision()).has_value()) {
-      return errors::KeyNotFound();
-    }
+    ASSIGN_OR_RETURN(const RangeResult found,
+                     state_->Read({.range = {put->key, {}}, .count_only = true},
+                                  state_->keyspace()->revision()));
+    if (found.count == 0) return errors::KeyNotFound();
   }
   return state_->CheckLease(put->lease);
 }
@@ -165,7 +162,7 @@ StatusOr<OpResult> Transaction::ApplyOp(const Op& op) {
     const Keyspace& keyspace = *state_->keyspace();
     keyspace.ranges.fetch_add(1, std::memory_order_relaxed);
     ASSIGN_OR_RETURN(RangeResult result,
-                     ReadRange(keyspace, *range, state_->ReadRevision()));
+                     state_->Read(*range, state_->ReadRevision()));
     return OpResult(std::move(result));
   }
   if (const auto* put = std::get_if<PutRequest>(&op)) {

@@ -102,7 +102,7 @@ class WorkBed {
     KeyState state;
     {
       const WriterLock lock(&keyspace.lock);
-      state = keyspace.index.Put(key, id);
+      state = *keyspace.index.Put(key, id);
     }
     const KeyValue kv{.key = key,
                       .create_revision = state.create_revision,

@@ -10,7 +10,11 @@ namespace strata {
 // leave nothing.
 bool CompactionHasher::BeforeAll(const Keyspace& keyspace, Logger* logger) {
   if (!hash_) return true;
-  if (!leaves_any_ && !FindLeft(keyspace)) return false;
+  if (!leaves_any_) {
+    const StatusOr<bool> found = FindLeft(keyspace);
+    if (!found.ok()) keyspace.on_index_damage();
+    if (!found.ok() || !*found) return false;
+  }
   return *leaves_any_ || AfterAll(keyspace, logger);
 }
 
@@ -33,7 +37,7 @@ bool CompactionHasher::Added(const StatusOr<bool>& added, Logger* logger) {
 }
 
 // One step of the search for a key with a change that survives the compaction.
-bool CompactionHasher::FindLeft(const Keyspace& keyspace) {
+StatusOr<bool> CompactionHasher::FindLeft(const Keyspace& keyspace) {
   const ReaderLock lock(&keyspace.lock);
   KeyIndex::Cursor cursor = keyspace.index.LowerBound(resume_);
   for (size_t n = 0; cursor.Valid() && n < limits::kRangeChunkKeys; ++n) {
@@ -49,6 +53,7 @@ bool CompactionHasher::FindLeft(const Keyspace& keyspace) {
     }
     cursor.Next();
   }
+  RETURN_IF_ERROR(cursor.status());
   if (cursor.Valid()) {
     resume_ = cursor->key();
     return false;

@@ -32,7 +32,7 @@ class CompactionHasher {
   const std::optional<CompactionHash>& hash() const { return hash_; }
 
  private:
-  bool FindLeft(const Keyspace& keyspace);
+  StatusOr<bool> FindLeft(const Keyspace& keyspace);
   bool Added(const StatusOr<bool>& added, Logger* logger);
 
   std::optional<CompactionHash> hash_;

@@ -86,18 +86,34 @@ void Compactor::GoOn() {
   shrinker_->MaybeBegin();
 }
 
+void Compactor::IndexRebuilt(std::vector<RemovedChange> orphans) {
+  orphans_ = std::move(orphans);
+  const MutexLock lock(&mutex_);
+  if (queue_.empty()) return;
+  Compaction& job = queue_.front();
+  job.resume.clear();
+  job.index_done = false;
+  job.removed = EraseQueue();
+  PostStep();
+}
+
+bool Compactor::Rebuilding() const {
+  const ReaderLock lock(&keyspace_->lock);
+  return keyspace_->rebuilding;
+}
+
 bool Compactor::Held(const Compaction& job) const {
   const int64_t from = held_from_.load(std::memory_order_acquire);
   return from > 0 && from <= job.at.value();
 }
 
 void Compactor::Step() {
-  const bool broken = !flusher_->broken().ok();
+  const bool paused = !flusher_->broken().ok() || Rebuilding();
   Compaction* job;
   {
     const MutexLock lock(&mutex_);
     posted_ = false;
-    if (broken || queue_.empty()) return;
+    if (paused || queue_.empty()) return;
     job = &queue_.front();
     if (Held(*job)) return PostStep(kStepPause);
   }
@@ -164,14 +180,19 @@ void Compactor::BeginStage(Compaction* job) {
 bool Compactor::ForgetSome(Compaction* job) {
   const bool keep_tombstone = job->stage == job->at;
   std::vector<RemovedChange> removed;
-  bool through = false;
+  StatusOr<bool> through = false;
   {
     const WriterLock lock(&keyspace_->lock);
+    if (keyspace_->rebuilding) return false;
     through = keyspace_->index.CompactStep(
         job->stage, keep_tombstone, kIndexStepKeys, &job->resume, &removed);
   }
+  if (!through.ok()) {
+    keyspace_->on_index_damage();
+    return false;
+  }
   for (const RemovedChange& change : removed) job->removed.Add(change);
-  if (!through) return false;
+  if (!*through) return false;
   std::erase_if(orphans_, [job](const RemovedChange& orphan) {
     if (orphan.main > job->stage) return false;
     job->removed.Add(orphan);

@@ -91,6 +91,9 @@ class Compactor {
   const std::vector<RemovedChange>& orphans() const REQUIRES(kWork) {
     return orphans_;
   }
+  // The index was built from the key table again, and so has what the current
+  // stage had removed from it but not yet erased. The stage starts over.
+  void IndexRebuilt(std::vector<RemovedChange> orphans) REQUIRES(kWork);
   // After each flush: a compaction may have waited for it. If there is none,
   // the file may be worth shrinking.
   void GoOn() REQUIRES(kWork);
@@ -125,6 +128,7 @@ class Compactor {
   bool ForgetSome(Compaction* job) REQUIRES(kWork);
   size_t EndOfBatch(std::span<const RemovedChange> removed) const;
   Status EraseBatch(Compaction* job) REQUIRES(kWork);
+  bool Rebuilding() const;
   bool EndStage(Compaction* job) REQUIRES(kWork);
   void Finish(Compaction* job) REQUIRES(kWork);
 

@@ -54,6 +54,23 @@ void MemtableFlusher::EndEntry(LogIndex index, Term term) {
   MaybeFreeze();
 }
 
+void MemtableFlusher::Halt(const Status& damage) {
+  {
+    const MutexLock lock(&mutex_);
+    if (broken_.ok()) broken_ = damage;
+    entry_open_ = false;
+    entry_ended_.NotifyAll();
+  }
+  worker_->Post(this, &MemtableFlusher::FailWaiters);
+  if (options_.on_damage != nullptr)
+    options_.on_damage(damage, /*halted=*/true);
+}
+
+void MemtableFlusher::FailWaiters() {
+  const MutexLock lock(&mutex_);
+  TellWaiters(UINT64_MAX, broken_);
+}
+
 // --- freezing ---
 
 bool MemtableFlusher::AtThreshold() const {
@@ -198,6 +215,12 @@ bool MemtableFlusher::Survives(const Status& status) {
   broken_ = status;
   logger_->Error("the backend refuses writes for good", {{"error", status}});
   TellWaiters(UINT64_MAX, status);
+  if (options_.on_damage != nullptr && backend_->IsDamage(status)) {
+    worker_->CallAfter([on_damage = options_.on_damage, status] {
+      on_damage(status, /*halted=*/true);
+    });
+    return false;
+  }
   CHECK(options_.on_fatal != nullptr) << status.ToString();
   worker_->CallAfter(
       [on_fatal = options_.on_fatal, status] { on_fatal(status); });

@@ -54,6 +54,9 @@ class MemtableFlusher {
   Memtable* BeginEntry();
   // Also called, without BeginEntry(), for an entry that changes nothing.
   void EndEntry(LogIndex index, Term term);
+  // Gives up the open entry, if any, because of `damage`. Nothing is written to
+  // the backend any more, and the store's owner is told.
+  void Halt(const Status& damage);
 
   // --- any thread ---
 
@@ -82,7 +85,7 @@ class MemtableFlusher {
   // The sequence of the last memtable that has any change made so far.
   uint64_t newest_sequence() const REQUIRES(kWork);
   // Calls `work` while no entry can begin; returns false instead if one is
-  // open. `work` may free memory that an entry would refer to (LiveKeys).
+  // open.
   bool BetweenEntries(const std::function<void()>& work) REQUIRES(kWork);
   // Takes no more entries and gives `status` to all waiters.
   void Close(const Status& status) REQUIRES(kWork);
@@ -108,6 +111,7 @@ class MemtableFlusher {
   void Freeze() REQUIRES(mutex_);  // REQUIRES: no entry is open
   void PostFlush(Duration delay = Duration::zero()) REQUIRES(mutex_);
   void OnTimer() REQUIRES(kWork);
+  void FailWaiters() REQUIRES(kWork);
   void FlushFrozen() REQUIRES(kWork);
   Status WriteFrozen() REQUIRES(kWork);
   Status TryWriteFrozen() REQUIRES(kWork);

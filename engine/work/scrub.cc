@@ -29,6 +29,7 @@ void Scrub::Step() {
     faults_.fetch_add(1, std::memory_order_relaxed);
     if (pass_faults_++ >= kFaultsLogged) return;
     logger_->Error("the backend is damaged", {{"fault", fault}});
+    if (on_damage_ != nullptr) on_damage_(DataLossError(fault));
   };
   const auto progress = backend_->ScrubStep(StepBytes(options_), report);
   if (!progress.ok()) {

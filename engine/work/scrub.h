@@ -3,6 +3,8 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
+#include <utility>
 
 #include "base/logger.h"
 #include "engine/backend.h"
@@ -13,18 +15,19 @@ namespace strata {
 
 // Has the backend check its checksums at a steady pace, pass after pass. The
 // reading is split into about ten steps a second, so that no step holds up a
-// flush. Damage is logged and counted, and nothing else is done about it.
+// flush. Damage is logged, counted, and passed to `on_damage`.
 //
 // A crash loses the position: the next start begins a new pass.
 class Scrub {
  public:
   // `worker`, `backend` and `logger` outlive it.
   Scrub(Worker* worker, Backend* backend, const ScrubOptions& options,
-        Logger* logger)
+        Logger* logger, std::function<void(const Status&)> on_damage = nullptr)
       : worker_(worker),
         backend_(backend),
         options_(options),
-        logger_(logger) {}
+        logger_(logger),
+        on_damage_(std::move(on_damage)) {}
 
   // Call once. Does nothing if scrubbing is disabled.
   void Start();
@@ -41,6 +44,7 @@ class Scrub {
   Backend* const backend_;
   const ScrubOptions options_;
   Logger* const logger_;
+  const std::function<void(const Status&)> on_damage_;
 
   uint64_t pass_faults_ GUARDED_BY(kWork) = 0;  // of this pass
   // Written by work.

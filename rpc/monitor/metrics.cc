@@ -340,6 +340,9 @@ void AddOurOwn(const NodeStats& stats, Node* node, Families* out) {
   out->Counter("strata_checksum_failures_total",
                "Places found damaged; one that stays counts in each pass.",
                scrub.faults);
+  out->Counter("strata_index_rebuilds_total",
+               "Times that the key index was rebuilt after damage.",
+               stats.store.index_rebuilds);
   out->Counter("strata_shrink_written_bytes_total",
                "Bytes moved to make the backend's file shorter.",
                stats.store.shrink_written_bytes);

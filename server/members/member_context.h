@@ -9,6 +9,7 @@
 #include "base/types.h"
 #include "engine/level.h"
 #include "server/directory/data_dir.h"
+#include "server/members/damage_alarms.h"
 #include "server/members/timers.h"
 #include "server/options.h"
 #include "server/replication/replicator.h"
@@ -31,6 +32,7 @@ struct MemberContext {
         cluster(dir.snapshot_membership, dir.snapshot_conf_state,
                 options.max_learners),
         joins_as_learner(JoinsAsLearner(options, self)),
+        damage(self, world.loop, world.logger),
         timers(world.loop) {}
   MemberContext(const MemberContext&) = delete;
   MemberContext& operator=(const MemberContext&) = delete;
@@ -72,6 +74,7 @@ struct MemberContext {
   NodeCounters counters;
   Cluster cluster;
   const bool joins_as_learner;
+  DamageAlarms damage;
   std::atomic<uint64_t> reign{0};  // see ReignTerm; written on the loop
   // For LogBeforeStore; null while the member is opened.
   std::atomic<Replicator*> log{nullptr};

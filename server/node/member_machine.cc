@@ -85,6 +85,7 @@ void MemberMachine::Apply(std::span<const CommittedEntry> entries) {
   if (std::exchange(auth_changes_, auth_changes) != auth_changes) {
     watch_hub_->CallAll();
   }
+  if (IsHalted()) return;
   applied_.MendTablesOrFail();
   if (applier_.damage().ok()) applied_.TellSnapshotter();
 }
@@ -116,24 +117,36 @@ void MemberMachine::ApplyGroup(std::span<const CommittedEntry> entries) {
 
 void MemberMachine::ApplyOne(const CommittedEntry& entry,
                              const Decoded* logged) {
-  if (!applier_.damage().ok()) {
-    if (logged == nullptr) entry.proposal->reply(applier_.damage());
-    return;
+  if (IsHalted() || !applier_.damage().ok()) {
+    if (logged != nullptr) return;
+    return entry.proposal->reply(
+        IsHalted() ? member_->damage.HaltedError(Code::kDataLoss)
+                   : applier_.damage());
   }
   if (logged == nullptr) {
     ApplyProposed(entry);
   } else {
     ApplyLogged(*entry.entry, *logged);
   }
+  if (!applier_.damage().ok()) return;
   applied_.Advance(entry.index, entry.term);
   duties_.Applied(entry.term);
+}
+
+// Damage in the store has halted this member. Any other ends it.
+StatusOr<ApplyResult> MemberMachine::ApplyRequest(
+    const etcdserverpb::InternalRaftRequest& request, LogIndex index,
+    Term term) {
+  StatusOr<ApplyResult> result = applier_.Apply(request, index, term);
+  if (!applier_.damage().ok() && !IsHalted()) Fail(applier_.damage());
+  if (request.has_alarm()) member_->damage.Applied(request, &result);
+  return result;
 }
 
 void MemberMachine::ApplyProposed(const CommittedEntry& entry) {
   const bool had_room = TakeRoom(*entry.proposal->request);
   StatusOr<ApplyResult> result =
-      applier_.Apply(*entry.proposal->request, entry.index, entry.term);
-  if (!applier_.damage().ok()) Fail(applier_.damage());
+      ApplyRequest(*entry.proposal->request, entry.index, entry.term);
   apply_began_ = TellIfSlow(entry, apply_began_, result.status());
   Answer(had_room, std::move(result), entry.proposal->reply);
 }
@@ -178,8 +191,7 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
   const Time began = loop_->Now();
   const bool had_room = TakeRoom(*request);
   StatusOr<ApplyResult> result =
-      applier_.Apply(*request, entry.index, entry.term);
-  if (!applier_.damage().ok()) return Fail(applier_.damage());
+      ApplyRequest(*request, entry.index, entry.term);
   apply_began_ = loop_->Now();
   const Duration took = apply_began_ - began;
   times_->AddApplied(*request, Counts(result.status()), took);

@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
+#include <string>
 
 #include "base/loop.h"
 #include "base/status.h"
@@ -57,7 +59,14 @@ class MemberMachine final : public ReplicatedMachine {
   void ApplyConfChange(const raft::Entry& entry,
                        const Status& admitted) override;
   bool HasRoom() const override {
-    return store_->memtable_bytes() <= max_memtable_bytes_;
+    return !IsHalted() && store_->memtable_bytes() <= max_memtable_bytes_;
+  }
+  bool IsHalted() const override { return member_->damage.halted(); }
+  bool IsDamaged(MemberId member) const override {
+    return member_->damage.IsDamaged(member);
+  }
+  std::optional<std::string> TakeDamageNotice() override {
+    return member_->damage.TakeNotice();
   }
   raft::SnapshotMetadata Applied() const override {
     return applied_.Metadata();
@@ -97,6 +106,9 @@ class MemberMachine final : public ReplicatedMachine {
   void ApplyOne(const CommittedEntry& entry, const Decoded* logged);
   void ApplyProposed(const CommittedEntry& entry);
   void ApplyLogged(const raft::Entry& entry, const Decoded& decoded);
+  StatusOr<ApplyResult> ApplyRequest(
+      const etcdserverpb::InternalRaftRequest& request, LogIndex index,
+      Term term);
   bool TakeRoom(const etcdserverpb::InternalRaftRequest& request);
   void Answer(bool had_room, StatusOr<ApplyResult> result,
               const std::function<void(StatusOr<ApplyResult>)>& reply);

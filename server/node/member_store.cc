@@ -31,6 +31,9 @@ StoreOptions MakeStoreOptions(MemberContext* member) {
   options.flusher = member->world.flusher;
   options.helper = member->world.helper;
   options.on_fatal = [member](const Status& status) { member->Fail(status); };
+  options.on_damage = [member](const Status& damage, bool halted) {
+    member->damage.Report(damage, halted);
+  };
   options.before_flush = LogBeforeStore(&member->log);
   options.after_flush = member->world.after_flush;
   return options;

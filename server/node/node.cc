@@ -157,6 +157,20 @@ Status NodeImpl::StartMember(DataDir* dir) {
   return Status::Ok();
 }
 
+std::vector<AlarmRecord> NodeImpl::alarms() const {
+  std::vector<AlarmRecord> alarms = alarms_.List();
+  member_->damage.AddOwn(&alarms);
+  return alarms;
+}
+
+// A halted member reports no leader, as a partitioned one does. That ends the
+// streams that require a leader, and their clients move to another member.
+ReplicatorStatus NodeImpl::replication() const {
+  ReplicatorStatus status = proposals_.replicator()->GetStatus();
+  if (IsCutOff()) status.leader = MemberId();
+  return status;
+}
+
 // Skips joint configurations: strata never creates them, and the cluster's
 // state does not say which voters belong to which half.
 Status NodeImpl::CheckMembers() const {

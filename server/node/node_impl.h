@@ -60,6 +60,8 @@ class NodeImpl final : public Node {
     proposals_.Propose(Term(), request, std::move(reply));
   }
   void ReadIndex(std::function<void(const Status&)> done) override {
+    if (IsCutOff())
+      return done(member_->damage.HaltedError(Code::kUnavailable));
     proposals_.replicator()->ReadIndex(std::move(done));
   }
   void WaitCompacted(Revision revision, std::function<void()> done) override {
@@ -115,7 +117,7 @@ class NodeImpl final : public Node {
     version_.CancelDowngrade(std::move(done));
   }
   Downgrade downgrade() const override { return member_->cluster.downgrade(); }
-  std::vector<AlarmRecord> alarms() const override { return alarms_.List(); }
+  std::vector<AlarmRecord> alarms() const override;
   Auth* auth() override { return auth_.get(); }
   Store* store() override { return store_.store.get(); }
   WatchHub* watch_hub() override { return watch_hub_.get(); }
@@ -123,9 +125,7 @@ class NodeImpl final : public Node {
   bool is_learner() const override { return member_->IsLearner(); }
   ClusterId cluster_id() const override { return member_->cluster_id; }
   Level level() const override { return member_->level; }
-  ReplicatorStatus replication() const override {
-    return proposals_.replicator()->GetStatus();
-  }
+  ReplicatorStatus replication() const override;
   Membership membership() const override {
     return member_->cluster.membership();
   }
@@ -139,6 +139,10 @@ class NodeImpl final : public Node {
   Status Stop() override;
 
  private:
+  // Whether damage keeps this member from following its cluster.
+  bool IsCutOff() const {
+    return member_->damage.halted() && !proposals_.alone();
+  }
   Status StartAlone(DataDir* dir);
   Status StartMember(DataDir* dir);
 

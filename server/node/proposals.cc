@@ -23,6 +23,7 @@ Proposals::Proposals(MemberContext* member, const Alarms* alarms,
 void Proposals::Propose(Term only_in,
                         etcdserverpb::InternalRaftRequest* request,
                         Reply reply) {
+  if (member_->damage.halted()) return reply(ReplyWhenHalted(*request));
   const uint64_t id = ids_.Next();
   if (request->has_v2()) {
     request->mutable_v2()->set_id(id);
@@ -48,6 +49,23 @@ void Proposals::Propose(Term only_in,
   } else {
     replicator_->Propose(std::move(proposal));
   }
+}
+
+// A halted member would never apply the request, so it proposes nothing.
+StatusOr<ApplyResult> Proposals::ReplyWhenHalted(
+    const etcdserverpb::InternalRaftRequest& request) const {
+  if (!request.has_alarm() ||
+      request.alarm().action() != etcdserverpb::AlarmRequest::GET) {
+    return member_->damage.HaltedError(alone() ? Code::kDataLoss
+                                               : Code::kUnavailable);
+  }
+  AlarmResult result{alarms_->List()};
+  member_->damage.AddAll(&result.alarms);
+  const int type = request.alarm().alarm();
+  std::erase_if(result.alarms, [type](const AlarmRecord& alarm) {
+    return type != etcdserverpb::NONE && alarm.type != type;
+  });
+  return ApplyResult(std::move(result));
 }
 
 // Whatever is logged must be applied in the end. So a request is refused here
@@ -86,6 +104,7 @@ void Proposals::ProposeOwn(const Request& request, Term only_in,
 
 void Proposals::ProposeChange(raft::ConfChange change,
                               std::function<void(const Status&)> done) {
+  if (member_->damage.halted()) return done(ReplyWhenHalted({}).status());
   if (alone()) {
     return grow_([this, change = std::move(change),
                   done = std::move(done)](const Status& grown) {

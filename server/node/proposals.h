@@ -80,6 +80,8 @@ class Proposals final : public Consensus {
   const QuotaRoom& quota() const { return quota_; }
 
  private:
+  StatusOr<ApplyResult> ReplyWhenHalted(
+      const etcdserverpb::InternalRaftRequest& request) const;
   Status CheckLoad(uint64_t memtable_bytes) const;
 
   // Constant after Start.

@@ -61,6 +61,7 @@ Status SnapshotInstaller::Adopt(std::unique_ptr<Store> store,
   RETURN_IF_ERROR(state_.auth->Restore(*store));
   ReplaceableStore* const current = state_.store;
   current->Replace(std::move(store));
+  member_->damage.Clear();
   RETURN_IF_ERROR(state_.alarms->Restore(*current));
   RETURN_IF_ERROR(member_->cluster.Restore(*current));
   RETURN_IF_ERROR(state_.applied->Replace(snapshot.metadata));

@@ -41,6 +41,7 @@ bool ApplyQueue::Apply(const std::vector<raft::Entry>& entries) {
     std::unique_ptr<Proposal> own = world_.proposals->TakeOwn(entry);
     if (entry.type != raft::EntryType::kNormal) {
       ApplyBatch();
+      if (world_.machine->IsHalted()) return false;
       if (const Status status = ApplyConfChange(entry); !status.ok()) {
         events_.failed(status);
         return false;
@@ -54,6 +55,7 @@ bool ApplyQueue::Apply(const std::vector<raft::Entry>& entries) {
     if (own != nullptr) batch_proposals_.push_back(std::move(own));
   }
   ApplyBatch();
+  if (world_.machine->IsHalted()) return false;
   applied_ = entries.back().index;
   world_.raft->Applied(applied_);
   return true;

@@ -237,6 +237,7 @@ void RaftReplicator::OnTick() {
   if (shell_.proposals()->has_parked()) SubmitParked();
   shell_.proposals()->Expire(TimeoutError());
   shell_.reads()->Expire(world_.loop->Now());
+  CheckDamage();
   CheckDisk();
   shell_.OnTick();
   transfer_.Check(raft().leader(), world_.loop->Now());
@@ -275,6 +276,23 @@ void RaftReplicator::CheckDisk() {
   shell_.raft()->TransferLeadership(to);
 }
 
+// A damaged leader could not send a snapshot to a member that needs one.
+void RaftReplicator::CheckDamage() {
+  if (!machine_->IsDamaged(options_.self)) return;
+  if (raft().TakesProposals()) {
+    if (std::optional<std::string> notice = machine_->TakeDamageNotice()) {
+      shell_.raft()->Propose(*std::move(notice)).IgnoreError();  // it repeats
+    }
+  }
+  const Time now = world_.loop->Now();
+  const MemberId to = BestSuccessor();
+  if (to == MemberId() || !disk_.MayHandOver(now)) return;
+  disk_.HandedOver(now);
+  world_.logger->Warn("the database is damaged; transferring leadership",
+                      {{"to", HexId(to.value())}});
+  shell_.raft()->TransferLeadership(to);
+}
+
 Time RaftReplicator::Deadline() const {
   return world_.loop->Now() + kPatience + 2 * options_.election_timeout;
 }
@@ -301,7 +319,7 @@ MemberId RaftReplicator::BestSuccessor() const {
   LogIndex match;
   for (const raft::Peer& peer : leader.peers) {
     if (!members().voters.Contains(peer.id) || !peer.progress.recent_active ||
-        !world_.transport->Active(peer.id)) {
+        !world_.transport->Active(peer.id) || machine_->IsDamaged(peer.id)) {
       continue;
     }
     if (best == MemberId() || peer.progress.match() > match) {

@@ -101,6 +101,7 @@ class RaftReplicator : public Replicator {
   void NoteLateHeartbeats();
   void HelpElection();
   void CheckDisk();
+  void CheckDamage();
   void LeaderChanged(const raft::SoftState& now);
   // The deadline for a request that arrives now.
   Time Deadline() const;

@@ -2,6 +2,8 @@
 #define STRATA_SERVER_REPLICATION_REPLICATED_MACHINE_H_
 
 #include <functional>
+#include <optional>
+#include <string>
 
 #include "base/status.h"
 #include "base/types.h"
@@ -25,6 +27,13 @@ class ReplicatedMachine : public StateMachine {
                                const Status& admitted) = 0;
   // Whether more can be applied: what the backend has not taken yet is bounded.
   virtual bool HasRoom() const = 0;
+  // Whether damage has stopped the machine, perhaps in the middle of a batch.
+  // It then has no room.
+  virtual bool IsHalted() const { return false; }
+  // Whether this member, or another, is known to have a damaged database.
+  virtual bool IsDamaged(MemberId /*member*/) const { return false; }
+  // An entry to propose now, which tells the others of this member's damage.
+  virtual std::optional<std::string> TakeDamageNotice() { return std::nullopt; }
   // Describes the state applied so far.
   virtual raft::SnapshotMetadata Applied() const = 0;
   // Completes a kSnapshot message with the state as it is now or a little

@@ -296,6 +296,7 @@ Outcome RunSeed(uint64_t seed) {
   add("w0")->Watch("k", "l");
   add("w1")->Watch("k1", "");
   add("keeper")->KeepLease();
+  nemesis.SpareOpenDatabases();
   nemesis.Start();
 
   Outcome run;

@@ -12,6 +12,8 @@
 namespace strata::sim {
 namespace {
 
+constexpr char kDatabase[] = "data/member/snap/db";
+
 // A byte of a file, 0 if it cannot be read.
 char ByteAt(Env* env, const std::string& path, uint64_t offset) {
   char byte = 0;
@@ -23,7 +25,16 @@ char ByteAt(Env* env, const std::string& path, uint64_t offset) {
 // A byte alone may come to be the same in a page that was written anew.
 std::string Around(Env* env, const std::string& path, uint64_t offset) {
   constexpr uint64_t kBytes = 8;
+  constexpr uint64_t kPageBytes = 4096;
   std::string bytes;
+  if (path == kDatabase) {  // its pages are rewritten with few differences
+    bytes.resize(kPageBytes);
+    const auto file = env->Open(path, OpenMode::kReadOnly);
+    const uint64_t page = offset / kPageBytes * kPageBytes;
+    if (file.ok())
+      (*file)->ReadAt(page, kPageBytes, bytes.data()).IgnoreError();
+    return bytes;
+  }
   for (uint64_t at = offset - std::min(offset, kBytes); at <= offset + kBytes;
        ++at) {
     bytes += ByteAt(env, path, at);
@@ -76,25 +87,89 @@ bool Member::Rot(Random* random) {
   if (files.empty()) return false;
   Unflip();
   const std::string path = files[random->Below(files.size())];
+  const std::optional<uint64_t> offset = AnyOffset(path, random);
+  if (offset) Flip(path, *offset, random);
+  return offset.has_value();
+}
+
+std::optional<uint64_t> Member::AnyOffset(const std::string& path,
+                                          Random* random) {
   const auto file = env_->Open(path, OpenMode::kReadOnly);
   const auto size = file.ok() ? (*file)->Size() : file.status();
-  if (!size.ok() || *size == 0) return false;
+  if (!size.ok() || *size == 0) return std::nullopt;
   // Most of a file is zeros, which mean little.
   uint64_t offset = random->Below(*size);
   for (int i = 0; i < 50 && ByteAt(env_.get(), path, offset) == 0; ++i) {
     offset = random->Below(*size);
   }
+  return offset;
+}
+
+void Member::Flip(const std::string& path, uint64_t offset, Random* random) {
   const int bit = static_cast<int>(random->Below(8));
   env_->FlipBit(path, offset, bit);
   flipped_ = Flipped{.path = path,
                      .offset = offset,
                      .bit = bit,
                      .around = Around(env_.get(), path, offset)};
-  return true;
+}
+
+// The last byte of a key's record; perhaps of an old copy in a free page.
+std::optional<uint64_t> Member::OffsetOfAValue(Random* random) {
+  const std::string_view all("\0", 1);
+  const auto found = node_->store()->Range({.range = {all, all}});
+  const auto file = ReadFile(env_.get(), kDatabase, UINT64_MAX);
+  if (!found.ok() || found->kvs.empty() || !file.ok()) return std::nullopt;
+  const std::string_view kv = found->kvs[random->Below(found->kvs.size())];
+  const size_t at = random->OneIn(2) ? file->find(kv) : file->rfind(kv);
+  if (at == std::string::npos) return std::nullopt;
+  return at + kv.size() - 1;
+}
+
+bool Member::RotOpenDatabase(Random* random) {
+  if (rot_met_ || ReportsDamage() || powered_off()) return false;
+  Unflip();
+  const std::optional<uint64_t> offset =
+      random->OneIn(2) ? OffsetOfAValue(random) : AnyOffset(kDatabase, random);
+  if (offset) Flip(kDatabase, *offset, random);
+  return offset.has_value();
+}
+
+void Member::WithoutRot(const std::function<void()>& look) {
+  if (rot_hidden_ || !flipped_ ||
+      Around(env_.get(), flipped_->path, flipped_->offset) !=
+          flipped_->around) {
+    return;
+  }
+  rot_hidden_ = true;
+  env_->FlipBit(flipped_->path, flipped_->offset, flipped_->bit);
+  look();
+  env_->FlipBit(flipped_->path, flipped_->offset, flipped_->bit);
+  rot_hidden_ = false;
+}
+
+void Member::UndoUnnoticedRot() {
+  if (up() && !rot_met_ && !ReportsDamage() && !powered_off()) Unflip();
+}
+
+bool Member::RotOpenIndex(Random* random) {
+  const std::string directory = "data/member/index";
+  const auto names = env_->List(directory);
+  if (!names.ok() || names->empty()) return false;
+  const std::string path =
+      JoinPath(directory, (*names)[random->Below(names->size())]);
+  const std::optional<uint64_t> offset = AnyOffset(path, random);
+  if (offset) env_->FlipBit(path, *offset, static_cast<int>(random->Below(8)));
+  return offset.has_value();
+}
+
+bool Member::ReportsDamage() const {
+  return std::ranges::count(node_->alarms(),
+                            AlarmRecord{id_, etcdserverpb::CORRUPT}) > 0;
 }
 
 bool Member::SpoilMembersTable(bool ghosts) {
-  const std::string path = "data/member/snap/db";
+  const std::string path = kDatabase;
   if (flipped_ || powered_off() || !env_->Exists(path)) return false;
   const auto backend =
       OpenBtreeBackend(env_.get(), path, options_.btree, Logger::Null());
@@ -145,6 +220,9 @@ bool Member::IsOfRot(const Status& status) {
 }
 
 Status Member::Start() {
+  Kill();
+  // First, because a disk without power cannot be read.
+  if (env_->powered_off()) env_->Crash(PowerLoss::Random(seed_ + lives_));
   if (rot_met_) FlipBack();
   const Status started = StartOnce();
   if (started.ok() || !flipped_ || powered_off()) return started;
@@ -155,7 +233,6 @@ Status Member::Start() {
 Status Member::StartOnce() {
   Kill();
   rot_met_ = false;
-  if (env_->powered_off()) env_->Crash(PowerLoss::Random(seed_ + lives_));
   ++lives_;
   fatal_ = Status::Ok();
   const auto new_loop = [&](const char* name) {

@@ -2,6 +2,7 @@
 #define STRATA_TESTS_SIM_MEMBER_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -42,6 +43,17 @@ class Member {
   // has a second copy: the failed one must have changed nothing.
   // REQUIRES: it is down.
   bool Rot(Random* random);
+  // The same for the database of a member that is up; often in a current value.
+  bool RotOpenDatabase(Random* random);
+  // Calls `look` while the flipped bit is as it was, unless that is so already.
+  void WithoutRot(const std::function<void()>& look);
+  // Takes the flip back, unless the member has found it.
+  void UndoUnnoticedRot();
+  // A bit flips in one of its index files, and stays so. Nothing may fail for
+  // it.
+  bool RotOpenIndex(Random* random);
+  // Whether it has raised the CORRUPT alarm. REQUIRES: it is up.
+  bool ReportsDamage() const;
   // The members table in its database becomes wrong as in real directories,
   // with members that never were, or with every member as a learner without a
   // name; false if there is no database. Raft counts as before. REQUIRES: it is
@@ -81,6 +93,9 @@ class Member {
     int bit = 0;
     std::string around;  // as it is since
   };
+  std::optional<uint64_t> AnyOffset(const std::string& path, Random* random);
+  std::optional<uint64_t> OffsetOfAValue(Random* random);
+  void Flip(const std::string& path, uint64_t offset, Random* random);
   Status StartOnce();
   void FlipBack();
   void Unflip();
@@ -98,6 +113,7 @@ class Member {
   Status fatal_;
   std::optional<Flipped> flipped_;
   bool rot_met_ = false;
+  bool rot_hidden_ = false;  // in WithoutRot
   uint64_t rots_found_ = 0;
   std::unique_ptr<MemberLoop> loop_, log_, flusher_, background_;
   std::unique_ptr<Transport> transport_;

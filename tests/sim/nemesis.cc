@@ -20,7 +20,7 @@ constexpr std::array<std::string_view, kFaults> kNames = {
     "slow disk",   "stall",       "full disk",  "transfer",   "add",
     "remove",      "promote",     "long down",  "rot",        "long cut",
     "install",     "elections",   "old mail",   "old leases", "crash loop",
-    "lose leader", "stale table", "ghosts"};
+    "lose leader", "stale table", "ghosts",     "index rot",  "db rot"};
 
 }  // namespace
 
@@ -34,7 +34,8 @@ Nemesis::Nemesis(Cluster* cluster, uint64_t seed,
       random_(seed),
       goes_down_(std::move(goes_down)),
       loop_(cluster->world().NewLoop("nemesis")),
-      tables_(seed + 1) {
+      tables_(seed + 1),
+      rot_(seed + 2) {
   if (tables_.OneIn(2)) {
     spoils_ = tables_.OneIn(2) ? Fault::kStaleTable : Fault::kGhosts;
   }
@@ -82,7 +83,25 @@ void Nemesis::Later(Duration delay, std::function<void()> function) {
   });
 }
 
-void Nemesis::Start() { Schedule(); }
+void Nemesis::Start() {
+  Schedule();
+  for (const Fault fault : {Fault::kIndexRot, Fault::kDatabaseRot}) {
+    const bool spared = spares_databases_ && fault == Fault::kDatabaseRot;
+    if (rot_.OneIn(3) && !spared) RotOpenFiles(fault);
+  }
+}
+
+void Nemesis::RotOpenFiles(Fault fault) {
+  const bool index = fault == Fault::kIndexRot;
+  Member& member = cluster_->member(rot_.Below(cluster_->size()));
+  if (member.up() &&
+      (index ? member.RotOpenIndex(&rot_) : member.RotOpenDatabase(&rot_))) {
+    ++counts_[static_cast<size_t>(fault)];
+    Tell(std::string(FaultName(fault)) + " " + member.options().name);
+  }
+  Later(std::chrono::milliseconds(rot_.Between(50, index ? 500 : 4000)),
+        [this, fault] { RotOpenFiles(fault); });
+}
 
 void Nemesis::Schedule() {
   Later(Draw(100, static_cast<int64_t>(2000 * mean_seconds_)),
@@ -209,6 +228,7 @@ void Nemesis::Flap(int times, const Ways& cut) {
 
 void Nemesis::Down(Member* member, bool power_loss) {
   goes_down_(member);
+  damaged_until_.erase(member);
   if (power_loss) {
     member->LosePower(random_.Next());
   } else {
@@ -344,6 +364,23 @@ void Nemesis::Promote() {
 
 // --- what comes of it ---
 
+// The member keeps running for a while, halted or not, so that clients and the
+// other members meet it in that state.
+std::string Nemesis::AttendDamage(Member* member) {
+  const std::string& name = member->options().name;
+  if (!member->IsOfRot(DataLossError("the CORRUPT alarm"))) {
+    return name + " raises the CORRUPT alarm, but its database is sound";
+  }
+  const Time now = cluster_->world().Now();
+  const auto [until, first] = damaged_until_.try_emplace(
+      member, now + std::chrono::milliseconds(rot_.Below(3000)));
+  if (first) Tell(name + " reports damage");
+  if (now < until->second && !recovering_) return "";
+  Down(member, /*power_loss=*/false);
+  StartLater(member, Draw(0, 1000));
+  return "";
+}
+
 std::string Nemesis::Attend() {
   if (!unable_.empty()) return unable_;
   for (size_t i = 0; i < cluster_->size(); ++i) {
@@ -354,6 +391,9 @@ std::string Nemesis::Attend() {
       Down(member, /*power_loss=*/true);
       const bool again = crash_loops_[member] > 0;
       StartLater(member, again ? Draw(1, 30) : Draw(0, 2000));
+    } else if (member->ReportsDamage() && member->fatal().ok()) {
+      if (std::string wrong = AttendDamage(member); !wrong.empty())
+        return wrong;
     } else if (member->rot_met() || member->IsOfRot(member->fatal())) {
       Tell(member->options().name + " has met a flipped bit");
       Down(member, /*power_loss=*/false);
@@ -377,6 +417,7 @@ void Nemesis::Recover() {
   for (size_t i = 0; i < cluster_->size(); ++i) {
     Member* const member = &cluster_->member(i);
     member->env()->SetCapacity(UINT64_MAX);
+    member->UndoUnnoticedRot();
     if (member->paused()) member->Resume();
     member->SetDiskDelay({}, {});
   }

@@ -47,8 +47,11 @@ enum class Fault {
   // Found at a start, beside whatever else happens, in some runs.
   kStaleTable,  // members as etcd 3.5.1 to 3.5.19 leave them in the database
   kGhosts,      // as etcdctl 3.4 does: with those of another cluster
+  // A bit flips in a file that is open and verified; in some runs, often.
+  kIndexRot,
+  kDatabaseRot,
 };
-inline constexpr size_t kFaults = 28;
+inline constexpr size_t kFaults = 30;
 // What strikes by itself.
 inline constexpr size_t kStrikes = 26;
 std::string_view FaultName(Fault fault);
@@ -60,6 +63,8 @@ class Nemesis {
   Nemesis(Cluster* cluster, uint64_t seed,
           std::function<void(Member*)> goes_down);
 
+  // Call before Start() for clients that cannot expect DataLoss.
+  void SpareOpenDatabases() { spares_databases_ = true; }
   void Start();
   // No new faults, and all that can be are undone; members are started.
   void Recover();
@@ -108,6 +113,9 @@ class Nemesis {
   void Down(Member* member, bool power_loss);
   void StartLater(Member* member, Duration delay);
   void SpoilTable(Member* member);
+  void RotOpenFiles(Fault fault);
+  // Restarts a member that has found damage; returns what must not be.
+  std::string AttendDamage(Member* member);
   void Later(Duration delay, std::function<void()> function);
   Duration Draw(int64_t ms_min, int64_t ms_max);
   void Tell(const std::string& line);
@@ -119,8 +127,12 @@ class Nemesis {
   std::vector<Fault> chosen_;
   Random tables_;  // chance of its own
   std::optional<Fault> spoils_;
+  Random rot_;  // for the open files
+  // Until when a member that has raised the CORRUPT alarm keeps running.
+  std::map<Member*, Time> damaged_until_;
   double mean_seconds_ = 3;
   bool recovering_ = false;
+  bool spares_databases_ = false;
   bool changing_members_ = false;
   size_t added_ = 0;
   std::vector<Member*> starting_;  // to be started later

@@ -32,7 +32,9 @@ INSTANTIATE_TEST_SUITE_P(
                       "server/snapshot_voters_from_table",
                       "server/read_locally", "server/replay_applied_entries",
                       "server/skip_entries_at_restart",
-                      "server/expire_as_follower", "server/propose_again"));
+                      "server/expire_as_follower", "server/propose_again",
+                      "damage/index_damage_hides_keys",
+                      "damage/trust_verified_page"));
 
 }  // namespace
 }  // namespace strata::sim

@@ -23,7 +23,11 @@ void Truth::Look(Member* member) {
     const auto list = store.ReadChanges(
         {.from = Revision(cursor.next), .end = Revision(now + 1)});
     if (!list.ok()) {
-      if (member->IsOfRot(list.status())) return;
+      // The member may be the first to have these changes, and to reply with
+      // them.
+      if (member->IsOfRot(list.status())) {
+        return member->WithoutRot([&] { Look(member); });
+      }
       return Violated("changes cannot be read: " + list.status().ToString());
     }
     // Whole revisions come, each complete.

@@ -673,6 +673,8 @@ Flags::Flags(StratadOptions* options) : set(&options->warnings) {
   options->grpc.memory_bytes = memory / 4;
   // At times there are two files, and the database wants memory too.
   options->node.index_file.resident_bytes = memory / 4;
+  // A range that waits holds up the other calls of its poller.
+  options->node.index_file.rebuild_wait_bytes = 64 << 20;
   options->node.scrub.bytes_per_second = kScrubBytesPerSecond;
   options->node.advertise_client_urls = {"http://localhost:2379"};
   options->node.initial_advertise_peer_urls = {"http://localhost:2380"};

@@ -302,11 +302,15 @@ TEST_P(ChecksumTest, PartlyForeign) {
   EXPECT_TRUE(Faults().empty());
   env_.FlipBit(kPath, bare_byte, 0);
   env_.FlipBit(kPath, checksummed_byte, 0);
-  EXPECT_EQ(Faults(), (std::vector<std::string>{PlaceOf(checksummed) +
-                                                "checksum mismatch"}));
-  EXPECT_NE(*Get(50), std::string(100, 'v')) << "nothing can know";
+  EXPECT_EQ(Faults(), (std::vector<std::string>{
+                          PlaceOf(bare) + "checksum mismatch",
+                          PlaceOf(checksummed) + "checksum mismatch"}));
+  EXPECT_EQ(Get(50).status().message(), PlaceOf(bare) + "checksum mismatch");
   EXPECT_EQ(Get(150).status().message(),
             PlaceOf(checksummed) + "checksum mismatch");
+  env_.FlipBit(kPath, checksummed_byte, 0);
+  Reopen();
+  EXPECT_NE(*Get(50), std::string(100, 'v')) << "damaged before its first read";
 }
 
 // Each meta's mark speaks for its own state.

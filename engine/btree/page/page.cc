@@ -1,6 +1,7 @@
 #include "engine/btree/page/page.h"
 
 #include "base/check.h"
+#include "base/crc32c.h"
 #include "engine/btree/page/checksum.h"
 
 namespace strata::btree {
@@ -24,10 +25,14 @@ PageSource PageSource::CheckedAgain() const {
 Status PageSource::VerifyChecksum(PageId id) const {
   if (checksum_rule_ == ChecksumRule::kUnchecked) return Status::Ok();
   const uint64_t bytes = (uint64_t{header(id).overflow} + 1) * page_size_;
-  const ChecksumState checksum = ReadChecksum(std::string_view(at(id), bytes));
+  const std::string_view run(at(id), bytes);
+  if (!IsReadable(&run.back())) return Damaged(id, kUnreadable);
+  const ChecksumState checksum = ReadChecksum(run);
   const bool missing = checksum == ChecksumState::kNone &&
                        checksum_rule_ == ChecksumRule::kEverywhere;
-  if (checksum == ChecksumState::kWrong || missing) {
+  const bool changed = checksum == ChecksumState::kNone && !missing &&
+                       !notes_->MatchesFirstRead(id, crc32c::Value(run));
+  if (checksum == ChecksumState::kWrong || missing || changed) {
     notes_->SetDamaged(id);
     return Damaged(id, missing ? "no checksum, but every page had one"
                                : "checksum mismatch");

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/posix/mapping_faults.h"
 #include "base/status.h"
 #include "engine/btree/page/ids.h"
 #include "engine/btree/page/page_notes.h"
@@ -65,6 +66,8 @@ inline constexpr uint32_t kMaxPageSize = 64 << 10;
 inline constexpr int kMaxDepth = 48;
 // The damage that every reader of elements looks for.
 inline constexpr char kOutside[] = "an element leads outside the page";
+inline constexpr char kUnreadable[] =
+    "cannot be read: the file was truncated, or the disk has failed";
 
 template <typename T>
 T Load(const char* p) {
@@ -263,6 +266,7 @@ class PageSource {
   // Null if the page has the right id and is in bounds, else the reason.
   const char* CheckExtent(PageId id) const {
     if (id >= high_water_) return "beyond the last page";
+    if (!IsReadable(at(id))) return kUnreadable;
     PageHeader head = header(id);
     if (head.id != id.value()) return "holds another page's number";
     if (head.overflow >= high_water_ - id) {

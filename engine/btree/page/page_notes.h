@@ -15,16 +15,22 @@ namespace strata::btree {
 // valid only while a state uses the page. A page with overflow is noted under
 // its first id.
 //
+// Pages that bbolt wrote have no checksum in the file. While there may be such
+// pages, the notes also keep the checksum that each had at its first use.
+//
 // Thread-safe without a lock: racing threads write the same note, and a lost
 // note is made again at the page's next use.
 class PageNotes {
  public:
-  explicit PageNotes(uint64_t pages)
-      : sound_(Words(pages)), bare_(Words(pages)) {}
+  // Only pages below `bare_end` may lack a checksum.
+  explicit PageNotes(uint64_t pages, uint64_t bare_end = 0)
+      : sound_(Words(pages)), bare_(Words(pages)), first_read_(bare_end) {}
   // Copies the notes of `before`, with room for `pages`.
-  PageNotes(uint64_t pages, const PageNotes& before) : PageNotes(pages) {
+  PageNotes(uint64_t pages, const PageNotes& before)
+      : PageNotes(pages, before.first_read_.size()) {
     Copy(before.sound_, &sound_);
     Copy(before.bare_, &bare_);
+    Copy(before.first_read_, &first_read_);
   }
 
   // The capacity in pages; at least what the constructor was given.
@@ -48,6 +54,14 @@ class PageNotes {
     Set(&bare_, id, bare);
     Set(&sound_, id, true);
   }
+  // Whether `crc` is that of the first call for this page. A page that is
+  // written again has a checksum in the file from then on.
+  bool MatchesFirstRead(PageId id, uint32_t crc) {
+    if (id.value() >= first_read_.size()) return true;
+    uint32_t first = 0;
+    return first_read_[id.value()].compare_exchange_strong(first, crc) ||
+           first == crc;
+  }
   void SetDamaged(PageId id) { Set(&sound_, id, false); }
 
  private:
@@ -63,6 +77,7 @@ class PageNotes {
   }
 
   static void Set(Bits* bits, PageId id, bool on) {
+    if (Has(*bits, id) == on) return;  // keeps the cache line shared
     std::atomic<uint64_t>& word = (*bits)[id.value() / kBits];
     const uint64_t bit = uint64_t{1} << (id.value() % kBits);
     if (on) {
@@ -72,7 +87,8 @@ class PageNotes {
     }
   }
 
-  static void Copy(const Bits& from, Bits* to) {
+  template <typename Atomics>
+  static void Copy(const Atomics& from, Atomics* to) {
     for (size_t i = 0; i < from.size() && i < to->size(); ++i) {
       (*to)[i].store(from[i].load(std::memory_order_relaxed),
                      std::memory_order_relaxed);
@@ -81,6 +97,7 @@ class PageNotes {
 
   Bits sound_;
   Bits bare_;
+  std::vector<std::atomic<uint32_t>> first_read_;  // 0: not read yet
 };
 
 }  // namespace strata::btree

@@ -13,7 +13,7 @@ bool DiskWatch::IsTooSlow(bool has_room, Duration log_waits, Time now) {
   const Duration room_waits =
       no_room_since_ ? now - *no_room_since_ : Duration::zero();
   if (std::max(log_waits, room_waits) < timeout_ / 2) return false;
-  return !handed_over_at_ || now - *handed_over_at_ >= timeout_;
+  return MayHandOver(now);
 }
 
 }  // namespace strata

@@ -24,6 +24,10 @@ class DiskWatch {
   // the oldest pending log write. Call at every tick, on followers too: the
   // call tracks how long there has been no room.
   bool IsTooSlow(bool has_room, Duration log_waits, Time now);
+  // Whether the last hand-over was long enough ago.
+  bool MayHandOver(Time now) const {
+    return !handed_over_at_ || now - *handed_over_at_ >= timeout_;
+  }
   void HandedOver(Time now) { handed_over_at_ = now; }
 
  private:

@@ -1,0 +1,180 @@
+#include "engine/store/damage_handler.h"
+
+#include <chrono>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "engine/keyspace/read_changes.h"
+#include "engine/store/index_builder.h"
+#include "engine/store/lease_table.h"
+
+namespace strata {
+namespace {
+
+// A disk that damages every new index file must not cause an endless loop.
+constexpr int kMaxAttempts = 4;
+
+// Adds the changes that were applied after a new index was begun.
+class IndexCatchUp {
+ public:
+  IndexCatchUp(Revision next, std::vector<RemovedChange>* orphans)
+      : next_(next), orphans_(orphans) {}
+
+  // Adds those that readers can see now, while writes continue.
+  Status AddPublished(const Keyspace& from, Keyspace* to) {
+    const WriterLock lock(&to->lock);
+    for (const Revision end = from.revision() + 1; next_ < end;) {
+      ASSIGN_OR_RETURN(
+          const ChangeList list,
+          ReadChanges(from, {.from = next_, .end = end, .held = true}));
+      for (const Change& change : list.changes) {
+        RETURN_IF_ERROR(Add(change, &to->index));
+      }
+      next_ = list.next;
+    }
+    return Status::Ok();
+  }
+
+  // Adds the rest, including the changes of an unfinished transaction. False if
+  // some have left the memtables. REQUIRES: no change is made meanwhile
+  StatusOr<bool> AddRest(const ReadState& state, KeyIndex* to) const {
+    if (next_ < state.first_in_memtables()) return false;
+    Status status;
+    const auto add = [&](const Memtable::Entry& entry) {
+      if (entry.id.main < next_ || !status.ok()) return;
+      status = Add({entry.id, entry.tombstone, entry.value}, to);
+    };
+    const Revision end(INT64_MAX);
+    for (const auto& frozen : state.frozen) frozen->ForEach(end, add);
+    state.active->ForEach(end, add);
+    RETURN_IF_ERROR(status);
+    return true;
+  }
+
+ private:
+  Status Add(const Change& change, KeyIndex* to) const {
+    ASSIGN_OR_RETURN(
+        const RestoreBatch::Row row,
+        RestoreBatch::RowOf(change.id, change.tombstone, change.kv));
+    return AddToIndex(row, to, orphans_);
+  }
+
+  Revision next_;
+  std::vector<RemovedChange>* const orphans_;
+};
+
+}  // namespace
+
+DamageHandler::DamageHandler(Worker* worker, const Backend* backend,
+                             Keyspace* keyspace, StoreOptions options,
+                             std::function<void(Restored)> rebuilt,
+                             Logger* logger)
+    : worker_(worker),
+      backend_(backend),
+      keyspace_(keyspace),
+      options_(std::move(options)),
+      rebuilt_(std::move(rebuilt)),
+      logger_(logger) {}
+
+Status DamageHandler::Recover(const Status& error, uint64_t rebuilds, Wait wait,
+                              int attempt) {
+  // In this order: a rebuild that has replaced the index has been counted.
+  const bool damaged = NoteIndexDamage();
+  if (attempt == kMaxAttempts || (!damaged && rebuilds == rebuilds_)) {
+    ReportBackend(error);
+    return error;
+  }
+  if (!damaged) return Status::Ok();
+  if (wait == Wait::kIfShort && !failed_ &&
+      backend_->Sizes().in_use_bytes > options_.index_file.rebuild_wait_bytes) {
+    return UnavailableError("the key index is being rebuilt after damage (" +
+                            error.message() + "); try again shortly");
+  }
+  const MutexLock lock(&mutex_);
+  return RebuildIfDamaged();
+}
+
+bool DamageHandler::NoteIndexDamage() {
+  const WriterLock lock(&keyspace_->lock);
+  if (keyspace_->index.damage().ok()) return false;
+  if (!std::exchange(keyspace_->rebuilding, true)) {
+    worker_->Post(this, &DamageHandler::Step);
+  }
+  return true;
+}
+
+void DamageHandler::ReportBackend(const Status& error) const {
+  if (error.code() != Code::kDataLoss) return;
+  if (abandoned_ || options_.on_damage == nullptr) return;
+  options_.on_damage(error, /*halted=*/false);
+}
+
+void DamageHandler::Step() {
+  const MutexLock lock(&mutex_);
+  if (!RebuildIfDamaged().ok()) return;
+  if (restored_) rebuilt_(*std::exchange(restored_, std::nullopt));
+  const WriterLock alone(&keyspace_->lock);
+  keyspace_->rebuilding = !keyspace_->index.damage().ok();
+  if (keyspace_->rebuilding) worker_->Post(this, &DamageHandler::Step);
+}
+
+Status DamageHandler::RebuildIfDamaged() {
+  Status damage;
+  {
+    const ReaderLock lock(&keyspace_->lock);
+    damage = keyspace_->index.damage();
+  }
+  if (damage.ok()) return Status::Ok();
+  if (error_.ok()) {
+    logger_->Warn("the key index is damaged; rebuilding it from the database",
+                  {{"error", damage}});
+    const Time began = worker_->loop()->Now();
+    const Status status = Rebuild();
+    if (status.ok()) {
+      const auto took = std::chrono::round<std::chrono::milliseconds>(
+          worker_->loop()->Now() - began);
+      logger_->Info("rebuilt the key index", {{"ms", took.count()}});
+      return Status::Ok();
+    }
+    error_ = DataLossError("cannot rebuild the key index: " + status.message());
+    failed_ = true;
+  }
+  ReportBackend(error_);
+  return error_;
+}
+
+Status DamageHandler::Rebuild() {
+  StoreOptions options = options_;
+  options.helper = nullptr;
+  // The directory belongs to the store that has replaced this one.
+  if (abandoned_) options.index_file.env = nullptr;
+  // Gets the old index in the end, and frees it after the lock is released.
+  Keyspace next;
+  LeaseTable leases;  // for the notes of a new file
+  std::shared_ptr<const ReadState> state = keyspace_->CurrentState();
+  ASSIGN_OR_RETURN(
+      Restored restored,
+      Restore(*state->view, backend_->Sizes().in_use_bytes, options, &next,
+              &leases, logger_, NamedIndexFile::kIgnore));
+  IndexCatchUp catch_up(state->first_in_memtables(), &restored.orphans);
+  state = nullptr;
+  for (bool done = false; !done;) {
+    // The second pass has less to do, and leaves little for the lock.
+    RETURN_IF_ERROR(catch_up.AddPublished(*keyspace_, &next));
+    RETURN_IF_ERROR(catch_up.AddPublished(*keyspace_, &next));
+    const WriterLock own(&next.lock);
+    const WriterLock lock(&keyspace_->lock);
+    ASSIGN_OR_RETURN(done, catch_up.AddRest(*keyspace_->state, &next.index));
+    if (!done) continue;
+    keyspace_->index.Swap(&next.index);
+    rebuilds_.fetch_add(1, std::memory_order_release);
+    if (!std::exchange(keyspace_->rebuilding, true)) {
+      worker_->Post(this, &DamageHandler::Step);
+    }
+  }
+  restored_ = std::move(restored);
+  return Status::Ok();
+}
+
+}  // namespace strata

@@ -1,0 +1,100 @@
+#ifndef STRATA_ENGINE_STORE_DAMAGE_HANDLER_H_
+#define STRATA_ENGINE_STORE_DAMAGE_HANDLER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <optional>
+
+#include "base/logger.h"
+#include "base/mutex.h"
+#include "base/status.h"
+#include "engine/backend.h"
+#include "engine/keyspace/keyspace.h"
+#include "engine/store/restore.h"
+#include "engine/store_options.h"
+#include "engine/work/worker.h"
+
+namespace strata {
+
+// Decides what follows from DataLoss in an open store. Damage in the backend is
+// reported to the store's owner (StoreOptions::on_damage). A damaged index is
+// rebuilt from the backend and the memtables, as a start would, while reads and
+// writes that need only its sound parts continue.
+//
+// The first thread that cannot continue without the new index builds it. So no
+// caller depends on another loop, not even in the middle of a log entry.
+//
+// Thread-safe. Its mutex is taken after a WorkScope began, and before the
+// keyspace's lock.
+class DamageHandler {
+ public:
+  // `rebuilt` is called, as work, with what background work must know of a new
+  // index. All pointers must outlive this object.
+  DamageHandler(Worker* worker, const Backend* backend, Keyspace* keyspace,
+                StoreOptions options, std::function<void(Restored)> rebuilt,
+                Logger* logger);
+
+  // See IndexFileOptions::rebuild_wait_bytes.
+  enum class Wait { kAlways, kIfShort };
+
+  // Returns the Status or StatusOr of `operation`, which is repeated after a
+  // rebuild. So it must have no effect if it fails. DataLoss from here means
+  // that the backend is damaged. The caller must not hold the keyspace's lock.
+  template <typename Operation>
+  auto Run(const Operation& operation, Wait wait = Wait::kAlways)
+      -> decltype(operation()) {
+    for (int attempt = 1;; ++attempt) {
+      const uint64_t rebuilds = rebuilds_.load(std::memory_order_acquire);
+      auto result = operation();
+      if (result.ok() || StatusOf(result).code() != Code::kDataLoss)
+          [[likely]] {
+        return result;
+      }
+      RETURN_IF_ERROR(Recover(StatusOf(result), rebuilds, wait, attempt));
+    }
+  }
+
+  // Returns whether a user of the index has found it damaged. If so, the
+  // flusher will rebuild it, unless another thread does so first.
+  bool NoteIndexDamage();
+  // For an error of the backend. Ignores all but DataLoss.
+  void ReportBackend(const Status& error) const;
+  // Reports no more damage: the store has been replaced.
+  void Abandon() { abandoned_ = true; }
+
+  uint64_t rebuilds() const { return rebuilds_.load(); }
+
+ private:
+  static const Status& StatusOf(const Status& status) { return status; }
+  template <typename T>
+  static const Status& StatusOf(const StatusOr<T>& result) {
+    return result.status();
+  }
+
+  // OK if the operation, which began after `rebuilds`, should be repeated.
+  Status Recover(const Status& error, uint64_t rebuilds, Wait wait,
+                 int attempt);
+  void Step() REQUIRES(kWork);
+  Status RebuildIfDamaged() REQUIRES(mutex_);
+  Status Rebuild() REQUIRES(mutex_);
+
+  Worker* const worker_;
+  const Backend* const backend_;
+  Keyspace* const keyspace_;
+  const StoreOptions options_;
+  const std::function<void(Restored)> rebuilt_;
+  Logger* const logger_;
+
+  std::atomic<uint64_t> rebuilds_ = 0;
+  std::atomic<bool> abandoned_ = false;
+  std::atomic<bool> failed_ = false;  // error_ is set
+
+  Mutex mutex_;                      // held during a rebuild
+  Status error_ GUARDED_BY(mutex_);  // of a rebuild, which is not tried again
+  std::optional<Restored> restored_ GUARDED_BY(mutex_);  // for rebuilt_
+};
+
+}  // namespace strata
+
+#endif  // STRATA_ENGINE_STORE_DAMAGE_HANDLER_H_

@@ -1,0 +1,188 @@
+// What a cluster does when one member's database is damaged while it runs.
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "base/check.h"
+#include "tests/sim/cluster.h"
+
+namespace strata::sim {
+namespace {
+
+using std::chrono::seconds;
+
+class DamageTest : public testing::Test {
+ protected:
+  static constexpr char kValue[] = "the value that will be damaged";
+
+  explicit DamageTest(size_t members = 3) : cluster_(Options(members)) {
+    CHECK_OK(cluster_.StartAll());
+    first_ = cluster_.WaitForLeader();
+    CHECK_OK(cluster_.Put(first_, "key", kValue));
+    Fill(first_, 50);  // so that flushes do not touch the key's page
+    CHECK_OK(cluster_.Get(first_, "key"));
+  }
+
+  static ClusterOptions Options(size_t members) {
+    ClusterOptions options{.members = members};
+    options.node.snapshot_count = 100;
+    options.node.snapshot_catch_up_entries = 5;
+    return options;
+  }
+
+  void Fill(Member* through, int puts) {
+    for (int i = 0; i < puts; ++i) {
+      CHECK_OK(cluster_.Put(through, "other", std::string(200, 'x')));
+    }
+    cluster_.RunFor(seconds(1));
+  }
+
+  // Flips a bit of the value's first byte; a second call takes that back.
+  static void Damage(Member* member) {
+    const std::string path = "data/member/snap/db";
+    const std::string file = ReadFile(member->env(), path, UINT64_MAX).value();
+    for (size_t at = 0;
+         (at = file.find(kValue + 1, at)) != std::string::npos;) {
+      member->env()->FlipBit(path, at++ - 1, 0);
+    }
+  }
+
+  static Status ReadKey(Member* member) {
+    return (*member)->store()->Range({.range = {"key", {}}}).status();
+  }
+
+  Member* Other(const Member* one, const Member* another = nullptr) {
+    for (size_t i = 0;; ++i) {
+      Member* const member = &cluster_.member(i);
+      if (member != one && member != another) return member;
+    }
+  }
+
+  std::vector<AlarmRecord> Alarm(Member* through,
+                                 etcdserverpb::AlarmRequest::AlarmAction
+                                     action = etcdserverpb::AlarmRequest::GET,
+                                 MemberId member = MemberId()) {
+    etcdserverpb::InternalRaftRequest request;
+    request.mutable_alarm()->set_action(action);
+    request.mutable_alarm()->set_memberid(member.value());
+    request.mutable_alarm()->set_alarm(etcdserverpb::CORRUPT);
+    return std::get<AlarmResult>(cluster_.Propose(through, request).value())
+        .alarms;
+  }
+
+  static std::vector<AlarmRecord> Corrupt(const Member* member) {
+    return {{member->id(), etcdserverpb::CORRUPT}};
+  }
+
+  // Puts "equal" or "differs", depending on the key's value.
+  StatusOr<ApplyResult> CompareAndPut(Member* through) {
+    etcdserverpb::InternalRaftRequest request;
+    auto* const compare = request.mutable_txn()->add_compare();
+    compare->set_key("key");
+    compare->set_target(etcdserverpb::Compare::VALUE);
+    compare->set_value(kValue);
+    request.mutable_txn()->add_success()->mutable_request_put()->set_key(
+        "equal");
+    request.mutable_txn()->add_failure()->mutable_request_put()->set_key(
+        "differs");
+    return cluster_.Propose(through, request);
+  }
+
+  Cluster cluster_;
+  Member* first_;
+};
+
+TEST_F(DamageTest, TheLeaderRaisesAnAlarmAndStepsDownWhileWritesContinue) {
+  Damage(first_);
+  EXPECT_EQ(ReadKey(first_).code(), Code::kDataLoss);
+  cluster_.RunFor(seconds(2));
+  Member* const second = cluster_.WaitForLeader();
+  ASSERT_NE(second, first_);
+  EXPECT_EQ((*first_)->alarms(), Corrupt(first_));
+  EXPECT_TRUE((*second)->alarms().empty());  // it stays ready
+  cluster_.RunFor(seconds(60));
+  EXPECT_EQ(cluster_.Leader(), second);
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    EXPECT_EQ(Alarm(&cluster_.member(i)), Corrupt(first_));
+    EXPECT_TRUE(cluster_.Put(&cluster_.member(i), "more", "v").ok());
+  }
+  first_->Kill();
+  cluster_.RunFor(seconds(20));
+  EXPECT_TRUE(Alarm(second).empty());
+}
+
+TEST_F(DamageTest, AMemberThatNeedsASnapshotGetsItFromASoundOne) {
+  Member* const away = Other(first_);
+  away->Kill();
+  Fill(first_, 400);
+  Damage(first_);
+  CHECK_OK(away->Start());
+  cluster_.RunFor(seconds(10));
+  EXPECT_EQ(cluster_.Get(away, "key").value(), kValue);
+}
+
+TEST_F(DamageTest, TwoDamagedMembersLeaveLeadershipToTheThird) {
+  Member* const second = Other(first_);
+  for (Member* const member : {first_, second}) {
+    Damage(member);
+    EXPECT_FALSE(ReadKey(member).ok());
+  }
+  cluster_.RunFor(seconds(10));
+  EXPECT_EQ(cluster_.Leader(), Other(first_, second));
+}
+
+TEST_F(DamageTest, DisarmingHoldsUntilTheDamageIsFoundAgain) {
+  Member* const follower = Other(first_);
+  Damage(follower);
+  EXPECT_FALSE(ReadKey(follower).ok());
+  cluster_.RunFor(seconds(1));
+  EXPECT_EQ(
+      Alarm(first_, etcdserverpb::AlarmRequest::DEACTIVATE, follower->id()),
+      Corrupt(follower));
+  cluster_.RunFor(seconds(6));
+  EXPECT_TRUE(Alarm(first_).empty());
+  EXPECT_FALSE(ReadKey(follower).ok());
+  EXPECT_EQ((*follower)->alarms(), Corrupt(follower));
+}
+
+TEST_F(DamageTest, AMemberThatCannotDecideACompareHaltsButStillVotes) {
+  Member* const halted = Other(first_);
+  Damage(halted);
+  ASSERT_TRUE(CompareAndPut(first_).ok());
+  cluster_.RunFor(seconds(2));
+  EXPECT_TRUE(halted->fatal().ok());
+  EXPECT_FALSE(ReadHere(halted, "differs"));
+  EXPECT_EQ(cluster_.Get(halted, "equal").status().code(), Code::kUnavailable);
+  EXPECT_EQ(cluster_.Put(halted, "a", "b").status().code(), Code::kUnavailable);
+  EXPECT_EQ(Alarm(halted), Corrupt(halted));
+  EXPECT_EQ(Alarm(first_), Corrupt(halted));
+  Other(first_, halted)->Kill();
+  EXPECT_TRUE(cluster_.Put(first_, "a", "b").ok());
+
+  // With the right bytes it applies what it had left out.
+  halted->Kill();
+  Damage(halted);
+  CHECK_OK(halted->Start());
+  cluster_.RunFor(seconds(5));
+  EXPECT_TRUE(cluster_.Get(halted, "equal").value());
+  EXPECT_EQ((*halted)->store()->HashKv(Revision(0))->hash,
+            (*first_)->store()->HashKv(Revision(0))->hash);
+}
+
+class SingleDamageTest : public DamageTest {
+ protected:
+  SingleDamageTest() : DamageTest(1) {}
+};
+
+TEST_F(SingleDamageTest, AHaltedMemberStillServesItsSoundKeys) {
+  Damage(first_);
+  EXPECT_EQ(CompareAndPut(first_).status().code(), Code::kDataLoss);
+  EXPECT_EQ(cluster_.Put(first_, "a", "b").status().code(), Code::kDataLoss);
+  EXPECT_TRUE(cluster_.Get(first_, "other").value());
+  EXPECT_EQ(Alarm(first_), Corrupt(first_));
+}
+
+}  // namespace
+}  // namespace strata::sim
