@@ -56,6 +56,8 @@ class Level {
   bool AnswersHashRevision() const { return minor_ >= 6; }
   // An alarm of any kind can be raised, also one that does nothing.
   bool RaisesAnyAlarm() const { return minor_ == 4; }
+  // NOSPACE refuses a put in a nested transaction too.
+  bool NoSpaceRefusesNestedPuts() const { return minor_ >= 5; }
   // /health says why not, and a learner is not ready (/readyz).
   bool ExplainsHealth() const { return minor_ >= 5; }
   // The JSON gateway has a path for HashKV.

@@ -39,6 +39,10 @@ void Proposals::Propose(Term only_in,
   const uint64_t memtable_bytes = store_->memtable_bytes();
   if (proposal->bytes > max_request_bytes_) {
     proposal->reply(errors::RequestTooLarge());
+  } else if (Status alarm =
+                 alarms_->RefusalBeforeProposing(*request, member_->cluster);
+             !alarm.ok()) {
+    proposal->reply(std::move(alarm));
   } else if (const uint64_t cost = QuotaCost(*request);
              cost > 0 && cost >= quota_.Left(memtable_bytes)) {
     RaiseNoSpace([reply = std::move(proposal->reply)](const Status&) {

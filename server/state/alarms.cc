@@ -28,12 +28,22 @@ bool IsRefusedWhenCorrupt(const InternalRaftRequest& request) {
          request.has_lease_revoke();
 }
 
+// A new cluster has no version, or 3.0.0, until its leader has reached all
+// members. The rule of the later releases applies during that time.
+bool NoSpaceRefusesNestedPuts(const Cluster& cluster) {
+  const std::string version = cluster.membership().cluster_version;
+  const StatusOr<Level> level = Level::OfClusterVersion(version);
+  return !level.ok() || version == "3.0.0" || level->NoSpaceRefusesNestedPuts();
+}
+
 }  // namespace
 
 // An alarm without type and member would have an empty key; backends reject it.
 bool CanBeRaised(const AlarmRecord& alarm, std::string_view cluster_version) {
   const StatusOr<Level> level = Level::OfClusterVersion(cluster_version);
   if (!level.ok() || level->RaisesAnyAlarm()) return alarm != AlarmRecord();
+  // etcd 3.5 crashes on an unknown type; later releases store it.
+  if (*level >= Level::V3_6()) return alarm.type != etcdserverpb::NONE;
   return alarm.type == etcdserverpb::NOSPACE ||
          alarm.type == etcdserverpb::CORRUPT;
 }
@@ -97,10 +107,19 @@ bool Alarms::AnyOf(int type) const {
   return false;
 }
 
-Status Alarms::Refusal(const InternalRaftRequest& request) const {
+Status Alarms::Refusal(const InternalRaftRequest& request,
+                       const Cluster& cluster) const {
   if (corrupt_ && IsRefusedWhenCorrupt(request)) return errors::Corrupt();
-  if (no_space_) return CheckWithoutSpace(request);
-  return Status::Ok();
+  if (!no_space_ || QuotaCost(request) == 0) return Status::Ok();
+  return HasOnlyNestedPuts(request) && !NoSpaceRefusesNestedPuts(cluster)
+             ? Status::Ok()
+             : errors::NoSpace();
+}
+
+Status Alarms::RefusalBeforeProposing(const InternalRaftRequest& request,
+                                      const Cluster& cluster) const {
+  return no_space_ && HasOnlyNestedPuts(request) ? Refusal(request, cluster)
+                                                 : Status::Ok();
 }
 
 std::vector<AlarmRecord> Alarms::ListType(int type) const {

@@ -12,6 +12,7 @@
 #include "engine/store/store.h"
 #include "rpc/proto/raft_internal.pb.h"
 #include "server/state/apply_result.h"
+#include "server/state/cluster.h"
 
 namespace strata {
 
@@ -35,10 +36,16 @@ class Alarms {
   AlarmResult Apply(const etcdserverpb::AlarmRequest& request, Store* store);
 
   // Why a request cannot be applied now; OK if it can. NOSPACE refuses requests
-  // that add data: a put, a transaction with a top-level put (as in etcd,
-  // nested ones do not count), a lease grant. CORRUPT refuses nearly all
-  // requests.
-  Status Refusal(const etcdserverpb::InternalRaftRequest& request) const;
+  // that add data: a put, a transaction with a put, a lease grant. A put in a
+  // nested transaction counts unless the version of `cluster` is 3.4. CORRUPT
+  // refuses nearly all requests.
+  Status Refusal(const etcdserverpb::InternalRaftRequest& request,
+                 const Cluster& cluster) const;
+  // Like Refusal, but only for requests that earlier patch releases of etcd
+  // would apply. These must stay out of the log, or the members would diverge.
+  Status RefusalBeforeProposing(
+      const etcdserverpb::InternalRaftRequest& request,
+      const Cluster& cluster) const;
 
   std::vector<AlarmRecord> List() const;
   bool IsRaised(const AlarmRecord& alarm) const;

@@ -27,7 +27,7 @@ StatusOr<ApplyResult> Applier::Apply(
 
 StatusOr<ApplyResult> Applier::Admit(
     const etcdserverpb::InternalRaftRequest& request, LogIndex index) {
-  RETURN_IF_ERROR(alarms_->Refusal(request));
+  RETURN_IF_ERROR(alarms_->Refusal(request, *cluster_));
   if (auth_->enabled()) RETURN_IF_ERROR(CheckCaller(request));
   StatusOr<ApplyResult> result = Dispatch(request, index);
   if (result.status().code() == Code::kDataLoss) damage_ = result.status();

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 
-#include "base/status.h"
 #include "rpc/proto/raft_internal.pb.h"
 
 namespace strata {
@@ -12,11 +11,13 @@ namespace strata {
 inline constexpr int64_t kDefaultQuotaBytes = int64_t{2} << 30;
 
 // The bytes by which a request may make the data grow, as etcd counts them; 0
-// for a request that adds nothing. Puts in nested transactions are not counted.
+// for a request that adds nothing. A transaction costs as much as its more
+// expensive branch, including the transactions nested in that branch.
 uint64_t QuotaCost(const etcdserverpb::InternalRaftRequest& request);
 
-// While the alarm NOSPACE is raised: refuses a request that has such a cost.
-Status CheckWithoutSpace(const etcdserverpb::InternalRaftRequest& request);
+// Whether the request is a transaction that has puts, all of them in nested
+// transactions. etcd before 3.5.33, 3.6.14 and 3.7.1 gives it no cost.
+bool HasOnlyNestedPuts(const etcdserverpb::InternalRaftRequest& request);
 
 }  // namespace strata
 
