@@ -77,9 +77,8 @@ class Level {
   // A simple token ends in the number of the log entry that it comes from;
   // from 3.5 on in that of the entry before.
   bool TokensNameTheirEntry() const { return minor_ == 4; }
-  // While auth is on the members are told to users alone; from 3.5 on to
-  // everybody.
-  bool ListsMembersToUsers() const { return minor_ == 4; }
+  // While auth is on, MemberList needs a login in every announced release.
+  bool ListsMembersToUsers() const { return true; }
   // What a user may not do in Maintenance is refused in the words of etcd's
   // auth package, without a code.
   bool RefusesMaintenanceInOldWords() const { return minor_ <= 5; }

@@ -57,8 +57,7 @@ For WhomServes(std::string_view path, Level level) {
     return method == "Status" ? For::kUsers : For::kRoot;
   }
   if (service == "/etcdserverpb.Cluster") {
-    if (method != "MemberList") return For::kRoot;
-    return level.ListsMembersToUsers() ? For::kUsers : For::kAll;
+    return method == "MemberList" ? For::kUsers : For::kRoot;
   }
   if (path == "/etcdserverpb.Auth/AuthStatus") {
     return level.TellsAuthStatusToAll() ? For::kAll : For::kRoot;

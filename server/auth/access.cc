@@ -66,7 +66,7 @@ bool Access::HasRole(const std::string& role) const {
 }
 
 Status Access::CheckLeaseWrite(const LeaseTable& leases, LeaseId id) const {
-  if (!limited_ || id == LeaseId(0) || CheckWrite(kAllKeys).ok()) {
+  if (id == LeaseId(0) || CheckRoot().ok() || CheckWrite(kAllKeys).ok()) {
     return Status::Ok();
   }
   for (const std::string& key : leases.Keys(id)) {
@@ -76,7 +76,7 @@ Status Access::CheckLeaseWrite(const LeaseTable& leases, LeaseId id) const {
 }
 
 Status Access::CheckLeaseRead(const LeaseTable& leases, LeaseId id) const {
-  if (!limited_ || CheckRead(kAllKeys).ok()) return Status::Ok();
+  if (CheckRoot().ok() || CheckRead(kAllKeys).ok()) return Status::Ok();
   for (const std::string& key : leases.Keys(id)) {
     RETURN_IF_ERROR(CheckRead({.key = key}));
   }

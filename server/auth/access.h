@@ -54,7 +54,8 @@ class Access {
                const LeaseTable& leases) const;
   Status Check(const etcdserverpb::TxnRequest& txn,
                const LeaseTable& leases) const;
-  // All keys of the lease, which may be gone.
+  // All keys of the lease, which may be gone. As in etcd, root passes even if
+  // users or roles have changed since its token was issued.
   Status CheckLeaseRead(const LeaseTable& leases, LeaseId id) const;
   Status CheckLeaseWrite(const LeaseTable& leases, LeaseId id) const;
 

@@ -45,6 +45,22 @@ TEST(AccessTest, APutNeedsItsKeyAndAllOfItsLease) {
   EXPECT_EQ(Limited().Check(request, leases), errors::PermissionDenied());
 }
 
+// Decided when the entry is applied, so a different result would leave the
+// lease's keys on some members of a mixed cluster.
+TEST(AccessTest, RootRevokesALeaseWithAnOldToken) {
+  LeaseTable leases;
+  leases.Grant({.id = LeaseId(1), .ttl_seconds = 10});
+  leases.Attach("k", LeaseId(1));
+  InternalRaftRequest request;
+  request.mutable_lease_revoke()->set_id(1);
+  const auto account = std::make_shared<Account>();
+  const Access old({.user = "ann", .revision = 1}, account,
+                   errors::AuthOldRevision());
+  EXPECT_EQ(old.Check(request, leases), errors::AuthOldRevision());
+  account->is_root = true;
+  EXPECT_EQ(old.Check(request, leases), Status::Ok());
+}
+
 TEST(AccessTest, WhoIsToldWhatWasBeforeHasToReadIt) {
   const LeaseTable leases;
   InternalRaftRequest request;
