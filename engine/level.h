@@ -58,6 +58,9 @@ class Level {
   bool RaisesAnyAlarm() const { return minor_ == 4; }
   // NOSPACE refuses a put in a nested transaction too.
   bool NoSpaceRefusesNestedPuts() const { return minor_ >= 5; }
+  // MemberAdd needs a quorum of the enlarged cluster to be up; before: all
+  // voters.
+  bool AddsVoterWhileOneIsDown() const { return minor_ >= 5; }
   // /health says why not, and a learner is not ready (/readyz).
   bool ExplainsHealth() const { return minor_ >= 5; }
   // The JSON gateway has a path for HashKV.

@@ -39,8 +39,8 @@ size_t QuorumCheck::CountUp(
 }
 
 // The started members must form a quorum of the voters plus the new one, and
-// all voters must be up. A member marked becomes_voter counts as a voter here,
-// as it would in etcd.
+// so must those that are up; at level 3.4 all voters must be up. A member
+// marked becomes_voter counts as a voter here, as it would in etcd.
 Status QuorumCheck::CheckAdd() const {
   if (!member_->options.strict_reconfig_check) return Status::Ok();
   const Membership membership = member_->cluster.membership();
@@ -55,8 +55,10 @@ Status QuorumCheck::CheckAdd() const {
   if (!second && started < Quorum(voters.size() + 1)) {
     return errors::NotEnoughStarted();
   }
-  return CountUp(voters) == voters.size() ? Status::Ok()
-                                          : errors::UnhealthyCluster();
+  const size_t needed = !second && member_->level.AddsVoterWhileOneIsDown()
+                            ? Quorum(voters.size() + 1)
+                            : voters.size();
+  return CountUp(voters) >= needed ? Status::Ok() : errors::UnhealthyCluster();
 }
 
 // The voters that stay must have a quorum that has started, and one that is up.

@@ -7,11 +7,20 @@
 namespace strata {
 namespace {
 
-TEST(QuorumCheckTest, AVoterIsAddedWhileAllAreUp) {
+TEST(QuorumCheckTest, AFourthVoterIsAddedOnlyWhileAllAreUp) {
   FakeMember member;
   const QuorumCheck check(member.context.get());
   EXPECT_EQ(check.CheckAdd(), Status::Ok());
   member.transport.active.erase(MemberId(3));
+  EXPECT_EQ(check.CheckAdd(), errors::UnhealthyCluster());
+}
+
+TEST(QuorumCheckTest, AVoterIsAddedIfTheLargerQuorumIsUp) {
+  FakeMember member({1, 2, 3, 4, 5});
+  const QuorumCheck check(member.context.get());
+  member.transport.active.erase(MemberId(5));
+  EXPECT_EQ(check.CheckAdd(), Status::Ok());  // four of six
+  member.transport.active.erase(MemberId(4));
   EXPECT_EQ(check.CheckAdd(), errors::UnhealthyCluster());
 }
 

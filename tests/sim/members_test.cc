@@ -130,12 +130,12 @@ TEST_F(MembersTest, RefusalsAreEtcds) {
   EXPECT_EQ(Add(true, 8).status().message(),
             "etcdserver: too many learner members in cluster");
   // Three of four, who have started, are enough; of five they are, too, but
-  // the fourth is not up.
+  // only while all three are up.
   const auto fourth = Add(false, 9);
   ASSERT_TRUE(fourth.ok());
   cluster_.RunFor(seconds(2));
-  EXPECT_EQ(Add(false, 10).status().message(), "etcdserver: unhealthy cluster");
   Follower()->Kill();
+  EXPECT_EQ(Add(false, 10).status().message(), "etcdserver: unhealthy cluster");
   EXPECT_EQ(Remove(cluster_.Leader()->id()).message(),
             "etcdserver: unhealthy cluster");
 }
