@@ -88,10 +88,13 @@ void ClusterService::MemberUpdate(etcdserverpb::MemberUpdateRequest* request,
       AnswerWith<etcdserverpb::MemberUpdateResponse>(node_, std::move(reply)));
 }
 
-void ClusterService::MemberPromote(etcdserverpb::MemberPromoteRequest* request,
+void ClusterService::MemberPromote(const Credentials& credentials,
+                                   etcdserverpb::MemberPromoteRequest* request,
                                    Reply reply) {
-  node_->PromoteMember(
-      MemberId(request->id()),
+  // While auth is off the token has not been checked, and may be anything.
+  const bool checked = node_->auth()->store().enabled();
+  node_->PromoteMemberAs(
+      std::string(checked ? credentials.token : ""), MemberId(request->id()),
       AnswerWith<etcdserverpb::MemberPromoteResponse>(node_, std::move(reply)));
 }
 

@@ -20,7 +20,8 @@ class ClusterService {
   void MemberRemove(etcdserverpb::MemberRemoveRequest* request, Reply reply);
   void MemberUpdate(etcdserverpb::MemberUpdateRequest* request, Reply reply);
   void MemberList(etcdserverpb::MemberListRequest* request, Reply reply);
-  void MemberPromote(etcdserverpb::MemberPromoteRequest* request, Reply reply);
+  void MemberPromote(const Credentials& credentials,
+                     etcdserverpb::MemberPromoteRequest* request, Reply reply);
 
  private:
   void AnswerMemberList(const Reply& reply) const;

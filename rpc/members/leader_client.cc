@@ -19,6 +19,9 @@ namespace {
 // As long as etcd's server waits before it gives up on a request.
 constexpr Duration kTimeout = std::chrono::seconds(5);
 
+// etcd's limit. The response to LeaseTimeToLive can list all keys of a lease.
+constexpr size_t kMaxLeaderResponseBytes = 100 << 20;
+
 using Answer = std::function<void(StatusOr<HttpResponse>)>;
 
 // Tries the URLs in order until one responds. REQUIRES: `urls` is not empty.
@@ -45,7 +48,7 @@ class HttpLeaderClient : public LeaderClient {
   void DescribeLease(
       MemberId leader, LeaseId id, bool with_keys, Duration timeout,
       std::function<void(StatusOr<LeaseDescription>)> reply) override;
-  void PromoteMember(MemberId leader, MemberId id,
+  void PromoteMember(MemberId leader, MemberId id, const std::string& token,
                      std::function<void(StatusOr<Membership>)> reply) override;
   void HashKv(MemberId member, Revision revision,
               std::function<void(StatusOr<MemberHash>)> reply) override {
@@ -62,7 +65,8 @@ class HttpLeaderClient : public LeaderClient {
 
  private:
   void Post(MemberId leader, std::string path, std::string body,
-            Duration timeout, const Answer& done) {
+            Duration timeout, const Answer& done,
+            const std::string& token = "") {
     std::vector<std::string> urls = transport_->UrlsOf(leader);
     if (urls.empty()) return done(errors::NoLeader());
     FetchRequest request;
@@ -70,7 +74,9 @@ class HttpLeaderClient : public LeaderClient {
     request.path = std::move(path);
     request.headers = {{"Content-Type", "application/protobuf"},
                        {"Connection", "close"}};
+    if (!token.empty()) request.headers.emplace_back("Authorization", token);
     request.body = std::move(body);
+    request.max_response_bytes = kMaxLeaderResponseBytes;
     request.idle_timeout = timeout;
     Ask(transport_->client(), std::move(urls), std::move(request), done);
   }
@@ -151,14 +157,16 @@ Status PromoteError(const HttpResponse& response) {
 }
 
 void HttpLeaderClient::PromoteMember(
-    MemberId leader, MemberId id,
+    MemberId leader, MemberId id, const std::string& token,
     std::function<void(StatusOr<Membership>)> reply) {
-  Post(leader, "/members/promote/" + std::to_string(id.value()), "", kTimeout,
-       [reply = std::move(reply)](const StatusOr<HttpResponse>& response) {
-         if (!response.ok()) return reply(errors::TimedOut());
-         if (response->status != 200) return reply(PromoteError(*response));
-         reply(DecodeMembersJson(response->body));
-       });
+  Post(
+      leader, "/members/promote/" + std::to_string(id.value()), "", kTimeout,
+      [reply = std::move(reply)](const StatusOr<HttpResponse>& response) {
+        if (!response.ok()) return reply(errors::TimedOut());
+        if (response->status != 200) return reply(PromoteError(*response));
+        reply(DecodeMembersJson(response->body));
+      },
+      token);
 }
 
 // The prefix of etcd's errors for a compacted and for a future revision.

@@ -31,8 +31,6 @@ using boost::system::error_code;
 
 // Of a streamed body: what waits to be sent.
 constexpr size_t kMaxUnsentBytes = 1 << 20;
-// Of a response that is wanted whole.
-constexpr size_t kMaxWholeBytes = 4 << 20;
 
 // What the system takes as a unix socket's name.
 constexpr size_t kMaxSocketName = sizeof(sockaddr_un::sun_path) - 1;
@@ -437,8 +435,9 @@ class Client : public HttpClient {
 
 class WholeResponse : public FetchHandler {
  public:
-  explicit WholeResponse(std::function<void(StatusOr<HttpResponse>)> done)
-      : done_(std::move(done)) {}
+  WholeResponse(size_t max_bytes,
+                std::function<void(StatusOr<HttpResponse>)> done)
+      : max_bytes_(max_bytes), done_(std::move(done)) {}
 
   bool OnHead(const HttpResponse& head) override {
     response_ = head;
@@ -446,7 +445,7 @@ class WholeResponse : public FetchHandler {
   }
   bool OnBody(std::string_view bytes) override {
     response_.body.append(bytes);
-    return response_.body.size() <= kMaxWholeBytes;
+    return response_.body.size() <= max_bytes_;
   }
   void OnDone(const Status& status) override {
     if (!status.ok()) return done_(status);
@@ -454,6 +453,7 @@ class WholeResponse : public FetchHandler {
   }
 
  private:
+  const size_t max_bytes_;
   const std::function<void(StatusOr<HttpResponse>)> done_;
   HttpResponse response_;
 };
@@ -469,8 +469,9 @@ std::unique_ptr<HttpClient> HttpClient::New(const std::string& name,
 std::shared_ptr<Fetch> FetchWhole(
     HttpClient* client, FetchRequest request,
     std::function<void(StatusOr<HttpResponse>)> done) {
-  return client->Start(std::move(request),
-                       std::make_shared<WholeResponse>(std::move(done)));
+  auto handler = std::make_shared<WholeResponse>(request.max_response_bytes,
+                                                 std::move(done));
+  return client->Start(std::move(request), std::move(handler));
 }
 
 StatusOr<HttpResponse> FetchAndWait(HttpClient* client, FetchRequest request) {

@@ -29,6 +29,8 @@ struct FetchRequest {
   Duration connect_timeout = std::chrono::seconds(2);
   // For the TLS handshake, and then for each wait without a byte in or out.
   Duration idle_timeout = std::chrono::seconds(5);
+  // FetchWhole fails if the response's body is longer.
+  size_t max_response_bytes = 4 << 20;
 };
 
 // What comes of a request; on the client's thread, one at a time, nothing after

@@ -39,8 +39,9 @@ class LeaderClient {
   virtual void DescribeLease(
       MemberId leader, LeaseId id, bool with_keys, Duration timeout,
       std::function<void(StatusOr<LeaseDescription>)> reply) = 0;
+  // `token` is the client's, or empty. An etcd leader checks it if auth is on.
   virtual void PromoteMember(
-      MemberId leader, MemberId id,
+      MemberId leader, MemberId id, const std::string& token,
       std::function<void(StatusOr<Membership>)> reply) = 0;
   // Asks any member for the hash of its keys. OutOfRange: the member does not
   // have that revision, not yet or not any more.

@@ -163,7 +163,8 @@ void MemberChanges::Propose(raft::ConfChange change, MembersReply reply) {
 
 // --- promotion ---
 
-void MemberChanges::PromoteMember(MemberId id, MembersReply reply) {
+void MemberChanges::PromoteMember(MemberId id, MembersReply reply,
+                                  const std::string& token) {
   if (const Status status = member_->CheckTransport(); !status.ok()) {
     return reply(status);
   }
@@ -180,7 +181,7 @@ void MemberChanges::PromoteMember(MemberId id, MembersReply reply) {
   }
   LeaderClient* const client = member_->world.leader_client;
   if (client == nullptr) return reply(errors::NotLeader());
-  client->PromoteMember(leader, id, std::move(reply));
+  client->PromoteMember(leader, id, token, std::move(reply));
 }
 
 // Counts only refusals of client requests, because this member retries the

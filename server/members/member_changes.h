@@ -31,7 +31,8 @@ class MemberChanges {
   void RemoveMember(MemberId id, MembersReply reply);
   void UpdateMember(MemberId id, const std::vector<std::string>& peer_urls,
                     MembersReply reply);
-  void PromoteMember(MemberId id, MembersReply reply);
+  void PromoteMember(MemberId id, MembersReply reply,
+                     const std::string& token = "");
   void MoveLeader(MemberId to, std::function<void(const Status&)> done);
 
   // Makes the learner `id` a voter, or says why it cannot be one yet. NotLeader

@@ -108,6 +108,9 @@ TEST_F(MemberChangesTest, AFollowerPassesAPromotionOn) {
   EXPECT_EQ(Promote(MemberId(3)), Status::Ok());
   ASSERT_EQ(member_.client.asked_to_promote.size(), 1u);
   EXPECT_EQ(member_.client.asked_to_promote.front().first, MemberId(2));
+  changes_.PromoteMember(
+      MemberId(3), [](const auto&) {}, "token.7");
+  EXPECT_EQ(member_.client.promotion_token, "token.7");
 }
 
 TEST_F(MemberChangesTest, ANewVoterGetsItsVoteWhenItHasCaughtUp) {

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
@@ -96,7 +97,12 @@ class Node {
                             MembersReply reply) = 0;
   // Makes a learner a voter if it has nearly all of the log. The request goes
   // to the leader, because only the leader knows the learner's progress.
-  virtual void PromoteMember(MemberId id, MembersReply reply) = 0;
+  // `token` is forwarded with it: the client's, or empty if auth is off.
+  virtual void PromoteMemberAs(const std::string& token, MemberId id,
+                               MembersReply reply) = 0;
+  void PromoteMember(MemberId id, MembersReply reply) {
+    PromoteMemberAs("", id, std::move(reply));
+  }
   // The others, as this member knows them; none if it does not lead. `done` is
   // called on the node's loop.
   virtual void DescribeFollowers(

@@ -96,8 +96,9 @@ class NodeImpl final : public Node {
                     MembersReply reply) override {
     changes_.UpdateMember(id, peer_urls, std::move(reply));
   }
-  void PromoteMember(MemberId id, MembersReply reply) override {
-    changes_.PromoteMember(id, std::move(reply));
+  void PromoteMemberAs(const std::string& token, MemberId id,
+                       MembersReply reply) override {
+    changes_.PromoteMember(id, std::move(reply), token);
   }
   void DescribeFollowers(
       std::function<void(const std::vector<FollowerState>&)> done) override;

@@ -89,9 +89,10 @@ class FakeLeaderClient final : public LeaderClient {
       std::function<void(StatusOr<LeaseDescription>)> reply) override {
     reply(errors::TimedOut());
   }
-  void PromoteMember(MemberId leader, MemberId id,
+  void PromoteMember(MemberId leader, MemberId id, const std::string& token,
                      std::function<void(StatusOr<Membership>)> reply) override {
     asked_to_promote.emplace_back(leader, id);
+    promotion_token = token;
     reply(Membership());
   }
   void HashKv(MemberId, Revision,
@@ -112,6 +113,7 @@ class FakeLeaderClient final : public LeaderClient {
 
   std::map<MemberId, MemberRelease> releases;
   std::vector<std::pair<MemberId, MemberId>> asked_to_promote;
+  std::string promotion_token;
   std::vector<std::vector<std::string>> looked_at;
 };
 

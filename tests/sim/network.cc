@@ -82,7 +82,7 @@ class SimLeaderClient final : public LeaderClient {
     };
     network_->Ask(self_, leader, ask);
   }
-  void PromoteMember(MemberId leader, MemberId id,
+  void PromoteMember(MemberId leader, MemberId id, const std::string&,
                      std::function<void(StatusOr<Membership>)> reply) override {
     network_->Ask(self_, leader, [id, reply = Home(reply)](Node* node) {
       if (node == nullptr) return reply(errors::TimedOut());
