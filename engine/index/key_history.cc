@@ -194,6 +194,14 @@ std::optional<KeyState> KeyHistory::Get(Revision at) const {
   return now.StateOf(count - 1);
 }
 
+std::optional<KeyState> KeyHistory::GetBefore(ChangeId id) const {
+  const Spread now = spread();
+  size_t count = now.CountUpTo(id.main);
+  while (count > 0 && now[count - 1].id() >= id) --count;
+  if (count == 0 || now[count - 1].tombstone()) return std::nullopt;
+  return now.StateOf(count - 1);
+}
+
 std::vector<ChangeId> KeyHistory::Since(Revision from) const {
   const Spread now = spread();
   std::vector<ChangeId> ids;

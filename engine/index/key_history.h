@@ -68,6 +68,8 @@ class KeyHistory {
 
   // Nothing if the key does not exist at `at`.
   std::optional<KeyState> Get(Revision at) const;
+  // The same for the moment before change `id`, which may be inside a revision.
+  std::optional<KeyState> GetBefore(ChangeId id) const;
   // The changes at or after `from`, in order. Only the last change of each
   // revision is included.
   std::vector<ChangeId> Since(Revision from) const;

@@ -4,14 +4,15 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
+#include <string_view>
 
 #include "base/thread_annotations.h"
 #include "base/types.h"
 #include "engine/index/key_index.h"
 #include "engine/index/memtable.h"
 #include "engine/keyspace/compaction_hash.h"
+#include "engine/keyspace/history_pins.h"
 #include "engine/keyspace/rw_lock.h"
 
 namespace strata {
@@ -42,9 +43,16 @@ struct Keyspace {
     return state;
   }
 
-  // Background work calls this, without the lock, when the index has returned
-  // an error. Set before any work begins.
-  std::function<void()> on_index_damage = [] {};
+  // Like from.Value(key), and reports damage.
+  StatusOr<std::string_view> Value(const ReadState& from,
+                                   const KeyState& key) const {
+    StatusOr<std::string_view> value = from.Value(key);
+    if (!value.ok()) damage->ReportBackend(value.status());
+    return value;
+  }
+
+  DamageRecovery no_recovery;
+  DamageRecovery* damage = &no_recovery;  // set before the keyspace is used
 
   mutable RwLock lock;
   // Set from the discovery of damage in the index until background work has
@@ -55,6 +63,7 @@ struct Keyspace {
   Revision compacted GUARDED_BY(lock){-1};  // -1: never
   // The hashes recorded by recent compactions, oldest first.
   std::deque<CompactionHash> compaction_hashes GUARDED_BY(lock);
+  mutable HistoryPins pins;
 
   // The revision that reads see. Written by the apply thread.
   std::atomic<int64_t> newest{1};

@@ -15,53 +15,31 @@
 namespace strata {
 namespace {
 
-// Gathers the encoded KeyValues of a result. Values are dropped without a copy
-// where nothing follows them.
-class Gatherer {
- public:
-  Gatherer(const RangeRequest& request, std::shared_ptr<const ReadState> state)
-      : keys_only_(request.keys_only), state_(std::move(state)) {}
+using Copies = std::deque<std::string>;
 
-  const ReadState& state() const { return *state_; }
-
-  Status Add(const KeyState& key, RangeResult* result) {
-    ASSIGN_OR_RETURN(std::string_view bytes, state_->Value(key));
-    if (keys_only_) RETURN_IF_ERROR(DropValue(&bytes));
-    result->kvs.push_back(bytes);
-    return Status::Ok();
+// Removes the value from an encoded KeyValue. That needs a copy, in `*copies`,
+// only if a field follows the value.
+Status DropValue(std::string_view* bytes, std::shared_ptr<Copies>* copies) {
+  std::string_view before, after;
+  if (!SplitAtValue(*bytes, &before, &after)) {
+    return DataLossError("a stored value is no KeyValue: " + Printable(*bytes));
   }
+  *bytes = before;
+  if (after.empty()) return Status::Ok();
+  if (*copies == nullptr) *copies = std::make_shared<Copies>();
+  (*copies)->push_back(std::string(before).append(after));
+  *bytes = (*copies)->back();
+  return Status::Ok();
+}
 
-  void Finish(RangeResult* result) {
-    if (copies_ == nullptr) {
-      result->pin = std::move(state_);
-    } else {
-      result->pin = std::make_shared<Kept>(std::move(state_), copies_);
-    }
-  }
-
- private:
-  using Copies = std::deque<std::string>;
-  using Kept =
-      std::pair<std::shared_ptr<const ReadState>, std::shared_ptr<Copies>>;
-
-  Status DropValue(std::string_view* bytes) {
-    std::string_view before, after;
-    if (!SplitAtValue(*bytes, &before, &after)) {
-      return DataLossError("a stored value is no KeyValue: " +
-                           Printable(*bytes));
-    }
-    *bytes = before;
-    if (after.empty()) return Status::Ok();
-    if (copies_ == nullptr) copies_ = std::make_shared<Copies>();
-    copies_->push_back(std::string(before).append(after));
-    *bytes = copies_->back();
-    return Status::Ok();
-  }
-
-  const bool keys_only_;
-  std::shared_ptr<const ReadState> state_;
-  std::shared_ptr<Copies> copies_;  // shared with the result
-};
+// A pin that keeps both. `outer` may be null, and is released last.
+std::shared_ptr<const void> Both(std::shared_ptr<const void> outer,
+                                 std::shared_ptr<const void> inner) {
+  if (outer == nullptr) return inner;
+  using Pins =
+      std::pair<std::shared_ptr<const void>, std::shared_ptr<const void>>;
+  return std::make_shared<Pins>(std::move(outer), std::move(inner));
+}
 
 // Keys that follow each other were mostly written far apart, so each value is a
 // search of its own. Those written right after the key before need no hint.
@@ -98,52 +76,100 @@ StatusOr<RangeResult> ReadOne(const Keyspace& keyspace,
   if (!found.has_value()) return result;
   result.count = 1;
   if (request.count_only || !Passes(request, *found)) return result;
-  Gatherer gatherer(request, ForOneRange(std::move(state)));
-  RETURN_IF_ERROR(gatherer.Add(*found, &result));
-  gatherer.Finish(&result);
-  return result;
-}
-
-StatusOr<RangeResult> ReadMany(const Keyspace& keyspace,
-                               const RangeRequest& request,
-                               std::optional<Revision> current) {
-  Selection selection(keyspace, request);
-  RETURN_IF_ERROR(selection.Find(current));
-  uint64_t matches = 0;
-  std::vector<KeyState> found = selection.TakeKeys(&matches);
-  RangeResult result;
-  result.revision = selection.current();
-  result.count = static_cast<int64_t>(selection.count());
-  if (found.empty()) return result;
-  if (request.limit > 0 && matches > static_cast<uint64_t>(request.limit)) {
-    found.resize(static_cast<size_t>(request.limit));
-    result.more = true;
-  }
-  result.kvs.reserve(found.size());
-  Gatherer gatherer(request, selection.TakeState());
-  uint64_t bytes = 0;
-  for (size_t i = 0; i < found.size(); ++i) {
-    if (i % View::kWarmKeys == 0)
-      WarmValues(gatherer.state(), std::span(found).subspan(i));
-    RETURN_IF_ERROR(gatherer.Add(found[i], &result));
-    bytes += result.kvs.back().size();
-    const bool too_much = request.max_bytes > 0 && bytes > request.max_bytes;
-    if (!too_much || result.kvs.size() == 1) continue;
-    result.kvs.pop_back();
-    result.more = true;
-    break;
-  }
-  gatherer.Finish(&result);
+  state = ForOneRange(std::move(state));
+  ASSIGN_OR_RETURN(std::string_view bytes, state->Value(*found));
+  std::shared_ptr<Copies> copies;
+  if (request.keys_only) RETURN_IF_ERROR(DropValue(&bytes, &copies));
+  result.kvs.push_back(bytes);
+  result.pin = Both(std::move(copies), std::move(state));
   return result;
 }
 
 }  // namespace
 
+StatusOr<bool> RangeScan::Select(size_t* work) {
+  if (selected_) return true;
+  ASSIGN_OR_RETURN(selected_, selection_.Step(work));
+  if (!selected_) return false;
+  uint64_t matches = 0;
+  keys_ = selection_.TakeKeys(&matches);
+  result_.revision = selection_.current();
+  result_.count = static_cast<int64_t>(selection_.count());
+  if (request_.limit > 0 && matches > static_cast<uint64_t>(request_.limit)) {
+    keys_.resize(static_cast<size_t>(request_.limit));
+    result_.more = true;
+  }
+  view_copies_ = selection_.state()->view->Fork() != nullptr;
+  return true;
+}
+
+StatusOr<bool> RangeScan::Step(size_t* work) {
+  ASSIGN_OR_RETURN(const bool selected, Select(work));
+  if (!selected) return false;
+  if (result_.kvs.empty()) {
+    result_.kvs.reserve(std::min(keys_.size() - next_, *work));
+  }
+  while (next_ < keys_.size() && *work > 0) {
+    ASSIGN_OR_RETURN(const size_t stored_bytes, LocateNext());
+    *work -= std::min(*work, 1 + stored_bytes / kBytesPerWork);
+  }
+  return next_ == keys_.size();
+}
+
+StatusOr<size_t> RangeScan::LocateNext() {
+  const ReadState& state = *selection_.state();
+  if (next_ % View::kWarmKeys == 0) {
+    WarmValues(state, std::span(keys_).subspan(next_));
+  }
+  ASSIGN_OR_RETURN(const std::string_view stored,
+                   keyspace_.Value(state, keys_[next_++]));
+  std::string_view kv = stored;
+  if (request_.keys_only) RETURN_IF_ERROR(DropValue(&kv, &copies_));
+  if (view_copies_) copied_bytes_ += stored.size();
+  if (kv.data() != stored.data()) {
+    copied_bytes_ += sizeof(std::string) + kv.size();
+  }
+  if (request_.max_bytes > 0 && bytes_ + kv.size() > request_.max_bytes &&
+      !result_.kvs.empty()) {
+    result_.more = true;
+    next_ = keys_.size();
+  } else {
+    result_.kvs.push_back(kv);
+    bytes_ += kv.size();
+  }
+  return stored.size();
+}
+
+uint64_t RangeScan::memory_bytes() const {
+  return (selected_ ? keys_.capacity() * sizeof(KeyState)
+                    : selection_.memory_bytes()) +
+         result_.kvs.capacity() * sizeof(std::string_view) + copied_bytes_;
+}
+
+RangeResult RangeScan::Take() {
+  RangeResult result;
+  result.kvs = std::exchange(result_.kvs, {});
+  result.more = result_.more;
+  result.count = result_.count;
+  result.revision = result_.revision;
+  if (!result.kvs.empty()) {
+    result.pin = Both(owner_, Both(std::move(copies_), selection_.state()));
+  }
+  return result;
+}
+
 StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
                                 const RangeRequest& request,
                                 std::optional<Revision> current) {
-  return request.range.single() ? ReadOne(keyspace, request, current)
-                                : ReadMany(keyspace, request, current);
+  const ReadPoint point = {.current = current};
+  if (request.range.single()) {
+    return keyspace.damage->Run(
+        [&] { return ReadOne(keyspace, request, current); }, point.wait());
+  }
+  RangeScan scan(keyspace, request, point);
+  size_t work = SIZE_MAX;
+  RETURN_IF_ERROR(scan.Step(&work).status());
+  return scan.Take();
 }
 
 StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,

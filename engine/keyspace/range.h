@@ -1,12 +1,19 @@
 #ifndef STRATA_ENGINE_KEYSPACE_RANGE_H_
 #define STRATA_ENGINE_KEYSPACE_RANGE_H_
 
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/keyspace/selection.h"
 #include "engine/requests.h"
 
 namespace strata {
@@ -15,11 +22,67 @@ namespace strata {
 // `current` is what counts as the newest revision: readers pass nullopt; the
 // apply thread sets it, because its own changes are not published yet.
 //
-// OutOfRange if the revision has been compacted or is yet to come, DataLoss if
-// the index or the backend is damaged (see DamageHandler).
+// OutOfRange if the request names a compacted or future revision, DataLoss if
+// the backend is damaged. A damaged index is rebuilt first: see ReadPoint.
 StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
                                 const RangeRequest& request,
                                 std::optional<Revision> current);
+
+// A range that is read in steps, so that its reader can take turns with others,
+// account for the memory, and stop. It first selects keys in the index, then
+// locates their values; it copies none.
+//
+// Work is counted in units: one for an index entry, one for a value, and one
+// for each kBytesPerWork of a value.
+//
+// Used by one thread at a time. The keyspace and the bytes that the request
+// borrows must outlive it.
+class RangeScan {
+ public:
+  static constexpr size_t kBytesPerWork = 1024;
+
+  // `owner`, which may be null, is kept as long as the scan or a result.
+  RangeScan(const Keyspace& keyspace, const RangeRequest& request,
+            const ReadPoint& point, std::shared_ptr<const void> owner = nullptr)
+      : owner_(std::move(owner)),
+        keyspace_(keyspace),
+        request_(request),
+        selection_(keyspace, request_, point) {}
+
+  // Both continue the scan and subtract from `*work`; they return false if it
+  // is used up before they are done. After Select has returned true, the scan
+  // needs no HistoryPins::Pin any more. Step includes Select.
+  StatusOr<bool> Select(size_t* work);
+  StatusOr<bool> Step(size_t* work);
+
+  // The number and total size of the key-values located so far.
+  uint64_t keys() const { return result_.kvs.size(); }
+  uint64_t bytes() const { return bytes_; }
+  // An estimate of the memory that the scan holds.
+  uint64_t memory_bytes() const;
+
+  // Returns the key-values located since the last call.
+  RangeResult Take();
+
+ private:
+  using Copies = std::deque<std::string>;
+
+  // Returns the stored size of the key-value.
+  StatusOr<size_t> LocateNext();
+
+  const std::shared_ptr<const void> owner_;
+  const Keyspace& keyspace_;
+  const RangeRequest request_;
+  Selection selection_;
+  bool selected_ = false;
+  std::vector<KeyState> keys_;
+  size_t next_ = 0;  // in keys_
+  RangeResult result_;
+  uint64_t bytes_ = 0;
+  std::shared_ptr<Copies> copies_;  // shared with the result
+  uint64_t copied_bytes_ = 0;       // there, or by the backend's view
+  bool view_copies_ = false;
+};
 
 // The keys of the range that exist, the open transaction's changes included.
 // For the apply thread. The keys are stored in `copies`.

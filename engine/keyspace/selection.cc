@@ -1,5 +1,8 @@
 #include "engine/keyspace/selection.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "base/limits.h"
 #include "engine/errors.h"
 
@@ -10,6 +13,10 @@ namespace {
 // long transaction. A range makes this many attempts to see it published before
 // falling back to counting keys one by one.
 constexpr int kPinAttempts = 100;
+// The work of one key in a sort by value, which reads the value.
+constexpr size_t kValueSortWork = 16;
+// The memory of one key in SortedKeys, and in the list that is taken from it.
+constexpr uint64_t kSortedKeyBytes = 3 * sizeof(KeyState);
 
 bool HasFilters(const RangeRequest& request) {
   return request.min_mod_revision != Revision(0) ||
@@ -62,77 +69,127 @@ std::shared_ptr<const ReadState> ForOneRange(
   return own;
 }
 
-Selection::Selection(const Keyspace& keyspace, const RangeRequest& request)
+Selection::Selection(const Keyspace& keyspace, const RangeRequest& request,
+                     const ReadPoint& point)
     : keyspace_(keyspace),
       request_(request),
+      point_(point),
       reverse_(request.sort_order == SortOrder::kDescend &&
-               request.sort_target == SortTarget::kKey),
+               request.sort_target == SortTarget::kKey &&
+               !request.range.single()),
       take_(Wanted(request)) {}
 
-Status Selection::Find(std::optional<Revision> current) {
-  int pins = 0;
-  for (bool more = true; more;) {
-    {
-      const ReaderLock lock(&keyspace_.lock);
-      if (!started_) {
-        RETURN_IF_ERROR(Pin(current));
-        const bool between = at_ == current_;
-        if (!counted_ && between && ++pins < kPinAttempts) continue;
-      } else if (keyspace_.compacted > at_) {
-        return errors::Compacted();
-      }
-      ASSIGN_OR_RETURN(more, TakeChunk());
-    }
-    RETURN_IF_ERROR(SortChunk());
+StatusOr<bool> Selection::Step(size_t* work) {
+  const bool first_step = state_ == nullptr;
+  int attempts = 0;
+  while (!done_ && *work > 0) {
+    ASSIGN_OR_RETURN(const bool advanced,
+                     keyspace_.damage->Run(
+                         [&] { return Advance(first_step, &attempts, work); },
+                         point_.wait()));
+    if (!advanced) continue;
+    const Status sorted = SortChunk();
+    if (!sorted.ok()) keyspace_.damage->ReportBackend(sorted);
+    RETURN_IF_ERROR(sorted);
   }
-  return Status::Ok();
+  if (done_) pin_.reset();
+  return done_;
 }
 
-Status Selection::Pin(std::optional<Revision> current) {
-  current_ = current.value_or(keyspace_.revision());
+StatusOr<bool> Selection::Advance(bool first_step, int* attempts,
+                                  size_t* work) {
+  const ReaderLock lock(&keyspace_.lock);
+  if (!started_) {
+    RETURN_IF_ERROR(Begin());
+    const bool between = at_ == current_ && !point_.current.has_value();
+    if (!counted_ && between && ++*attempts < kPinAttempts) return false;
+    // The index counts more keys than this step could look at. Its caller
+    // may prefer to start over on another thread, so it wastes no work.
+    if (first_step && std::min<uint64_t>(count_, take_) > *work) {
+      *work = 0;
+      return false;
+    }
+  }
+  ASSIGN_OR_RETURN(const bool more, TakeChunk(work));
+  done_ = !more;
+  if (more && !point_.compacted.has_value() && !pin_.has_value()) {
+    pin_.emplace(&keyspace_.pins, keyspace_.compacted);
+  }
+  return true;
+}
+
+Status Selection::Begin() {
+  current_ = point_.current.value_or(keyspace_.revision());
   at_ = request_.revision > Revision(0) ? request_.revision : current_;
-  RETURN_IF_ERROR(CheckRevision(at_, current_, keyspace_.compacted));
+  RETURN_IF_ERROR(CheckRevision(
+      at_, current_, point_.compacted.value_or(keyspace_.compacted)));
   state_ = ForOneRange(keyspace_.state);
+  counted_ = false;
+  count_ = 0;
   // The counts of the index are those after its last change.
   if (request_.uncounted) {
     counted_ = true;
-  } else if (at_ >= keyspace_.index.newest()) {
+  } else if (at_ >= keyspace_.index.newest() && point_.changes == 0) {
     counted_ = true;
     ASSIGN_OR_RETURN(count_, keyspace_.index.CountLive(request_.range));
   }
   return Status::Ok();
 }
 
+uint64_t Selection::memory_bytes() const {
+  const size_t sorted =
+      request_.limit > 0 ? std::min(taken_, static_cast<size_t>(request_.limit))
+                         : taken_;
+  return found_.capacity() * sizeof(KeyState) + sorted * kSortedKeyBytes;
+}
+
 // Where the walk begins, or goes on.
 KeyIndex::Cursor Selection::Start() const {
   const KeyIndex& index = keyspace_.index;
   const KeyRange& range = request_.range;
+  KeyIndex::ReadAt read;
+  if (!inside_revision()) read = at_;
   if (reverse_) {
-    if (started_) return index.Before(resume_, at_);
-    return range.open_ended() ? index.Last(at_) : index.Before(range.end, at_);
+    if (started_) return index.Before(resume_, read);
+    return range.open_ended() ? index.Last(read)
+                              : index.Before(range.end, read);
   }
-  KeyIndex::Cursor at = index.LowerBound(started_ ? resume_ : range.key, at_);
+  KeyIndex::Cursor at = index.LowerBound(started_ ? resume_ : range.key, read);
   if (started_ && at.Valid() && at->key() == resume_) at.Next();
   return at;
 }
 
-StatusOr<bool> Selection::TakeChunk() {
+StatusOr<bool> Selection::TakeChunk(size_t* work) {
   const KeyRange& range = request_.range;
+  const bool reads_values =
+      request_.sort_target == SortTarget::kValue && !request_.count_only;
+  const size_t key_work = reads_values ? kValueSortWork : 1;
+  const size_t keys =
+      std::clamp<size_t>(*work / key_work, 1, limits::kRangeChunkKeys);
+  const size_t found_before = found_.size();
+  const uint64_t count_before = count_;
   KeyIndex::Cursor at = Start();
-  started_ = true;
-  for (size_t looked_at = 0; looked_at < limits::kRangeChunkKeys; ++looked_at) {
-    if (counted_ && full()) return false;
-    RETURN_IF_ERROR(at.status());
-    if (!at.Valid() || !range.Contains(at->key())) return false;
-    if (looked_at + 1 == limits::kRangeChunkKeys) resume_ = at->key();
-    const std::optional<KeyState> state = at->history.Get(at_);
+  size_t looked_at = 0;
+  for (; looked_at < keys && !(counted_ && full()); ++looked_at) {
+    if (!at.status().ok()) {
+      found_.resize(found_before);
+      count_ = count_before;
+      return at.status();
+    }
+    if (!at.Valid() || !range.Contains(at->key())) break;
+    if (looked_at + 1 == keys) resume_ = at->key();
+    const std::optional<KeyState> state =
+        inside_revision() ? at->history.GetBefore({at_, point_.changes})
+                          : at->history.Get(at_);
     if (state.has_value()) {
       if (!counted_) ++count_;
       if (!full() && Passes(request_, *state)) found_.push_back(*state);
     }
     reverse_ ? at.Prev() : at.Next();
   }
-  return true;
+  started_ = true;
+  *work -= std::min(*work, looked_at * key_work);
+  return looked_at == keys;
 }
 
 // Sorts the keys found in a chunk. This may read values, so it runs without the
@@ -153,7 +210,7 @@ Status Selection::SortChunk() {
 
 std::vector<KeyState> Selection::TakeKeys(uint64_t* matches) {
   *matches = sorted_.has_value() ? sorted_->added() : found_.size();
-  return sorted_.has_value() ? sorted_->Take() : std::move(found_);
+  return sorted_.has_value() ? sorted_->Take() : std::exchange(found_, {});
 }
 
 }  // namespace strata

@@ -23,37 +23,65 @@ Status CheckRevision(Revision at, Revision current, Revision compacted);
 std::shared_ptr<const ReadState> ForOneRange(
     std::shared_ptr<const ReadState> state);
 
+// The state of the store that a read sees.
+struct ReadPoint {
+  // What counts as the newest revision. Empty: the published one.
+  std::optional<Revision> current = {};
+  // If nonzero, only the first `changes` changes of `current` are seen.
+  uint32_t changes = 0;
+  // If the caller holds a HistoryPins::Pin, its compacted revision.
+  std::optional<Revision> compacted = {};
+
+  // A read with `current` is part of a transaction, which must not fail because
+  // the index is being rebuilt.
+  DamageRecovery::Wait wait() const {
+    return current.has_value() ? DamageRecovery::Wait::kAlways
+                               : DamageRecovery::Wait::kIfShort;
+  }
+};
+
 // The keys that a range takes, and how many there are. Finds them a bounded
-// number at a time and gives the lock back in between. All that exists at the
-// pinned revision stays in the pinned state; but a compaction past that
-// revision removes it from the index, and then the range fails.
+// number at a time and releases the lock in between. A compaction that is
+// applied during the walk waits for it, so a walk that has begun never fails
+// with "compacted".
 //
-// Used by one thread, for one range. Both arguments must outlive it.
+// Used by one thread at a time, for one range. The keyspace and the request
+// must outlive it.
 class Selection {
  public:
-  Selection(const Keyspace& keyspace, const RangeRequest& request);
+  Selection(const Keyspace& keyspace, const RangeRequest& request,
+            const ReadPoint& point);
 
-  // Call once, before any other method. `current`: see ReadRange.
-  Status Find(std::optional<Revision> current);
+  // Continues the walk, and subtracts from `*work` one unit for each index
+  // entry. Returns true when the walk is complete, false when `*work` is used
+  // up. Call before any other method.
+  StatusOr<bool> Step(size_t* work);
 
   Revision current() const { return current_; }
   // The number of keys in the range, before limit and filters.
   uint64_t count() const { return count_; }
   // Returns the keys found, in the requested order, possibly more than the
-  // limit. `matches` is set to their total number. Call once.
+  // limit. `matches` is set to their total number. Call once, after the walk;
+  // or after each step if the range has no limit and is in key order.
   std::vector<KeyState> TakeKeys(uint64_t* matches);
-  std::shared_ptr<const ReadState> TakeState() { return std::move(state_); }
+  const std::shared_ptr<const ReadState>& state() const { return state_; }
+  // An estimate of the memory that holds the keys found.
+  uint64_t memory_bytes() const;
 
  private:
   bool full() const { return taken_ + found_.size() >= take_; }
-  Status Pin(std::optional<Revision> current) REQUIRES_SHARED(keyspace_.lock);
+  bool inside_revision() const { return point_.changes > 0 && at_ == current_; }
+  // One hold of the lock. Returns whether it has taken a chunk.
+  StatusOr<bool> Advance(bool first_step, int* attempts, size_t* work);
+  Status Begin() REQUIRES_SHARED(keyspace_.lock);
   KeyIndex::Cursor Start() const REQUIRES_SHARED(keyspace_.lock);
-  // False when nothing is left to look at.
-  StatusOr<bool> TakeChunk() REQUIRES_SHARED(keyspace_.lock);
+  // False when nothing is left to look at. Changes nothing if it fails.
+  StatusOr<bool> TakeChunk(size_t* work) REQUIRES_SHARED(keyspace_.lock);
   Status SortChunk();
 
   const Keyspace& keyspace_;
   const RangeRequest& request_;
+  const ReadPoint point_;
   const bool reverse_;
   // Keys wanted; with this many found the rest matters only for the count.
   const size_t take_;
@@ -73,7 +101,9 @@ class Selection {
   size_t taken_ = 0;
 
   bool started_ = false;
-  std::string resume_;  // the last key looked at
+  bool done_ = false;
+  std::optional<HistoryPins::Pin> pin_;  // held between chunks
+  std::string resume_;                   // the last key looked at
 };
 
 }  // namespace strata

@@ -21,9 +21,7 @@ AppliedState::AppliedState(Worker* worker, Backend* backend,
     : flusher_(worker, backend, &keyspace_, options, std::move(after_run),
                logger),
       damage_(worker, backend, &keyspace_, options, std::move(rebuilt),
-              logger) {
-  keyspace_.on_index_damage = [this] { damage_.NoteIndexDamage(); };
-}
+              logger) {}
 
 StatusOr<Restored> AppliedState::Open(std::shared_ptr<const View> view,
                                       uint64_t stored_bytes,
@@ -79,11 +77,6 @@ Status AppliedState::Fail(Status error) {
 
 // --- the key table ---
 
-StatusOr<RangeResult> AppliedState::Read(const RangeRequest& request,
-                                         Revision current) const {
-  return damage_.Run([&] { return ReadRange(keyspace_, request, current); });
-}
-
 StatusOr<PutResult> AppliedState::Put(const PutRequest& request) {
   RETURN_IF_ERROR(CheckLease(request.lease));
   BeginEntry();
@@ -99,7 +92,8 @@ StatusOr<PutResult> AppliedState::AddPut(const PutRequest& request) {
   LeaseId lease = request.lease;
   RangeResult prev;
   if (request.prev_kv || request.ignore_value || request.ignore_lease) {
-    ASSIGN_OR_RETURN(prev, Read({.range = {request.key, {}}}, ReadRevision()));
+    ASSIGN_OR_RETURN(prev, ReadRange(keyspace_, {.range = {request.key, {}}},
+                                     ReadRevision()));
   }
   if (request.ignore_value || request.ignore_lease) {
     if (prev.kvs.empty()) return errors::KeyNotFound();
@@ -152,8 +146,8 @@ StatusOr<DeleteRangeResult> AppliedState::AddDeletes(
   DeleteRangeResult result;
   Bump(&deletes_);
   if (request.prev_kv) {
-    ASSIGN_OR_RETURN(result.prev,
-                     Read({.range = request.range}, ReadRevision()));
+    ASSIGN_OR_RETURN(result.prev, ReadRange(keyspace_, {.range = request.range},
+                                            ReadRevision()));
   }
   Arena copies;
   ASSIGN_OR_RETURN(const auto keys, damage_.Run([&] {

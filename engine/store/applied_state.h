@@ -47,7 +47,7 @@ class AppliedState {
   const Keyspace* keyspace() const { return &keyspace_; }
   MemtableFlusher* flusher() { return &flusher_; }
   const MemtableFlusher* flusher() const { return &flusher_; }
-  DamageHandler* damage() const { return &damage_; }
+  DamageHandler* damage() { return &damage_; }
   const LeaseTable& leases() const { return leases_; }
   void Count(StoreStats* stats) const;  // any thread
 
@@ -90,9 +90,6 @@ class AppliedState {
   // applied as other members apply it, so the store halts: the changes stay
   // hidden, EndEntry does nothing, and the backend stays at an earlier entry.
   Status Fail(Status error);
-  // A range as the apply thread sees it at `current`.
-  StatusOr<RangeResult> Read(const RangeRequest& request,
-                             Revision current) const;
 
  private:
   ChangeId NextChange();
@@ -111,7 +108,7 @@ class AppliedState {
   std::atomic<uint64_t> put_bytes_{0};
 
   MemtableFlusher flusher_;
-  mutable DamageHandler damage_;
+  DamageHandler damage_;
 };
 
 }  // namespace strata

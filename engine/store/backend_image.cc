@@ -6,7 +6,7 @@
 namespace strata {
 
 Status WriteImageOf(Backend* backend, const View& view,
-                    const DamageHandler* damage, const Backend::Sink& sink) {
+                    const DamageRecovery* damage, const Backend::Sink& sink) {
   Status written;  // an error of the sink says nothing about the backend
   Status status = backend->WriteSnapshot(
       view, [&](std::string_view piece) { return written = sink(piece); });
@@ -16,7 +16,7 @@ Status WriteImageOf(Backend* backend, const View& view,
 
 StatusOr<std::shared_ptr<const StoreImage>> BackendImage::Make(
     Backend* backend, std::shared_ptr<const View> view,
-    const DamageHandler* damage) {
+    const DamageRecovery* damage) {
   const auto read = view->Get(Table::kMeta, meta::kConsistentIndex);
   damage->ReportBackend(read.status());
   ASSIGN_OR_RETURN(const auto index, read);

@@ -6,14 +6,14 @@
 #include <utility>
 #include <vector>
 
-#include "engine/store/damage_handler.h"
+#include "engine/keyspace/damage_recovery.h"
 #include "engine/store/store.h"
 
 namespace strata {
 
 // Backend::WriteSnapshot, which also reports damage to `damage`.
 Status WriteImageOf(Backend* backend, const View& view,
-                    const DamageHandler* damage, const Backend::Sink& sink);
+                    const DamageRecovery* damage, const Backend::Sink& sink);
 
 // A StoreImage of one view. The backend and `damage` outlive it.
 class BackendImage final : public StoreImage {
@@ -21,10 +21,10 @@ class BackendImage final : public StoreImage {
   // DataLoss if the view does not say which log entry it has.
   static StatusOr<std::shared_ptr<const StoreImage>> Make(
       Backend* backend, std::shared_ptr<const View> view,
-      const DamageHandler* damage);
+      const DamageRecovery* damage);
 
   BackendImage(Backend* backend, std::shared_ptr<const View> view,
-               const DamageHandler* damage, LogIndex applied)
+               const DamageRecovery* damage, LogIndex applied)
       : backend_(backend),
         view_(std::move(view)),
         damage_(damage),
@@ -40,7 +40,7 @@ class BackendImage final : public StoreImage {
  private:
   Backend* const backend_;
   const std::shared_ptr<const View> view_;
-  const DamageHandler* const damage_;
+  const DamageRecovery* const damage_;
   const LogIndex applied_;
 };
 

@@ -75,13 +75,15 @@ DamageHandler::DamageHandler(Worker* worker, const Backend* backend,
       keyspace_(keyspace),
       options_(std::move(options)),
       rebuilt_(std::move(rebuilt)),
-      logger_(logger) {}
+      logger_(logger) {
+  keyspace->damage = this;
+}
 
-Status DamageHandler::Recover(const Status& error, uint64_t rebuilds, Wait wait,
+Status DamageHandler::Recover(const Status& error, uint64_t before, Wait wait,
                               int attempt) {
   // In this order: a rebuild that has replaced the index has been counted.
   const bool damaged = NoteIndexDamage();
-  if (attempt == kMaxAttempts || (!damaged && rebuilds == rebuilds_)) {
+  if (attempt == kMaxAttempts || (!damaged && before == rebuilds())) {
     ReportBackend(error);
     return error;
   }
@@ -168,7 +170,7 @@ Status DamageHandler::Rebuild() {
     ASSIGN_OR_RETURN(done, catch_up.AddRest(*keyspace_->state, &next.index));
     if (!done) continue;
     keyspace_->index.Swap(&next.index);
-    rebuilds_.fetch_add(1, std::memory_order_release);
+    CountRebuild();
     if (!std::exchange(keyspace_->rebuilding, true)) {
       worker_->Post(this, &DamageHandler::Step);
     }

@@ -27,7 +27,7 @@ namespace strata {
 //
 // Thread-safe. Its mutex is taken after a WorkScope began, and before the
 // keyspace's lock.
-class DamageHandler {
+class DamageHandler final : public DamageRecovery {
  public:
   // `rebuilt` is called, as work, with what background work must know of a new
   // index. All pointers must outlive this object.
@@ -35,46 +35,14 @@ class DamageHandler {
                 StoreOptions options, std::function<void(Restored)> rebuilt,
                 Logger* logger);
 
-  // See IndexFileOptions::rebuild_wait_bytes.
-  enum class Wait { kAlways, kIfShort };
-
-  // Returns the Status or StatusOr of `operation`, which is repeated after a
-  // rebuild. So it must have no effect if it fails. DataLoss from here means
-  // that the backend is damaged. The caller must not hold the keyspace's lock.
-  template <typename Operation>
-  auto Run(const Operation& operation, Wait wait = Wait::kAlways)
-      -> decltype(operation()) {
-    for (int attempt = 1;; ++attempt) {
-      const uint64_t rebuilds = rebuilds_.load(std::memory_order_acquire);
-      auto result = operation();
-      if (result.ok() || StatusOf(result).code() != Code::kDataLoss)
-          [[likely]] {
-        return result;
-      }
-      RETURN_IF_ERROR(Recover(StatusOf(result), rebuilds, wait, attempt));
-    }
-  }
-
-  // Returns whether a user of the index has found it damaged. If so, the
-  // flusher will rebuild it, unless another thread does so first.
-  bool NoteIndexDamage();
-  // For an error of the backend. Ignores all but DataLoss.
-  void ReportBackend(const Status& error) const;
+  bool NoteIndexDamage() override;
+  void ReportBackend(const Status& error) const override;
   // Reports no more damage: the store has been replaced.
   void Abandon() { abandoned_ = true; }
 
-  uint64_t rebuilds() const { return rebuilds_.load(); }
-
  private:
-  static const Status& StatusOf(const Status& status) { return status; }
-  template <typename T>
-  static const Status& StatusOf(const StatusOr<T>& result) {
-    return result.status();
-  }
-
-  // OK if the operation, which began after `rebuilds`, should be repeated.
-  Status Recover(const Status& error, uint64_t rebuilds, Wait wait,
-                 int attempt);
+  Status Recover(const Status& error, uint64_t before, Wait wait,
+                 int attempt) override;
   void Step() REQUIRES(kWork);
   Status RebuildIfDamaged() REQUIRES(mutex_);
   Status Rebuild() REQUIRES(mutex_);
@@ -86,7 +54,6 @@ class DamageHandler {
   const std::function<void(Restored)> rebuilt_;
   Logger* const logger_;
 
-  std::atomic<uint64_t> rebuilds_ = 0;
   std::atomic<bool> abandoned_ = false;
   std::atomic<bool> failed_ = false;  // error_ is set
 

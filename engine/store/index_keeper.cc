@@ -167,7 +167,7 @@ Status IndexKeeper::Pack() {
                                     writer_.get());
   }
   if (!end.ok()) {
-    keyspace_->on_index_damage();
+    keyspace_->damage->NoteIndexDamage();
     return end.status();
   }
   RETURN_IF_ERROR(writer_->Flush());
@@ -212,7 +212,10 @@ void IndexKeeper::Adopt() {
     end = keyspace_->index.AdoptStep(file_, kAdoptLeaves, &resume_, &released);
     took = worker_->loop()->Now() - began;
   });
-  if (!end.ok()) return keyspace_->on_index_damage();
+  if (!end.ok()) {
+    keyspace_->damage->NoteIndexDamage();
+    return;
+  }
   if (!*end) return PostStep(std::max(kAdoptPause, kAdoptRest * took));
   released.clear();  // what is mapped cannot be freed in pieces
   RemoveAllBut(current_);

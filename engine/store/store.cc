@@ -6,6 +6,7 @@
 #include "engine/keyspace/range.h"
 #include "engine/keyspace/read_changes.h"
 #include "engine/store/backend_image.h"
+#include "engine/store/pinned_reader.h"
 #include "engine/store/restore.h"
 #include "engine/store/store_impl.h"
 #include "engine/store/transaction.h"
@@ -59,8 +60,10 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
       compactor_(
           &worker_, backend_.get(), state_.keyspace(), state_.flusher(),
           &shrinker_,
-          [this](Revision at)
-              REQUIRES(kWork) { return index_keeper_.MayCompact(at); },
+          [this](Revision at) REQUIRES(kWork) {
+            return keyspace().pins.MayCompact(at) &&
+                   index_keeper_.MayCompact(at);
+          },
           options, logger),
       scrub_(&worker_, backend_.get(), options.scrub, logger,
              [this](const Status& fault) { damage()->ReportBackend(fault); }),
@@ -91,9 +94,11 @@ Status StoreImpl::Restore(const StoreOptions& options, Logger* logger) {
 
 StatusOr<RangeResult> StoreImpl::Range(const RangeRequest& request) const {
   keyspace().ranges.fetch_add(1, std::memory_order_relaxed);
-  return damage()->Run(
-      [&] { return ReadRange(keyspace(), request, std::nullopt); },
-      DamageHandler::Wait::kIfShort);
+  return ReadRange(keyspace(), request, std::nullopt);
+}
+
+std::shared_ptr<PinnedReader> StoreImpl::Pin() const {
+  return std::make_shared<PinnedReader>(keyspace());
 }
 
 StatusOr<ChangeList> StoreImpl::ReadChanges(
@@ -237,7 +242,7 @@ Status StoreImpl::Close() {
 
 void StoreImpl::Abandon() {
   CHECK(!state_.in_entry()) << "Abandon in the middle of an entry";
-  damage()->Abandon();
+  state_.damage()->Abandon();
   const WorkScope work(&worker_);
   worker_.StopAfter();
   state_.flusher()->Close(UnavailableError("the store was replaced"));

@@ -21,6 +21,7 @@ namespace strata {
 
 class LeaseTable;    // engine/store/lease_table.h
 struct LeaseRecord;  // engine/store/lease_table.h
+class PinnedReader;  // engine/store/pinned_reader.h
 
 // What the backend holds: the state after one log entry, whole. Thread-safe.
 // Must be destroyed before its Store.
@@ -59,6 +60,8 @@ class Store {
   // --- reads: any thread ---
 
   virtual StatusOr<RangeResult> Range(const RangeRequest& request) const = 0;
+  // For reads that take several calls, and must survive a compaction.
+  virtual std::shared_ptr<PinnedReader> Pin() const = 0;
   // Hashes the changes up to `revision` (0: now). At a compaction's revision,
   // returns its recorded hash, with the previous one as compact_revision.
   virtual StatusOr<HashKvResult> HashKv(Revision revision) const = 0;

@@ -42,6 +42,7 @@ class StoreImpl final : public Store {
   Status Restore(const StoreOptions& options, Logger* logger);
 
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
+  std::shared_ptr<PinnedReader> Pin() const override;
   StatusOr<HashKvResult> HashKv(Revision revision) const override;
   std::vector<HashKvResult> CompactionHashes() const override;
   Revision revision() const override { return keyspace().revision(); }
@@ -120,7 +121,7 @@ class StoreImpl final : public Store {
   void Check() const;
 
  private:
-  DamageHandler* damage() const { return state_.damage(); }
+  DamageRecovery* damage() const { return keyspace().damage; }
   const Keyspace& keyspace() const { return *state_.keyspace(); }
 
   const std::unique_ptr<Backend> backend_;

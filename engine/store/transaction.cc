@@ -1,6 +1,7 @@
 #include "engine/store/transaction.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "engine/key_value.h"
 #include "engine/keyspace/range.h"
 #include "engine/store/compare.h"
+#include "engine/store/pinned_reader.h"
 
 namespace strata {
 namespace {
@@ -61,17 +63,21 @@ StatusOr<TxnResult> Transaction::Run() {
 
 StatusOr<bool> Transaction::Holds(const Compare& compare) const {
   const Keyspace& keyspace = *state_->keyspace();
-  ASSIGN_OR_RETURN(const RangeResult found,
-                   state_->Read({.range = compare.range}, keyspace.revision()));
+  if (!compare.range.single()) {
+    CompareScan scan(keyspace, compare, {.current = keyspace.revision()});
+    size_t work = SIZE_MAX;
+    RETURN_IF_ERROR(scan.Step(&work).status());
+    return scan.holds();
+  }
+  ASSIGN_OR_RETURN(
+      const RangeResult found,
+      ReadRange(keyspace, {.range = compare.range}, keyspace.revision()));
   if (found.kvs.empty()) {
     if (compare.target == CompareTarget::kValue) return false;
     return HoldsFor(compare, KeyValue());
   }
-  for (const std::string_view bytes : found.kvs) {
-    ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(bytes));
-    if (!HoldsFor(compare, kv)) return false;
-  }
-  return true;
+  ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(found.kvs.front()));
+  return HoldsFor(compare, kv);
 }
 
 Status Transaction::ChoosePath(const TxnRequest& txn) {
@@ -120,8 +126,9 @@ Status Transaction::CheckPut(const Op& op) const {
   if (put == nullptr) return Status::Ok();
   if (put->ignore_value || put->ignore_lease) {
     ASSIGN_OR_RETURN(const RangeResult found,
-                     state_->Read({.range = {put->key, {}}, .count_only = true},
-                                  state_->keyspace()->revision()));
+                     ReadRange(*state_->keyspace(),
+                               {.range = {put->key, {}}, .count_only = true},
+                               state_->keyspace()->revision()));
     if (found.count == 0) return errors::KeyNotFound();
   }
   return state_->CheckLease(put->lease);
@@ -162,7 +169,7 @@ StatusOr<OpResult> Transaction::ApplyOp(const Op& op) {
     const Keyspace& keyspace = *state_->keyspace();
     keyspace.ranges.fetch_add(1, std::memory_order_relaxed);
     ASSIGN_OR_RETURN(RangeResult result,
-                     state_->Read(*range, state_->ReadRevision()));
+                     ReadRange(keyspace, *range, state_->ReadRevision()));
     return OpResult(std::move(result));
   }
   if (const auto* put = std::get_if<PutRequest>(&op)) {

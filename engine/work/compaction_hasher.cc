@@ -12,7 +12,7 @@ bool CompactionHasher::BeforeAll(const Keyspace& keyspace, Logger* logger) {
   if (!hash_) return true;
   if (!leaves_any_) {
     const StatusOr<bool> found = FindLeft(keyspace);
-    if (!found.ok()) keyspace.on_index_damage();
+    if (!found.ok()) keyspace.damage->NoteIndexDamage();
     if (!found.ok() || !*found) return false;
   }
   return *leaves_any_ || AfterAll(keyspace, logger);

@@ -188,7 +188,7 @@ bool Compactor::ForgetSome(Compaction* job) {
         job->stage, keep_tombstone, kIndexStepKeys, &job->resume, &removed);
   }
   if (!through.ok()) {
-    keyspace_->on_index_damage();
+    keyspace_->damage->NoteIndexDamage();
     return false;
   }
   for (const RemovedChange& change : removed) job->removed.Add(change);

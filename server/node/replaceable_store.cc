@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "engine/store/lease_table.h"
+#include "engine/store/pinned_reader.h"
 
 namespace strata {
 namespace {
@@ -73,6 +74,13 @@ StatusOr<RangeResult> ReplaceableStore::Range(
   auto result = store->Range(request);
   if (result.ok()) KeepStore(store, &result->pin);
   return result;
+}
+
+std::shared_ptr<PinnedReader> ReplaceableStore::Pin() const {
+  auto store = get();
+  auto reader = store->Pin();
+  reader->KeepAlive(std::move(store));
+  return reader;
 }
 
 StatusOr<HashKvResult> ReplaceableStore::HashKv(Revision revision) const {

@@ -32,6 +32,7 @@ class ReplaceableStore final : public Store {
   void DropOld();
 
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
+  std::shared_ptr<PinnedReader> Pin() const override;
   StatusOr<HashKvResult> HashKv(Revision revision) const override;
   std::vector<HashKvResult> CompactionHashes() const override {
     return get()->CompactionHashes();
