@@ -130,6 +130,12 @@ void Guard(Node* node, std::vector<Method>* methods) {
 
 }  // namespace
 
+std::shared_ptr<ReadPool> Services::NewReadPool(const ServiceLoops& loops) {
+  std::vector<Loop*> workers = loops.more_workers;
+  workers.push_back(loops.worker);
+  return std::make_shared<ReadPool>(std::move(workers));
+}
+
 std::vector<UnaryMethod> Services::Methods() {
   const std::string kv = "/etcdserverpb.KV/";
   const std::string lease = "/etcdserverpb.Lease/";
@@ -175,7 +181,7 @@ std::vector<UnaryMethod> Services::Methods() {
 
 std::vector<StreamMethod> Services::Streams() {
   std::vector<StreamMethod> streams = {
-      watch_.Watch(), RangeStreamMethod(node_, loops_.worker),
+      watch_.Watch(), RangeStreamMethod(node_, reads_, loops_.worker),
       LeaseKeepAliveMethod(node_), SnapshotMethod(node_, loops_.copier),
       HealthWatchMethod()};
   for (auto& more : {lock_.Streams(), election_.Streams()}) {

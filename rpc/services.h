@@ -1,6 +1,7 @@
 #ifndef STRATA_RPC_SERVICES_H_
 #define STRATA_RPC_SERVICES_H_
 
+#include <memory>
 #include <vector>
 
 #include "base/loop.h"
@@ -15,6 +16,7 @@
 #include "rpc/auth/auth_service.h"
 #include "rpc/locks/election_service.h"
 #include "rpc/locks/lock_service.h"
+#include "server/load/read_pool.h"
 #include "server/node/node.h"
 
 // The services of the v3 API as a member of one answers them, without a
@@ -25,10 +27,11 @@ namespace strata {
 // Where the services work, beside the threads of the transport. All must have
 // ended before the node is destroyed, and not before it has stopped.
 struct ServiceLoops {
-  Loop* worker = nullptr;  // what takes long
+  Loop* worker = nullptr;  // long reads
   Loop* hasher = nullptr;  // what takes longer: hashes of the whole store
   Loop* copier = nullptr;  // snapshots; waits for their clients
   Loop* claims = nullptr;  // locks and elections
+  std::vector<Loop*> more_workers = {};  // share the long reads
 };
 
 // All of the above; outlives what Methods() gave.
@@ -38,7 +41,8 @@ class Services {
            WatchServiceOptions watch_options = {})
       : node_(node),
         loops_(loops),
-        kv_(node, loops.worker, options),
+        reads_(NewReadPool(loops)),
+        kv_(node, reads_, options),
         lease_(node),
         maintenance_(node, loops.hasher),
         cluster_(node),
@@ -46,13 +50,18 @@ class Services {
         watch_(node, watch_options),
         lock_({node, node->watch_hub(), loops.claims}),
         election_({node, node->watch_hub(), loops.claims}) {}
+  // Long reads that have not finished get no reply.
+  ~Services() { reads_->Stop(); }
 
   std::vector<UnaryMethod> Methods();
   std::vector<StreamMethod> Streams();
 
  private:
+  static std::shared_ptr<ReadPool> NewReadPool(const ServiceLoops& loops);
+
   Node* const node_;
   const ServiceLoops loops_;
+  const std::shared_ptr<ReadPool> reads_;
   KvService kv_;
   LeaseService lease_;
   MaintenanceService maintenance_;

@@ -112,6 +112,7 @@ Status ClientPorts::Start(const StratadOptions& options, Listeners listeners) {
   const std::vector<StreamMethod> streams =
       calls_.Observe(parts_.services->Streams());
   GrpcServerOptions grpc = options.grpc;
+  grpc.budget = std::make_shared<Budget>(grpc.memory_bytes);
   const auto has_leader = [node] {
     return node->replication().leader != MemberId();
   };
@@ -149,8 +150,10 @@ Status ClientPorts::Start(const StratadOptions& options, Listeners listeners) {
                                   .worker = parts_.worker,
                                   .peers = parts_.peers,
                                   .writes = options.http.console_writes};
-  http_ = HttpServer::New(&thread_, ClientRoutes(options, gateway, console,
-                                                 methods, streams, &plain_));
+  http_ = HttpServer::New(
+      &thread_,
+      ClientRoutes(options, gateway, console, methods, streams, &plain_),
+      {.budget = grpc.budget});
   metrics_ = HttpServer::New(
       &thread_, WithAccess(options.http.access, plain_.MetricsRoutes()));
   ASSIGN_OR_RETURN(

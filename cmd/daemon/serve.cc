@@ -10,6 +10,7 @@
 #include "base/env.h"
 #include "base/loop.h"
 #include "base/loop/combining_loop.h"
+#include "base/posix/cpu_quota.h"
 #include "base/strings.h"
 #include "cmd/daemon/client_ports.h"
 #include "cmd/daemon/peer_port.h"
@@ -97,10 +98,22 @@ std::vector<std::unique_ptr<Loop>> AddLoginThreads(NodeWorld* world) {
   return threads;
 }
 
+// Long reads get half of the cores that the process may use, so that they
+// cannot exhaust its CPU quota. `loops` has one worker already.
+std::vector<std::unique_ptr<Loop>> AddWorkerThreads(ServiceLoops* loops) {
+  std::vector<std::unique_ptr<Loop>> threads;
+  for (int more = UsableCores() / 2 - 1; more > 0; --more) {
+    threads.push_back(NewThreadedLoop("worker", ThreadPriority::kLow));
+    loops->more_workers.push_back(threads.back().get());
+  }
+  return threads;
+}
+
 // Serves an open node.
-Status ServeNode(const StratadOptions& options, const ServiceLoops& loops,
+Status ServeNode(const StratadOptions& options, ServiceLoops loops,
                  PeerPort* peers, ClientPorts::Parts parts, Listeners listeners,
                  const std::function<void()>& wait) {
+  const auto workers = AddWorkerThreads(&loops);
   Services services(parts.node, loops, options.kv,
                     {.max_request_bytes = options.grpc.max_request_bytes});
   parts.services = &services;

@@ -12,6 +12,7 @@
 #include "engine/index/key_index.h"
 #include "engine/index/memtable.h"
 #include "engine/keyspace/compaction_hash.h"
+#include "engine/keyspace/damage_recovery.h"
 #include "engine/keyspace/history_pins.h"
 #include "engine/keyspace/rw_lock.h"
 

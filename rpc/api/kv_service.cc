@@ -2,13 +2,15 @@
 
 #include <algorithm>
 #include <functional>
+#include <memory>
 #include <utility>
 #include <variant>
 
 #include "rpc/api/encode.h"
+#include "rpc/api/kv_write.h"
 #include "rpc/api/propose.h"
-#include "rpc/api/read_txn.h"
 #include "server/errors.h"
+#include "server/load/budgeted_reads.h"
 #include "server/state/convert.h"
 #include "server/state/validate.h"
 #include "server/stats/describe_request.h"
@@ -19,44 +21,138 @@ namespace {
 
 using etcdserverpb::InternalRaftRequest;
 
-// Whether a range may scan too many keys to run on a thread that serves other
-// calls. The number of keys is not known in advance.
-bool MayBeLong(const etcdserverpb::RangeRequest& range) {
-  if (range.range_end().empty() || range.count_only()) return false;
-  const bool looks_at_all =
-      range.sort_order() != etcdserverpb::RangeRequest::NONE ||
-      range.min_mod_revision() != 0 || range.max_mod_revision() != 0 ||
-      range.min_create_revision() != 0 || range.max_create_revision() != 0;
-  return looks_at_all || range.limit() <= 0 ||
-         range.limit() > static_cast<int64_t>(limits::kRangeChunkKeys);
+template <typename Predicate>
+bool AllRanges(const etcdserverpb::TxnRequest& txn, Predicate predicate) {
+  const auto holds = [&](const etcdserverpb::RequestOp& op) {
+    return op.has_request_range() && predicate(op.request_range());
+  };
+  return std::ranges::all_of(txn.success(), holds) &&
+         std::ranges::all_of(txn.failure(), holds);
 }
 
-bool MayBeLong(const etcdserverpb::TxnRequest& txn) {
-  const auto long_range = [](const etcdserverpb::RequestOp& op) {
-    return MayBeLong(op.request_range());
+// Whether `txn` has only ranges at the top level, which is etcd's definition.
+// Such a transaction does not go through the log.
+bool IsReadOnly(const etcdserverpb::TxnRequest& txn) {
+  return AllRanges(txn, [](const auto&) { return true; });
+}
+
+// Whether all ranges of `txn` may be served from this member's local state.
+bool IsSerializable(const etcdserverpb::TxnRequest& txn) {
+  return AllRanges(txn, [](const etcdserverpb::RangeRequest& range) {
+    return range.serializable();
+  });
+}
+
+// Whether the response can contain key-values, in any branch.
+bool HasReads(const etcdserverpb::TxnRequest& txn) {
+  const auto reads = [](const etcdserverpb::RequestOp& op) {
+    return op.has_request_range() || op.request_put().prev_kv() ||
+           op.request_delete_range().prev_kv() ||
+           (op.has_request_txn() && HasReads(op.request_txn()));
   };
-  const auto long_compare = [](const etcdserverpb::Compare& compare) {
-    return !compare.range_end().empty();
-  };
-  return std::ranges::any_of(txn.compare(), long_compare) ||
-         std::ranges::any_of(txn.success(), long_range) ||
-         std::ranges::any_of(txn.failure(), long_range);
+  return std::ranges::any_of(txn.success(), reads) ||
+         std::ranges::any_of(txn.failure(), reads);
+}
+
+StatusOr<Access> AccessToRead(Node* node, const Credentials& credentials,
+                              const etcdserverpb::RangeRequest& request) {
+  ASSIGN_OR_RETURN(Access access, node->auth()->AccessOf(credentials));
+  RETURN_IF_ERROR(
+      access.CheckRead({.key = request.key(), .end = request.range_end()}));
+  return access;
+}
+
+// A range whose caller has been checked, and when it began.
+struct BegunRange {
+  Access access = {};
+  Time began = {};
+};
+
+// `result` is null if the range has failed with `status`.
+void FinishRange(Node* node, const etcdserverpb::RangeRequest& request,
+                 const BegunRange& range, const Status& status,
+                 const RangeResult* result, const Reply& reply) {
+  const Duration took = node->slow_log()->Now() - range.began;
+  node->request_times()->AddRange(status.ok(), took);
+  if (node->slow_log()->IsSlow(took)) {
+    node->slow_log()->ApplyTook(took, "read-only range ", status,
+                                [&] { return DescribeRange(request); });
+  }
+  if (!status.ok()) return reply(status);
+  Status allowed = node->auth()->CheckUnchanged(range.access);
+  if (!allowed.ok()) return reply(std::move(allowed));
+  reply(EncodeRangeResponse(CurrentHeader(node), *result));
+}
+
+// Whether the response to a get of one key is paid for without waiting.
+bool ReserveForGet(const RangeResult& result, CallBudget* budget) {
+  if (budget == nullptr || result.kvs.empty()) return true;
+  const uint64_t cost = budget->CostOf(result.kvs.front().size(), /*keys=*/1);
+  return cost <= CallBudget::kFreeBytes ||
+         (budget->WithinShare() && budget->Reserve(cost).ok());
+}
+
+void AnswerRange(Node* node, ReadPool* pool, const Credentials& credentials,
+                 const etcdserverpb::RangeRequest* request,
+                 const Reply& reply) {
+  StatusOr<Access> access = AccessToRead(node, credentials, *request);
+  if (!access.ok()) return reply(access.status());
+  BegunRange begun = {std::move(*access), node->slow_log()->Now()};
+  if (request->range_end().empty()) {
+    const auto result = node->store()->Range(FromProto(*request));
+    if (!result.ok() || ReserveForGet(*result, credentials.budget)) {
+      return FinishRange(node, *request, begun, result.status(),
+                         result.ok() ? &*result : nullptr, reply);
+    }
+  }
+  const auto range = std::make_shared<BegunRange>(std::move(begun));
+  ReadOrRefuse(
+      pool, credentials.budget,
+      [node, request, range]() -> StatusOr<std::unique_ptr<TxnReads>> {
+        range->began = node->slow_log()->Now();
+        return std::make_unique<TxnReads>(*node->store(),
+                                          AsTxn(FromProto(*request)),
+                                          TxnReads::Purpose::kRange);
+      },
+      [node, request, range, reply](const StatusOr<TxnResult>& txn) {
+        FinishRange(
+            node, *request, *range, txn.status(),
+            txn.ok() ? &std::get<RangeResult>(txn->responses.front()) : nullptr,
+            reply);
+      });
+}
+
+void AnswerReadTxn(Node* node, ReadPool* pool, const Credentials& credentials,
+                   const etcdserverpb::TxnRequest* request,
+                   const Reply& reply) {
+  StatusOr<Access> access = node->auth()->AccessOf(credentials);
+  if (!access.ok()) return reply(access.status());
+  Status allowed = access->Check(*request, node->store()->leases());
+  if (!allowed.ok()) return reply(std::move(allowed));
+  ReadOrRefuse(
+      pool, credentials.budget,
+      [node, request]() -> StatusOr<std::unique_ptr<TxnReads>> {
+        return std::make_unique<TxnReads>(*node->store(), FromProto(*request),
+                                          TxnReads::Purpose::kReadOnly);
+      },
+      [node, checked = std::move(*access),
+       reply](const StatusOr<TxnResult>& result) {
+        if (!result.ok()) return reply(result.status());
+        Status unchanged = node->auth()->CheckUnchanged(checked);
+        if (!unchanged.ok()) return reply(std::move(unchanged));
+        reply(EncodeTxnResponse(CurrentHeader(node), *result));
+      });
 }
 
 }  // namespace
 
 template <typename Answer>
-void KvService::Read(bool serializable, bool may_be_long, Answer answer,
-                     Reply reply) {
-  if (!serializable && node_->is_learner())
-    return reply(errors::NotSupportedForLearner());
-  auto read = [this, may_be_long, answer,
-               reply = std::move(reply)](const Status& status) {
-    if (!status.ok()) return reply(status);
-    if (!may_be_long) return answer(reply);
-    worker_->Post([answer, reply] { answer(reply); });
-  };
-  serializable ? read(Status::Ok()) : node_->ReadIndex(std::move(read));
+void KvService::Read(bool serializable, Answer answer, Reply reply) {
+  if (serializable) return answer(reply);
+  if (node_->is_learner()) return reply(errors::NotSupportedForLearner());
+  node_->ReadIndex([answer, reply = std::move(reply)](const Status& status) {
+    status.ok() ? answer(reply) : reply(status);
+  });
 }
 
 void KvService::Range(const Credentials& credentials,
@@ -65,31 +161,9 @@ void KvService::Range(const Credentials& credentials,
     return reply(std::move(status));
   }
   const auto answer = [this, credentials, request](const Reply& send) {
-    AnswerRange(credentials, *request, send);
+    AnswerRange(node_, pool_.get(), credentials, request, send);
   };
-  Read(request->serializable(), MayBeLong(*request), answer, std::move(reply));
-}
-
-void KvService::AnswerRange(const Credentials& credentials,
-                            const etcdserverpb::RangeRequest& request,
-                            const Reply& reply) const {
-  const StatusOr<Access> access = node_->auth()->AccessOf(credentials);
-  if (!access.ok()) return reply(access.status());
-  Status allowed =
-      access->CheckRead({.key = request.key(), .end = request.range_end()});
-  if (!allowed.ok()) return reply(std::move(allowed));
-  const Time began = node_->slow_log()->Now();
-  StatusOr<RangeResult> result = node_->store()->Range(FromProto(request));
-  const Duration took = node_->slow_log()->Now() - began;
-  node_->request_times()->AddRange(result.ok(), took);
-  if (node_->slow_log()->IsSlow(took)) {
-    node_->slow_log()->ApplyTook(took, "read-only range ", result.status(),
-                                 [&] { return DescribeRange(request); });
-  }
-  if (!result.ok()) return reply(result.status());
-  allowed = node_->auth()->CheckUnchanged(*access);
-  if (!allowed.ok()) return reply(std::move(allowed));
-  reply(EncodeRangeResponse(CurrentHeader(node_), *result));
+  Read(request->serializable(), answer, std::move(reply));
 }
 
 void KvService::Put(const Credentials& credentials,
@@ -99,6 +173,9 @@ void KvService::Put(const Credentials& credentials,
   }
   InternalRaftRequest* raft = NewRaftRequest(request);
   raft->unsafe_arena_set_allocated_put(request);
+  if (request->prev_kv()) {
+    return WriteWithReads(node_, pool_, credentials, raft, std::move(reply));
+  }
   Propose<PutResult>(node_, credentials, raft, EncodePutResponse,
                      std::move(reply));
 }
@@ -111,6 +188,9 @@ void KvService::DeleteRange(const Credentials& credentials,
   }
   InternalRaftRequest* raft = NewRaftRequest(request);
   raft->unsafe_arena_set_allocated_delete_range(request);
+  if (request->prev_kv()) {
+    return WriteWithReads(node_, pool_, credentials, raft, std::move(reply));
+  }
   Propose<DeleteRangeResult>(node_, credentials, raft,
                              EncodeDeleteRangeResponse, std::move(reply));
 }
@@ -123,6 +203,9 @@ void KvService::Txn(const Credentials& credentials,
   if (!IsReadOnly(*request)) {
     InternalRaftRequest* raft = NewRaftRequest(request);
     raft->unsafe_arena_set_allocated_txn(request);
+    if (HasReads(*request)) {
+      return WriteWithReads(node_, pool_, credentials, raft, std::move(reply));
+    }
     return Propose<TxnResult>(node_, credentials, raft, EncodeTxnResponse,
                               std::move(reply));
   }
@@ -133,20 +216,9 @@ void KvService::Txn(const Credentials& credentials,
     reply(std::move(answer));
   };
   const auto answer = [this, credentials, request](const Reply& send) {
-    send(ReadTxnFor(credentials, *request));
+    AnswerReadTxn(node_, pool_.get(), credentials, request, send);
   };
-  Read(IsSerializable(*request), MayBeLong(*request), answer, std::move(reply));
-}
-
-StatusOr<std::string> KvService::ReadTxnFor(
-    const Credentials& credentials,
-    const etcdserverpb::TxnRequest& request) const {
-  ASSIGN_OR_RETURN(const Access access, node_->auth()->AccessOf(credentials));
-  RETURN_IF_ERROR(access.Check(request, node_->store()->leases()));
-  ASSIGN_OR_RETURN(const TxnResult result,
-                   ReadTxn(*node_->store(), FromProto(request)));
-  RETURN_IF_ERROR(node_->auth()->CheckUnchanged(access));
-  return EncodeTxnResponse(CurrentHeader(node_), result);
+  Read(IsSerializable(*request), answer, std::move(reply));
 }
 
 void KvService::Compact(etcdserverpb::CompactionRequest* request, Reply reply) {

@@ -2,13 +2,13 @@
 #define STRATA_RPC_API_KV_SERVICE_H_
 
 #include <cstdint>
-#include <functional>
-#include <string>
+#include <memory>
+#include <utility>
 
 #include "base/limits.h"
-#include "base/loop.h"
 #include "rpc/api/unary.h"
 #include "rpc/proto/rpc.pb.h"
+#include "server/load/read_pool.h"
 #include "server/node/node.h"
 
 namespace strata {
@@ -21,12 +21,13 @@ struct KvOptions {
 // an arena, from which its handler may allocate too.
 //
 // Ranges and read-only transactions are served from the store, after a
-// ReadIndex if linearizable. Short reads run on the caller's thread, possibly
-// long ones on `worker`. All other requests go through the log.
+// ReadIndex if linearizable. Short reads run on the caller's thread, long ones
+// on `pool`. All other requests go through the log. A response is charged to
+// Credentials::budget before it is built, and before its write is proposed.
 class KvService {
  public:
-  KvService(Node* node, Loop* worker, KvOptions options)
-      : node_(node), worker_(worker), options_(options) {}
+  KvService(Node* node, std::shared_ptr<ReadPool> pool, KvOptions options)
+      : node_(node), pool_(std::move(pool)), options_(options) {}
 
   void Range(const Credentials& credentials,
              etcdserverpb::RangeRequest* request, Reply reply);
@@ -39,19 +40,12 @@ class KvService {
   void Compact(etcdserverpb::CompactionRequest* request, Reply reply);
 
  private:
-  void AnswerRange(const Credentials& credentials,
-                   const etcdserverpb::RangeRequest& request,
-                   const Reply& reply) const;
-  StatusOr<std::string> ReadTxnFor(
-      const Credentials& credentials,
-      const etcdserverpb::TxnRequest& request) const;
-  // Calls `answer(reply)` once the store may be read; on the worker if it may
-  // be long.
+  // Calls `answer(reply)` once the store may be read.
   template <typename Answer>
-  void Read(bool serializable, bool may_be_long, Answer answer, Reply reply);
+  void Read(bool serializable, Answer answer, Reply reply);
 
   Node* const node_;
-  Loop* const worker_;
+  const std::shared_ptr<ReadPool> pool_;
   const KvOptions options_;
 };
 

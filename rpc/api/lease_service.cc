@@ -1,6 +1,8 @@
 #include "rpc/api/lease_service.h"
 
+#include <cstdint>
 #include <memory>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -8,9 +10,23 @@
 #include "engine/errors.h"
 #include "rpc/api/header.h"
 #include "rpc/api/propose.h"
+#include "server/load/budget.h"
 
 namespace strata {
 namespace {
+
+// The memory of one key or lease in a response that is built as a message.
+constexpr uint64_t kListedBytes = 64;
+
+// Reserves for a list of `items` that have `bytes` together. The list is copied
+// twice before it is serialized.
+Status ReserveForList(const Credentials& credentials, uint64_t items,
+                      uint64_t bytes) {
+  CallBudget* const budget = credentials.budget;
+  if (budget == nullptr) return Status::Ok();
+  return budget->Reserve(items * kListedBytes + 2 * bytes +
+                         budget->CostOf(bytes, items));
+}
 
 // A missing lease gets a normal response, not an error. `lease` comes from the
 // leader, as its grant may not be applied here yet. The keys are returned only
@@ -24,9 +40,12 @@ StatusOr<std::string> AnswerTimeToLive(
   if (lease.ok() && !lease->keys.empty()) {
     ASSIGN_OR_RETURN(const Access access, node->auth()->AccessOf(credentials));
     const bool is_root = access.CheckRoot().ok();  // however old its token
+    uint64_t bytes = 0;
     for (const std::string& key : lease->keys) {
       if (!is_root) RETURN_IF_ERROR(access.CheckRead({.key = key}));
+      bytes += key.size();
     }
+    RETURN_IF_ERROR(ReserveForList(credentials, lease->keys.size(), bytes));
   }
   etcdserverpb::LeaseTimeToLiveResponse response;
   FillHeader(CurrentHeader(node), response.mutable_header());
@@ -169,6 +188,12 @@ void LeaseService::LeaseTimeToLive(
     return reply(std::move(user));
   }
   const LeaseId id(request->id());
+  if (request->keys()) {
+    // The lease table knows the number of keys, but not their size.
+    Status reserved = ReserveForList(
+        credentials, node_->store()->leases().CountKeys(id), /*bytes=*/0);
+    if (!reserved.ok()) return reply(std::move(reserved));
+  }
   node_->DescribeLease(
       id, request->keys(),
       [node = node_, credentials, id,
@@ -190,6 +215,9 @@ StatusOr<std::string> LeaseService::ListFor(
   const uint64_t changes = node_->auth()->store().changes();
   ASSIGN_OR_RETURN(const Access access, node_->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(access.CheckUser());
+  const uint64_t leases = node_->store()->leases().size();
+  RETURN_IF_ERROR(
+      ReserveForList(credentials, leases, leases * sizeof(LeaseId)));
   etcdserverpb::LeaseLeasesResponse response;
   FillHeader(CurrentHeader(node_), response.mutable_header());
   for (const LeaseId id : node_->Leases()) {

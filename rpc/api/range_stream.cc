@@ -1,14 +1,18 @@
 #include "rpc/api/range_stream.h"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "base/mutex.h"
 #include "engine/key_value.h"
+#include "engine/store/pinned_reader.h"
 #include "rpc/api/encode.h"
 #include "rpc/api/header.h"
+#include "server/load/budget.h"
 #include "server/state/convert.h"
 #include "server/state/validate.h"
 
@@ -19,6 +23,9 @@ namespace {
 // between half and twice --max-request-bytes.
 constexpr int64_t kPieceKeys = 4096;
 constexpr uint64_t kPieceBytes = 256 << 10;
+// The work of one turn on the pool (see RangeScan): a whole piece, usually.
+constexpr size_t kTurnWork = 3 * kPieceKeys;
+constexpr Duration kCompactionCheckInterval = std::chrono::milliseconds(100);
 
 bool InKeyOrder(const etcdserverpb::RangeRequest& request) {
   return request.sort_target() == etcdserverpb::RangeRequest::KEY &&
@@ -28,8 +35,13 @@ bool InKeyOrder(const etcdserverpb::RangeRequest& request) {
 class RangeStream : public StreamHandler,
                     public std::enable_shared_from_this<RangeStream> {
  public:
-  RangeStream(Node* node, Loop* worker, std::shared_ptr<StreamSink> sink)
-      : node_(node), worker_(worker), sink_(std::move(sink)) {}
+  RangeStream(Node* node, std::shared_ptr<ReadPool> pool, Loop* timer,
+              std::shared_ptr<StreamSink> sink)
+      : node_(node),
+        pool_(std::move(pool)),
+        timer_(timer),
+        sink_(std::move(sink)),
+        budget_(sink_->credentials().budget) {}
 
   bool OnMessage(std::string_view bytes) override {
     if (Status status = Take(bytes); !status.ok()) {
@@ -48,6 +60,7 @@ class RangeStream : public StreamHandler,
   void OnDone() override {
     const MutexLock lock(&mutex_);
     over_ = true;
+    if (!reading_) Release();
   }
 
  private:
@@ -72,36 +85,109 @@ class RangeStream : public StreamHandler,
     Wake();
   }
 
-  // Schedules the next piece, if none is being read and the sink has room.
+  // Schedules a turn if none is scheduled, and the sink has room or a
+  // compaction waits for this stream.
   void Wake() {
     {
       const MutexLock lock(&mutex_);
-      if (!begun_ || reading_ || over_ || !sink_->Writable()) return;
+      if (!begun_ || reading_ || over_) return;
+      if (!sink_->Writable() && !DelaysCompaction()) return CheckLater();
       reading_ = true;
     }
-    worker_->Post([self = shared_from_this()] { self->ReadPiece(); });
+    pool_->Add(budget_ == nullptr ? nullptr : budget_->account(),
+               [self = shared_from_this()] {
+                 self->TakeTurn();
+                 return ReadPool::Next::kDone;
+               });
   }
 
-  // This function and those below run on the worker, one at a time.
-  void ReadPiece() {
-    const StatusOr<bool> more = SendPiece();
+  void CheckLater() REQUIRES(mutex_) {
+    if (reader_ == nullptr || std::exchange(checking_, true)) return;
+    timer_->After(kCompactionCheckInterval, [weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (self == nullptr) return;
+      {
+        const MutexLock lock(&self->mutex_);
+        self->checking_ = false;
+      }
+      self->Wake();
+    });
+  }
+
+  bool DelaysCompaction() const {
+    return reader_ != nullptr &&
+           node_->store()->compact_revision() > reader_->compacted();
+  }
+
+  void Release() {
+    scan_ = nullptr;
+    reader_ = nullptr;
+  }
+
+  // This function and those below run on the pool, one at a time.
+  void TakeTurn() {
+    const StatusOr<bool> more = Continue();
     const bool through = !more.ok() || !*more;
     {
       const MutexLock lock(&mutex_);
       reading_ = false;
       over_ = over_ || through;
+      if (over_) Release();
     }
     through ? sink_->Finish(more.status()) : Wake();
   }
 
+  // Returns whether more pieces follow.
+  StatusOr<bool> Continue() {
+    if (!first_read_ && reader_ == nullptr) {
+      RETURN_IF_ERROR(CheckAccess());
+      reader_ = node_->store()->Pin();
+    }
+    if (scan_ == nullptr) BeginScan();
+    // This turn may be only for a compaction, which no longer waits.
+    if (!listing_ && !DelaysCompaction() && !sink_->Writable()) return true;
+    // A listed rest is cut into pieces by the work that a turn gets.
+    const bool cutting = reader_ == nullptr;
+    size_t work = cutting ? kPieceBytes / RangeScan::kBytesPerWork : kTurnWork;
+    if (listing_ && !cutting) {
+      ASSIGN_OR_RETURN(const bool listed, scan_->Select(&work));
+      RETURN_IF_ERROR(Reserve(scan_->memory_bytes()));
+      if (listed) reader_ = nullptr;
+      return true;
+    }
+    ASSIGN_OR_RETURN(const bool complete, scan_->Step(&work));
+    if (!complete && !cutting) return true;
+    RETURN_IF_ERROR(Reserve(scan_->memory_bytes() + scan_->bytes()));
+    RangeResult piece = scan_->Take();
+    piece.more = piece.more || !complete;
+    if (complete) scan_ = nullptr;
+    StatusOr<bool> more = SendPiece(std::move(piece));
+    if (budget_ != nullptr && complete) budget_->Settle(0);
+    return more;
+  }
+
+  Status Reserve(uint64_t bytes) {
+    return budget_ == nullptr ? Status::Ok() : budget_->Reserve(bytes);
+  }
+
+  void BeginScan() {
+    RangeRequest request = NextPiece();
+    if (first_read_ && DelaysCompaction()) {
+      std::shared_ptr<PinnedReader> later = node_->store()->Pin();
+      listing_ = later->compacted() > request.revision;
+      if (!listing_) reader_ = std::move(later);
+    }
+    if (listing_) {
+      request.max_bytes = 0;
+      request.limit = request_.limit() > 0 ? request_.limit() - taken_ : 0;
+    }
+    reader_->CountRanges(1);
+    scan_ = reader_->Scan(request, std::nullopt);
+  }
+
   // Returns whether more pieces follow. Rechecks access to the whole range.
-  StatusOr<bool> SendPiece() {
-    ASSIGN_OR_RETURN(const Access access,
-                     node_->auth()->AccessOf(sink_->credentials()));
-    RETURN_IF_ERROR(
-        access.CheckRead({.key = request_.key(), .end = request_.range_end()}));
-    ASSIGN_OR_RETURN(RangeResult piece, node_->store()->Range(NextPiece()));
-    RETURN_IF_ERROR(node_->auth()->CheckUnchanged(access));
+  StatusOr<bool> SendPiece(RangeResult piece) {
+    RETURN_IF_ERROR(CheckAccess());
     if (!first_read_) {
       first_read_ = true;
       first_revision_ = piece.revision;
@@ -112,7 +198,7 @@ class RangeStream : public StreamHandler,
         request_.limit() > 0 && taken_ == request_.limit();
     if (piece.more && !limit_reached) {
       ASSIGN_OR_RETURN(const KeyValue last, DecodeKeyValue(piece.kvs.back()));
-      from_.assign(last.key).push_back('\0');
+      if (!listing_) from_.assign(last.key).push_back('\0');
       sink_->Write(StreamMessage(EncodeRangePiece(piece, nullptr)));
       return true;
     }
@@ -121,6 +207,13 @@ class RangeStream : public StreamHandler,
     piece.count = count_;
     sink_->Write(StreamMessage(EncodeRangePiece(piece, &header)));
     return false;
+  }
+
+  Status CheckAccess() const {
+    ASSIGN_OR_RETURN(const Access access,
+                     node_->auth()->AccessOf(sink_->credentials()));
+    return access.CheckRead(
+        {.key = request_.key(), .end = request_.range_end()});
   }
 
   RangeRequest NextPiece() const {
@@ -137,11 +230,16 @@ class RangeStream : public StreamHandler,
   }
 
   Node* const node_;
-  Loop* const worker_;
+  const std::shared_ptr<ReadPool> pool_;
+  Loop* const timer_;
   const std::shared_ptr<StreamSink> sink_;
+  CallBudget* const budget_;  // lives as long as the sink; may be null
   etcdserverpb::RangeRequest request_;  // constant once parsed
 
-  // Used only on the worker.
+  // Used by the turn while reading_ is set, otherwise under the mutex.
+  std::shared_ptr<PinnedReader> reader_;  // null once the rest is listed
+  std::unique_ptr<RangeScan> scan_;       // of a piece, or of the whole rest
+  bool listing_ = false;                  // it is of the whole rest
   bool first_read_ = false;
   Revision first_revision_;  // the store's revision at the first piece
   int64_t count_ = 0;
@@ -151,16 +249,20 @@ class RangeStream : public StreamHandler,
   Mutex mutex_;
   bool begun_ GUARDED_BY(mutex_) = false;
   bool reading_ GUARDED_BY(mutex_) = false;
+  bool checking_ GUARDED_BY(mutex_) = false;  // the timer is set
   bool over_ GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace
 
-StreamMethod RangeStreamMethod(Node* node, Loop* worker) {
-  return {"/etcdserverpb.KV/RangeStream",
-          [node, worker](std::shared_ptr<StreamSink> sink) {
-            return std::make_shared<RangeStream>(node, worker, std::move(sink));
-          }};
+StreamMethod RangeStreamMethod(Node* node, std::shared_ptr<ReadPool> pool,
+                               Loop* timer) {
+  return {
+      "/etcdserverpb.KV/RangeStream",
+      [node, pool = std::move(pool), timer](std::shared_ptr<StreamSink> sink) {
+        return std::make_shared<RangeStream>(node, pool, timer,
+                                             std::move(sink));
+      }};
 }
 
 }  // namespace strata

@@ -1,22 +1,29 @@
 #ifndef STRATA_RPC_API_RANGE_STREAM_H_
 #define STRATA_RPC_API_RANGE_STREAM_H_
 
+#include <memory>
+
 #include "base/loop.h"
 #include "rpc/api/stream.h"
+#include "server/load/read_pool.h"
 #include "server/node/node.h"
 
 namespace strata {
 
 // KV.RangeStream, as in etcd 3.7: sends a range in pieces, all at the revision
-// of the first. Each is read on `worker` once the client has taken the earlier
+// of the first. Each is read on `pool` once the client has taken the earlier
 // ones, so a stalled client costs a cursor and one piece. Merged, the pieces
 // equal the response of Range: all carry key-values, and the last adds the
 // header, the count and whether the limit left keys out.
 //
 // A range that is not in key order would have to be read whole first, so it
-// fails with Unimplemented and the client must use Range. A compaction past the
-// stream's revision ends the stream with OutOfRange.
-StreamMethod RangeStreamMethod(Node* node, Loop* worker);
+// fails with Unimplemented and the client must use Range.
+//
+// A compaction does not end the stream. If one passes its revision, the stream
+// lists its remaining keys, within the call's budget, so that the compaction
+// need not wait for the client. `timer` looks for that while the client pauses.
+StreamMethod RangeStreamMethod(Node* node, std::shared_ptr<ReadPool> pool,
+                               Loop* timer);
 
 }  // namespace strata
 

@@ -118,12 +118,14 @@ class RangeStreamTest : public testing::Test {
   std::shared_ptr<StreamHandler> Begin(const std::shared_ptr<SlowSink>& sink,
                                        const std::string& request) {
     const auto handler =
-        RangeStreamMethod(member_.node(), member_.worker()).open(sink);
+        RangeStreamMethod(member_.node(), pool_, member_.worker()).open(sink);
     handler->OnMessage(Parse(request).SerializeAsString());
     return handler;
   }
 
   TestMember member_{Level::V3_6()};
+  const std::shared_ptr<ReadPool> pool_ =
+      std::make_shared<ReadPool>(std::vector<Loop*>{member_.worker()});
 };
 
 TEST_F(RangeStreamTest, PiecesMergedAreTheAnswerOfRange) {
@@ -188,19 +190,28 @@ TEST_F(RangeStreamTest, ASlowClient) {
   handler->OnDone();
 }
 
+// Neither waits for the other: the compaction finishes while the client pauses.
 TEST_F(RangeStreamTest, CompactedMeanwhile) {
-  const auto sink = std::make_shared<SlowSink>(1);
-  const auto handler = Begin(sink, "key: 'k' range_end: 'l'");
-  EXPECT_EQ(sink->AwaitPieces(1), 1U);
-  Put(1, "x");
-  Put(1, "y");
-  etcdserverpb::CompactionRequest compaction;
-  compaction.set_revision(member_.node()->store()->revision().value());
-  ASSERT_TRUE(Call("/etcdserverpb.KV/Compact", compaction).ok());
-  sink->MakeRoom(1000);
-  handler->OnWritable();
-  EXPECT_EQ(sink->AwaitEnd().code(), Code::kOutOfRange);
-  handler->OnDone();
+  for (const std::string request :
+       {"key: 'k' range_end: 'l'", "key: 'k' range_end: 'l' limit: 40"}) {
+    const std::string before = *Call("/etcdserverpb.KV/Range", Parse(request));
+    const auto sink = std::make_shared<SlowSink>(1);
+    const auto handler = Begin(sink, request);
+    EXPECT_EQ(sink->AwaitPieces(1), 1U);
+    Put(30, "x");
+    Put(30, "y");
+    etcdserverpb::CompactionRequest compaction;
+    compaction.set_revision(member_.node()->store()->revision().value());
+    compaction.set_physical(true);
+    ASSERT_TRUE(Call("/etcdserverpb.KV/Compact", compaction).ok());
+    EXPECT_EQ(sink->AwaitPieces(1), 1U);
+    sink->MakeRoom(1000);
+    handler->OnWritable();
+    EXPECT_TRUE(sink->AwaitEnd().ok());
+    EXPECT_EQ(sink->Merged(), before);
+    EXPECT_LE(sink->LargestPiece(), size_t{300} << 10);
+    handler->OnDone();
+  }
 }
 
 // A client that goes away has nothing read for it any more.

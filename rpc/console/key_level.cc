@@ -1,11 +1,13 @@
 #include "rpc/console/key_level.h"
 
 #include <algorithm>
+#include <memory>
 #include <string_view>
 #include <utility>
 
 #include "base/strings.h"
 #include "engine/key_value.h"
+#include "engine/store/pinned_reader.h"
 
 namespace strata {
 namespace {
@@ -19,33 +21,37 @@ constexpr int64_t kManyKeys = 128;
 class Walk {
  public:
   Walk(const Store& store, const KeyLevelRequest& request)
-      : store_(store), prefix_(request.prefix), end_(PrefixEnd(prefix_)) {
+      : reader_(store.Pin()),
+        prefix_(request.prefix),
+        end_(PrefixEnd(prefix_)) {
     level_.revision =
-        request.revision > Revision(0) ? request.revision : store.revision();
+        request.revision > Revision(0) ? request.revision : reader_->revision();
     from_ = std::max(request.from, request.prefix);
     // No key is empty.
     if (from_.empty()) from_.push_back('\0');
   }
 
-  StatusOr<KeyLevel> Take(size_t max_entries) {
+  StatusOr<KeyLevel> Take(size_t max_entries, size_t max_bytes) {
+    size_t taken_bytes = 0;
     for (bool more = true; more;) {
       ASSIGN_OR_RETURN(const RangeResult keys,
-                       store_.Range({.range = {from_, end_},
-                                     .limit = batch_,
-                                     .revision = level_.revision,
-                                     .keys_only = true,
-                                     .uncounted = true}));
+                       reader_->Range({.range = {from_, end_},
+                                       .limit = batch_,
+                                       .revision = level_.revision,
+                                       .keys_only = true,
+                                       .uncounted = true}));
       batch_ = std::min(batch_ * 2, kManyKeys);
       more = keys.more;
       for (const std::string_view bytes : keys.kvs) {
         std::string_view key;
         if (!DecodeKey(bytes, &key)) return DataLossError("no KeyValue");
         if (key < from_) continue;  // in the folder before
-        if (level_.entries.size() == max_entries) {
+        if (level_.entries.size() == max_entries || taken_bytes >= max_bytes) {
           level_.next = key;
           return std::move(level_);
         }
         RETURN_IF_ERROR(Add(key));
+        taken_bytes += level_.entries.back().key.size();
       }
     }
     return std::move(level_);
@@ -63,14 +69,14 @@ class Walk {
     from_ = PathPrefixEnd(folder);
     ASSIGN_OR_RETURN(
         const RangeResult below,
-        store_.Range({.range = {folder, from_}, .count_only = true}));
+        reader_->Range({.range = {folder, from_}, .count_only = true}));
     level_.entries.push_back(
         {.key = std::move(folder), .is_folder = true, .keys_now = below.count});
     batch_ = kFewKeys;
     return Status::Ok();
   }
 
-  const Store& store_;
+  const std::shared_ptr<const PinnedReader> reader_;
   const std::string prefix_;
   const std::string end_;
   std::string from_;
@@ -82,7 +88,7 @@ class Walk {
 
 StatusOr<KeyLevel> ReadKeyLevel(const Store& store,
                                 const KeyLevelRequest& request) {
-  return Walk(store, request).Take(request.max_entries);
+  return Walk(store, request).Take(request.max_entries, request.max_bytes);
 }
 
 }  // namespace strata

@@ -21,6 +21,8 @@ struct KeyLevelRequest {
   std::string from = {};   // `next` of the page before; empty: the first page
   Revision revision = {};  // 0: the newest
   size_t max_entries = 100;
+  // The page also ends once its keys have this many bytes.
+  size_t max_bytes = 256 << 10;
 };
 
 struct KeyLevel {

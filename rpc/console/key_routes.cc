@@ -1,12 +1,15 @@
 #include "rpc/console/key_routes.h"
 
 #include <algorithm>
+#include <atomic>
 #include <charconv>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/base64.h"
 #include "base/limits.h"
@@ -16,6 +19,7 @@
 #include "rpc/console/key_search.h"
 #include "rpc/gateway/call_terms.h"
 #include "rpc/gateway/codes.h"
+#include "server/load/read_pool.h"
 
 namespace strata {
 namespace {
@@ -164,26 +168,65 @@ StatusOr<Json> Answer(Understand understand, const HttpRequest& request,
   return ReadFor(terms.credentials(), reading, node->auth());
 }
 
+// One request. Connections take turns on the pool, and a request whose client
+// has gone is not read.
+class KeyExchange : public HttpHandler,
+                    public std::enable_shared_from_this<KeyExchange> {
+ public:
+  KeyExchange(Understand understand, Node* node, ReadPool* pool,
+              HttpRequest request, std::shared_ptr<HttpSink> sink)
+      : understand_(understand),
+        node_(node),
+        pool_(pool),
+        request_(std::move(request)),
+        sink_(std::move(sink)) {}
+
+  bool OnBody(std::string_view bytes) override {
+    body_.append(bytes);
+    return true;
+  }
+  void OnBodyEnd() override {
+    pool_->Add(request_.account.get(), [self = shared_from_this()] {
+      if (!self->gone_) self->Serve();
+      return ReadPool::Next::kDone;
+    });
+  }
+  void OnWritable() override {}
+  void OnDone() override { gone_ = true; }
+
+ private:
+  void Serve() const {
+    const StatusOr<Json> answer = Answer(understand_, request_, body_, node_);
+    sink_->Reply(answer.ok() ? JsonAnswer(*answer)
+                             : GatewayError(answer.status(), node_->level()));
+  }
+
+  const Understand understand_;
+  Node* const node_;
+  ReadPool* const pool_;  // the route's, which outlives its exchanges
+  const HttpRequest request_;
+  const std::shared_ptr<HttpSink> sink_;
+  std::string body_;
+  std::atomic<bool> gone_ = false;
+};
+
 HttpRoute Route(std::string path, Understand understand, Node* node,
-                Loop* worker) {
-  return WholeBodyRoute(
-      std::move(path), kMaxKeyBodyBytes,
-      [=](const HttpRequest& request, const std::string& body,
-          const HttpReply& reply) {
-        worker->Post([=] {
-          const StatusOr<Json> answer = Answer(understand, request, body, node);
-          reply(answer.ok() ? JsonAnswer(*answer)
-                            : GatewayError(answer.status(), node->level()));
-        });
-      });
+                const std::shared_ptr<ReadPool>& pool) {
+  return {std::move(path), kMaxKeyBodyBytes,
+          [=](HttpRequest request, std::shared_ptr<HttpSink> sink) {
+            return std::make_shared<KeyExchange>(understand, node, pool.get(),
+                                                 std::move(request),
+                                                 std::move(sink));
+          }};
 }
 
 }  // namespace
 
 std::vector<HttpRoute> KeyRoutes(Node* node, Loop* worker) {
-  return {Route("/console/keys", ForLevel, node, worker),
-          Route("/console/search", ForSearch, node, worker),
-          Route("/console/history", ForHistory, node, worker)};
+  const auto pool = std::make_shared<ReadPool>(std::vector<Loop*>{worker});
+  return {Route("/console/keys", ForLevel, node, pool),
+          Route("/console/search", ForSearch, node, pool),
+          Route("/console/history", ForHistory, node, pool)};
 }
 
 }  // namespace strata

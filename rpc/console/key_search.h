@@ -19,6 +19,8 @@ struct KeySearchRequest {
   Revision revision = {};  // 0: the newest
   size_t max_found = 100;
   size_t max_looked_at = 20'000;
+  // The page also ends once its keys have this many bytes.
+  size_t max_bytes = 256 << 10;
 };
 
 struct KeySearch {

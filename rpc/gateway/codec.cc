@@ -10,6 +10,10 @@
 namespace strata {
 namespace {
 
+// A larger response is converted without being parsed, which would take several
+// times its size.
+constexpr size_t kParsedBytes = 64 << 10;
+
 const google::protobuf::Message* PrototypeOf(
     const google::protobuf::Descriptor* type) {
   return google::protobuf::MessageFactory::generated_factory()->GetPrototype(
@@ -42,6 +46,9 @@ StatusOr<std::string> Codec::Decode(std::string_view text) const {
 }
 
 StatusOr<std::string> Codec::Encode(std::string_view response) const {
+  if (response.size() > kParsedBytes) {
+    return WriteJson(*response_->GetDescriptor(), response);
+  }
   const std::unique_ptr<google::protobuf::Message> message(response_->New());
   if (!message->ParseFromArray(response.data(),
                                static_cast<int>(response.size()))) {

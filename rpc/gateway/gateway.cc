@@ -15,6 +15,7 @@
 #include "rpc/gateway/stream_exchange.h"
 #include "rpc/gateway/turnstile.h"
 #include "rpc/http/text.h"
+#include "server/load/budget.h"
 
 namespace strata {
 namespace {
@@ -23,6 +24,10 @@ constexpr std::string_view kRoot = "/v3/";
 constexpr std::string_view kOldRoot = "/v3beta/";
 // What a stream's client may send in all.
 constexpr uint64_t kMaxStreamBodyBytes = uint64_t{1} << 40;
+
+// A response exists as a message, as text in a buffer that has grown, and in
+// the transport's output. Field names and quotes add to each key-value.
+constexpr ResponseCost kJsonCost = {.per_byte = 4, .per_key = 256};
 
 // A request is so much longer in JSON: base64 of the bytes, names, quotes.
 uint64_t MaxBodyBytes(const GatewayOptions& options) {
@@ -46,7 +51,7 @@ Status DeadlineExceeded() {
 }
 
 // A method that is no stream.
-class UnaryPlace {
+class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
  public:
   UnaryPlace(std::shared_ptr<GatewayWorld> world, UnaryMethod method)
       : world_(std::move(world)),
@@ -56,12 +61,13 @@ class UnaryPlace {
   class Call;
   // Null if it is answered already.
   std::shared_ptr<Call> Serve(const HttpRequest& head, const std::string& body,
+                              std::shared_ptr<CallBudget> budget,
                               const HttpReply& reply) const;
+  HttpResponse Answer(const StatusOr<std::string>& answer) const;
 
  private:
   const GatewayOptions& options() const { return world_->options; }
   StatusOr<std::string> Read(const std::string& body) const;
-  HttpResponse Answer(const StatusOr<std::string>& answer) const;
 
   const std::shared_ptr<GatewayWorld> world_;
   const UnaryMethod method_;
@@ -71,11 +77,12 @@ class UnaryPlace {
 // One call of it. Answered once: by the method, or when its time is over.
 class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
  public:
-  Call(const UnaryPlace* place, CallTerms terms, std::string request,
-       HttpReply reply)
-      : place_(place),
+  Call(std::shared_ptr<const UnaryPlace> place, CallTerms terms,
+       std::string request, std::shared_ptr<CallBudget> budget, HttpReply reply)
+      : place_(std::move(place)),
         terms_(std::move(terms)),
         request_(std::move(request)),
+        budget_(std::move(budget)),
         reply_(std::move(reply)) {}
 
   void Start() {
@@ -95,6 +102,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
 
   // Its client has gone: what still waits is not done any more.
   void GiveUp() {
+    budget_->Cancel();
     if (answered_.exchange(true)) return;
     if (timer_ != 0) place_->options().loop->Cancel(timer_);
     if (ticket_ != 0) place_->world_->turnstile->GiveUp(ticket_);
@@ -107,8 +115,10 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
       const Status refused = admit(terms_.Metadata(/*is_stream=*/false));
       if (!refused.ok()) return Done(refused);
     }
+    Credentials credentials = terms_.credentials();
+    credentials.budget = budget_.get();
     place_->method_.call(
-        terms_.credentials(), request_, &arena_,
+        credentials, request_, &arena_,
         [self = shared_from_this()](const StatusOr<std::string>& answer) {
           self->Done(answer);
         });
@@ -123,12 +133,18 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   void Answer(const StatusOr<std::string>& answer) {
     if (answered_.exchange(true)) return;
     if (timer_ != 0) place_->options().loop->Cancel(timer_);
-    reply_(place_->Answer(answer));
+    HttpResponse response = place_->Answer(answer);
+    // After an error the method may still be running, and using the budget.
+    if (answer.ok()) budget_->Settle(response.body.size());
+    response.prepaid = true;
+    reply_(std::move(response));
   }
 
-  const UnaryPlace* const place_;
+  const std::shared_ptr<const UnaryPlace> place_;
   const CallTerms terms_;
   const std::string request_;
+  // Shared with the exchange, which lasts until the response is sent.
+  const std::shared_ptr<CallBudget> budget_;
   const HttpReply reply_;
   google::protobuf::Arena arena_;  // the request's, until it is answered
   std::atomic<bool> answered_ = false;
@@ -138,7 +154,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
 
 std::shared_ptr<UnaryPlace::Call> UnaryPlace::Serve(
     const HttpRequest& head, const std::string& body,
-    const HttpReply& reply) const {
+    std::shared_ptr<CallBudget> budget, const HttpReply& reply) const {
   StatusOr<CallTerms> terms = ReadCallTerms(head);
   StatusOr<std::string> request = terms.ok() ? Read(body) : terms.status();
   if (request.ok() && terms->expired()) request = DeadlineExceeded();
@@ -146,8 +162,9 @@ std::shared_ptr<UnaryPlace::Call> UnaryPlace::Serve(
     reply(Answer(request.status()));
     return nullptr;
   }
-  auto call = std::make_shared<Call>(this, std::move(*terms),
-                                     std::move(*request), reply);
+  auto call =
+      std::make_shared<Call>(shared_from_this(), std::move(*terms),
+                             std::move(*request), std::move(budget), reply);
   call->Start();
   return call;
 }
@@ -159,14 +176,25 @@ class UnaryExchange : public HttpHandler {
                 std::shared_ptr<HttpSink> sink)
       : place_(std::move(place)),
         request_(std::move(request)),
-        sink_(std::move(sink)) {}
+        sink_(std::move(sink)),
+        budget_(std::make_shared<CallBudget>(request_.account, kJsonCost)) {}
 
   bool OnBody(std::string_view bytes) override {
-    body_.append(bytes);
+    if (!refused_.ok()) return true;
+    refused_ = budget_->Reserve(body_.size() + bytes.size()).ok()
+                   ? Status::Ok()
+                   : OutOfMemoryError();
+    if (refused_.ok()) {
+      body_.append(bytes);
+    } else {
+      std::string().swap(body_);
+      budget_->Settle(0);
+    }
     return true;
   }
   void OnBodyEnd() override {
-    call_ = place_->Serve(request_, std::exchange(body_, {}),
+    if (!refused_.ok()) return sink_->Reply(place_->Answer(refused_));
+    call_ = place_->Serve(request_, std::exchange(body_, {}), budget_,
                           [sink = sink_](HttpResponse response) {
                             sink->Reply(std::move(response));
                           });
@@ -180,6 +208,8 @@ class UnaryExchange : public HttpHandler {
   const std::shared_ptr<const UnaryPlace> place_;
   const HttpRequest request_;
   const std::shared_ptr<HttpSink> sink_;
+  const std::shared_ptr<CallBudget> budget_;
+  Status refused_;  // the body does not fit into the budget
   std::string body_;
   std::shared_ptr<UnaryPlace::Call> call_;
 };
@@ -251,7 +281,7 @@ std::vector<HttpRoute> GatewayRoutes(const GatewayOptions& options,
   for (const UnaryMethod& method : methods) {
     const std::vector<std::string> paths = PathsOf(method.path, options.level);
     if (paths.empty()) continue;
-    const auto place = std::make_shared<const UnaryPlace>(world, method);
+    const auto place = std::make_shared<UnaryPlace>(world, method);
     for (const std::string& path : paths) {
       HttpRoute route{
           path, max_body,

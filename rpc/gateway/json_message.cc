@@ -1,11 +1,15 @@
 #include "rpc/gateway/json_message.h"
 
 #include <google/protobuf/descriptor.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/util/json_util.h>
+#include <google/protobuf/util/type_resolver.h>
+#include <google/protobuf/util/type_resolver_util.h>
 
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
@@ -353,6 +357,27 @@ StatusOr<std::string> WriteJson(const Message& message) {
   options.preserve_proto_field_names = true;
   std::string text;
   if (!google::protobuf::util::MessageToJsonString(message, &text, options)
+           .ok()) {
+    return InternalError("the answer cannot be written as JSON");
+  }
+  return text;
+}
+
+StatusOr<std::string> WriteJson(const google::protobuf::Descriptor& type,
+                                std::string_view bytes) {
+  namespace pb = google::protobuf;
+  const std::string prefix = "type.googleapis.com";
+  const std::unique_ptr<pb::util::TypeResolver> resolver(
+      pb::util::NewTypeResolverForDescriptorPool(prefix, type.file()->pool()));
+  pb::util::JsonPrintOptions options;
+  options.preserve_proto_field_names = true;
+  std::string text;
+  text.reserve(bytes.size() + bytes.size() / 2);  // base64, and some names
+  pb::io::ArrayInputStream input(bytes.data(), static_cast<int>(bytes.size()));
+  pb::io::StringOutputStream output(&text);
+  if (!pb::util::BinaryToJsonStream(resolver.get(),
+                                    prefix + "/" + type.full_name(), &input,
+                                    &output, options)
            .ok()) {
     return InternalError("the answer cannot be written as JSON");
   }

@@ -29,6 +29,9 @@ Status ReadJson(const JsonRules& rules, const JsonValue& value,
 // On one line; names as in the .proto file, 64-bit numbers in quotes, what has
 // its default left out. Internal for a string that is no UTF-8.
 StatusOr<std::string> WriteJson(const google::protobuf::Message& message);
+// The same for a serialized message of `type`.
+StatusOr<std::string> WriteJson(const google::protobuf::Descriptor& type,
+                                std::string_view bytes);
 
 // `text` as a JSON string, in quotes; <, > and & are escaped, as Go does.
 std::string QuoteJson(std::string_view text);

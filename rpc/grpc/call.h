@@ -11,6 +11,7 @@
 #include "base/status.h"
 #include "rpc/grpc/message_reader.h"
 #include "rpc/grpc/out_queue.h"
+#include "server/load/budget.h"
 
 namespace strata {
 
@@ -43,11 +44,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   };
 
   GrpcCall(std::shared_ptr<GrpcConnection> connection, int32_t stream,
-           CallHead head, uint64_t max_message_bytes)
-      : connection_(std::move(connection)),
-        head_(std::move(head)),
-        http2_(stream, max_message_bytes, head_.gzip,
-               head_.gzip ? Framing::kGrpcCompressed : Framing::kGrpc) {}
+           CallHead head, uint64_t max_message_bytes);
   virtual ~GrpcCall() = default;
 
   // On the poller's thread, which holds no lock.
@@ -57,13 +54,11 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
 
   const CallHead& head() const { return head_; }
   GrpcConnection* connection() const { return connection_.get(); }
+  CallBudget* budget() const { return &budget_; }
 
  protected:
   // For a plain HTTP exchange, whose messages are pieces of bodies.
-  GrpcCall(std::shared_ptr<GrpcConnection> connection, int32_t stream)
-      : connection_(std::move(connection)),
-        http2_(stream, /*max_message_bytes=*/0, /*gzip=*/false,
-               Framing::kNone) {}
+  GrpcCall(std::shared_ptr<GrpcConnection> connection, int32_t stream);
 
  private:
   friend class GrpcConnection;
@@ -87,16 +82,18 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
     bool deferred = false;           // and is waiting for data
     bool reads_done = false;
     bool over = false;
+    bool prepaid = false;          // `out` is charged to a CallBudget, not here
     bool admitted = false;         // it waited, and is to be served now
     bool held = false;             // waiting or being served: request is kept
     mutable bool starved = false;  // HasRoom() has returned false
     size_t untaken = 0;            // messages that the handler has not taken
     size_t unconsumed = 0;         // bytes for which no window was given back
-    uint64_t charged = 0;          // to the budget
+    uint64_t charged = 0;          // to the connection's account
   };
 
   const std::shared_ptr<GrpcConnection> connection_;
   const CallHead head_;
+  mutable CallBudget budget_;
   Http2 http2_;
 };
 

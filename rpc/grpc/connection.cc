@@ -6,6 +6,7 @@
 #include <iterator>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/limits.h"
@@ -21,6 +22,10 @@ namespace {
 // Flow-control windows: bytes a client may send ahead of what we have consumed.
 constexpr uint32_t kCallWindowBytes = 256 << 10;
 constexpr int32_t kConnectionWindowBytes = 1 << 20;
+// A unary request is paced once it has this many bytes, and a connection's
+// paced requests hold more than 1/kUploadShare of the budget.
+constexpr uint64_t kPacedBytes = kCallWindowBytes / 2;
+constexpr uint64_t kUploadShare = 8;
 // Unary calls served at once on a connection until the size of its responses is
 // known.
 constexpr size_t kServedUnseen = 16;
@@ -143,6 +148,7 @@ GrpcConnection::GrpcConnection(GrpcWorker* worker, GrpcShared* shared,
                                GrpcSocket socket, Time now)
     : worker_(worker),
       shared_(shared),
+      account_(std::make_shared<ConnectionBudget>(shared->budget)),
       begun_(now),
       info_(std::move(socket.info)),
       http_(socket.http),
@@ -224,8 +230,28 @@ bool GrpcConnection::Drained() const {
          nghttp2_session_want_write(session_) == 0;
 }
 
+bool GrpcConnection::Stalled(Time now) {
+  const auto has_output = [](const std::shared_ptr<GrpcCall>& call) {
+    return call->http2_.out.bytes() > 0;
+  };
+  if (!std::ranges::any_of(calls_, has_output)) {
+    stall_guard_.Reset();
+    return false;
+  }
+  // A paused watch is legitimate, and is ended only if memory is short.
+  const Duration timeout =
+      unsent_ > 0 ? shared_->options.stall_timeout : Duration::max();
+  return stall_guard_.MustClose(now, timeout, shared_->budget.get());
+}
+
 bool GrpcConnection::Tick(Time now, Time* again) {
   const Hold hold(this);
+  if (Stalled(now) || !KeepAlive(now, again)) return false;
+  if (!calls_.empty()) *again = std::min(*again, now + StallGuard::kInterval);
+  return true;
+}
+
+bool GrpcConnection::KeepAlive(Time now, Time* again) {
   const GrpcServerOptions& options = shared_->options;
   if (!settled_) {
     *again = begun_ + kSettingsTimeout;
@@ -332,6 +358,7 @@ void GrpcConnection::ReceivedRequest(int32_t stream, bool ends) {
   request.peer = info_.peer;
   request.tls = info_.tls;
   request.certificate_name = info_.certificate_name;
+  request.account = account_;
   const std::string* const expect = request.Find("expect");
   if (expect != nullptr && *expect == "100-continue" && !ends) {
     SubmitContinue(stream);
@@ -392,7 +419,41 @@ void GrpcConnection::ReceivedData(int32_t stream, std::string_view bytes) {
   }
   messages_.clear();
   if (!status.ok()) return Refuse(call, status);
-  if (http2.untaken == 0 || !call->is_stream()) GiveWindow(call);
+  if (call->is_stream() || http2.charged <= kPacedBytes) {
+    if (http2.untaken == 0 || !call->is_stream()) GiveWindow(call);
+  } else if (http2.untaken > 0 || http2.unconsumed >= kPacedBytes / 2) {
+    PaceUploads();
+  }
+}
+
+void GrpcConnection::PaceUploads() {
+  uint64_t complete_bytes = 0;
+  uint64_t partial_bytes = 0;
+  std::vector<GrpcCall*> partial;
+  int32_t oldest = INT32_MAX;
+  for (const auto& call : calls_) {
+    const GrpcCall::Http2& http2 = call->http2_;
+    if (call->is_stream() || http2.refused || http2.charged <= kPacedBytes) {
+      continue;
+    }
+    if (http2.untaken > 0) {
+      complete_bytes += http2.charged;
+      continue;
+    }
+    partial_bytes += http2.charged;
+    partial.push_back(call.get());
+    oldest = std::min(oldest, http2.id);
+  }
+  const uint64_t share = shared_->budget->limit() / kUploadShare;
+  paced_ = false;
+  for (GrpcCall* const call : partial) {
+    const uint64_t others = call->http2_.id == oldest ? 0 : partial_bytes;
+    if (complete_bytes + others <= share) {
+      GiveWindow(call);
+    } else {
+      paced_ = true;
+    }
+  }
 }
 
 bool GrpcConnection::MayServe(GrpcCall* call, std::string* request) {
@@ -418,7 +479,7 @@ bool GrpcConnection::MayServe(GrpcCall* call, std::string* request) {
 bool GrpcConnection::HasRoomForAnswer() const {
   const uint64_t max = shared_->max_unsent_bytes;
   if (unsent_ > max) return false;
-  // Cancelled calls count too: they are served to completion.
+  // Cancelled calls count too: they hold their request until they are answered.
   if (serving_ >= shared_->options.max_concurrent_streams) return false;
   if (usual_answer_ == 0) return serving_ < kServedUnseen;
   return serving_ == 0 || unsent_ + (serving_ + 1) * usual_answer_ <= max;
@@ -480,6 +541,7 @@ void GrpcConnection::Sent(const nghttp2_frame* frame) {
 void GrpcConnection::MarkOver(GrpcCall* call) {
   GrpcCall::Http2& http2 = call->http2_;
   http2.over = true;
+  call->budget()->Cancel();
   if (CountsUnsent(call)) unsent_ -= http2.out.bytes();
   http2.out.Clear();
   // A cancelled call stays charged while its request is in memory, so a client
@@ -508,11 +570,12 @@ void GrpcConnection::Closed(int32_t stream) {
   if (kept->is_stream()) {
     events_.push_back({std::move(kept), GrpcCall::Event::kOver});
   }
+  if (paced_) PaceUploads();
   ReleaseWaiting();
 }
 
 bool GrpcConnection::Charge(GrpcCall* call, uint64_t bytes) {
-  if (!shared_->budget.Take(bytes)) return false;
+  if (!account_->Take(bytes)) return false;
   call->http2_.charged += bytes;
   return true;
 }
@@ -520,7 +583,7 @@ bool GrpcConnection::Charge(GrpcCall* call, uint64_t bytes) {
 void GrpcConnection::Uncharge(GrpcCall* call, uint64_t bytes) {
   bytes = std::min(bytes, call->http2_.charged);
   call->http2_.charged -= bytes;
-  shared_->budget.Return(bytes);
+  if (bytes > 0) account_->Return(bytes);
 }
 
 void GrpcConnection::GiveWindow(GrpcCall* call) {

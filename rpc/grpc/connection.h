@@ -72,8 +72,9 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   void GoAway();
   // Whether no call is left, and all was sent.
   bool Drained() const;
-  // Pings an idle client, and gives up on one that does not answer. Returns
-  // whether the connection is still good; sets `again` to the next check.
+  // Pings an idle client, and gives up on one that does not answer or read.
+  // Returns whether the connection is still good; sets `again` to the next
+  // check.
   bool Tick(Time now, Time* again);
   // Ends all calls and appends their kOver events to `events`.
   void Close(std::vector<CallEvent>* events);
@@ -89,7 +90,8 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   void SendLater(GrpcCall* call, StreamBatch batch);
   void SendKept();
   void End(GrpcCall* call, const Status& status);
-  // Ends a unary call with its response or with an error.
+  // Ends a unary call with its response or with an error. A response is never
+  // refused here: its request may have been applied.
   void Answer(GrpcCall* call, StatusOr<std::string> answer);
   // Whether there is room for another message. If not, kWritable will follow.
   bool HasRoom(const GrpcCall* call);
@@ -99,13 +101,15 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
 
   // Sends the headers (lowercase names) and whole body of an HTTP response;
   // call it once. Without `body`, Send and End follow. Drops the response and
-  // resets the stream if too much is already queued for the client.
+  // resets the stream if too much is already queued for the client, unless it
+  // is `prepaid`: see HttpResponse.
   void Respond(GrpcCall* call, int status,
                const std::vector<HttpRequest::Header>& headers,
-               std::optional<std::string> body);
+               std::optional<std::string> body, bool prepaid = false);
   // Resets the stream, so that the client knows the response is incomplete.
   void Reset(GrpcCall* call);
   const ConnectionInfo& info() const { return info_; }
+  const std::shared_ptr<ConnectionBudget>& account() const { return account_; }
   // Whether the call's stream is closed.
   bool IsOver(const GrpcCall* call) const;
   // Releases the call's budget once its handler has been told of the end.
@@ -131,6 +135,10 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   // Ends a call by an error, and drops what still comes in on it.
   void Refuse(GrpcCall* call, const Status& status) REQUIRES(mutex_);
   void GiveWindow(GrpcCall* call) REQUIRES(mutex_);
+  // Gives window to the large unary requests that are being received. While
+  // they hold much of the budget only the oldest continues, so a burst of them
+  // is slowed down and not refused.
+  void PaceUploads() REQUIRES(mutex_);
   void Add(GrpcCall* call, GrpcCall::Event event, std::string bytes = {})
       REQUIRES(mutex_);
   // Whether one more unary call may be served.
@@ -140,6 +148,11 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   void MarkOver(GrpcCall* call) REQUIRES(mutex_);
   // Notes that a held call's request is no longer kept.
   void LetGo(GrpcCall* call) REQUIRES(mutex_);
+
+  // Whether the client has not read its output for too long.
+  bool Stalled(Time now) REQUIRES(mutex_);
+  // The part of Tick that pings.
+  bool KeepAlive(Time now, Time* again) REQUIRES(mutex_);
 
   bool Charge(GrpcCall* call, uint64_t bytes) REQUIRES(mutex_);
   void Uncharge(GrpcCall* call, uint64_t bytes) REQUIRES(mutex_);
@@ -176,6 +189,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
 
   GrpcWorker* const worker_;
   GrpcShared* const shared_;
+  const std::shared_ptr<ConnectionBudget> account_;  // shared with the calls
   const Time begun_;
   const ConnectionInfo info_;
   const HttpSite* const http_;  // none: gRPC alone
@@ -193,8 +207,10 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   bool flush_asked_ GUARDED_BY(mutex_) = false;  // the poller will flush
   bool settled_ GUARDED_BY(mutex_) = false;  // the client's settings have come
   bool over_ GUARDED_BY(mutex_) = false;     // the client is to be sent away
+  bool paced_ GUARDED_BY(mutex_) = false;    // an upload waits for window
   size_t last_flush_bytes_ GUARDED_BY(mutex_) = 0;
   PingGuard ping_guard_ GUARDED_BY(mutex_);
+  StallGuard stall_guard_ GUARDED_BY(mutex_);
   RateGuard settings_guard_ GUARDED_BY(mutex_);
   Time now_ GUARDED_BY(mutex_);          // of the last read
   Time pinged_ GUARDED_BY(mutex_) = {};  // by us, if `awaits_pong_`

@@ -78,6 +78,12 @@ class Trailers {
   const std::string message_;
 };
 
+Status ResponseDroppedError() {
+  return Status(Code::kUnknown,
+                "etcdserver: the request was executed, but its response does "
+                "not fit into --grpc-memory-bytes");
+}
+
 }  // namespace
 
 ssize_t GrpcConnection::OfferOf(nghttp2_session*, int32_t, uint8_t*,
@@ -114,7 +120,8 @@ void GrpcConnection::SendData(GrpcCall* call, std::string_view frame_head,
   GrpcCall::Http2& http2 = call->http2_;
   out_.append(frame_head);
   http2.out.Take(size, &out_);
-  Uncharge(call, size);
+  if (!http2.prepaid) Uncharge(call, size);
+  stall_guard_.Sent(size);
   if (CountsUnsent(call)) {
     unsent_ -= size;
     ReleaseWaiting();
@@ -184,7 +191,13 @@ void GrpcConnection::SubmitReset(GrpcCall* call) {
 
 void GrpcConnection::SubmitMessage(GrpcCall* call, StreamMessage message) {
   const size_t size = call->http2_.out.SizeOf(message);
-  if (!Charge(call, size)) return SubmitEnd(call, OutOfMemoryError());
+  if (!call->http2_.prepaid && !Charge(call, size)) {
+    if (call->http2_.responding) return SubmitEnd(call, OutOfMemoryError());
+    // The first message may be the outcome of a write: Lock, or a proxied call.
+    if (!account_->Overdraw(size))
+      return SubmitEnd(call, ResponseDroppedError());
+    call->http2_.charged += size;
+  }
   if (CountsUnsent(call)) unsent_ += size;
   call->http2_.out.Push(std::move(message));
   SubmitData(call);
@@ -196,12 +209,13 @@ bool GrpcConnection::CountsUnsent(const GrpcCall* call) {
 
 void GrpcConnection::Respond(GrpcCall* call, int status,
                              const std::vector<HttpRequest::Header>& headers,
-                             std::optional<std::string> body) {
+                             std::optional<std::string> body, bool prepaid) {
   const Hold hold(this);
   GrpcCall::Http2& http2 = call->http2_;
   if (!Open(call) || http2.responding) return;
   http2.responding = true;
-  if (unsent_ > shared_->max_unsent_bytes) {
+  http2.prepaid = prepaid;
+  if (!prepaid && unsent_ > shared_->max_unsent_bytes) {
     SubmitReset(call);
     return SendSoon(worker_->SendsNow());
   }
@@ -287,6 +301,9 @@ void GrpcConnection::SubmitAnswer(GrpcCall* call,
   if (answer.ok()) {
     // Set the status before the message, so that both are sent together.
     call->http2_.end = Status::Ok();
+    // The response is in memory until all of it is sent, and the call ends.
+    call->budget()->Settle(answer->size());
+    call->http2_.prepaid = true;
     SubmitMessage(call, StreamMessage(std::move(*answer)));
   } else {
     SubmitEnd(call, answer.status());

@@ -3,10 +3,12 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 
 #include "base/limits.h"
 #include "base/loop.h"
 #include "rpc/api/admission.h"
+#include "server/load/budget.h"
 
 namespace strata {
 
@@ -22,6 +24,11 @@ struct GrpcServerOptions {
   // Memory that all calls together may hold: incoming requests and unsent
   // responses. Calls beyond it are refused. 0: no bound.
   uint64_t memory_bytes = 0;
+  // If set, it replaces `memory_bytes`, and other servers may share it.
+  std::shared_ptr<Budget> budget = nullptr;
+  // A connection is closed if its client reads none of its waiting responses
+  // for this long, or sooner if memory is short (StallGuard).
+  Duration stall_timeout = std::chrono::seconds(60);
   // Each thread has its own connections. One thread uses the least CPU time per
   // call; more threads serve more calls.
   int threads = 1;

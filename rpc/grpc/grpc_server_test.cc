@@ -222,7 +222,7 @@ TEST_F(GrpcServerTest, CallsThatWereTakenBackCountUntilTheyAreOver) {
                    .starts_with("ResourceExhausted: etcdserver: too many");
   }
   EXPECT_GE(refused, kCalls - kBudget / kBytes);
-  EXPECT_LT(refused, kCalls - kBudget / kBytes / 2);
+  EXPECT_LT(refused, kCalls - kBudget / kBytes / 3);
   {
     const std::lock_guard lock(mutex);
     EXPECT_LT(held.size(), kBudget / kBytes);

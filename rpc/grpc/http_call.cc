@@ -161,7 +161,8 @@ void HttpCall::Reply(HttpResponse response) {
     lines.emplace_back("content-length", std::to_string(response.body.size()));
   }
   if (no_body || head_only_) response.body.clear();
-  connection()->Respond(this, response.status, lines, std::move(response.body));
+  connection()->Respond(this, response.status, lines, std::move(response.body),
+                        response.prepaid);
 }
 
 void HttpCall::Begin(int status, std::vector<HttpRequest::Header> headers) {

@@ -19,26 +19,22 @@ constexpr uint64_t kConnectionShare = 4;
 constexpr uint64_t kMinUnsentBytes = 16 << 20;
 
 uint64_t MaxUnsentBytes(uint64_t budget) {
-  if (budget == 0) return UINT64_MAX;
   return std::max(kMinUnsentBytes, budget / kConnectionShare);
 }
 
 }  // namespace
-
-Status OutOfMemoryError() {
-  return ResourceExhaustedError(
-      "etcdserver: too many requests (--grpc-memory-bytes is used up)");
-}
 
 GrpcShared::GrpcShared(const GrpcServerOptions& given,
                        std::vector<UnaryMethod> unary,
                        std::vector<StreamMethod> streams,
                        const NodeLoops& node_loops)
     : options(given),
+      budget(given.budget != nullptr
+                 ? given.budget
+                 : std::make_shared<Budget>(given.memory_bytes)),
       max_message_bytes(given.max_request_bytes + limits::kGrpcOverheadBytes),
-      max_unsent_bytes(MaxUnsentBytes(given.memory_bytes)),
+      max_unsent_bytes(MaxUnsentBytes(budget->limit())),
       loops(node_loops),
-      budget(given.memory_bytes),
       idle_poll(given.idle_poll_time, kIdlePollThreads) {
   for (UnaryMethod& method : unary) {
     methods[method.path].unary = std::move(method);
@@ -66,7 +62,7 @@ Status GrpcShared::Admit(const CallHead& head, bool is_stream) const {
 }
 
 Credentials GrpcShared::CredentialsOf(const GrpcCall& call) const {
-  Credentials credentials{.token = call.head().token};
+  Credentials credentials{.token = call.head().token, .budget = call.budget()};
   if (options.certificates_name_users) {
     credentials.certificate_name = call.connection()->info().certificate_name;
   }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,12 +13,12 @@
 #include "base/status.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
-#include "rpc/grpc/budget.h"
 #include "rpc/grpc/grpc_options.h"
 #include "rpc/http/server.h"
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/node_loops.h"
 #include "rpc/net/socket.h"
+#include "server/load/budget.h"
 
 namespace strata {
 
@@ -39,8 +40,6 @@ struct GrpcSocket {
   const HttpSite* http = nullptr;  // serves non-gRPC requests
 };
 
-Status OutOfMemoryError();
-
 // What the workers of one server share. Outlives them.
 struct GrpcShared {
   GrpcShared(const GrpcServerOptions& given, std::vector<UnaryMethod> unary,
@@ -54,6 +53,7 @@ struct GrpcShared {
   Credentials CredentialsOf(const GrpcCall& call) const;
 
   const GrpcServerOptions options;
+  const std::shared_ptr<Budget> budget;
   // Larger messages are refused with a Go server's error text.
   const uint64_t max_message_bytes;
   // A connection's unary calls are served only while its unsent responses, plus
@@ -62,7 +62,6 @@ struct GrpcShared {
   const uint64_t max_unsent_bytes;
   const NodeLoops loops;  // see GrpcServer::Start
   std::map<std::string, GrpcMethod, std::less<>> methods;
-  Budget budget;
   IdlePoll idle_poll;
 };
 

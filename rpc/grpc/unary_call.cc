@@ -47,6 +47,8 @@ void GrpcUnaryCall::Serve() {
 }
 
 void GrpcUnaryCall::Answered(StatusOr<std::string> answer) {
+  // Here, so that a large response is compressed by the pool that has read it.
+  if (head().gzip && answer.ok()) *answer = GzipCompress(*answer);
   answer_.emplace(std::move(answer));
   if (worker_->AnswersNow()) return Send();
   worker_->Post({{self_, Event::kAnswered}});
@@ -55,7 +57,6 @@ void GrpcUnaryCall::Answered(StatusOr<std::string> answer) {
 void GrpcUnaryCall::Send() {
   // `self` may be the last reference, and destroy the call on return.
   const std::shared_ptr<GrpcCall> self = std::move(self_);
-  if (head().gzip && answer_->ok()) **answer_ = GzipCompress(**answer_);
   connection()->Answer(this, std::move(*answer_));
   worker_->CountSent();
 }

@@ -188,11 +188,14 @@ void GrpcWorker::ReadNext() {
   connection->poll.jammed = connection->Jammed();
   // Skip a jammed connection until epoll reports it writable or closed.
   if (connection->poll.jammed && !connection->poll.ending) return;
+  const Time now = clock_->Now();
+  // The client may begin a call, and then not read the response.
+  next_tick_ = std::min(next_tick_, now + StallGuard::kInterval);
   using Outcome = GrpcConnection::ReadOutcome;
-  const Outcome outcome = connection->poll.jammed
-                              ? Outcome::kEnd
-                              : connection->Read(buffer_.get(), kReadBytes,
-                                                 clock_->Now(), &read_events_);
+  const Outcome outcome =
+      connection->poll.jammed
+          ? Outcome::kEnd
+          : connection->Read(buffer_.get(), kReadBytes, now, &read_events_);
   std::move(read_events_.begin(), read_events_.end(),
             std::back_inserter(events_));
   read_events_.clear();

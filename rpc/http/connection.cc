@@ -1,5 +1,6 @@
 #include "rpc/http/connection.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "rpc/http/text.h"
@@ -17,6 +18,27 @@ constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 
 }  // namespace
 
+bool OutputCharge::Queued(const std::deque<std::string>& out) {
+  if (account_ == nullptr) return true;
+  uint64_t bytes = 0;
+  for (const std::string& piece : out) bytes += piece.size();
+  if (!charge_.Reserve(bytes).ok()) return false;
+  charge_.Settle(bytes);
+  return true;
+}
+
+void OutputCharge::Drained() {
+  charge_.Settle(0);
+  guard_.Reset();
+}
+
+bool OutputCharge::Stalled(Duration timeout) {
+  // The guard's first check comes one interval after the last progress.
+  waited_ += StallGuard::kInterval;
+  return guard_.MustClose(waited_, timeout - StallGuard::kInterval,
+                          account_ == nullptr ? nullptr : &account_->budget());
+}
+
 HttpConnection::HttpConnection(const HttpShared* shared,
                                std::unique_ptr<ByteStream> stream,
                                ConnectionInfo info,
@@ -25,8 +47,9 @@ HttpConnection::HttpConnection(const HttpShared* shared,
       stream_(std::move(stream)),
       info_(std::move(info)),
       closed_(std::move(closed)),
+      output_(shared->options.budget),
       read_deadline_(shared->thread, [this] { OnReadDeadline(); }),
-      write_deadline_(shared->thread, [this] { Close(); }) {}
+      write_deadline_(shared->thread, [this] { OnWriteDeadline(); }) {}
 
 std::function<void()> HttpConnection::Bound(void (HttpConnection::*method)()) {
   return [weak = weak_from_this(), method] {
@@ -190,6 +213,7 @@ bool HttpConnection::OnHead() {
   request.peer = info_.peer;
   request.tls = info_.tls;
   request.certificate_name = info_.certificate_name;
+  request.account = output_.account();
   const ResponseForm form = {.http_1_0 = parser_->http_1_0(),
                              .head_only = request.method == "HEAD",
                              .close = draining_ || !parser_->keeps_alive()};
@@ -263,6 +287,7 @@ void HttpConnection::OnExchange() {
     if (state_ != State::kHead) read_deadline_.Clear();
   }
   for (std::string& bytes : output.bytes) out_.push_back(std::move(bytes));
+  if (!output.prepaid && !output_.Queued(out_)) return Close();
   close_after_ = close_after_ || (output.begun && output.close);
   answered_ = output.ended;
   Flush();
@@ -288,7 +313,8 @@ void HttpConnection::Flush() {
     const ByteStream::Result sent = stream_->Write(rest);
     if (sent.outcome == ByteStream::Outcome::kWait) {
       awaiting_write_ = true;
-      write_deadline_.Set(shared_->options.write_timeout);
+      write_deadline_.Set(
+          std::min(shared_->options.write_timeout, StallGuard::kInterval));
       return stream_->AwaitWrite([weak = weak_from_this()] {
         const auto self = weak.lock();
         if (self == nullptr) return;
@@ -298,6 +324,7 @@ void HttpConnection::Flush() {
       });
     }
     if (sent.outcome != ByteStream::Outcome::kDone) return Close();
+    output_.Sent(sent.bytes);
     out_offset_ += sent.bytes;
     if (out_offset_ == out_.front().size()) {
       out_.pop_front();
@@ -306,6 +333,7 @@ void HttpConnection::Flush() {
     if (exchanging() && exchange_->Sent(sent.bytes)) handler_->OnWritable();
     if (state_ == State::kClosed) return;
   }
+  if (out_.empty()) output_.Drained();
   if (out_.empty() && answered_) OnAllSent();
 }
 
@@ -325,6 +353,11 @@ void HttpConnection::Linger() {
   stream_->EndWrite();
   read_deadline_.Set(kLinger);
   AwaitRead();
+}
+
+void HttpConnection::OnWriteDeadline() {
+  if (output_.Stalled(shared_->options.write_timeout)) return Close();
+  write_deadline_.Set(StallGuard::kInterval);
 }
 
 void HttpConnection::OnReadDeadline() {

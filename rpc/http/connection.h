@@ -16,6 +16,7 @@
 #include "rpc/http/server.h"
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/io_thread.h"
+#include "server/load/budget.h"
 
 namespace strata {
 
@@ -24,6 +25,32 @@ struct HttpShared {
   IoThread* thread = nullptr;
   HttpServerOptions options = {};
   std::vector<HttpRoute> routes = {};
+};
+
+// Charges a connection's unsent output to the budget, and decides when a client
+// that does not read it is disconnected. Bound to the IoThread.
+class OutputCharge {
+ public:
+  // `budget` may be null.
+  explicit OutputCharge(const std::shared_ptr<Budget>& budget)
+      : account_(budget == nullptr
+                     ? nullptr
+                     : std::make_shared<ConnectionBudget>(budget)),
+        charge_(account_) {}
+
+  const std::shared_ptr<ConnectionBudget>& account() const { return account_; }
+  // Charges for all of `out`. Returns false if it does not fit.
+  bool Queued(const std::deque<std::string>& out);
+  void Sent(uint64_t bytes) { guard_.Sent(bytes); }
+  void Drained();
+  // Called each StallGuard::kInterval while the client's socket is full.
+  bool Stalled(Duration timeout);
+
+ private:
+  const std::shared_ptr<ConnectionBudget> account_;
+  CallBudget charge_;
+  StallGuard guard_;
+  Time waited_ = {};  // the sum of those intervals
 };
 
 // One connection: a request after another, each an exchange with a handler.
@@ -78,6 +105,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   void Linger();
 
   void OnReadDeadline();
+  void OnWriteDeadline();
   bool exchanging() const { return exchange_ != nullptr; }
 
   const HttpShared* const shared_;
@@ -107,6 +135,8 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   bool awaiting_write_ = false;
   bool answered_ = false;     // all of the response is in out_
   bool close_after_ = false;  // it
+
+  OutputCharge output_;
 
   Deadline read_deadline_;
   Deadline write_deadline_;

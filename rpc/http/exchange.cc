@@ -27,6 +27,7 @@ void HttpExchange::Reply(HttpResponse response) {
   if (over() || output_.begun) return;
   output_.begun = true;
   output_.ended = true;
+  output_.prepaid = response.prepaid;
   for (const auto& [name, value] : response.headers) {
     if (name == "Connection" && value == "close") form_.close = true;
   }

@@ -28,6 +28,7 @@ class HttpExchange : public HttpSink {
     std::deque<std::string> bytes = {};
     bool begun = false;
     bool ended = false;
+    bool prepaid = false;  // see HttpResponse
     bool aborted = false;
     bool read_more = false;
     bool close = false;  // the connection ends with the response

@@ -14,6 +14,8 @@
 // other members are handlers; what carries them knows sockets and TLS.
 namespace strata {
 
+class ConnectionBudget;  // server/load/budget.h
+
 // The head of a request. A value.
 struct HttpRequest {
   using Header = std::pair<std::string, std::string>;
@@ -29,12 +31,17 @@ struct HttpRequest {
   bool tls = false;
   // The common name of the client's verified certificate; empty: none.
   std::string certificate_name = {};
+  // The memory account of the connection; null if there is no budget.
+  std::shared_ptr<ConnectionBudget> account = nullptr;
 };
 
 struct HttpResponse {
   int status = 200;
   std::vector<HttpRequest::Header> headers = {};
   std::string body = {};
+  // The handler has charged the body to the account until the exchange is over.
+  // The transport then neither charges nor refuses it.
+  bool prepaid = false;
 };
 
 // The way out of an exchange. Any thread. Once it is over (OnDone) all of it

@@ -13,6 +13,7 @@
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/io_thread.h"
 #include "rpc/net/listener.h"
+#include "server/load/budget.h"
 
 namespace strata {
 
@@ -26,10 +27,13 @@ struct HttpServerOptions {
   Duration idle_timeout = std::chrono::minutes(5);
   // For the next piece of a body, until the response has begun; later is 408.
   Duration body_timeout = std::chrono::seconds(30);
-  // A client that takes nothing of what is sent for so long is cut off.
+  // A client that takes nothing of what is sent for so long is cut off; sooner
+  // if the budget is short (StallGuard).
   Duration write_timeout = std::chrono::seconds(60);
   // What waits to be sent on a connection before Writable() is false.
   uint64_t write_buffer_bytes = 1 << 20;
+  // What unsent output is charged to; null: nothing.
+  std::shared_ptr<Budget> budget = nullptr;
 };
 
 // What is served, for whoever else carries exchanges: HTTP/2.

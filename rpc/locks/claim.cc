@@ -1,5 +1,6 @@
 #include "rpc/locks/claim.h"
 
+#include <chrono>
 #include <utility>
 #include <variant>
 
@@ -13,6 +14,8 @@ namespace strata {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
+
+constexpr Duration kRetryPause = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -212,6 +215,11 @@ void Claim::TakeBack() {
   InternalRaftRequest* const borrowed = request.get();
   world_.node->Propose(borrowed, [self = shared_from_this(), request](
                                      const StatusOr<ApplyResult>& result) {
+    // The caller has been told that it holds nothing, so the key must go.
+    if (result.status() == errors::TooManyRequests()) {
+      self->world_.loop->After(kRetryPause, [self] { self->TakeBack(); });
+      return;
+    }
     // Retry if users or roles changed while the proposal was in flight.
     if (result.status() != errors::AuthOldRevision()) return;
     self->world_.loop->Post([self] { self->TakeBack(); });

@@ -6,11 +6,15 @@
 
 namespace strata {
 
+class CallBudget;  // server/load/budget.h
+
 // What a call says of who makes it. Borrowed from the call.
 struct Credentials {
   std::string_view token = {};
   // Of the client's certificate, where that says who a user is.
   std::string_view certificate_name = {};
+  // What the response is charged to; null for a call without a transport.
+  CallBudget* budget = nullptr;
 };
 
 // The same, to be kept after the call.

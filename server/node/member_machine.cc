@@ -135,9 +135,9 @@ void MemberMachine::ApplyOne(const CommittedEntry& entry,
 
 // Damage in the store has halted this member. Any other ends it.
 StatusOr<ApplyResult> MemberMachine::ApplyRequest(
-    const etcdserverpb::InternalRaftRequest& request, LogIndex index,
-    Term term) {
-  StatusOr<ApplyResult> result = applier_.Apply(request, index, term);
+    const etcdserverpb::InternalRaftRequest& request, LogIndex index, Term term,
+    Waiter waiter) {
+  StatusOr<ApplyResult> result = applier_.Apply(request, index, term, waiter);
   if (!applier_.damage().ok() && !IsHalted()) Fail(applier_.damage());
   if (request.has_alarm()) member_->damage.Applied(request, &result);
   return result;
@@ -145,8 +145,8 @@ StatusOr<ApplyResult> MemberMachine::ApplyRequest(
 
 void MemberMachine::ApplyProposed(const CommittedEntry& entry) {
   const bool had_room = TakeRoom(*entry.proposal->request);
-  StatusOr<ApplyResult> result =
-      ApplyRequest(*entry.proposal->request, entry.index, entry.term);
+  StatusOr<ApplyResult> result = ApplyRequest(
+      *entry.proposal->request, entry.index, entry.term, Waiter::kClient);
   apply_began_ = TellIfSlow(entry, apply_began_, result.status());
   Answer(had_room, std::move(result), entry.proposal->reply);
 }
@@ -190,8 +190,11 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
   if (request == nullptr) return store_->EndEntry(entry.index, entry.term);
   const Time began = loop_->Now();
   const bool had_room = TakeRoom(*request);
-  StatusOr<ApplyResult> result =
-      ApplyRequest(*request, entry.index, entry.term);
+  const uint64_t id =
+      request->has_v2() ? request->v2().id() : request->header().id();
+  StatusOr<ApplyResult> result = ApplyRequest(
+      *request, entry.index, entry.term,
+      proposals_->raft()->Awaits(id) ? Waiter::kClient : Waiter::kNone);
   apply_began_ = loop_->Now();
   const Duration took = apply_began_ - began;
   times_->AddApplied(*request, Counts(result.status()), took);
@@ -199,8 +202,6 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
     slow_log_.ApplyTook(took, "", result.status(),
                         [&] { return DescribeRequest(*request); });
   }
-  const uint64_t id =
-      request->has_v2() ? request->v2().id() : request->header().id();
   Answer(had_room, std::move(result), [this, id](auto answer) {
     proposals_->raft()->Reply(id, std::move(answer), apply_began_);
   });
@@ -217,16 +218,16 @@ bool MemberMachine::TakeRoom(const etcdserverpb::InternalRaftRequest& request) {
 }
 
 // Members may have different quotas and must stay alike, so all of them apply
-// what was decided, and only the answer says that there was no room. The alarm
-// is an entry too: after it, all members refuse what adds data.
+// what was decided, and its client gets the result. A member without room
+// raises the alarm, which is an entry too: after it, all members refuse what
+// adds data.
 void MemberMachine::Answer(
     bool had_room, StatusOr<ApplyResult> result,
     const std::function<void(StatusOr<ApplyResult>)>& reply) {
-  if (had_room || !result.ok()) return reply(std::move(result));
-  loop_->Post([this, reply] {
-    proposals_->RaiseNoSpace(
-        [reply](const Status&) { reply(errors::NoSpace()); });
-  });
+  if (!had_room && result.ok()) {
+    loop_->Post([this] { proposals_->RaiseNoSpace([](const Status&) {}); });
+  }
+  reply(std::move(result));
 }
 
 Status MemberMachine::CheckConfChange(const raft::Entry& entry) {

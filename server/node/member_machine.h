@@ -108,7 +108,7 @@ class MemberMachine final : public ReplicatedMachine {
   void ApplyLogged(const raft::Entry& entry, const Decoded& decoded);
   StatusOr<ApplyResult> ApplyRequest(
       const etcdserverpb::InternalRaftRequest& request, LogIndex index,
-      Term term);
+      Term term, Waiter waiter);
   bool TakeRoom(const etcdserverpb::InternalRaftRequest& request);
   void Answer(bool had_room, StatusOr<ApplyResult> result,
               const std::function<void(StatusOr<ApplyResult>)>& reply);

@@ -2,14 +2,18 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <future>
 #include <memory>
 #include <utility>
+#include <variant>
 
 #include "base/bytes.h"
 #include "engine/store/lease_table.h"
 #include "server/directory/opening.h"
+#include "server/load/txn_reads.h"
 #include "server/node/node_impl.h"
+#include "server/state/convert.h"
 
 namespace strata {
 namespace {
@@ -36,6 +40,19 @@ std::unique_ptr<WatchHub> MakeWatchHub(const MemberContext& member,
       {.progress_interval = member.options.watch_progress_interval,
        .random_seed = random_seed},
       world.logger);
+}
+
+// Does the deferred reads of `request` in one go.
+StatusOr<ApplyResult> Complete(const etcdserverpb::InternalRaftRequest& request,
+                               DeferredResult deferred) {
+  TxnReads reads(request.has_txn() ? FromProto(request.txn())
+                                   : AsTxn(FromProto(request.delete_range())),
+                 std::move(deferred));
+  RETURN_IF_ERROR(reads.Step(SIZE_MAX).status());
+  TxnResult result = reads.Take();
+  if (request.has_txn()) return ApplyResult(std::move(result));
+  return ApplyResult(
+      std::get<DeleteRangeResult>(std::move(result.responses.front())));
 }
 
 }  // namespace
@@ -169,6 +186,20 @@ ReplicatorStatus NodeImpl::replication() const {
   ReplicatorStatus status = proposals_.replicator()->GetStatus();
   if (IsCutOff()) status.leader = MemberId();
   return status;
+}
+
+void NodeImpl::Propose(etcdserverpb::InternalRaftRequest* request,
+                       std::function<void(StatusOr<ApplyResult>)> reply) {
+  if (!request->has_txn() && !request->delete_range().prev_kv()) {
+    return ProposeDeferred(request, std::move(reply));
+  }
+  ProposeDeferred(request, [request, reply = std::move(reply)](
+                               StatusOr<ApplyResult> result) {
+    auto* deferred =
+        result.ok() ? std::get_if<DeferredResult>(&*result) : nullptr;
+    if (deferred != nullptr) result = Complete(*request, std::move(*deferred));
+    reply(std::move(result));
+  });
 }
 
 // Skips joint configurations: strata never creates them, and the cluster's

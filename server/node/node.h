@@ -53,6 +53,11 @@ class Node {
   // Validate first: server/state/validate.h.
   virtual void Propose(etcdserverpb::InternalRaftRequest* request,
                        std::function<void(StatusOr<ApplyResult>)> reply) = 0;
+  // Like Propose, but a transaction or delete that returns ranges of keys
+  // replies with a DeferredResult, which the caller completes off the loop.
+  virtual void ProposeDeferred(
+      etcdserverpb::InternalRaftRequest* request,
+      std::function<void(StatusOr<ApplyResult>)> reply) = 0;
 
   // Calls `done` once store() shows every change acknowledged before this call.
   // May call back before it returns (one member always does). Any thread.

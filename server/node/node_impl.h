@@ -56,7 +56,10 @@ class NodeImpl final : public Node {
 
   // Node.
   void Propose(etcdserverpb::InternalRaftRequest* request,
-               std::function<void(StatusOr<ApplyResult>)> reply) override {
+               std::function<void(StatusOr<ApplyResult>)> reply) override;
+  void ProposeDeferred(
+      etcdserverpb::InternalRaftRequest* request,
+      std::function<void(StatusOr<ApplyResult>)> reply) override {
     proposals_.Propose(Term(), request, std::move(reply));
   }
   void ReadIndex(std::function<void(const Status&)> done) override {

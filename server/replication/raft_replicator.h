@@ -70,6 +70,8 @@ class RaftReplicator : public Replicator {
   // To be called by the machine: the entry that was proposed under `id` has
   // been applied, at the time `now`. Does nothing if nobody waits for it here.
   void Reply(uint64_t id, StatusOr<ApplyResult> result, Time now);
+  // Whether a proposal of this member waits for the entry with this id.
+  bool Awaits(uint64_t id) { return shell_.proposals()->Find(id) != nullptr; }
   bool leading() const { return raft().is_leader(); }
   // How much of the log `member` is known to have. Empty if this member does
   // not lead or `member` is not a peer.

@@ -18,18 +18,19 @@ StatusOr<ApplyResult> AsApplyResult(StatusOr<Result> result) {
 }  // namespace
 
 StatusOr<ApplyResult> Applier::Apply(
-    const etcdserverpb::InternalRaftRequest& request, LogIndex index,
-    Term term) {
-  StatusOr<ApplyResult> result = Admit(request, index);
+    const etcdserverpb::InternalRaftRequest& request, LogIndex index, Term term,
+    Waiter waiter) {
+  StatusOr<ApplyResult> result = Admit(request, index, waiter);
   store_->EndEntry(index, term);
   return result;
 }
 
 StatusOr<ApplyResult> Applier::Admit(
-    const etcdserverpb::InternalRaftRequest& request, LogIndex index) {
+    const etcdserverpb::InternalRaftRequest& request, LogIndex index,
+    Waiter waiter) {
   RETURN_IF_ERROR(alarms_->Refusal(request, *cluster_));
   if (auth_->enabled()) RETURN_IF_ERROR(CheckCaller(request));
-  StatusOr<ApplyResult> result = Dispatch(request, index);
+  StatusOr<ApplyResult> result = Dispatch(request, index, waiter);
   if (result.status().code() == Code::kDataLoss) damage_ = result.status();
   return result;
 }
@@ -43,16 +44,16 @@ Status Applier::CheckCaller(
 }
 
 StatusOr<ApplyResult> Applier::Dispatch(
-    const etcdserverpb::InternalRaftRequest& request, LogIndex index) {
+    const etcdserverpb::InternalRaftRequest& request, LogIndex index,
+    Waiter waiter) {
   if (request.has_put()) {
-    return AsApplyResult(store_->Put(FromProto(request.put())));
+    PutRequest put = FromProto(request.put());
+    put.prev_kv = put.prev_kv && waiter == Waiter::kClient;
+    return AsApplyResult(store_->Put(put));
   }
-  if (request.has_txn()) {
-    return AsApplyResult(store_->Txn(FromProto(request.txn())));
-  }
+  if (request.has_txn()) return Txn(FromProto(request.txn()), waiter);
   if (request.has_delete_range()) {
-    return AsApplyResult(
-        store_->DeleteRange(FromProto(request.delete_range())));
+    return DeleteRange(FromProto(request.delete_range()), waiter);
   }
   if (request.has_compaction()) {
     const Revision revision(request.compaction().revision());
@@ -82,6 +83,28 @@ StatusOr<ApplyResult> Applier::Dispatch(
   }
   RETURN_IF_ERROR(cluster_->Apply(request, store_));
   return ApplyResult();
+}
+
+StatusOr<ApplyResult> Applier::Txn(TxnRequest request, Waiter waiter) {
+  if (!RemoveReads(waiter, &request)) {
+    return AsApplyResult(store_->Txn(request));
+  }
+  DeferredResult deferred = {.result = {}, .reader = store_->Pin()};
+  ASSIGN_OR_RETURN(deferred.result, store_->Txn(request));
+  return ApplyResult(std::move(deferred));
+}
+
+StatusOr<ApplyResult> Applier::DeleteRange(DeleteRangeRequest request,
+                                           Waiter waiter) {
+  request.prev_kv = request.prev_kv && waiter == Waiter::kClient;
+  if (!request.prev_kv || !IsDeferred(request.range)) {
+    return AsApplyResult(store_->DeleteRange(request));
+  }
+  request.prev_kv = false;
+  DeferredResult deferred = {.result = {}, .reader = store_->Pin()};
+  ASSIGN_OR_RETURN(DeleteRangeResult deleted, store_->DeleteRange(request));
+  deferred.result = AsTxnResult(std::move(deleted));
+  return ApplyResult(std::move(deferred));
 }
 
 StatusOr<ApplyResult> Applier::GrantLease(
@@ -125,7 +148,7 @@ Status Applier::Replay(const raft::Entry& entry) {
   if (const auto* request =
           std::get_if<etcdserverpb::InternalRaftRequest>(&command)) {
     // A request refused the first time is refused again; only damage is fatal.
-    Admit(*request, entry.index).status().IgnoreError();
+    Admit(*request, entry.index, Waiter::kNone).status().IgnoreError();
     RETURN_IF_ERROR(damage_);
   } else {
     RETURN_IF_ERROR(cluster_->Apply(command, store_));

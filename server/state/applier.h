@@ -47,8 +47,9 @@ class Applier {
         compacted_(std::move(compacted)) {}
 
   // The request's answer, or the refusal that is the outcome of applying it.
+  // `waiter` decides only which key-values the answer has: deferred_reads.h.
   StatusOr<ApplyResult> Apply(const etcdserverpb::InternalRaftRequest& request,
-                              LogIndex index, Term term);
+                              LogIndex index, Term term, Waiter waiter);
 
   // Replays an entry. What it asked for may be refused, as it was the first
   // time; not OK only if the entry cannot be applied at all.
@@ -61,11 +62,14 @@ class Applier {
  private:
   // Applies the request unless an alarm or auth forbids it; all members agree.
   StatusOr<ApplyResult> Admit(const etcdserverpb::InternalRaftRequest& request,
-                              LogIndex index);
+                              LogIndex index, Waiter waiter);
   Status CheckCaller(const etcdserverpb::InternalRaftRequest& request) const;
   StatusOr<ApplyResult> Dispatch(
-      const etcdserverpb::InternalRaftRequest& request, LogIndex index);
+      const etcdserverpb::InternalRaftRequest& request, LogIndex index,
+      Waiter waiter);
 
+  StatusOr<ApplyResult> Txn(TxnRequest request, Waiter waiter);
+  StatusOr<ApplyResult> DeleteRange(DeleteRangeRequest request, Waiter waiter);
   StatusOr<ApplyResult> GrantLease(
       const etcdserverpb::LeaseGrantRequest& request);
   StatusOr<ApplyResult> RevokeLease(LeaseId id);

@@ -7,6 +7,7 @@
 #include "base/types.h"
 #include "engine/requests.h"
 #include "server/auth/auth_result.h"
+#include "server/load/deferred_reads.h"
 
 namespace strata {
 
@@ -33,9 +34,10 @@ struct AlarmResult {
 
 // What applying one log entry gave. std::monostate for entries whose answer
 // says nothing more (a lease revoked, a new leader's empty entry, membership).
-using ApplyResult =
-    std::variant<std::monostate, PutResult, DeleteRangeResult, TxnResult,
-                 CompactResult, LeaseGrantResult, AlarmResult, AuthResult>;
+// Only Node::ProposeDeferred returns a DeferredResult.
+using ApplyResult = std::variant<std::monostate, PutResult, DeleteRangeResult,
+                                 TxnResult, CompactResult, LeaseGrantResult,
+                                 AlarmResult, AuthResult, DeferredResult>;
 
 }  // namespace strata
 

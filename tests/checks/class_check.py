@@ -10,6 +10,7 @@ METHODS_MAX, FIELDS_MAX = 40, 25
 REASONS = {
     "Output": "an interface with one method for each answer that etcdctl prints",
     "SimpleOutput": "overrides Output",
+    "Store": "the engine's one interface, with a method for each read, write and maintenance operation",
     "StoreImpl": "overrides Store, and hands each call to one of its parts",
     "ReplaceableStore": "overrides Store, and hands each call on",
     "LeveldbEnv": "overrides the 17 methods of leveldb::Env; those of its own are within the limit",

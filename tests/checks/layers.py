@@ -30,7 +30,7 @@ FOLDERS = {
     "raft": ["raft"],
     "wal": ["wal"],
     "snapshot": ["snapshot"],
-    "server": ["server", "server/stats", "server/auth",
+    "server": ["server", "server/stats", "server/auth", "server/load",
                "server/state",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/members", "server/node"],

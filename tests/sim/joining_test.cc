@@ -252,7 +252,7 @@ TEST_F(JoiningTest, AMemberWithASmallerQuotaRaisesTheAlarm) {
 }
 
 // Each of them had room when it was proposed, all together have not.
-TEST_F(JoiningTest, APutWithoutRoomIsMadeAndAnsweredWithNoSpace) {
+TEST_F(JoiningTest, APutThatIsAppliedWithoutRoomSucceedsAndRaisesTheAlarm) {
   Member* const leader = cluster_.Leader();
   leader->Kill();
   leader->options().quota_backend_bytes = 200'000;
@@ -273,13 +273,12 @@ TEST_F(JoiningTest, APutWithoutRoomIsMadeAndAnsweredWithNoSpace) {
   ASSERT_EQ(answers.size(), kPuts);
   size_t refused = 0;
   for (const Status& answer : answers) refused += answer.ok() ? 0 : 1;
-  EXPECT_GT(refused, 0);
-  EXPECT_LT(refused, kPuts);
   cluster_.RunFor(seconds(2));
-  // The refusals after the alarm are real, those before it are not.
+  EXPECT_EQ(leader->node()->alarms().size(), 1U);
   const auto made =
       static_cast<size_t>(leader->node()->store()->revision().value() - 1);
-  EXPECT_GT(made, kPuts - refused);
+  EXPECT_GT(made, 20U) << "more than the quota holds";
+  EXPECT_EQ(made, kPuts - refused);
   for (size_t i = 0; i < cluster_.size(); ++i) {
     EXPECT_EQ(cluster_.member(i).node()->store()->revision(),
               leader->node()->store()->revision());

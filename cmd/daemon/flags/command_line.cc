@@ -73,8 +73,9 @@ void AddGrpcFlags(GrpcServerOptions* grpc, FlagSet* flags) {
                    "Time to wait for a ping response before disconnecting."));
   Flag memory =
       NumberFlag("grpc-memory-bytes", &grpc->memory_bytes,
-                 "Strata's own: total memory for requests and responses, above "
-                 "which requests are refused (0: no limit).");
+                 "Strata's own: total memory for requests and responses, of "
+                 "gRPC and JSON, above which requests are refused. One "
+                 "response may take three quarters of it (0: no limit).");
   memory.shown_default = "a quarter of what is free at the start";
   flags->Add(std::move(memory));
   flags->Add(NumberFlag("grpc-threads", &grpc->threads,

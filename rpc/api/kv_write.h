@@ -1,0 +1,27 @@
+#ifndef STRATA_RPC_API_KV_WRITE_H_
+#define STRATA_RPC_API_KV_WRITE_H_
+
+#include <memory>
+
+#include "rpc/api/unary.h"
+#include "rpc/proto/raft_internal.pb.h"
+#include "server/load/read_pool.h"
+#include "server/node/node.h"
+
+namespace strata {
+
+// Serves a put, delete or transaction whose response can contain key-values.
+//
+// It is admitted or refused before it is proposed: the caller must have access,
+// its ranges must be readable, and the response that it would get now must fit
+// into the call's budget. After it is applied, its reads run off the node's
+// loop unless they are short, and no error means "not applied".
+//
+// `request` lives until `reply` is called. Any thread.
+void WriteWithReads(Node* node, std::shared_ptr<ReadPool> pool,
+                    const Credentials& credentials,
+                    etcdserverpb::InternalRaftRequest* request, Reply reply);
+
+}  // namespace strata
+
+#endif  // STRATA_RPC_API_KV_WRITE_H_

@@ -1,0 +1,137 @@
+#include "server/load/budgeted_reads.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+namespace strata {
+namespace {
+
+// The work (see RangeScan) that a thread does between other calls: about 250
+// small key-values. And the work of one slice on the pool.
+constexpr size_t kShortWork = 512;
+constexpr size_t kSliceWork = 4096;
+// What a connection gets of kShortWork while it has reads on the pool or is
+// past its share, so that a flood of requests does not occupy the receiving
+// thread.
+constexpr size_t kTinyWork = 64;
+
+// Does `work` and charges for it. The response is only measured until it is
+// complete, so a read that ends in a refusal takes no memory for it.
+StatusOr<bool> ChargedStep(TxnReads* reads, size_t work, CallBudget* call) {
+  ASSIGN_OR_RETURN(const bool complete, reads->Step(work));
+  if (call == nullptr) return complete;
+  const uint64_t total =
+      reads->memory_bytes() +
+      call->CostOf(reads->response_bytes(), reads->response_keys());
+  RETURN_IF_ERROR(call->CheckSize(total));
+  RETURN_IF_ERROR(call->Reserve(complete ? total : reads->memory_bytes()));
+  return complete;
+}
+
+// Releases the reads before `done`, which may end the call that they borrow
+// from. `outcome` is an error, or says that they are complete.
+void Deliver(std::unique_ptr<TxnReads> reads, const Status& outcome,
+             const ReadsDone& done) {
+  StatusOr<TxnResult> result =
+      outcome.ok() ? StatusOr<TxnResult>(reads->Take()) : outcome;
+  reads = nullptr;
+  done(std::move(result));
+}
+
+struct LongRead {
+  ReadPool::Next RunSlice();
+
+  CallBudget* call = nullptr;
+  BeginReads begin = nullptr;
+  std::unique_ptr<TxnReads> reads = nullptr;
+  ReadsDone done = nullptr;
+};
+
+ReadPool::Next LongRead::RunSlice() {
+  Status status;
+  if (call != nullptr && call->cancelled()) {
+    status = Status(Code::kCanceled, "context canceled");
+  } else if (reads == nullptr) {
+    if (call != nullptr && !call->WithinShare()) return ReadPool::Next::kWait;
+    auto begun = begin();
+    status = begun.status();
+    if (begun.ok()) reads = std::move(*begun);
+  }
+  if (status.ok()) {
+    const StatusOr<bool> complete = ChargedStep(reads.get(), kSliceWork, call);
+    if (complete.ok() && !*complete) return ReadPool::Next::kMore;
+    status = complete.status();
+  }
+  Deliver(std::move(reads), status, done);
+  return ReadPool::Next::kDone;
+}
+
+void Enqueue(ReadPool* pool, LongRead read, ReadPool::Priority priority) {
+  const void* connection =
+      read.call == nullptr ? nullptr : read.call->account();
+  const auto shared = std::make_shared<LongRead>(std::move(read));
+  pool->Add(
+      connection, [shared] { return shared->RunSlice(); }, priority);
+}
+
+bool IsBusy(ReadPool* pool, const CallBudget* call) {
+  return call != nullptr &&
+         (!call->WithinShare() || pool->HasJobsOf(call->account()));
+}
+
+bool MustWaitForShare(const TxnReads& reads, const CallBudget* call) {
+  return call != nullptr && reads.response_bytes() > CallBudget::kFreeBytes &&
+         !call->WithinShare();
+}
+
+}  // namespace
+
+void ReadOrRefuse(ReadPool* pool, CallBudget* call, BeginReads begin,
+                  ReadsDone done) {
+  StatusOr<std::unique_ptr<TxnReads>> reads = begin();
+  if (!reads.ok()) return done(reads.status());
+  StatusOr<bool> complete = (*reads)->Step(kTinyWork);
+  if (complete.ok() && !*complete && !IsBusy(pool, call)) {
+    complete = (*reads)->Step(kShortWork - kTinyWork);
+  }
+  if (complete.ok() && (!*complete || MustWaitForShare(**reads, call))) {
+    *reads = nullptr;
+    return Enqueue(
+        pool,
+        {.call = call, .begin = std::move(begin), .done = std::move(done)},
+        ReadPool::Priority::kNormal);
+  }
+  if (complete.ok()) complete = ChargedStep(reads->get(), /*work=*/0, call);
+  Deliver(std::move(*reads), complete.status(), done);
+}
+
+void ReadAfterApply(ReadPool* pool, CallBudget* call,
+                    std::unique_ptr<TxnReads> reads, ReadsDone done) {
+  if (call != nullptr) call->MarkApplied();
+  done = [done = std::move(done)](StatusOr<TxnResult> result) {
+    if (!result.ok()) return done(AppliedWithoutResponse(result.status()));
+    done(std::move(result));
+  };
+  const StatusOr<bool> complete = ChargedStep(reads.get(), kShortWork, call);
+  if (!complete.ok() || *complete) {
+    return Deliver(std::move(reads), complete.status(), done);
+  }
+  Enqueue(pool,
+          {.call = call, .reads = std::move(reads), .done = std::move(done)},
+          ReadPool::Priority::kUrgent);
+}
+
+Status AppliedWithoutResponse(const Status& cause) {
+  // Clients look for "too many requests" to decide on a retry.
+  const std::string why = cause.code() == Code::kResourceExhausted
+                              ? "it does not fit into --grpc-memory-bytes"
+                              : cause.message();
+  return Status(Code::kUnknown,
+                "etcdserver: the request was applied, but its response cannot "
+                "be returned (" +
+                    why + "); do not send it again");
+}
+
+}  // namespace strata
