@@ -34,7 +34,9 @@ INSTANTIATE_TEST_SUITE_P(
                       "server/skip_entries_at_restart",
                       "server/expire_as_follower", "server/propose_again",
                       "damage/index_damage_hides_keys",
-                      "damage/trust_verified_page"));
+                      "damage/trust_verified_page",
+                      "server/refuse_after_apply",
+                      "server/build_before_charge"));
 
 }  // namespace
 }  // namespace strata::sim

@@ -82,6 +82,7 @@ class Simulation {
     skew_ = options_.faults && random_.OneIn(2) ? 0.05 : 0;
     // Twice as much between two of them.
     options.clock_skew = 2.5 * skew_;
+    options.greedy = options_.seed % 3 == 0;
     return options;
   }
 
@@ -307,6 +308,7 @@ class Simulation {
     }
     CompareHashes();
     workload_.CheckWatches();
+    workload_.greedy().CheckEnd();
   }
 
   Outcome Finish() {

@@ -85,6 +85,7 @@ Workload::Workload(Cluster* cluster, Truth* truth, uint64_t seed,
       random_(seed),
       options_(options),
       loop_(cluster->world().NewLoop("clients")),
+      greedy_(cluster, truth, ~seed),
       current_(options.clients) {
   for (size_t i = options.clients; i > 0; --i) free_.push_back(i - 1);
   for (size_t i = 0; i < options.leases; ++i) {
@@ -113,6 +114,7 @@ Workload::~Workload() {
 }
 
 void Workload::Start() {
+  if (options_.greedy) greedy_.Start(&stopped_);
   Schedule();
   for (auto& lease : leases_) {
     loop_->After(kLeaseStep, [this, at = lease.get()] { TickLease(at); });
@@ -217,6 +219,7 @@ std::string Workload::LastLines() const {
 
 // What it asked for may be made or not; nobody will say.
 void Workload::GoesDown(Member* member) {
+  greedy_.GoesDown(member);
   for (const Shared& call : std::vector<Shared>(current_)) {
     if (call != nullptr && call->member == member) {
       End(call, UnavailableError("the member is gone"), "");

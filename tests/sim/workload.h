@@ -13,6 +13,7 @@
 #include "base/random.h"
 #include "rpc/proto/raft_internal.pb.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/greedy.h"
 #include "tests/sim/truth.h"
 #include "tests/watch/checker.h"
 
@@ -26,6 +27,8 @@ struct WorkloadOptions {
   size_t keys = 20;
   size_t watchers = 6;
   size_t leases = 4;
+  // Also run GreedyClients.
+  bool greedy = false;
   // A member's clock goes by so much more or less.
   double clock_skew = 0;
 };
@@ -66,7 +69,8 @@ class Workload {
   // its time and some more.
   void CheckLeases(Member* member);
 
-  bool idle() const { return calls_ == 0; }
+  bool idle() const { return calls_ == 0 && greedy_.idle(); }
+  GreedyClients& greedy() { return greedy_; }
   uint64_t operations() const { return operations_; }
   uint64_t failed() const { return failed_; }
   // Puts that were made, as their clients know.
@@ -127,6 +131,7 @@ class Workload {
   Random random_;
   const WorkloadOptions options_;
   std::unique_ptr<SimLoop> loop_;
+  GreedyClients greedy_;
   bool stopped_ = false;
   bool leases_stopped_ = false;
   uint64_t calls_ = 0;  // under way
