@@ -134,6 +134,9 @@ class Exchange : public Fetch, public std::enable_shared_from_this<Exchange> {
   std::unique_ptr<ByteStream> stream_;  // null: not connected
   std::string out_;                     // being written
   size_t out_sent_ = 0;
+  // False until the handshake is over and the request's head is in out_. The
+  // writer of a streamed body may ask for a Flush before that.
+  bool head_queued_ = false;
   bool awaiting_write_ = false;
   std::string in_;  // what the parser wants to see again
   http::response_parser<http::string_body> parser_;
@@ -243,6 +246,7 @@ void Exchange::QueueHead() {
     out_ += "Content-Length: " + std::to_string(request_.body.size()) + "\r\n";
   }
   out_ += "\r\n" + request_.body;
+  head_queued_ = true;
 }
 
 bool Exchange::TakeUnsent() {
@@ -264,7 +268,7 @@ bool Exchange::TakeUnsent() {
 }
 
 void Exchange::Flush() {
-  if (stream_ == nullptr || handler_ == nullptr || awaiting_write_) return;
+  if (!head_queued_ || handler_ == nullptr || awaiting_write_) return;
   while (out_sent_ < out_.size() || TakeUnsent()) {
     const auto sent = stream_->Write(std::string_view(out_).substr(out_sent_));
     if (sent.outcome == ByteStream::Outcome::kWait) {
