@@ -93,24 +93,39 @@ std::shared_ptr<StreamReader> Peer::MakeReader(bool appends) {
                       size_t bytes) { counters->received_bytes += bytes; },
       .not_understood = [counters =
                              counters_] { ++counters->received_failures; },
+      .release =
+          [form = form_](std::string_view server_version) {
+            *form = EntryFormFor(server_version);
+          },
       .gone = options_.gone,
       .removed = options_.removed});
 }
 
+void Peer::SetRelease(std::string_view server_version) {
+  *form_ = EntryFormFor(server_version);
+}
+
 void Peer::Send(const raft::Message& message) {
+  const EntryForm form = *form_;
+  if (!NeedsConversion(message, form)) {
+    if (Enqueue(message)) return;
+  } else if (const auto converted = ConvertEntries(message, form)) {
+    if (Enqueue(*converted)) return;
+  }
+  ++counters_->sent_failures;
+  options_.client->Post(options_.lost);
+}
+
+bool Peer::Enqueue(const raft::Message& message) {
   // An append never takes the way of heartbeats: they would wait behind it.
   const bool append = message.type == raft::MessageType::kAppend;
   StreamWriter* const writer =
       append ? appends_out_.get() : messages_out_.get();
-  StreamWriter::Outcome outcome = writer->Send(message);
+  const StreamWriter::Outcome outcome = writer->Send(message);
   if (outcome == StreamWriter::Outcome::kNoStream) {
-    outcome = pipeline_->Send(message) ? StreamWriter::Outcome::kTaken
-                                       : StreamWriter::Outcome::kFull;
+    return pipeline_->Send(message);
   }
-  if (outcome == StreamWriter::Outcome::kFull) {
-    ++counters_->sent_failures;
-    options_.client->Post(options_.lost);
-  }
+  return outcome == StreamWriter::Outcome::kTaken;
 }
 
 void Peer::SendSnapshot(OutgoingSnapshot snapshot) {

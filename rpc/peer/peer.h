@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/logger.h"
@@ -17,6 +18,7 @@
 #include "rpc/peer/stream_reader.h"
 #include "rpc/peer/stream_writer.h"
 #include "rpc/peer/urls.h"
+#include "server/members/entry_form.h"
 #include "server/options.h"
 #include "server/replication/transport.h"
 
@@ -49,6 +51,10 @@ class Peer {
   explicit Peer(Options options);
   ~Peer() { Stop(); }
 
+  // Records the member's release, from its X-Server-Version header. It decides
+  // the form in which entries are sent (server/members/entry_form.h).
+  void SetRelease(std::string_view server_version);
+
   // For the next Flush.
   void Send(const raft::Message& message);
   void SendSnapshot(OutgoingSnapshot snapshot);
@@ -77,11 +83,16 @@ class Peer {
  private:
   std::shared_ptr<StreamReader> MakeReader(bool appends);
   std::shared_ptr<StreamWriter> MakeWriter(bool appends);
+  // False: the message is dropped.
+  bool Enqueue(const raft::Message& message);
   void Probe();
 
   const Options options_;
   const std::shared_ptr<Urls> urls_;
   const std::shared_ptr<PeerCounters> counters_;
+  // Shared with the readers, which may outlive this object.
+  const std::shared_ptr<std::atomic<EntryForm>> form_ =
+      std::make_shared<std::atomic<EntryForm>>(EntryForm::kUnknown);
   const std::shared_ptr<StreamWriter> messages_out_;
   const std::shared_ptr<StreamWriter> appends_out_;
   const std::shared_ptr<Pipeline> pipeline_;

@@ -51,6 +51,11 @@ HttpResponse RemovedSender(const PeerIdentity& self) {
   return refusal;
 }
 
+void RecordRelease(const HttpRequest& request, Peer* peer) {
+  const std::string* const version = request.Find("X-Server-Version");
+  if (version != nullptr) peer->SetRelease(*version);
+}
+
 }  // namespace
 
 bool RaftRoutes::IsRemoved(MemberId member) const {
@@ -97,6 +102,7 @@ RaftRoutes::Handler RaftRoutes::OpenStream(const HttpRequest& request,
   if (to == nullptr || *to != HexId(self->member.value())) {
     return Answer(sink, TextResponse(*self, 412, "to field mismatch"));
   }
+  RecordRelease(request, peer.get());
   return peer->Attach(kind == kAppends, sink);
 }
 
@@ -167,6 +173,7 @@ HttpResponse RaftRoutes::TakeMessage(const HttpRequest& request,
   Meet(request);
   if (const auto peer = host_->FindPeer(message->from); peer != nullptr) {
     peer->counters()->received_bytes += body.size();
+    RecordRelease(request, peer.get());
   }
   std::vector<raft::Message> messages;
   messages.push_back(std::move(*message));

@@ -49,6 +49,9 @@ bool StreamReader::Begin(const HttpResponse& head) {
   if (stopped_) return false;
   status_ = head.status;
   if (status_ != 200) return true;  // its text follows
+  for (const auto& [name, value] : head.headers) {
+    if (name == "X-Server-Version") options_.release(value);
+  }
   working_ = true;
   was_working_ = true;
   was_there_ = true;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/logger.h"
@@ -30,6 +31,8 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
     std::function<void(std::vector<raft::Message>)> receive = {};
     std::function<void(size_t bytes)> received = {};
     std::function<void()> not_understood = {};  // what came
+    // Gets the X-Server-Version of each stream that is established.
+    std::function<void(std::string_view)> release = {};
     // It was there, and now nobody listens at its addresses.
     std::function<void()> gone = {};
     std::function<void()> removed = {};  // it says that we are removed

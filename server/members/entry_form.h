@@ -1,0 +1,39 @@
+#ifndef STRATA_SERVER_MEMBERS_ENTRY_FORM_H_
+#define STRATA_SERVER_MEMBERS_ENTRY_FORM_H_
+
+#include <optional>
+#include <string_view>
+
+#include "raft/message.h"
+
+// A member's attributes and the cluster version have two forms in the log: v2
+// requests, and request types of their own. etcd 3.4 panics on the typed form
+// and etcd 3.7 on v2 requests. A proposer cannot know the release of a member
+// that has not started yet, so the sender of an entry converts it for each
+// receiver. Both forms have the same effect and carry the same request id.
+// Pure functions.
+namespace strata {
+
+// etcd 3.5 and 3.6 read both. Each gets the form that it writes itself, because
+// as the leader it forwards entries unchanged, to 3.4 or to 3.7.
+enum class EntryForm {
+  kUnknown,  // the receiver has not reported its release
+  kV2,       // up to 3.5
+  kTyped,    // 3.6 and later
+};
+
+// The form to send to a member of release `server_version` ("3.7.1").
+EntryForm EntryFormFor(std::string_view server_version);
+
+// Whether `message` has an entry that may not be in `form`. Cheap: it reads
+// only the top-level field numbers of each entry.
+bool NeedsConversion(const raft::Message& message, EntryForm form);
+
+// Returns `message` with its entries in `form`, or nullopt for kUnknown: the
+// message must not be sent yet.
+std::optional<raft::Message> ConvertEntries(raft::Message message,
+                                            EntryForm form);
+
+}  // namespace strata
+
+#endif  // STRATA_SERVER_MEMBERS_ENTRY_FORM_H_
