@@ -65,7 +65,10 @@ Status Join(peer::HttpClient* client, const Pause& pause, bool join_existing,
   const peer::JoinRequest request = {.name = options->name,
                                      .initial_cluster = std::move(members),
                                      .level = options->level};
-  if (!join_existing) return peer::CheckNotStartedBefore(client, request);
+  if (!join_existing) {
+    options->level = peer::FoundingLevel(client, request, logger);
+    return peer::CheckNotStartedBefore(client, request);
+  }
   ASSIGN_OR_RETURN(const peer::JoinedCluster joined,
                    peer::JoinCluster(client, &names, request, logger));
   options->join = joined.cluster;

@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "rpc/members/members_json.h"
 #include "rpc/peer/identity.h"
+#include "server/state/cluster.h"
 
 namespace strata::peer {
 namespace {
@@ -114,6 +115,25 @@ Status Match(const JoinRequest& request, Names* names,
   return Status::Ok();
 }
 
+StatusOr<Versions> FetchVersions(HttpClient* client, const std::string& url,
+                                 Duration timeout) {
+  ASSIGN_OR_RETURN(const HttpResponse response,
+                   Get(client, url, "/version", timeout));
+  return DecodeVersionsJson(response.body);
+}
+
+// The level that suits a member that reports `versions`: the cluster's or,
+// until all members have started and the cluster has one, the member's own.
+StatusOr<Level> LevelFor(const Versions& versions) {
+  if (!versions.cluster.empty() && versions.cluster != kLeastVersion) {
+    return Level::OfClusterVersion(versions.cluster);
+  }
+  StatusOr<Level> level = Level::OfClusterVersion(versions.server);
+  // The cluster will take the lowest release, so a newer member is no obstacle.
+  if (level.status().code() == Code::kFailedPrecondition) return Level::V3_7();
+  return level;
+}
+
 // Returns the lowest cluster version that the other members report.
 StatusOr<Level> FindLevel(HttpClient* client, const ExistingCluster& cluster,
                           Logger* logger) {
@@ -123,12 +143,9 @@ StatusOr<Level> FindLevel(HttpClient* client, const ExistingCluster& cluster,
   for (const MemberRecord& member : cluster.members) {
     if (member.id == cluster.self) continue;
     for (const std::string& url : member.peer_urls) {
-      const auto response = Get(client, url, "/version", kJoinTimeout);
-      if (!response.ok()) continue;
-      const auto versions = DecodeVersionsJson(response->body);
+      const auto versions = FetchVersions(client, url, kJoinTimeout);
       if (!versions.ok()) continue;
-      const auto said = Level::OfClusterVersion(
-          versions->cluster.empty() ? versions->server : versions->cluster);
+      const auto said = LevelFor(*versions);
       if (!said.ok()) {
         logger->Warn("the cluster's version is not one of ours",
                      {{"url", url}, {"error", said.status()}});
@@ -163,6 +180,22 @@ StatusOr<JoinedCluster> JoinCluster(HttpClient* client, Names* names,
                 {"member-id", HexId(joined.cluster.self.value())},
                 {"level", joined.level.ToString()}});
   return joined;
+}
+
+std::optional<Level> FoundingLevel(HttpClient* client,
+                                   const JoinRequest& request, Logger* logger) {
+  if (request.level.has_value()) return request.level;
+  std::optional<Level> lowest;
+  for (const std::string& url : OthersUrls(request)) {
+    const auto versions = FetchVersions(client, url, kStartTimeout);
+    if (!versions.ok()) continue;
+    const auto level = LevelFor(*versions);
+    if (level.ok()) lowest = std::min(lowest.value_or(*level), *level);
+  }
+  if (!lowest.has_value() || *lowest <= Level::V3_5()) return std::nullopt;
+  logger->Info("taking the level of the members that are already running",
+               {{"level", lowest->ToString()}});
+  return lowest;
 }
 
 void Probe(HttpClient* client, std::vector<std::string> urls,

@@ -40,6 +40,12 @@ StatusOr<JoinedCluster> JoinCluster(HttpClient* client, Names* names,
 // respond are skipped.
 Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request);
 
+// Blocks. The level for a member of a new cluster: the one that `request` asks
+// for, or else the lowest of the other members that respond, if that is above
+// the default. Nullopt: the default applies.
+std::optional<Level> FoundingLevel(HttpClient* client,
+                                   const JoinRequest& request, Logger* logger);
+
 // Calls `done` on the client's thread with whether anybody serves HTTP at one
 // of `urls`; does not block.
 void Probe(HttpClient* client, std::vector<std::string> urls,

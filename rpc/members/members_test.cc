@@ -127,6 +127,28 @@ TEST_F(JoinTest, ANewMemberTakesTheClustersLevel) {
             "--etcd-level is 3.5");
 }
 
+// A cluster has version 3.0.0 while one of its members has never started.
+TEST_F(JoinTest, AClusterWithoutAVersionHasTheLevelOfItsMembers) {
+  version_ = R"({"etcdserver":"3.7.1","etcdcluster":"3.0.0"})";
+  EXPECT_EQ(Join().value().level, Level::V3_7());
+  version_ = R"({"etcdserver":"3.8.0","etcdcluster":"not_decided"})";
+  EXPECT_EQ(Join().value().level, Level::V3_7());
+}
+
+TEST_F(JoinTest, AFoundingMemberTakesAHigherLevelFromTheOthers) {
+  const auto next_to = [this](const std::string& server) {
+    version_ = EncodeVersionsJson({server, ""});
+    return FoundingLevel(client_.get(), request_, Logger::Null());
+  };
+  EXPECT_EQ(next_to("3.4.23"), std::nullopt);
+  EXPECT_EQ(next_to("3.5.16"), std::nullopt);
+  EXPECT_EQ(next_to("3.6.14"), Level::V3_6());
+  EXPECT_EQ(next_to("3.7.1"), Level::V3_7());
+  EXPECT_EQ(next_to("3.8.0-alpha.0"), Level::V3_7());
+  request_.level = Level::V3_5();
+  EXPECT_EQ(next_to("3.7.1"), Level::V3_5());
+}
+
 // The flags may give the address of a host that the cluster knows by its name.
 TEST_F(JoinTest, MembersAreFoundByTheAddressesOfTheirNames) {
   request_.initial_cluster[1].peer_urls = {"http://127.1:9"};

@@ -380,8 +380,9 @@ void AddClusteringFlags(StratadOptions* options, FlagSet* flags) {
               .shown_default = "3.5",
               .help =
                   "Strata's own: the etcd release whose rules are "
-                  "followed, 3.4, 3.5, 3.6 or 3.7; an existing directory has "
-                  "its own.",
+                  "followed, 3.4, 3.5, 3.6 or 3.7; an existing directory or "
+                  "restored backup has its own, and a new member takes that "
+                  "of its cluster.",
               .set = set});
 }
 
