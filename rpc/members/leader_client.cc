@@ -215,7 +215,8 @@ void HttpLeaderClient::Release(
         reply(MemberRelease{
             .version = versions->server,
             .knows_new_voters =
-                std::ranges::count(response->headers, KnowsNewVoters()) > 0});
+                std::ranges::count(response->headers, KnowsNewVoters()) > 0,
+            .has_cluster_version = !versions->cluster.empty()});
       });
 }
 

@@ -6,6 +6,7 @@
 
 #include "server/directory/first_log.h"
 #include "server/directory/identity.h"
+#include "server/directory/stored_cluster.h"
 #include "server/state/cluster.h"
 #include "server/state/command.h"
 #include "server/state/removed.h"
@@ -13,14 +14,15 @@
 namespace strata {
 namespace {
 
+// Members agree on the least version while some of them have never started.
+bool IsDecided(const std::string& version) {
+  return !version.empty() && version != kLeastVersion;
+}
+
 // A member that is alone may skip releases. A member with peers may not: they
 // would get entries that they cannot read.
 StatusOr<Level> LevelOf(const std::string& version, std::optional<Level> wanted,
                         bool alone) {
-  // Members agree on the least version while some of them have never started.
-  if (version.empty() || version == kLeastVersion) {
-    return wanted.value_or(Level::V3_5());
-  }
   ASSIGN_OR_RETURN(const Level found, Level::OfClusterVersion(version));
   if (!wanted) return found;
   if (*wanted < found) {
@@ -66,11 +68,12 @@ bool IsStored(const raft::Entry& entry, const Command& command,
   return entry.index <= applied && (request == nullptr || !request->has_v2());
 }
 
-}  // namespace
-
-Status CheckLog(const NodeOptions& options, const NodeWorld& world,
-                const WalContent& log, DataDir* dir,
-                std::optional<Departure>* departure) {
+// Does all of CheckLog but for the level. Returns the cluster version at the
+// end of the log.
+StatusOr<std::string> CheckEntries(const NodeOptions& options,
+                                   const NodeWorld& world,
+                                   const WalContent& log, DataDir* dir,
+                                   std::optional<Departure>* departure) {
   ASSIGN_OR_RETURN(const LogOwner owner, DecodeLogOwner(log.metadata));
   dir->member = owner.member;
   dir->cluster = owner.cluster;
@@ -82,6 +85,7 @@ Status CheckLog(const NodeOptions& options, const NodeWorld& world,
   bool undecided_change = false;
   Command command;
   for (const raft::Entry& entry : log.entries) {
+    if (entry.index <= dir->snapshot_index) continue;
     if (entry.index == dir->applied + 1) cluster.SetStored(std::nullopt);
     RETURN_IF_ERROR(DecodeCommand(entry, &command));
     if (!IsStored(entry, command, dir->applied)) {
@@ -114,9 +118,63 @@ Status CheckLog(const NodeOptions& options, const NodeWorld& world,
       RETURN_IF_ERROR(cluster.Apply(command, /*store=*/nullptr));
     }
   }
-  ASSIGN_OR_RETURN(dir->level, LevelOf(cluster.membership().cluster_version,
-                                       options.level, dir->alone));
-  return Status::Ok();
+  return cluster.membership().cluster_version;
+}
+
+// The cluster version in the database; empty if there is no database.
+StatusOr<std::string> VersionInDatabase(const DataDir& dir) {
+  if (dir.backend == nullptr) return std::string();
+  ASSIGN_OR_RETURN(const auto view, dir.backend->NewView());
+  return StoredClusterVersion(
+      [&](Table table) { return ListTable(*view, table); });
+}
+
+// The level of a restored directory, whose log has no cluster version yet: that
+// of its backup, unless the user asks for another.
+StatusOr<Level> RestoredLevel(const std::string& backup,
+                              const NodeOptions& options, Logger* logger) {
+  const StatusOr<Level> found = Level::OfClusterVersion(backup);
+  if (!options.level.has_value()) {
+    if (found.ok()) return found;
+    return FailedPreconditionError(
+        options.data_dir + " was restored from a backup of an unknown level (" +
+        found.status().message() + "); choose a level with --etcd-level");
+  }
+  if (!found.ok() || *options.level < *found) {
+    logger->Warn(
+        "--etcd-level is below the version of the restored backup; the "
+        "cluster is lowered to that level",
+        {{"etcd-level", options.level->ToString()}, {"backup", backup}});
+  }
+  return *options.level;
+}
+
+}  // namespace
+
+Status CheckLog(const NodeOptions& options, const NodeWorld& world,
+                const WalContent& log, DataDir* dir,
+                std::optional<Departure>* departure) {
+  ASSIGN_OR_RETURN(const std::string logged,
+                   CheckEntries(options, world, log, dir, departure));
+  if (IsDecided(logged)) {
+    ASSIGN_OR_RETURN(dir->level, LevelOf(logged, options.level, dir->alone));
+    return Status::Ok();
+  }
+  ASSIGN_OR_RETURN(const std::string stored, VersionInDatabase(*dir));
+  if (!IsDecided(stored)) {
+    dir->level = options.level.value_or(Level::V3_5());
+    return Status::Ok();
+  }
+  ASSIGN_OR_RETURN(dir->level, RestoredLevel(stored, options, world.logger));
+  // From 3.6 on etcd continues at the version in the database, and its leader
+  // never logs that version. Earlier releases wait for the leader to log one.
+  const StatusOr<Level> backup = Level::OfClusterVersion(stored);
+  if (!backup.ok() || !backup->StoresStorageVersion() || dir->level < *backup) {
+    return Status::Ok();
+  }
+  // The version can change the effect of entries, so check them again.
+  dir->snapshot_membership.cluster_version = stored;
+  return CheckEntries(options, world, log, dir, departure).status();
 }
 
 }  // namespace strata

@@ -23,7 +23,9 @@ struct Departure {
 // Looks at the whole log before any of it is applied, or repaired, and refuses
 // what this version cannot honour. Sets the ids, `alone` and `level` in *dir,
 // which must already hold the state of the backend and the newest snapshot.
-// Sets *departure if the member is to leave its cluster.
+// Entries up to that snapshot are ignored. A restored directory takes its
+// level, and from 3.6 on its cluster version, from the database. Sets
+// *departure if the member is to leave its cluster.
 Status CheckLog(const NodeOptions& options, const NodeWorld& world,
                 const WalContent& log, DataDir* dir,
                 std::optional<Departure>* departure);

@@ -12,6 +12,7 @@
 #include "server/directory/check_log.h"
 #include "server/directory/first_log.h"
 #include "server/directory/identity.h"
+#include "server/directory/stored_cluster.h"
 #include "server/replication/incoming_snapshot.h"
 
 namespace strata {
@@ -66,6 +67,19 @@ Status InstallDatabase(const NodeOptions& options, const NodeWorld& world,
   return OpenDatabase(options, world, paths, dir);
 }
 
+// Makes sure that the database has the raft snapshot at `index`.
+Status CatchUpDatabase(const NodeOptions& options, const NodeWorld& world,
+                       const DataPaths& paths, LogIndex index, DataDir* dir) {
+  if (dir->applied < index) {
+    RETURN_IF_ERROR(InstallDatabase(options, world, paths, index, dir));
+  }
+  if (dir->applied >= index) return Status::Ok();
+  return DataLossError(
+      paths.database + " has the log up to entry " +
+      std::to_string(dir->applied.value()) + ", but the raft snapshot says " +
+      std::to_string(index.value()) + ": it is too old or lost");
+}
+
 // The log is to be read from this raft snapshot on.
 Status StartAt(const RaftSnapshot& snapshot, DataDir* dir) {
   ASSIGN_OR_RETURN(dir->snapshot_membership, DecodeV2Store(snapshot.data));
@@ -99,17 +113,7 @@ Status LoadSnapshot(const NodeOptions& options, const NodeWorld& world,
   if (records) RETURN_IF_ERROR(records->status());
   if (!snapshot) return Status::Ok();
   RETURN_IF_ERROR(StartAt(*snapshot, dir));
-  if (dir->applied < snapshot->index) {
-    RETURN_IF_ERROR(
-        InstallDatabase(options, world, paths, snapshot->index, dir));
-  }
-  if (dir->applied < snapshot->index) {
-    return DataLossError(
-        paths.database + " has the log up to entry " +
-        std::to_string(dir->applied.value()) + ", but the raft snapshot says " +
-        std::to_string(snapshot->index.value()) + ": it is too old or lost");
-  }
-  return Status::Ok();
+  return CatchUpDatabase(options, world, paths, snapshot->index, dir);
 }
 
 Status WriteFirstLog(std::vector<MemberRecord> members, DataDir* dir) {
@@ -244,6 +248,141 @@ Status OpenAtKnownSnapshot(const NodeOptions& options, const NodeWorld& world,
   return SetAside(world.env, damaged, world.logger);
 }
 
+Status OpenAtSnapFile(const NodeOptions& options, const NodeWorld& world,
+                      const DataPaths& paths, const WalOptions& wal,
+                      DataDir* dir, WalContent* content) {
+  // Forget the start of an earlier attempt.
+  dir->snapshot_membership = {};
+  dir->snapshot_conf_state = {};
+  dir->snapshot_index = LogIndex();
+  dir->snapshot_term = Term();
+  RETURN_IF_ERROR(OpenAtNewestSnapshot(world, paths, wal, dir, content));
+  if (dir->wal != nullptr) return Status::Ok();
+  return OpenAtKnownSnapshot(options, world, paths, wal, dir, content);
+}
+
+// Returns the log's newest snapshot record if no `.snap` file has the members
+// for it: etcd 3.8 writes no such files, and sends snapshots without members. A
+// file that is damaged is not missing.
+std::optional<WalSnapshot> RecordWithoutFile(Env* env, const DataPaths& paths) {
+  const auto records = Wal::ReadSnapshots(env, paths.wal);
+  if (!records.ok() || records->empty()) return std::nullopt;
+  const WalSnapshot newest =
+      std::ranges::max(*records, {}, &WalSnapshot::index);
+  if (newest.index == LogIndex()) return std::nullopt;
+  std::vector<DamagedSnapFile> damaged;
+  const auto file = LoadNewestSnapFile(
+      env, paths.snap,
+      [&](Term term, LogIndex index) {
+        return term == newest.term && index == newest.index;
+      },
+      &damaged);
+  if (!file.ok() || !damaged.empty()) return std::nullopt;
+  if (file->has_value() && !(*file)->data.empty()) return std::nullopt;
+  return newest;
+}
+
+// Makes a raft snapshot from the database's tables. They are as of the last
+// applied entry, so the snapshot is too. `log` begins after `record`.
+StatusOr<RaftSnapshot> SnapshotOfTables(const WalSnapshot& record,
+                                        const WalContent& log,
+                                        const DataDir& dir) {
+  RaftSnapshot snapshot{.index = dir.applied, .term = record.term};
+  // Prefer the record: etcdutl's restore leaves the configuration of the old
+  // cluster in the database.
+  std::optional<raft::ConfState> counted = record.conf_state;
+  for (const raft::Entry& entry : log.entries) {
+    if (entry.index > dir.applied) break;
+    snapshot.term = entry.term;
+    if (entry.type != raft::EntryType::kNormal) counted.reset();
+  }
+  if (!counted) counted = dir.stored_conf_state;
+  if (!counted) return DataLossError("the database does not say who votes");
+  ASSIGN_OR_RETURN(const auto view, dir.backend->NewView());
+  ASSIGN_OR_RETURN(Membership membership, StoredMembership([&](Table table) {
+                     return ListTable(*view, table);
+                   }));
+  RETURN_IF_ERROR(CheckMembersMatch(membership, *counted));
+  // A restored log has only the entries that add the members, all of term 1.
+  // The version in the database is then the backup's, which CheckLog handles.
+  if (snapshot.term == Term(1)) membership.cluster_version.clear();
+  snapshot.conf_state = *std::move(counted);
+  snapshot.data = EncodeV2Store(membership, snapshot.index);
+  return snapshot;
+}
+
+// Writes the `.snap` file and the log's record that the next start, and etcd up
+// to 3.6, start from.
+Status SaveStart(const RaftSnapshot& snapshot, const NodeWorld& world,
+                 const DataPaths& paths, DataDir* dir, WalContent* content) {
+  std::erase_if(content->entries, [&](const raft::Entry& entry) {
+    return entry.index <= snapshot.index;
+  });
+  RETURN_IF_ERROR(WriteSnapFile(world.env, paths.snap, snapshot));
+  raft::HardState& state = content->hard_state;
+  state.commit = std::max(state.commit, snapshot.index);
+  dir->wal->AppendHardState(state);
+  WalSnapshot record{.index = snapshot.index, .term = snapshot.term};
+  if (dir->level.StoresConfState()) record.conf_state = snapshot.conf_state;
+  dir->wal->AppendSnapshot(record);
+  world.logger->Info(
+      "the newest raft snapshot has no .snap file; wrote one from the members "
+      "in the database",
+      {{"index", snapshot.index.value()}});
+  return dir->wal->Sync();
+}
+
+Status OpenAtTables(const NodeOptions& options, const NodeWorld& world,
+                    const WalSnapshot& record, const WalOptions& wal,
+                    DataDir* dir, WalContent* content) {
+  const DataPaths paths(options);
+  RETURN_IF_ERROR(CatchUpDatabase(options, world, paths, record.index, dir));
+  RaftSnapshot snapshot;
+  WalOptions from_tables = wal;
+  from_tables.accept = [&](const WalContent& log) -> Status {
+    StatusOr<RaftSnapshot> made = SnapshotOfTables(record, log, *dir);
+    if (!made.ok()) {
+      return made.status().WithContext(paths.snap +
+                                       " has no .snap file for entry " +
+                                       std::to_string(record.index.value()) +
+                                       ", and the database cannot replace it");
+    }
+    snapshot = *std::move(made);
+    RETURN_IF_ERROR(StartAt(snapshot, dir));
+    return wal.accept(log);
+  };
+  ASSIGN_OR_RETURN(dir->wal,
+                   Wal::Open(world.env, paths.wal, record, dir->applied,
+                             from_tables, world.logger, content));
+  return SaveStart(snapshot, world, paths, dir, content);
+}
+
+// Starts at the log's newest snapshot: from its file, or else from the tables.
+// An older file, or the first entry, is the last resort. The log of a restored
+// directory does not rebuild its keys, so it must not be sent from the start.
+Status OpenWal(const NodeOptions& options, const NodeWorld& world,
+               const DataPaths& paths, const WalOptions& wal, DataDir* dir,
+               WalContent* content) {
+  bool outdated = false;
+  WalOptions newest_only = wal;
+  newest_only.accept = [&](const WalContent& log) -> Status {
+    outdated = std::ranges::any_of(log.snapshots, [&](const auto& record) {
+      return record.index > dir->snapshot_index &&
+             record.index <= log.hard_state.commit;
+    });
+    if (outdated) return NotFoundError("the log has a newer raft snapshot");
+    return wal.accept(log);
+  };
+  Status opened =
+      OpenAtSnapFile(options, world, paths, newest_only, dir, content);
+  if (dir->wal != nullptr) return opened;
+  if (const auto record = RecordWithoutFile(world.env, paths)) {
+    opened = OpenAtTables(options, world, *record, wal, dir, content);
+  }
+  if (dir->wal != nullptr || !outdated) return opened;
+  return OpenAtSnapFile(options, world, paths, wal, dir, content);
+}
+
 Status OpenLog(const NodeOptions& options, const NodeWorld& world,
                const DataPaths& paths, DataDir* dir) {
   WalOptions wal = MakeWalOptions(options, world);
@@ -252,11 +391,7 @@ Status OpenLog(const NodeOptions& options, const NodeWorld& world,
     return CheckLog(options, world, log, dir, &departure);
   };
   WalContent content;
-  RETURN_IF_ERROR(OpenAtNewestSnapshot(world, paths, wal, dir, &content));
-  if (dir->wal == nullptr) {
-    RETURN_IF_ERROR(
-        OpenAtKnownSnapshot(options, world, paths, wal, dir, &content));
-  }
+  RETURN_IF_ERROR(OpenWal(options, world, paths, wal, dir, &content));
   dir->hard_state = content.hard_state;
   dir->entries = std::move(content.entries);
   if (departure) {

@@ -61,6 +61,8 @@ StatusOr<std::unique_ptr<Backend>> OpenTables(const NodeOptions& options,
 // fills it. A member that is forced into a new cluster keeps what is known to
 // be committed, and its log says that the others are gone. A snapshot that was
 // fully received but not yet installed when the process ended is installed now.
+// If the newest raft snapshot has no `.snap` file (etcd 3.8 writes none), one
+// is made from the members in the database.
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
                               const NodeWorld& world);
 

@@ -19,9 +19,30 @@ namespace {
 constexpr Duration kFirstPeriod = std::chrono::milliseconds(500);
 constexpr int kFirstLooks = 20;
 
+// After a restore, a member whose release is older than the backup does not
+// take the backup's cluster version. It serves nothing until one is logged.
+bool SomeHaveNoVersion(const Releases& others) {
+  return std::ranges::any_of(others, [](const auto& other) {
+    return other.second.ok() && !other.second->has_cluster_version;
+  });
+}
+
 }  // namespace
 
+void ClusterVersion::WarnIfBelowCluster() {
+  const std::string version = member_->cluster.membership().cluster_version;
+  const StatusOr<Level> level = Level::OfClusterVersion(version);
+  if (!level.ok() || *level <= member_->level) return;
+  if (std::exchange(warned_below_cluster_, true)) return;
+  member_->world.logger->Warn(
+      "this member started before it knew the cluster version, and its level "
+      "is lower; restart it without a lower --etcd-level",
+      {{"etcd-level", member_->level.ToString()},
+       {"cluster-version", version}});
+}
+
 void ClusterVersion::Watch() {
+  WarnIfBelowCluster();
   member_->timers.After(member_->options.downgrade_check_period,
                         [this] { Watch(); });
   Look();
@@ -54,7 +75,10 @@ void ClusterVersion::Decide(const Releases& others) {
   const std::optional<Release> current = ParseRelease(now);
   const Downgrade downgrade = member_->cluster.downgrade();
   if (!downgrade.enabled) {
-    if (!current || *current < lowest) ProposeVersion(ToVersion(lowest));
+    if (!current || *current < lowest ||
+        (lowest < *current && SomeHaveNoVersion(others))) {
+      ProposeVersion(ToVersion(lowest));
+    }
     return;
   }
   const std::optional<Release> target = ParseRelease(downgrade.target);

@@ -15,7 +15,8 @@ namespace strata {
 // Keeps the cluster's version at what all members can do: the lowest of their
 // releases. The leader looks at the releases every `downgrade_check_period` and
 // proposes a change; a member that does not lead proposes none. The version
-// falls only for a downgrade that a client has asked for.
+// falls only for a downgrade that a client has asked for, or when a backup is
+// restored to members of an older release.
 class ClusterVersion {
  public:
   // Both outlive this object.
@@ -39,6 +40,7 @@ class ClusterVersion {
   void CancelDowngrade(std::function<void(const Status&)> done);
 
  private:
+  void WarnIfBelowCluster();
   void Decide(const Releases& others);
   // Some member has not answered, and there is no version yet.
   void DecideFirst();
@@ -55,6 +57,7 @@ class ClusterVersion {
   Releases others_;
   int first_looks_ = 0;     // looks so far at a cluster that has no version
   MemberId holds_version_;  // the member that a downgrade waits for; 0: none
+  bool warned_below_cluster_ = false;
 };
 
 }  // namespace strata

@@ -65,6 +65,15 @@ TEST_F(ClusterVersionTest, ADowngradeWaitsForAMemberThatItWouldEnd) {
   EXPECT_EQ(member_.Version(), "3.4.0");
 }
 
+TEST_F(ClusterVersionTest, AnOlderMemberOfARestoredClusterGetsAVersion) {
+  member_.client.releases[MemberId(2)].version = "3.4.23";
+  Watch();
+  EXPECT_EQ(member_.Version(), "3.5.0");
+  member_.client.releases[MemberId(2)].has_cluster_version = false;
+  Watch();
+  EXPECT_EQ(member_.Version(), "3.4.0");
+}
+
 TEST_F(ClusterVersionTest, OnlyALeaderProposes) {
   member_.context->reign = 0;
   EXPECT_EQ(Enable("3.4"), Status::Ok());  // passed on to the leader

@@ -19,6 +19,7 @@ struct MemberRelease {
   std::string version = {};  // of etcd, or of the etcd that it stands in for
   // True for strata, which supports new voters that have no vote yet.
   bool knows_new_voters = false;
+  bool has_cluster_version = true;
 };
 
 // A lease as its leader knows it.

@@ -6,6 +6,7 @@
 
 #include "engine/backends/backend_dir.h"
 #include "server/directory/data_dir.h"
+#include "server/directory/stored_cluster.h"
 #include "server/node/member_store.h"
 #include "server/replication/incoming_snapshot.h"
 #include "snapshot/snap_file.h"
@@ -17,6 +18,22 @@ namespace {
 // reference into it.
 constexpr Duration kOldContentTime = std::chrono::seconds(10);
 
+// etcd 3.8 sends a snapshot without data: the members are only in its database.
+// Adds them to `snapshot` and to its file, which etcd up to 3.6 starts from.
+Status AddMembers(const MemberContext& member, const Store& store,
+                  raft::Snapshot* snapshot) {
+  ASSIGN_OR_RETURN(
+      const Membership membership,
+      StoredMembership([&](Table table) { return store.List(table); }));
+  const raft::SnapshotMetadata& metadata = snapshot->metadata;
+  snapshot->data = EncodeV2Store(membership, metadata.index);
+  return WriteSnapFile(member.world.env, DataPaths(member.options).snap,
+                       {.index = metadata.index,
+                        .term = metadata.term,
+                        .conf_state = metadata.conf_state,
+                        .data = snapshot->data});
+}
+
 }  // namespace
 
 void SnapshotInstaller::Install(const raft::Snapshot& snapshot,
@@ -24,17 +41,20 @@ void SnapshotInstaller::Install(const raft::Snapshot& snapshot,
   member_->world.logger->Info("installing a snapshot",
                               {{"index", snapshot.metadata.index.value()}});
   state_.store->Abandon();
-  member_->world.flusher->Post([this, snapshot, done = std::move(done)] {
-    using Opened = StatusOr<std::unique_ptr<Store>>;
-    auto opened = std::make_shared<Opened>(Open(snapshot.metadata.index));
-    member_->world.loop->Post([this, snapshot, done, opened] {
-      if (!opened->ok()) return done(opened->status());
-      done(Adopt(std::move(**opened), snapshot));
-    });
-  });
+  member_->world.flusher->Post(
+      [this, received = snapshot, done = std::move(done)]() mutable {
+        using Opened = StatusOr<std::unique_ptr<Store>>;
+        auto opened = std::make_shared<Opened>(Open(&received));
+        member_->world.loop->Post([this, received, done, opened] {
+          if (!opened->ok()) return done(opened->status());
+          done(Adopt(std::move(**opened), received));
+        });
+      });
 }
 
-StatusOr<std::unique_ptr<Store>> SnapshotInstaller::Open(LogIndex index) {
+StatusOr<std::unique_ptr<Store>> SnapshotInstaller::Open(
+    raft::Snapshot* snapshot) {
+  const LogIndex index = snapshot->metadata.index;
   const NodeWorld& world = member_->world;
   const DataPaths paths(member_->options);
   RETURN_IF_ERROR(world.env->Rename(IncomingDatabasePath(paths.snap, index),
@@ -48,6 +68,9 @@ StatusOr<std::unique_ptr<Store>> SnapshotInstaller::Open(LogIndex index) {
     return DataLossError(paths.database + " came with the snapshot of entry " +
                          std::to_string(index.value()) + ", but has entry " +
                          std::to_string(store->applied().value()));
+  }
+  if (snapshot->data.empty()) {
+    RETURN_IF_ERROR(AddMembers(*member_, *store, snapshot));
   }
   return store;
 }

@@ -47,7 +47,8 @@ class SnapshotInstaller {
                std::function<void(const Status&)> done);
 
  private:
-  StatusOr<std::unique_ptr<Store>> Open(LogIndex index);  // on the flusher
+  // On the flusher. Fills in the data of a snapshot that came without.
+  StatusOr<std::unique_ptr<Store>> Open(raft::Snapshot* snapshot);
   Status Adopt(std::unique_ptr<Store> store, const raft::Snapshot& snapshot);
 
   MemberContext* const member_;

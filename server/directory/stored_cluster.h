@@ -1,0 +1,36 @@
+#ifndef STRATA_SERVER_DIRECTORY_STORED_CLUSTER_H_
+#define STRATA_SERVER_DIRECTORY_STORED_CLUSTER_H_
+
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/status.h"
+#include "engine/backend.h"
+#include "raft/types.h"
+#include "snapshot/snap_file.h"
+
+// Reads what a database says of its cluster, as of its last applied entry.
+namespace strata {
+
+using TableRows = std::vector<std::pair<std::string, std::string>>;
+// Returns all rows of a small table.
+using TableLister = std::function<StatusOr<TableRows>(Table)>;
+
+StatusOr<TableRows> ListTable(const View& view, Table table);
+
+// The members, the removed members and the cluster version.
+StatusOr<Membership> StoredMembership(const TableLister& list);
+
+// The cluster version; empty if the database has none.
+StatusOr<std::string> StoredClusterVersion(const TableLister& list);
+
+// DataLoss unless `membership` has exactly the members of `conf_state`, and
+// marks no voter as a learner. etcd 3.4 and 3.5 can leave such tables behind.
+Status CheckMembersMatch(const Membership& membership,
+                         const raft::ConfState& conf_state);
+
+}  // namespace strata
+
+#endif  // STRATA_SERVER_DIRECTORY_STORED_CLUSTER_H_
