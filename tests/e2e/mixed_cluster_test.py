@@ -1,10 +1,11 @@
-"""Members of etcd and of ours in one cluster: mixed_cluster_test.py STRATAD [long] [3.5]
+"""Members of etcd and of ours in one cluster: mixed_cluster_test.py STRATAD [long] [3.5|3.7]
 
 Two of etcd, 3.4 unless told otherwise, and one of ours, which joins as a learner, is promoted and leads.
 Long: then those of etcd are replaced by ours one by one until there is none
 left, and back again until all are etcd's, under load all the time. After each
 step every member has the same hash; at the end every acknowledged put is there.
 A member's directory is also taken over by the other program, both ways.
+The path of etcd 3.7 is taken from PEER_3_7.
 """
 import base64
 import json
@@ -159,8 +160,10 @@ def stage(name, start):
 
 def main():
     stratad, long = sys.argv[1], "long" in sys.argv[2:]
-    level = "3.5" if "3.5" in sys.argv[2:] else "3.4"
-    etcd = {"3.4": server.ETCD, "3.5": server.ETCD_3_5}[level]
+    level = next((each for each in ("3.5", "3.7") if each in sys.argv[2:]), "3.4")
+    etcd = {"3.4": server.ETCD, "3.5": server.ETCD_3_5, "3.7": os.environ.get("PEER_3_7")}[level]
+    if not etcd:
+        sys.exit("set PEER_3_7 to the path of etcd 3.7")
     start = time.monotonic()
     with cluster.Cluster([etcd] * 2, flags=FLAGS, level=level) as some:
         for number in range(300):
