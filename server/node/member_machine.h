@@ -17,7 +17,7 @@
 #include "server/members/member_context.h"
 #include "server/members/new_voters.h"
 #include "server/members/peers.h"
-#include "server/node/applied_state.h"
+#include "server/node/applied_position.h"
 #include "server/node/leader_duties.h"
 #include "server/node/member_store.h"
 #include "server/node/proposals.h"
@@ -88,7 +88,7 @@ class MemberMachine final : public ReplicatedMachine {
 
   // For the opening of the member.
   Applier* applier() { return &applier_; }
-  AppliedState* applied() { return &applied_; }
+  AppliedPosition* applied() { return &applied_; }
   LeaderDuties* duties() { return &duties_; }
 
   SlowLog* slow_log() { return &slow_log_; }  // any thread
@@ -131,7 +131,7 @@ class MemberMachine final : public ReplicatedMachine {
 
   // Bound to the member's loop.
   Applier applier_;
-  AppliedState applied_;
+  AppliedPosition applied_;
   LeaderDuties duties_;
   SnapshotMaker snapshot_maker_;
   SnapshotInstaller snapshot_installer_;

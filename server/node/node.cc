@@ -132,7 +132,7 @@ Status NodeImpl::Start(DataDir dir) {
 // A member that is alone has decided everything in its log, so all of it is
 // applied here.
 Status NodeImpl::StartAlone(DataDir* dir) {
-  AppliedState* const applied = machine_.applied();
+  AppliedPosition* const applied = machine_.applied();
   RETURN_IF_ERROR(applied->Replay(*dir, machine_.applier()));
   const Opening opening(member_->options, *dir, member_->cluster.membership(),
                         proposals_.ids());

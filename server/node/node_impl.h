@@ -35,7 +35,7 @@ namespace strata {
 //   proposals           a request on its way into the log
 //   replicators         who decides: the log of a member that is alone, or raft
 //   member_machine      what the log says is applied; for that it has an
-//                       applied_state, leader_duties, a snapshot_maker and a
+//                       applied_position, leader_duties, a snapshot_maker and a
 //                       snapshot_installer
 //   lease_requests      what only the leader knows, through leader_questions
 //   auth                users, roles, and who has logged in (server/auth/)

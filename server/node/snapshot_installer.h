@@ -12,7 +12,7 @@
 #include "server/auth/auth_store.h"
 #include "server/members/member_context.h"
 #include "server/members/peers.h"
-#include "server/node/applied_state.h"
+#include "server/node/applied_position.h"
 #include "server/node/replaceable_store.h"
 #include "server/state/alarms.h"
 #include "server/state/compaction_waiters.h"
@@ -36,7 +36,7 @@ class SnapshotInstaller {
     CompactionWaiters* compactions = nullptr;
     WatchHub* watch_hub = nullptr;
     Peers* peers = nullptr;
-    AppliedState* applied = nullptr;
+    AppliedPosition* applied = nullptr;
   };
 
   SnapshotInstaller(MemberContext* member, const State& state)

@@ -24,7 +24,7 @@ class SnapshotMaker {
 
   // ReplicatedMachine::MakeSnapshot. What is sent is what the backend has after
   // a flush, so it has at least the entries that are applied now.
-  // REQUIRES: the tables are mended (AppliedState).
+  // REQUIRES: the tables are mended (AppliedPosition).
   void Make(raft::Message message,
             std::function<void(StatusOr<OutgoingSnapshot>)> done);
 

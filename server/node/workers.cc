@@ -8,7 +8,7 @@
 
 namespace strata {
 
-void Workers::Start(LogIndex snapshot_index, AppliedState* applied) {
+void Workers::Start(LogIndex snapshot_index, AppliedPosition* applied) {
   const NodeOptions& options = member_->options;
   if (options.backend != BackendKind::kMem) {
     snapshotter_ = std::make_unique<Snapshotter>(

@@ -7,7 +7,7 @@
 #include "engine/store/store.h"
 #include "server/directory/snapshotter.h"
 #include "server/members/member_context.h"
-#include "server/node/applied_state.h"
+#include "server/node/applied_position.h"
 #include "server/node/own_requests.h"
 #include "server/node/proposals.h"
 #include "server/state/auto_compactor.h"
@@ -31,7 +31,7 @@ class Workers {
   // REQUIRES: `proposals` is started. `snapshot_index` is the index of the last
   // raft snapshot. `applied` notifies the snapshotter of applied entries; the
   // in-memory backend has no snapshotter.
-  void Start(LogIndex snapshot_index, AppliedState* applied);
+  void Start(LogIndex snapshot_index, AppliedPosition* applied);
   // For a member that uses raft or switches to it. MakeChecker runs on the
   // opening thread or on the loop, StartChecker on the loop.
   void MakeChecker();

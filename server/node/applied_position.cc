@@ -1,4 +1,4 @@
-#include "server/node/applied_state.h"
+#include "server/node/applied_position.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 namespace strata {
 
-Status AppliedState::Replay(const DataDir& dir, Applier* applier) {
+Status AppliedPosition::Replay(const DataDir& dir, Applier* applier) {
   Cluster& cluster = member_->cluster;
   uint64_t replayed = 0;
   Command command;
@@ -33,7 +33,7 @@ Status AppliedState::Replay(const DataDir& dir, Applier* applier) {
   return Status::Ok();
 }
 
-Status AppliedState::ReplayMembers(const DataDir& dir, LogIndex last) {
+Status AppliedPosition::ReplayMembers(const DataDir& dir, LogIndex last) {
   Cluster& cluster = member_->cluster;
   Advance(dir.snapshot_index, dir.snapshot_term);
   cluster.SetStored(dir.stored_conf_state);
@@ -48,7 +48,7 @@ Status AppliedState::ReplayMembers(const DataDir& dir, LogIndex last) {
   return Status::Ok();
 }
 
-Status AppliedState::Replace(const raft::SnapshotMetadata& snapshot) {
+Status AppliedPosition::Replace(const raft::SnapshotMetadata& snapshot) {
   Advance(snapshot.index, snapshot.term);
   tables_mended_ = false;
   RETURN_IF_ERROR(MendTables());
@@ -56,7 +56,7 @@ Status AppliedState::Replace(const raft::SnapshotMetadata& snapshot) {
   return Status::Ok();
 }
 
-Status AppliedState::MendTables() {
+Status AppliedPosition::MendTables() {
   // Before the first entry there is no cluster. Any records that the tables
   // have anyway are repaired once that entry is applied.
   if (index_ < store_->applied() || index_ == LogIndex()) return Status::Ok();
@@ -72,7 +72,7 @@ Status AppliedState::MendTables() {
   return Status::Ok();
 }
 
-void AppliedState::MendNowOrFail() {
+void AppliedPosition::MendNowOrFail() {
   if (const Status mended = MendTables(); !mended.ok()) {
     member_->Fail(mended);
   }

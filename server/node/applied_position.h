@@ -1,5 +1,5 @@
-#ifndef STRATA_SERVER_NODE_APPLIED_STATE_H_
-#define STRATA_SERVER_NODE_APPLIED_STATE_H_
+#ifndef STRATA_SERVER_NODE_APPLIED_POSITION_H_
+#define STRATA_SERVER_NODE_APPLIED_POSITION_H_
 
 #include "base/status.h"
 #include "base/types.h"
@@ -15,10 +15,10 @@ namespace strata {
 // Tracks the last applied log entry, repairs the database's tables to match it,
 // and notifies the snapshotter. Bound to the member's loop, or to the thread
 // that opens the member.
-class AppliedState {
+class AppliedPosition {
  public:
   // Both outlive this object.
-  AppliedState(MemberContext* member, Store* store)
+  AppliedPosition(MemberContext* member, Store* store)
       : member_(member), store_(store) {}
 
   // From now on `snapshotter` hears of what is applied.
@@ -76,4 +76,4 @@ class AppliedState {
 
 }  // namespace strata
 
-#endif  // STRATA_SERVER_NODE_APPLIED_STATE_H_
+#endif  // STRATA_SERVER_NODE_APPLIED_POSITION_H_
