@@ -7,6 +7,7 @@ import unittest
 import ban_check
 import class_check
 import console
+import definition_check
 import docs_check
 import format_check
 import layering_check
@@ -95,6 +96,29 @@ class Classes(Planted):
     def test_a_reason_that_is_not_needed(self) -> None:
         self.plant_class(40, 25)
         self.assert_found(class_check.problems(self.top, {"Big": "why"}), "take its reason out")
+
+
+class Definitions(Planted):
+
+    def problems(self, first: str, second: str) -> list[str]:
+        self.plant("engine/a.h", f"namespace strata {{\nvoid Other(Options options = {{}}) {{}}\n{first}\n}}\n")
+        self.plant("server/b.cc", f"namespace strata {{\n{second}\n}}\n")
+        return definition_check.problems(self.top)
+
+    def test_one_name_twice(self) -> None:
+        for first, second, name in (
+                ("class State { int a; };", "struct State final : Base<int> {};", "State"),
+                ("enum class State : uint8_t { kA };", "class SCOPED_CAPABILITY State {};", "State"),
+                ("template <typename T = A<B>>\nclass State {};", "class [[nodiscard]] State {};", "State"),
+                ("namespace a::b { union U {}; }", "namespace a { namespace b { enum U { kA }; } }", "a::b::U"),
+                ("inline int Size(const T& t) { return 1; }", "constexpr long Size(const T &x = {}) {}", "Size(const T&)")):
+            self.assert_found(self.problems(first, second), f"strata::{name} is", "engine/a.h:", "server/b.cc:2")
+
+    def test_what_is_no_duplicate(self) -> None:
+        for second in ("class State;", "namespace { class State {}; }", "namespace raft { class State {}; }",
+                       "class Outer { class State {}; };", "void F() { struct State {}; }", "// class State {};",
+                       "template <> class State<int> {};", "inline int Size(long n) {}", "static inline int Size(int) {}"):
+            self.assertEqual(self.problems("class State {};\ninline int Size(int n) {}", second), [], second)
 
 
 class Tidy(Planted):
