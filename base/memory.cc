@@ -8,6 +8,7 @@
 #include <fstream>
 #include <iterator>
 #include <limits>
+#include <sstream>
 #include <string>
 
 namespace strata {
@@ -20,61 +21,108 @@ std::string TextOf(const std::string& path) {
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
-// Where the kernel tells of memory in one of the two versions of control
-// groups.
-struct GroupFiles {
-  const char* hierarchy;
-  const char* limit;
-  const char* in_use;  // in memory.stat: what cannot be dropped
-};
-constexpr GroupFiles kFirstVersion = {"/sys/fs/cgroup/memory",
-                                      "/memory.limit_in_bytes", "total_rss"};
-constexpr GroupFiles kSecondVersion = {"/sys/fs/cgroup", "/memory.max", "anon"};
-
-// What one group leaves.
-uint64_t LeftBy(const std::string& folder, const GroupFiles& files) {
-  std::ifstream limit_file(folder + files.limit);
-  uint64_t limit;
-  if (!(limit_file >> limit)) return kNoLimit;  // none, or "max"
-  std::ifstream stat(folder + "/memory.stat");
-  uint64_t in_use = 0;
-  uint64_t value;
-  for (std::string name; stat >> name >> value;) {
-    if (name == files.in_use) in_use = value;
-  }
-  return limit - std::min(limit, in_use);
+uint64_t MeminfoBytes(std::string_view meminfo, std::string_view name) {
+  const size_t at = meminfo.find(name);
+  if (at == std::string_view::npos) return 0;
+  meminfo.remove_prefix(at + name.size());
+  meminfo.remove_prefix(
+      std::min(meminfo.find_first_not_of(' '), meminfo.size()));
+  uint64_t kib = 0;
+  std::from_chars(meminfo.data(), meminfo.data() + meminfo.size(), kib);
+  return kib << 10;
 }
 
-// What the group at `path` leaves, and those above it. In a container the path
-// may be one that only the host sees; the top folder is its own group then.
-uint64_t LeftFrom(const std::string& hierarchy, std::string path,
-                  const GroupFiles& files) {
-  uint64_t left = LeftBy(hierarchy, files);
+bool ListHas(const std::string& list, const std::string& item) {
+  return ("," + list + ",").find("," + item + ",") != std::string::npos;
+}
+
+// The lowest limit of some control groups, and the least that one leaves free.
+struct GroupMemory {
+  uint64_t limit = kNoLimit;
+  uint64_t free = kNoLimit;
+};
+
+// Adds the group in `folder`. Each version has only its own files and names.
+void AddGroup(const std::string& folder, GroupMemory* memory) {
+  uint64_t limit = kNoLimit;
+  uint64_t value = 0;
+  // Above memory.high the kernel throttles the process until it stalls.
+  for (const char* name :
+       {"/memory.max", "/memory.high", "/memory.limit_in_bytes"}) {
+    std::ifstream file(folder + name);
+    if (file >> value) limit = std::min(limit, value);  // "max" is no number
+  }
+  uint64_t in_use = 0;  // what cannot be dropped
+  std::ifstream stat(folder + "/memory.stat");
+  for (std::string name; stat >> name >> value;) {
+    if (name == "anon" || name == "total_rss") in_use = value;
+    // Includes the groups above, which a container cannot see.
+    if (name == "hierarchical_memory_limit") limit = std::min(limit, value);
+  }
+  if (limit == kNoLimit) return;
+  memory->limit = std::min(memory->limit, limit);
+  memory->free = std::min(memory->free, limit - std::min(limit, in_use));
+}
+
+// Where a hierarchy is mounted, and which of its groups is at the top there.
+struct GroupMount {
+  std::string point;
+  std::string group = "/";
+};
+
+// A line of mountinfo: "36 25 0:30 GROUP POINT rw ... - TYPE SOURCE OPTIONS".
+GroupMount FindGroupMount(const std::string& root, bool v2) {
+  const std::string usual = v2 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory";
+  GroupMount found{.point = usual};
+  bool found_usual = false;
+  std::ifstream mounts(root + "/proc/self/mountinfo");
+  for (std::string line; std::getline(mounts, line);) {
+    std::istringstream words(line);
+    GroupMount mount;
+    std::string word, type, options;
+    words >> word >> word >> word >> mount.group >> mount.point;
+    while (words >> word && word != "-") {
+    }
+    words >> type >> word >> options;
+    const bool fits =
+        v2 ? type == "cgroup2" : type == "cgroup" && ListHas(options, "memory");
+    if (!fits || (found_usual && mount.point != usual)) continue;
+    found_usual = mount.point == usual;
+    found = mount;
+  }
+  return found;
+}
+
+// Adds the group at `path` and those above it, as far as they are visible.
+void AddGroups(const std::string& root, bool v2, std::string path,
+               GroupMemory* memory) {
+  const GroupMount mount = FindGroupMount(root, v2);
+  if ((path + "/").starts_with(mount.group + "/")) {
+    path.erase(0, mount.group.size());
+  }
+  const std::string top = root + mount.point;
+  AddGroup(top, memory);
   while (path.size() > 1 && path.front() == '/') {
-    left = std::min(left, LeftBy(hierarchy + path, files));
+    AddGroup(top + path, memory);
     path.resize(path.rfind('/'));
   }
-  return left;
 }
 
-uint64_t LeftByGroups(const std::string& root) {
+GroupMemory ReadGroups(const std::string& root) {
   std::ifstream groups(root + "/proc/self/cgroup");
-  uint64_t left = kNoLimit;
-  // "4:memory:/system.slice/strata.service", or "0::/..." in the second
-  // version.
+  GroupMemory memory;
+  // "4:memory:/system.slice/strata.service" in v1, "0::/..." in v2.
   for (std::string line; std::getline(groups, line);) {
     const size_t names = line.find(':') + 1;
     const size_t path = line.find(':', names);
     if (names == 0 || path == line.npos) continue;
-    const std::string controllers =
-        "," + line.substr(names, path - names) + ",";
-    const bool second = controllers == ",,";
-    if (!second && controllers.find(",memory,") == line.npos) continue;
-    const GroupFiles& files = second ? kSecondVersion : kFirstVersion;
-    left = std::min(
-        left, LeftFrom(root + files.hierarchy, line.substr(path + 1), files));
+    const std::string controllers = line.substr(names, path - names);
+    if (controllers.empty() || ListHas(controllers, "memory")) {
+      AddGroups(root, /*v2=*/controllers.empty(), line.substr(path + 1),
+                &memory);
+    }
   }
-  return left;
+  return memory;
 }
 
 }  // namespace
@@ -94,20 +142,21 @@ LargeBuffer NewLargeBuffer(size_t size) {
 }
 
 uint64_t AvailableMemoryBytes(const std::string& root) {
+  const uint64_t total =
+      MeminfoBytes(TextOf(root + "/proc/meminfo"), "MemTotal:");
+  const uint64_t limit = ReadGroups(root).limit;
+  if (total > 0) return std::min(total, limit);
+  // Version 1 writes "no limit" as nearly 2^63.
+  return limit < kNoLimit / 4 ? limit : 0;
+}
+
+uint64_t FreeMemoryBytes(const std::string& root) {
   return std::min(ParseAvailableMemory(TextOf(root + "/proc/meminfo")),
-                  LeftByGroups(root));
+                  ReadGroups(root).free);
 }
 
 uint64_t ParseAvailableMemory(std::string_view meminfo) {
-  constexpr std::string_view kName = "MemAvailable:";
-  const size_t at = meminfo.find(kName);
-  if (at == std::string_view::npos) return 0;
-  meminfo.remove_prefix(at + kName.size());
-  meminfo.remove_prefix(
-      std::min(meminfo.find_first_not_of(' '), meminfo.size()));
-  uint64_t kib = 0;
-  std::from_chars(meminfo.data(), meminfo.data() + meminfo.size(), kib);
-  return kib << 10;
+  return MeminfoBytes(meminfo, "MemAvailable:");
 }
 
 }  // namespace strata

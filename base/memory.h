@@ -31,13 +31,17 @@ inline void PrefetchLines(const void* begin, size_t bytes) {
   }
 }
 
-// Bytes of memory that the process could get now without swapping, caches that
-// can be dropped included: what the machine has, or what the limits of a
-// container leave, if that is less. 0 if the machine does not tell. `root` is
-// put before the paths of the kernel's files.
+// Bytes of memory that the process may use: the machine's total, or the lowest
+// limit of its control group and the groups above it (v1 or v2). It does not
+// depend on what is in use at the moment, so budgets are derived from it. 0 if
+// unknown. `root` is put before the paths of the kernel's files.
 uint64_t AvailableMemoryBytes(const std::string& root = "");
 
-// The machine's, out of the text of /proc/meminfo.
+// Bytes of that memory that the process could get right now without swapping,
+// including caches that can be dropped. Only for decisions about this moment.
+uint64_t FreeMemoryBytes(const std::string& root = "");
+
+// MemAvailable in bytes, from the text of /proc/meminfo; 0 if it is missing.
 uint64_t ParseAvailableMemory(std::string_view meminfo);
 
 }  // namespace strata

@@ -153,7 +153,7 @@ Status PageFile::Map(uint64_t bytes) {
   if (mapping_ != nullptr) size = std::max<uint64_t>(size, 2 * bytes);
   const bool populate = options_.mmap_populate == MmapPopulate::kOn ||
                         (options_.mmap_populate == MmapPopulate::kAuto &&
-                         file_bytes_ <= AvailableMemoryBytes() / 2);
+                         file_bytes_ <= FreeMemoryBytes() / 2);
   ASSIGN_OR_RETURN(mapping_, file_->Map(size, {.populate = populate,
                                                .lock = options_.mlock,
                                                .random = false}));

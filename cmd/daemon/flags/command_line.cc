@@ -76,7 +76,7 @@ void AddGrpcFlags(GrpcServerOptions* grpc, FlagSet* flags) {
                  "Strata's own: total memory for requests and responses, of "
                  "gRPC and JSON, above which requests are refused. One "
                  "response may take three quarters of it (0: no limit).");
-  memory.shown_default = "a quarter of what is free at the start";
+  memory.shown_default = "a quarter of the memory limit";
   flags->Add(std::move(memory));
   flags->Add(NumberFlag("grpc-threads", &grpc->threads,
                         "Strata's own: threads that serve calls; by default "
