@@ -94,6 +94,18 @@ TEST(ThreadedLoop, DestructorDropsTimersNotYetDue) {
   EXPECT_FALSE(ran);
 }
 
+TEST(ThreadedLoop, ExtremeDelaysDoNotOverflow) {
+  std::atomic<bool> ran = false;
+  std::promise<void> soon;
+  auto loop = NewThreadedLoop("extreme");
+  loop->After(Duration::max(), [&ran] { ran = true; });
+  loop->After(Duration::min(), [&] {
+    loop->After(std::chrono::milliseconds(5), [&soon] { soon.set_value(); });
+  });
+  soon.get_future().wait();
+  EXPECT_FALSE(ran);
+}
+
 TEST(ThreadedLoop, TimersRunInOrderOfTheirTimeAndNotBefore) {
   Event done;
   std::vector<int> order;

@@ -80,7 +80,7 @@ void ThreadedLoop::Post(Function function) {
 }
 
 Loop::TimerId ThreadedLoop::After(Duration delay, Function function) {
-  const Time due = Now() + delay;
+  const Time due = Now() + BoundedDelay(delay);
   mutex_.Lock();
   const TimerId timer = timers_.Add(due, std::move(function));
   // If an earlier timer exists, the thread sees this one when it wakes for

@@ -1,6 +1,8 @@
 #ifndef STRATA_BASE_LOOP_TIMER_QUEUE_H_
 #define STRATA_BASE_LOOP_TIMER_QUEUE_H_
 
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -8,6 +10,14 @@
 #include "base/loop.h"
 
 namespace strata {
+
+// Limits a delay or timeout to between zero and a hundred years, so that adding
+// it to a clock reading cannot overflow. Duration::max() then means "never",
+// and a negative value "now". Every Loop::After does this by itself.
+constexpr Duration BoundedDelay(Duration delay) {
+  return std::clamp<Duration>(delay, Duration::zero(),
+                              std::chrono::hours(100 * 365 * 24));
+}
 
 // The timers of a loop, ordered by due time and then by insertion.
 // Used by one thread at a time. At most 16 million at once.

@@ -27,7 +27,8 @@ void SimLoop::Post(Function function) {
 
 Loop::TimerId SimLoop::After(Duration delay, Function function) {
   if (halted_) return 0;
-  const TimerId timer = timers_.Add(world_->now_ + delay, std::move(function));
+  const TimerId timer =
+      timers_.Add(world_->now_ + BoundedDelay(delay), std::move(function));
   TimersChanged();
   return timer;
 }

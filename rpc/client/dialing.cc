@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/loop/detached.h"
+#include "base/loop/timer_queue.h"
 #include "base/mutex.h"
 #include "rpc/net/tls_stream.h"
 
@@ -89,7 +90,7 @@ class DialingImpl : public Dialing {
         tls_(tls),
         options_(options),
         done_(std::move(done)),
-        end_(thread->Now() + options.timeout),
+        end_(thread->Now() + BoundedDelay(options.timeout)),
         deadline_(thread, [this] { TimedOut(); }) {}
 
   ~DialingImpl() override {
@@ -176,10 +177,8 @@ class DialingImpl : public Dialing {
     if (!endpoint_.socket.empty()) return;
     const int on = 1;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    const auto user_timeout = static_cast<unsigned>(
-        std::chrono::duration_cast<std::chrono::milliseconds>(
-            options_.user_timeout)
-            .count());
+    const auto user_timeout = static_cast<int>(std::clamp<int64_t>(
+        options_.user_timeout / std::chrono::milliseconds(1), 0, INT32_MAX));
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &user_timeout,
                sizeof(user_timeout));
   }

@@ -23,7 +23,7 @@ class IoLoop : public Loop {
   bool InLoop() const override { return thread_->InThread(); }
 
   TimerId After(Duration delay, Function function) override {
-    const Time due = Now() + delay;
+    const Time due = Now() + BoundedDelay(delay);
     const MutexLock lock(&mutex_);
     const TimerId timer = timers_.Add(due, std::move(function));
     if (due < wakes_at_) {

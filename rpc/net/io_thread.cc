@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/loop/timer_queue.h"
 
 namespace strata {
 namespace {
@@ -111,7 +112,7 @@ Deadline::~Deadline() {
 }
 
 void Deadline::Set(Duration from_now) {
-  timer_->due = timer_->thread->Now() + from_now;
+  timer_->due = timer_->thread->Now() + BoundedDelay(from_now);
   // An earlier deadline restarts the timer, which cancels the old wait.
   if (timer_->due < timer_->running_until) timer_->Start();
 }

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/loop/timer_queue.h"
+
 namespace strata::client {
 namespace {
 
@@ -18,7 +20,8 @@ size_t SizeOf(const WatchBatch& batch) {
 StatusOr<std::optional<WatchBatch>> Watcher::Next(Duration timeout) {
   const MutexLock lock(&mutex_);
   while (batches_.empty() && end_.ok() && !stopped_ &&
-         timeout > Duration::zero() && changed_.WaitFor(&mutex_, timeout)) {
+         timeout > Duration::zero() &&
+         changed_.WaitFor(&mutex_, BoundedDelay(timeout))) {
   }
   if (stopped_) return std::optional<WatchBatch>();
   if (!batches_.empty()) {
