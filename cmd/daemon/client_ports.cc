@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/env.h"
+#include "base/limits.h"
 #include "cmd/daemon/flags/feature_gates.h"
 #include "rpc/console/console.h"
 #include "rpc/gateway/gateway.h"
@@ -153,7 +154,7 @@ Status ClientPorts::Start(const StratadOptions& options, Listeners listeners) {
   http_ = HttpServer::New(
       &thread_,
       ClientRoutes(options, gateway, console, methods, streams, &plain_),
-      {.budget = grpc.budget});
+      {.write_buffer_bytes = limits::kStreamQueueBytes, .budget = grpc.budget});
   metrics_ = HttpServer::New(
       &thread_, WithAccess(options.http.access, plain_.MetricsRoutes()));
   ASSIGN_OR_RETURN(

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "base/check.h"
@@ -75,13 +76,22 @@ void WatchHubImpl::RunBehind() {
 
 // True if there may be more.
 bool WatchHubImpl::FeedNew() {
+  if (new_large_ != nullptr) {
+    FeedLarge(&new_large_);
+    return true;
+  }
   ChangeRequest request{.end = kNoEnd, .held = true};
   {
     const MutexLock lock(&mutex_);
     if (watchers_ == 0) return false;
     request.from = fed_ + 1;
   }
-  const StatusOr<ChangeList> list = store_->ReadChanges(request);
+  StatusOr<ChangeList> list = store_->ReadChanges(request);
+  if (list.ok()) {
+    new_large_ = LargeRevision::Take(&*list, request.from, /*live=*/true,
+                                     &large_events_);
+    if (new_large_ != nullptr) return true;
+  }
   Fed fed;
   {
     const MutexLock lock(&mutex_);
@@ -119,18 +129,22 @@ void WatchHubImpl::DeliverNew(const Change& change, Fed* fed) {
       change, /*live=*/true, /*header=*/main,
       [this, &change, main](Watcher* watcher) {
         mutex_.AssertHeld();
-        if (watcher->behind || !watcher->Wants(change)) return false;
-        // A watcher with too many pending events goes on from the store, but
-        // not in the middle of a revision.
-        if (watcher->pending.size() < limits::kWatchPendingEvents ||
-            watcher->pending_header == main) {
-          return true;
-        }
-        watcher->next = main;
-        behind_.Add(watcher);
-        return false;
+        return !watcher->behind && watcher->Wants(change) &&
+               KeepsUp(watcher, main);
       },
       fed);
+}
+
+// A watcher with too many pending events goes on from the store, but not in the
+// middle of a revision.
+bool WatchHubImpl::KeepsUp(Watcher* watcher, Revision revision) {
+  if (watcher->pending.size() < limits::kWatchPendingEvents ||
+      watcher->pending_header == revision) {
+    return true;
+  }
+  watcher->next = revision;
+  behind_.Add(watcher);
+  return false;
 }
 
 template <typename Takes>
@@ -148,23 +162,29 @@ void WatchHubImpl::Match(const Change& change, bool live, Revision header,
   bool prev_wanted = false;
   const uint64_t number = window_.Add(event, takers_.size());
   for (Watcher* watcher : takers_) {
-    Stream* const stream = watcher->stream;
-    if (watcher->pending.empty()) {
-      watcher->pending_from = change.id.main;
-      stream->ready.PushBack(watcher);
-    }
-    watcher->pending.push_back(number);
-    watcher->pending_header = header;
-    ++stream->pending_events;
-    if (!live && !watcher->fed) {
-      watcher->fed = true;
-      ++stream->fed;
-    }
+    AddPending(watcher, number, change.id.main, live, header, fed);
     prev_wanted = prev_wanted || watcher->prev_kv;
-    Touch(stream, fed);
   }
-  pending_events_ += takers_.size();
   if (prev_wanted) fed->prev_wanted.push_back(std::move(event));
+}
+
+void WatchHubImpl::AddPending(Watcher* watcher, uint64_t number,
+                              Revision revision, bool live, Revision header,
+                              Fed* fed) {
+  Stream* const stream = watcher->stream;
+  if (watcher->pending.empty()) {
+    watcher->pending_from = revision;
+    stream->ready.PushBack(watcher);
+  }
+  watcher->pending.push_back(number);
+  watcher->pending_header = header;
+  ++stream->pending_events;
+  ++pending_events_;
+  if (!live && !watcher->fed) {
+    watcher->fed = true;
+    ++stream->fed;
+  }
+  Touch(stream, fed);
 }
 
 void WatchHubImpl::Touch(Stream* stream, Fed* fed) {
@@ -251,6 +271,10 @@ std::vector<Watcher*> WatchHubImpl::Watchers() const {
 // One step; true if there was something to do. The step starts at the watcher
 // furthest behind, and also feeds the watchers that it passes.
 bool WatchHubImpl::FeedBehind() {
+  if (behind_large_ != nullptr) {
+    FeedLarge(&behind_large_);
+    return true;
+  }
   ChangeRequest request;
   {
     const MutexLock lock(&mutex_);
@@ -266,7 +290,12 @@ bool WatchHubImpl::FeedBehind() {
     request.max_bytes *= (step_factor_ + 1) / 2;
   }
   const Revision now = store_->revision();
-  const StatusOr<ChangeList> list = store_->ReadChanges(request);
+  StatusOr<ChangeList> list = store_->ReadChanges(request);
+  if (list.ok()) {
+    behind_large_ = LargeRevision::Take(&*list, request.from, /*live=*/false,
+                                        &large_events_);
+    if (behind_large_ != nullptr) return true;
+  }
   Fed fed;
   {
     const MutexLock lock(&mutex_);
@@ -314,6 +343,10 @@ void WatchHubImpl::DeliverBehind(const ChangeList& list, Revision from,
   step_factor_ = std::clamp<uint64_t>(
       pending_events_ < enough ? step_factor_ + 1 : used / kUsualStep, 1,
       kMaxStepFactor);
+  Advance(chosen, next);
+}
+
+void WatchHubImpl::Advance(const std::vector<Watcher*>& chosen, Revision next) {
   for (Watcher* watcher : chosen) {
     watcher->chosen = false;
     watcher->next = std::max(watcher->next, next);
@@ -329,6 +362,83 @@ void WatchHubImpl::RefuseCompacted(Fed* fed) {
     stream->controls.push_back(
         {.id = watcher->id, .canceled = true, .compact_revision = compacted});
     RemoveWatcher(watcher);
+    Touch(stream, fed);
+  }
+}
+
+// --- large revisions ---
+
+// Watchers come and go while the events are built, so they are matched again
+// afterwards.
+void WatchHubImpl::FeedLarge(std::unique_ptr<LargeRevision>* large) {
+  if ((*large)->building()) return (*large)->BuildSome(*store_);
+  Fed fed;
+  {
+    const MutexLock lock(&mutex_);
+    const bool done = (*large)->live() ? DeliverNewLarge(large->get(), &fed)
+                                       : DeliverBehindLarge(large->get(), &fed);
+    if (!done) return;
+    TouchProgress(&fed);
+  }
+  large->reset();
+  Finish(&fed);
+}
+
+bool WatchHubImpl::DeliverNewLarge(LargeRevision* large, Fed* fed) {
+  if (watchers_ == 0 || fed_ + 1 != large->from()) return true;  // hub slept
+  LargeDelivery delivery = large->Match(
+      interests_, [](const Watcher& watcher) { return !watcher.behind; });
+  if (large->building()) return false;
+  fed_ = large->revision();
+  std::erase_if(delivery.watchers, [this](Watcher* watcher) {
+    mutex_.AssertHeld();
+    return !KeepsUp(watcher, fed_);
+  });
+  Deliver(*large, std::move(delivery), /*header=*/fed_, fed);
+  return true;
+}
+
+bool WatchHubImpl::DeliverBehindLarge(LargeRevision* large, Fed* fed) {
+  const Revision next = large->revision() + 1;
+  const std::vector<Watcher*> chosen = behind_.Choose(large->from(), next);
+  for (Watcher* watcher : chosen) watcher->chosen = true;
+  LargeDelivery delivery = large->Match(
+      interests_, [](const Watcher& watcher) { return watcher.chosen; });
+  for (Watcher* watcher : chosen) watcher->chosen = false;
+  if (large->building()) return false;
+  Advance(chosen, next);
+  Deliver(*large, std::move(delivery), /*header=*/store_->revision(), fed);
+  return true;
+}
+
+void WatchHubImpl::Deliver(const LargeRevision& large, LargeDelivery delivery,
+                           Revision header, Fed* fed) {
+  const std::vector<Watcher*> takers = std::exchange(delivery.watchers, {});
+  RefuseTooLarge(delivery.refused, large.revision(), fed);
+  fed->prev_wanted = std::exchange(delivery.prev_wanted, {});
+  if (takers.empty()) return;
+  const uint64_t number = window_.AddLarge(
+      std::make_shared<const LargeDelivery>(std::move(delivery)), large.bytes(),
+      takers.size());
+  window_.EndStep();
+  for (Watcher* watcher : takers) {
+    AddPending(watcher, number, large.revision(), large.live(), header, fed);
+  }
+}
+
+// Leaving the previous values out would claim that they were compacted.
+void WatchHubImpl::RefuseTooLarge(const std::vector<Watcher*>& watchers,
+                                  Revision revision, Fed* fed) {
+  if (watchers.empty()) return;
+  const std::string reason =
+      "etcdserver: too many requests (the previous values of revision " +
+      std::to_string(revision.value()) +
+      " do not fit in memory; watch fewer keys, or without prev_kv)";
+  logger_->Warn("canceled watchers",
+                {{"watchers", watchers.size()}, {"reason", reason}});
+  for (Watcher* watcher : watchers) {
+    Stream* const stream = watcher->stream;
+    Cancel(stream, watcher->id, reason);
     Touch(stream, fed);
   }
 }

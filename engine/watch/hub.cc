@@ -3,10 +3,27 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/memory.h"
 #include "engine/errors.h"
 #include "engine/watch/hub_impl.h"
 
 namespace strata {
+namespace {
+
+// Lists the events of the response's runs, unless there are more than `most`.
+void ListRuns(size_t most, WatchResponse* response) {
+  size_t count = 0;
+  for (const EventRun& run : response->runs) count += run.end - run.begin;
+  if (count == 0 || count > most) return;
+  response->events.reserve(count);
+  for (const EventRun& run : std::exchange(response->runs, {})) {
+    response->events.insert(response->events.end(),
+                            run.list->data() + run.begin,
+                            run.list->data() + run.end);
+  }
+}
+
+}  // namespace
 
 // A client's handle to its stream.
 class WatchHubImpl::Handle final : public WatchStream {
@@ -45,7 +62,9 @@ class WatchHubImpl::Handle final : public WatchStream {
       const MutexLock lock(&hub_->mutex_);
       response = hub_->Next(stream_.get());
     }
-    if (response.has_value()) ReadPrev(*response);
+    if (!response.has_value()) return response;
+    ListRuns(SIZE_MAX, &*response);
+    ReadPrev(*response);
     return response;
   }
   bool NextAll(std::vector<SharedResponse>* responses) override {
@@ -56,6 +75,7 @@ class WatchHubImpl::Handle final : public WatchStream {
       more = hub_->NextAll(stream_.get(), responses);
     }
     for (size_t i = before; i < responses->size(); ++i) {
+      ListRuns(LargeRevision::kChanges, &(*responses)[i].response);
       ReadPrev((*responses)[i].response);
     }
     return more;
@@ -70,6 +90,10 @@ class WatchHubImpl::Handle final : public WatchStream {
   void ReadPrev(const WatchResponse& response) const {
     if (!response.prev_kv) return;
     for (const auto& event : response.events) event->ReadPrev(*hub_->store_);
+    // Longer runs have theirs before they are delivered.
+    for (const EventRun& run : response.runs) {
+      (*run.list)[run.begin]->ReadPrev(*hub_->store_);
+    }
   }
 
   WatchHubImpl* const hub_;
@@ -79,16 +103,20 @@ class WatchHubImpl::Handle final : public WatchStream {
 std::unique_ptr<WatchHub> WatchHub::New(Store* store, Loop* feeder,
                                         const WatchHubOptions& options,
                                         Logger* logger) {
-  return std::make_unique<WatchHubImpl>(store, feeder, options, logger);
+  const uint64_t memory = AvailableMemoryBytes();
+  return std::make_unique<WatchHubImpl>(store, feeder, options, logger,
+                                        memory > 0 ? memory / 2 : UINT64_MAX);
 }
 
 WatchHubImpl::WatchHubImpl(Store* store, Loop* feeder,
-                           const WatchHubOptions& options, Logger* logger)
+                           const WatchHubOptions& options, Logger* logger,
+                           uint64_t max_large_bytes)
     : store_(store),
       feeder_(feeder),
       options_(options),
       logger_(logger),
       anchor_(std::make_shared<Anchor>()),
+      large_events_{.max_bytes = max_large_bytes},
       random_(options.random_seed),
       interests_(random_.Next()),
       window_(limits::kWatchWindowEvents, limits::kWatchWindowBytes) {
@@ -264,6 +292,30 @@ void WatchHubImpl::CallAll() {
     }
     hub->Finish(&fed);
   });
+}
+
+void WatchHubImpl::QueueStep(std::function<void()> step) {
+  const MutexLock lock(&mutex_);
+  steps_.push_back(std::move(step));
+  if (steps_.size() == 1) PostStep();
+}
+
+void WatchHubImpl::PostStep() {
+  feeder_->Post([anchor = anchor_] {
+    const MutexLock lock(&anchor->mutex);
+    if (anchor->hub != nullptr) anchor->hub->RunStep();
+  });
+}
+
+// The step keeps its place while it runs, so QueueStep posts no second task.
+void WatchHubImpl::RunStep() {
+  MutexLock lock(&mutex_);
+  std::function<void()> step = std::move(steps_.front());
+  lock.Unlock();
+  std::exchange(step, nullptr)();
+  lock.Lock();
+  steps_.pop_front();
+  if (!steps_.empty()) PostStep();
 }
 
 void WatchHubImpl::RequestProgress(Stream* stream) {

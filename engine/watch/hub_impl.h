@@ -2,6 +2,7 @@
 #define STRATA_ENGINE_WATCH_HUB_IMPL_H_
 
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -12,6 +13,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "engine/watch/interest.h"
+#include "engine/watch/large_revision.h"
 #include "engine/watch/watch_hub.h"
 #include "engine/watch/watcher.h"
 #include "engine/watch/window.h"
@@ -26,8 +28,9 @@ namespace strata {
 // (feeding).
 class WatchHubImpl final : public WatchHub {
  public:
+  // `max_large_bytes` bounds the memory for large revisions: LargeEventsCache.
   WatchHubImpl(Store* store, Loop* feeder, const WatchHubOptions& options,
-               Logger* logger);
+               Logger* logger, uint64_t max_large_bytes = UINT64_MAX);
   ~WatchHubImpl() override;
 
   using WatchHub::NewStream;
@@ -35,6 +38,7 @@ class WatchHubImpl final : public WatchHub {
                                          WatchOutlet outlet) override;
   void Published() override;
   void CallAll() override;
+  void QueueStep(std::function<void()> step) override;
   WatchCounters counters() const override;
 
   // Aborts if an invariant is violated. For tests.
@@ -71,6 +75,8 @@ class WatchHubImpl final : public WatchHub {
   void AddWatcher(Stream* stream, const KeyRange& range,
                   const WatchRequest& request, Revision now) REQUIRES(mutex_);
   void RemoveWatcher(Watcher* watcher) REQUIRES(mutex_);
+  void PostStep();
+  void RunStep();
   void Wake() REQUIRES(mutex_);   // starts feeding
   void Sleep() REQUIRES(mutex_);  // there are no watchers
 
@@ -99,6 +105,24 @@ class WatchHubImpl final : public WatchHub {
   void Run();
   bool FeedNew();
   bool FeedBehind();
+  // One step of a large revision; resets `*large` after the last one.
+  void FeedLarge(std::unique_ptr<LargeRevision>* large);
+  // These return false, and deliver nothing, if events must be built first.
+  bool DeliverNewLarge(LargeRevision* large, Fed* fed) REQUIRES(mutex_);
+  bool DeliverBehindLarge(LargeRevision* large, Fed* fed) REQUIRES(mutex_);
+  void Deliver(const LargeRevision& large, LargeDelivery delivery,
+               Revision header, Fed* fed) REQUIRES(mutex_);
+  void RefuseTooLarge(const std::vector<Watcher*>& watchers, Revision revision,
+                      Fed* fed) REQUIRES(mutex_);
+  // Whether a synced watcher has room for events of `revision`. If not, it is
+  // behind from now on.
+  bool KeepsUp(Watcher* watcher, Revision revision) REQUIRES(mutex_);
+  // Adds the window's `number`, of `revision`, to the watcher's pending events.
+  void AddPending(Watcher* watcher, uint64_t number, Revision revision,
+                  bool live, Revision header, Fed* fed) REQUIRES(mutex_);
+  // The watchers have been fed everything before `next`.
+  void Advance(const std::vector<Watcher*>& chosen, Revision next)
+      REQUIRES(mutex_);
   void Finish(Fed* fed);
   void PostBehind();
   void RunBehind();
@@ -137,7 +161,14 @@ class WatchHubImpl final : public WatchHub {
   std::atomic<bool> posted_{false};         // Run is posted
   std::atomic<bool> posted_behind_{false};  // RunBehind is posted
 
+  // Used by the feeder only: the large revisions that are being prepared.
+  std::unique_ptr<LargeRevision> new_large_;
+  std::unique_ptr<LargeRevision> behind_large_;
+  LargeEventsCache large_events_;
+
   mutable Mutex mutex_;
+  // From QueueStep. RunStep is posted or running while there are any.
+  std::deque<std::function<void()>> steps_ GUARDED_BY(mutex_);
   Random random_ GUARDED_BY(mutex_);
   InterestIndex interests_ GUARDED_BY(mutex_);
   EventWindow window_ GUARDED_BY(mutex_);

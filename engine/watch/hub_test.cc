@@ -14,12 +14,13 @@
 #include "base/testing/transcript.h"
 #include "engine/backends/mem_backend.h"
 #include "engine/testing/store_testing.h"
+#include "engine/testing/watch_world.h"
 #include "engine/watch/hub_impl.h"
 
 namespace strata {
 namespace {
 
-constexpr Duration kProgressInterval = std::chrono::minutes(10);
+using World = testing::WatchWorld;
 
 // "put a=1 create=2 mod=3 version=2 prev(...)" or "delete a mod=3".
 std::string ToString(const WatchEvent& event, bool prev_kv) {
@@ -55,95 +56,6 @@ std::string ToString(const WatchResponse& response) {
   }
   return out;
 }
-
-// A store in memory and a hub on it, in one thread.
-class World {
- public:
-  World() {
-    StoreOptions options;
-    options.flusher = flusher_.get();
-    auto backend = NewMemBackend();
-    backend_ = backend.get();
-    auto store = Store::Open(std::move(backend), options, Logger::Null());
-    CHECK_OK(store);
-    store_ = std::move(*store);
-    script_ = std::make_unique<testing::StoreScript>(store_.get());
-    hub_ = std::make_unique<WatchHubImpl>(
-        store_.get(), feeder_.get(),
-        WatchHubOptions{.progress_interval = kProgressInterval},
-        Logger::Null());
-  }
-  ~World() {
-    streams_.clear();
-    hub_.reset();
-    CHECK_OK(store_->Close());
-  }
-
-  void Put(const std::string& key, const std::string& value) {
-    CHECK_OK(store_->Put({.key = key, .value = value}));
-    store_->EndEntry(LogIndex(++entry_), Term(1));
-    hub_->Published();
-  }
-  void Compact(int64_t revision) {
-    CHECK_OK(store_->Compact(Revision(revision), nullptr));
-    store_->EndEntry(LogIndex(++entry_), Term(1));
-  }
-  void Feed() {
-    CHECK(sim_.RunUntilIdle());
-    hub_->Check();
-  }
-  void RunFor(Duration duration) { sim_.RunFor(duration); }
-  void Flush() {
-    store_->Flush([](const Status& status) { CHECK_OK(status); });
-    Feed();
-  }
-  // Behind the store's back.
-  void Damage(int64_t revision) {
-    Batch batch;
-    batch.Put(Table::kKey, RevisionKey({Revision(revision), 0}, false).view(),
-              "\xff");
-    CHECK_OK(backend_->Write(batch));
-  }
-
-  WatchStream* stream(const std::string& name) {
-    auto& stream = streams_[name];
-    if (stream == nullptr) {
-      stream = hub_->NewStream([this, name] { ++ready_[name]; });
-    }
-    return stream.get();
-  }
-  void Close(const std::string& name) { streams_.erase(name); }
-  int ready(const std::string& name) { return ready_[name]; }
-  WatchHubImpl* hub() { return hub_.get(); }
-  Store* store() { return store_.get(); }
-  testing::StoreScript* script() { return script_.get(); }
-
-  // All there is to say until nothing is left. Who finds that it has fallen
-  // behind is fed only then, so it is asked twice.
-  std::vector<WatchResponse> TakeAll(const std::string& name) {
-    std::vector<WatchResponse> taken;
-    for (int quiet = 0; quiet < 2; ++quiet) {
-      Feed();
-      while (auto response = stream(name)->Next()) {
-        taken.push_back(std::move(*response));
-        quiet = 0;
-      }
-    }
-    return taken;
-  }
-
- private:
-  SimWorld sim_;
-  std::unique_ptr<SimLoop> flusher_ = sim_.NewLoop("flusher");
-  std::unique_ptr<SimLoop> feeder_ = sim_.NewLoop("feeder");
-  Backend* backend_ = nullptr;  // the store's
-  std::unique_ptr<Store> store_;
-  std::unique_ptr<testing::StoreScript> script_;
-  std::unique_ptr<WatchHubImpl> hub_;
-  std::map<std::string, std::unique_ptr<WatchStream>> streams_;
-  std::map<std::string, int> ready_;
-  uint64_t entry_ = 0;
-};
 
 WatchRequest ToWatch(const TranscriptCommand& command) {
   WatchRequest request;

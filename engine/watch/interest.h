@@ -44,11 +44,24 @@ class InterestIndex {
   // Calls `visit(Watcher*)` for each watcher of a range that has `key`.
   template <typename Visit>
   void ForEach(std::string_view key, const Visit& visit) const {
+    const auto each = [&visit](const Interest& interest) {
+      for (Watcher* watcher : interest.watchers) visit(watcher);
+    };
+    if (const Interest* const single = FindSingleKey(key)) each(*single);
+    ForEachRange(key, key, each);
+  }
+
+  // Calls `visit(const Interest&)` for each range that overlaps [first, last].
+  template <typename Visit>
+  void ForEachRange(std::string_view first, std::string_view last,
+                    const Visit& visit) const {
+    Overlap(root_.get(), first, last, visit);
+  }
+  bool has_single_keys() const { return !keys_.empty(); }
+  // Null if no watcher has exactly this key.
+  const Interest* FindSingleKey(std::string_view key) const {
     const auto found = keys_.find(key);
-    if (found != keys_.end()) {
-      for (Watcher* watcher : found->second.watchers) visit(watcher);
-    }
-    Stab(root_.get(), key, visit);
+    return found == keys_.end() ? nullptr : &found->second;
   }
 
   // Aborts if an invariant is violated.
@@ -70,13 +83,12 @@ class InterestIndex {
   };
 
   template <typename Visit>
-  static void Stab(const Node* node, std::string_view key, const Visit& visit) {
-    while (node != nullptr && Ends(*node->last, key)) {
-      Stab(node->left.get(), key, visit);
-      if (key < node->interest.key) return;
-      if (Ends(node->interest, key)) {
-        for (Watcher* watcher : node->interest.watchers) visit(watcher);
-      }
+  static void Overlap(const Node* node, std::string_view first,
+                      std::string_view last, const Visit& visit) {
+    while (node != nullptr && Ends(*node->last, first)) {
+      Overlap(node->left.get(), first, last, visit);
+      if (last < node->interest.key) return;
+      if (Ends(node->interest, first)) visit(node->interest);
       node = node->right.get();
     }
   }

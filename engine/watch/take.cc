@@ -30,7 +30,9 @@ void DropEvents(const std::vector<WatchId>& watchers,
     also_for.erase(also_for.begin());
   }
   std::erase_if(*responses, [&dropped](const SharedResponse& shared) {
-    return !shared.response.events.empty() && dropped(shared.response.id);
+    const WatchResponse& response = shared.response;
+    return !(response.events.empty() && response.runs.empty()) &&
+           dropped(response.id);
   });
 }
 
@@ -57,6 +59,7 @@ bool WatchHubImpl::NextAll(Stream* stream,
     if (!next.has_value()) return false;
     responses->push_back({.response = *std::move(next)});
     auto& [response, also_for] = responses->back();
+    if (!response.runs.empty()) return true;
     size_t each = sizeof(WatchResponse);
     for (const auto& event : response.events) each += event->bytes();
     for (bytes += each; bytes < limits::kWatchResponseBytes; bytes += each) {
@@ -106,18 +109,33 @@ std::optional<WatchResponse> WatchHubImpl::TakeEvents(Watcher* watcher) {
                          .revision = watcher->pending_header,
                          .prev_kv = watcher->prev_kv,
                          .fragment = watcher->fragment};
-  response.events.reserve(watcher->pending.size());
-  size_t bytes = 0;
+  const std::vector<uint64_t>& pending = watcher->pending;
   size_t taken = 0;
-  for (; taken < watcher->pending.size(); ++taken) {
-    const auto& event = window_.at(watcher->pending[taken]);
-    if (bytes >= limits::kWatchResponseBytes &&
-        event->revision() != response.events.back()->revision()) {
-      watcher->pending_from = event->revision();
-      break;
+  if (const LargeDelivery* const large = window_.large_at(pending.front())) {
+    response.runs = large->runs.at(watcher);
+    for (const EventRun& run : response.runs) {
+      events_taken_ += run.end - run.begin;
     }
-    bytes += event->bytes();
-    response.events.push_back(event);
+    --events_taken_;  // Taken counts the number as one event
+    taken = 1;
+  } else {
+    response.events.reserve(pending.size());
+    for (size_t bytes = 0; taken < pending.size(); ++taken) {
+      const auto& event = window_.at(pending[taken]);
+      if (event == nullptr) break;  // a large revision has its own response
+      if (bytes >= limits::kWatchResponseBytes &&
+          event->revision() != response.events.back()->revision()) {
+        break;
+      }
+      bytes += event->bytes();
+      response.events.push_back(event);
+    }
+  }
+  if (taken < pending.size()) {
+    const auto& event = window_.at(pending[taken]);
+    watcher->pending_from = event != nullptr
+                                ? event->revision()
+                                : window_.large_at(pending[taken])->revision;
   }
   Taken(watcher, taken);
   return response;

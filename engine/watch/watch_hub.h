@@ -64,6 +64,15 @@ inline KeyRange WatchedRange(const KeyRange& range) {
           .end = range.end};
 }
 
+using EventList = std::vector<std::shared_ptr<const WatchEvent>>;
+
+// The events [begin, end) of a list that many watchers share.
+struct EventRun {
+  std::shared_ptr<const EventList> list = {};
+  size_t begin = 0;
+  size_t end = 0;
+};
+
 // A response from a stream to its client. A value.
 struct WatchResponse {
   WatchId id{};
@@ -75,9 +84,12 @@ struct WatchResponse {
   // The first revision that can be watched, if compaction canceled the watcher.
   Revision compact_revision{};
   // A response with no events and none of the flags above reports progress.
-  std::vector<std::shared_ptr<const WatchEvent>> events = {};
+  EventList events = {};
   bool prev_kv = false;   // as was asked for
   bool fragment = false;  // as was asked for
+  // Only from NextAll: replaces `events` for a revision with very many of them,
+  // which are not listed again for each watcher.
+  std::vector<EventRun> runs = {};
 };
 
 // One response for several watchers of a stream, which differs only in the id.
@@ -178,6 +190,11 @@ class WatchHub {
   // Has `on_ready` called for every stream, on the feeder: use it when what the
   // streams' owners may send has changed.
   virtual void CallAll() = 0;
+
+  // Runs `step` on the feeder, in a task of its own, after the steps queued
+  // before it. Streams send large responses in such steps, so that they take
+  // turns with each other and with new events. Dropped if the hub is destroyed.
+  virtual void QueueStep(std::function<void()> step) = 0;
 
   virtual WatchCounters counters() const = 0;
 };

@@ -12,6 +12,8 @@
 
 namespace strata {
 
+struct LargeDelivery;  // engine/watch/large_revision.h
+
 // The events that some watcher has still to take, by number. The window is
 // bounded: the oldest events are evicted, and a watcher that still needed them
 // reads the store instead. So any number of slow clients hold only one window
@@ -30,17 +32,13 @@ class EventWindow {
 
   // Adds an event for `takers` watchers (at least one) and returns its number.
   uint64_t Add(std::shared_ptr<const WatchEvent> event, size_t takers) {
-    CHECK_GT(takers, 0u);
-    bytes_ += event->bytes();
-    ++step_.events;
-    step_.bytes += event->bytes();
-    slots_.push_back({std::move(event), takers});
-    while (slots_.size() > step_.events &&
-           (slots_.size() > max_.events + large_.events ||
-            bytes_ > max_.bytes + large_.bytes)) {
-      PopFront();
-    }
-    return first_ + slots_.size() - 1;
+    const size_t bytes = event->bytes();
+    return Add({std::move(event), nullptr, bytes, takers});
+  }
+  // Adds a whole large revision, which takes `bytes`, under one number.
+  uint64_t AddLarge(std::shared_ptr<const LargeDelivery> delivery, size_t bytes,
+                    size_t takers) {
+    return Add({nullptr, std::move(delivery), bytes, takers});
   }
   // Follows the last Add of a step, before any Release.
   void EndStep() {
@@ -53,9 +51,12 @@ class EventWindow {
   }
 
   bool Has(uint64_t number) const { return number >= first_; }
-  // REQUIRES: Has(number)
+  // Exactly one of these two is not null. REQUIRES: Has(number)
   const std::shared_ptr<const WatchEvent>& at(uint64_t number) const {
     return slots_[number - first_].event;
+  }
+  const LargeDelivery* large_at(uint64_t number) const {
+    return slots_[number - first_].large.get();
   }
   // One taker less. Does nothing for an event that is gone.
   void Release(uint64_t number) {
@@ -76,11 +77,27 @@ class EventWindow {
   };
   struct Slot {
     std::shared_ptr<const WatchEvent> event;
+    std::shared_ptr<const LargeDelivery> large;
+    size_t bytes;
     size_t takers;
   };
 
+  uint64_t Add(Slot slot) {
+    CHECK_GT(slot.takers, 0u);
+    bytes_ += slot.bytes;
+    ++step_.events;
+    step_.bytes += slot.bytes;
+    slots_.push_back(std::move(slot));
+    while (slots_.size() > step_.events &&
+           (slots_.size() > max_.events + large_.events ||
+            bytes_ > max_.bytes + large_.bytes)) {
+      PopFront();
+    }
+    return first_ + slots_.size() - 1;
+  }
+
   void PopFront() {
-    bytes_ -= slots_.front().event->bytes();
+    bytes_ -= slots_.front().bytes;
     slots_.pop_front();
     if (++first_ == large_end_) large_ = {};
   }

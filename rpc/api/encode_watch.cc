@@ -23,6 +23,10 @@ constexpr size_t kFrontBytes = 64;
 // Responses up to this size are copied into a batch.
 constexpr size_t kSmallBytes = 4096;
 
+// Responses above this size are sent in parts.
+constexpr size_t kLargeBytes = 2 * limits::kWatchResponseBytes;
+constexpr size_t kFragmentMarkBytes = 2;
+
 // The size of a bytes field with a one-byte tag.
 size_t BytesFieldSize(size_t size) { return 1 + VarintSize(size) + size; }
 
@@ -77,12 +81,11 @@ void AppendFate(const WatchResponse& response, std::string* out) {
   }
 }
 
-// Encodes all but the events and the fragment flag. Reserves `more` extra
-// bytes, because allocation is the main cost of a small response.
+// Encodes all but the events and the fragment flag.
 std::string EncodeFront(const ResponseHeader& header,
-                        const WatchResponse& response, size_t more) {
+                        const WatchResponse& response) {
   std::string out;
-  out.reserve(kFrontBytes + more);
+  out.reserve(kFrontBytes);
   AppendHeader(header, &out);
   AppendId(response.id, &out);
   AppendFate(response, &out);
@@ -140,6 +143,7 @@ class Builder {
 
 bool WatchBatch::Add(const SharedResponse& shared, uint64_t max_bytes) {
   const WatchResponse& response = shared.response;
+  if (!response.runs.empty()) return false;
   size_t size = kFrontBytes;
   for (const EventPtr& event : response.events) {
     size += BytesFieldSize(EventSize(*event, response.prev_kv));
@@ -172,50 +176,91 @@ bool WatchBatch::Add(const SharedResponse& shared, uint64_t max_bytes) {
   return true;
 }
 
+WatchEncoder::WatchEncoder(const ResponseHeader& header,
+                           const WatchResponse& response, uint64_t max_bytes,
+                           size_t part_bytes)
+    : response_(response),
+      max_bytes_(max_bytes),
+      part_bytes_(part_bytes),
+      front_(EncodeFront(header, response)) {
+  if (!response.events.empty()) runs_.emplace_back(response.events);
+  for (const EventRun& run : response.runs) {
+    runs_.emplace_back(run.list->data() + run.begin, run.end - run.begin);
+  }
+}
+
+void WatchEncoder::Advance(Position* at) const {
+  if (++at->event == runs_[at->run].size()) *at = {.run = at->run + 1};
+}
+
+WatchEncoder::Position WatchEncoder::Measure(uint64_t limit,
+                                             size_t* bytes) const {
+  Position at = next_;
+  for (; at.run < runs_.size(); Advance(&at)) {
+    const size_t size = BytesFieldSize(EventSize(*At(at), response_.prev_kv));
+    if (at != next_ && *bytes + size >= limit) break;
+    *bytes += size;
+  }
+  return at;
+}
+
+std::string WatchEncoder::BeginMessage() {
+  const auto measure = [this](uint64_t limit) {
+    message_bytes_ = front_.size();
+    message_end_ = Measure(limit, &message_bytes_);
+    return message_end_.run == runs_.size();
+  };
+  // gRPC cannot frame more than 4 GiB, so such a response is always split.
+  const uint64_t limit = response_.fragment ? max_bytes_ : UINT32_MAX;
+  if (!std::exchange(begun_, true) && measure(limit)) return front_;
+  // As in etcd, a fragment takes one event, and then more while the message,
+  // including the fragment flag, stays below the limit.
+  if (measure(limit - kFragmentMarkBytes)) return front_;
+  std::string start = front_;
+  wire::AppendUint(&start, Proto::kFragmentFieldNumber, 1);
+  message_bytes_ += kFragmentMarkBytes;
+  return start;
+}
+
+StreamMessage WatchEncoder::Next() {
+  const bool first = next_ == message_end_;
+  std::string start = first ? BeginMessage() : std::string();
+  // Allocation is the main cost of a response of small events.
+  if (!runs_.empty() &&
+      EventSize(*At(next_), response_.prev_kv) <= kCopiedBytes) {
+    start.reserve(std::min({message_bytes_, part_bytes_, kLargeBytes}) +
+                  kCopiedBytes);
+  }
+  Builder builder(std::move(start));
+  for (size_t bytes = 0; next_ != message_end_ && bytes < part_bytes_;
+       Advance(&next_)) {
+    builder.Add(At(next_), response_.prev_kv);
+    bytes += EventSize(*At(next_), response_.prev_kv);
+  }
+  StreamMessage message = builder.Finish();
+  const bool last = next_ == message_end_;
+  if (!first || !last) {
+    message.set_part(
+        {.first = first, .last = last, .whole_bytes = message_bytes_});
+  }
+  return message;
+}
+
+bool IsLargeWatchResponse(const WatchResponse& response) {
+  if (response.events.size() < 2) return !response.runs.empty();
+  size_t bytes = 0;
+  for (const EventPtr& event : response.events) {
+    bytes += EventSize(*event, response.prev_kv);
+  }
+  return bytes > kLargeBytes;
+}
+
 std::vector<StreamMessage> EncodeWatchResponse(ResponseHeader header,
                                                const WatchResponse& response,
                                                uint64_t max_bytes) {
-  size_t events_size = 0;
-  size_t copied = 0;  // bytes of the events before the first large one
-  for (const EventPtr& event : response.events) {
-    const size_t size = EventSize(*event, response.prev_kv);
-    if (copied == events_size && size <= kCopiedBytes)
-      copied += BytesFieldSize(size);
-    events_size += BytesFieldSize(size);
-  }
-  // One revision may be far larger than a usual response, and go in fragments.
-  std::string front = EncodeFront(
-      header, response, std::min(copied, 2 * limits::kWatchResponseBytes));
-  const size_t fragment_mark = 2;
-  const bool split = response.fragment && response.events.size() > 1 &&
-                     front.size() + events_size >= max_bytes;
   std::vector<StreamMessage> messages;
-  if (!split) {
-    Builder builder(std::move(front));
-    for (const EventPtr& event : response.events) {
-      builder.Add(event, response.prev_kv);
-    }
-    messages.push_back(builder.Finish());
-    return messages;
-  }
-  for (size_t at = 0; at < response.events.size();) {
-    size_t end = at;
-    // As in etcd, a fragment takes one event, and then more while the message,
-    // including the fragment flag, stays below the limit.
-    size_t fragment = front.size() + fragment_mark;
-    for (; end < response.events.size(); ++end) {
-      fragment +=
-          BytesFieldSize(EventSize(*response.events[end], response.prev_kv));
-      if (end > at && fragment >= max_bytes) break;
-    }
-    std::string start = front;
-    if (end < response.events.size()) {
-      wire::AppendUint(&start, Proto::kFragmentFieldNumber, 1);
-    }
-    Builder builder(std::move(start));
-    for (; at < end; ++at) builder.Add(response.events[at], response.prev_kv);
-    messages.push_back(builder.Finish());
-  }
+  WatchEncoder encoder(header, response, max_bytes, /*part_bytes=*/SIZE_MAX);
+  while (!encoder.done()) messages.push_back(encoder.Next());
   return messages;
 }
 

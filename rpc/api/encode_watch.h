@@ -1,7 +1,11 @@
 #ifndef STRATA_RPC_API_ENCODE_WATCH_H_
 #define STRATA_RPC_API_ENCODE_WATCH_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
 #include <vector>
 
 #include "engine/watch/watch_hub.h"
@@ -13,6 +17,53 @@ namespace strata {
 // Encodes a response as one message, or as fragments. Every fragment but the
 // last says that more follow, and a fragment with several events is smaller
 // than `max_bytes`. Large events are referenced, not copied.
+//
+// A message comes in parts of about `part_bytes` (StreamMessage::Part), so the
+// memory used does not grow with the response. Used by one thread at a time.
+class WatchEncoder {
+ public:
+  // Borrows `response`.
+  WatchEncoder(const ResponseHeader& header, const WatchResponse& response,
+               uint64_t max_bytes, size_t part_bytes);
+
+  // The next message or part. REQUIRES: !done()
+  StreamMessage Next();
+  bool done() const { return begun_ && next_.run == runs_.size(); }
+
+ private:
+  struct Position {
+    size_t run = 0;
+    size_t event = 0;
+
+    bool operator==(const Position&) const = default;
+  };
+
+  const std::shared_ptr<const WatchEvent>& At(Position at) const {
+    return runs_[at.run][at.event];
+  }
+  void Advance(Position* at) const;
+  // Adds the sizes of the events from next_ on to `*bytes`, as long as that
+  // stays below `limit`, but at least one. Returns where it stopped.
+  Position Measure(uint64_t limit, size_t* bytes) const;
+  // Decides where the next message ends, and returns its bytes before the
+  // events.
+  std::string BeginMessage();
+
+  const WatchResponse& response_;
+  const uint64_t max_bytes_;
+  const size_t part_bytes_;
+  const std::string front_;
+  std::vector<std::span<const std::shared_ptr<const WatchEvent>>> runs_;
+  bool begun_ = false;
+  Position next_;
+  Position message_end_;
+  size_t message_bytes_ = 0;
+};
+
+// Whether the response is worth sending in parts.
+bool IsLargeWatchResponse(const WatchResponse& response);
+
+// All that a WatchEncoder gives, as whole messages.
 std::vector<StreamMessage> EncodeWatchResponse(ResponseHeader header,
                                                const WatchResponse& response,
                                                uint64_t max_bytes);

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -43,6 +44,16 @@ class StreamMessage {
     std::shared_ptr<const void> pin;  // keeps `shared` where it is
   };
 
+  // Marks a part of a message that is too large to hold at once. The parts are
+  // written in order, with nothing between them. Each is a valid encoding that
+  // ends with elements of the message's last field, a repeated one; only the
+  // first has other fields.
+  struct Part {
+    bool first = false;
+    bool last = false;
+    size_t whole_bytes = 0;  // of all parts
+  };
+
   StreamMessage() = default;
   explicit StreamMessage(std::string bytes) { Append(std::move(bytes)); }
 
@@ -58,8 +69,12 @@ class StreamMessage {
   size_t size() const { return size_; }
   std::vector<Piece>& pieces() { return pieces_; }
   const std::vector<Piece>& pieces() const { return pieces_; }
+  // Unset for a whole message.
+  const std::optional<Part>& part() const { return part_; }
+  void set_part(const Part& part) { part_ = part; }
 
  private:
+  std::optional<Part> part_;
   std::vector<Piece> pieces_;
   size_t size_ = 0;
 };
@@ -113,6 +128,8 @@ class StreamSink {
   // room, so a handler can respond to every request; the handler should then
   // return false from OnMessage.
   virtual void Write(StreamMessage message) = 0;
+  // Whether Write accepts a StreamMessage::Part.
+  virtual bool TakesParts() const { return false; }
   // Like Write for several messages, which may be held until Flush, so that
   // writes to many calls of one client go out together.
   virtual void WriteAll(StreamBatch batch) {  // NOLINT: overrides keep it

@@ -18,6 +18,9 @@ namespace {
 
 using etcdserverpb::WatchCreateRequest;
 
+// One step of the feeder encodes this much of a large response.
+constexpr size_t kWatchPartBytes = 32 << 10;
+
 // The result refers to the strings of `create`.
 WatchRequest FromProto(const WatchCreateRequest& create) {
   WatchRequest request{
@@ -44,8 +47,11 @@ std::string GoText(const Status& status) {
 }  // namespace
 
 // Handles one stream. Takes responses from the hub when the sink has room, on
-// the hub's feeder or the transport's thread, whichever comes first.
-class WatchService::Handler : public StreamHandler {
+// the hub's feeder or the transport's thread, whichever comes first. A large
+// response is encoded only in steps on the feeder, a part at a time, so that it
+// occupies neither a thread that serves requests nor much memory.
+class WatchService::Handler : public StreamHandler,
+                              public std::enable_shared_from_this<Handler> {
  public:
   static std::shared_ptr<Handler> New(WatchService* service,
                                       std::shared_ptr<StreamSink> sink) {
@@ -95,6 +101,8 @@ class WatchService::Handler : public StreamHandler {
     std::unique_ptr<WatchStream> stream;
     const MutexLock lock(&mutex_);
     stream = std::move(stream_);
+    encoder_.reset();
+    unsent_.clear();
   }
 
  private:
@@ -105,6 +113,26 @@ class WatchService::Handler : public StreamHandler {
     if (!paused_ || stream_->controls() >= limits::kWatchControls / 2) return;
     paused_ = false;
     sink_->ReadMore();
+  }
+
+  // Sends one part of the large response that is first in unsent_.
+  void Step() {
+    {
+      const MutexLock lock(&mutex_);
+      step_queued_ = false;
+      if (stream_ == nullptr) return;
+      if (!encoder_.has_value()) {
+        encoder_.emplace(HeaderOf(unsent_.front()), unsent_.front(),
+                         max_bytes(),
+                         sink_->TakesParts() ? kWatchPartBytes : SIZE_MAX);
+      }
+      sink_->Write(encoder_->Next());
+      if (encoder_->done()) {
+        encoder_.reset();
+        unsent_.pop_front();
+      }
+    }
+    OnWritable();
   }
 
   void Handle(const etcdserverpb::WatchRequest& request) REQUIRES(mutex_) {
@@ -156,12 +184,21 @@ class WatchService::Handler : public StreamHandler {
 
   void Send() REQUIRES(mutex_) {
     bool more = true;
-    while ((more || !messages_.empty()) && sink_->Writable()) {
-      if (messages_.empty()) {
+    while ((more || !unsent_.empty()) && !step_queued_ && sink_->Writable()) {
+      if (unsent_.empty()) {
         more = TakeResponses();
+      } else if (encoder_.has_value() ||
+                 IsLargeWatchResponse(unsent_.front())) {
+        step_queued_ = true;
+        node()->watch_hub()->QueueStep([weak = weak_from_this()] {
+          if (const auto self = weak.lock()) self->Step();
+        });
       } else {
-        sink_->Write(std::move(messages_.front()));
-        messages_.pop_front();
+        for (StreamMessage& message : EncodeWatchResponse(
+                 HeaderOf(unsent_.front()), unsent_.front(), max_bytes())) {
+          sink_->Write(std::move(message));
+        }
+        unsent_.pop_front();
       }
     }
   }
@@ -177,23 +214,19 @@ class WatchService::Handler : public StreamHandler {
     return true;  // the cancellations remain to be sent
   }
 
-  // Writes small responses. Queues the first large one and all that follow in
-  // messages_. Returns false if no more responses are ready.
+  // Writes small responses. Queues the first other one and all that follow in
+  // unsent_. Returns false if no more responses are ready.
   bool TakeResponses() REQUIRES(mutex_) {
     responses_.clear();
     const bool more = NextAllowed(&responses_);
     if (responses_.empty()) return more;
-    ResponseHeader header = CurrentHeader(service_->node_);
-    const uint64_t max_bytes =
-        service_->options_.max_request_bytes + limits::kGrpcOverheadBytes;
-    WatchBatch batch(header, responses_.size());
+    WatchBatch batch(CurrentHeader(node()), responses_.size());
     for (SharedResponse& shared : responses_) {
-      if (messages_.empty() && batch.Add(shared, max_bytes)) continue;
-      header.revision = shared.response.revision;
-      Queue(EncodeWatchResponse(header, shared.response, max_bytes));
+      if (unsent_.empty() && batch.Add(shared, max_bytes())) continue;
+      const WatchResponse& first =
+          unsent_.emplace_back(std::move(shared.response));
       for (const WatchId id : shared.also_for) {
-        shared.response.id = id;
-        Queue(EncodeWatchResponse(header, shared.response, max_bytes));
+        unsent_.emplace_back(first).id = id;
       }
     }
     if (!batch.empty()) sink_->WriteAll(batch.Take());
@@ -201,12 +234,15 @@ class WatchService::Handler : public StreamHandler {
     return more;
   }
 
-  void Queue(std::vector<StreamMessage> messages) REQUIRES(mutex_) {
-    for (StreamMessage& message : messages) {
-      messages_.push_back(std::move(message));
-    }
+  ResponseHeader HeaderOf(const WatchResponse& response) const {
+    ResponseHeader header = CurrentHeader(node());
+    header.revision = response.revision;
+    return header;
   }
 
+  uint64_t max_bytes() const {
+    return service_->options_.max_request_bytes + limits::kGrpcOverheadBytes;
+  }
   Node* node() const { return service_->node_; }
 
   WatchService* const service_;
@@ -218,8 +254,11 @@ class WatchService::Handler : public StreamHandler {
   std::string user_ GUARDED_BY(mutex_);         // empty: no user
   uint64_t checked_at_ GUARDED_BY(mutex_) = 0;  // auth's changes() last seen
   std::vector<SharedResponse> responses_ GUARDED_BY(mutex_);  // reused
-  // Unsent messages of a large response and of the responses after it.
-  std::deque<StreamMessage> messages_ GUARDED_BY(mutex_);
+  // A response that is not small, and those after it.
+  std::deque<WatchResponse> unsent_ GUARDED_BY(mutex_);
+  // Of the first of them, while it is sent in steps.
+  std::optional<WatchEncoder> encoder_ GUARDED_BY(mutex_);
+  bool step_queued_ GUARDED_BY(mutex_) = false;
   // Whether reading from the client is paused.
   bool paused_ GUARDED_BY(mutex_) = false;
 };

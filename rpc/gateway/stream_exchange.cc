@@ -62,12 +62,14 @@ class LineSink : public StreamSink {
   bool Writable() const override {
     return !place_->codec.server_streams() || sink_->Writable();
   }
+  bool TakesParts() const override { return place_->codec.server_streams(); }
   void Write(StreamMessage message) override;
   void ReadMore() override;
   void Finish(const Status& status) override;
 
  private:
   void Begin();
+  void WritePart(const StreamMessage::Part& part, std::string bytes);
   void FinishStream(const Status& status);
 
   const std::shared_ptr<const StreamPlace> place_;
@@ -75,6 +77,7 @@ class LineSink : public StreamSink {
   const std::shared_ptr<HttpSink> sink_;
   const std::weak_ptr<StreamExchange> exchange_;
   std::atomic<bool> finished_ = false;
+  std::atomic<bool> in_line_ = false;  // a line has begun and not ended
   Mutex mutex_;
   enum { kNothing, kBeginning, kBegun } response_ GUARDED_BY(mutex_) = kNothing;
   std::optional<Status> end_ GUARDED_BY(mutex_);  // that came while it began
@@ -158,7 +161,18 @@ class StreamExchange : public HttpHandler,
   bool body_waits_ GUARDED_BY(mutex_) = false;  // it has returned false
 };
 
+void LineSink::WritePart(const StreamMessage::Part& part, std::string bytes) {
+  const StatusOr<std::string> text =
+      place_->parts->Encode(place_->codec, std::move(bytes), part);
+  if (!text.ok()) return Finish(text.status());
+  Begin();
+  in_line_ = !part.last;
+  sink_->Write((part.first ? R"({"result":)" : "") + *text +
+               (part.last ? "}\n" : ""));
+}
+
 void LineSink::Write(StreamMessage message) {
+  if (message.part()) return WritePart(*message.part(), Join(message));
   StatusOr<std::string> text = place_->codec.Encode(Join(message));
   if (!text.ok()) return Finish(text.status());
   if (!place_->codec.server_streams()) {
@@ -227,6 +241,7 @@ void LineSink::FinishStream(const Status& status) {
     return sink_->Reply(
         {.status = 200, .headers = {{"Content-Type", "application/json"}}});
   }
+  if (in_line_) sink_->Write("\n");
   if (!status.ok()) sink_->Write(StreamError(status, level));
   sink_->Finish();
 }

@@ -9,6 +9,7 @@
 #include "rpc/api/stream.h"
 #include "rpc/gateway/call_terms.h"
 #include "rpc/gateway/codec.h"
+#include "rpc/gateway/json_parts.h"
 #include "rpc/gateway/leader_streams.h"
 #include "rpc/gateway/turnstile.h"
 #include "rpc/http/handler.h"
@@ -25,6 +26,7 @@ struct StreamPlace {
   Admission admit;
   LeaderStreams* leader_streams;
   std::shared_ptr<Turnstile> turnstile;
+  std::shared_ptr<JsonParts> parts = std::make_shared<JsonParts>();
 };
 
 // One call of a streaming method over HTTP: the JSON values in the body are the

@@ -17,10 +17,12 @@ std::string_view BytesOf(const StreamMessage::Piece& piece) {
 }  // namespace
 
 std::string OutQueue::HeadOf(const Entry& entry) const {
-  if (framing_ == Framing::kNone || entry.has_heads) return {};
+  if (!NeedsHead(entry.message) || entry.has_heads) return {};
+  const auto& part = entry.message.part();
+  const size_t size = part ? part->whole_bytes : entry.message.size();
   std::string head(kMessageHeadBytes, '\0');
-  head[0] = framing_ == Framing::kGrpcCompressed ? 1 : 0;
-  StoreBig32(&head[1], static_cast<uint32_t>(entry.message.size()));
+  head[0] = framing_ == Framing::kGrpcCompressed && !part ? 1 : 0;
+  StoreBig32(&head[1], static_cast<uint32_t>(size));
   return head;
 }
 

@@ -27,8 +27,7 @@ class OutQueue {
 
   // Bytes that `message` occupies in the queue.
   size_t SizeOf(const StreamMessage& message) const {
-    return message.size() +
-           (framing_ == Framing::kNone ? 0 : kMessageHeadBytes);
+    return message.size() + (NeedsHead(message) ? kMessageHeadBytes : 0);
   }
   void Push(StreamMessage message);
   // REQUIRES: framing() is kGrpc
@@ -50,6 +49,10 @@ class OutQueue {
     bool has_heads = false;
   };
 
+  bool NeedsHead(const StreamMessage& message) const {
+    return framing_ != Framing::kNone &&
+           (!message.part() || message.part()->first);
+  }
   std::string HeadOf(const Entry& entry) const;
   void Push(Entry entry);
   // The untaken rest of the first entry's current head or piece.

@@ -92,7 +92,9 @@ CallMetadata GrpcStreamCall::metadata() const {
 bool GrpcStreamCall::Writable() const { return connection()->HasRoom(this); }
 
 void GrpcStreamCall::Write(StreamMessage message) {
-  if (head().gzip) message = StreamMessage(GzipCompress(Joined(message)));
+  // The head of a message in parts states its size, so it is not compressed.
+  if (head().gzip && !message.part())
+    message = StreamMessage(GzipCompress(Joined(message)));
   connection()->Send(this, std::move(message));
 }
 

@@ -29,6 +29,7 @@ class GrpcStreamCall : public GrpcCall, public StreamSink {
   Credentials credentials() const override;
   CallMetadata metadata() const override;
   bool Writable() const override;
+  bool TakesParts() const override { return true; }
   void Write(StreamMessage message) override;
   void WriteAll(StreamBatch batch) override;
   void Flush() override;

@@ -87,8 +87,9 @@ class CountingSink : public StreamSink {
   Credentials credentials() const override { return sink_->credentials(); }
   CallMetadata metadata() const override { return sink_->metadata(); }
   bool Writable() const override { return sink_->Writable(); }
+  bool TakesParts() const override { return sink_->TakesParts(); }
   void Write(StreamMessage message) override {
-    Count(&stats_->stream_sent);
+    if (!message.part() || message.part()->last) Count(&stats_->stream_sent);
     Count(&stats_->sent_bytes, message.size());
     sink_->Write(std::move(message));
   }

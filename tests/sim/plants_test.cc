@@ -34,8 +34,7 @@ INSTANTIATE_TEST_SUITE_P(
                       "server/skip_entries_at_restart",
                       "server/expire_as_follower", "server/propose_again",
                       "damage/index_damage_hides_keys",
-                      "damage/trust_verified_page",
-                      "server/refuse_after_apply",
+                      "damage/trust_verified_page", "server/refuse_after_apply",
                       "server/build_before_charge"));
 
 }  // namespace
