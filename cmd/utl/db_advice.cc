@@ -9,6 +9,8 @@
 #include "cmd/utl/reading/output.h"
 #include "cmd/utl/reading/snapshot_status.h"
 #include "cmd/utl/reading/target.h"
+#include "cmd/utl/reading/trial_start.h"
+#include "engine/backends/backend_dir.h"
 #include "engine/meta.h"
 #include "server/state/cluster.h"
 
@@ -17,6 +19,7 @@ namespace {
 
 struct AdviceArguments {
   Target target;
+  std::string wal_dir;
   std::string snapshots;
 };
 
@@ -38,6 +41,9 @@ void ReadState(const btree::Inspection& file, int slot, StateFacts* state) {
                  item.key == meta::kConsistentIndex &&
                  item.value.size() == sizeof(uint64_t)) {
         state->applied = LogIndex(LoadBig64(item.value.data()));
+      } else if (visit.bucket[0] == TableName(Table::kMembers)) {
+        auto member = DecodeMemberJson(item.value);
+        if (member.ok()) state->members.push_back(std::move(*member));
       }
     }
   };
@@ -86,23 +92,35 @@ RaftSnapshot ReadSnapFiles(const Context& context, const std::string& directory,
   return newest;
 }
 
-// Who else is in the cluster, as the newest .snap and the log behind it say.
-void ReadMembers(const RaftSnapshot& snapshot,
-                 const std::vector<raft::Entry>& entries, Facts* facts) {
+// The members, as the newest .snap file and the log after it say. If there is a
+// gap between the two, or damage in the log, the db file knows better.
+std::vector<MemberRecord> ReadMembers(const RaftSnapshot& snapshot,
+                                      const LogReport& log,
+                                      const Facts& facts) {
+  const DbFacts& db = facts.db;
+  if (!facts.log.GoesOnFrom(snapshot.index) && db.newest >= 0 &&
+      !db.states[db.newest].members.empty()) {
+    return db.states[db.newest].members;
+  }
   Membership start;
   if (snapshot.index != LogIndex()) {
     auto decoded = DecodeV2Store(snapshot.data);
     if (decoded.ok()) start = std::move(*decoded);
   }
   Cluster cluster(start, snapshot.conf_state);
-  for (const raft::Entry& entry : entries) {
+  // An intact log also has the members' names, which are ordinary entries.
+  for (const raft::Entry& entry :
+       log.whole() ? log.entries : log.membership_changes) {
+    if (entry.index <= snapshot.index) continue;
     const auto command = DecodeCommand(entry);
     // What cannot be read tells nothing of members.
     if (command.ok()) cluster.Apply(*command, nullptr).IgnoreError();
   }
+  std::vector<MemberRecord> members;
   for (const auto& [id, member] : cluster.membership().members) {
-    if (id != facts->self) facts->others.push_back(member);
+    members.push_back(member);
   }
+  return members;
 }
 
 MemberId ReadSelf(std::string_view metadata) {
@@ -114,23 +132,25 @@ MemberId ReadSelf(std::string_view metadata) {
   return MemberId();
 }
 
-Status ReadLog(const Context& context, const std::string& data_dir,
-               Facts* facts) {
+StatusOr<LogReport> ReadLog(const Context& context, Facts* facts) {
   LogFacts& log = facts->log;
-  log.directory = WalIn(data_dir);
-  const RaftSnapshot snapshot = ReadSnapFiles(context, SnapIn(data_dir), facts);
   log.exists = Wal::Exists(context.env, log.directory);
-  if (!log.exists) return Status::Ok();
+  if (!log.exists) return LogReport();
   // Whether the log reaches what is applied is asked of it below, for each
   // state of the db file.
-  ASSIGN_OR_RETURN(const LogReport report,
-                   CheckLog(context, log.directory, LogIndex()));
+  auto checked = CheckLog(context, log.directory, LogIndex());
+  if (checked.status().code() == Code::kDataLoss) {
+    log.faults.push_back(checked.status().message());
+    return LogReport();
+  }
+  ASSIGN_OR_RETURN(LogReport report, std::move(checked));
   for (const Status& fault : report.faults) {
     log.faults.push_back(fault.message());
   }
   log.first_index = report.first_index;
   log.last_index = report.last_index;
   log.torn = report.torn;
+  log.restored = report.restored;
   const int newest = facts->db.newest;
   if (newest >= 0 && facts->db.states[newest].applied > log.last_index &&
       log.faults.empty()) {
@@ -139,8 +159,31 @@ Status ReadLog(const Context& context, const std::string& data_dir,
         std::to_string(log.last_index.value()) + ", but the db file has " +
         std::to_string(facts->db.states[newest].applied.value()));
   }
-  facts->self = ReadSelf(report.metadata);
-  ReadMembers(snapshot, report.entries, facts);
+  return report;
+}
+
+// Everything in a data directory besides the db file.
+Status ReadDirectory(const Context& context, const std::string& data_dir,
+                     const std::string& wal_dir, Facts* facts) {
+  facts->has_data_dir = true;
+  facts->log.directory = wal_dir.empty() ? WalIn(data_dir) : wal_dir;
+  const RaftSnapshot snapshot = ReadSnapFiles(context, SnapIn(data_dir), facts);
+  {
+    ASSIGN_OR_RETURN(const LogReport log, ReadLog(context, facts));
+    facts->self = ReadSelf(log.metadata);
+    facts->others = ReadMembers(snapshot, log, *facts);
+  }
+  const bool alone = facts->self == MemberId() && facts->others.size() == 1;
+  std::erase_if(facts->others, [&](const MemberRecord& member) {
+    return alone || member.id == facts->self;
+  });
+  if (!facts->db.whole() || !facts->log.exists) return Status::Ok();
+  const Status start = TrialStart(context.env, data_dir, facts->log.directory);
+  facts->starts = start.ok();
+  // Other errors are about flags and membership, and are not damage.
+  if (start.code() == Code::kDataLoss || start.code() == Code::kNotFound) {
+    facts->start_fault = start.message();
+  }
   return Status::Ok();
 }
 
@@ -176,7 +219,7 @@ Json StateJson(const DbFacts& db, int slot) {
 
 Json FactsJson(const Facts& facts) {
   Json json = {{"db", facts.db.path}, {"db_exists", facts.db.exists}};
-  if (facts.db.exists) {
+  if (facts.db.exists && !facts.db.is_leveldb) {
     json["db_whole"] = facts.db.whole();
     json["db_faults"] = facts.db.file_faults;
     for (int slot = 0; slot < 2; ++slot) {
@@ -192,6 +235,9 @@ Json FactsJson(const Facts& facts) {
     json["log_torn_tail"] = facts.log.torn;
     json["snap_files"] = facts.snap_files;
     json["damaged_snap_files"] = facts.bad_snap_files;
+    if (facts.log.whole() && !facts.start_fault.empty()) {
+      json["start_fault"] = facts.start_fault;
+    }
     json["other_members"] = facts.others.size();
   }
   for (const BackupFacts& backup : facts.backups) {
@@ -220,7 +266,10 @@ void Print(const Context& context, const Facts& facts,
   }
   PrintFields(context, json);
   if (facts.whole()) {
-    *context.out << "\nNothing is damaged: nothing needs to be done.\n";
+    *context.out << (facts.has_data_dir
+                         ? "\nNothing is damaged: nothing needs to be done.\n"
+                         : "\nThis file is intact. To check the log too, name "
+                           "the data directory.\n");
     return;
   }
   *context.out << "\nWhat can be done without changing what is there:\n";
@@ -236,24 +285,48 @@ void Print(const Context& context, const Facts& facts,
   }
 }
 
+// REQUIRES: !facts.whole()
+Status FirstFault(const Facts& facts) {
+  const DbFacts& db = facts.db;
+  for (const auto* faults : {&db.file_faults, &facts.log.faults}) {
+    if (!faults->empty()) return DataLossError(faults->front());
+  }
+  if (!db.exists) return NotFoundError(db.path + ": no such file");
+  if (db.newest >= 0 && !db.whole()) {
+    return DataLossError(db.states[db.newest].first_fault);
+  }
+  if (!facts.log.exists) {
+    return NotFoundError("there is no log in " + facts.log.directory +
+                         "; if it is elsewhere, name it with --wal-dir");
+  }
+  if (!facts.start_fault.empty()) return DataLossError(facts.start_fault);
+  if (facts.bad_snap_files.empty()) return DataLossError(db.path + ": damaged");
+  return DataLossError(facts.bad_snap_files.front() + ": damaged");
+}
+
 Status GiveAdvice(const Context& context, const AdviceArguments& options) {
-  ASSIGN_OR_RETURN(const std::string path,
-                   DatabasePath(context.env, options.target));
+  const std::string data_dir = DataDirOf(context.env, options.target);
+  const auto path = DatabasePath(context.env, options.target);
   Facts facts;
-  facts.has_data_dir = !options.target.data_dir.empty();
-  RETURN_IF_ERROR(ReadDb(context, path, &facts.db));
-  if (facts.has_data_dir) {
-    RETURN_IF_ERROR(ReadLog(context, options.target.data_dir, &facts));
+  if (path.status().code() == Code::kFailedPrecondition) {
+    facts.db.path = BackendPath(SnapIn(data_dir), BackendKind::kLevelDb);
+    facts.db.exists = true;
+    facts.db.is_leveldb = true;
+  } else {
+    RETURN_IF_ERROR(path.status());
+    RETURN_IF_ERROR(ReadDb(context, *path, &facts.db));
+  }
+  if (!data_dir.empty()) {
+    RETURN_IF_ERROR(ReadDirectory(context, data_dir, options.wal_dir, &facts));
+  }
+  // With a LevelDB, only damage in the other files can be seen.
+  if (facts.db.is_leveldb && facts.log.whole() &&
+      facts.bad_snap_files.empty()) {
+    return path.status();
   }
   RETURN_IF_ERROR(ReadBackups(context, options.snapshots, &facts));
   Print(context, facts, Advise(facts));
-  if (facts.whole()) return Status::Ok();
-  for (const auto* faults : {&facts.db.file_faults, &facts.log.faults}) {
-    if (!faults->empty()) return DataLossError(faults->front());
-  }
-  if (!facts.db.exists) return NotFoundError(path + ": no such file");
-  if (facts.db.whole()) return NotFoundError("there is no log");
-  return DataLossError(facts.db.states[facts.db.newest].first_fault);
+  return facts.whole() ? Status::Ok() : FirstFault(facts);
 }
 
 }  // namespace
@@ -263,14 +336,16 @@ void AddDbAdvice(CLI::App* db, Action* chosen) {
   CLI::App* command = AddCommand(
       db, "advice", "What can be done about damage, without surgery");
   AddTarget(command, &options->target, "FILE");
+  AddOption(command, "--wal-dir", &options->wal_dir,
+            "the member's --wal-dir, if it has one");
   AddOption(command, "--snapshots", &options->snapshots,
             "a directory of saved snapshots to choose from");
   SetNotes(
       command,
-      "Looks at both metas and their trees, the log, the .snap files, the\n"
-      "other members and the saved snapshots, and says which ways lead\n"
-      "back, that which loses least first. It changes nothing. Exit code:\n"
-      "0 if nothing is damaged. Example:\n\n"
+      "Checks the db file and, in a data directory, the log and the .snap\n"
+      "files, and tries a start without writing. Lists the ways to recover,\n"
+      "the one that loses least first. It changes nothing. Exit code: 0 if\n"
+      "nothing is damaged. Example:\n\n"
       "  stratautl db advice --data-dir data --snapshots /backup");
   Choose(command, options, GiveAdvice, chosen);
 }

@@ -39,7 +39,7 @@ Json ToJson(const std::string& directory, const LogReport& report) {
 Status CheckWal(const Context& context, const Target& target) {
   ASSIGN_OR_RETURN(const std::string path, WalPath(context.env, target));
   ASSIGN_OR_RETURN(const LogIndex applied,
-                   AppliedBeside(context, target.data_dir));
+                   AppliedBeside(context, DataDirOf(context.env, target)));
   ASSIGN_OR_RETURN(const LogReport report, CheckLog(context, path, applied));
   Json json = ToJson(path, report);
   if (context.format == Format::kJson) {
@@ -69,7 +69,7 @@ void AddWalCheck(CLI::App* wal, Action* chosen) {
   SetNotes(
       command,
       "Sums, order, meaning, and whether the tail is a torn write or damage;\n"
-      "with --data-dir also that the log reaches what the db file has.\n"
+      "for a data directory also that the log reaches what the db file has.\n"
       "Exit code: 0 if the log is whole, a torn tail included, for a start\n"
       "cuts it and loses nothing that was acknowledged; 1 if it is damaged, "
       "or\n"

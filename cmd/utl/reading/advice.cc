@@ -38,10 +38,24 @@ void AdviseState(const Facts& facts, int slot, std::vector<Advice>* all) {
   all->push_back(std::move(advice));
 }
 
+// The damage is in files that a start does not need.
+void AdviseStart(const Facts& facts, std::vector<Advice>* all) {
+  if (!facts.starts) return;
+  std::string files;
+  for (const std::string& file : facts.bad_snap_files) {
+    files += (files.empty() ? "move away " : ", ") + file;
+  }
+  all->push_back(
+      {.action = (files.empty() ? "" : files + ", then ") + "start the member",
+       .why = "a trial start succeeded: it needs nothing that is damaged",
+       .loses = "nothing"});
+}
+
 // A log that still has its first entry can rebuild the db file.
 void AdviseReplay(const Facts& facts, std::vector<Advice>* all) {
-  if (facts.db.whole() || !facts.log.whole() ||
-      facts.log.first_index != LogIndex(1)) {
+  if ((facts.db.whole() && facts.start_fault.empty()) || !facts.log.whole() ||
+      facts.log.first_index != LogIndex(1) || facts.log.restored ||
+      facts.db.is_leveldb) {
     return;
   }
   std::string files = facts.db.path;
@@ -63,26 +77,57 @@ void AdviseOtherMembers(const Facts& facts, std::vector<Advice>* all) {
              (member.name.empty() ? HexId(member.id.value()) : member.name);
     if (!member.peer_urls.empty()) names += " (" + member.peer_urls[0] + ")";
   }
-  all->push_back(
-      {.action = "etcdctl member remove " + HexId(facts.self.value()) +
-                 ", member add it again, and start it with an empty data "
-                 "directory",
-       .why =
-           "it then gets everything from the leader; the others are " + names,
-       .loses = "nothing, while a majority of the others runs"});
+  const bool known = facts.self != MemberId();
+  const std::string add =
+      "member add it again, and start it with an empty data directory";
+  const auto other_voters =
+      std::ranges::count(facts.others, false, &MemberRecord::is_learner) -
+      (known ? 0 : 1);
+  Advice advice{
+      .action =
+          "etcdctl member remove " +
+          (known ? HexId(facts.self.value()) : "ID (see etcdctl member list)") +
+          ", " + add,
+      .why = "it then gets everything from the leader; the " +
+             std::string(known ? "others" : "members") + " are " + names,
+      .loses = "nothing, while a majority of the others runs"};
+  if (other_voters < 1) return;  // learners cannot elect a leader
+  if (other_voters == 1) {
+    advice.action +=
+        "; if the other voter has no quorum for that, restart it once with "
+        "--force-new-cluster instead of the removal";
+    advice.loses = "nothing that the other voter knows to be committed";
+  }
+  all->push_back(std::move(advice));
 }
 
-// The db file is intact, but the log is not.
+// The db file is intact, but the member cannot start with the other files.
 void AdviseDbAlone(const Facts& facts, std::vector<Advice>* all) {
-  if (!facts.db.whole() || facts.log.whole()) return;
+  if (!facts.db.whole() || facts.starts ||
+      (facts.log.whole() && facts.start_fault.empty())) {
+    return;
+  }
   const StateFacts& state = facts.db.states[facts.db.newest];
   all->push_back(
-      {.action = "cp " + facts.db.path +
+      {.action = std::string(facts.others.empty()
+                                 ? ""
+                                 : "only if the other members are lost too, "
+                                   "because it makes a new cluster: ") +
+                 "cp " + facts.db.path +
                  " COPY, then etcdctl snapshot restore COPY "
                  "--skip-hash-check --data-dir NEW",
        .why = "the db file is whole: revision " + Decimal(state.revision) +
               ", the log applied up to entry " + Decimal(state.applied),
        .loses = "what the log had after entry " + Decimal(state.applied)});
+}
+
+// A LevelDB cannot be restored from until it is a db file.
+void AdviseConvert(const Facts& facts, std::vector<Advice>* all) {
+  if (!facts.db.is_leveldb) return;
+  all->push_back({.action = "copy the data directory, run stratautl db convert "
+                            "--to btree on the copy, and ask again about that",
+                  .why = facts.db.path + " has not been examined",
+                  .loses = "nothing yet"});
 }
 
 void AdviseBackups(const Facts& facts, std::vector<Advice>* all) {
@@ -118,9 +163,11 @@ void AdviseDump(const Facts& facts, std::vector<Advice>* all) {
 std::vector<Advice> Advise(const Facts& facts) {
   std::vector<Advice> all;
   if (facts.whole()) return all;
+  AdviseStart(facts, &all);
   AdviseReplay(facts, &all);
   AdviseOtherMembers(facts, &all);
   AdviseDbAlone(facts, &all);
+  AdviseConvert(facts, &all);
   for (int slot = 0; slot < 2; ++slot) AdviseState(facts, slot, &all);
   AdviseBackups(facts, &all);
   AdviseDump(facts, &all);

@@ -18,7 +18,8 @@ struct StateFacts {
   std::string first_fault = {};  // with file and offset
   uint64_t records = 0;          // readable records
   Revision revision = {};
-  LogIndex applied = {};  // the last log entry applied
+  LogIndex applied = {};                   // the last log entry applied
+  std::vector<MemberRecord> members = {};  // of its members table
 
   bool whole() const { return meta_fault.empty() && faults == 0; }
 };
@@ -26,6 +27,7 @@ struct StateFacts {
 struct DbFacts {
   std::string path = {};
   bool exists = false;
+  bool is_leveldb = false;                    // then it is not examined
   std::vector<std::string> file_faults = {};  // of the metas and the length
   StateFacts states[2] = {};
   int newest = -1;  // the newer of the sound metas
@@ -43,6 +45,7 @@ struct LogFacts {
   LogIndex first_index = {};
   LogIndex last_index = {};
   std::string torn = {};
+  bool restored = false;  // from a backup, whose data is not in the log
 
   bool whole() const { return exists && faults.empty(); }
   // Whether the log has every entry after `applied`.
@@ -65,11 +68,18 @@ struct Facts {
   bool has_data_dir = false;
   std::vector<std::string> snap_files = {};  // the intact ones
   std::vector<std::string> bad_snap_files = {};
-  MemberId self = {};
-  std::vector<MemberRecord> others = {};
+  MemberId self = {};                     // 0: unknown
+  std::vector<MemberRecord> others = {};  // includes this one if it is unknown
   std::vector<BackupFacts> backups = {};
+  // What a trial start found: that it works, or the damage that stops it.
+  // Neither is set if there was no trial.
+  bool starts = false;
+  std::string start_fault = {};
 
-  bool whole() const { return db.whole() && (!has_data_dir || log.whole()); }
+  bool whole() const {
+    return db.whole() && (!has_data_dir || log.whole()) &&
+           bad_snap_files.empty() && start_fault.empty();
+  }
 };
 
 // One way to recover, which leaves the damaged files unmodified.

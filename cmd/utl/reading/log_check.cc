@@ -11,6 +11,35 @@ namespace {
 
 using Kind = LogPiece::Kind;
 
+void NoteEntry(raft::Entry entry, LogReport* report) {
+  // After a snapshot from the leader, the log resumes behind that snapshot.
+  const bool resumes = entry.index > report->last_index + 1 &&
+                       !report->snapshots.empty() &&
+                       entry.index == report->snapshots.back().index + 1;
+  if (resumes) report->received_snapshot = entry.index - 1;
+  if (resumes || report->first_index == LogIndex()) {
+    report->first_index = entry.index;
+  }
+  report->last_index = entry.index;
+  // An entry replaces those from its index on.
+  std::vector<raft::Entry>& changes = report->membership_changes;
+  while (!changes.empty() && changes.back().index >= entry.index) {
+    changes.pop_back();
+  }
+  if (entry.type != raft::EntryType::kNormal) {
+    changes.push_back(std::move(entry));
+  }
+}
+
+void NoteSnapshot(WalSnapshot snapshot, LogReport* report) {
+  // A restore writes one entry for each member, and then a snapshot.
+  if (snapshot.index > LogIndex() && snapshot.index == report->last_index &&
+      snapshot.index.value() == report->membership_changes.size()) {
+    report->restored = true;
+  }
+  report->snapshots.push_back(std::move(snapshot));
+}
+
 // One pass over the bytes: counts, snapshots, and damage wherever it is.
 Status LookAtBytes(const Context& context, const std::string& directory,
                    LogReport* report) {
@@ -19,16 +48,25 @@ Status LookAtBytes(const Context& context, const std::string& directory,
     if (piece.kind == Kind::kDamaged) report->faults.push_back(piece.fault);
     if (piece.kind != Kind::kRecord) return true;
     ++report->records;
+    // The second pass reports a record that cannot be decoded.
+    const std::string_view data = piece.record->data;
     if (piece.record->type == wal::RecordType::kMetadata) {
-      report->metadata = piece.record->data;
+      report->metadata = data;
     } else if (piece.record->type == wal::RecordType::kSnapshot) {
-      auto snapshot = wal::DecodeSnapshot(piece.record->data);
-      if (snapshot.ok()) report->snapshots.push_back(std::move(*snapshot));
+      auto snapshot = wal::DecodeSnapshot(data);
+      if (snapshot.ok()) NoteSnapshot(std::move(*snapshot), report);
     } else if (piece.record->type == wal::RecordType::kEntry) {
-      const auto entry = raft::DecodeEntry(piece.record->data);
-      if (!entry.ok()) return true;  // the second pass reports it
-      if (report->first_index == LogIndex()) report->first_index = entry->index;
-      report->last_index = entry->index;
+      auto entry = raft::DecodeEntry(data);
+      if (entry.ok()) NoteEntry(std::move(*entry), report);
+    } else if (piece.record->type == wal::RecordType::kState) {
+      // A received snapshot may be committed before any entry follows it.
+      const auto state = raft::DecodeHardState(data);
+      if (state.ok() && state->commit > report->last_index &&
+          !report->snapshots.empty() &&
+          state->commit == report->snapshots.back().index) {
+        report->received_snapshot = state->commit;
+        report->first_index = LogIndex();
+      }
     }
     return true;
   });
@@ -49,7 +87,10 @@ StatusOr<WalSnapshot> OldestStart(const std::string& directory,
                                   const wal::SegmentName& first,
                                   const LogReport& report) {
   for (const WalSnapshot& snapshot : report.snapshots) {
-    if (snapshot.index + 1 >= first.first_index) return snapshot;
+    if (snapshot.index + 1 >= first.first_index &&
+        snapshot.index >= report.received_snapshot) {
+      return snapshot;
+    }
   }
   return DataLossError(JoinPath(directory, first.ToString()) +
                        " offset 0: no record of a snapshot to start from");

@@ -16,11 +16,17 @@ struct LogReport {
   std::string metadata;   // of the first record
   uint64_t segments = 0;  // those that a start would read, and older ones
   uint64_t records = 0;
-  LogIndex first_index;  // the first entry present; 0: none
+  LogIndex first_index;  // from here on no entry is missing; 0: none
   LogIndex last_index;   // the last entry, or a later snapshot
   raft::HardState hard_state;
   std::vector<WalSnapshot> snapshots;
-  std::vector<raft::Entry> entries;  // after the oldest snapshot
+  // The last snapshot that replaced entries which this log never had.
+  LogIndex received_snapshot;
+  // The data began with a restored backup, so the entries do not hold it all.
+  bool restored = false;
+  // The membership changes that can be read, even in a damaged log.
+  std::vector<raft::Entry> membership_changes;
+  std::vector<raft::Entry> entries;  // after the oldest usable snapshot
   std::string torn;                  // what a start would cut; empty: nothing
 
   bool whole() const { return faults.empty(); }

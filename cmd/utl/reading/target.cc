@@ -52,10 +52,15 @@ std::string WalIn(const std::string& data_dir) {
   return JoinPath(data_dir, "member/wal");
 }
 
+std::string DataDirOf(Env* env, const Target& target) {
+  if (!target.data_dir.empty() || target.file.empty()) return target.data_dir;
+  return IsDirectory(env, target.file) ? target.file : std::string();
+}
+
 StatusOr<std::string> DatabasePath(Env* env, const Target& target) {
   RETURN_IF_ERROR(CheckOne(target, "db file"));
-  if (!target.data_dir.empty()) return DatabaseFileIn(env, target.data_dir);
-  if (IsDirectory(env, target.file)) return DatabaseFileIn(env, target.file);
+  const std::string data_dir = DataDirOf(env, target);
+  if (!data_dir.empty()) return DatabaseFileIn(env, data_dir);
   return target.file;
 }
 

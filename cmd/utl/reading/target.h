@@ -23,6 +23,9 @@ std::string DatabaseIn(const std::string& data_dir);
 std::string SnapIn(const std::string& data_dir);
 std::string WalIn(const std::string& data_dir);
 
+// The data directory that FILE or --data-dir names; empty if FILE is a file.
+std::string DataDirOf(Env* env, const Target& target);
+
 // Returns FILE, or the db file of the data directory that FILE or --data-dir
 // names. InvalidArgument unless exactly one of the two was given.
 StatusOr<std::string> DatabasePath(Env* env, const Target& target);
