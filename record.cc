@@ -13,9 +13,14 @@ StatusOr<std::optional<Record>> Db::Get(std::string_view key,
   request.range.key = key;
   request.revision = revision;
   ASSIGN_OR_RETURN(RangeResult result, Range(request));
-  ASSIGN_OR_RETURN(std::vector<Record> records, Decode(result));
-  if (records.empty()) return std::optional<Record>();
-  return std::optional<Record>(std::move(records.front()));
+  if (result.kvs.empty()) return std::optional<Record>();
+  if (result.pin == nullptr) {  // a Db of the program's own may set none
+    ASSIGN_OR_RETURN(std::vector<Record> records, Decode(result));
+    return std::optional<Record>(std::move(records.front()));
+  }
+  // The result's memory is its own, so the record takes it over.
+  ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(result.kvs.front()));
+  return std::optional<Record>(std::in_place, kv, std::move(result.pin));
 }
 
 StatusOr<std::vector<Record>> Decode(const RangeResult& result) {

@@ -62,8 +62,8 @@ struct DbOptions {
   // Changes are written to the backend, in the background, after either.
   Duration batch_interval = std::chrono::milliseconds(100);
   uint64_t batch_changes = limits::kMemtableChanges;
-  // With so many bytes of changes that the backend does not have yet, the next
-  // one waits until the disk has caught up.
+  // Writes block while this many bytes are not yet flushed to the backend
+  // (backpressure). Must be positive.
   uint64_t max_tail_bytes = limits::kMemtableBytesMax;
   ShrinkOptions shrink = {};
   // What a change has survived when it returns: a power loss (kEachWrite), one
@@ -75,10 +75,12 @@ struct DbOptions {
   Logger* logger = Logger::Null();
   // Called once if the disk fails in a way that leaves unknown what is durable:
   // every later change gets the same error. Null: the process is aborted.
+  // It may run on any thread, and must not destroy the Db.
   std::function<void(const Status&)> on_fatal = nullptr;
 
-  // With more live data than this, changes that add to them are refused until
-  // some are deleted and compacted. 0: 2 GiB, as etcd's; negative: no limit.
+  // A write that would take the live data past this is refused with
+  // ResourceExhausted. Writes work again once enough data is deleted and
+  // compacted. 0: 2 GiB, as etcd's; negative: no limit.
   int64_t quota_bytes = 0;
 };
 
@@ -121,7 +123,7 @@ struct WatchedChanges {
 // Reads what is watched. Used by one thread, but for Stop. What it has not read
 // costs no memory: it is read from the store when it is wanted. Who wants to go
 // on later, even after a restart, watches again from the revision after the
-// last one read. Must be gone before its Db is closed.
+// last one read. May outlive its Db.
 class WatchReader {
  public:
   virtual ~WatchReader() = default;
@@ -129,6 +131,8 @@ class WatchReader {
   // Waits for changes, at most `timeout`; nullopt if there were none, or Stop
   // has been called. OutOfRange if what comes next has been compacted:
   // compact_revision() is then the first revision that can be watched.
+  // Canceled once the Db is closed. An error is returned by every later call
+  // too. Duration::max() waits without limit; zero or less does not wait.
   virtual StatusOr<std::optional<WatchedChanges>> Next(Duration timeout) = 0;
   virtual Revision compact_revision() const = 0;
 
@@ -146,19 +150,22 @@ struct LeaseStatus {
 
 // Thread-safe. A change returns when it is durable (with all that other threads
 // changed meanwhile: they share one fdatasync) and reads show it; a read never
-// waits for a change. Errors are etcd's, by code and text. What a RangeResult
-// points to belongs to the Db, and keeps old pages from being used again: let
-// go of it soon, and before Close. A Record may be kept.
+// waits for a change. Errors are etcd's, by code and text. Every result owns
+// its memory: it stays valid after Close and after the Db is destroyed. To read
+// a large range in bounded memory, use recipes/pieces.h.
 //
-// Who changes faster than the disk writes is slowed down to that, see
-// DbOptions::max_tail_bytes. A change that waits ends with an error if the disk
-// fails or is full, or the Db is closed.
+// Writes that outpace the disk block, see DbOptions::max_tail_bytes. A blocked
+// write returns an error if the disk fails or is full, or the Db is closed.
+//
+// A call from a callback (on_fatal, Shrink's progress) that would wait for that
+// callback, such as Close or Shrink, returns FailedPrecondition.
 class Db {
  public:
   // Makes the directory if it is missing. Unavailable, naming the holder, if
   // another process has it open; DataLoss, naming file and offset, if what it
   // reads of the directory is damaged, and then nothing in it is changed. The
   // rest is checked when it is read, and in the background (DbOptions::scrub).
+  // InvalidArgument, naming the field, for an invalid option.
   static StatusOr<std::unique_ptr<Db>> Open(const std::string& directory,
                                             DbOptions options = {});
   // Closes; errors of closing are lost, so call Close().
@@ -215,19 +222,24 @@ class Db {
   // goes on meanwhile.
   virtual Status Snapshot(const std::string& path) = 0;
 
-  // Makes the file that the data are in shorter, while all else goes on. Waits
-  // for it: what was reached, or Aborted if for 30 s a reader (a RangeResult
-  // not let go of) was in the way. `progress` is called after each step, on
-  // another thread; false calls it off (Canceled). Db does so by itself if much
-  // of the file is free (DbOptions::shrink).
+  // Shrinks the database file while other calls continue, and returns what was
+  // reached; Aborted if a long read (a Snapshot) blocked it for 30 s.
+  // `progress` is called after each step, on another thread; false cancels the
+  // shrink (Canceled). The Db also shrinks by itself if much of the file is
+  // free (DbOptions::shrink).
   virtual StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress = nullptr) = 0;
 
   virtual Revision revision() const = 0;
 
-  // Waits for what is under way and writes all to the backend. No call after
-  // it.
+  // Waits for the calls in progress, writes everything to the backend, and
+  // releases the directory. It does not wait for a Shrink, a blocked write or a
+  // WatchReader::Next, which return an error. Later calls return Unavailable;
+  // Leases() is then empty, and revision() is the last revision. May be called
+  // again, also concurrently: every call returns the result of the first.
   virtual Status Close() = 0;
+  // Whether Close has been called on the store.
+  virtual bool closed() const { return false; }
 };
 
 }  // namespace strata

@@ -1,6 +1,7 @@
 #include "strata_client.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <utility>
 
@@ -14,6 +15,7 @@
 #include "rpc/client/store/watches.h"
 #include "rpc/client/waiter.h"
 #include "snapshot/db_snapshot.h"
+#include "txn_shape.h"
 
 namespace strata {
 namespace {
@@ -28,7 +30,8 @@ using client::WatchBatch;
 using client::Watcher;
 using client::Watches;
 
-constexpr Duration kLong = std::chrono::hours(24 * 365);
+// To one endpoint. Each takes memory before it is connected.
+constexpr int kConnectionsMax = 4096;
 
 constexpr std::string_view kRange = "/etcdserverpb.KV/Range";
 constexpr std::string_view kPut = "/etcdserverpb.KV/Put";
@@ -44,6 +47,7 @@ struct Core {
   }
 
   void Close() {
+    closed = true;
     OnLoop([this] {
       watches = nullptr;
       renewals = nullptr;
@@ -75,11 +79,30 @@ struct Core {
   }
 
   const ClientOptions options;
+  std::atomic<bool> closed = false;
   std::unique_ptr<Channel> channel;
   // Bound to the channel's loop; null: closed.
   std::unique_ptr<Watches> watches;
   std::unique_ptr<Renewals> renewals;
 };
+
+// A caller that does not want the result may pass no callback.
+template <typename T>
+Client::Done<T> OrIgnore(Client::Done<T> done) {
+  return done != nullptr ? std::move(done) : [](const StatusOr<T>&) {};
+}
+
+Status CheckClientOptions(const ClientOptions& options) {
+  if (options.env == nullptr || options.logger == nullptr) {
+    return InvalidArgumentError(
+        "ClientOptions::env and ClientOptions::logger must be non-null");
+  }
+  if (options.connections > kConnectionsMax) {
+    return InvalidArgumentError("ClientOptions::connections must be at most " +
+                                std::to_string(kConnectionsMax));
+  }
+  return Status::Ok();
+}
 
 StatusOr<WatchedChange> ToChange(const WatchBatch::Event& event,
                                  const std::shared_ptr<const void>& bytes) {
@@ -182,6 +205,7 @@ class RemoteDb : public Base {
   }
   using Base::Txn;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override {
+    RETURN_IF_ERROR(CheckTxnShape(request));
     ASSIGN_OR_RETURN(std::string answer,
                      Wait(kTxn, client::Encode(request, options_.serializable),
                           client::IsRead(request)));
@@ -251,7 +275,7 @@ class RemoteDb : public Base {
     const Duration timeout = core_->Terms(options_, true).timeout;
     ASSIGN_OR_RETURN(
         const auto begun,
-        reader->Next(timeout > Duration::zero() ? timeout : kLong));
+        reader->Next(timeout > Duration::zero() ? timeout : Duration::max()));
     if (begun.has_value())
       return std::unique_ptr<WatchReader>(std::move(reader));
     return UnavailableError("no member has begun the watch in time");
@@ -285,6 +309,7 @@ class RemoteDb : public Base {
     return now.ok() ? now->revision : Revision();
   }
   Status Close() override { return Status::Ok(); }
+  bool closed() const override { return core_->closed; }
 
  protected:
   StatusOr<std::string> Wait(std::string_view method, std::string request,
@@ -346,6 +371,7 @@ StatusOr<ShrinkProgress> RemoteDb<Base>::Shrink(
       return Status(Code::kCanceled, "called off");
     }
   }
+  if (core_->closed) return client::ClosedError();  // it has no endpoints
   reached.done = true;
   return reached;
 }
@@ -378,6 +404,10 @@ class ClientImpl : public RemoteDb<Client> {
   using RemoteDb<Client>::Txn;
   void Txn(const TxnRequest& request, Done<TxnResult> done,
            const CallOptions& options) override {
+    if (Status shape = CheckTxnShape(request); !shape.ok()) {
+      return core_->channel->loop()->Post(
+          [shape, done = OrIgnore(std::move(done))] { done(shape); });
+    }
     Begin(kTxn, client::Encode(request, options.serializable),
           core_->Terms(options, client::IsRead(request)), client::DecodeTxn,
           std::move(done));
@@ -385,13 +415,14 @@ class ClientImpl : public RemoteDb<Client> {
   using RemoteDb<Client>::KeepLeaseAlive;
   void KeepLeaseAlive(LeaseId id, Done<int64_t> done) override {
     core_->channel->loop()->Post(
-        [core = core_.get(), id, done = std::move(done)] {
+        [core = core_.get(), id, done = OrIgnore(std::move(done))] {
           core->Renew(id, core->options.call_timeout, done);
         });
   }
   using RemoteDb<Client>::Watch;
   StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request, std::function<void()> on_ready) override {
+    if (core_->closed) return client::ClosedError();
     return BeginWatch(request, std::move(on_ready));
   }
 
@@ -421,12 +452,12 @@ class ClientImpl : public RemoteDb<Client> {
   void Begin(std::string_view method, std::string&& request,
              const CallTerms& terms, StatusOr<Result> (*decode)(std::string),
              Done<Result> done) const {
-    core_->channel->Call(
-        method, std::move(request), terms,
-        [decode, done = std::move(done)](StatusOr<std::string> answer) {
-          if (!answer.ok()) return done(answer.status());
-          done(decode(std::move(*answer)));
-        });
+    core_->channel->Call(method, std::move(request), terms,
+                         [decode, done = OrIgnore(std::move(done))](
+                             StatusOr<std::string> answer) {
+                           if (!answer.ok()) return done(answer.status());
+                           done(decode(std::move(*answer)));
+                         });
   }
 };
 
@@ -472,6 +503,7 @@ Status ClientImpl::SyncEndpoints() {
 
 StatusOr<std::unique_ptr<Client>> Client::Connect(
     const ClientOptions& options) {
+  RETURN_IF_ERROR(CheckClientOptions(options));
   auto core = std::make_shared<Core>(options);
   ASSIGN_OR_RETURN(core->channel, Channel::New(options));
   core->OnLoop([&] {

@@ -26,7 +26,8 @@ namespace strata {
 
 // On what terms calls are made.
 struct CallOptions {
-  // With all that is tried again meanwhile; 0: ClientOptions::call_timeout.
+  // Includes all retries. Zero or less: ClientOptions::call_timeout;
+  // Duration::max(): no limit.
   Duration timeout{};
   // Reads are answered by the member that is asked, as it knows the store: at
   // once, and perhaps from the past.
@@ -50,10 +51,9 @@ struct ClusterMember {
 //   made. A read is sent again.
 // - A watch goes on at the next revision at another member when it loses its
 //   own: nothing is left out and nothing comes twice.
-// - Close, the destructor and WatchReader::Stop end at once what waits. They
-// may
-//   be called from any thread, also in a callback.
-// - A RangeResult is memory of its own, and holds nothing back.
+// - Close, the destructor and WatchReader::Stop end waiting calls immediately.
+//   They may be called from any thread, also in a callback. Calls after Close
+//   return Canceled.
 //
 // One client has one thread and one connection to each endpoint, which all
 // calls and watches share: a program needs one client of a cluster.
@@ -67,7 +67,8 @@ class Client : public Db {
 
   // Takes what became of a call. Called once, on the client's thread, perhaps
   // before the call that begins it has returned. It must not block: a call that
-  // waits is refused there (FailedPrecondition).
+  // waits is refused there (FailedPrecondition). If null, the result is
+  // dropped.
   template <typename T>
   using Done = std::function<void(StatusOr<T>)>;
 

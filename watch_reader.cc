@@ -1,10 +1,13 @@
 #include "watch_reader.h"
 
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "base/check.h"
-#include "base/mutex.h"
+#include "base/loop/timer_queue.h"
 #include "engine/errors.h"
+#include "server/errors.h"
 
 namespace strata {
 namespace {
@@ -27,12 +30,11 @@ class Signal {
     MutexLock lock(&mutex_);
     return stopped_;
   }
-  // False if it was not set in time.
-  bool Wait(Duration timeout) {
+  // Returns when it is set or stopped, after `timeout`, or for no reason.
+  void Wait(Duration timeout) {
     MutexLock lock(&mutex_);
-    while (!set_ && !stopped_ && changed_.WaitFor(&mutex_, timeout)) {
-    }
-    return std::exchange(set_, false) && !stopped_;
+    if (!set_ && !stopped_) changed_.WaitFor(&mutex_, timeout);
+    set_ = false;
   }
 
  private:
@@ -41,6 +43,14 @@ class Signal {
   bool set_ GUARDED_BY(mutex_) = false;
   bool stopped_ GUARDED_BY(mutex_) = false;
 };
+
+Status WhyCanceled(const WatchResponse& response) {
+  if (response.compact_revision > Revision(0)) return errors::Compacted();
+  const std::string& reason = response.cancel_reason;
+  return reason.starts_with(errors::TooManyRequests().message())
+             ? ResourceExhaustedError(reason)
+             : DataLossError(reason);
+}
 
 StatusOr<WatchedChange> ToChange(std::shared_ptr<const WatchEvent> event,
                                  bool prev_kv) {
@@ -54,12 +64,18 @@ StatusOr<WatchedChange> ToChange(std::shared_ptr<const WatchEvent> event,
   return change;
 }
 
-class WatchReaderImpl : public WatchReader {
+}  // namespace
+
+// A reader's connection to the store: a stream of the hub with one watcher.
+// Shared, because the reader and the store may each end it first.
+class WatchReaders::Link {
  public:
-  explicit WatchReaderImpl(WatchHub* hub)
-      : stream_(hub->NewStream([signal = signal_] { signal->Set(); })) {}
+  Link(WatchHub* hub, const Loop* clock)
+      : clock_(clock),
+        stream_(hub->NewStream([signal = signal_] { signal->Set(); })) {}
 
   Status Begin(const WatchRequest& request) {
+    const MutexLock lock(&mutex_);
     stream_->Watch(request);
     const std::optional<WatchResponse> created = stream_->Next();
     CHECK(created.has_value() && created->created);
@@ -67,23 +83,63 @@ class WatchReaderImpl : public WatchReader {
     return InvalidArgumentError(created->cancel_reason);
   }
 
-  StatusOr<std::optional<WatchedChanges>> Next(Duration timeout) override {
+  // Nullopt after `timeout`, or after Stop.
+  StatusOr<std::optional<WatchResponse>> Next(Duration timeout) {
+    std::optional<Time> deadline;
     while (!signal_->stopped()) {
-      const std::optional<WatchResponse> response = stream_->Next();
-      if (response.has_value()) return Take(*response);
-      if (!signal_->Wait(timeout)) break;
+      MutexLock lock(&mutex_);
+      if (stream_ == nullptr) {
+        return Status(Code::kCanceled, "the store is closed");
+      }
+      std::optional<WatchResponse> response = stream_->Next();
+      if (response.has_value()) return response;
+      const Time now = clock_->Now();
+      if (!deadline.has_value()) deadline = now + BoundedDelay(timeout);
+      if (now >= *deadline) break;
+      lock.Unlock();
+      signal_->Wait(*deadline - now);
     }
-    return std::optional<WatchedChanges>();
+    return std::optional<WatchResponse>();
+  }
+
+  Signal* signal() const { return signal_.get(); }
+
+  // The store is not used after this returns.
+  void End() {
+    const MutexLock lock(&mutex_);
+    stream_.reset();
+    signal_->Set();
+  }
+
+ private:
+  const std::shared_ptr<Signal> signal_ = std::make_shared<Signal>();
+  const Loop* const clock_;  // exists while stream_ does
+  Mutex mutex_;
+  std::unique_ptr<WatchStream> stream_ GUARDED_BY(mutex_);  // null: ended
+};
+
+class WatchReaders::Reader : public WatchReader {
+ public:
+  explicit Reader(std::shared_ptr<Link> link) : link_(std::move(link)) {}
+  // Ends the link while Close can still reach it, and so wait for it.
+  ~Reader() override { link_->End(); }
+
+  StatusOr<std::optional<WatchedChanges>> Next(Duration timeout) override {
+    if (!link_->signal()->stopped()) RETURN_IF_ERROR(canceled_);
+    ASSIGN_OR_RETURN(const std::optional<WatchResponse> response,
+                     link_->Next(timeout));
+    if (!response.has_value()) return std::optional<WatchedChanges>();
+    return Take(*response);
   }
   Revision compact_revision() const override { return compact_revision_; }
-  void Stop() override { signal_->Stop(); }
+  void Stop() override { link_->signal()->Stop(); }
 
  private:
   StatusOr<std::optional<WatchedChanges>> Take(const WatchResponse& response) {
     if (response.canceled) {
       compact_revision_ = response.compact_revision;
-      if (compact_revision_ > Revision(0)) return errors::Compacted();
-      return DataLossError(response.cancel_reason);
+      canceled_ = WhyCanceled(response);
+      return canceled_;
     }
     WatchedChanges taken{.revision = response.revision, .changes = {}};
     taken.changes.reserve(response.events.size());
@@ -94,18 +150,29 @@ class WatchReaderImpl : public WatchReader {
     return std::optional<WatchedChanges>(std::move(taken));
   }
 
-  const std::shared_ptr<Signal> signal_ = std::make_shared<Signal>();
-  const std::unique_ptr<WatchStream> stream_;
+  const std::shared_ptr<Link> link_;
   Revision compact_revision_;
+  Status canceled_;  // why the hub has canceled the watcher
 };
 
-}  // namespace
+StatusOr<std::unique_ptr<WatchReader>> WatchReaders::New(
+    WatchHub* hub, const Loop* clock, const WatchRequest& request) {
+  const auto link = std::make_shared<Link>(hub, clock);
+  RETURN_IF_ERROR(link->Begin(request));
+  const MutexLock lock(&mutex_);
+  if (links_.size() >= prune_at_) {
+    std::erase_if(links_, [](const auto& each) { return each.expired(); });
+    prune_at_ = 2 * links_.size() + 1;
+  }
+  links_.push_back(link);
+  return std::make_unique<Reader>(link);
+}
 
-StatusOr<std::unique_ptr<WatchReader>> NewWatchReader(
-    WatchHub* hub, const WatchRequest& request) {
-  auto reader = std::make_unique<WatchReaderImpl>(hub);
-  RETURN_IF_ERROR(reader->Begin(request));
-  return reader;
+void WatchReaders::Close() {
+  const MutexLock lock(&mutex_);
+  for (const auto& weak : std::exchange(links_, {})) {
+    if (const auto link = weak.lock()) link->End();
+  }
 }
 
 }  // namespace strata

@@ -2,14 +2,32 @@
 #define STRATA_WATCH_READER_H_
 
 #include <memory>
+#include <vector>
 
+#include "base/mutex.h"
 #include "strata.h"
 
 namespace strata {
 
-// A stream of the hub with one watcher, whose reader waits. See Db::Watch.
-StatusOr<std::unique_ptr<WatchReader>> NewWatchReader(
-    WatchHub* hub, const WatchRequest& request);
+// Creates the readers of an embedded store (Db::Watch), and detaches them from
+// it when it is closed. A reader may outlive this object. Thread-safe.
+class WatchReaders {
+ public:
+  // `hub` and `clock` must exist until Close has returned. REQUIRES: not closed
+  StatusOr<std::unique_ptr<WatchReader>> New(WatchHub* hub, const Loop* clock,
+                                             const WatchRequest& request);
+  // Destroys the readers' streams. Their Next, waiting or not, is Canceled.
+  void Close();
+
+ private:
+  class Link;
+  class Reader;
+
+  Mutex mutex_;
+  std::vector<std::weak_ptr<Link>> links_ GUARDED_BY(mutex_);
+  // Expired links are removed when there are this many.
+  size_t prune_at_ GUARDED_BY(mutex_) = 0;
+};
 
 }  // namespace strata
 

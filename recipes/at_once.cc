@@ -24,7 +24,12 @@ void TxnAtOnce(Db* db, const TxnRequest& request, Duration timeout,
   if (auto* const client = dynamic_cast<Client*>(db)) {
     return client->Txn(request, std::move(done), {.timeout = timeout});
   }
-  done(db->Txn(request));
+  StatusOr<TxnResult> result = db->Txn(request);
+  // A closed store's error is Unavailable, which callers would retry.
+  if (!result.ok() && db->closed()) {
+    return done(Status(Code::kCanceled, "the store is closed"));
+  }
+  done(std::move(result));
 }
 
 StatusOr<std::unique_ptr<WatchReader>> WatchAtOnce(

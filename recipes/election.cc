@@ -21,6 +21,7 @@ Keys CandidatesOf(std::string_view name) {
 // Who leads, and the store's revision when it did.
 StatusOr<std::optional<Leader>> FirstOf(const Db* db, std::string_view name,
                                         Revision* revision) {
+  if (db == nullptr) return InvalidArgumentError("the Db is null");
   const Keys candidates = CandidatesOf(name);
   ASSIGN_OR_RETURN(const RangeResult first,
                    db->Range({.range = candidates.range(),

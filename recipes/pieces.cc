@@ -17,6 +17,7 @@ Pieces::Pieces(const Db* db, Keys keys, const PiecesOptions& options)
     : db_(db), keys_(std::move(keys)), options_(options), limit_(kFirstKeys) {}
 
 StatusOr<std::vector<Record>> Pieces::Next() {
+  if (db_ == nullptr) return InvalidArgumentError("the Db is null");
   if (done_) return std::vector<Record>();
   ASSIGN_OR_RETURN(const RangeResult piece,
                    db_->Range({.range = keys_.range(),

@@ -38,6 +38,8 @@ DeleteRangeRequest AddPrefix::operator()(DeleteRangeRequest request) {
 
 Op AddPrefix::Add(const Op& op) {
   if (const auto* nested = std::get_if<std::unique_ptr<TxnRequest>>(&op)) {
+    // The store refuses a null transaction.
+    if (*nested == nullptr) return std::unique_ptr<TxnRequest>();
     return std::make_unique<TxnRequest>((*this)(**nested));
   }
   if (const auto* put = std::get_if<PutRequest>(&op)) return (*this)(*put);

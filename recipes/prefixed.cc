@@ -103,6 +103,7 @@ class PrefixedDb : public Db, public AtOnce {
   }
   Revision revision() const override { return db_->revision(); }
   Status Close() override { return Status::Ok(); }
+  bool closed() const override { return db_->closed(); }
 
  private:
   template <typename T>

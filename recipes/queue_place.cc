@@ -123,8 +123,6 @@ StatusOr<TxnAnswer> QueuePlace::CommitOnce(const Txn& txn) {
              });
   RETURN_IF_ERROR(
       core_->Await(waiter_, [this] { return call_->result.has_value(); }));
-  // It may hold pages of the store, which can be closed before this object
-  // goes.
   const StatusOr<TxnResult> result = *std::move(call_->result);
   call_ = nullptr;
   if (result.ok()) return Decode(*result);

@@ -8,6 +8,9 @@ namespace strata {
 
 StatusOr<std::unique_ptr<Session>> Session::Open(Db* db, SessionKeeper* keeper,
                                                  SessionOptions options) {
+  if (db == nullptr || keeper == nullptr || keeper->loop() == nullptr) {
+    return InvalidArgumentError("a session needs a Db and a SessionKeeper");
+  }
   int64_t ttl_seconds = options.ttl_seconds;
   if (ttl_seconds < 1) {
     return InvalidArgumentError("a session lasts a second at least");

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/loop/timer_queue.h"
+
 namespace strata {
 namespace {
 
@@ -33,8 +35,8 @@ void SessionCore::EndWaits() {
 Time SessionCore::Deadline(Duration timeout) const {
   MutexLock lock(&mutex_);
   if (closed_) return Time();
-  const Time now = loop_->Now();
-  return timeout < Time::max() - now ? now + timeout : Time::max();
+  if (timeout == Duration::max()) return Time::max();
+  return loop_->Now() + BoundedDelay(timeout);
 }
 
 Duration SessionCore::Remaining(const Waiter& waiter) const {

@@ -106,6 +106,7 @@ TxnRequest Txn::request() const {
 }
 
 StatusOr<TxnAnswer> Txn::Commit(Db* db) const {
+  if (db == nullptr) return InvalidArgumentError("the Db is null");
   ASSIGN_OR_RETURN(const TxnResult result, db->Txn(request()));
   return Decode(result);
 }
@@ -149,6 +150,9 @@ StatusOr<TxnAnswer> Decode(const TxnResult& result) {
 
 StatusOr<Revision> Update(Db* db, std::string_view key, const Edit& edit,
                           int attempts_max) {
+  if (db == nullptr || edit == nullptr) {
+    return InvalidArgumentError("Update needs a Db and an edit function");
+  }
   ASSIGN_OR_RETURN(std::optional<Record> now, db->Get(key));
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     const std::optional<std::string> value =

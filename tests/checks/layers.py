@@ -14,7 +14,8 @@ MAY_INCLUDE = {
     "snapshot": ["base/", "raft/types.h"],
     # Commands in the log are messages of the API: messages, not services.
     "server": ["base/", "engine/", "raft/", "wal/", "snapshot/", MESSAGES],
-    ROOT: ["strata_client.h", "strata_version.h", "watch_reader.h", "write_gate.h", "base/", "engine/", "raft/",
+    ROOT: ["strata_client.h", "strata_version.h", "call_gate.h", "db_options.h", "own_result.h", "txn_shape.h",
+           "watch_reader.h", "write_gate.h", "base/", "engine/", "raft/",
            "wal/", "snapshot/", "server/", "rpc/client/", MESSAGES],
     "rpc": ["base/", "engine/", "raft/", "wal/", "snapshot/", "server/"],
     # They stand on what a store is to a program, near or far.

@@ -64,8 +64,8 @@ void Begin(Client* client, Random* random, Counter* counter,
         client->KeepLeaseAlive(LeaseId(7), counter->Once<int64_t>());
         break;
       default:
-        watches->push_back(std::move(
-            *client->Watch({.range = {.key = "ending", .end = {}}}, [] {})));
+        watches->push_back(
+            *client->Watch({.range = {.key = "ending", .end = {}}}, [] {}));
     }
   }
 }
@@ -120,6 +120,63 @@ TEST(EndingsTest, AtAnyMoment) {
       *client = nullptr;
     }
     ASSERT_EQ(counter.begun(), counter.ended());
+  }
+}
+
+std::unique_ptr<Client> ConnectWith(ClientOptions options) {
+  options.endpoints = {std::getenv("STRATA_ENDPOINT")};
+  return Client::Connect(options).value();
+}
+
+TEST(EndingsTest, CallsAfterCloseAreErrors) {
+  const auto client = ConnectWith({});
+  const auto view = client->With({});
+  ASSERT_TRUE(client->Close().ok());
+  EXPECT_TRUE(view->closed());
+  const WatchRequest watch{.range = {.key = "a"}};
+  for (const Status& status :
+       {client->Shrink().status(), client->Watch(watch, [] {}).status(),
+        client->Watch(watch).status(), client->Members().status(),
+        client->KeepLeaseAlive(LeaseId(7)).status(), view->Get("a").status()}) {
+    EXPECT_EQ(status.code(), Code::kCanceled) << status;
+  }
+}
+
+TEST(EndingsTest, TheLongestTimeoutsNeverEnd) {
+  for (const Duration longest :
+       {Duration::max(), Duration::max() - std::chrono::seconds(1)}) {
+    const auto client = ConnectWith({.connect_timeout = longest,
+                                     .call_timeout = longest,
+                                     .keepalive_time = longest,
+                                     .keepalive_timeout = longest});
+    const auto lease = client->GrantLease(100);
+    ASSERT_TRUE(lease.ok()) << lease.status();
+    EXPECT_EQ(client->KeepLeaseAlive(*lease).status(), Status::Ok());
+    const auto reader = client->Watch({.range = {.key = "longest"}}).value();
+    EXPECT_FALSE(reader->Next(Duration::min()).value().has_value());
+    std::thread writer([&] {
+      SpinFor(std::chrono::milliseconds(20));
+      EXPECT_TRUE(client->With({.timeout = longest})->Put("longest", "").ok());
+    });
+    EXPECT_TRUE(reader->Next(longest).value().has_value());
+    writer.join();
+  }
+}
+
+TEST(EndingsTest, MisuseIsAnErrorOrHarmless) {
+  for (const ClientOptions& options :
+       {ClientOptions{.env = nullptr}, ClientOptions{.logger = nullptr},
+        ClientOptions{.connections = INT32_MAX}}) {
+    EXPECT_EQ(Client::Connect(options).status().code(), Code::kInvalidArgument);
+  }
+  const auto client = ConnectWith({});
+  TxnRequest txn;
+  txn.success.emplace_back(std::unique_ptr<TxnRequest>());
+  EXPECT_EQ(client->Txn(txn).status().code(), Code::kInvalidArgument);
+  client->Txn(txn, nullptr);
+  client->KeepLeaseAlive(LeaseId(7), nullptr);
+  client->Put({.key = "no callback", .value = "x"}, nullptr);
+  while (!client->Get("no callback").value().has_value()) {
   }
 }
 
