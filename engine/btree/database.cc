@@ -561,6 +561,9 @@ Status Database::WriteSnapshot(const View& view, const Sink& sink) {
     RETURN_IF_ERROR(sink(EncodeMeta(newest ? meta : older, slot, mark)));
   }
   const uint64_t step = kSnapshotPiece / meta.page_size;
+  // Commits may reuse the free pages meanwhile, and a sink reads a piece twice:
+  // for its checksum, and to write it. So the sink gets a copy.
+  std::string piece;
   for (uint64_t id = 2; id < meta.high_water; id += step) {
     const uint64_t end = std::min(id + step, meta.high_water);
     for (uint64_t i = id; i < end; ++i) {
@@ -569,7 +572,8 @@ Status Database::WriteSnapshot(const View& view, const Sink& sink) {
     if (!IsReadable(source.at(PageId(end - 1)))) {
       return source.Damaged(PageId(end - 1), kUnreadable);
     }
-    RETURN_IF_ERROR(sink({source.at(PageId(id)), (end - id) * meta.page_size}));
+    piece.assign(source.at(PageId(id)), (end - id) * meta.page_size);
+    RETURN_IF_ERROR(sink(piece));
   }
   return Status::Ok();
 }
