@@ -122,6 +122,12 @@ class Env {
   // Makes the names in a directory durable.
   virtual Status SyncDir(const std::string& path) = 0;
 
+  // The bytes that can still be written on the file system that holds the
+  // existing `path`. Unimplemented if this Env cannot know.
+  virtual StatusOr<uint64_t> FreeBytes(const std::string& path) {
+    return UnimplementedError("the free space of " + path + " is not known");
+  }
+
   // The machine's disk. Lives as long as the process.
   static Env* Posix();
 };

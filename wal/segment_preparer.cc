@@ -18,8 +18,12 @@ SegmentPreparer::SegmentPreparer(Env* env, std::string directory,
       options_(options),
       logger_(logger) {}
 
-SegmentPreparer::~SegmentPreparer() {
-  if (ready_.file != nullptr) Discard(std::move(ready_));
+SegmentPreparer::~SegmentPreparer() { Drop(); }
+
+void SegmentPreparer::Drop() {
+  const MutexLock lock(&mutex_);
+  has_ready_ = false;
+  if (ready_.file != nullptr) Discard(std::exchange(ready_, PreparedSegment{}));
 }
 
 void SegmentPreparer::Discard(PreparedSegment segment) {
@@ -43,28 +47,33 @@ StatusOr<std::shared_ptr<ZeroFill>> SegmentPreparer::Fill(
   return fill;
 }
 
-StatusOr<PreparedSegment> SegmentPreparer::Make(uint64_t sequence) {
+StatusOr<PreparedSegment> SegmentPreparer::Make(uint64_t sequence,
+                                                bool allocate) {
   PreparedSegment segment{.path =
                               JoinPath(directory_, TemporaryName(sequence))};
   ASSIGN_OR_RETURN(segment.file,
                    env_->Open(segment.path, OpenMode::kCreateNew));
-  if (Status status = Prepare(&segment); !status.ok()) {
+  if (Status status = Prepare(&segment, allocate); !status.ok()) {
     Discard(std::move(segment));
     return status;
   }
   return segment;
 }
 
-Status SegmentPreparer::Prepare(PreparedSegment* segment) {
+Status SegmentPreparer::Prepare(PreparedSegment* segment, bool allocate) {
   RETURN_IF_ERROR(segment->file->Lock());
+  if (!allocate) return Status::Ok();
   ASSIGN_OR_RETURN(segment->fill, Fill(env_, segment->file.get(), 0, options_));
   return Status::Ok();
 }
 
 void SegmentPreparer::Start(uint64_t sequence) {
   if (options_.background == nullptr) return;
-  StatusOr<PreparedSegment> segment = Make(sequence);
+  const MutexLock lock(&mutex_);
+  if (has_ready_) return;
+  StatusOr<PreparedSegment> segment = Make(sequence, /*allocate=*/true);
   if (segment.ok()) {
+    has_ready_ = true;
     ready_ = *std::move(segment);
   } else {
     logger_->Warn("the next log segment cannot be prepared yet",
@@ -73,14 +82,20 @@ void SegmentPreparer::Start(uint64_t sequence) {
 }
 
 StatusOr<PreparedSegment> SegmentPreparer::Take(uint64_t sequence) {
-  if (ready_.file == nullptr) return Make(sequence);
+  const MutexLock lock(&mutex_);
+  if (!has_ready_.exchange(false)) return Make(sequence, /*allocate=*/true);
   PreparedSegment ready = std::exchange(ready_, PreparedSegment{});
   if (ready.fill == nullptr || ready.fill->status().ok()) return ready;
   // Not this one, at no time: what it has on the disk is not known.
   logger_->Warn("the next log segment could not be filled: making another",
                 {{"path", ready.path}, {"error", ready.fill->status()}});
   Discard(std::move(ready));
-  return Make(sequence);
+  return Make(sequence, /*allocate=*/true);
+}
+
+StatusOr<PreparedSegment> SegmentPreparer::TakeEmpty(uint64_t sequence) {
+  Drop();  // it has the same name
+  return Make(sequence, /*allocate=*/false);
 }
 
 Status SegmentPreparer::RemoveLeftovers(Env* env,

@@ -1,12 +1,14 @@
 #ifndef STRATA_WAL_SEGMENT_PREPARER_H_
 #define STRATA_WAL_SEGMENT_PREPARER_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
 
 #include "base/env.h"
 #include "base/logger.h"
+#include "base/mutex.h"
 #include "base/status.h"
 #include "wal/wal.h"
 #include "wal/zero_fill.h"
@@ -22,7 +24,7 @@ struct PreparedSegment {
 
 // Keeps one segment ready ahead of need, as `0.tmp` or `1.tmp`: allocated at
 // once, so that a full disk shows early, and filled with zeros in the
-// background. Used by the log's thread.
+// background. Used by the log's thread; any thread may call Drop().
 class SegmentPreparer {
  public:
   SegmentPreparer(Env* env, std::string directory, const WalOptions& options,
@@ -37,6 +39,13 @@ class SegmentPreparer {
   // and may be tried again.
   StatusOr<PreparedSegment> Take(uint64_t sequence);
 
+  // An empty file for the segment `sequence`, without any space allocated.
+  StatusOr<PreparedSegment> TakeEmpty(uint64_t sequence);
+
+  bool ready() const { return has_ready_; }
+  // Removes what was prepared, to free its space.
+  void Drop();
+
   // Removes one that could not be used.
   void Discard(PreparedSegment segment);
 
@@ -50,14 +59,17 @@ class SegmentPreparer {
                                                   const WalOptions& options);
 
  private:
-  StatusOr<PreparedSegment> Make(uint64_t sequence);
-  Status Prepare(PreparedSegment* segment);
+  StatusOr<PreparedSegment> Make(uint64_t sequence, bool allocate);
+  Status Prepare(PreparedSegment* segment, bool allocate);
 
   Env* const env_;
   const std::string directory_;
   const WalOptions options_;
   Logger* const logger_;
-  PreparedSegment ready_;  // no file: none
+
+  std::atomic<bool> has_ready_{false};  // written with mutex_ held
+  Mutex mutex_;  // also held while a file is created or removed
+  PreparedSegment ready_ GUARDED_BY(mutex_);  // no file: none
 };
 
 }  // namespace strata::wal

@@ -18,6 +18,7 @@
 
 namespace strata {
 
+class LogSpace;  // wal/log_space.h
 struct WalContent;
 
 struct WalOptions {
@@ -134,7 +135,13 @@ class Wal {
 
   // Removes segments that hold only entries up to `index`, but keeps the newest
   // `keep`; 0: all. REQUIRES: a snapshot record at or after `index` is durable.
+  // While disk space is low, removes all segments that the snapshot appended
+  // last covers, unless `keep` is 0.
   virtual Status ReleaseTo(LogIndex index, uint64_t keep) = 0;
+
+  // From now on the log gives up space when the disk runs low, and may use the
+  // reserve of `space`, which outlives it. Call at most once.
+  virtual void ShareDisk(LogSpace* space) = 0;
 
   struct Stats {
     uint64_t bytes_written = 0;

@@ -4,6 +4,15 @@
 #include <utility>
 
 namespace strata::wal {
+namespace {
+
+// While disk space is low, a segment is a sixteenth of its usual size, and is
+// allocated a quarter of that at a time.
+constexpr uint64_t kShortSegmentShare = 16;
+constexpr uint64_t kLeastShortSegmentBytes = 64 << 10;
+constexpr uint64_t kAllocationsPerShortSegment = 4;
+
+}  // namespace
 
 Writer::Writer(Env* env, std::string directory, std::string metadata,
                const WalOptions& options, Logger* logger,
@@ -23,6 +32,7 @@ Writer::Writer(Env* env, std::string directory, std::string metadata,
       reclaimer_(options.background) {}
 
 Writer::~Writer() {
+  if (space_ != nullptr) space_->SetSpareRemover(nullptr);
   if (fill_ != nullptr) fill_->Stop();
 }
 
@@ -30,6 +40,49 @@ Status Writer::Init() {
   ASSIGN_OR_RETURN(allocated_, tail()->Size());
   preparer_.Start(segments_.back().name.sequence + 1);
   return Status::Ok();
+}
+
+void Writer::ShareDisk(LogSpace* space) {
+  space_ = space;
+  space_->SetSpareRemover([this] { preparer_.Drop(); });
+  PrepareNext();
+  if (IsLow()) Shorten();
+  ReportState();
+}
+
+void Writer::PrepareNext() {
+  if (options_.background == nullptr) return;
+  if (space_ != nullptr && !preparer_.ready() &&
+      !space_->MayPreallocate(options_.segment_bytes)) {
+    return;
+  }
+  preparer_.Start(segments_.back().name.sequence + 1);
+  if (space_ == nullptr) return;
+  if (!preparer_.ready()) space_->FreeForLog(options_.segment_bytes);
+  if (IsLow()) preparer_.Drop();
+}
+
+uint64_t Writer::ShortSegmentBytes() const {
+  return std::min(options_.segment_bytes,
+                  std::max(options_.segment_bytes / kShortSegmentShare,
+                           kLeastShortSegmentBytes));
+}
+
+// Gives back most of the space that is allocated behind the last record.
+void Writer::Shorten() {
+  short_ = true;
+  if (fill_ != nullptr) std::exchange(fill_, nullptr)->Stop();
+  const uint64_t keep =
+      end_ + ShortSegmentBytes() / kAllocationsPerShortSegment;
+  if (allocated_ > keep && tail()->Resize(keep).ok()) allocated_ = keep;
+}
+
+void Writer::ReportState() {
+  if (space_ == nullptr) return;
+  space_->SetLogState(
+      {.has_spare = preparer_.ready(),
+       .releasable = segments_.size() > 1 &&
+                     segments_[1].name.first_index <= written_.last_index});
 }
 
 void Writer::Gather(RecordType type, std::string_view data) {
@@ -68,6 +121,7 @@ void Writer::AppendHardState(const raft::HardState& hard_state) {
 
 void Writer::AppendSnapshot(const WalSnapshot& snapshot) {
   gathered_.last_index = std::max(gathered_.last_index, snapshot.index);
+  snapshot_index_ = snapshot.index;
   Gather(RecordType::kSnapshot, EncodeSnapshot(snapshot));
 }
 
@@ -93,6 +147,7 @@ Status Writer::Put(bool sync) {
   stats_.bytes_written += bytes;
   written_ = gathered_;
   pending_.clear();
+  ReportState();
   return Status::Ok();
 }
 
@@ -111,15 +166,37 @@ Status Writer::Flush(bool sync) {
 }
 
 Status Writer::MakeRoom() {
-  if (end_ + pending_.size() > options_.segment_bytes && !fresh_) {
+  for (;;) {
+    if (!short_ && IsLow()) Shorten();
+    Status status = TryMakeRoom();
+    if (status.code() != Code::kResourceExhausted || space_ == nullptr) {
+      return status;
+    }
+    // A short segment may grow longer if there is no space for the next one.
+    if (!space_->FreeForLog(short_ ? pending_.size()
+                                   : options_.segment_bytes)) {
+      return AllocateTail(end_ + pending_.size());
+    }
+  }
+}
+
+Status Writer::TryMakeRoom() {
+  const uint64_t limit = short_ ? ShortSegmentBytes() : options_.segment_bytes;
+  if (end_ + pending_.size() > limit && !fresh_) {
     // Only the last segment may have a torn tail.
     if (unsynced_ > 0) RETURN_IF_ERROR(SyncWhole());
     RETURN_IF_ERROR(Rotate());
   }
-  if (end_ + pending_.size() > allocated_) {
-    RETURN_IF_ERROR(tail()->Allocate(end_ + pending_.size()));
-    allocated_ = end_ + pending_.size();
-  }
+  const uint64_t end = end_ + pending_.size();
+  if (end <= allocated_) return Status::Ok();
+  return AllocateTail(
+      short_ ? end + ShortSegmentBytes() / kAllocationsPerShortSegment : end);
+}
+
+Status Writer::AllocateTail(uint64_t bytes) {
+  if (bytes <= allocated_) return Status::Ok();
+  RETURN_IF_ERROR(tail()->Allocate(bytes));
+  allocated_ = bytes;
   return Status::Ok();
 }
 
@@ -184,7 +261,10 @@ Status Writer::SyncDirectory() {
 Status Writer::Rotate() {
   const SegmentName name{.sequence = segments_.back().name.sequence + 1,
                          .first_index = written_.last_index + 1};
-  ASSIGN_OR_RETURN(PreparedSegment next, preparer_.Take(name.sequence));
+  const bool low = IsLow();
+  ASSIGN_OR_RETURN(
+      PreparedSegment next,
+      low ? preparer_.TakeEmpty(name.sequence) : preparer_.Take(name.sequence));
   uint32_t crc = written_.crc;
   std::string header;
   AppendCrcRecord(&header, crc);
@@ -202,6 +282,7 @@ Status Writer::Rotate() {
     preparer_.Discard(std::move(next));
     return status;
   }
+  short_ = low;
   Adopt(std::move(next), name, header.size(), crc);
   // The name is there now, durable or not: no way back.
   status = SyncDirectory();
@@ -221,11 +302,11 @@ void Writer::Adopt(PreparedSegment next, const SegmentName& name,
                               .file = std::move(next.file)});
   fill_ = std::move(next.fill);
   end_ = header_bytes;
-  allocated_ = options_.segment_bytes;
+  allocated_ = short_ ? header_bytes : options_.segment_bytes;
   fresh_ = true;
   written_.crc = crc;
   Reframe();
-  preparer_.Start(name.sequence + 1);
+  PrepareNext();
 }
 
 // Gives the space behind the last record back. Not needed for anything, so a
@@ -256,6 +337,11 @@ void Writer::Reframe() {
 Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
   RETURN_IF_ERROR(dead_);
   if (keep == 0) return Status::Ok();
+  const bool low = IsLow();
+  if (low) {
+    index = std::max(index, snapshot_index_);
+    keep = 1;
+  }
   while (segments_.size() > keep && segments_[1].name.first_index <= index) {
     Segment& oldest = segments_.front();
     if (oldest.file == nullptr) {
@@ -264,9 +350,11 @@ Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
     }
     RETURN_IF_ERROR(env_->Remove(oldest.path));
     if (options_.fsync) RETURN_IF_ERROR(env_->SyncDir(directory_));
-    if (oldest.file != nullptr) reclaimer_.Add(std::move(oldest.file));
+    // The reclaimer is slow on purpose.
+    if (oldest.file != nullptr && !low) reclaimer_.Add(std::move(oldest.file));
     segments_.erase(segments_.begin());
   }
+  ReportState();
   return Status::Ok();
 }
 

@@ -13,6 +13,7 @@
 #include "base/loop/reclaimer.h"
 #include "base/status.h"
 #include "raft/types.h"
+#include "wal/log_space.h"
 #include "wal/reader.h"
 #include "wal/segment_preparer.h"
 #include "wal/wal.h"
@@ -51,6 +52,7 @@ class Writer final : public Wal {
   Status Sync() override;
   Status Write() override;
   Status ReleaseTo(LogIndex index, uint64_t keep) override;
+  void ShareDisk(LogSpace* space) override;
   Stats GetStats() const override;
 
  private:
@@ -60,6 +62,8 @@ class Writer final : public Wal {
   Status Put(bool sync);
   Status Flush(bool sync);
   Status MakeRoom();
+  Status TryMakeRoom();
+  Status AllocateTail(uint64_t bytes);
   Status Die(const Status& status);
   Status WriteBatch(std::string_view batch, bool sync);
   Status WritePart(std::string_view part, bool sync);
@@ -75,6 +79,12 @@ class Writer final : public Wal {
   void TrimLastSegment();
   void Reframe();
 
+  bool IsLow() const { return space_ != nullptr && space_->low(); }
+  uint64_t ShortSegmentBytes() const;
+  void Shorten();
+  void PrepareNext();
+  void ReportState();
+
   // Constant after construction.
   Env* const env_;
   const std::string directory_;
@@ -88,6 +98,9 @@ class Writer final : public Wal {
   uint64_t end_;                    // of the records in the last one
   uint64_t allocated_ = 0;          // of the last one
   bool fresh_ = false;              // the last one has only its header
+  bool short_ = false;              // the last one is not preallocated
+  LogSpace* space_ = nullptr;       // see ShareDisk
+  LogIndex snapshot_index_;         // of the last AppendSnapshot
   uint64_t unsynced_ = 0;           // bytes before end_
   LogPoint written_;                // at end_
   LogPoint gathered_;               // at the end of pending_

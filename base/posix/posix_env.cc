@@ -1,6 +1,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -58,6 +59,7 @@ class PosixEnv : public Env {
   Status Remove(const std::string& path) override;
   Status RemoveAll(const std::string& path) override;
   Status SyncDir(const std::string& path) override;
+  StatusOr<uint64_t> FreeBytes(const std::string& path) override;
 };
 
 StatusOr<std::unique_ptr<File>> PosixEnv::Open(const std::string& path,
@@ -126,6 +128,16 @@ Status PosixEnv::SyncDir(const std::string& path) {
   } while (error == EINTR);
   close(descriptor);
   return error == 0 ? Status::Ok() : ErrnoError("sync " + path, error);
+}
+
+StatusOr<uint64_t> PosixEnv::FreeBytes(const std::string& path) {
+  struct statvfs info;
+  if (statvfs(path.c_str(), &info) != 0) {
+    return ErrnoError("statvfs " + path, errno);
+  }
+  // A file system without a size, such as ramfs, reports no blocks at all.
+  if (info.f_blocks == 0) return Env::FreeBytes(path);
+  return uint64_t{info.f_bavail} * info.f_frsize;
 }
 
 }  // namespace

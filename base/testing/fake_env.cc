@@ -292,6 +292,13 @@ uint64_t FakeEnv::Room(const FakeContent& content, uint64_t offset,
   return size;
 }
 
+StatusOr<uint64_t> FakeEnv::FreeBytes(const std::string& /*path*/) {
+  const std::lock_guard guard(mutex_);
+  const uint64_t capacity = options_.capacity_bytes;
+  if (capacity == UINT64_MAX) return capacity;
+  return capacity - std::min(capacity, disk_->UsedBytes());
+}
+
 void FakeEnv::SetCapacity(uint64_t bytes) {
   const std::lock_guard guard(mutex_);
   options_.capacity_bytes = bytes;

@@ -103,6 +103,7 @@ class FakeEnv : public Env {
   Status Remove(const std::string& path) override;
   Status RemoveAll(const std::string& path) override;
   Status SyncDir(const std::string& path) override;
+  StatusOr<uint64_t> FreeBytes(const std::string& path) override;
 
   // Returns a copy of the disk as it would come up after losing power now:
   // everything is synced, nothing is locked, no fault is set.

@@ -196,6 +196,8 @@ class LeveldbBackend : public Backend {
   Status WriteSnapshot(const View& view, const Sink& sink) override {
     return btree::WriteImage(&view, kSnapshotPageSize, sink);
   }
+  StatusOr<ShrinkProgress> ShrinkStep(uint64_t max_bytes) override;
+  void EndShrink() override { merged_.clear(); }
   BackendSizes Sizes() const override {
     const uint64_t files = database_->env.file_bytes();
     return {.file_bytes = files,
@@ -230,6 +232,8 @@ class LeveldbBackend : public Backend {
   // the bytes of this pass.
   std::string scrubbed_;
   uint64_t scrubbed_bytes_ = 0;
+  std::string
+      merged_;  // the running shrink has merged the rows before this key
 };
 
 // --- opening ---
@@ -368,6 +372,40 @@ Status LeveldbBackend::Broken(const leveldb::Status& status) {
   broken_ = database_->env.failure();
   if (broken_.ok()) broken_ = FromLeveldb(status);
   return broken_;
+}
+
+// Erased rows take space until LevelDB merges their files, which it does by
+// itself only while more is written.
+StatusOr<ShrinkProgress> LeveldbBackend::ShrinkStep(uint64_t max_bytes) {
+  // LevelDB rewrites whole files, so smaller steps would repeat their work.
+  constexpr uint64_t kLeastStepBytes = 8 << 20;
+  // A merge on request waits for the thread that does it.
+  if (database_->env.inline_work()) return Backend::ShrinkStep(max_bytes);
+  RETURN_IF_ERROR(broken_);
+  leveldb::ReadOptions options;
+  options.fill_cache = false;
+  std::unique_ptr<leveldb::Iterator> rows(database_->db->NewIterator(options));
+  uint64_t bytes = 0;
+  for (rows->Seek(merged_);
+       rows->Valid() && bytes < std::max(max_bytes, kLeastStepBytes);
+       rows->Next()) {
+    bytes += rows->key().size() + rows->value().size();
+  }
+  RETURN_IF_ERROR(FromLeveldb(rows->status()));
+  const bool done = !rows->Valid();
+  const std::string from =
+      std::exchange(merged_, done ? "" : rows->key().ToString());
+  rows.reset();  // it pins the files
+  const leveldb::Slice begin(from);
+  const leveldb::Slice end(merged_);
+  database_->db->CompactRange(&begin, done ? nullptr : &end);
+  RETURN_IF_ERROR(database_->env.TakeRefusal());
+  broken_ = database_->env.failure();
+  RETURN_IF_ERROR(broken_);
+  const BackendSizes sizes = Sizes();
+  return ShrinkProgress{.done = done,
+                        .file_bytes = sizes.file_bytes,
+                        .live_bytes = sizes.in_use_bytes};
 }
 
 // --- checking ---

@@ -59,6 +59,7 @@ struct LeveldbOptions {
 // - A full disk is recoverable if the log runs out of space, because space is
 //   reserved before anything is written. If a table file runs out of space in
 //   the background, the backend stops, and later Writes are Unavailable.
+// - ShrinkStep merges table files, and does nothing without a compactor loop.
 // - in_use_bytes is what rows hold, not what files need for them.
 //
 // Opening makes the directory if it is missing. Unavailable if another process

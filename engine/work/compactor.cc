@@ -16,6 +16,9 @@ constexpr size_t kIndexStepKeys = 256;
 constexpr Duration kIndexPause = std::chrono::microseconds(100);
 // Adjacent changes are cheaper to erase: up to this many count as one.
 constexpr uint64_t kSideBySide = 10;
+// A batch copies the leaves that it touches before it frees any, and those may
+// hold large values. So after a full disk it is a quarter as large, this often.
+constexpr int kMaxNoSpace = 8;
 // The minimum pause between steps. A pause also lasts at least half as long as
 // its step, so that the disk is free for the log a third of the time.
 constexpr Duration kStepPause = std::chrono::milliseconds(1);
@@ -154,6 +157,7 @@ bool Compactor::StageStep(Compaction* job, Duration* pause) {
     job->erased_all = EndStage(job);
   } else {
     if (!flusher_->Survives(status)) return false;
+    job->no_space = std::min(job->no_space + 1, kMaxNoSpace);
     *pause = flusher_->NextRetry();
   }
   return true;
@@ -203,20 +207,22 @@ bool Compactor::ForgetSome(Compaction* job) {
 
 // A batch covers up to batch_ places in the key table. Adjacent changes count
 // as one place, because they are dropped cheaply, by whole leaves.
-size_t Compactor::EndOfBatch(std::span<const RemovedChange> removed) const {
+size_t Compactor::EndOfBatch(std::span<const RemovedChange> removed,
+                             int no_space) const {
+  const uint64_t batch = std::max<uint64_t>(1, batch_ >> (2 * no_space));
   size_t end = 0;
-  const size_t last = std::min<size_t>(removed.size(), batch_ * kSideBySide);
+  const size_t last = std::min<size_t>(removed.size(), batch * kSideBySide);
   for (uint64_t places = 0; end < last; ++end) {
     const bool follows =
         end > 0 && removed[end].main - removed[end - 1].main <= 1;
-    if (!follows && ++places > batch_) break;
+    if (!follows && ++places > batch) break;
   }
   return end;
 }
 
 Status Compactor::EraseBatch(Compaction* job) {
   const std::span<const RemovedChange> next = job->removed.Front();
-  const size_t end = EndOfBatch(next);
+  const size_t end = EndOfBatch(next, job->no_space);
   Batch batch;
   for (const RemovedChange& change : next.first(end)) {
     batch.Erase(Table::kKey, RevisionKey(change.id(), change.tombstone).view());

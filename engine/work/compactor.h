@@ -113,6 +113,8 @@ class Compactor {
     bool index_done = false;
     EraseQueue removed;
     uint64_t erased = 0;
+    // How often a batch did not fit on the disk. Each time makes them smaller.
+    int no_space = 0;
     bool erased_all = false;  // of all stages: only the hash is to be finished
   };
 
@@ -126,7 +128,7 @@ class Compactor {
   bool StageStep(Compaction* job, Duration* pause) REQUIRES(kWork);
   void BeginStage(Compaction* job) REQUIRES(kWork);
   bool ForgetSome(Compaction* job) REQUIRES(kWork);
-  size_t EndOfBatch(std::span<const RemovedChange> removed) const;
+  size_t EndOfBatch(std::span<const RemovedChange> removed, int no_space) const;
   Status EraseBatch(Compaction* job) REQUIRES(kWork);
   bool Rebuilding() const;
   bool EndStage(Compaction* job) REQUIRES(kWork);

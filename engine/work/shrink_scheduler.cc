@@ -9,7 +9,7 @@ namespace strata {
 namespace {
 
 // After this long without progress, a request ends and names the reader that is
-// in the way.
+// in the way, or the full disk.
 constexpr Duration kPatience = std::chrono::seconds(30);
 // The pause between checks on a reader that is in the way.
 constexpr Duration kBlockedPause = std::chrono::milliseconds(100);
@@ -126,7 +126,8 @@ void ShrinkScheduler::Step() {
 void ShrinkScheduler::Fail(const Status& status) {
   if (status.code() != Code::kResourceExhausted && backend_->Sync().ok()) {
     End(status);  // damage that a step met before it changed anything
-  } else if (flusher_->Survives(status)) {
+  } else if (flusher_->Survives(status) &&
+             worker_->loop()->Now() - *moved_at_ < kPatience) {
     const MutexLock lock(&mutex_);
     Post(flusher_->NextRetry());
   } else {

@@ -175,6 +175,12 @@ void PlainHttp::ServeHealth(const HttpRequest& request,
           AlarmReason(options_.node->alarms(), NonEmpty(request, "exclude"))) {
     return AnswerHealth(*reason, reply);
   }
+  // A probe that tolerates an exceeded quota tolerates a full disk too: a
+  // restart frees neither.
+  if (const Status space = options_.node->CheckDiskSpace();
+      !space.ok() && !NonEmpty(request, "exclude").contains("NOSPACE")) {
+    return AnswerHealth("NOSPACE: " + space.message(), reply);
+  }
   if (!serializable && options_.node->replication().leader == MemberId(0)) {
     return AnswerHealth("RAFT NO LEADER", reply);
   }

@@ -44,7 +44,8 @@ etcdserverpb::InternalRaftRequest ClusterVersionRequest(
 
 Opening::Opening(const NodeOptions& options, const DataDir& dir,
                  const Membership& membership, IdGenerator* ids)
-    : term_(std::max(dir.hard_state.term, dir.last_term) + 1),
+    : last_term_(dir.last_term >= dir.hard_state.term ? dir.last_term : Term()),
+      term_(std::max(dir.hard_state.term, dir.last_term) + 1),
       hard_state_{.term = term_, .vote = dir.member, .commit = dir.last_index},
       last_index_(dir.last_index) {
   ++last_index_;
@@ -76,9 +77,20 @@ void Opening::Add(etcdserverpb::InternalRaftRequest request, uint64_t id) {
                                   : request.SerializeAsString()});
 }
 
-Status Opening::WriteTo(Wal* wal) const {
+Status Opening::WriteTo(Wal* wal, Logger* logger) {
   wal->Append(entries_, hard_state_);
-  return wal->Sync();
+  Status status = wal->Sync();
+  if (status.code() != Code::kResourceExhausted || last_term_ == Term()) {
+    return status;
+  }
+  logger->Warn(
+      "the disk is full: starting without a new term; a changed name, client "
+      "URL or level is recorded at the next start",
+      {{"error", status}});
+  term_ = last_term_;
+  last_index_ = hard_state_.commit;
+  entries_.clear();
+  return Status::Ok();
 }
 
 }  // namespace strata

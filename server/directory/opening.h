@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/logger.h"
 #include "base/status.h"
 #include "raft/types.h"
 #include "rpc/proto/raft_internal.pb.h"
@@ -31,14 +32,17 @@ class Opening {
 
   Term term() const { return term_; }
   const std::vector<raft::Entry>& entries() const { return entries_; }
+  LogIndex last_index() const { return last_index_; }
 
-  // Appends and syncs.
-  Status WriteTo(Wal* wal) const;
+  // Appends and syncs. If the disk is full, the opening becomes empty instead:
+  // the member continues its last term, so that it can serve reads.
+  Status WriteTo(Wal* wal, Logger* logger);
 
  private:
   void Add(etcdserverpb::InternalRaftRequest request, uint64_t id);
 
-  const Term term_;
+  const Term last_term_;  // of the log; 0 if it cannot be continued
+  Term term_;
   raft::HardState hard_state_;
   LogIndex last_index_;
   std::vector<raft::Entry> entries_;

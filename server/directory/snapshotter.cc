@@ -52,7 +52,10 @@ void Snapshotter::Installed(LogIndex index) {
 void Snapshotter::Applied(LogIndex index, Term term) {
   applied_ = index;
   applied_term_ = term;
-  if (!IsDue()) return;
+  if (IsDue()) TakeUnlessBusy();
+}
+
+void Snapshotter::TakeUnlessBusy() {
   {
     const MutexLock lock(&mutex_);
     if (busy_ || stopped_) return;

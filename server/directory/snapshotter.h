@@ -31,6 +31,12 @@ class Snapshotter {
   // Reports the last applied entry. Bound to the node's loop.
   void Applied(LogIndex index, Term term);
 
+  // Takes a snapshot although none is due, unless one is running or nothing was
+  // applied since the last one. Bound to the node's loop.
+  void TakeEarly() {
+    if (applied_ > last_) TakeUnlessBusy();
+  }
+
   // Reports that another member's snapshot was installed and its file exists.
   // Bound to the node's loop.
   void Installed(LogIndex index);
@@ -50,6 +56,7 @@ class Snapshotter {
   };
 
   bool IsDue() const;
+  void TakeUnlessBusy();
   void TakeNow();
   void Take(Point point);
   Status WriteFile(const Point& point);  // on the flusher

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <memory>
 
 #include "base/status.h"
 #include "base/types.h"
@@ -17,6 +18,8 @@
 #include "server/stats/node_stats.h"
 
 namespace strata {
+
+class DiskSpace;  // server/space/disk_space.h
 
 // State shared by all parts of a member: its identity, options and environment,
 // and the cluster's membership. The context is created before the parts and
@@ -64,6 +67,8 @@ struct MemberContext {
   // such term, for a member that is alone too. Any thread.
   Term ReignTerm() const { return Term(reign.load()); }
 
+  // Owns world.env. Set before the parts are created; null in their tests.
+  std::shared_ptr<DiskSpace> space;
   const NodeOptions options;
   const NodeWorld world;
   const MemberId self;

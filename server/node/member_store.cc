@@ -1,8 +1,10 @@
 #include "server/node/member_store.h"
 
+#include <memory>
 #include <utility>
 
 #include "server/replication/log_before_store.h"
+#include "server/space/disk_space.h"
 
 namespace strata {
 
@@ -35,7 +37,13 @@ StoreOptions MakeStoreOptions(MemberContext* member) {
     member->damage.Report(damage, halted);
   };
   options.before_flush = LogBeforeStore(&member->log);
-  options.after_flush = member->world.after_flush;
+  // The last call may come after the member is destroyed.
+  options.after_flush = [weak = std::weak_ptr(member->space),
+                         next =
+                             member->world.after_flush](const Status& status) {
+    if (const auto space = weak.lock()) space->Refresh();
+    if (next != nullptr) next(status);
+  };
   return options;
 }
 

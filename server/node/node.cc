@@ -99,13 +99,20 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
       }) {}
 
 StatusOr<std::unique_ptr<Node>> Node::Open(const NodeOptions& options,
-                                           const NodeWorld& world) {
+                                           const NodeWorld& given) {
   // Check the options before anything is created or changed.
-  RETURN_IF_ERROR(Auth::CheckOptions(options, world));
+  RETURN_IF_ERROR(Auth::CheckOptions(options, given));
+  const DataPaths paths(options);
+  const auto space = std::make_shared<DiskSpace>(
+      options, given, DiskSpace::Paths{paths.member, paths.snap, paths.wal});
+  NodeWorld world = given;
+  world.env = space->env();
   ASSIGN_OR_RETURN(DataDir dir, OpenDataDir(options, world));
+  dir.wal->ShareDisk(space->reserve());
   ASSIGN_OR_RETURN(std::unique_ptr<Auth> auth,
                    Auth::New(dir.level, options, world));
   auto member = std::make_unique<MemberContext>(options, world, dir);
+  member->space = space;
   ASSIGN_OR_RETURN(MemberStore store, OpenMemberStore(member.get(), &dir));
   auto node = std::make_unique<NodeImpl>(std::move(member), std::move(auth),
                                          std::move(store));
@@ -118,6 +125,11 @@ Status NodeImpl::Start(DataDir dir) {
   RETURN_IF_ERROR(alarms_.Restore(*store_.store));
   RETURN_IF_ERROR(auth_->mutable_store()->Restore(*store_.store));
   RETURN_IF_ERROR(dir.alone ? StartAlone(&dir) : StartMember(&dir));
+  member_->space->Start(store_.store.get(), [this] {
+    // Raft tells it, once the log has the commit index that a snapshot needs.
+    if (proposals_.alone()) machine_.applied()->TellSnapshotter();
+    workers_.TakeSnapshot();
+  });
   member_->world.logger->Info(
       "opened the data directory",
       {{"data-dir", member_->options.data_dir},
@@ -134,14 +146,14 @@ Status NodeImpl::Start(DataDir dir) {
 Status NodeImpl::StartAlone(DataDir* dir) {
   AppliedPosition* const applied = machine_.applied();
   RETURN_IF_ERROR(applied->Replay(*dir, machine_.applier()));
-  const Opening opening(member_->options, *dir, member_->cluster.membership(),
-                        proposals_.ids());
-  RETURN_IF_ERROR(opening.WriteTo(dir->wal.get()));
+  Opening opening(member_->options, *dir, member_->cluster.membership(),
+                  proposals_.ids());
+  RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
   for (const raft::Entry& entry : opening.entries()) {
     RETURN_IF_ERROR(machine_.applier()->Replay(entry));
   }
   const LogPosition position{.term = opening.term(),
-                             .last_index = opening.entries().back().index};
+                             .last_index = opening.last_index()};
   replicators_.OpenAlone(position, std::move(dir->wal));
   applied->Advance(position.last_index, position.term);
   RETURN_IF_ERROR(applied->MendTables());
@@ -264,6 +276,7 @@ NodeStats NodeImpl::stats() const {
 }
 
 Status NodeImpl::Stop() {
+  member_->space->Stop();
   if (member_->world.transport != nullptr) replicators_.StayAlone();
   if (!proposals_.alone()) {
     replicators_.HandOver();

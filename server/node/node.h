@@ -129,8 +129,13 @@ class Node {
   virtual Downgrade downgrade() const = 0;
 
   virtual std::vector<AlarmRecord> alarms() const = 0;  // any thread
-  virtual Auth* auth() = 0;                             // users and roles
-  virtual Store* store() = 0;                           // reads only
+
+  // The error that puts get because of a full disk, here or on so many members
+  // that the others are no quorum; OK if there is none. Any thread.
+  virtual Status CheckDiskSpace() const = 0;
+
+  virtual Auth* auth() = 0;    // users and roles
+  virtual Store* store() = 0;  // reads only
   // Notified of every applied change. Its streams must end before the node.
   virtual WatchHub* watch_hub() = 0;
   virtual MemberId member_id() const = 0;

@@ -22,6 +22,7 @@
 #include "server/node/proposals.h"
 #include "server/node/replicators.h"
 #include "server/node/workers.h"
+#include "server/space/disk_space.h"
 #include "server/state/alarms.h"
 #include "server/state/compaction_waiters.h"
 #include "server/state/lessor.h"
@@ -122,6 +123,9 @@ class NodeImpl final : public Node {
   }
   Downgrade downgrade() const override { return member_->cluster.downgrade(); }
   std::vector<AlarmRecord> alarms() const override;
+  Status CheckDiskSpace() const override {
+    return member_->space->gate()->Check();
+  }
   Auth* auth() override { return auth_.get(); }
   Store* store() override { return store_.store.get(); }
   WatchHub* watch_hub() override { return watch_hub_.get(); }

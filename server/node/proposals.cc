@@ -3,6 +3,8 @@
 #include <memory>
 
 #include "server/errors.h"
+#include "server/space/disk_space.h"
+#include "server/space/space_cost.h"
 #include "server/state/quota.h"
 
 namespace strata {
@@ -13,6 +15,7 @@ Proposals::Proposals(MemberContext* member, const Alarms* alarms,
       loop_(member->world.loop),
       alarms_(alarms),
       store_(store),
+      space_(member->space != nullptr ? member->space->gate() : nullptr),
       grow_(std::move(grow)),
       quota_(member->options.quota_backend_bytes, store),
       max_request_bytes_(member->options.max_request_bytes),
@@ -51,7 +54,7 @@ void Proposals::Propose(Term only_in,
   } else if (Status load = CheckLoad(memtable_bytes); !load.ok()) {
     proposal->reply(std::move(load));
   } else {
-    replicator_->Propose(std::move(proposal));
+    ProposeWithSpace(std::move(proposal));
   }
 }
 
@@ -70,6 +73,27 @@ StatusOr<ApplyResult> Proposals::ReplyWhenHalted(
     return type != etcdserverpb::NONE && alarm.type != type;
   });
   return ApplyResult(std::move(result));
+}
+
+void Proposals::ProposeWithSpace(std::unique_ptr<Proposal> proposal) {
+  if (space_ == nullptr) return replicator_->Propose(std::move(proposal));
+  if (Status stall = space_->CheckStall(); !stall.ok()) {
+    return proposal->reply(std::move(stall));
+  }
+  const int64_t cost = SpaceCost(*proposal->request, proposal->bytes);
+  if (cost == 0) return replicator_->Propose(std::move(proposal));
+  if (std::optional<SpaceClaim> claim = space_->TryClaim(cost)) {
+    proposal->space = *std::move(claim);
+    return replicator_->Propose(std::move(proposal));
+  }
+  // Shared only because a std::function must be copyable.
+  const auto waiting =
+      std::make_shared<std::unique_ptr<Proposal>>(std::move(proposal));
+  space_->Wait(cost, [this, waiting](StatusOr<SpaceClaim> claim) {
+    if (!claim.ok()) return (*waiting)->reply(claim.status());
+    (*waiting)->space = *std::move(claim);
+    replicator_->Propose(std::move(*waiting));
+  });
 }
 
 // Whatever is logged must be applied in the end. So a request is refused here

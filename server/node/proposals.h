@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -18,6 +19,7 @@
 #include "server/replication/id_generator.h"
 #include "server/replication/raft_replicator.h"
 #include "server/replication/replicator.h"
+#include "server/space/space_gate.h"
 #include "server/state/alarms.h"
 #include "server/state/apply_result.h"
 
@@ -25,8 +27,8 @@ namespace strata {
 
 // Every request enters the log through this class, which assigns its id and
 // passes it to the replicator. A request is refused if it is too large, if it
-// exceeds the quota, or if the backlog is too long. Any thread, except for the
-// methods that Consensus binds to the loop.
+// exceeds the quota or the disk, or if the backlog is too long. Any thread,
+// except for the methods that Consensus binds to the loop.
 //
 // Every put comes through here, so what Propose needs is in this object itself.
 class Proposals final : public Consensus {
@@ -83,12 +85,14 @@ class Proposals final : public Consensus {
   StatusOr<ApplyResult> ReplyWhenHalted(
       const etcdserverpb::InternalRaftRequest& request) const;
   Status CheckLoad(uint64_t memtable_bytes) const;
+  void ProposeWithSpace(std::unique_ptr<Proposal> proposal);
 
   // Constant after Start.
   MemberContext* const member_;
   Loop* const loop_;
   const Alarms* const alarms_;
   const Store* const store_;
+  SpaceGate* const space_;  // null: disk space is not watched
   const Grow grow_;
   const QuotaRoom quota_;
   const uint64_t max_request_bytes_;

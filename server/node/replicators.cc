@@ -62,7 +62,8 @@ std::unique_ptr<RaftReplicator> Replicators::MakeRaft(
                             .log = world.log,
                             .transport = world.transport,
                             .logger = world.logger,
-                            .counters = &member_->counters},
+                            .counters = &member_->counters,
+                            .space = member_->space.get()},
       std::move(wal), machine_);
 }
 

@@ -37,6 +37,11 @@ class Workers {
   void MakeChecker();
   void StartChecker() { checker_->Start(); }
 
+  // Takes a raft snapshot ahead of time. On the loop; may be called repeatedly.
+  void TakeSnapshot() {
+    if (snapshotter_ != nullptr) snapshotter_->TakeEarly();
+  }
+
   // REQUIRES: MakeChecker was called. These block; not on a loop of the member.
   void StopChecker() { checker_->Stop(); }
   void StopCompactor() { compactor_.reset(); }

@@ -23,7 +23,8 @@ class DatabaseFile final : public IncomingSnapshot {
  public:
   DatabaseFile(Env* env, const Loop* clock, NodeCounters* counters,
                std::string path, std::string directory, std::string part,
-               std::unique_ptr<File> file, std::function<void()> finished)
+               std::unique_ptr<File> file, std::function<void()> finished,
+               std::function<void()> disk_full)
       : env_(env),
         clock_(clock),
         counters_(counters),
@@ -32,7 +33,8 @@ class DatabaseFile final : public IncomingSnapshot {
         directory_(std::move(directory)),
         part_(std::move(part)),
         file_(std::move(file)),
-        finished_(std::move(finished)) {}
+        finished_(std::move(finished)),
+        disk_full_(std::move(disk_full)) {}
 
   ~DatabaseFile() override {
     if (file_ == nullptr) return;
@@ -41,7 +43,10 @@ class DatabaseFile final : public IncomingSnapshot {
   }
 
   Status Write(std::string_view bytes) override {
-    RETURN_IF_ERROR(file_->WriteAt(size_, bytes));
+    if (Status status = file_->WriteAt(size_, bytes); !status.ok()) {
+      if (status.code() == Code::kResourceExhausted && disk_full_) disk_full_();
+      return status;
+    }
     size_ += bytes.size();
     unsynced_ += bytes.size();
     if (unsynced_ < kUnsyncedBytes) return Status::Ok();
@@ -77,6 +82,7 @@ class DatabaseFile final : public IncomingSnapshot {
   const std::string part_;
   std::unique_ptr<File> file_;
   const std::function<void()> finished_;
+  const std::function<void()> disk_full_;
   uint64_t size_ = 0;
   uint64_t unsynced_ = 0;
   Duration syncing_ = {};  // total time spent in Sync()
@@ -92,7 +98,7 @@ std::string IncomingDatabasePath(const std::string& snap_directory,
 StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveDatabase(
     Env* env, const Loop* clock, NodeCounters* counters,
     const std::string& snap_directory, LogIndex index, uint64_t number,
-    std::function<void()> finished) {
+    std::function<void()> finished, std::function<void()> disk_full) {
   const std::string part = JoinPath(
       snap_directory, Hex16(index.value()) + "." + std::to_string(number) +
                           std::string(kUnfinished));
@@ -100,7 +106,8 @@ StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveDatabase(
   ASSIGN_OR_RETURN(auto file, env->Open(part, OpenMode::kCreate));
   return std::unique_ptr<IncomingSnapshot>(std::make_unique<DatabaseFile>(
       env, clock, counters, IncomingDatabasePath(snap_directory, index),
-      snap_directory, part, std::move(file), std::move(finished)));
+      snap_directory, part, std::move(file), std::move(finished),
+      std::move(disk_full)));
 }
 
 Status RemoveIncoming(Env* env, const std::string& snap_directory,

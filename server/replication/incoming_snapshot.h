@@ -24,10 +24,11 @@ std::string IncomingDatabasePath(const std::string& snap_directory,
 // that is not finished has a name that nobody reads, and is removed. The
 // current and the previous leader may both be sending, so `number` must be
 // unique per call. Finish() records the time taken, measured by `clock`.
+// `disk_full`, which may be null, is called if the database does not fit.
 StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveDatabase(
     Env* env, const Loop* clock, NodeCounters* counters,
     const std::string& snap_directory, LogIndex index, uint64_t number,
-    std::function<void()> finished);
+    std::function<void()> finished, std::function<void()> disk_full = nullptr);
 
 // Removes unfinished files, and all received databases except the one at index
 // `keep`.

@@ -72,6 +72,7 @@ void LogWriter::Run() {
   const raft::OutputSequence last = writing_.back().sequence;
   if (const Status status = WriteAll(); !status.ok()) return TryAgain(status);
   writing_.clear();
+  SetBlocked(false);
   {
     const MutexLock lock(&mutex_);
     waiting_since_.reset();
@@ -157,11 +158,17 @@ void LogWriter::TryAgain(const Status& status) {
   if (status.code() != Code::kResourceExhausted) return Fail(status);
   options_.logger->Warn("the log's disk is full; will try again",
                         {{"error", status}});
+  SetBlocked(true);
   retrying_ = true;
   options_.log->After(kFullDiskRetry, [this] {
     retrying_ = false;
     Run();
   });
+}
+
+void LogWriter::SetBlocked(bool blocked) {
+  if (std::exchange(blocked_, blocked) == blocked) return;
+  if (options_.blocked != nullptr) options_.blocked(blocked);
 }
 
 void LogWriter::Fail(const Status& status) {

@@ -67,6 +67,9 @@ class LogWriter {
     std::function<void(raft::OutputSequence)> persisted = nullptr;
     // Called on `node`.
     std::function<void(const Status&)> failed = nullptr;
+    // Reports that a write begins or ceases to wait for space. Called on `log`;
+    // may be null.
+    std::function<void(bool)> blocked = nullptr;
   };
 
   LogWriter(std::unique_ptr<Wal> wal, Options options);
@@ -92,6 +95,7 @@ class LogWriter {
   void AppendState(LogIndex end);
   Status SaveSnapshot(const RaftSnapshot& snapshot);
   void TryAgain(const Status& status);
+  void SetBlocked(bool blocked);
   void Fail(const Status& status);
 
   const Options options_;
@@ -105,6 +109,7 @@ class LogWriter {
   raft::HardState state_;  // the newest
   Status failed_;
   bool retrying_ = false;
+  bool blocked_ = false;  // the last write found the disk full
 
   mutable Mutex mutex_;
   std::vector<LogBatch> queue_ GUARDED_BY(mutex_);

@@ -4,6 +4,7 @@
 #include "raft/log_storage.h"
 #include "server/errors.h"
 #include "server/replication/incoming_snapshot.h"
+#include "server/space/disk_space.h"
 
 namespace strata {
 namespace {
@@ -133,10 +134,17 @@ StatusOr<std::unique_ptr<IncomingSnapshot>> RaftReceiver::ReceiveSnapshot(
     raft::Message message) {
   if (!message.snapshot) return InvalidArgumentError("it has no snapshot");
   const LogIndex index = message.snapshot->metadata.index;
+  // It owns world_.env, and the transport may destroy the file after the node.
+  const auto space =
+      world_.space != nullptr ? world_.space->shared_from_this() : nullptr;
   return ReceiveDatabase(
       world_.env, world_.loop, world_.counters, options_->snap_directory, index,
       ++snapshots_come_,
-      [this, message = std::move(message)] { Receive(message); });
+      [this, message = std::move(message)] { Receive(message); },
+      [space] {
+        if (space == nullptr) return;
+        space->gate()->SetStall(SpaceGate::Stall::kBehind, true);
+      });
 }
 
 void RaftReceiver::Unreachable(MemberId member) {

@@ -10,6 +10,7 @@
 #include "base/histogram.h"
 #include "rpc/proto/raft_internal.pb.h"
 #include "server/errors.h"
+#include "server/space/disk_space.h"
 
 namespace strata {
 namespace {
@@ -195,6 +196,12 @@ void RaftReplicator::SubmitParked() {
 
 void RaftReplicator::AddRead(WaitingReads::Done done) {
   if (shell_.ended()) return done(errors::Stopped());
+  if (world_.space != nullptr &&
+      world_.space->gate()->stalled(SpaceGate::Stall::kBehind)) {
+    // Unavailable, so that clients try another member.
+    const Status stall = world_.space->gate()->CheckStall();
+    if (!stall.ok()) return done(UnavailableError(stall.message()));
+  }
   WaitingReads* const reads = shell_.reads();
   const raft::ReadId id = reads->NextId();
   if (reads->full() || !shell_.raft()->ReadIndex(id).ok()) {
@@ -267,7 +274,8 @@ void RaftReplicator::HelpElection() {
 
 void RaftReplicator::CheckDisk() {
   const Time now = world_.loop->Now();
-  if (!disk_.IsTooSlow(machine_->HasRoom(), shell_.LogWaits(), now)) return;
+  const bool has_room = machine_->HasRoom() && !shell_.space().ShouldTransfer();
+  if (!disk_.IsTooSlow(has_room, shell_.LogWaits(), now)) return;
   const MemberId to = BestSuccessor();
   if (to == MemberId()) return;
   disk_.HandedOver(now);
@@ -300,6 +308,11 @@ Time RaftReplicator::Deadline() const {
 // As in etcd, the error tells whether a leader was lost while the request
 // waited.
 Status RaftReplicator::TimeoutError() const {
+  if (world_.space != nullptr && !world_.space->gate()->Check().ok()) {
+    return UnavailableError(
+        "etcdserver: request timed out, possibly because a member has no space "
+        "left on its disk");
+  }
   const bool lost = leader_lost_at_.has_value() &&
                     world_.loop->Now() - *leader_lost_at_ <
                         kPatience + 3 * options_.election_timeout;
@@ -316,15 +329,17 @@ MemberId RaftReplicator::BestSuccessor() const {
   if (!leading()) return MemberId();
   const raft::Leader& leader = std::get<raft::Leader>(raft().role());
   MemberId best;
-  LogIndex match;
+  std::pair<bool, LogIndex> best_rank;  // has disk space, and this much log
   for (const raft::Peer& peer : leader.peers) {
     if (!members().voters.Contains(peer.id) || !peer.progress.recent_active ||
         !world_.transport->Active(peer.id) || machine_->IsDamaged(peer.id)) {
       continue;
     }
-    if (best == MemberId() || peer.progress.match() > match) {
+    const std::pair rank(!shell_.space().IsFull(peer.id),
+                         peer.progress.match());
+    if (best == MemberId() || rank > best_rank) {
       best = peer.id;
-      match = peer.progress.match();
+      best_rank = rank;
     }
   }
   return best;

@@ -18,6 +18,8 @@
 
 namespace strata {
 
+class DiskSpace;  // server/space/disk_space.h
+
 // Options for constructing a RaftReplicator.
 struct RaftReplicatorOptions {
   MemberId self = {};
@@ -57,6 +59,7 @@ struct RaftReplicatorWorld {
   Transport* transport = nullptr;
   Logger* logger = nullptr;
   NodeCounters* counters = nullptr;
+  DiskSpace* space = nullptr;  // null: disk space is not watched
 };
 
 }  // namespace strata

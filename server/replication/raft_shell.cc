@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/loop/combining_loop.h"
+#include "server/space/disk_space.h"
 
 namespace strata {
 namespace {
@@ -50,6 +51,7 @@ RaftShell::RaftShell(RaftReplicatorOptions* options,
               .failed = [this](const Status& status) { Fail(status); }}),
       snapshots_(world, options->max_log_bytes, &raft_, machine, inbox),
       pace_(world.loop),
+      space_(world.space, &raft_, &log_),
       writer_(std::move(wal), WriterOptions()) {}
 
 LogWriter::Options RaftShell::WriterOptions() {
@@ -69,7 +71,12 @@ LogWriter::Options RaftShell::WriterOptions() {
                   inbox_->Run([this, sequence] { OnPersisted(sequence); });
                 });
               },
-          .failed = [this](const Status& status) { Fail(status); }};
+          .failed = [this](const Status& status) { Fail(status); },
+          .blocked =
+              [space = world_.space](bool blocked) {
+                if (space == nullptr) return;
+                space->gate()->SetStall(SpaceGate::Stall::kLogBlocked, blocked);
+              }};
 }
 
 void RaftShell::Step(raft::Message message) {
@@ -80,6 +87,7 @@ void RaftShell::Step(raft::Message message) {
       log_.bytes() > 2 * options_.max_log_bytes) {
     return;
   }
+  if (!space_.Receive(&message)) return;
   const MemberId from = message.from;
   const Status status = raft_.Step(std::move(message));
   if (status.code() == Code::kDataLoss) return Fail(status);
@@ -159,7 +167,7 @@ void RaftShell::SendMessages(std::vector<raft::Message>* messages) {
   plain.reserve(messages->size());
   for (raft::Message& message : *messages) {
     if (message.type != raft::MessageType::kSnapshot) {
-      plain.push_back(std::move(message));
+      if (space_.Send(&message)) plain.push_back(std::move(message));
     } else if (apply_.installing()) {
       // Until the installation has ended, there is no complete state to send.
       snapshots_.Postpone(message.to);
@@ -227,6 +235,8 @@ void RaftShell::CatchUp() {
 
 void RaftShell::OnTick() {
   snapshots_.ReportFailures();
+  releasable_ =
+      std::max(releasable_, std::min(space_.Tick(), apply_.applied()));
   ReleaseLog();
   ApplyReady();
   AnswerReads();

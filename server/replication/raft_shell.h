@@ -12,6 +12,7 @@
 #include "raft/raft.h"
 #include "server/replication/apply_queue.h"
 #include "server/replication/leader_snapshots.h"
+#include "server/replication/leadership/cluster_space.h"
 #include "server/replication/leadership/quorum_pace.h"
 #include "server/replication/log_writer.h"
 #include "server/replication/raft_inbox.h"
@@ -54,6 +55,7 @@ class RaftShell {
   const raft::Raft& raft() const { return raft_; }
   WaitingProposals* proposals() { return &proposals_; }
   WaitingReads* reads() { return &reads_; }
+  const ClusterSpace& space() const { return space_; }
   // No client is served any more: the member has failed or is being stopped.
   bool ended() const { return failed_ || stopped_; }
   bool failed() const { return failed_; }
@@ -122,6 +124,7 @@ class RaftShell {
   ApplyQueue apply_;
   LeaderSnapshots snapshots_;
   QuorumPace pace_;
+  ClusterSpace space_;
   LogWriter writer_;
   LogIndex releasable_;  // a snapshot on the disk covers the log up to here
   bool handling_outputs_ = false;

@@ -12,6 +12,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "raft/types.h"
+#include "server/space/space_claim.h"
 #include "server/state/apply_result.h"
 #include "wal/wal.h"
 
@@ -40,6 +41,8 @@ struct Proposal {
   Time proposed = {};
   Time batch_began = {};
   Time logged = {};
+  // Held until the proposal is destroyed.
+  SpaceClaim space = {};
   // Called on the node's loop: after the change is durable and applied, or with
   // the error that kept it from being so. Must not block.
   std::function<void(StatusOr<ApplyResult>)> reply;

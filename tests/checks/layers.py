@@ -32,7 +32,7 @@ FOLDERS = {
     "wal": ["wal"],
     "snapshot": ["snapshot"],
     "server": ["server", "server/stats", "server/auth", "server/load",
-               "server/state",
+               "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/members", "server/node"],
     "rpc": ["rpc/proto", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",

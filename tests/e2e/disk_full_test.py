@@ -3,14 +3,18 @@
 The server lives on a small tmpfs in a mount namespace of its own. When that is
 full, writes are refused with an error that says so, reads go on, nothing that
 was acknowledged is lost, also over a kill and a restart; and when space is
-freed writes are taken again.
+freed writes are taken again. A disk that the server's own data filled is freed
+by deleting and compacting.
 """
+import json
 import os
 import pathlib
 import subprocess
 import sys
 import time
 import unittest
+import urllib.error
+import urllib.request
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
@@ -94,6 +98,37 @@ class DiskFull(unittest.TestCase):
             self.assertLess(time.monotonic(), deadline, error)
             time.sleep(0.2)
 
+    def until(self, what, condition):
+        deadline = time.monotonic() + 60
+        while not condition():
+            self.assertLess(time.monotonic(), deadline, f"{what}: {self.subject.log_tail()}")
+            time.sleep(0.2)
+
+    def probe(self, path):
+        """The status code and the body."""
+        try:
+            with urllib.request.urlopen(f"http://{self.subject.endpoint}{path}", timeout=30) as page:
+                return page.status, page.read().decode()
+        except urllib.error.HTTPError as error:
+            return error.code, error.read().decode()
+
+    def test_own_data_is_freed(self):
+        self.subject = Server(STRATAD, self.disk.root / "data", level="3.5", wrap=self.disk.enter)
+        self.addCleanup(self.subject.close)
+        self.subject.start()
+        self.disk.fill()  # leaves it the 128 MB that its log has preallocated
+        self.assertIn("no space left", self.put_until_refused())
+        self.until("/health fails", lambda: self.put("k", b"v" * MEGABYTE) and self.probe("/health")[0] == 503)
+        self.assertIn("is full", self.probe("/health")[1])
+        for path in ("/health?exclude=NOSPACE", "/readyz", "/livez"):
+            self.assertEqual(self.probe(path)[0], 200, path)
+        self.check()
+        deleted = json.loads(self.subject.ctl("del", "", "--prefix", "-w", "json").stdout)
+        self.subject.must("compaction", "--physical", str(deleted["header"]["revision"]), "--command-timeout=60s")
+        self.subject.must("defrag", "--command-timeout=60s")
+        self.put_until_taken()
+        self.assertEqual(self.probe("/health")[0], 200)
+
     def test_refuses_serves_recovers(self):
         self.subject.start()
         for number in range(20):
@@ -120,18 +155,10 @@ class DiskFull(unittest.TestCase):
         self.disk.fill()
         self.put_until_refused()
         self.subject.kill()
-        # A start on a full disk may be refused, with a reason, but spoils nothing.
         self.subject.launch()
-        for _ in range(50):
-            if self.subject.process.poll() is not None or self.subject.healthy():
-                break
-            time.sleep(0.1)
-        if self.subject.process.poll() is not None:
-            self.assertEqual(self.subject.process.returncode, 1)
-            self.assertIn("space", self.subject.log_tail())
-        else:
-            self.check()
-            self.subject.kill()
+        self.until("it serves reads", lambda: self.subject.ctl("get", "k").returncode == 0)
+        self.check()
+        self.subject.kill()
         self.disk.free()
         self.subject.start()
         self.check()

@@ -1,0 +1,22 @@
+#ifndef STRATA_SERVER_SPACE_RESERVE_ENV_H_
+#define STRATA_SERVER_SPACE_RESERVE_ENV_H_
+
+#include <memory>
+#include <string>
+
+#include "base/env.h"
+#include "server/space/disk_reserve.h"
+
+namespace strata {
+
+// Returns an Env that forwards to `base`. If creating, writing or renaming a
+// file below `directory` finds the disk full, it takes space from `reserve` and
+// retries, until the reserve is used up. Other files, such as index files, get
+// nothing from the reserve. `base` and `reserve` outlive the Env and all writes
+// to its files.
+std::unique_ptr<Env> NewReserveEnv(Env* base, const std::string& directory,
+                                   DiskReserve* reserve);
+
+}  // namespace strata
+
+#endif  // STRATA_SERVER_SPACE_RESERVE_ENV_H_

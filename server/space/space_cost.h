@@ -1,0 +1,31 @@
+#ifndef STRATA_SERVER_SPACE_SPACE_COST_H_
+#define STRATA_SERVER_SPACE_SPACE_COST_H_
+
+#include <cstdint>
+
+#include "raft/types.h"
+#include "rpc/proto/raft_internal.pb.h"
+
+namespace strata {
+
+// An upper estimate of the disk space that a request of `encoded_bytes` needs:
+// in the log, in the database, and for deleting its keys later. 0 for a request
+// that stores no key or lease, which the reserve pays for.
+int64_t SpaceCost(const etcdserverpb::InternalRaftRequest& request,
+                  uint64_t encoded_bytes);
+
+// What a log entry does to the disk. An entry that is no request does nothing.
+struct EntryEffect {
+  int64_t cost = 0;  // see SpaceCost
+  bool compacts = false;
+};
+EntryEffect EffectOf(const raft::Entry& entry);
+
+// The part of SpaceCost that is known without decoding the request.
+constexpr int64_t CostOfBytes(uint64_t encoded_bytes) {
+  return static_cast<int64_t>(encoded_bytes) * 5 / 2;
+}
+
+}  // namespace strata
+
+#endif  // STRATA_SERVER_SPACE_SPACE_COST_H_

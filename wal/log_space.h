@@ -1,0 +1,39 @@
+#ifndef STRATA_WAL_LOG_SPACE_H_
+#define STRATA_WAL_LOG_SPACE_H_
+
+#include <cstdint>
+#include <functional>
+
+namespace strata {
+
+// Coordinates the log's use of a disk that it shares with the database
+// (Wal::ShareDisk). Thread-safe.
+class LogSpace {
+ public:
+  struct State {
+    bool has_spare = false;  // the next segment is preallocated
+    // A raft snapshot at the last entry would release a segment.
+    bool releasable = false;
+
+    friend bool operator==(const State&, const State&) = default;
+  };
+
+  virtual ~LogSpace() = default;
+
+  // Whether disk space is low. The log then writes short segments, preallocates
+  // little, and keeps no segment that a snapshot covers.
+  virtual bool low() const = 0;
+  // Whether a segment of `bytes` may be preallocated. If not, space is low.
+  virtual bool MayPreallocate(uint64_t bytes) = 0;
+  // A write of `bytes` found the disk full. Returns true if space was freed, so
+  // that a retry may succeed.
+  virtual bool FreeForLog(uint64_t bytes) = 0;
+  // Sets the function that removes the preallocated segment, on any thread.
+  // The previous function is not running once this returns. May be null.
+  virtual void SetSpareRemover(std::function<void()> remove) = 0;
+  virtual void SetLogState(const State& state) = 0;
+};
+
+}  // namespace strata
+
+#endif  // STRATA_WAL_LOG_SPACE_H_
