@@ -12,9 +12,8 @@ namespace {
 // small key-values. And the work of one slice on the pool.
 constexpr size_t kShortWork = 512;
 constexpr size_t kSliceWork = 4096;
-// What a connection gets of kShortWork while it has reads on the pool or is
-// past its share, so that a flood of requests does not occupy the receiving
-// thread.
+// What is left of kShortWork under load (IsBusy), so that a flood of requests
+// does not occupy the thread that receives them.
 constexpr size_t kTinyWork = 64;
 
 // Does `work` and charges for it. The response is only measured until it is
@@ -77,8 +76,10 @@ void Enqueue(ReadPool* pool, LongRead read, ReadPool::Priority priority) {
 }
 
 bool IsBusy(ReadPool* pool, const CallBudget* call) {
-  return call != nullptr &&
-         (!call->WithinShare() || pool->HasJobsOf(call->account()));
+  if (call == nullptr || call->account() == nullptr) return false;
+  const Budget& budget = call->account()->budget();
+  return budget.used() > budget.limit() / 2 || !call->WithinShare() ||
+         pool->HasJobsOf(call->account());
 }
 
 bool MustWaitForShare(const TxnReads& reads, const CallBudget* call) {
