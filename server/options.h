@@ -137,11 +137,14 @@ struct NodeOptions {
   bool lease_checkpoints = false;
   bool persist_lease_checkpoints = false;
 
-  // Proposals are refused while the memtable is larger than this.
+  // Proposals are refused while the memtable is larger than this; large ones
+  // from three quarters of it on.
   uint64_t max_memtable_bytes = limits::kMemtableBytesMax;
 
   // Options for a member that uses raft.
   SnapshotSendOptions snapshot_send = {};
+  // See RaftReplicatorOptions::max_log_bytes.
+  uint64_t max_log_bytes = uint64_t{256} << 20;
   // Requests are refused while more entries are committed but not applied here.
   uint64_t max_applied_gap = 5000;  // as etcd's
   Duration heartbeat_interval = std::chrono::milliseconds(100);

@@ -51,7 +51,8 @@ void Proposals::Propose(Term only_in,
     RaiseNoSpace([reply = std::move(proposal->reply)](const Status&) {
       reply(errors::NoSpace());
     });
-  } else if (Status load = CheckLoad(memtable_bytes); !load.ok()) {
+  } else if (Status load = CheckLoad(memtable_bytes, proposal->bytes);
+             !load.ok()) {
     proposal->reply(std::move(load));
   } else {
     ProposeWithSpace(std::move(proposal));
@@ -97,9 +98,15 @@ void Proposals::ProposeWithSpace(std::unique_ptr<Proposal> proposal) {
 }
 
 // Whatever is logged must be applied in the end. So a request is refused here
-// while applying takes too long.
-Status Proposals::CheckLoad(uint64_t memtable_bytes) const {
-  if (memtable_bytes > max_memtable_bytes_) return errors::TooManyRequests();
+// while applying takes too long. Large requests are refused first, so that a
+// flood of them leaves space for small ones.
+Status Proposals::CheckLoad(uint64_t memtable_bytes,
+                            uint64_t request_bytes) const {
+  constexpr uint64_t kLargeBytes = 64 << 10;
+  const uint64_t kept =
+      request_bytes > kLargeBytes ? max_memtable_bytes_ / 4 : 0;
+  if (memtable_bytes > max_memtable_bytes_ - kept)
+    return errors::TooManyRequests();
   if (alone()) return Status::Ok();
   const LogIndex committed = replicator_->GetStatus().committed;
   return committed > store_->applied() + max_applied_gap_

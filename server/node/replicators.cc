@@ -53,6 +53,7 @@ std::unique_ptr<RaftReplicator> Replicators::MakeRaft(
   options.election_tick_advance = given.initial_election_tick_advance;
   options.random_seed = proposals_->ids()->Next() ^ world.random_seed;
   options.max_wals = given.max_wals;
+  options.max_log_bytes = given.max_log_bytes;
   options.snap_directory = DataPaths(given).snap;
   options.conf_state_in_log = member_->level.StoresConfState();
   return std::make_unique<RaftReplicator>(

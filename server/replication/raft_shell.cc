@@ -82,9 +82,12 @@ LogWriter::Options RaftShell::WriterOptions() {
 void RaftShell::Step(raft::Message message) {
   if (machine_->IsRemoved(message.from)) return;
   // Unapplied entries stay in memory. While too many have piled up, drop
-  // appends: the leader waits as if its message had been lost.
+  // appends: the leader waits as if its message had been lost. Only applying
+  // relieves that: an uncommitted tail needs appends to be committed or
+  // replaced.
   if (message.type == raft::MessageType::kAppend && !message.entries.empty() &&
-      log_.bytes() > 2 * options_.max_log_bytes) {
+      log_.bytes() > 2 * options_.max_log_bytes &&
+      raft_.log().committed() > apply_.applied()) {
     return;
   }
   if (!space_.Receive(&message)) return;

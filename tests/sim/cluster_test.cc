@@ -75,6 +75,23 @@ TEST_F(ClusterTest, AnotherLeadsWhenTheLeaderDies) {
   ExpectEqual(&cluster);
 }
 
+TEST_F(ClusterTest, AnUncommittedTailAboveTheMemoryBoundIsReplaced) {
+  ClusterOptions options;
+  options.node.max_log_bytes = 20'000;
+  Cluster cluster(options);
+  CHECK_OK(cluster.StartAll());
+  Member* const first = cluster.WaitForLeader();
+  cluster.RunFor(seconds(3));
+  for (size_t i = 0; i < cluster.size(); ++i) {
+    if (&cluster.member(i) == first) cluster.Isolate(i);
+  }
+  EXPECT_FALSE(cluster.Put(first, "lost", std::string(100'000, 'v')).ok());
+  CHECK_OK(cluster.Put(cluster.WaitForLeader(), "kept", "v"));
+  cluster.network().Heal();
+  cluster.RunFor(seconds(5));
+  EXPECT_EQ(ReadHere(first, "kept"), "v");
+}
+
 TEST_F(ClusterTest, AllLosePowerAndComeBackWithAllThatWasAcknowledged) {
   Cluster cluster({});
   CHECK_OK(cluster.StartAll());

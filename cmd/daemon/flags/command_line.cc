@@ -673,6 +673,10 @@ Flags::Flags(StratadOptions* options) : set(&options->warnings) {
       static_cast<int>(std::max(1U, std::thread::hardware_concurrency() / 2));
   const uint64_t memory = AvailableMemoryBytes();
   options->grpc.memory_bytes = memory / 4;
+  if (NodeOptions& node = options->node; memory > 0) {  // 0: unknown
+    node.max_memtable_bytes = std::min(node.max_memtable_bytes, memory / 4);
+    node.max_log_bytes = std::min(node.max_log_bytes, memory / 8);
+  }
   // At times there are two files, and the database wants memory too.
   options->node.index_file.resident_bytes = memory / 4;
   // A range that waits holds up the other calls of its poller.
