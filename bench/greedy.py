@@ -111,6 +111,16 @@ def txn_of_ranges(target: Target) -> Outcomes:
     return repeat_calls(target, "Txn", [pb.TxnRequest(success=[one] * 127 + [put]) for one in ranges])
 
 
+def large_puts(target: Target) -> Outcomes:
+    """Stops after a quarter of the default quota."""
+    stubs = [pb.KVStub(target.channel()) for _ in range(CONNECTIONS)]
+    put = pb.PutRequest(key=b"greedy", value=bytes(MB))
+    outcomes: Outcomes = collections.Counter()
+    for _ in range(2):
+        outcomes += outcomes_of([stub.Put.future(put, timeout=PATIENCE_S) for stub in stubs for _ in range(32)])
+    return outcomes
+
+
 def abandoned_ranges(target: Target) -> Outcomes:
     by_value = pb.RangeRequest(sort_target=pb.RangeRequest.VALUE, sort_order=pb.RangeRequest.ASCEND, limit=1,
                                **EVERYTHING)
@@ -199,7 +209,7 @@ def nobody(target: Target) -> Outcomes:
 KINDS: dict[str, Callable[[Target], Outcomes]] = {
     "none": nobody, "huge-ranges": huge_ranges, "txn-of-ranges": txn_of_ranges, "abandoned-ranges": abandoned_ranges,
     "non-readers": non_readers, "json": json_ranges, "delete-prev-kv": delete_with_prev_kv,
-    "watched-delete": watched_delete}
+    "watched-delete": watched_delete, "large-puts": large_puts}
 
 
 def run_greedy(kind: str, target: Target, seconds: float) -> str:

@@ -100,6 +100,32 @@ TEST_F(ProposalsTest, AMemberThatStaysAloneChangesNoMembers) {
   EXPECT_TRUE(replicator_.proposals.empty());
 }
 
+class SmallMemtableTest : public ProposalsTest {
+ protected:
+  SmallMemtableTest() : ProposalsTest(Options()) {}
+  static NodeOptions Options() {
+    NodeOptions options;
+    options.max_memtable_bytes = 1 << 20;
+    return options;
+  }
+  void Fill(size_t bytes) {
+    CHECK_OK(
+        member_.store->Put({.key = "k", .value = std::string(bytes, 'v')}));
+    member_.store->EndEntry(member_.store->applied() + 1, Term(1));
+  }
+};
+
+TEST_F(SmallMemtableTest, LargeRequestsAreRefusedFirst) {
+  InternalRaftRequest small = Put(1);
+  InternalRaftRequest large = Put(100'000);
+  EXPECT_EQ(Propose(&large), Status::Ok());
+  Fill(900'000);
+  EXPECT_EQ(Propose(&large), errors::TooManyRequests());
+  EXPECT_EQ(Propose(&small), Status::Ok());
+  Fill(200'000);
+  EXPECT_EQ(Propose(&small), errors::TooManyRequests());
+}
+
 class SmallQuotaTest : public ProposalsTest {
  protected:
   SmallQuotaTest() : ProposalsTest(Options()) {}
