@@ -41,17 +41,20 @@ WatchEvent::WatchEvent(const Change& change, bool live)
   key_size_ = static_cast<uint32_t>(key.size());
 }
 
-void WatchEvent::ReadPrev(const Store& store) const {
-  std::call_once(read_prev_, [&] { prev_ = FindPrev(store); });
+Status WatchEvent::ReadPrev(const Store& store) const {
+  std::call_once(read_prev_, [&] { prev_status_ = FindPrev(store); });
+  return prev_status_;
 }
 
-// A previous value that cannot be read is left out, as etcd does.
-std::string WatchEvent::FindPrev(const Store& store) const {
+// A previous value that has been compacted is left out, as etcd does.
+Status WatchEvent::FindPrev(const Store& store) const {
   const KeyValue now = Decoded(kv());
-  if (!tombstone_ && now.create_revision == now.mod_revision) return {};
+  if (!tombstone_ && now.create_revision == now.mod_revision)
+    return Status::Ok();
   auto before = store.ReadBefore(key(), revision(), /*held=*/live_);
-  if (!before.ok() || !before->has_value()) return {};
-  return std::move(**before);
+  if (before.status().code() == Code::kDataLoss) return before.status();
+  if (before.ok() && before->has_value()) prev_ = std::move(**before);
+  return Status::Ok();
 }
 
 }  // namespace strata

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/status.h"
 #include "base/types.h"
 #include "engine/changes.h"
 
@@ -39,8 +40,9 @@ class WatchEvent {
     return {encoded_.data() + key_at_, key_size_};
   }
 
-  // Reads the previous value, unless that has been done. Any thread.
-  void ReadPrev(const Store& store) const;
+  // Reads the previous value, unless that has been done. DataLoss if it is
+  // damaged; the event must then not be sent with prev_kv. Any thread.
+  Status ReadPrev(const Store& store) const;
   // An encoded KeyValue; empty if there was none: the key was created, or what
   // was before has been compacted, as etcd has it. REQUIRES: ReadPrev
   std::string_view prev_kv() const { return prev_; }
@@ -49,7 +51,7 @@ class WatchEvent {
   size_t bytes() const { return sizeof(*this) + encoded_.size(); }
 
  private:
-  std::string FindPrev(const Store& store) const;
+  Status FindPrev(const Store& store) const;
 
   const ChangeId id_;
   const bool tombstone_;
@@ -61,6 +63,7 @@ class WatchEvent {
 
   mutable std::once_flag read_prev_;
   mutable std::string prev_;
+  mutable Status prev_status_;
 };
 
 }  // namespace strata

@@ -204,7 +204,10 @@ void WatchHubImpl::TouchProgress(Fed* fed) {
 // Reads previous values while the store still holds them, then lets compaction
 // go on.
 void WatchHubImpl::Finish(Fed* fed) {
-  for (const auto& event : fed->prev_wanted) event->ReadPrev(*store_);
+  for (const auto& event : fed->prev_wanted) {
+    event->ReadPrev(*store_)
+        .IgnoreError();  // the event keeps it for its takers
+  }
   {
     const MutexLock lock(&mutex_);
     if (watchers_ > 0) store_->HoldChanges(fed_ + 1);
@@ -371,7 +374,11 @@ void WatchHubImpl::RefuseCompacted(Fed* fed) {
 // Watchers come and go while the events are built, so they are matched again
 // afterwards.
 void WatchHubImpl::FeedLarge(std::unique_ptr<LargeRevision>* large) {
-  if ((*large)->building()) return (*large)->BuildSome(*store_);
+  if ((*large)->building()) {
+    (*large)->BuildSome(*store_);
+    if ((*large)->met_damage()) large_damage_ = true;
+    return;
+  }
   Fed fed;
   {
     const MutexLock lock(&mutex_);

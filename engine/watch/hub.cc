@@ -64,8 +64,10 @@ class WatchHubImpl::Handle final : public WatchStream {
     }
     if (!response.has_value()) return response;
     ListRuns(SIZE_MAX, &*response);
-    ReadPrev(*response);
-    return response;
+    const Status read = ReadPrev(*response);
+    if (read.ok()) return response;
+    CancelBecause(response->id, read.message());
+    return Next();
   }
   bool NextAll(std::vector<SharedResponse>* responses) override {
     const size_t before = responses->size();
@@ -76,8 +78,8 @@ class WatchHubImpl::Handle final : public WatchStream {
     }
     for (size_t i = before; i < responses->size(); ++i) {
       ListRuns(LargeRevision::kChanges, &(*responses)[i].response);
-      ReadPrev((*responses)[i].response);
     }
+    while (CancelDamaged(responses)) more = true;
     return more;
   }
   size_t controls() const override {
@@ -87,13 +89,45 @@ class WatchHubImpl::Handle final : public WatchStream {
 
  private:
   // Usually the feeder has read the values already. Call without the mutex.
-  void ReadPrev(const WatchResponse& response) const {
-    if (!response.prev_kv) return;
-    for (const auto& event : response.events) event->ReadPrev(*hub_->store_);
+  Status ReadPrev(const WatchResponse& response) const {
+    if (!response.prev_kv) return Status::Ok();
+    for (const auto& event : response.events) {
+      RETURN_IF_ERROR(event->ReadPrev(*hub_->store_));
+    }
     // Longer runs have theirs before they are delivered.
     for (const EventRun& run : response.runs) {
-      (*run.list)[run.begin]->ReadPrev(*hub_->store_);
+      const size_t end = hub_->large_damage_ ? run.end : run.begin + 1;
+      for (size_t i = run.begin; i < end; ++i) {
+        RETURN_IF_ERROR((*run.list)[i]->ReadPrev(*hub_->store_));
+      }
     }
+    return Status::Ok();
+  }
+
+  // Cancels the watchers of the first response that has a damaged previous
+  // value, and drops their events. Returns whether there was such a response.
+  bool CancelDamaged(std::vector<SharedResponse>* responses) {
+    for (const SharedResponse& shared : *responses) {
+      const Status read = ReadPrev(shared.response);
+      if (read.ok()) continue;
+      std::vector<WatchId> ids = shared.also_for;
+      ids.push_back(shared.response.id);
+      for (const WatchId id : ids) CancelBecause(id, read.message());
+      DropEvents(ids, responses);
+      // Progress would claim that the dropped events do not exist.
+      std::erase_if(*responses, [](const SharedResponse& left) {
+        const WatchResponse& response = left.response;
+        return !response.created && !response.canceled &&
+               response.events.empty() && response.runs.empty();
+      });
+      return true;
+    }
+    return false;
+  }
+
+  void CancelBecause(WatchId id, const std::string& reason) {
+    const MutexLock lock(&hub_->mutex_);
+    hub_->Cancel(stream_.get(), id, reason);
   }
 
   WatchHubImpl* const hub_;

@@ -157,8 +157,10 @@ class WatchHubImpl final : public WatchHub {
   Logger* const logger_;
   const std::shared_ptr<Anchor> anchor_;
 
-  std::atomic<bool> awake_{false};          // there are watchers
-  std::atomic<bool> posted_{false};         // Run is posted
+  std::atomic<bool> awake_{false};   // there are watchers
+  std::atomic<bool> posted_{false};  // Run is posted
+  // An event of a large revision has had a damaged previous value.
+  std::atomic<bool> large_damage_{false};
   std::atomic<bool> posted_behind_{false};  // RunBehind is posted
 
   // Used by the feeder only: the large revisions that are being prepared.

@@ -251,6 +251,32 @@ TEST(WatchHubTest, DamageEndsTheWatch) {
   EXPECT_EQ(world.TakeAll("now").size(), 1u);
 }
 
+// Leaving it out would claim that it was compacted.
+TEST(WatchHubTest, ADamagedPreviousValueEndsOnlyWatchesThatWantIt) {
+  World world;
+  world.Put("k", "v");
+  world.Flush();
+  world.Damage(2);
+  world.Put("other", "v");
+  world.Flush();
+  WatchRequest with_prev = All();
+  with_prev.prev_kv = true;
+  world.stream("plain")->Watch(All());
+  for (const char* name : {"one", "batch"})
+    world.stream(name)->Watch(with_prev);
+  for (const char* name : {"plain", "one", "batch"}) world.TakeAll(name);
+  world.Put("k", "w");
+  EXPECT_EQ(world.TakeAll("plain").at(0).events.size(), 1u);
+  const auto taken = world.TakeAll("one");
+  ASSERT_EQ(taken.size(), 1u);
+  EXPECT_TRUE(taken[0].canceled);
+  std::vector<SharedResponse> batch;
+  while (world.stream("batch")->NextAll(&batch)) {
+  }
+  ASSERT_EQ(batch.size(), 1u);
+  EXPECT_TRUE(batch[0].response.canceled);
+}
+
 TEST(WatchHubTest, ALongStepMeetsDamageNoSoonerThanAUsualOne) {
   World world;
   for (int64_t i = 0; i < 12'000; ++i)

@@ -172,7 +172,7 @@ void LargeRevision::BuildBlock(size_t block, const Store& store) {
       events_->bytes += event->bytes();
     }
     if (wanted != Depth::kWithPrev) continue;
-    event->ReadPrev(store);
+    if (!event->ReadPrev(store).ok()) met_damage_ = true;
     events_->bytes += event->prev_kv().size();
   }
   events_->built[block] = wanted;

@@ -78,6 +78,8 @@ class LargeRevision {
   bool building() const { return !missing_.empty(); }
   // Builds up to a thousand events, or a few megabytes. REQUIRES: building()
   void BuildSome(const Store& store);
+  // Whether that has found a damaged previous value.
+  bool met_damage() const { return met_damage_; }
 
  private:
   using Depth = LargeEvents::Depth;
@@ -94,6 +96,7 @@ class LargeRevision {
 
   const Revision from_;
   const bool live_;
+  bool met_damage_ = false;
   ChangeList list_;
   std::vector<std::string_view> keys_;  // of list_.changes
   std::vector<size_t> segment_ends_;
