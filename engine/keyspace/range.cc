@@ -149,6 +149,7 @@ uint64_t RangeScan::memory_bytes() const {
 RangeResult RangeScan::Take() {
   RangeResult result;
   result.kvs = std::exchange(result_.kvs, {});
+  bytes_ = 0;
   result.more = result_.more;
   result.count = result_.count;
   result.revision = result_.revision;

@@ -162,7 +162,8 @@ class RangeStream : public StreamHandler,
     piece.more = piece.more || !complete;
     if (complete) scan_ = nullptr;
     StatusOr<bool> more = SendPiece(std::move(piece));
-    if (budget_ != nullptr && complete) budget_->Settle(0);
+    if (budget_ != nullptr)
+      budget_->Settle(complete ? 0 : scan_->memory_bytes());
     return more;
   }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "rpc/testing/member_testing.h"
+#include "server/load/budget.h"
 
 namespace strata {
 namespace {
@@ -20,7 +21,12 @@ namespace {
 // Has room for some messages, and for more after MakeRoom.
 class SlowSink : public StreamSink {
  public:
-  explicit SlowSink(int room) : room_(room) {}
+  explicit SlowSink(int room, uint64_t budget_bytes = 0)
+      : budget_(std::make_shared<ConnectionBudget>(
+            std::make_shared<Budget>(budget_bytes))),
+        room_(room) {}
+
+  Credentials credentials() const override { return {.budget = &budget_}; }
 
   bool Writable() const override {
     const std::lock_guard lock(mutex_);
@@ -76,6 +82,7 @@ class SlowSink : public StreamSink {
   }
 
  private:
+  mutable CallBudget budget_;
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   // Guarded by mutex_:
@@ -195,7 +202,8 @@ TEST_F(RangeStreamTest, CompactedMeanwhile) {
   for (const std::string request :
        {"key: 'k' range_end: 'l'", "key: 'k' range_end: 'l' limit: 40"}) {
     const std::string before = *Call("/etcdserverpb.KV/Range", Parse(request));
-    const auto sink = std::make_shared<SlowSink>(1);
+    // The budget is smaller than the whole range.
+    const auto sink = std::make_shared<SlowSink>(1, 1 << 20);
     const auto handler = Begin(sink, request);
     EXPECT_EQ(sink->AwaitPieces(1), 1U);
     Put(30, "x");

@@ -62,7 +62,9 @@ void ReadPool::RunSlice(Loop* loop) {
   if (next == Next::kDone) job = nullptr;
   const MutexLock lock(&mutex_);
   if (stopped_) return;
-  if (next != Next::kDone) jobs->push_front(std::move(job));
+  if (next == Next::kMore) jobs->push_front(std::move(job));
+  // A later job may hold the memory that this one waits for.
+  if (next == Next::kWait) jobs->push_back(std::move(job));
   const Queue& queue = queues_.at(connection);
   if (queue.urgent.empty() && queue.normal.empty()) {
     queues_.erase(connection);

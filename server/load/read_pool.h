@@ -22,7 +22,7 @@ class ReadPool : public std::enable_shared_from_this<ReadPool> {
   enum class Next {
     kDone,
     kMore,  // call again at the connection's next turn
-    kWait,  // call again after a pause; later jobs of the connection wait too
+    kWait,  // call again after a pause and the connection's other jobs
   };
   // Does a bounded amount of work.
   using Job = std::function<Next()>;

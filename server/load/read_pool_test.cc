@@ -39,20 +39,22 @@ TEST_F(ReadPoolTest, ConnectionsTakeTurns) {
   EXPECT_EQ(order_, "axaxabb");
 }
 
-TEST_F(ReadPoolTest, AWaitingJobDelaysOnlyItsConnectionsNormalJobs) {
+TEST_F(ReadPoolTest, AWaitingJobLetsTheOthersRun) {
   bool waits = true;
   pool_->Add(&one_, [&] {
-    return waits ? ReadPool::Next::kWait : ReadPool::Next::kDone;
+    if (waits) return ReadPool::Next::kWait;
+    order_ += 'w';
+    return ReadPool::Next::kDone;
   });
   pool_->Add(&one_, Slices('a', 1));
   pool_->Add(&other_, Slices('x', 2));
   world_.RunFor(std::chrono::seconds(1));
   pool_->Add(&one_, Slices('u', 1), ReadPool::Priority::kUrgent);
   world_.RunFor(std::chrono::seconds(1));
-  EXPECT_EQ(order_, "xxu");
+  EXPECT_EQ(order_, "xxau");
   waits = false;
   world_.RunFor(std::chrono::seconds(1));
-  EXPECT_EQ(order_, "xxua");
+  EXPECT_EQ(order_, "xxauw");
 }
 
 TEST_F(ReadPoolTest, StopDropsJobs) {
