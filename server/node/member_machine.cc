@@ -257,6 +257,15 @@ void MemberMachine::ApplyConfChange(const raft::Entry& entry,
                             loop_->Now());
 }
 
+void MemberMachine::InstallSnapshot(const raft::Snapshot& snapshot,
+                                    std::function<void(const Status&)> done) {
+  snapshot_installer_.Install(
+      snapshot, [this, done = std::move(done)](const Status& installed) {
+        if (installed.ok()) applier_.ForgetDamage();
+        done(installed);
+      });
+}
+
 void MemberMachine::MakeSnapshot(
     raft::Message message,
     std::function<void(StatusOr<OutgoingSnapshot>)> done) {

@@ -75,9 +75,7 @@ class MemberMachine final : public ReplicatedMachine {
       raft::Message message,
       std::function<void(StatusOr<OutgoingSnapshot>)> done) override;
   void InstallSnapshot(const raft::Snapshot& snapshot,
-                       std::function<void(const Status&)> done) override {
-    snapshot_installer_.Install(snapshot, std::move(done));
-  }
+                       std::function<void(const Status&)> done) override;
   void LeaderChanged(const raft::SoftState& now) override {
     duties_.LeaderChanged(now);
   }

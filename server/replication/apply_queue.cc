@@ -25,6 +25,13 @@ void ApplyQueue::Persisted(raft::OutputSequence sequence) {
 
 bool ApplyQueue::ApplyNext() {
   if (queue_.empty() || installing_) return false;
+  if (world_.machine->IsHalted()) {
+    // Only a snapshot can bring it further, and replaces the entries before it.
+    const auto snapshot = std::ranges::find_if(
+        queue_, [](const Decided& one) { return one.snapshot.has_value(); });
+    if (snapshot == queue_.end()) return false;
+    queue_.erase(queue_.begin(), snapshot);
+  }
   Decided& next = queue_.front();
   if (next.snapshot) {
     if (next.sequence <= persisted_) Install(*next.snapshot);

@@ -58,6 +58,8 @@ class Applier {
   // Not OK once an entry met damage: it may be half applied, and none may
   // follow it.
   const Status& damage() const { return damage_; }
+  // A snapshot has replaced the state.
+  void ForgetDamage() { damage_ = Status::Ok(); }
 
  private:
   // Applies the request unless an alarm or auth forbids it; all members agree.

@@ -171,6 +171,24 @@ TEST_F(DamageTest, AMemberThatCannotDecideACompareHaltsButStillVotes) {
             (*first_)->store()->HashKv(Revision(0))->hash);
 }
 
+TEST_F(DamageTest, ASnapshotRepairsAHaltedMember) {
+  Member* const halted = Other(first_);
+  Damage(halted);
+  ASSERT_TRUE(CompareAndPut(first_).ok());
+  Fill(first_, 5);  // entries that wait in front of the snapshot
+  ASSERT_EQ((*halted)->alarms(), Corrupt(halted));
+  const Ways ways = {{first_->id(), halted->id()},
+                     {halted->id(), first_->id()}};
+  cluster_.network().Cut(ways);
+  Fill(first_, 400);
+  cluster_.network().Mend(ways);
+  cluster_.RunFor(seconds(10));
+  CHECK_OK(cluster_.Put(cluster_.WaitForLeader(), "later", "v"));
+  EXPECT_TRUE((*halted)->alarms().empty());
+  EXPECT_EQ(cluster_.Get(halted, "later").value(), "v");
+  EXPECT_EQ(cluster_.Get(halted, "key").value(), kValue);
+}
+
 class SingleDamageTest : public DamageTest {
  protected:
   SingleDamageTest() : DamageTest(1) {}
