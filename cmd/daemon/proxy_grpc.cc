@@ -105,7 +105,7 @@ void GrpcProxyFlags::AddCluster() {
   set.Add(DurationFlag("endpoints-auto-sync-interval", &options.sync_interval,
                        "0s",
                        "How often to ask the cluster where its members are (0: "
-                       "never)."));
+                       "never). With auth on, --cert must name a user."));
   AddDiscoveryFlags(&discovery, &set);
   set.Add(DurationFlag("dial-keepalive-time", &dial_keepalive_time, "0s",
                        "Idle time before a member is pinged (0: 10s, which is "
