@@ -28,7 +28,13 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-using namespace testing::index_bed;
+using testing::index_bed::Bed;
+using testing::index_bed::kAll;
+using testing::index_bed::kDirectory;
+using testing::index_bed::MakeOptions;
+using testing::index_bed::Reads;
+using testing::index_bed::Rows;
+using testing::index_bed::ShortOfMemory;
 
 bool NamesFile(Env* env) {
   const auto backend = Bed::OpenDatabase(env);

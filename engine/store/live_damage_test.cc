@@ -21,7 +21,13 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 using ::testing::HasSubstr;
-using namespace testing::index_bed;
+using testing::index_bed::Bed;
+using testing::index_bed::kAll;
+using testing::index_bed::kDirectory;
+using testing::index_bed::MakeOptions;
+using testing::index_bed::Reads;
+using testing::index_bed::Rows;
+using testing::index_bed::ShortOfMemory;
 
 std::string Content(Env* env, const std::string& path) {
   return ReadFile(env, path, 1 << 30).value();

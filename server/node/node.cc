@@ -42,6 +42,11 @@ std::unique_ptr<WatchHub> MakeWatchHub(const MemberContext& member,
       world.logger);
 }
 
+// Whether damage keeps the member from following its cluster.
+bool IsCutOff(const MemberContext& member, const Proposals& proposals) {
+  return member.damage.halted() && !proposals.alone();
+}
+
 // Does the deferred reads of `request` in one go.
 StatusOr<ApplyResult> Complete(const etcdserverpb::InternalRaftRequest& request,
                                DeferredResult deferred) {
@@ -186,6 +191,13 @@ Status NodeImpl::StartMember(DataDir* dir) {
   return Status::Ok();
 }
 
+void NodeImpl::ReadIndex(std::function<void(const Status&)> done) {
+  if (IsCutOff(*member_, proposals_)) {
+    return done(member_->damage.HaltedError(Code::kUnavailable));
+  }
+  proposals_.replicator()->ReadIndex(std::move(done));
+}
+
 std::vector<AlarmRecord> NodeImpl::alarms() const {
   std::vector<AlarmRecord> alarms = alarms_.List();
   member_->damage.AddOwn(&alarms);
@@ -196,7 +208,7 @@ std::vector<AlarmRecord> NodeImpl::alarms() const {
 // streams that require a leader, and their clients move to another member.
 ReplicatorStatus NodeImpl::replication() const {
   ReplicatorStatus status = proposals_.replicator()->GetStatus();
-  if (IsCutOff()) status.leader = MemberId();
+  if (IsCutOff(*member_, proposals_)) status.leader = MemberId();
   return status;
 }
 

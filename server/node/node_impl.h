@@ -63,11 +63,7 @@ class NodeImpl final : public Node {
       std::function<void(StatusOr<ApplyResult>)> reply) override {
     proposals_.Propose(Term(), request, std::move(reply));
   }
-  void ReadIndex(std::function<void(const Status&)> done) override {
-    if (IsCutOff())
-      return done(member_->damage.HaltedError(Code::kUnavailable));
-    proposals_.replicator()->ReadIndex(std::move(done));
-  }
+  void ReadIndex(std::function<void(const Status&)> done) override;
   void WaitCompacted(Revision revision, std::function<void()> done) override {
     compactions_.Wait(revision, std::move(done));
   }
@@ -147,10 +143,6 @@ class NodeImpl final : public Node {
   Status Stop() override;
 
  private:
-  // Whether damage keeps this member from following its cluster.
-  bool IsCutOff() const {
-    return member_->damage.halted() && !proposals_.alone();
-  }
   Status StartAlone(DataDir* dir);
   Status StartMember(DataDir* dir);
 
