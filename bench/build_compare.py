@@ -14,31 +14,25 @@ import json
 import pathlib
 import statistics
 import subprocess
-import tempfile
+import sys
 import time
 from typing import Any
 
-import server_compare
-from tables import table
-
 TOP = pathlib.Path(__file__).resolve().parents[1]
+sys.path.insert(0, str(TOP / "tests/harness"))
+from server import Server  # type: ignore[attr-defined]  # noqa: E402
+from tables import table  # noqa: E402
+
 INDEX_FILE_WAIT_S = 8  # so that gets read the index from its file
 
 
 def load(args: argparse.Namespace, server: Any, op: str, seconds: float, seed: int = 1) -> float:
     """Returns the server's CPU time per request in microseconds."""
-    flags = [f"--op={op}", f"--target={server.address}", "--outstanding=64", "--connections=8",
+    flags = [f"--op={op}", f"--target={server.endpoint}", "--outstanding=64", "--connections=8",
              f"--keys={args.keys}", f"--value-bytes={args.value_bytes}", "--warm-up-ms=0", f"--seed={seed}",
              f"--duration-ms={int(seconds * 1000)}", f"--server-pid={server.process.pid}"]
     done = subprocess.run([args.bench, *flags], stdout=subprocess.PIPE, text=True, check=True)
     return float(json.loads(done.stdout)["server_cpu_us"])
-
-
-def start(binary: str) -> Any:
-    tools: Any = server_compare
-    address, directory = f"127.0.0.1:{tools.free_port()}", tempfile.mkdtemp(prefix="strata-bench-")
-    flags = [*tools.member_flags(directory, address), "--quota-backend-bytes=16000000000"]
-    return tools.Process([binary, *flags], address, directory)
 
 
 def compare(args: argparse.Namespace, servers: list[Any], op: str) -> list[str]:
@@ -62,7 +56,8 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=0.7)
     args = parser.parse_args()
     with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(start(binary)) for binary in (args.old, args.new)]
+        servers = [stack.enter_context(Server(binary, flags=["--quota-backend-bytes=16000000000"], level=""))
+                   for binary in (args.old, args.new)]
         for server in servers:
             load(args, server, "fill", 600)
         time.sleep(INDEX_FILE_WAIT_S)

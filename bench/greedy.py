@@ -324,11 +324,10 @@ def main() -> int:
     results = []
     with contextlib.ExitStack() as stack:
         wrap = [] if args.no_cgroup else stack.enter_context(memory_cap(args.cap_mb * MB))
-        member = stack.enter_context(Server(args.stratad, flags=flags, level="", client_port=target.port))
+        member = stack.enter_context(Server(args.stratad, flags=flags, level="", wrap=wrap, client_port=target.port))
         fill(target)
         member.stop(PATIENCE_S)
         drop_cached_pages(member.data_dir)
-        member.wrap = wrap
         for kind in args.kinds:
             if member.process.poll() is not None:
                 member.start(PATIENCE_S)

@@ -41,8 +41,10 @@ void GrpcUnaryCall::Happened(Event event, std::string bytes) {
 void GrpcUnaryCall::Serve() {
   Status refused = worker_->shared()->Admit(head(), /*is_stream=*/false);
   if (!refused.ok()) return Answered(std::move(refused));
+  // Freed once it is decoded, as the budget is charged for one copy.
+  const std::string request = std::move(request_);
   head().method->unary.call(
-      worker_->shared()->CredentialsOf(*this), request_, &arena_,
+      worker_->shared()->CredentialsOf(*this), request, &arena_,
       [this](StatusOr<std::string> answer) { Answered(std::move(answer)); });
 }
 

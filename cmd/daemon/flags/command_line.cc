@@ -75,7 +75,8 @@ void AddGrpcFlags(GrpcServerOptions* grpc, FlagSet* flags) {
       NumberFlag("grpc-memory-bytes", &grpc->memory_bytes,
                  "Strata's own: total memory for requests and responses, of "
                  "gRPC and JSON, above which requests are refused. One "
-                 "response may take three quarters of it (0: no limit).");
+                 "response may take three quarters of it, and counts four "
+                 "times as JSON (0: no limit).");
   memory.shown_default = "a quarter of the memory limit";
   flags->Add(std::move(memory));
   flags->Add(NumberFlag("grpc-threads", &grpc->threads,
@@ -674,7 +675,9 @@ Flags::Flags(StratadOptions* options) : set(&options->warnings) {
   const uint64_t memory = AvailableMemoryBytes();
   options->grpc.memory_bytes = memory / 4;
   if (NodeOptions& node = options->node; memory > 0) {  // 0: unknown
-    node.max_memtable_bytes = std::min(node.max_memtable_bytes, memory / 4);
+    node.max_memtable_bytes = std::min(node.max_memtable_bytes, memory / 8);
+    // A start holds the log since the last snapshot in memory.
+    node.snapshot_bytes = std::min(node.snapshot_bytes, memory / 4);
     node.max_log_bytes = std::min(node.max_log_bytes, memory / 8);
   }
   // At times there are two files, and the database wants memory too.
