@@ -104,6 +104,10 @@ int Run(const strata::StratadOptions& options) {
   if (status.ok()) return EXIT_SUCCESS;
   if (strata::IsMemberRemoved(status)) return EndRemoved(log);
   log->Error("failed", {{"error", status}});
+  if (status.code() == strata::Code::kDataLoss) {
+    log->Info(
+        "to see how to recover, run `stratautl db advice --data-dir DIR`");
+  }
   return EXIT_FAILURE;
 }
 

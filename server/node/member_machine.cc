@@ -34,6 +34,13 @@ bool Counts(const Status& status) {
   return status.ok() || status == errors::Compacted();
 }
 
+// The error for a request that is in the log, but that damage keeps this member
+// from applying.
+Status Undecided(const Status& damage) {
+  return DataLossError(damage.message() +
+                       "; the request is in the log and may still take effect");
+}
+
 }  // namespace
 
 MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
@@ -120,8 +127,8 @@ void MemberMachine::ApplyOne(const CommittedEntry& entry,
   if (IsHalted() || !applier_.damage().ok()) {
     if (logged != nullptr) return;
     return entry.proposal->reply(
-        IsHalted() ? member_->damage.HaltedError(Code::kDataLoss)
-                   : applier_.damage());
+        Undecided(IsHalted() ? member_->damage.HaltedError(Code::kDataLoss)
+                             : applier_.damage()));
   }
   if (logged == nullptr) {
     ApplyProposed(entry);
@@ -139,6 +146,7 @@ StatusOr<ApplyResult> MemberMachine::ApplyRequest(
     Waiter waiter) {
   StatusOr<ApplyResult> result = applier_.Apply(request, index, term, waiter);
   if (!applier_.damage().ok() && !IsHalted()) Fail(applier_.damage());
+  if (!applier_.damage().ok()) return Undecided(applier_.damage());
   if (request.has_alarm()) member_->damage.Applied(request, &result);
   return result;
 }
