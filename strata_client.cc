@@ -25,7 +25,6 @@ using client::CallTerms;
 using client::Channel;
 using client::NumberIn;
 using client::Renewals;
-using client::Waiter;
 using client::WatchBatch;
 using client::Watcher;
 using client::Watches;
@@ -63,7 +62,7 @@ struct Core {
   // Runs it on the client's thread and waits for it.
   void OnLoop(const std::function<void()>& function) const {
     if (channel->loop()->InLoop()) return function();
-    Waiter<bool> waiter;
+    client::Waiter<bool> waiter;
     channel->loop()->Post([&, taker = waiter.taker()] {
       function();
       taker(true);
@@ -225,7 +224,7 @@ class RemoteDb : public Base {
   StatusOr<int64_t> KeepLeaseAlive(LeaseId id) override {
     Channel* const channel = core_->channel.get();
     if (channel->loop()->InLoop()) return client::CallbackWaitsError();
-    Waiter<int64_t> waiter;
+    client::Waiter<int64_t> waiter;
     const Duration timeout = core_->Terms(options_, true).timeout;
     channel->loop()->Post(
         [&, taker = waiter.taker()] { core_->Renew(id, timeout, taker); });

@@ -133,7 +133,7 @@ StatusOr<std::string> VersionInDatabase(const DataDir& dir) {
 // of its backup, unless the user asks for another.
 StatusOr<Level> RestoredLevel(const std::string& backup,
                               const NodeOptions& options, Logger* logger) {
-  const StatusOr<Level> found = Level::OfClusterVersion(backup);
+  StatusOr<Level> found = Level::OfClusterVersion(backup);
   if (!options.level.has_value()) {
     if (found.ok()) return found;
     return FailedPreconditionError(

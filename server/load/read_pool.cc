@@ -62,9 +62,12 @@ void ReadPool::RunSlice(Loop* loop) {
   if (next == Next::kDone) job = nullptr;
   const MutexLock lock(&mutex_);
   if (stopped_) return;
-  if (next == Next::kMore) jobs->push_front(std::move(job));
-  // A later job may hold the memory that this one waits for.
-  if (next == Next::kWait) jobs->push_back(std::move(job));
+  if (next == Next::kMore) {
+    jobs->push_front(std::move(job));
+  } else if (next == Next::kWait) {
+    // A later job may hold the memory that this one waits for.
+    jobs->push_back(std::move(job));
+  }
   const Queue& queue = queues_.at(connection);
   if (queue.urgent.empty() && queue.normal.empty()) {
     queues_.erase(connection);
