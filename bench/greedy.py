@@ -112,7 +112,7 @@ def txn_of_ranges(target: Target) -> Outcomes:
 
 
 def large_puts(target: Target) -> Outcomes:
-    """Stops after a quarter of the default quota."""
+    """Stops after 512 MB, well within the quota."""
     stubs = [pb.KVStub(target.channel()) for _ in range(CONNECTIONS)]
     put = pb.PutRequest(key=b"greedy", value=bytes(MB))
     outcomes: Outcomes = collections.Counter()
@@ -318,7 +318,7 @@ def parse() -> argparse.Namespace:
 def main() -> int:
     args = parse()
     target = Target(free_port(), args.store_mb * MB // args.value_bytes, args.value_bytes, until=0)
-    flags = [f"--quota-backend-bytes={8 * args.store_mb * MB}"]
+    flags = [f"--quota-backend-bytes={(8 * args.store_mb + 2048) * MB}"]
     if args.no_cgroup:
         flags.append(f"--grpc-memory-bytes={args.cap_mb * MB // 4}")
     results = []
