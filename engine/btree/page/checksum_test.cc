@@ -336,6 +336,15 @@ TEST_P(ChecksumTest, OneMetaWithoutTheMark) {
 
 // --- Damage. ---
 
+TEST_P(ChecksumTest, AReadFindsDamageInAPageThatWasReadBefore) {
+  ASSERT_TRUE(Put(0, 200).ok());
+  uint64_t page = 0;
+  const uint64_t byte = ValueOf(77, &page);
+  EXPECT_TRUE(Get(77).ok());
+  env_.FlipBit(kPath, byte, 6);
+  EXPECT_EQ(Get(77).status().message(), PlaceOf(page) + "checksum mismatch");
+}
+
 TEST_P(ChecksumTest, AScrubFindsWhatRotsWhileTheFileIsOpen) {
   ASSERT_TRUE(Put(0, 200).ok());
   uint64_t page = 0;
@@ -343,7 +352,6 @@ TEST_P(ChecksumTest, AScrubFindsWhatRotsWhileTheFileIsOpen) {
   EXPECT_TRUE(Scrub().empty());
   EXPECT_TRUE(Get(77).ok());
   env_.FlipBit(kPath, byte, 6);
-  EXPECT_TRUE(Get(77).ok()) << "it was found sound before";
   const std::vector<std::string> expected = {PlaceOf(page) +
                                              "checksum mismatch"};
   EXPECT_EQ(Scrub(), expected);
@@ -418,7 +426,6 @@ TEST_P(ChecksumTest, AWriteThatMeetsDamageIsTheLast) {
   const uint64_t byte = ValueOf(77, &page);
   EXPECT_TRUE(Get(77).ok());
   env_.FlipBit(kPath, byte, 6);
-  EXPECT_TRUE(Get(77).ok()) << "it was found sound before";
   EXPECT_TRUE(Put(150, 151, 'v').ok()) << "elsewhere all goes on";
   const std::string before = File();
   const Status status = Put(77, 78);
