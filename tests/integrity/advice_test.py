@@ -106,7 +106,9 @@ class Advice(unittest.TestCase):
         self.assert_restore_only()
         for path in snaps:
             path.unlink()
-        self.assert_restore_only()
+        # As in a directory of etcd 3.8, the database has all that they had.
+        self.assertEqual(self.advice(self.data), [])
+        self.assert_starts(True)
 
     def test_the_log_of_a_restored_member_cannot_rebuild_its_data(self) -> None:
         self.fill(2)
