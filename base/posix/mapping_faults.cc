@@ -80,20 +80,25 @@ void Forward(int signal, siginfo_t* info, void* context) {
   }
 }
 
+// Restores the signal mask here, which saves IsReadable() a system call. A
+// handler that forwards to ours may have blocked any signal.
+[[noreturn]] void FailProbe(const ucontext_t& interrupted) {
+  pthread_sigmask(SIG_SETMASK, &interrupted.uc_sigmask, nullptr);
+  siglongjmp(*probe, 1);
+}
+
 void OnFault(int signal, siginfo_t* info, void* context) {
   const auto address = reinterpret_cast<uintptr_t>(info->si_addr);
   // A signal that a process sent has no address.
   const Slot* const slot = info->si_code > 0 ? SlotOf(address) : nullptr;
   if (slot != nullptr) {
-    if (probe != nullptr) siglongjmp(*probe, 1);
+    if (probe != nullptr) FailProbe(*static_cast<ucontext_t*>(context));
     if (slot->zero_on_fault && MapZeros(address)) return;
     Report(*slot, address);
   }
   Forward(signal, info, context);
 }
 
-// SA_NODEFER: the jump out of the handler then need not restore a signal mask,
-// which would cost IsReadable() a system call.
 void InstallHandler() {
   page_bytes = static_cast<size_t>(sysconf(_SC_PAGESIZE));
   struct sigaction action = {};
