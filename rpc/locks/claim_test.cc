@@ -128,7 +128,7 @@ TEST_F(ClaimTest, ACampaignThatWaitedHasTheHeaderOfItsKey) {
 TEST_F(ClaimTest, ALockThatWaitedHasTheHeaderOfItsLastLook) {
   ASSERT_TRUE(Start(1, std::nullopt).get().ok());
   Held second = Start(2, std::nullopt);
-  AwaitRevision(3);
+  AwaitWaiting(1);
   Delete("n/1");
   const auto held = second.get();
   ASSERT_TRUE(held.ok()) << held.status();
