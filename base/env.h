@@ -80,11 +80,11 @@ class File {
   virtual StatusOr<std::unique_ptr<Mapping>> Map(size_t size,
                                                  const MapOptions& options) = 0;
 
-  // Takes an exclusive advisory lock, held until the File is closed (or the
-  // process ends). Unavailable if another File, of this or another process,
-  // holds it; with the process's id and name if they can be found. Excludes
-  // both users of flock(2), as bbolt is, and of open-file-description locks, as
-  // etcd's log is.
+  // Takes an advisory lock, held until the File is closed or the process exits:
+  // shared if the file is open read-only, else exclusive. Unavailable if
+  // another File, of any process, holds a lock that conflicts; the error names
+  // that process if it can be found. Excludes both users of flock(2), as bbolt
+  // is, and of open-file-description locks, as etcd's log is.
   virtual Status Lock() = 0;
 
   // Whether the file has no name left, and no process has it open or mapped

@@ -213,6 +213,18 @@ TEST_P(EnvTest, ALockKeepsOtherFilesOut) {
   CHECK_OK(reader->Lock());
 }
 
+TEST_P(EnvTest, ReadersShareALockThatKeepsWritersOut) {
+  auto writer = Open("a");
+  auto first = Open("a", OpenMode::kReadOnly);
+  auto second = Open("a", OpenMode::kReadOnly);
+  CHECK_OK(first->Lock());
+  CHECK_OK(second->Lock());
+  first.reset();
+  ExpectError(writer->Lock(), Code::kUnavailable, At("a"), "held by");
+  second.reset();
+  CHECK_OK(writer->Lock());
+}
+
 TEST_P(EnvTest, NamesAreListedInOrder) {
   for (const char* name : {"b", "a", ".hidden", "c"}) Open(name);
   CHECK_OK(env_->MakeDirs(At("d/e")));

@@ -79,16 +79,15 @@ Status HeldError(int descriptor, const std::string& path) {
 }
 
 // flock(2).
-int LockWhole(int descriptor) {
-  while (flock(descriptor, LOCK_EX | LOCK_NB) != 0) {
+int LockWhole(int descriptor, bool writable) {
+  while (flock(descriptor, (writable ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0) {
     if (errno != EINTR) return errno;
   }
   return 0;
 }
 
-// Takes an open-file-description lock. A write lock needs a writable file.
-int LockRange(int descriptor) {
-  const bool writable = (fcntl(descriptor, F_GETFL) & O_ACCMODE) != O_RDONLY;
+// Takes an open-file-description lock.
+int LockRange(int descriptor, bool writable) {
   struct flock range = {};
   range.l_type = writable ? F_WRLCK : F_RDLCK;
   range.l_whence = SEEK_SET;
@@ -101,9 +100,10 @@ int LockRange(int descriptor) {
 }  // namespace
 
 Status LockDescriptor(int descriptor, const std::string& path) {
-  int error = LockWhole(descriptor);
+  const bool writable = (fcntl(descriptor, F_GETFL) & O_ACCMODE) != O_RDONLY;
+  int error = LockWhole(descriptor, writable);
   if (error == 0) {
-    error = LockRange(descriptor);
+    error = LockRange(descriptor, writable);
     // Half a lock would keep others out for nothing.
     if (error != 0) flock(descriptor, LOCK_UN);
   }

@@ -22,7 +22,7 @@ struct FakeNode {
   std::unique_ptr<FakeContent> content;  // a file; null for a directory
   Names names;                           // a directory, as programs see it
   Names synced_names;
-  const void* lock_holder = nullptr;
+  std::map<const void*, bool> locks;  // by holder: whether it is exclusive
 
   bool is_directory() const { return content == nullptr; }
 };

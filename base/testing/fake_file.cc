@@ -45,7 +45,7 @@ FakeFile::FakeFile(FakeEnv* env, std::shared_ptr<FakeNode> node,
 
 FakeFile::~FakeFile() {
   const Guard guard(env_->mutex_);
-  if (node_->lock_holder == this) node_->lock_holder = nullptr;
+  node_->locks.erase(this);
   --env_->open_files_;
 }
 
@@ -179,9 +179,13 @@ StatusOr<std::unique_ptr<Mapping>> FakeFile::Map(size_t size,
 Status FakeFile::Lock() {
   const Guard guard(env_->mutex_);
   RETURN_IF_ERROR(CheckUsable().WithContext(What("lock")));
-  if (node_->lock_holder == nullptr) node_->lock_holder = this;
-  if (node_->lock_holder == this) return Status::Ok();
-  return UnavailableError(What("lock") + ": held by another");
+  for (const auto& [holder, exclusive] : node_->locks) {
+    if (holder != this && (exclusive || writable_)) {
+      return UnavailableError(What("lock") + ": held by another");
+    }
+  }
+  node_->locks[this] = writable_;
+  return Status::Ok();
 }
 
 }  // namespace strata

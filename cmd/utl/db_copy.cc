@@ -52,7 +52,6 @@ Status CheckCopyable(const btree::Inspection& file) {
 Status WriteImageTo(File* file, Backend* from, uint32_t page_size,
                     uint64_t* bytes) {
   ASSIGN_OR_RETURN(const auto view, from->NewView());
-  RETURN_IF_ERROR(file->Lock());
   RETURN_IF_ERROR(file->Resize(0));
   *bytes = 0;
   const auto sink = [&](std::string_view piece) -> Status {
@@ -65,7 +64,8 @@ Status WriteImageTo(File* file, Backend* from, uint32_t page_size,
 }
 
 // Writes the newest state of `from`, packed, to `to`, which `mode` opens. The
-// backend stays locked until `finish`, which is called when all is on disk.
+// lock on `from` is shared, so the lock on `to` keeps a second run out. Both
+// are held until `finish`, which is called when all is on disk, has returned.
 StatusOr<Sizes> Copy(Env* env, const std::string& from, bool accept_one_meta,
                      const std::string& to, OpenMode mode,
                      const std::function<Status()>& finish) {
@@ -83,12 +83,14 @@ StatusOr<Sizes> Copy(Env* env, const std::string& from, bool accept_one_meta,
     sizes.before = file->file_bytes();
     options.page_size = file->page_size();
   }
-  ASSIGN_OR_RETURN(const auto backend,
-                   OpenBtreeBackend(env, from, options, Logger::Null()));
-  ASSIGN_OR_RETURN(auto file, env->Open(to, mode));
-  const Status written =
-      WriteImageTo(file.get(), backend.get(), options.page_size, &sizes.after);
-  file.reset();
+  ASSIGN_OR_RETURN(const auto file, env->Open(to, mode));
+  RETURN_IF_ERROR(file->Lock());
+  // Fails if another run has renamed `file` to `from` since it was opened.
+  const auto backend = OpenBtreeBackend(env, from, options, Logger::Null());
+  const Status written = !backend.ok()
+                             ? backend.status()
+                             : WriteImageTo(file.get(), backend->get(),
+                                            options.page_size, &sizes.after);
   if (!written.ok()) {
     env->Remove(to).IgnoreError();  // the first error is the one to tell
     return written;
