@@ -8,11 +8,11 @@
 #include <cstdlib>
 #include <iostream>
 #include <memory>
-#include <thread>
 #include <utility>
 
 #include "base/env.h"
 #include "base/memory.h"
+#include "base/posix/cpu_quota.h"
 #include "base/strings.h"
 #include "cmd/daemon/flags/flag_kinds.h"
 #include "cmd/daemon/flags/logger.h"
@@ -54,8 +54,7 @@ struct GrpcProxyFlags {
 
 GrpcProxyFlags::GrpcProxyFlags() : set(&warnings) {
   options.advertise.address = options.listen_address;
-  options.grpc.threads =
-      static_cast<int>(std::max(1U, std::thread::hardware_concurrency() / 2));
+  options.grpc.threads = std::max(1, UsableCores() / 2);
   options.grpc.memory_bytes = AvailableMemoryBytes() / 4;
   options.cluster.max_answer_bytes = INT32_MAX;
   AddServing();

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <memory>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -87,10 +86,10 @@ std::unique_ptr<Loop> NewCompactor(BackendKind backend) {
                                           : nullptr;
 }
 
-// Password hashing is slow by design, so it may use every idle processor.
+// Password hashing is slow by design, so it may use every idle core.
 std::vector<std::unique_ptr<Loop>> AddLoginThreads(NodeWorld* world) {
   std::vector<std::unique_ptr<Loop>> threads(
-      std::max(1U, std::thread::hardware_concurrency()));
+      static_cast<size_t>(UsableCores()));
   for (std::unique_ptr<Loop>& thread : threads) {
     thread = NewThreadedLoop("login", ThreadPriority::kLow);
     world->logins.push_back(thread.get());

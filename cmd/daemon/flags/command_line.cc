@@ -4,10 +4,10 @@
 #include <bit>
 #include <memory>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "base/memory.h"
+#include "base/posix/cpu_quota.h"
 #include "base/strings.h"
 #include "cmd/daemon/flags/auth_flags.h"
 #include "cmd/daemon/flags/config_file.h"
@@ -670,8 +670,7 @@ Flags::Flags(StratadOptions* options) : set(&options->warnings) {
   *options = StratadOptions();
   options->listen_client_urls = {"http://localhost:2379"};
   options->listen_peer_urls = {"http://localhost:2380"};
-  options->grpc.threads =
-      static_cast<int>(std::max(1U, std::thread::hardware_concurrency() / 2));
+  options->grpc.threads = std::max(1, UsableCores() / 2);
   const uint64_t memory = AvailableMemoryBytes();
   options->grpc.memory_bytes = memory / 4;
   if (NodeOptions& node = options->node; memory > 0) {  // 0: unknown
