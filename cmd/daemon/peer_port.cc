@@ -43,7 +43,7 @@ bool KnowsNothing(const std::string& directory) {
 }
 
 // Fills in the cluster's membership, for a member that has no directory yet.
-Status Join(peer::HttpClient* client, const Pause& pause, bool join_existing,
+Status Join(HttpClient* client, const Pause& pause, bool join_existing,
             NodeOptions* options, Logger* logger) {
   if (options->initial_cluster.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(auto members,

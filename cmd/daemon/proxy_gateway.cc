@@ -42,8 +42,8 @@ struct GatewayFlags {
 };
 
 // Rejects an endpoint that is the gateway itself, which would loop forever.
-Status CheckNotSelf(const client::Endpoint& endpoint,
-                    const std::string& listen_address, Dns* dns) {
+Status CheckNotSelf(const Endpoint& endpoint, const std::string& listen_address,
+                    Dns* dns) {
   const size_t colon = listen_address.rfind(':');
   if (listen_address.substr(colon + 1) != std::to_string(endpoint.port)) {
     return Status::Ok();
@@ -69,8 +69,8 @@ Status ServeGateway(GatewayFlags* flags, const ProxyProcess& process,
   ASSIGN_OR_RETURN(const auto dns, NewProxyDns(flags->discovery));
   std::vector<std::string> names;
   for (const FoundEndpoint& endpoint : endpoints) {
-    ASSIGN_OR_RETURN(client::Endpoint address,
-                     client::ParseEndpoint(endpoint.url, /*tls=*/false));
+    ASSIGN_OR_RETURN(Endpoint address,
+                     ParseEndpoint(endpoint.url, /*tls=*/false));
     RETURN_IF_ERROR(CheckNotSelf(address, options->listen_address, dns.get()));
     names.push_back(address.name);
     options->endpoints.push_back(

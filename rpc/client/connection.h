@@ -12,7 +12,7 @@
 #include "base/loop.h"
 #include "base/status.h"
 #include "rpc/client/channel.h"
-#include "rpc/client/endpoint.h"
+#include "rpc/net/endpoint.h"
 
 // The seam between what a channel decides (where a call goes, and whether it is
 // made again) and the network: Http2Connection is the real one, tests/sim has

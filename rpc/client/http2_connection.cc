@@ -184,16 +184,15 @@ Http2Connection::~Http2Connection() {
 }
 
 void Http2Connection::Dial() {
-  dialing_ =
-      Dialing::Start(thread_, endpoint_, tls_, options_.dial,
-                     [this](StatusOr<std::unique_ptr<ByteStream>> stream) {
-                       Connected(std::move(stream));
-                     });
+  dialer_ = Dialer::Start(thread_, endpoint_, tls_, options_.dial,
+                          [this](StatusOr<std::unique_ptr<ByteStream>> stream) {
+                            Connected(std::move(stream));
+                          });
 }
 
 void Http2Connection::Connected(StatusOr<std::unique_ptr<ByteStream>> stream) {
   const auto self = shared_from_this();
-  const auto dialing = std::move(dialing_);  // runs this
+  const auto dialer = std::move(dialer_);  // runs this
   if (!stream.ok()) return GoDown(stream.status());
   stream_ = std::move(stream).value();
   session_ = Callbacks::NewSession(this);

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "rpc/client/connection.h"
-#include "rpc/client/dialing.h"
 #include "rpc/client/http2_call.h"
+#include "rpc/net/dialer.h"
 
 namespace strata::client {
 
@@ -80,7 +80,7 @@ class Http2Connection : public Connection,
   TlsContext* const tls_;
   const Http2Options options_;
   ConnectionEvents events_;  // of which what has been said is null
-  std::unique_ptr<Dialing> dialing_;
+  std::unique_ptr<Dialer> dialer_;
   std::unique_ptr<ByteStream> stream_;  // null: not connected, or no more
   nghttp2_session* session_ = nullptr;
   std::unordered_map<int32_t, std::unique_ptr<Http2Call>> calls_;

@@ -11,7 +11,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "rpc/client/connection.h"
-#include "rpc/client/endpoint.h"
+#include "rpc/net/endpoint.h"
 
 namespace strata::client {
 

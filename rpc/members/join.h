@@ -9,8 +9,8 @@
 #include "base/logger.h"
 #include "base/status.h"
 #include "engine/level.h"
+#include "rpc/http/client.h"
 #include "rpc/members/names.h"
-#include "rpc/peer/http_client.h"
 #include "server/node/node.h"
 
 // How a new member finds its cluster, and how a cluster probes a new member.

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/logger.h"
-#include "rpc/peer/http_client.h"
+#include "rpc/http/client.h"
 #include "rpc/peer/identity.h"
 #include "rpc/peer/pipeline.h"
 #include "rpc/peer/snapshot_sender.h"

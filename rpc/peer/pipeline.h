@@ -9,7 +9,7 @@
 
 #include "base/mutex.h"
 #include "raft/message.h"
-#include "rpc/peer/http_client.h"
+#include "rpc/http/client.h"
 #include "rpc/peer/urls.h"
 
 namespace strata::peer {

@@ -9,7 +9,7 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/mutex.h"
-#include "rpc/peer/http_client.h"
+#include "rpc/http/client.h"
 #include "rpc/peer/stats.h"
 #include "rpc/peer/urls.h"
 #include "server/replication/transport.h"

@@ -10,8 +10,8 @@
 
 #include "base/logger.h"
 #include "raft/message.h"
+#include "rpc/http/client.h"
 #include "rpc/peer/codec.h"
-#include "rpc/peer/http_client.h"
 #include "rpc/peer/urls.h"
 
 namespace strata::peer {

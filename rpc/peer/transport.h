@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/logger.h"
+#include "rpc/http/client.h"
 #include "rpc/http/handler.h"
 #include "rpc/net/node_loops.h"
-#include "rpc/peer/http_client.h"
 #include "rpc/peer/identity.h"
 #include "rpc/peer/stats.h"
 #include "server/options.h"

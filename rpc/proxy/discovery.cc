@@ -5,8 +5,8 @@
 #include <memory>
 #include <utility>
 
-#include "rpc/client/dialing.h"
-#include "rpc/client/endpoint.h"
+#include "rpc/net/dialer.h"
+#include "rpc/net/endpoint.h"
 #include "rpc/net/io_thread.h"
 #include "rpc/net/tls.h"
 
@@ -34,18 +34,17 @@ Status Add(Dns* dns, const std::string& scheme, const std::string& name,
 
 // Whether TLS can be agreed on with the endpoint.
 Status Dial(IoThread* thread, const std::string& url, TlsContext* tls) {
-  ASSIGN_OR_RETURN(const client::Endpoint endpoint,
-                   client::ParseEndpoint(url, /*tls=*/true));
+  ASSIGN_OR_RETURN(const Endpoint endpoint, ParseEndpoint(url, /*tls=*/true));
   if (!endpoint.tls) return InvalidArgumentError("is insecure");
   std::promise<Status> dialled;
-  std::unique_ptr<client::Dialing> dialing;
+  std::unique_ptr<Dialer> dialer;
   thread->Run([&] {
-    dialing = client::Dialing::Start(
+    dialer = Dialer::Start(
         thread, endpoint, tls, {.timeout = kDialTimeout},
         [&](const auto& stream) { dialled.set_value(stream.status()); });
   });
   Status status = dialled.get_future().get();
-  thread->Run([&] { dialing.reset(); });
+  thread->Run([&] { dialer.reset(); });
   return status;
 }
 

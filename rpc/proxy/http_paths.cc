@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "rpc/client/endpoint.h"
 #include "rpc/http/text.h"
+#include "rpc/net/endpoint.h"
 #include "rpc/proto/rpc.pb.h"
 #include "rpc/proxy/cluster/terms.h"
 
@@ -69,18 +69,17 @@ void HttpPaths::ServeHealth(const HttpReply& reply) const {
 void HttpPaths::ServeMemberMetrics(const HttpReply& reply) const {
   const std::vector<std::string> endpoints = channel_->endpoints();
   const auto member =
-      client::ParseEndpoint(endpoints.empty() ? "" : endpoints.front(), false);
+      ParseEndpoint(endpoints.empty() ? "" : endpoints.front(), false);
   if (!member.ok() || !member->socket.empty()) {
     return reply(TextError(500, "Internal server error"));
   }
-  peer::FetchWhole(
-      http_.get(),
-      {.url = (member->tls ? "https://" : "http://") + member->authority,
-       .path = "/metrics"},
-      [reply](StatusOr<HttpResponse> answer) {
-        reply(answer.ok() ? Metrics(std::move(answer->body))
-                          : TextError(500, "Internal server error"));
-      });
+  FetchWhole(http_.get(),
+             {.url = (member->tls ? "https://" : "http://") + member->authority,
+              .path = "/metrics"},
+             [reply](StatusOr<HttpResponse> answer) {
+               reply(answer.ok() ? Metrics(std::move(answer->body))
+                                 : TextError(500, "Internal server error"));
+             });
 }
 
 }  // namespace strata::proxy

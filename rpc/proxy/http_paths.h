@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "rpc/client/channel.h"
+#include "rpc/http/client.h"
 #include "rpc/http/handler.h"
 #include "rpc/net/tls.h"
-#include "rpc/peer/http_client.h"
 
 namespace strata::proxy {
 
@@ -24,7 +24,7 @@ class HttpPaths {
             std::function<std::string()> metrics)
       : channel_(channel),
         metrics_(std::move(metrics)),
-        http_(peer::HttpClient::New("member-metrics", tls)) {}
+        http_(HttpClient::New("member-metrics", tls)) {}
 
   std::vector<HttpRoute> Routes();
 
@@ -34,7 +34,7 @@ class HttpPaths {
 
   client::Channel* const channel_;
   const std::function<std::string()> metrics_;
-  const std::unique_ptr<peer::HttpClient> http_;
+  const std::unique_ptr<HttpClient> http_;
 };
 
 }  // namespace strata::proxy

@@ -3,8 +3,8 @@
 #include <map>
 #include <utility>
 
-#include "rpc/client/dialing.h"
 #include "rpc/net/byte_stream.h"
+#include "rpc/net/dialer.h"
 #include "rpc/net/io_thread.h"
 #include "rpc/net/listener.h"
 #include "rpc/net/relay.h"
@@ -55,22 +55,20 @@ class TcpGatewayImpl : public TcpGateway {
   struct Connection {
     std::unique_ptr<ByteStream> client;
     std::vector<bool> tried;
-    std::unique_ptr<client::Dialing> dialing;
+    std::unique_ptr<Dialer> dialer;
     std::unique_ptr<Relay> relay;
   };
   // Of an endpoint that rests.
   struct Revival {
     std::unique_ptr<Deadline> rest;
-    std::unique_ptr<client::Dialing> dialing;
+    std::unique_ptr<Dialer> dialer;
   };
   using Dialled = StatusOr<std::unique_ptr<ByteStream>>;
 
-  std::unique_ptr<client::Dialing> Dial(size_t endpoint,
-                                        client::Dialing::Done done) {
-    return client::Dialing::Start(
-        &thread_, options_.endpoints[endpoint].address,
-        /*tls=*/nullptr, {.timeout = options_.connect_timeout},
-        std::move(done));
+  std::unique_ptr<Dialer> Dial(size_t endpoint, Dialer::Done done) {
+    return Dialer::Start(&thread_, options_.endpoints[endpoint].address,
+                         /*tls=*/nullptr, {.timeout = options_.connect_timeout},
+                         std::move(done));
   }
 
   void Accepted(int fd) {
@@ -89,7 +87,7 @@ class TcpGatewayImpl : public TcpGateway {
       return;
     }
     connection.tried[*endpoint] = true;
-    connection.dialing = Dial(*endpoint, [this, id, endpoint](Dialled member) {
+    connection.dialer = Dial(*endpoint, [this, id, endpoint](Dialled member) {
       if (!member.ok()) {
         Rest(*endpoint, member.status());
         return TryNext(id);
@@ -121,7 +119,7 @@ class TcpGatewayImpl : public TcpGateway {
   }
 
   void TryToRevive(size_t endpoint) {
-    revivals_[endpoint].dialing =
+    revivals_[endpoint].dialer =
         Dial(endpoint, [this, endpoint](Dialled member) {
           if (member.ok()) return Revive(endpoint);
           if (picker_.IsAlive(endpoint)) return;

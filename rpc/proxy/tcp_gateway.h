@@ -11,13 +11,13 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
-#include "rpc/client/endpoint.h"
+#include "rpc/net/endpoint.h"
 #include "rpc/proxy/endpoint_picker.h"
 
 namespace strata {
 
 struct GatewayEndpoint {
-  client::Endpoint address = {};  // its `tls` is the client's matter
+  Endpoint address = {};  // its `tls` is the client's matter
   EndpointShare share = {};
 };
 

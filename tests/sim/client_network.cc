@@ -336,8 +336,7 @@ class ClientNetwork::Connector : public client::Connector {
       : network_(network), loop_(loop) {}
 
   std::shared_ptr<client::Connection> Connect(
-      const client::Endpoint& endpoint,
-      client::ConnectionEvents events) override {
+      const Endpoint& endpoint, client::ConnectionEvents events) override {
     auto connection = std::make_shared<Connection>(
         network_, loop_, network_->Find(endpoint.host), std::move(events));
     connection->Dial();

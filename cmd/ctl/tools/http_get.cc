@@ -11,7 +11,7 @@
 #include <memory>
 #include <string_view>
 
-#include "rpc/client/endpoint.h"
+#include "rpc/net/endpoint.h"
 #include "rpc/net/tls.h"
 
 namespace strata::ctl {
@@ -29,7 +29,7 @@ Status Unreachable(const std::string& endpoint, const std::string& why) {
 }
 
 // Connected within the timeout, which then holds for each read and write.
-StatusOr<Bio> Connect(const client::Endpoint& endpoint, Duration timeout) {
+StatusOr<Bio> Connect(const Endpoint& endpoint, Duration timeout) {
   if (!endpoint.socket.empty()) {
     return UnimplementedError(endpoint.name + ": is a unix socket");
   }
@@ -53,7 +53,7 @@ StatusOr<Bio> Connect(const client::Endpoint& endpoint, Duration timeout) {
 }
 
 // `config` outlives the connection.
-StatusOr<Bio> AddTls(const client::Endpoint& endpoint, const TlsConfig& config,
+StatusOr<Bio> AddTls(const Endpoint& endpoint, const TlsConfig& config,
                      Bio plain) {
   Bio tls(BIO_new_ssl(config.client(), /*client=*/1));
   SSL* ssl = nullptr;
@@ -71,7 +71,7 @@ StatusOr<Bio> AddTls(const client::Endpoint& endpoint, const TlsConfig& config,
   return both;
 }
 
-StatusOr<std::string> Exchange(BIO* bio, const client::Endpoint& endpoint,
+StatusOr<std::string> Exchange(BIO* bio, const Endpoint& endpoint,
                                const std::string& path) {
   const std::string request =
       "GET " + path + " HTTP/1.0\r\nHost: " + endpoint.authority + "\r\n\r\n";
@@ -100,8 +100,8 @@ StatusOr<std::string> Exchange(BIO* bio, const client::Endpoint& endpoint,
 StatusOr<std::string> HttpGet(const ClientOptions& client,
                               const std::string& endpoint,
                               const std::string& path) {
-  ASSIGN_OR_RETURN(const client::Endpoint parsed,
-                   client::ParseEndpoint(endpoint, !client.tls.empty()));
+  ASSIGN_OR_RETURN(const Endpoint parsed,
+                   ParseEndpoint(endpoint, !client.tls.empty()));
   ASSIGN_OR_RETURN(Bio bio, Connect(parsed, client.connect_timeout));
   if (!parsed.tls) return Exchange(bio.get(), parsed, path);
   const TlsOptions options = {.client_cert_file = client.tls.cert_file,

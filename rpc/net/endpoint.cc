@@ -1,10 +1,10 @@
-#include "rpc/client/endpoint.h"
+#include "rpc/net/endpoint.h"
 
 #include <sys/un.h>
 
 #include <charconv>
 
-namespace strata::client {
+namespace strata {
 namespace {
 
 constexpr uint16_t kDefaultPort = 2379;
@@ -118,4 +118,4 @@ StatusOr<Endpoint> ParseEndpoint(std::string_view text, bool tls) {
   return endpoint;
 }
 
-}  // namespace strata::client
+}  // namespace strata

@@ -1,10 +1,10 @@
-#include "rpc/client/endpoint.h"
+#include "rpc/net/endpoint.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-namespace strata::client {
+namespace strata {
 namespace {
 
 // "https host port authority", or why not.
@@ -50,4 +50,4 @@ TEST(EndpointTest, SaysWhatIsWrong) {
 }
 
 }  // namespace
-}  // namespace strata::client
+}  // namespace strata

@@ -1,5 +1,5 @@
-#ifndef STRATA_RPC_PEER_HTTP_CLIENT_H_
-#define STRATA_RPC_PEER_HTTP_CLIENT_H_
+#ifndef STRATA_RPC_HTTP_CLIENT_H_
+#define STRATA_RPC_HTTP_CLIENT_H_
 
 #include <functional>
 #include <memory>
@@ -12,10 +12,8 @@
 #include "rpc/http/handler.h"
 
 namespace strata {
-class TlsContext;
-}
 
-namespace strata::peer {
+class TlsContext;
 
 struct FetchRequest {
   std::string url = {};  // "http://10.0.0.1:2380": scheme, host and port
@@ -88,6 +86,6 @@ std::shared_ptr<Fetch> FetchWhole(
 // The same, waited for.
 StatusOr<HttpResponse> FetchAndWait(HttpClient* client, FetchRequest request);
 
-}  // namespace strata::peer
+}  // namespace strata
 
-#endif  // STRATA_RPC_PEER_HTTP_CLIENT_H_
+#endif  // STRATA_RPC_HTTP_CLIENT_H_

@@ -1,4 +1,4 @@
-#include "rpc/peer/http_client.h"
+#include "rpc/http/client.h"
 
 #include <sys/un.h>
 
@@ -21,7 +21,7 @@
 #include "rpc/net/tls.h"
 #include "rpc/net/tls_stream.h"
 
-namespace strata::peer {
+namespace strata {
 namespace {
 
 namespace asio = boost::asio;
@@ -486,4 +486,4 @@ StatusOr<HttpResponse> FetchAndWait(HttpClient* client, FetchRequest request) {
   return answer->get_future().get();
 }
 
-}  // namespace strata::peer
+}  // namespace strata

@@ -1,4 +1,4 @@
-#include "rpc/peer/http_client.h"
+#include "rpc/http/client.h"
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
@@ -19,7 +19,7 @@
 #include "rpc/net/tls.h"
 #include "rpc/net/tls_session.h"
 
-namespace strata::peer {
+namespace strata {
 namespace {
 
 // A TLS server for one connection. The test decides when each step happens.
@@ -113,4 +113,4 @@ TEST(HttpClientTest, ABodyWrittenDuringTheHandshakeFollowsTheHead) {
 }
 
 }  // namespace
-}  // namespace strata::peer
+}  // namespace strata

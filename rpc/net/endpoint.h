@@ -1,5 +1,5 @@
-#ifndef STRATA_RPC_CLIENT_ENDPOINT_H_
-#define STRATA_RPC_CLIENT_ENDPOINT_H_
+#ifndef STRATA_RPC_NET_ENDPOINT_H_
+#define STRATA_RPC_NET_ENDPOINT_H_
 
 #include <cstdint>
 #include <string>
@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 
-namespace strata::client {
+namespace strata {
 
 // Where a member serves clients. A value.
 struct Endpoint {
@@ -22,6 +22,6 @@ struct Endpoint {
 // As ClientOptions::endpoints has them. `tls`: one without a scheme is https.
 StatusOr<Endpoint> ParseEndpoint(std::string_view text, bool tls);
 
-}  // namespace strata::client
+}  // namespace strata
 
-#endif  // STRATA_RPC_CLIENT_ENDPOINT_H_
+#endif  // STRATA_RPC_NET_ENDPOINT_H_

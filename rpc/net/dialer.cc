@@ -1,4 +1,4 @@
-#include "rpc/client/dialing.h"
+#include "rpc/net/dialer.h"
 
 #include <netdb.h>
 #include <netinet/in.h>
@@ -19,7 +19,7 @@
 #include "base/mutex.h"
 #include "rpc/net/tls_stream.h"
 
-namespace strata::client {
+namespace strata {
 namespace {
 
 struct Address {
@@ -81,10 +81,10 @@ struct Mailbox {
   IoThread* thread GUARDED_BY(mutex) = nullptr;  // null: nobody wants it
 };
 
-class DialingImpl : public Dialing {
+class DialerImpl : public Dialer {
  public:
-  DialingImpl(IoThread* thread, const Endpoint& endpoint, TlsContext* tls,
-              const DialOptions& options, Done done)
+  DialerImpl(IoThread* thread, const Endpoint& endpoint, TlsContext* tls,
+             const DialOptions& options, Done done)
       : thread_(thread),
         endpoint_(endpoint),
         tls_(tls),
@@ -93,7 +93,7 @@ class DialingImpl : public Dialing {
         end_(thread->Now() + BoundedDelay(options.timeout)),
         deadline_(thread, [this] { TimedOut(); }) {}
 
-  ~DialingImpl() override {
+  ~DialerImpl() override {
     *alive_ = false;
     if (mailbox_ != nullptr) {
       const MutexLock lock(&mailbox_->mutex);
@@ -251,14 +251,13 @@ class DialingImpl : public Dialing {
 
 }  // namespace
 
-std::unique_ptr<Dialing> Dialing::Start(IoThread* thread,
-                                        const Endpoint& endpoint,
-                                        TlsContext* tls,
-                                        const DialOptions& options, Done done) {
-  auto dialing = std::make_unique<DialingImpl>(thread, endpoint, tls, options,
-                                               std::move(done));
-  dialing->Begin();
-  return dialing;
+std::unique_ptr<Dialer> Dialer::Start(IoThread* thread,
+                                      const Endpoint& endpoint, TlsContext* tls,
+                                      const DialOptions& options, Done done) {
+  auto dialer = std::make_unique<DialerImpl>(thread, endpoint, tls, options,
+                                             std::move(done));
+  dialer->Begin();
+  return dialer;
 }
 
-}  // namespace strata::client
+}  // namespace strata
