@@ -180,7 +180,7 @@ def join(args, compressed):
         time.sleep(2)
         start = time.monotonic()
         learner = some.add(args.stratad, through=leader)
-        cluster.wait("the snapshot", lambda: "received a snapshot" in learner.log(), 300, learner.log_tail)
+        cluster.wait("the snapshot", lambda: "saved database snapshot" in learner.log(), 300, learner.log_tail)
         took, sent = time.monotonic() - start, sent_bytes(leader, learner)
         cluster.wait("the new member", lambda: "installed a snapshot" in learner.log(), 300, learner.log_tail)
         during = ended(load)

@@ -64,11 +64,9 @@ class FrontImpl : public Front {
 
   Status Start(Listeners listeners) {
     if (listeners.empty()) {
-      for (const FrontAddress& address : addresses_) {
-        ASSIGN_OR_RETURN(std::unique_ptr<Listener> listener,
-                         Listener::Open(address.address, options_.listen));
-        listeners.push_back(std::move(listener));
-      }
+      std::vector<std::string> names;
+      for (const FrontAddress& each : addresses_) names.push_back(each.address);
+      ASSIGN_OR_RETURN(listeners, OpenListeners(names, options_.listen));
     }
     CHECK(listeners.size() == addresses_.size());
     for (const auto& listener : listeners) ports_.push_back(listener->port());

@@ -37,8 +37,6 @@ struct FrontOptions {
   Duration first_bytes_timeout = std::chrono::seconds(10);
 };
 
-using Listeners = std::vector<std::unique_ptr<Listener>>;
-
 // Listens, makes the handshake of TLS, and gives each connection to the server
 // it is for. Nothing of it comes through here after that.
 class Front {

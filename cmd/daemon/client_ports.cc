@@ -80,19 +80,15 @@ ClientPorts::~ClientPorts() = default;
 
 StatusOr<Listeners> ClientPorts::Listen(const StratadOptions& options,
                                         Logger* logger) {
-  Listeners listeners;
+  std::vector<std::string> addresses;
   std::set<std::string> seen;
   for (const auto* urls : {&options.client_urls, &options.client_http_urls,
                            &options.metrics_urls}) {
     for (const ListenUrl& url : *urls) {
-      if (!seen.insert(url.address).second) continue;
-      ASSIGN_OR_RETURN(
-          std::unique_ptr<Listener> listener,
-          Listener::Open(url.address, ListenOptionsOf(options, logger)));
-      listeners.push_back(std::move(listener));
+      if (seen.insert(url.address).second) addresses.push_back(url.address);
     }
   }
-  return listeners;
+  return OpenListeners(addresses, ListenOptionsOf(options, logger));
 }
 
 StatusOr<std::unique_ptr<ClientPorts>> ClientPorts::Open(
@@ -114,8 +110,14 @@ Status ClientPorts::Start(const StratadOptions& options, Listeners listeners) {
       calls_.Observe(parts_.services->Streams());
   GrpcServerOptions grpc = options.grpc;
   grpc.budget = std::make_shared<Budget>(grpc.memory_bytes);
-  const auto has_leader = [node] {
-    return node->replication().leader != MemberId();
+  // We drop a leader as soon as its port refuses connections. etcd keeps it for
+  // up to two election timeouts, so its clients do not notice the election.
+  const auto has_leader = [node, peers = parts_.peers,
+                           grace = 2 * options.node.election_timeout] {
+    if (node->replication().leader != MemberId()) return true;
+    return peers != nullptr && std::ranges::any_of(peers(), [&](auto& peer) {
+             return peer.gone_for < grace;
+           });
   };
   // etcd serves no client until it has found a leader, so a request that
   // requires a leader must not get "no leader" right after we start.

@@ -89,15 +89,13 @@ PeerPort::PeerPort(std::unique_ptr<TlsContext> tls, CombiningLoop* node_loop,
 PeerPort::~PeerPort() { Shutdown(); }
 
 Status PeerPort::CheckFree(const StratadOptions& options) {
-  Listeners listeners;
+  std::vector<std::string> addresses;
   for (const ListenUrl& url : options.peer_urls) {
-    ASSIGN_OR_RETURN(
-        std::unique_ptr<Listener> listener,
-        Listener::Open(url.address, {.env = Env::Posix(),
-                                     .reuse_port = options.reuse_port}));
-    listeners.push_back(std::move(listener));
+    addresses.push_back(url.address);
   }
-  return Status::Ok();
+  return OpenListeners(addresses,
+                       {.env = Env::Posix(), .reuse_port = options.reuse_port})
+      .status();
 }
 
 StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(

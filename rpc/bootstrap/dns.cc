@@ -1,7 +1,6 @@
 #include "rpc/bootstrap/dns.h"
 
 #include <ares.h>
-#include <arpa/inet.h>
 #include <arpa/nameser.h>
 #undef DELETE  // its macro, and a name in etcd's messages
 #include <poll.h>
@@ -10,6 +9,8 @@
 #include <array>
 #include <tuple>
 #include <utility>
+
+#include "rpc/net/address.h"
 
 namespace strata {
 namespace {
@@ -21,17 +22,6 @@ Status DnsError(const std::string& name, int code) {
   return code == ARES_ENOTFOUND || code == ARES_ENODATA
              ? NotFoundError(text)
              : UnavailableError(text);
-}
-
-std::string AddressText(const sockaddr* address) {
-  std::array<char, INET6_ADDRSTRLEN> text = {};
-  const void* const bytes =
-      address->sa_family == AF_INET
-          ? static_cast<const void*>(
-                &reinterpret_cast<const sockaddr_in*>(address)->sin_addr)
-          : &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
-  inet_ntop(address->sa_family, bytes, text.data(), text.size());
-  return text.data();
 }
 
 // What a callback of the library leaves.
@@ -71,7 +61,8 @@ void TakeHost(void* argument, int code, int /*timeouts*/,
   if (found == nullptr) return;
   for (const ares_addrinfo_node* node = found->nodes; node != nullptr;
        node = node->ai_next) {
-    answer->addresses.push_back(AddressText(node->ai_addr));
+    answer->addresses.push_back(
+        SocketAddress::Of(node->ai_addr, node->ai_addrlen).Host());
   }
   ares_freeaddrinfo(found);
 }
@@ -152,7 +143,8 @@ StatusOr<std::unique_ptr<Dns>> Dns::New(const std::string& servers,
 
 StatusOr<std::vector<SrvRecord>> Dns::LookupSrv(const std::string& name) {
   SrvAnswer answer;
-  ares_query(channel_->ares, name.c_str(), ns_c_in, ns_t_srv, TakeSrv, &answer);
+  ares_search(channel_->ares, name.c_str(), ns_c_in, ns_t_srv, TakeSrv,
+              &answer);
   channel_->Run();
   if (answer.code != ARES_SUCCESS) return DnsError(name, answer.code);
   if (answer.records.empty()) return DnsError(name, ARES_ENODATA);

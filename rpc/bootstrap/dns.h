@@ -31,8 +31,8 @@ class Dns {
                                             Duration timeout);
   ~Dns();
 
-  // By priority, then by name: the same with every call. NotFound if there is
-  // none.
+  // Completes `name` with resolv.conf's search list. Sorted by priority, then
+  // by name. NotFound if there is no record.
   StatusOr<std::vector<SrvRecord>> LookupSrv(const std::string& name);
 
   // The addresses of a host, as text: "127.0.0.1", "::1"; those of a numeric

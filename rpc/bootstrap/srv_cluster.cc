@@ -4,41 +4,11 @@
 #include <set>
 #include <utility>
 
+#include "rpc/net/address.h"
+#include "rpc/net/endpoint.h"
+
 namespace strata {
 namespace {
-
-std::string JoinHostPort(const std::string& host, const std::string& port) {
-  const bool bare_v6 = host.find(':') != std::string::npos;
-  return bare_v6 ? "[" + host + "]:" + port : host + ":" + port;
-}
-
-struct PeerUrl {
-  std::string scheme = {};
-  std::string host = {};
-  std::string port = {};
-};
-
-StatusOr<PeerUrl> ParseUrl(const std::string& url) {
-  const size_t mark = url.find("://");
-  PeerUrl parsed;
-  if (mark != std::string::npos) {
-    parsed.scheme = url.substr(0, mark);
-    std::string rest = url.substr(mark + 3);
-    if (rest.ends_with('/')) rest.pop_back();
-    const size_t colon = rest.rfind(':');
-    if (colon != std::string::npos) {
-      parsed.host = rest.substr(0, colon);
-      parsed.port = rest.substr(colon + 1);
-    }
-  }
-  if (parsed.host.empty()) {
-    return InvalidArgumentError("\"" + url + "\" is no peer URL");
-  }
-  if (parsed.host.starts_with('[') && parsed.host.ends_with(']')) {
-    parsed.host = parsed.host.substr(1, parsed.host.size() - 2);
-  }
-  return parsed;
-}
 
 // One look at DNS.
 class Finder {
@@ -49,10 +19,11 @@ class Finder {
   // Where this member is, to recognise it among the records.
   Status ResolveSelf() {
     for (const std::string& url : request_.advertise_peer_urls) {
-      ASSIGN_OR_RETURN(const PeerUrl parsed, ParseUrl(url));
+      ASSIGN_OR_RETURN(const Endpoint parsed, ParseEndpoint(url, false));
       ASSIGN_OR_RETURN(const auto addresses, dns_->LookupHost(parsed.host));
       for (const std::string& address : addresses) {
-        self_[JoinHostPort(address, parsed.port)] = parsed.scheme;
+        self_[JoinHostPort(address, std::to_string(parsed.port))] =
+            parsed.tls ? "https" : "http";
       }
     }
     return Status::Ok();

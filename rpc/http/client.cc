@@ -1,115 +1,66 @@
 #include "rpc/http/client.h"
 
-#include <sys/un.h>
-
 #include <array>
 #include <atomic>
-#include <boost/asio/connect.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/beast/http.hpp>
 #include <charconv>
 #include <future>
 #include <limits>
+#include <map>
+#include <optional>
+#include <set>
 #include <utility>
 
 #include "base/mutex.h"
-#include "rpc/net/byte_stream.h"
-#include "rpc/net/io_thread.h"
-#include "rpc/net/tls.h"
-#include "rpc/net/tls_stream.h"
+#include "rpc/http/connection_pool.h"
+#include "rpc/net/dialer.h"
 
 namespace strata {
 namespace {
 
 namespace asio = boost::asio;
 namespace http = boost::beast::http;
-using asio::ip::tcp;
 using boost::system::error_code;
 
 // Of a streamed body: what waits to be sent.
 constexpr size_t kMaxUnsentBytes = 1 << 20;
 
-// What the system takes as a unix socket's name.
-constexpr size_t kMaxSocketName = sizeof(sockaddr_un::sun_path) - 1;
+class Exchange;
 
-Status NetworkError(std::string_view what, const error_code& error) {
-  return UnavailableError(std::string(what) + ": " + error.message());
-}
-
-struct HostAndPort {
-  bool tls = false;
-  std::string host = {};
-  uint16_t port = 0;
-  std::string socket = {};  // of a unix URL: its file
+// What the requests of one client share. Bound to the thread.
+struct ClientState {
+  IoThread* const thread;
+  TlsContext* const tls;
+  std::map<std::string, ConnectionPool> pools = {};  // by URL
+  std::set<std::shared_ptr<Exchange>> in_flight = {};
 };
-
-// As etcd has it: what looks like a host and a port is the file's name. For the
-// other's certificate it is a host.
-HostAndPort ParseUnixUrl(bool tls, std::string_view file) {
-  return {.tls = tls,
-          .host = std::string(file.substr(0, file.rfind(':'))),
-          .socket = std::string(file)};
-}
-
-StatusOr<HostAndPort> ParseUrl(std::string_view url) {
-  for (const std::string_view prefix : {"unix://", "unixs://"}) {
-    if (!url.starts_with(prefix)) continue;
-    const std::string_view file = url.substr(prefix.size());
-    if (file.empty() || file.size() > kMaxSocketName) break;
-    return ParseUnixUrl(prefix == "unixs://", file);
-  }
-  const bool tls = url.starts_with("https://");
-  const std::string_view scheme = tls ? "https://" : "http://";
-  if (!url.starts_with(scheme)) {
-    return InvalidArgumentError("no http URL: " + std::string(url));
-  }
-  const size_t colon = url.rfind(':');
-  std::string_view host = url.substr(scheme.size(), colon - scheme.size());
-  if (host.starts_with('[') && host.ends_with(']')) {
-    host = host.substr(1, host.size() - 2);
-  }
-  HostAndPort result = {.tls = tls, .host = std::string(host)};
-  const char* const end = url.data() + url.size();
-  const auto [parsed, error] =
-      std::from_chars(url.data() + colon + 1, end, result.port);
-  if (colon < scheme.size() || error != std::errc() || parsed != end) {
-    return InvalidArgumentError("no port in URL: " + std::string(url));
-  }
-  return result;
-}
 
 // Bound to the IoThread, but for what the writer of a streamed body uses.
 class Exchange : public Fetch, public std::enable_shared_from_this<Exchange> {
  public:
-  Exchange(IoThread* thread, TlsContext* tls, FetchRequest request,
+  Exchange(ClientState* client, FetchRequest request,
            std::shared_ptr<FetchHandler> handler)
-      : thread_(thread),
-        tls_(tls),
+      : client_(client),
+        thread_(client->thread),
         request_(std::move(request)),
-        handler_(std::move(handler)),
-        socket_(*thread->context()),
-        unix_socket_(*thread->context()),
-        resolver_(*thread->context()),
-        deadline_(thread, [this] {
-          const auto self = shared_from_this();
-          Finish(Status(Code::kDeadlineExceeded, "timed out"));
-        }) {
+        handler_(std::move(handler)) {
     // Streams have no end. ("None" refuses a Content-Length in Boost 1.74.)
     parser_.body_limit(std::numeric_limits<uint64_t>::max());
   }
 
   void Begin();
+  // Closes the connection and drops the handler without calling it.
+  void Abandon();
 
   void Cancel() override;
   Status Write(std::string_view bytes) override;
   void EndBody() override;
 
  private:
-  void Connected(const error_code& error);
-  void Secure(int fd);
+  void Connect();
+  void Dial();
   void Talk();
   void QueueHead();
   void Flush();
@@ -118,25 +69,24 @@ class Exchange : public Fetch, public std::enable_shared_from_this<Exchange> {
   void Read();
   // False: it is over.
   bool Parse(std::string_view bytes);
-  void EndOfInput();
+  void Broken(const Status& status);
   void Finish(const Status& status);
-  void PostFlush();
+  void WakeWriter();
+  // Runs `step` on the thread, unless the request has ended by then.
+  void Post(void (Exchange::*step)());
 
+  ClientState* const client_;
   IoThread* const thread_;
-  TlsContext* const tls_;
   const FetchRequest request_;
-  HostAndPort url_;
+  Endpoint endpoint_;
   std::shared_ptr<FetchHandler> handler_;  // null: done
-  tcp::socket socket_;
-  asio::local::stream_protocol::socket unix_socket_;
-  tcp::resolver resolver_;
-  Deadline deadline_;
-  std::unique_ptr<ByteStream> stream_;  // null: not connected
-  std::string out_;                     // being written
+  std::optional<Deadline> deadline_;
+  ConnectionPool* pool_ = nullptr;  // set while it has a place there
+  std::unique_ptr<Dialer> dialer_;
+  std::unique_ptr<ClientConnection> connection_;  // null until TLS is complete
+  bool reused_ = false;  // connection_ is from the pool, and has been silent
+  std::string out_;      // being written
   size_t out_sent_ = 0;
-  // False until the handshake is over and the request's head is in out_. The
-  // writer of a streamed body may ask for a Flush before that.
-  bool head_queued_ = false;
   bool awaiting_write_ = false;
   std::string in_;  // what the parser wants to see again
   http::response_parser<http::string_body> parser_;
@@ -152,91 +102,62 @@ class Exchange : public Fetch, public std::enable_shared_from_this<Exchange> {
 
 void Exchange::Begin() {
   if (handler_ == nullptr) return;
-  const auto url = ParseUrl(request_.url);
-  if (!url.ok()) return Finish(url.status());
-  url_ = *url;
-  deadline_.Set(request_.connect_timeout);
-  if (!url->socket.empty()) {
-    return unix_socket_.async_connect(
-        asio::local::stream_protocol::endpoint(url->socket),
-        [self = shared_from_this()](const error_code& failed) {
-          self->Connected(failed);
-        });
-  }
-  error_code error;
-  const auto address = asio::ip::make_address(url->host, error);
-  if (!error) {
-    return socket_.async_connect(
-        {address, url->port},
-        [self = shared_from_this()](const error_code& failed) {
-          self->Connected(failed);
-        });
-  }
-  resolver_.async_resolve(
-      url->host, std::to_string(url->port),
-      [self = shared_from_this()](const error_code& failed,
-                                  const tcp::resolver::results_type& found) {
-        if (self->handler_ == nullptr) return;
-        if (failed) return self->Finish(NetworkError("resolve", failed));
-        asio::async_connect(
-            self->socket_, found,
-            [self](const error_code& refused, const tcp::endpoint&) {
-              self->Connected(refused);
-            });
-      });
-}
-
-void Exchange::Connected(const error_code& error) {
-  if (handler_ == nullptr) return;
-  if (error == asio::error::connection_refused ||
-      error == boost::system::errc::no_such_file_or_directory) {
-    return Finish(NotFoundError("connect: " + error.message()));
-  }
-  if (error) return Finish(NetworkError("connect", error));
-  error_code ignored;
-  if (url_.socket.empty()) socket_.set_option(tcp::no_delay(true), ignored);
-  const int fd = url_.socket.empty() ? socket_.release(ignored)
-                                     : unix_socket_.release(ignored);
-  if (ignored) return Finish(NetworkError("connect", ignored));
-  // A busy member accepts at once and is slow to shake hands. To give up early
-  // would only bring it more handshakes, of which none ever ends in time.
-  deadline_.Set(request_.idle_timeout);
-  if (url_.tls) return Secure(fd);
-  stream_ = NewPlainStream(thread_, fd);
-  Talk();
-}
-
-void Exchange::Secure(int fd) {
-  StatusOr<std::shared_ptr<const TlsConfig>> config =
-      UnavailableError("no certificates for " + request_.url);
-  if (tls_ != nullptr) config = tls_->Current();
-  if (!config.ok()) {
-    NewPlainStream(thread_, fd)->Close();
-    return Finish(config.status());
-  }
-  auto stream = TlsStream::Client(thread_, fd, *config, url_.host);
-  TlsStream* const secured = stream.get();
-  stream_ = std::move(stream);
-  secured->Handshake([self = shared_from_this()](const Status& status) {
-    if (self->handler_ == nullptr) return;
-    if (!status.ok()) return self->Finish(status);
-    self->Talk();
+  client_->in_flight.insert(shared_from_this());
+  const auto endpoint = ParseEndpoint(request_.url, /*tls=*/false);
+  if (!endpoint.ok()) return Finish(endpoint.status());
+  endpoint_ = *endpoint;
+  deadline_.emplace(thread_, [this] {
+    // If the server has vanished, its other connections are dead too.
+    if (pool_ != nullptr) pool_->CloseIdle();
+    Finish(Status(Code::kDeadlineExceeded, "timed out"));
+  });
+  if (request_.own_connection || request_.streams_body) return Dial();
+  deadline_->Set(request_.idle_timeout);
+  ConnectionPool* const pool =
+      &client_->pools.try_emplace(request_.url, thread_).first->second;
+  pool->Enter([self = shared_from_this(), pool] {
+    if (self->handler_ == nullptr) return false;
+    self->pool_ = pool;
+    self->Post(&Exchange::Connect);
+    return true;
   });
 }
 
+void Exchange::Connect() {
+  connection_ = pool_->Take();
+  reused_ = connection_ != nullptr;
+  reused_ ? Talk() : Dial();
+}
+
+void Exchange::Dial() {
+  deadline_->Clear();
+  // A busy member accepts immediately but is slow to shake hands. Giving up
+  // early would only bring it more handshakes, none of which ends in time.
+  const DialOptions options = {.timeout = request_.connect_timeout,
+                               .handshake_timeout = request_.idle_timeout,
+                               .protocols = {.http_1_1 = false, .h2 = false}};
+  dialer_ = Dialer::Start(
+      thread_, endpoint_, client_->tls, options, [this](auto stream) {
+        if (dialer_->refused()) {
+          return Finish(NotFoundError(stream.status().message()));
+        }
+        if (!stream.ok()) return Finish(stream.status());
+        connection_ = std::make_unique<ClientConnection>(std::move(*stream));
+        Talk();
+      });
+}
+
 void Exchange::Talk() {
-  deadline_.Set(request_.idle_timeout);
+  deadline_->Set(request_.idle_timeout);
   QueueHead();
+  connection_->AwaitRead([this] { Read(); });
   Flush();
-  Read();
 }
 
 void Exchange::QueueHead() {
-  const std::string host =
-      url_.socket.empty() ? request_.url.substr(request_.url.find("://") + 3)
-                          : "localhost";
-  out_ = request_.method + " " + request_.path + " HTTP/1.1\r\nHost: " + host +
-         "\r\n";
+  out_sent_ = 0;
+  out_ = request_.method + " " + request_.path +
+         " HTTP/1.1\r\nHost: " + endpoint_.authority + "\r\n";
   for (const auto& [name, value] : request_.headers) {
     out_ += name + ": " + value + "\r\n";
   }
@@ -246,7 +167,6 @@ void Exchange::QueueHead() {
     out_ += "Content-Length: " + std::to_string(request_.body.size()) + "\r\n";
   }
   out_ += "\r\n" + request_.body;
-  head_queued_ = true;
 }
 
 bool Exchange::TakeUnsent() {
@@ -268,20 +188,21 @@ bool Exchange::TakeUnsent() {
 }
 
 void Exchange::Flush() {
-  if (!head_queued_ || handler_ == nullptr || awaiting_write_) return;
+  if (connection_ == nullptr || awaiting_write_) return;
+  ByteStream* const stream = connection_->stream();
   while (out_sent_ < out_.size() || TakeUnsent()) {
-    const auto sent = stream_->Write(std::string_view(out_).substr(out_sent_));
+    const auto sent = stream->Write(std::string_view(out_).substr(out_sent_));
     if (sent.outcome == ByteStream::Outcome::kWait) {
       awaiting_write_ = true;
-      return stream_->AwaitWrite([self = shared_from_this()] {
-        self->awaiting_write_ = false;
-        self->Flush();
+      return stream->AwaitWrite([this] {
+        awaiting_write_ = false;
+        Flush();
       });
     }
     if (sent.outcome != ByteStream::Outcome::kDone) {
-      return Finish(UnavailableError("write: the connection is broken"));
+      return Broken(UnavailableError("write: the connection is broken"));
     }
-    deadline_.Set(request_.idle_timeout);
+    deadline_->Set(request_.idle_timeout);
     out_sent_ += sent.bytes;
   }
 }
@@ -289,30 +210,37 @@ void Exchange::Flush() {
 // One piece, then others have their turn: a stream of appends must not keep the
 // one with heartbeats from being read.
 void Exchange::Read() {
-  if (handler_ == nullptr) return;
+  const auto self = shared_from_this();
   char* const scratch = thread_->scratch();
-  const auto got = stream_->Read(scratch, IoThread::kScratchBytes);
+  const auto got =
+      connection_->stream()->Read(scratch, IoThread::kScratchBytes);
   switch (got.outcome) {
     case ByteStream::Outcome::kWait:
       break;
-    case ByteStream::Outcome::kEnd:
-      return EndOfInput();
+    case ByteStream::Outcome::kEnd: {
+      error_code error;
+      if (head_given_) parser_.put_eof(error);
+      if (head_given_ && !error) return Finish(Status::Ok());
+      return Broken(UnavailableError("the connection was closed"));
+    }
     case ByteStream::Outcome::kFailed:
-      return Finish(UnavailableError("read: the connection is broken"));
+      return Broken(UnavailableError("read: the connection is broken"));
     case ByteStream::Outcome::kDone:
-      deadline_.Set(request_.idle_timeout);
+      reused_ = false;  // the server has seen the request
+      deadline_->Set(request_.idle_timeout);
       if (!Parse({scratch, got.bytes})) return;
-      if (got.bytes < IoThread::kScratchBytes) break;
-      return thread_->Post([self = shared_from_this()] { self->Read(); });
+      if (got.bytes == IoThread::kScratchBytes) return Post(&Exchange::Read);
   }
-  stream_->AwaitRead([self = shared_from_this()] { self->Read(); });
+  connection_->AwaitRead([this] { Read(); });
 }
 
-void Exchange::EndOfInput() {
-  error_code error;
-  if (head_given_) parser_.put_eof(error);
-  if (head_given_ && !error) return Finish(Status::Ok());
-  Finish(UnavailableError("the connection was closed"));
+// A server may close an idle connection just as it is reused.
+void Exchange::Broken(const Status& status) {
+  const bool repeatable = request_.idempotent || request_.method == "GET";
+  if (!std::exchange(reused_, false) || !repeatable) return Finish(status);
+  connection_ = nullptr;
+  awaiting_write_ = false;
+  Dial();
 }
 
 bool Exchange::Parse(std::string_view bytes) {
@@ -327,7 +255,7 @@ bool Exchange::Parse(std::string_view bytes) {
         parser_.put(asio::buffer(bytes.data(), bytes.size()), error);
     bytes.remove_prefix(used);
     if (error && error != http::error::need_more) {
-      Finish(NetworkError("no HTTP response", error));
+      Finish(UnavailableError("malformed HTTP response: " + error.message()));
       return false;
     }
     if (parser_.is_header_done() && !head_given_) {
@@ -346,40 +274,50 @@ bool Exchange::Parse(std::string_view bytes) {
     if (error == http::error::need_more) break;
   }
   in_ = std::string(bytes);
-  if (parser_.is_done()) Finish(Status::Ok());
-  return handler_ != nullptr;
+  if (!parser_.is_done()) return true;
+  if (pool_ != nullptr && parser_.keep_alive() && in_.empty() &&
+      out_sent_ == out_.size()) {
+    pool_->Put(std::move(connection_));
+  }
+  Finish(Status::Ok());
+  return false;
 }
 
 void Exchange::Finish(const Status& status) {
-  if (handler_ == nullptr) return;
-  const auto handler = std::exchange(handler_, nullptr);
-  {
-    const MutexLock lock(&mutex_);
-    broken_ = true;
-  }
-  room_.NotifyAll();
-  deadline_.Clear();
-  resolver_.cancel();
-  error_code ignored;
-  socket_.close(ignored);
-  unix_socket_.close(ignored);
-  if (stream_ != nullptr) stream_->Close();
+  const auto self = shared_from_this();
+  const auto handler = handler_;
+  if (handler == nullptr) return;
+  Abandon();
+  client_->in_flight.erase(self);
+  if (pool_ != nullptr) pool_->Leave();
   handler->OnDone(status);
 }
 
-void Exchange::Cancel() {
-  {
-    const MutexLock lock(&mutex_);
-    broken_ = true;
-  }
+void Exchange::Abandon() {
+  WakeWriter();
+  handler_ = nullptr;
+  deadline_.reset();
+  dialer_ = nullptr;
+  connection_ = nullptr;
+}
+
+void Exchange::WakeWriter() {
+  const MutexLock lock(&mutex_);
+  broken_ = true;
   room_.NotifyAll();
+}
+
+void Exchange::Cancel() {
+  WakeWriter();
   thread_->Post([self = shared_from_this()] {
     self->Finish(Status(Code::kCanceled, "canceled"));
   });
 }
 
-void Exchange::PostFlush() {
-  thread_->Post([self = shared_from_this()] { self->Flush(); });
+void Exchange::Post(void (Exchange::*step)()) {
+  thread_->Post([self = shared_from_this(), step] {
+    if (self->handler_ != nullptr) (*self.*step)();
+  });
 }
 
 Status Exchange::Write(std::string_view bytes) {
@@ -388,7 +326,7 @@ Status Exchange::Write(std::string_view bytes) {
   if (broken_) return UnavailableError("the connection has ended");
   const bool waits = !unsent_.empty();
   unsent_.append(bytes);
-  if (!waits) PostFlush();
+  if (!waits) Post(&Exchange::Flush);
   return Status::Ok();
 }
 
@@ -397,19 +335,19 @@ void Exchange::EndBody() {
     const MutexLock lock(&mutex_);
     body_ended_ = true;
   }
-  PostFlush();
+  Post(&Exchange::Flush);
 }
 
 class Client : public HttpClient {
  public:
   Client(const std::string& name, TlsContext* tls, ThreadPriority priority)
-      : tls_(tls), thread_(name, priority) {}
+      : thread_(name, priority), state_{.thread = &thread_, .tls = tls} {}
   ~Client() override { Stop(); }
 
   std::shared_ptr<Fetch> Start(FetchRequest request,
                                std::shared_ptr<FetchHandler> handler) override {
-    auto exchange = std::make_shared<Exchange>(
-        &thread_, tls_, std::move(request), std::move(handler));
+    auto exchange = std::make_shared<Exchange>(&state_, std::move(request),
+                                               std::move(handler));
     thread_.Post([exchange] { exchange->Begin(); });
     return exchange;
   }
@@ -428,13 +366,19 @@ class Client : public HttpClient {
   void Stop() override {
     if (stopped_.exchange(true)) return;
     // Nothing runs on the thread after what stops it.
-    thread_.Run([this] { thread_.context()->stop(); });
+    thread_.Run([this] {
+      for (const auto& each : std::exchange(state_.in_flight, {})) {
+        each->Abandon();
+      }
+      state_.pools.clear();
+      thread_.context()->stop();
+    });
   }
 
  private:
-  TlsContext* const tls_;
   std::atomic<bool> stopped_ = false;
   IoThread thread_;
+  ClientState state_;
 };
 
 class WholeResponse : public FetchHandler {

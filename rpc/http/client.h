@@ -23,9 +23,16 @@ struct FetchRequest {
   std::string body = {};
   // The body follows through Fetch::Write, in chunks.
   bool streams_body = false;
+  // Uses a new connection and closes it afterwards: for long transfers, which
+  // should not occupy the pool. Implied by streams_body.
+  bool own_connection = false;
+  // May be sent again if a kept connection turns out to be closed. Implied by
+  // the method GET.
+  bool idempotent = false;
   // For resolving the host and connecting the socket.
   Duration connect_timeout = std::chrono::seconds(2);
-  // For the TLS handshake, and then for each wait without a byte in or out.
+  // For each other wait: for a free connection of the pool, for the TLS
+  // handshake, and for the next byte in or out.
   Duration idle_timeout = std::chrono::seconds(5);
   // FetchWhole fails if the response's body is longer.
   size_t max_response_bytes = 4 << 20;
@@ -40,11 +47,11 @@ class FetchHandler {
   virtual bool OnHead(const HttpResponse& head) = 0;
   // A piece of the body, borrowed. False: cancels.
   virtual bool OnBody(std::string_view bytes) = 0;
-  // Ok: the response is whole. NotFound: nobody listens there.
+  // Ok: the response is whole. NotFound: no process listens there.
   virtual void OnDone(const Status& status) = 0;
 };
 
-// A request under way. Thread-safe.
+// A request in flight. Thread-safe.
 class Fetch {
  public:
   virtual ~Fetch() = default;
@@ -56,8 +63,8 @@ class Fetch {
   virtual void EndBody() = 0;
 };
 
-// Requests over HTTP/1.1, each on a connection of its own, on one thread.
-// Thread-safe.
+// Makes HTTP/1.1 requests on one thread, and keeps connections for later ones
+// (connection_pool.h). Thread-safe.
 class HttpClient {
  public:
   // `tls` is for https URLs, and outlives the client; null: there are none.

@@ -21,7 +21,6 @@ StatusOr<HttpResponse> Get(HttpClient* client, const std::string& url,
   FetchRequest request;
   request.url = url;
   request.path = path;
-  request.headers = {{"Connection", "close"}};
   request.connect_timeout = timeout;
   request.idle_timeout = timeout;
   ASSIGN_OR_RETURN(HttpResponse response,
@@ -204,7 +203,6 @@ void Probe(HttpClient* client, std::vector<std::string> urls,
   FetchRequest request;
   request.url = urls.back();
   request.path = "/version";
-  request.headers = {{"Connection", "close"}};
   urls.pop_back();
   FetchWhole(client, std::move(request),
              [client, urls = std::move(urls),

@@ -72,8 +72,8 @@ class HttpLeaderClient : public LeaderClient {
     FetchRequest request;
     request.method = "POST";
     request.path = std::move(path);
-    request.headers = {{"Content-Type", "application/protobuf"},
-                       {"Connection", "close"}};
+    request.headers = {{"Content-Type", "application/protobuf"}};
+    request.idempotent = request.path.starts_with("/leases");
     if (!token.empty()) request.headers.emplace_back("Authorization", token);
     request.body = std::move(body);
     request.max_response_bytes = kMaxLeaderResponseBytes;
@@ -205,7 +205,6 @@ void HttpLeaderClient::Release(
   if (urls.empty()) return reply(UnavailableError("no URL"));
   FetchRequest request;
   request.path = "/version";
-  request.headers = {{"Connection", "close"}};
   request.idle_timeout = kTimeout;
   Ask(transport_->client(), std::move(urls), std::move(request),
       [reply = std::move(reply)](const auto& response) {
@@ -229,8 +228,7 @@ void AskHashKv(HttpClient* client, ClusterId cluster,
   FetchRequest request;
   request.path = "/members/hashkv";
   request.headers = {{"Content-Type", "application/json"},
-                     {"X-Etcd-Cluster-ID", HexId(cluster.value())},
-                     {"Connection", "close"}};
+                     {"X-Etcd-Cluster-ID", HexId(cluster.value())}};
   request.body = R"({"revision":)" + std::to_string(revision.value()) + "}";
   request.idle_timeout = kTimeout;
   Ask(client, std::move(urls), std::move(request),

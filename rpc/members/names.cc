@@ -1,27 +1,20 @@
 #include "rpc/members/names.h"
 
 #include <algorithm>
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <utility>
+
+#include "rpc/net/address.h"
 
 namespace strata::peer {
 namespace {
-
-namespace asio = boost::asio;
-using asio::ip::tcp;
 
 constexpr Duration kBetweenTries = std::chrono::seconds(1);
 
 }  // namespace
 
 std::string Names::AskSystem(const std::string& host) {
-  asio::io_context context;
-  tcp::resolver resolver(context);
-  boost::system::error_code error;
-  const auto found = resolver.resolve(host, "", error);
-  if (error || found.empty()) return "";
-  return found.begin()->endpoint().address().to_string();
+  const auto found = strata::Resolve(host, "");
+  return found.ok() ? PreferIpv4(*found).Host() : "";
 }
 
 bool Names::AreSame(std::vector<std::string> a, std::vector<std::string> b) {

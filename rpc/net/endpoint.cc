@@ -1,15 +1,13 @@
 #include "rpc/net/endpoint.h"
 
-#include <sys/un.h>
-
 #include <charconv>
+
+#include "rpc/net/address.h"
 
 namespace strata {
 namespace {
 
 constexpr uint16_t kDefaultPort = 2379;
-// What the system takes as a unix socket's name.
-constexpr size_t kMaxSocketName = sizeof(sockaddr_un::sun_path) - 1;
 constexpr size_t kMaxHostName = 253;
 
 Status Wrong(std::string_view text, const std::string& why) {
@@ -22,84 +20,56 @@ std::string_view Trimmed(std::string_view text) {
   return text.substr(begin, text.find_last_not_of(" \t\r\n") - begin + 1);
 }
 
-bool EqualsIgnoringCase(std::string_view text, std::string_view lower) {
-  if (text.size() != lower.size()) return false;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if ((c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c) != lower[i]) return false;
-  }
-  return true;
-}
-
-// Takes "host:port", "[::1]:port", "::1", "host" apart. False if it is none.
-bool SplitHostPort(std::string_view text, std::string_view* host,
-                   std::string_view* port) {
-  *port = {};
-  if (text.starts_with('[')) {
-    const size_t close = text.find(']');
-    if (close == std::string_view::npos) return false;
-    *host = text.substr(1, close - 1);
-    const std::string_view rest = text.substr(close + 1);
-    if (rest.empty()) return true;
-    *port = rest.substr(1);
-    return rest.front() == ':' && !port->empty();
-  }
-  const size_t colon = text.find(':');
-  // None, or an address of IPv6 without a port.
-  if (colon == std::string_view::npos || colon != text.rfind(':')) {
-    *host = text;
-    return true;
-  }
-  *host = text.substr(0, colon);
-  *port = text.substr(colon + 1);
-  return !port->empty();
-}
-
 StatusOr<Endpoint> ParseSocket(std::string_view text, bool tls,
                                std::string_view file) {
-  if (file.empty()) return Wrong(text, "names no socket");
-  if (file.size() > kMaxSocketName) {
-    return Wrong(text, "the name of a socket has at most " +
-                           std::to_string(kMaxSocketName) + " bytes");
-  }
+  const Status valid = SocketAddress::OfUnixSocket(std::string(file)).status();
+  if (!valid.ok()) return Wrong(text, valid.message());
+  // As in etcd, the certificate is for the file's name, without its directory
+  // and without what looks like a port.
+  const std::string_view name = file.substr(file.rfind('/') + 1);
   return Endpoint{.name = std::string(text),
                   .tls = tls,
-                  // What looks like a port belongs to the file's name, but not
-                  // to the host in its certificate.
-                  .host = std::string(file.substr(0, file.rfind(':'))),
+                  .host = std::string(name.substr(0, name.rfind(':'))),
                   .socket = std::string(file),
                   .authority = "localhost"};
 }
 
 }  // namespace
 
+std::string Endpoint::Url() const {
+  return std::string(socket.empty() ? "http" : "unix") + (tls ? "s" : "") +
+         "://" + (socket.empty() ? authority : socket);
+}
+
 StatusOr<Endpoint> ParseEndpoint(std::string_view text, bool tls) {
   text = Trimmed(text);
   std::string_view rest = text;
-  if (const size_t end = text.find("://"); end != std::string_view::npos) {
-    const std::string_view scheme = text.substr(0, end);
-    rest = text.substr(end + 3);
-    if (EqualsIgnoringCase(scheme, "unix")) return ParseSocket(text, tls, rest);
-    if (EqualsIgnoringCase(scheme, "unixs")) {
-      return ParseSocket(text, /*tls=*/true, rest);
-    }
-    tls = EqualsIgnoringCase(scheme, "https");
-    if (!tls && !EqualsIgnoringCase(scheme, "http")) {
+  std::string scheme(text.substr(0, text.find(':')));
+  for (char& c : scheme)
+    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
+  const bool is_url = text.substr(scheme.size()).starts_with("://");
+  if (is_url) rest.remove_prefix(scheme.size() + 3);
+  if ((scheme == "unix" || scheme == "unixs") && text.size() > scheme.size()) {
+    return ParseSocket(text, tls || scheme == "unixs",
+                       is_url ? rest : rest.substr(scheme.size() + 1));
+  }
+  if (is_url) {
+    tls = scheme == "https";
+    if (!tls && scheme != "http") {
       return Wrong(text, "the scheme is one of http, https, unix, unixs");
     }
-  } else if (text.starts_with("unix:")) {
-    return ParseSocket(text, tls, text.substr(5));
+    // Like etcdctl, use only the host and the port of a URL.
+    rest = rest.substr(0, rest.find_first_of("/?#"));
+    rest.remove_prefix(rest.rfind('@') + 1);
   }
   while (rest.ends_with('/')) rest.remove_suffix(1);
-  if (rest.find_first_of("/ \t@?#,") != std::string_view::npos) {
-    return Wrong(text, "is no HOST:PORT");
-  }
   std::string_view host;
   std::string_view port;
-  if (!SplitHostPort(rest, &host, &port) || host.empty() ||
-      host.size() > kMaxHostName) {
-    return Wrong(text, "is no HOST:PORT");
+  if (rest.empty() || rest.find_first_of("/ \t@?#,") != rest.npos ||
+      !SplitHostPort(rest, &host, &port) || host.size() > kMaxHostName) {
+    return Wrong(text, "expected HOST:PORT");
   }
+  if (host.empty()) host = "127.0.0.1";  // ":2379" is this machine
   Endpoint endpoint{.name = std::string(text),
                     .tls = tls,
                     .host = std::string(host),
@@ -112,9 +82,8 @@ StatusOr<Endpoint> ParseEndpoint(std::string_view text, bool tls) {
       return Wrong(text, "a port is a number from 1 to 65535");
     }
   }
-  const bool bare_ipv6 = host.find(':') != std::string_view::npos;
-  endpoint.authority = (bare_ipv6 ? "[" + endpoint.host + "]" : endpoint.host) +
-                       ":" + std::to_string(endpoint.port);
+  endpoint.authority =
+      JoinHostPort(endpoint.host, std::to_string(endpoint.port));
   return endpoint;
 }
 

@@ -31,6 +31,17 @@ TEST(EndpointTest, AsPeopleTypeThem) {
   EXPECT_EQ(Parsed("unix:///run/etcd.sock"), "unix /run/etcd.sock");
   EXPECT_EQ(Parsed("unix:relative.sock", /*tls=*/true), "unixs relative.sock");
   EXPECT_EQ(Parsed("unixs://localhost:2379"), "unixs localhost:2379");
+  EXPECT_EQ(Parsed("unixs:relative.sock"), "unixs relative.sock");
+  for (const char* text :
+       {":1", "http://:1", "[127.0.0.1]:1", "http://127.0.0.1:1/v3?a#b",
+        "http://user:password@127.0.0.1:1"}) {
+    EXPECT_EQ(Parsed(text), "http 127.0.0.1 1 127.0.0.1:1") << text;
+  }
+}
+
+TEST(EndpointTest, ASocketsCertificateIsForTheNameOfItsFile) {
+  EXPECT_EQ(ParseEndpoint("unixs:///run/localhost:2379", false)->host,
+            "localhost");
 }
 
 TEST(EndpointTest, SaysWhatIsWrong) {
@@ -39,14 +50,13 @@ TEST(EndpointTest, SaysWhatIsWrong) {
             "unixs");
   EXPECT_EQ(Parsed("a:70000"),
             "endpoint \"a:70000\": a port is a number from 1 to 65535");
-  for (const char* text : {"", "http://", "http://:2379", "a:", "[::1", "a b",
-                           "a:1,b:1", "http://a:1/path", "user@a:1"}) {
+  for (const char* text : {"", "http://", "a:", "[::1", "a b", "a:1,b:1",
+                           "a:1/path", "user@a:1"}) {
     EXPECT_EQ(Parsed(text),
-              "endpoint \"" + std::string(text) + "\": is no HOST:PORT");
+              "endpoint \"" + std::string(text) + "\": expected HOST:PORT");
   }
   const std::string long_name = Parsed("unix://" + std::string(200, 'a'));
-  EXPECT_TRUE(long_name.ends_with("a socket has at most 107 bytes"))
-      << long_name;
+  EXPECT_TRUE(long_name.ends_with("a socket has 1 to 107 bytes")) << long_name;
 }
 
 }  // namespace

@@ -1,16 +1,12 @@
 #include "rpc/net/listener.h"
 
-#include <netdb.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <cerrno>
@@ -18,6 +14,7 @@
 #include <cstring>
 #include <utility>
 
+#include "rpc/net/address.h"
 #include "rpc/net/rare_log.h"
 
 namespace strata {
@@ -29,35 +26,6 @@ constexpr int kAcceptedAtOnce = 64;
 // Pause after accept fails, as when no descriptor is left.
 constexpr Duration kAcceptPause = std::chrono::milliseconds(100);
 constexpr Duration kLogInterval = std::chrono::seconds(10);
-// TCP keepalive lets the kernel detect a vanished peer, as in etcd.
-constexpr int kKeepAliveSeconds = 30;
-
-void SetOption(int fd, int level, int option, int value) {
-  // Errors are ignored: the options are not essential, and unix sockets lack
-  // them.
-  setsockopt(fd, level, option, &value, sizeof value);
-}
-
-void SetUp(int fd) {
-  SetOption(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-  SetOption(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-  SetOption(fd, IPPROTO_TCP, TCP_KEEPIDLE, kKeepAliveSeconds);
-  SetOption(fd, IPPROTO_TCP, TCP_KEEPINTVL, kKeepAliveSeconds);
-}
-
-std::string PeerName(const sockaddr_storage& address, socklen_t size) {
-  if (address.ss_family == AF_UNIX) return "@";
-  std::array<char, NI_MAXHOST> host;
-  std::array<char, NI_MAXSERV> port;
-  if (getnameinfo(reinterpret_cast<const sockaddr*>(&address), size,
-                  host.data(), host.size(), port.data(), port.size(),
-                  NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
-    return "unknown";
-  }
-  const bool six = std::strchr(host.data(), ':') != nullptr;
-  return (six ? "[" + std::string(host.data()) + "]" : host.data()) + ":" +
-         port.data();
-}
 
 // Owns a descriptor until Release().
 class OwnedFd {
@@ -75,64 +43,51 @@ class OwnedFd {
   int fd_;
 };
 
-Status Bind(int fd, const sockaddr* address, socklen_t size,
-            const std::string& name) {
-  if (bind(fd, address, size) != 0 || listen(fd, SOMAXCONN) != 0) {
-    return ErrnoError(name, errno);
+// `only_ipv4`: "0.0.0.0" leaves IPv6 to another listener.
+StatusOr<SocketAddress> TcpAddress(const std::string& address, bool only_ipv4) {
+  std::string_view host;
+  std::string_view port;
+  if (!SplitHostPort(address, &host, &port)) {
+    return InvalidArgumentError("expected HOST:PORT");
   }
-  return Status::Ok();
+  ASSIGN_OR_RETURN(auto found, Resolve(host.empty() ? "::" : std::string(host),
+                                       std::string(port)));
+  // As in Go, either wildcard stands for both IP versions.
+  const std::string first = PreferIpv4(found).Host();
+  if (first == "::" || (first == "0.0.0.0" && !only_ipv4)) {
+    const OwnedFd ipv6(socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    ASSIGN_OR_RETURN(
+        found, Resolve(ipv6.get() >= 0 ? "::" : "0.0.0.0", std::string(port)));
+  }
+  return PreferIpv4(found);
 }
 
-StatusOr<int> ListenOnTcp(const std::string& address, bool reuse_port) {
-  const size_t colon = address.rfind(':');
-  std::string host = address.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']')) {
-    host = host.substr(1, host.size() - 2);
-  }
-  addrinfo hints = {};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_PASSIVE;
-  addrinfo* found = nullptr;
-  const int error = getaddrinfo(host.c_str(), address.substr(colon + 1).c_str(),
-                                &hints, &found);
-  if (error != 0) return UnavailableError(address + ": " + gai_strerror(error));
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owned(found,
-                                                                 freeaddrinfo);
-  OwnedFd fd(socket(found->ai_family,
-                    found->ai_socktype | SOCK_NONBLOCK | SOCK_CLOEXEC,
-                    found->ai_protocol));
-  if (fd.get() < 0) return ErrnoError(address, errno);
-  SetOption(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
-  if (reuse_port) SetOption(fd.get(), SOL_SOCKET, SO_REUSEPORT, 1);
-  RETURN_IF_ERROR(Bind(fd.get(), found->ai_addr, found->ai_addrlen, address));
-  return fd.Release();
-}
-
-// Whether a server has left its socket behind: a file that nobody answers on.
-bool IsStale(const sockaddr_un& address) {
+// Replaces the file of a socket that a dead server has left behind.
+StatusOr<SocketAddress> UnixAddress(const std::string& path, Env* env) {
+  ASSIGN_OR_RETURN(SocketAddress address, SocketAddress::OfUnixSocket(path));
   struct stat found = {};
-  if (lstat(address.sun_path, &found) != 0 || !S_ISSOCK(found.st_mode)) {
-    return false;
+  if (lstat(path.c_str(), &found) != 0 || !S_ISSOCK(found.st_mode)) {
+    return address;
   }
   const OwnedFd probe(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  return connect(probe.get(), reinterpret_cast<const sockaddr*>(&address),
-                 sizeof address) != 0 &&
-         errno == ECONNREFUSED;
+  if (connect(probe.get(), address.get(), address.size) != 0 &&
+      errno == ECONNREFUSED) {
+    RETURN_IF_ERROR(env->Remove(path));
+  }
+  return address;
 }
 
-StatusOr<int> ListenOnUnix(const std::string& path, Env* env) {
-  sockaddr_un address = {};
-  address.sun_family = AF_UNIX;
-  if (path.empty() || path.size() >= sizeof address.sun_path) {
-    return InvalidArgumentError("unix:" + path +
-                                ": the path must have 1 to 107 bytes");
+StatusOr<int> Bind(const SocketAddress& address, bool reuse_port) {
+  OwnedFd fd(
+      socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (fd.get() < 0) return UnavailableError(strerror(errno));
+  SetSocketOption(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, 0);
+  SetSocketOption(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
+  if (reuse_port) SetSocketOption(fd.get(), SOL_SOCKET, SO_REUSEPORT, 1);
+  if (bind(fd.get(), address.get(), address.size) != 0 ||
+      listen(fd.get(), SOMAXCONN) != 0) {
+    return UnavailableError(strerror(errno));
   }
-  path.copy(address.sun_path, path.size());
-  if (IsStale(address)) RETURN_IF_ERROR(env->Remove(path));
-  OwnedFd fd(socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (fd.get() < 0) return ErrnoError("unix:" + path, errno);
-  RETURN_IF_ERROR(Bind(fd.get(), reinterpret_cast<const sockaddr*>(&address),
-                       sizeof address, "unix:" + path));
   return fd.Release();
 }
 
@@ -192,10 +147,9 @@ class SocketListener : public Listener {
 
   void AcceptSome() {
     for (int i = 0; i < kAcceptedAtOnce; ++i) {
-      sockaddr_storage address = {};
-      socklen_t size = sizeof address;
-      const int fd = accept4(fd_.get(), reinterpret_cast<sockaddr*>(&address),
-                             &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+      SocketAddress address;
+      const int fd = accept4(fd_.get(), address.get(), &address.size,
+                             SOCK_NONBLOCK | SOCK_CLOEXEC);
       if (fd < 0) {
         if (errno == EAGAIN) break;
         // A client that gave up before being accepted is no reason to pause.
@@ -207,8 +161,8 @@ class SocketListener : public Listener {
         LogRefused();
         continue;
       }
-      SetUp(fd);
-      accepted_(fd, PeerName(address, size));
+      SetConnectionOptions(fd);
+      accepted_(fd, address.ToString());
     }
     Await();
   }
@@ -240,18 +194,40 @@ class SocketListener : public Listener {
   RareLog refused_{kLogInterval};
 };
 
+StatusOr<std::unique_ptr<Listener>> OpenOne(const std::string& address,
+                                            const ListenOptions& options,
+                                            bool only_ipv4) {
+  const bool on_unix = address.starts_with(kUnix);
+  const std::string path = on_unix ? address.substr(kUnix.size()) : "";
+  const StatusOr<SocketAddress> parsed =
+      on_unix ? UnixAddress(path, options.env) : TcpAddress(address, only_ipv4);
+  const StatusOr<int> fd =
+      parsed.ok() ? Bind(*parsed, options.reuse_port) : parsed.status();
+  if (!fd.ok()) {
+    return UnavailableError("cannot listen on " + address + ": " +
+                            fd.status().message());
+  }
+  return std::make_unique<SocketListener>(*fd, path, options);
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<Listener>> Listener::Open(
     const std::string& address, const ListenOptions& options) {
-  const bool on_unix = address.starts_with(kUnix);
-  const std::string path = on_unix ? address.substr(kUnix.size()) : "";
-  const StatusOr<int> fd = on_unix ? ListenOnUnix(path, options.env)
-                                   : ListenOnTcp(address, options.reuse_port);
-  if (!fd.ok()) {
-    return UnavailableError("cannot listen on " + fd.status().message());
+  return OpenOne(address, options, /*only_ipv4=*/false);
+}
+
+StatusOr<Listeners> OpenListeners(const std::vector<std::string>& addresses,
+                                  const ListenOptions& options) {
+  Listeners listeners;
+  for (const std::string& address : addresses) {
+    const std::string port = address.substr(address.rfind(':') + 1);
+    const bool only_ipv4 = std::ranges::any_of(
+        addresses, [&](auto& other) { return other.ends_with("]:" + port); });
+    ASSIGN_OR_RETURN(listeners.emplace_back(),
+                     OpenOne(address, options, only_ipv4));
   }
-  return std::make_unique<SocketListener>(*fd, path, options);
+  return listeners;
 }
 
 }  // namespace strata

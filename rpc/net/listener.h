@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/env.h"
 #include "base/logger.h"
@@ -32,9 +33,9 @@ class Listener {
   // Receives a connected, non-blocking socket and the peer's address.
   using Accepted = std::function<void(int fd, std::string peer)>;
 
-  // Listens on "127.0.0.1:2379", "[::]:0" or "unix:/a/path". The file of a unix
-  // socket that nobody listens on any more is replaced; it is removed by the
-  // destructor.
+  // Listens on "127.0.0.1:2379", "[::]:0" or "unix:/a/path". "0.0.0.0" and
+  // "[::]" both accept IPv4 and IPv6. The file of a unix socket that no process
+  // listens on is replaced; it is removed by the destructor.
   static StatusOr<std::unique_ptr<Listener>> Open(const std::string& address,
                                                   const ListenOptions& options);
   // Must run on the IoThread if Accept was called.
@@ -45,6 +46,13 @@ class Listener {
   // The bound port, useful when port 0 was requested; 0 for a unix socket.
   virtual int port() const = 0;
 };
+
+using Listeners = std::vector<std::unique_ptr<Listener>>;
+
+// One listener for each address. "0.0.0.0" is limited to IPv4 if the list has
+// an IPv6 address with the same port.
+StatusOr<Listeners> OpenListeners(const std::vector<std::string>& addresses,
+                                  const ListenOptions& options);
 
 }  // namespace strata
 

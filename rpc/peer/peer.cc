@@ -75,6 +75,8 @@ std::shared_ptr<StreamReader> Peer::MakeReader(bool appends) {
       .client = appends ? options_.append_client : options_.client,
       .logger = options_.logger,
       .path = "/raft/stream/" + kind + HexId(self.member.value()),
+      .kind = appends ? "stream MsgApp v2" : "stream Message",
+      .local = HexId(self.member.value()),
       .peer = HexId(options_.member.value()),
       .urls = urls_,
       .headers = [self = options_.self,
@@ -97,7 +99,12 @@ std::shared_ptr<StreamReader> Peer::MakeReader(bool appends) {
           [form = form_](std::string_view server_version) {
             *form = EntryFormFor(server_version);
           },
-      .gone = options_.gone,
+      .gone =
+          [gone = options_.gone, counters = counters_,
+           client = options_.client] {
+            counters->gone_at = client->Now();
+            gone();
+          },
       .removed = options_.removed});
 }
 
@@ -151,7 +158,6 @@ void Peer::Probe() {
   FetchRequest request;
   request.url = urls_->Pick();
   request.path = "/raft/probing";
-  request.headers.emplace_back("Connection", "close");
   const Time start = options_.client->Now();
   FetchWhole(options_.client, std::move(request),
              [client = options_.client, counters = counters_,
@@ -173,9 +179,10 @@ void Peer::Tick() {
   if (active == (active_since_ != 0)) return;
   active_since_ = active ? options_.client->Now().count() : 0;
   if (!active) ++counters_->times_lost;
-  options_.logger->Info(active ? "a member is reached, and reaches us"
-                               : "a member is not reached any more",
-                        {{"member", HexId(options_.member.value())}});
+  options_.logger->Info(
+      active ? "peer became active"
+             : "peer became inactive (message send to peer failed)",
+      {{"peer-id", HexId(options_.member.value())}});
 }
 
 std::optional<Duration> Peer::ActiveFor() const {
@@ -192,6 +199,9 @@ PeerStats Peer::stats() const {
   PeerStats stats = counters_->Read();
   stats.member = options_.member;
   stats.active = active_since_ != 0;
+  if (const Time gone_at = counters_->gone_at; gone_at != Time::min()) {
+    stats.gone_for = options_.client->Now() - gone_at;
+  }
   return stats;
 }
 

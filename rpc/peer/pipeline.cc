@@ -33,7 +33,6 @@ void Pipeline::StartNext() {
     request.path = "/raft";
     request.headers = options_.headers();
     request.headers.emplace_back("Content-Type", "application/protobuf");
-    request.headers.emplace_back("Connection", "close");
     request.body = std::move(queue_.front());
     queue_.pop_front();
     const std::string url = request.url;

@@ -15,6 +15,7 @@ constexpr std::string_view kMessages = "message";
 constexpr std::string_view kAppends = "msgapp";
 constexpr std::string_view kProgress = "/raft/snapshot/progress/";
 constexpr uint64_t kMaxSnapshotBytes = uint64_t{1} << 40;
+constexpr Duration kWarnInterval = std::chrono::seconds(10);
 
 // 0 if it is no number.
 uint64_t ParseDecimal(std::string_view text) {
@@ -71,11 +72,44 @@ void RaftRoutes::Meet(const HttpRequest& request) {
   }
 }
 
+// A peer that is refused retries several times a second.
+void RaftRoutes::Warn(std::string_view message, const PeerIdentity& self,
+                      const HttpRequest& request) {
+  const MutexLock lock(&mutex_);
+  RareLog& log = warnings_.try_emplace(message, kWarnInterval).first->second;
+  uint64_t suppressed = 0;
+  if (!log.Due(disk_->Now(), &suppressed)) return;
+  const auto header = [&](std::string_view name) {
+    const std::string* const value = request.Find(name);
+    return value == nullptr ? "" : *value;
+  };
+  logger_->Warn(message,
+                {{"local-member-id", HexId(self.member.value())},
+                 {"local-member-cluster-id", HexId(self.cluster.value())},
+                 {"remote-peer-id", header("X-Server-From")},
+                 {"remote-peer-cluster-id", header("X-Etcd-Cluster-ID")},
+                 {"remote-addr", request.peer},
+                 {"suppressed", suppressed}});
+}
+
+std::optional<HttpResponse> RaftRoutes::Check(const PeerIdentity& self,
+                                              const HttpRequest& request,
+                                              std::string_view method) {
+  auto refusal = CheckRequest(self, request, method);
+  if (refusal.has_value() && refusal->status == 412) {
+    Warn(refusal->body.starts_with("cluster ID")
+             ? "request cluster ID mismatch"
+             : "failed version compatibility check",
+         self, request);
+  }
+  return refusal;
+}
+
 RaftRoutes::Handler RaftRoutes::OpenStream(const HttpRequest& request,
                                            const Sink& sink) {
   const auto self = host_->Self();
   if (!self.has_value()) return Answer(sink, NotReady());
-  if (auto refusal = CheckRequest(*self, request, "GET")) {
+  if (auto refusal = Check(*self, request, "GET")) {
     return Answer(sink, std::move(*refusal));
   }
   const std::string_view rest =
@@ -91,15 +125,19 @@ RaftRoutes::Handler RaftRoutes::OpenStream(const HttpRequest& request,
     return Answer(sink, TextResponse(*self, 404, "invalid from"));
   }
   if (IsRemoved(MemberId(*from))) {
+    Warn("rejected stream from remote peer because it was removed", *self,
+         request);
     return Answer(sink, TextResponse(*self, 410, "removed member"));
   }
   const auto peer = host_->FindPeer(MemberId(*from));
   if (peer == nullptr || peer->stranger()) {
     Meet(request);
+    Warn("failed to find remote peer in cluster", *self, request);
     return Answer(sink, TextResponse(*self, 404, "error sender not found"));
   }
   const std::string* const to = request.Find("X-Raft-To");
   if (to == nullptr || *to != HexId(self->member.value())) {
+    Warn("ignored streaming request; ID mismatch", *self, request);
     return Answer(sink, TextResponse(*self, 412, "to field mismatch"));
   }
   RecordRelease(request, peer.get());
@@ -110,7 +148,7 @@ RaftRoutes::Handler RaftRoutes::OpenSnapshot(const HttpRequest& request,
                                              const Sink& sink) {
   const auto self = host_->Self();
   if (!self.has_value()) return Answer(sink, NotReady());
-  if (auto refusal = CheckRequest(*self, request, "POST")) {
+  if (auto refusal = Check(*self, request, "POST")) {
     return Answer(sink, std::move(*refusal));
   }
   const auto sender = SenderOf(request);
@@ -145,7 +183,7 @@ void RaftRoutes::TellProgress(const HttpRequest& request,
                               const HttpReply& reply) {
   const auto self = host_->Self();
   if (!self.has_value()) return reply(NotReady());
-  if (auto refusal = CheckRequest(*self, request, "GET")) {
+  if (auto refusal = Check(*self, request, "GET")) {
     return reply(std::move(*refusal));
   }
   const auto sender = SenderOf(request);
@@ -161,7 +199,7 @@ HttpResponse RaftRoutes::TakeMessage(const HttpRequest& request,
                                      std::string_view body) {
   const auto self = host_->Self();
   if (!self.has_value()) return NotReady();
-  if (auto refusal = CheckRequest(*self, request, "POST")) return *refusal;
+  if (auto refusal = Check(*self, request, "POST")) return *refusal;
   auto message = raft::DecodeMessage(body);
   if (!message.ok()) {
     const auto sender = SenderOf(request);

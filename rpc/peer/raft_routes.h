@@ -1,13 +1,17 @@
 #ifndef STRATA_RPC_PEER_RAFT_ROUTES_H_
 #define STRATA_RPC_PEER_RAFT_ROUTES_H_
 
+#include <map>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "base/logger.h"
 #include "base/loop.h"
+#include "base/mutex.h"
 #include "rpc/http/handler.h"
+#include "rpc/net/rare_log.h"
 #include "rpc/peer/identity.h"
 #include "rpc/peer/peer.h"
 #include "rpc/peer/receiver_gate.h"
@@ -52,12 +56,21 @@ class RaftRoutes {
   bool IsRemoved(MemberId member) const;
   // Who asks may be a member that we have not heard of yet.
   void Meet(const HttpRequest& request);
+  // CheckRequest, with a log line for a refusal.
+  std::optional<HttpResponse> Check(const PeerIdentity& self,
+                                    const HttpRequest& request,
+                                    std::string_view method);
+  // `message` is a literal, in etcd's words because scripts wait for it.
+  void Warn(std::string_view message, const PeerIdentity& self,
+            const HttpRequest& request);
 
   Host* const host_;
   const ReceiverGate* const gate_;
   Loop* const disk_;
   Logger* const logger_;
   const std::shared_ptr<BrokenSnapshots> broken_;
+  Mutex mutex_;
+  std::map<std::string_view, RareLog> warnings_ GUARDED_BY(mutex_);
 };
 
 }  // namespace strata::peer

@@ -168,8 +168,8 @@ Status SnapshotReceiver::TakeHead() {
   if (!options_.name.empty()) options_.broken->Begun(weak_from_this());
   if (options_.offset > 0) return Resume();
   options_.broken->Drop();
-  options_.logger->Info("receiving a snapshot",
-                        {{"member", HexId(from_.value())},
+  options_.logger->Info("receiving database snapshot",
+                        {{"remote-snapshot-sender-id", HexId(from_.value())},
                          {"index", message.snapshot->metadata.index.value()}});
   ASSIGN_OR_RETURN(snapshot_,
                    options_.gate->With(
@@ -186,8 +186,9 @@ Status SnapshotReceiver::Resume() {
   if (!broken || broken->bytes != options_.offset) {
     return FailedPreconditionError("it cannot go on from there");
   }
-  options_.logger->Info("a snapshot goes on", {{"member", HexId(from_.value())},
-                                               {"from-byte", options_.offset}});
+  options_.logger->Info("resuming database snapshot",
+                        {{"remote-snapshot-sender-id", HexId(from_.value())},
+                         {"from-byte", options_.offset}});
   snapshot_ = std::move(broken->snapshot);
   whole_ = snapshot_ == nullptr;
   bytes_ = broken->bytes;
@@ -232,8 +233,8 @@ Status SnapshotReceiver::Finish() {
   RETURN_IF_ERROR(
       options_.gate->With([&](Receiver*) { return snapshot_->Finish(); },
                           UnavailableError("stopping")));
-  options_.logger->Info("received a snapshot",
-                        {{"member", HexId(from_.value())}});
+  options_.logger->Info("received and saved database snapshot",
+                        {{"remote-snapshot-sender-id", HexId(from_.value())}});
   snapshot_.reset();
   whole_ = true;
   return Status::Ok();
@@ -249,7 +250,8 @@ void SnapshotReceiver::Refuse(const Status& why) {
   refused_ = true;
   snapshot_.reset();
   Count(false);
-  options_.logger->Warn("refused a snapshot", {{"why", why}});
+  options_.logger->Warn("failed to save incoming database snapshot",
+                        {{"error", why}});
   if (begun_) {
     return sink_->Reply(
         TextResponse(options_.self, 500,

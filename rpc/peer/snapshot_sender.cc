@@ -105,14 +105,16 @@ void SnapshotSender::Send(OutgoingSnapshot snapshot, bool ours) {
     const std::string to = HexId(shared->message.to.value());
     SnapshotCounters* const counters = &options_.counters->snapshots_sent;
     ++counters->under_way;
+    options_.logger->Info("sending database snapshot",
+                          {{"remote-peer-id", to}});
     const Time began = options_.client->Now();
     const Status status = SendAll(*shared, ours);
     counters->Ended(status.ok(), options_.client->Now() - began);
     if (status.ok()) {
-      options_.logger->Info("sent a snapshot", {{"member", to}});
+      options_.logger->Info("sent database snapshot", {{"remote-peer-id", to}});
     } else {
-      options_.logger->Warn("failed to send a snapshot",
-                            {{"member", to}, {"error", status}});
+      options_.logger->Warn("failed to send database snapshot",
+                            {{"remote-peer-id", to}, {"error", status}});
     }
     shared->done(status.ok());
   });
@@ -147,7 +149,7 @@ std::optional<uint64_t> SnapshotSender::AskProgress(const std::string& name) {
   request.path = "/raft/snapshot/progress/" + name;
   const std::string url = request.url;
   request.headers = options_.headers();
-  request.headers.emplace_back("Connection", "close");
+  request.own_connection = true;
   auto answer = std::make_shared<std::promise<StatusOr<HttpResponse>>>();
   if (Begin(std::move(request), [answer](auto response) {
         answer->set_value(std::move(response));
@@ -199,7 +201,7 @@ SnapshotSender::Outcome SnapshotSender::SendFrom(
   request.path = "/raft/snapshot";
   request.headers = options_.headers();
   request.headers.emplace_back("Content-Type", "application/octet-stream");
-  request.headers.emplace_back("Connection", "close");
+  request.own_connection = true;
   if (ours) {
     if (compress) request.headers.emplace_back("Content-Encoding", "zstd");
     request.headers.emplace_back("X-Strata-Snapshot", name);

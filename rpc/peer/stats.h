@@ -51,6 +51,8 @@ struct PeerStats {
 
   MemberId member = {};
   bool active = false;
+  // The time since its process was last seen to exit; max: it never was.
+  Duration gone_for = Duration::max();
   uint64_t sent_bytes = 0;
   uint64_t received_bytes = 0;
   uint64_t sent_failures = 0;
@@ -71,6 +73,7 @@ class PeerCounters {
   std::atomic<uint64_t> sent_failures = 0;
   std::atomic<uint64_t> received_failures = 0;
   std::atomic<uint64_t> times_lost = 0;
+  std::atomic<Time> gone_at = Time::min();
 
   SnapshotCounters snapshots_sent;
   SnapshotCounters snapshots_received;

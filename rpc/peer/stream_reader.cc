@@ -38,9 +38,10 @@ void StreamReader::Dial() {
   refusal_.clear();
   decoder_ = options_.make_decoder();
   FetchRequest request;
-  request.url = options_.urls->Pick();
+  request.url = url_ = options_.urls->Pick();
   request.path = options_.path;
   request.headers = options_.headers();
+  request.own_connection = true;
   fetch_ = options_.client->Start(std::move(request),
                                   std::make_shared<Stream>(shared_from_this()));
 }
@@ -59,8 +60,10 @@ bool StreamReader::Begin(const HttpResponse& head) {
     return header.first == "X-Strata-Accept" && header.second == "zstd";
   });
   last_logged_.clear();
-  options_.logger->Info("established a stream from a member",
-                        {{"member", options_.peer}, {"path", options_.path}});
+  options_.logger->Info("established TCP streaming connection with remote peer",
+                        {{"stream-reader-type", options_.kind},
+                         {"local-member-id", options_.local},
+                         {"remote-peer-id", options_.peer}});
   return true;
 }
 
@@ -76,18 +79,37 @@ bool StreamReader::Read(std::string_view bytes) {
   if (!messages.empty()) options_.receive(std::move(messages));
   if (!status.ok()) {
     options_.not_understood();
-    options_.logger->Warn("dropped a stream that cannot be understood",
-                          {{"member", options_.peer}, {"error", status}});
+    Warn("failed to decode Raft message", status.ToString());
   }
   return status.ok();
 }
 
-void StreamReader::LogRefusal(const std::string& why) {
-  if (why == last_logged_) return;
-  last_logged_ = why;
-  options_.logger->Warn(
-      "no stream from a member",
-      {{"member", options_.peer}, {"path", options_.path}, {"why", why}});
+void StreamReader::Warn(std::string_view message, const std::string& error) {
+  if (error == std::exchange(last_logged_, error)) return;
+  options_.logger->Warn(message, {{"stream-reader-type", options_.kind},
+                                  {"local-member-id", options_.local},
+                                  {"remote-peer-id", options_.peer},
+                                  {"remote-peer-url", url_},
+                                  {"error", error}});
+}
+
+// Scripts wait for these lines, so those that etcd has are in its words.
+void StreamReader::LogEnd(const Status& status) {
+  if (status_ == 0) {
+    return Warn("failed to connect to remote peer", status.message());
+  }
+  if (status_ == 200) {
+    return Warn("lost TCP streaming connection with remote peer",
+                status.ok() ? "EOF" : status.message());
+  }
+  while (refusal_.ends_with('\n')) refusal_.pop_back();
+  std::string message = "request sent was ignored by remote peer";
+  if (refusal_ == "cluster ID mismatch") message += " due to " + refusal_;
+  if (refusal_ == "incompatible version") {
+    message += " due to server version incompatibility";
+  }
+  Warn(message,
+       refusal_.empty() ? "HTTP status " + std::to_string(status_) : refusal_);
 }
 
 // One that was there and then refuses at all its addresses is gone.
@@ -104,14 +126,9 @@ void StreamReader::Ended(const Status& status) {
   fetch_ = nullptr;
   if (stopped_) return;
   NoticeRefusal(status);
-  options_.urls->Failed(options_.urls->Pick());
+  options_.urls->Failed(url_);
   if (status_ == kGone) options_.removed();
-  if (status_ != 0 && status_ != 200) {
-    while (refusal_.ends_with('\n')) refusal_.pop_back();
-    LogRefusal(std::to_string(status_) + " " + refusal_);
-  } else {
-    LogRefusal(status.ok() ? "it ended" : status.ToString());
-  }
+  LogEnd(status);
   back_off_ = std::exchange(was_working_, false)
                   ? kFirstBackOff
                   : std::clamp(2 * back_off_, kFirstBackOff, kMaxBackOff);

@@ -24,7 +24,10 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
     HttpClient* client = nullptr;
     Logger* logger = nullptr;
     std::string path = {};  // "/raft/stream/message/8e9e05c52164694d"
-    std::string peer = {};  // its id, for the log
+    // For the log: etcd's name of the stream, and the ids of both members.
+    std::string kind = {};
+    std::string local = {};
+    std::string peer = {};
     std::shared_ptr<Urls> urls = {};
     std::function<std::vector<HttpRequest::Header>()> headers = {};
     std::function<std::unique_ptr<Decoder>()> make_decoder = {};
@@ -56,7 +59,8 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   bool Read(std::string_view bytes);
   void Ended(const Status& status);
   void NoticeRefusal(const Status& status);
-  void LogRefusal(const std::string& why);
+  void LogEnd(const Status& status);
+  void Warn(std::string_view message, const std::string& error);
 
   const Options options_;
   std::atomic<bool> working_ = false;
@@ -66,11 +70,12 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   bool was_there_ = false;    // since it was last gone
   size_t refused_ = 0;        // dials in a row, as nobody listens
   Duration back_off_ = {};
+  std::string url_;  // of the last dial
   std::shared_ptr<Fetch> fetch_;
   std::unique_ptr<Decoder> decoder_;
   int status_ = 0;           // of the response
   std::string refusal_;      // its text
-  std::string last_logged_;  // each refusal is logged once in a row
+  std::string last_logged_;  // an error is logged once in a row
 };
 
 }  // namespace strata::peer

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
+#include "base/strings.h"
 #include "rpc/peer/peer.h"
 #include "rpc/peer/raft_routes.h"
 #include "rpc/peer/receiver_gate.h"
@@ -95,6 +96,11 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
 std::shared_ptr<Peer> HttpTransport::MakePeer(MemberId member,
                                               std::vector<std::string> urls,
                                               bool stranger) {
+  if (!stranger) {
+    logger_->Info("added remote peer",
+                  {{"remote-peer-id", HexId(member.value())},
+                   {"remote-peer-urls", JoinCommas(urls)}});
+  }
   return std::make_shared<Peer>(Peer::Options{
       .member = member,
       .urls = std::move(urls),
@@ -233,6 +239,8 @@ void HttpTransport::RemovePeer(MemberId member) {
   if (found->second->stranger()) --strangers_;
   disk_->Post([old = found->second] { old->Stop(); });
   peers_.erase(found);
+  logger_->Info("removed remote peer",
+                {{"removed-remote-peer-id", HexId(member.value())}});
 }
 
 std::vector<PeerStats> HttpTransport::Stats() const {

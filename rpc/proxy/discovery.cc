@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "rpc/net/address.h"
 #include "rpc/net/dialer.h"
 #include "rpc/net/endpoint.h"
 #include "rpc/net/io_thread.h"
@@ -16,9 +17,8 @@ namespace {
 constexpr Duration kDialTimeout = std::chrono::seconds(5);
 
 std::string UrlOf(const std::string& scheme, const SrvRecord& record) {
-  const bool bare_v6 = record.target.find(':') != std::string::npos;
-  const std::string host = bare_v6 ? "[" + record.target + "]" : record.target;
-  return scheme + "://" + host + ":" + std::to_string(record.port);
+  return scheme + "://" +
+         JoinHostPort(record.target, std::to_string(record.port));
 }
 
 Status Add(Dns* dns, const std::string& scheme, const std::string& name,
@@ -79,7 +79,7 @@ StatusOr<std::vector<FoundEndpoint>> KeepSecure(
     if (status.ok()) {
       secure.push_back(std::move(endpoint));
     } else {
-      logger->Warn("passed over a discovered endpoint",
+      logger->Warn("ignoring a discovered endpoint",
                    {{"endpoint", endpoint.url}, {"error", status}});
     }
   }

@@ -69,13 +69,9 @@ void HttpPaths::ServeHealth(const HttpReply& reply) const {
 void HttpPaths::ServeMemberMetrics(const HttpReply& reply) const {
   const std::vector<std::string> endpoints = channel_->endpoints();
   const auto member =
-      ParseEndpoint(endpoints.empty() ? "" : endpoints.front(), false);
-  if (!member.ok() || !member->socket.empty()) {
-    return reply(TextError(500, "Internal server error"));
-  }
-  FetchWhole(http_.get(),
-             {.url = (member->tls ? "https://" : "http://") + member->authority,
-              .path = "/metrics"},
+      ParseEndpoint(endpoints.empty() ? "" : endpoints.front(), /*tls=*/false);
+  if (!member.ok()) return reply(TextError(500, "Internal server error"));
+  FetchWhole(http_.get(), {.url = member->Url(), .path = "/metrics"},
              [reply](StatusOr<HttpResponse> answer) {
                reply(answer.ok() ? Metrics(std::move(answer->body))
                                  : TextError(500, "Internal server error"));

@@ -14,27 +14,14 @@ HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path.insert(0, str(HERE.parent / "harness"))
 
 import certificates
+import private_network
 import server
 from dns import A, SRV, DnsServer, Records
 from server import Server
 
-INSIDE = "STRATA_SRV_TEST_INSIDE"
 STRATACTL = os.path.abspath(sys.argv[2])
 STRATAD = os.path.abspath(sys.argv[1])
 PLAIN, SECURE = "_etcd-client._tcp.", "_etcd-client-ssl._tcp."
-
-
-def enter() -> None:
-    """Goes on in a network and with a resolv.conf that nobody else has."""
-    if INSIDE not in os.environ:
-        command = ["unshare", "--user", "--map-root-user", "--mount", "--net", sys.executable, *sys.argv]
-        os.execvpe(command[0], command, {**os.environ, INSIDE: "1"})
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    directory = server.scratch("strata-srv-")
-    for name, text in (("resolv.conf", "nameserver 127.0.0.1\n"), ("hosts", "127.0.0.1 localhost\n")):
-        (directory / name).write_text(text)
-        subprocess.run(["mount", "--bind", str(directory / name), f"/etc/{name}"], check=True)
-    shutil.rmtree(directory)
 
 
 class SrvTest(unittest.TestCase):
@@ -110,5 +97,5 @@ class SrvTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    enter()
+    private_network.enter()
     unittest.main(argv=sys.argv[:1])

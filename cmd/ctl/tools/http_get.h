@@ -8,8 +8,8 @@
 
 namespace strata::ctl {
 
-// What a member says at a plain path, such as "/metrics". With the TLS options
-// and the connect timeout of `client`, which holds for each step. Blocks.
+// The body that a member serves at a path such as "/metrics". Uses the TLS
+// options and the connect timeout of `client`. Blocks.
 StatusOr<std::string> HttpGet(const ClientOptions& client,
                               const std::string& endpoint,
                               const std::string& path);
