@@ -22,7 +22,7 @@ from processor_time import cpu_seconds  # noqa: E402
 from server import ETCD_3_5  # type: ignore[attr-defined]  # noqa: E402
 from tables import table  # noqa: E402
 
-SETTLE_S = 10
+SETTLE_S = 45  # a new Strata member first fills its log files with zeros
 
 
 def tls_flags(directory: str) -> list[str]:

@@ -78,9 +78,13 @@ StatusOr<std::vector<SocketAddress>> Resolve(const std::string& host,
   addrinfo hints = {};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = numeric_only ? AI_NUMERICHOST : 0;
+  // A URL has the zone of an IPv6 address escaped: "fe80::1%25eth0".
+  std::string name = host;
+  const size_t zone = name.find("%25");
+  if (zone != name.npos && !name.ends_with("%25")) name.erase(zone + 1, 2);
   addrinfo* found = nullptr;
   if (const int error = getaddrinfo(
-          host.c_str(), port.empty() ? "0" : port.c_str(), &hints, &found)) {
+          name.c_str(), port.empty() ? "0" : port.c_str(), &hints, &found)) {
     return UnavailableError("lookup " + host + ": " + gai_strerror(error));
   }
   std::vector<SocketAddress> addresses;

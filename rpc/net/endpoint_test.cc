@@ -4,6 +4,8 @@
 
 #include <string>
 
+#include "rpc/net/address.h"
+
 namespace strata {
 namespace {
 
@@ -42,6 +44,13 @@ TEST(EndpointTest, AsPeopleTypeThem) {
 TEST(EndpointTest, ASocketsCertificateIsForTheNameOfItsFile) {
   EXPECT_EQ(ParseEndpoint("unixs:///run/localhost:2379", false)->host,
             "localhost");
+}
+
+TEST(EndpointTest, TheZoneOfAnAddressMayBeEscaped) {
+  for (const char* host : {"fe80::1%lo", "fe80::1%25lo"}) {
+    EXPECT_EQ(Resolve(host, "1", /*numeric_only=*/true)->front().ToString(),
+              "[fe80::1%lo]:1");
+  }
 }
 
 TEST(EndpointTest, SaysWhatIsWrong) {

@@ -1,4 +1,4 @@
-"""The commands of docs/operate.md, run in their order: manual_test.py STRATAD STRATAUTL
+"""The commands of a page of the manual, run in their order: manual_test.py PAGE PROGRAM...
 
 Each machine of the page is a port of this one. A comment before a block says what
 happens there:
@@ -25,7 +25,7 @@ import console
 import docs_check
 import server
 
-PAGE = HERE.parents[1] / "docs/operate.md"
+PAGE = pathlib.Path(sys.argv[1])
 ADDRESSES = {name: f"10.0.0.{number}" for number, name in enumerate("abcd", 1)}
 EVENT = re.compile(r"<!-- test: (.*) -->")
 QUOTA = 24 << 20
@@ -40,23 +40,25 @@ def said(expected: list[str], printed: str) -> bool:
 def for_member(block: str, name: str) -> str:
     """What the page shows for a, for another; a list of all members stays as it is."""
     block = re.sub(r"(--name |strata/)a\b", rf"\g<1>{name}", block)
-    return re.sub(r"(?<!=http://)10\.0\.0\.1\b", ADDRESSES[name], block)
+    return re.sub(r"(?<!=http://)(?<!=https://)10\.0\.0\.1\b", ADDRESSES[name], block)
 
 
 class World:
     """The machines of the page, and a shell of somebody who works with them."""
 
-    def __init__(self, stratad: str, stratautl: str) -> None:
+    def __init__(self, *programs: str) -> None:
         self.root = server.scratch("strata-manual-")
         self.running: dict[str, subprocess.Popen[bytes]] = {}  # by name
-        self.places = {"/var/lib/strata": f"{self.root}/data", "/backup": f"{self.root}/backup"}
+        self.places = {"/var/lib/strata": f"{self.root}/data", "/backup": f"{self.root}/backup",
+                       "/etc/strata": f"{self.root}/etc"}
         for address in ADDRESSES.values():
+            self.places[f"IP:{address}"] = "IP:127.0.0.1"
             for port in (2379, 2380):
                 self.places[f"{address}:{port}"] = f"127.0.0.1:{server.free_port()}"
-        for folder in ("bin", "data", "backup"):
+        for folder in ("bin", "data", "backup", "etc"):
             (self.root / folder).mkdir()
-        for name, program in (("stratad", stratad), ("stratautl", stratautl)):
-            (self.root / "bin" / name).symlink_to(program)
+        for program in programs:
+            (self.root / "bin" / os.path.basename(program)).symlink_to(program)
         self.variables = {**server.clean_environment(), "PATH": f"{self.root}/bin:{os.environ['PATH']}"}
 
     def here(self, text: str) -> str:
@@ -95,7 +97,7 @@ class World:
         if command.startswith("export "):
             self.variables.update(word.split("=", 1) for word in shlex.split(self.here(command))[1:])
             return ""
-        deadline = time.monotonic() + (30 if re.search(r"\betcdctl |^curl ", command) else 0)
+        deadline = time.monotonic() + (30 if re.search(r"\b(etcd|strata)ctl |^curl ", command) else 0)
         while True:
             code, printed = self.shell(command)
             fails = any(line.startswith("Error: ") for line in expected)
@@ -162,7 +164,7 @@ def main() -> int:
     text = PAGE.read_text()
     assert said(["a...c", "..."], "abc\nd \n") and not said(["a"], "b"), "no comparison"
     assert len(EVENT.findall(text)) == sum(len(events) for _, _, events in blocks(text)), "a comment without a block"
-    world = World(*map(os.path.abspath, sys.argv[1:3]))
+    world = World(*map(os.path.abspath, sys.argv[2:]))
     try:
         found = problem(world, text)
         if found:
