@@ -79,10 +79,10 @@ void GrpcProxyFlags::AddServing() {
                    "A prefix that all keys get, and that clients do not see."));
   set.Add(TextFlag("metrics-addr", &metrics_url,
                    "A URL to serve /metrics and /health at, too."));
-  set.Add(NumberFlag("max-send-bytes", &grpc->max_request_bytes,
-                     "Maximum request size in bytes."));
-  set.Add(NumberFlag("max-recv-bytes", &options.cluster.max_answer_bytes,
-                     "Maximum response size in bytes."));
+  set.Add(BytesFlag("max-send-bytes", &grpc->max_request_bytes,
+                    "Maximum request size in bytes."));
+  set.Add(BytesFlag("max-recv-bytes", &options.cluster.max_answer_bytes,
+                    "Maximum response size in bytes."));
   set.Add(NumberFlag("max-concurrent-streams", &grpc->max_concurrent_streams,
                      "Maximum concurrent streams per connection."));
   set.Add(DurationFlag("grpc-keepalive-min-time", &grpc->keepalive_min_time,

@@ -42,7 +42,8 @@ Usage:
     Show this.
 
 Flags and their environment variables are etcd's: --data-dir is ETCD_DATA_DIR.
-A flag wins over its variable. For a first try:
+A flag wins over its variable. A number of bytes may have a unit: 8GB and 512M
+are powers of 1000, 8GiB and 512Mi powers of 1024. For a first try:
 
   stratad --data-dir /tmp/strata
   etcdctl put greeting hello
@@ -60,8 +61,8 @@ constexpr uint64_t kMaxPageBytes = 65536;
 
 // Adds the gRPC server's flags.
 void AddGrpcFlags(GrpcServerOptions* grpc, FlagSet* flags) {
-  flags->Add(NumberFlag("max-request-bytes", &grpc->max_request_bytes,
-                        "Maximum request size in bytes."));
+  flags->Add(BytesFlag("max-request-bytes", &grpc->max_request_bytes,
+                       "Maximum request size in bytes."));
   flags->Add(NumberFlag("max-concurrent-streams", &grpc->max_concurrent_streams,
                         "Maximum concurrent streams per connection."));
   flags->Add(DurationFlag("grpc-keepalive-min-time", &grpc->keepalive_min_time,
@@ -72,11 +73,11 @@ void AddGrpcFlags(GrpcServerOptions* grpc, FlagSet* flags) {
       DurationFlag("grpc-keepalive-timeout", &grpc->keepalive_timeout, "20s",
                    "Time to wait for a ping response before disconnecting."));
   Flag memory =
-      NumberFlag("grpc-memory-bytes", &grpc->memory_bytes,
-                 "Strata's own: total memory for requests and responses, of "
-                 "gRPC and JSON, above which requests are refused. One "
-                 "response may take three quarters of it, and counts four "
-                 "times as JSON (0: no limit).");
+      BytesFlag("grpc-memory-bytes", &grpc->memory_bytes,
+                "Strata's own: total memory for requests and responses, of "
+                "gRPC and JSON, above which requests are refused. One "
+                "response may take three quarters of it, and counts four "
+                "times as JSON (0: no limit).");
   memory.shown_default = "a quarter of the memory limit";
   flags->Add(std::move(memory));
   flags->Add(NumberFlag("grpc-threads", &grpc->threads,
@@ -119,7 +120,7 @@ void AddMemberFlags(StratadOptions* options, FlagSet* flags) {
   flags->Add(
       NumberFlag("snapshot-count", &node->snapshot_count,
                  "Log entries between raft snapshots (0: the default)."));
-  flags->Add(NumberFlag(
+  flags->Add(BytesFlag(
       "snapshot-bytes", &node->snapshot_bytes,
       "Strata's own: maximum log bytes between raft snapshots (0: no limit)."));
   for (const char* flag :
@@ -226,17 +227,17 @@ void AddBtreeFlags(NodeOptions* node, FlagSet* flags) {
   flags->Add(SwitchFlag("backend-freelist-sync", &btree->freelist_sync,
                         "Strata's own: store the freelist in each commit, so "
                         "that startup need not scan for free pages."));
-  flags->Add(CheckedFlag(
+  flags->Add(WithByteUnits(CheckedFlag(
       "backend-page-size", "0",
       "Strata's own: page size of a new file in bytes (0: the system's).",
-      [btree](uint64_t bytes) { return TakePageSize(bytes, btree); }));
+      [btree](uint64_t bytes) { return TakePageSize(bytes, btree); })));
   flags->Add(CheckedFlag(
       "backend-fill-percent", "100",
       "Strata's own: how full the pages of a split are, 10 to 100.",
       [btree](uint64_t percent) { return TakeFillPercent(percent, btree); }));
-  flags->Add(NumberFlag("backend-initial-mmap-size", &btree->initial_mmap_bytes,
-                        "Strata's own: address space reserved for the file to "
-                        "grow into; takes no memory."));
+  flags->Add(BytesFlag("backend-initial-mmap-size", &btree->initial_mmap_bytes,
+                       "Strata's own: address space reserved for the file to "
+                       "grow into; takes no memory."));
   auto populate = [btree](MmapPopulate value) {
     return [btree, value] { btree->mmap_populate = value; };
   };
@@ -254,8 +255,8 @@ void AddBtreeFlags(NodeOptions* node, FlagSet* flags) {
                            return TakeShrinkPercent(percent, shrink);
                          }));
   flags->Add(
-      NumberFlag("backend-auto-shrink-bytes", &shrink->free_bytes,
-                 "Strata's own: minimum free bytes for an automatic shrink."));
+      BytesFlag("backend-auto-shrink-bytes", &shrink->free_bytes,
+                "Strata's own: minimum free bytes for an automatic shrink."));
 }
 
 void AddBackendFlags(StratadOptions* options, FlagSet* flags) {
@@ -273,9 +274,9 @@ void AddBackendFlags(StratadOptions* options, FlagSet* flags) {
     return exact(number.ok() && *number < 0 ? "1" : value);
   };
   flags->Add(std::move(batch_limit));
-  flags->Add(NumberFlag("quota-backend-bytes", &node->quota_backend_bytes,
-                        "Live data above this raise the NOSPACE alarm (0: 2 "
-                        "GiB, negative: no limit)."));
+  flags->Add(BytesFlag("quota-backend-bytes", &node->quota_backend_bytes,
+                       "Live data above this raise the NOSPACE alarm (0: 2 "
+                       "GiB, negative: no limit)."));
   flags->Add(TextFlag("auto-compaction-mode", &options->compaction_mode,
                       "periodic or revision: what auto-compaction-retention "
                       "counts."));
@@ -300,9 +301,9 @@ void AddBackendFlags(StratadOptions* options, FlagSet* flags) {
                           "Shrink the file at startup if this many megabytes "
                           "of it are free (0: never)."));
   }
-  flags->Add(NumberFlag("scrub-bytes-per-second", &node->scrub.bytes_per_second,
-                        "Strata's own: how fast the backend's checksums are "
-                        "checked in the background; 0: not at all."));
+  flags->Add(BytesFlag("scrub-bytes-per-second", &node->scrub.bytes_per_second,
+                       "Strata's own: how fast the backend's checksums are "
+                       "checked in the background; 0: not at all."));
   flags->Add(DurationFlag(
       "scrub-pause", &node->scrub.pause, "24h0m0s",
       "Strata's own: pause between background checksum passes over the file."));
@@ -456,7 +457,7 @@ void AddHttpFlags(StratadOptions* options, FlagSet* flags) {
 }
 
 void AddSnapshotSendFlags(NodeOptions* node, FlagSet* flags) {
-  flags->Add(NumberFlag(
+  flags->Add(BytesFlag(
       "snapshot-send-bytes-per-second", &node->snapshot_send.bytes_per_second,
       "Rate limit for sending a snapshot to a member (0: no limit). It is "
       "exceeded as far as needed for the snapshot to arrive while the leader "

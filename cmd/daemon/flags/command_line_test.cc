@@ -440,6 +440,19 @@ TEST(CommandLineTest, UnknownFlags) {
             "1: 'true' is not a valid flag. See 'stratad --help'.\n");
 }
 
+TEST(CommandLineTest, SizesTakeUnits) {
+  const CommandLine line = ParseCommandLine(
+      {"--quota-backend-bytes=8GiB", "--backend-page-size=8Ki"},
+      {{"ETCD_MAX_REQUEST_BYTES", "10 MB"}});
+  ASSERT_TRUE(line.serve) << line.error;
+  EXPECT_EQ(line.options.node.quota_backend_bytes, int64_t{8} << 30);
+  EXPECT_EQ(line.options.node.btree.page_size, 8192u);
+  EXPECT_EQ(line.options.grpc.max_request_bytes, 10'000'000u);
+  EXPECT_EQ(Refused({"--snapshot-bytes=lots"}),
+            "2: invalid value \"lots\" for flag -snapshot-bytes: expected a "
+            "number of bytes, such as 1048576, 512MB or 8GiB\n");
+}
+
 TEST(CommandLineTest, ValuesThatCannotBeRead) {
   EXPECT_EQ(Refused({"--snapshot-count=abc"}),
             "2: invalid value \"abc\" for flag -snapshot-count: parse error\n");

@@ -3,7 +3,18 @@
 #include <algorithm>
 #include <set>
 
+#include "cmd/text/byte_size.h"
+
 namespace strata {
+
+Flag WithByteUnits(Flag number) {
+  number.set = [set = std::move(number.set)](const std::string& value) {
+    if (ParseSigned(value).ok() || ParseUnsigned(value).ok()) return set(value);
+    ASSIGN_OR_RETURN(const uint64_t bytes, ParseByteSize(value));
+    return set(std::to_string(bytes));
+  };
+  return number;
+}
 
 Flag TextFlag(std::string name, std::string* target, std::string help) {
   auto set = [target](const std::string& value) {

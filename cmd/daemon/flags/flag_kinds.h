@@ -41,6 +41,14 @@ Flag NumberFlag(const std::string& name, Number* target,
           .kind = FlagKind::kNumber};
 }
 
+// Lets a numeric flag take a size with a unit too: 8GB, 512MiB.
+Flag WithByteUnits(Flag number);
+template <typename Number>
+Flag BytesFlag(const std::string& name, Number* target,
+               const std::string& help) {
+  return WithByteUnits(NumberFlag(name, target, help));
+}
+
 Flag TextFlag(std::string name, std::string* target, std::string help);
 // "a, b"; empty is none.
 Flag ListFlag(std::string name, std::vector<std::string>* target,
