@@ -2,27 +2,15 @@
 
 #include <unistd.h>
 
-#include <csignal>
 #include <iostream>
 #include <string>
 #include <vector>
 
 #include "base/env.h"
 #include "cmd/ctl/ctl.h"
+#include "cmd/line/process.h"
 
 namespace {
-
-strata::ctl::Variables Environment() {
-  strata::ctl::Variables variables;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
-    const std::string text = *entry;
-    const size_t equals = text.find('=');
-    if (equals != std::string::npos) {
-      variables[text.substr(0, equals)] = text.substr(equals + 1);
-    }
-  }
-  return variables;
-}
 
 // A link named etcdctl makes it one: help and messages say so too.
 std::string ProgramName(const std::string& called) {
@@ -33,15 +21,16 @@ std::string ProgramName(const std::string& called) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  strata::line::CheckedOutput output;
   const strata::ctl::World world = {
       .program = ProgramName(argv[0]),
-      .variables = Environment(),
+      .variables = strata::line::Environment(),
       .env = strata::Env::Posix(),
       .in = &std::cin,
       .out = &std::cout,
       .err = &std::cerr,
       .out_is_terminal = isatty(STDOUT_FILENO) != 0,
       .err_is_terminal = isatty(STDERR_FILENO) != 0};
-  return strata::ctl::Run(std::vector<std::string>(argv + 1, argv + argc),
-                          world);
+  return output.Finish(
+      strata::ctl::Run(std::vector<std::string>(argv + 1, argv + argc), world));
 }

@@ -18,21 +18,10 @@
 #include "cmd/daemon/flags/logger.h"
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/serve.h"
+#include "cmd/line/process.h"
 #include "server/state/removed.h"
 
 namespace {
-
-std::map<std::string, std::string> Environment() {
-  std::map<std::string, std::string> variables;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
-    const std::string text = *entry;
-    const size_t equals = text.find('=');
-    if (equals != std::string::npos) {
-      variables[text.substr(0, equals)] = text.substr(equals + 1);
-    }
-  }
-  return variables;
-}
 
 // SIGTERM and SIGINT, once blocked, reach WaitForSignal alone. The second one
 // ends the process at once.
@@ -127,16 +116,18 @@ std::optional<int> RunProxy(
 }  // namespace
 
 int main(int argc, char** argv) {
+  strata::line::CheckedOutput output;
   const std::vector<std::string> arguments(argv + 1, argv + argc);
-  const std::map<std::string, std::string> environment = Environment();
+  const std::map<std::string, std::string> environment =
+      strata::line::Environment();
   if (const auto exit_code = RunProxy(arguments, environment)) {
-    return *exit_code;
+    return output.Finish(*exit_code);
   }
   const strata::CommandLine line =
       strata::ParseCommandLine(arguments, environment);
   std::cout << line.output;
   std::cerr << line.error;
-  if (!line.serve) return line.exit_code;
+  if (!line.serve) return output.Finish(line.exit_code);
   PrepareProcess();
   return Run(line.options);
 }

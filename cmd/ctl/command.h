@@ -15,9 +15,9 @@
 #include "base/loop.h"
 #include "base/status.h"
 #include "cmd/ctl/contexts.h"
-#include "cmd/ctl/line/command.h"
-#include "cmd/ctl/line/outcome.h"
+#include "cmd/ctl/line.h"
 #include "cmd/ctl/output/output.h"
+#include "cmd/line/outcome.h"
 #include "rpc/client/channel.h"
 #include "rpc/client/options.h"
 

@@ -1,7 +1,7 @@
 #ifndef STRATA_CMD_CTL_COMMANDS_H_
 #define STRATA_CMD_CTL_COMMANDS_H_
 
-#include "cmd/ctl/line/command.h"
+#include "cmd/ctl/line.h"
 
 // The families of commands. Each Add adds its own below `root`.
 namespace strata::ctl {
@@ -34,7 +34,6 @@ void AddUser(Command* root);
 
 // tools/
 void AddCheck(Command* root);
-void AddCompletion(Command* root);
 void AddContext(Command* root);
 void AddMakeMirror(Command* root);
 void AddSnapshot(Command* root);

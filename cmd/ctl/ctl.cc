@@ -7,9 +7,10 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/contexts.h"
-#include "cmd/ctl/line/help.h"
-#include "cmd/ctl/line/parse.h"
+#include "cmd/ctl/line.h"
 #include "cmd/daemon/flags/logger.h"
+#include "cmd/line/completion.h"
+#include "cmd/line/help.h"
 
 namespace strata::ctl {
 namespace {
@@ -41,7 +42,7 @@ void AddCommands(Command* root) {
   AddCheck(root);
   AddTop(root);
   AddContext(root);
-  AddCompletion(root);
+  line::AddCompletion(root, Group::kTools);
   AddVersion(root);
 }
 
@@ -49,7 +50,8 @@ void AddCommands(Command* root) {
 class Program {
  public:
   explicit Program(const World& world)
-      : world_(world), root_(world.program + " <command> [options]", kAbout) {
+      : world_(world),
+        root_(world.program + " <command> [options]", kAbout, Group::kKeys) {
     AddGlobalFlags(&settings_, &root_.flags);
     AddCommands(&root_);
     AddHelpCommands();
@@ -57,10 +59,7 @@ class Program {
 
   int Run(const std::vector<std::string>& words) {
     const Outcome outcome = RunLine(words);
-    world_.out->flush();
-    if (!outcome.status().ok()) {
-      *world_.err << "Error: " << outcome.status().message() << "\n";
-    }
+    line::Report(outcome, world_.out, world_.err);
     return ExitCode(outcome);
   }
 
@@ -82,36 +81,27 @@ class Program {
   }
 
   void AddHelpCommands() {
-    Command* const help = root_.Add(
-        "help [command]", "Shows what a command takes", Group::kTools);
-    help->offline = true;
-    help->run = [this](Context& context) -> Outcome {
-      const ParsedLine line = Parse(&root_, context.arguments);
-      if (!line.status.ok()) return line.status;
-      *world_.out << Help(*line.command);
-      return {};
-    };
+    line::AddHelp(&root_, Group::kTools);
     Command* const options = root_.Add(
         "options", "Shows the options that all commands have", Group::kTools);
-    options->offline = true;
-    options->run = [this](Context& /*context*/) -> Outcome {
-      *world_.out << OptionsHelp(root_);
-      return {};
+    options->print = [this](const auto& /*arguments*/) {
+      return "These may stand anywhere, with any command. Each can be given by "
+             "a variable too:\n--command-timeout is "
+             "ETCDCTL_COMMAND_TIMEOUT.\n" +
+             line::FlagsHelp(root_);
     };
+    root_.has_version_flag = true;
+    root_.notes = "\"" + root_.name() +
+                  " help <command>\" shows what one takes, \"" + root_.name() +
+                  " options\" what\nall of them do.";
   }
 
   Outcome RunLine(const std::vector<std::string>& words) {
     RETURN_IF_ERROR(CheckApi());
     ParsedLine line = Parse(&root_, words);
-    const Command& command = *line.command;
-    if (line.help || (line.status.ok() && !command.run)) {
-      *world_.out << Help(command);
-      return {};
-    }
-    if (!line.status.ok()) {
-      return InvalidArgumentError(line.status.message() + "\nRun '" +
-                                  FullName(command) + " --help' for usage.");
-    }
+    if (line.version) line.command = root_.Find("version");
+    if (const auto handled = HandleUsage(line, world_.out)) return *handled;
+    const auto& command = static_cast<const Command&>(*line.command);
     RETURN_IF_ERROR(ReadSettings(command));
     Outcome unprepared = Prepare(command);
     if (unprepared.exit_code() != 0) return unprepared;

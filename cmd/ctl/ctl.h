@@ -25,7 +25,7 @@ struct World {
 };
 
 // Runs one command line, without the program's name. Returns the exit status,
-// one of cmd/ctl/line/outcome.h; what went wrong is then said on `err`.
+// one of cmd/line/outcome.h; what went wrong is then said on `err`.
 int Run(const std::vector<std::string>& words, const World& world);
 
 }  // namespace strata::ctl

@@ -8,9 +8,8 @@
 #include <vector>
 
 #include "base/testing/fake_env.h"
-#include "cmd/ctl/line/command.h"
-#include "cmd/ctl/line/outcome.h"
-#include "cmd/ctl/line/parse.h"
+#include "cmd/ctl/line.h"
+#include "cmd/line/outcome.h"
 
 namespace strata::ctl {
 namespace {
@@ -149,56 +148,17 @@ TEST_F(CtlTest, CompletionKnowsCommandsAndFlags) {
   }
 }
 
-// Flags as Go's programs take them.
-class ParseTest : public testing::Test {
- protected:
-  ParseTest() {
-    root_.flags.Add("write-out,w", &write_out_, "");
-    Command* const get = root_.Add("get <key>", "");
-    get->flags.Add("prefix,p", &prefix_, "");
-    get->flags.Add("limit", &limit_, "");
-    get->flags.Add("names", &names_, "");
-  }
-
-  std::vector<std::string> Arguments(const std::vector<std::string>& words) {
-    const ParsedLine line = Parse(&root_, words);
-    EXPECT_TRUE(line.status.ok()) << line.status.ToString();
-    return line.arguments;
-  }
-  std::string Error(const std::vector<std::string>& words) {
-    return Parse(&root_, words).status.message();
-  }
-
-  Command root_{"program", ""};
-  std::string write_out_;
-  bool prefix_ = false;
-  int64_t limit_ = 0;
-  std::vector<std::string> names_ = {"default"};
-};
-
-TEST_F(ParseTest, FlagsStandAnywhere) {
-  using Words = std::vector<std::string>;
-  EXPECT_EQ(Arguments({"-w", "json", "get", "a", "--limit=5", "b"}),
-            (Words{"a", "b"}));
-  EXPECT_EQ(write_out_, "json");
-  EXPECT_EQ(limit_, 5);
-  EXPECT_EQ(Arguments({"get", "-pw=table", "--limit", "-1", "-"}), Words{"-"});
-  EXPECT_EQ(write_out_, "table");
-  EXPECT_TRUE(prefix_);
-  EXPECT_EQ(limit_, -1);
-  EXPECT_EQ(Arguments({"get", "--prefix=false", "", "--", "--prefix"}),
-            (Words{"", "--prefix"}));
-  EXPECT_FALSE(prefix_);
-  EXPECT_EQ(Arguments({"get", "--names=a,b", "--names", "c"}), Words{});
-  EXPECT_EQ(names_, (Words{"a", "b", "c"}));
+TEST_F(CtlTest, VersionIsAFlagOfTheProgramOnly) {
+  EXPECT_EQ(Call({"--version"}), 0);
+  EXPECT_TRUE(out_.starts_with("stratactl version: "));
+  EXPECT_EQ(Call({"del", "a", "--version"}), 1);
 }
 
-TEST_F(ParseTest, MistakesAreToldAsByEtcdctl) {
-  EXPECT_EQ(Error({"get", "--nope"}), "unknown flag: --nope");
-  EXPECT_EQ(Error({"get", "-x"}), "unknown shorthand flag: 'x' in -x");
-  EXPECT_EQ(Error({"get", "--limit"}), "flag needs an argument: --limit");
-  EXPECT_EQ(Error({"get", "-w"}), "flag needs an argument: 'w' in -w");
-  EXPECT_EQ(Error({"--prefix", "get"}), "unknown flag: --prefix");
+TEST_F(CtlTest, ByteLimitsTakeUnits) {
+  EXPECT_EQ(
+      Call({"put", "a", std::string(2000, 'v'), "--max-request-bytes=1KiB"}),
+      1);
+  EXPECT_NE(err_.find(" vs. 1024)"), std::string::npos) << err_;
 }
 
 }  // namespace

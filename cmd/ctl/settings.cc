@@ -70,10 +70,10 @@ void AddGlobalFlags(Settings* settings, Flags* flags) {
   flags->Add("auth-jwt-token", &settings->token, "Instead of the two");
   AddTlsFlags(settings, flags);
   AddTimeFlags(settings, flags);
-  flags->Add("max-request-bytes", &settings->max_request_bytes,
-             "A request may be so large (0: 2 MiB)");
-  flags->Add("max-recv-bytes", &settings->max_recv_bytes,
-             "An answer may be so large (0: 2 GiB)");
+  flags->AddSize("max-request-bytes", &settings->max_request_bytes,
+                 "A request may be so large (0: 2 MiB)");
+  flags->AddSize("max-recv-bytes", &settings->max_recv_bytes,
+                 "An answer may be so large (0: 2 GiB)");
   flags->Add("discovery-srv,d", &settings->discovery_srv,
              "Domain whose SRV records have the endpoints");
   flags->Add("discovery-srv-name", &settings->discovery_srv_name,

@@ -10,7 +10,7 @@
 #include "base/loop.h"
 #include "base/status.h"
 #include "cmd/ctl/contexts.h"
-#include "cmd/ctl/line/flags.h"
+#include "cmd/ctl/line.h"
 #include "rpc/client/options.h"
 
 // The flags that all commands have, and what etcdctl makes of them.

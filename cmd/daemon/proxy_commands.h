@@ -2,13 +2,11 @@
 #define STRATA_CMD_DAEMON_PROXY_COMMANDS_H_
 
 #include <functional>
-#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/logger.h"
-#include "cmd/daemon/flags/flag_set.h"
+#include "cmd/line/command.h"
 
 // `stratad gateway start` and `stratad grpc-proxy start`, which run in front of
 // a cluster rather than as a member.
@@ -29,15 +27,11 @@ bool IsProxyCommand(const std::vector<std::string>& arguments);
 int RunProxyCommand(const std::vector<std::string>& arguments,
                     const ProxyProcess& process);
 
-// Helpers shared by the two commands.
+using ProxyCommand = line::CommandOf<const ProxyProcess>;
 
-// Parses the flags after "start". Returns an exit code if help was requested or
-// a flag is invalid. `command` is a name such as "gateway", and `job` is its
-// one-line description.
-std::optional<int> ParseProxyFlags(std::string_view command,
-                                   std::string_view job,
-                                   const std::vector<std::string>& arguments,
-                                   FlagSet* flags);
+// Each gives its `start` command the flags and the action.
+void DefineGateway(ProxyCommand* start);
+void DefineGrpcProxy(ProxyCommand* start);
 
 // --discovery-srv and related flags, which both commands have.
 struct DiscoveryFlags {
@@ -46,7 +40,7 @@ struct DiscoveryFlags {
   std::string dns_servers = {};
   bool insecure = false;
 };
-void AddDiscoveryFlags(DiscoveryFlags* target, FlagSet* flags);
+void AddDiscoveryFlags(DiscoveryFlags* target, line::Flags* flags);
 
 }  // namespace strata
 

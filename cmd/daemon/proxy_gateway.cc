@@ -1,15 +1,11 @@
-#include "cmd/daemon/proxy_gateway.h"
-
 #include <algorithm>
-#include <cstdlib>
-#include <iostream>
 #include <memory>
 #include <utility>
 
 #include "base/random.h"
 #include "base/strings.h"
-#include "cmd/daemon/flags/flag_kinds.h"
 #include "cmd/daemon/flags/logger.h"
+#include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
 #include "cmd/daemon/readiness.h"
 #include "rpc/proxy/tcp_gateway.h"
@@ -18,27 +14,10 @@ namespace strata {
 namespace {
 
 struct GatewayFlags {
-  GatewayFlags() : set(&warnings) {
-    set.Group("Gateway");
-    set.Add(
-        TextFlag("listen-addr", &options.listen_address, "Where to listen."));
-    Flag members = ListFlag("endpoints", &endpoints,
-                            "Comma-separated endpoints of the members.");
-    members.shown_default = endpoints.front();
-    set.Add(std::move(members));
-    set.Add(DurationFlag("retry-delay", &options.retry_delay, "1m",
-                         "Delay before retrying an unreachable member."));
-    AddDiscoveryFlags(&discovery, &set);
-    set.Add(TextFlag("trusted-ca-file", &ca_file,
-                     "CA file for verifying discovered members."));
-  }
-
-  std::vector<std::string> warnings;
   TcpGatewayOptions options;
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
   DiscoveryFlags discovery;
   std::string ca_file;
-  FlagSet set;
 };
 
 // Rejects an endpoint that is the gateway itself, which would loop forever.
@@ -90,22 +69,21 @@ Status ServeGateway(GatewayFlags* flags, const ProxyProcess& process,
 
 }  // namespace
 
-int RunGateway(const std::vector<std::string>& arguments,
-               const ProxyProcess& process) {
-  GatewayFlags flags;
-  if (const auto exit_code =
-          ParseProxyFlags("gateway", kGatewayJob, arguments, &flags.set)) {
-    return *exit_code;
-  }
-  const auto logger = NewLogger({});
-  if (!logger.ok()) {
-    std::cerr << logger.status().message() << "\n";
-    return EXIT_FAILURE;
-  }
-  const Status served = ServeGateway(&flags, process, logger->get());
-  if (served.ok()) return EXIT_SUCCESS;
-  std::cerr << served.message() << "\n";
-  return EXIT_FAILURE;
+void DefineGateway(ProxyCommand* start) {
+  const auto flags = std::make_shared<GatewayFlags>();
+  line::Flags* const set = &start->flags;
+  set->Add("listen-addr", &flags->options.listen_address, "Where to listen.");
+  set->Add("endpoints", &flags->endpoints,
+           "Comma-separated endpoints of the members.");
+  set->Add("retry-delay", &flags->options.retry_delay,
+           "Delay before retrying an unreachable member.");
+  AddDiscoveryFlags(&flags->discovery, set);
+  set->Add("trusted-ca-file", &flags->ca_file,
+           "CA file for verifying discovered members.");
+  start->run = [flags](const ProxyProcess& process) -> Status {
+    ASSIGN_OR_RETURN(const auto logger, NewLogger({}));
+    return ServeGateway(flags.get(), process, logger.get());
+  };
 }
 
 }  // namespace strata

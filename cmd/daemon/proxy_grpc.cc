@@ -1,12 +1,8 @@
-#include "cmd/daemon/proxy_grpc.h"
-
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdlib>
-#include <iostream>
 #include <memory>
 #include <utility>
 
@@ -14,9 +10,9 @@
 #include "base/memory.h"
 #include "base/posix/cpu_quota.h"
 #include "base/strings.h"
-#include "cmd/daemon/flags/flag_kinds.h"
 #include "cmd/daemon/flags/logger.h"
 #include "cmd/daemon/flags/tls_flags.h"
+#include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
 #include "cmd/daemon/readiness.h"
 #include "rpc/proxy/certificate.h"
@@ -29,22 +25,21 @@ namespace {
 constexpr Duration kProxyGrace = std::chrono::seconds(10);
 
 struct GrpcProxyFlags {
-  GrpcProxyFlags();
+  explicit GrpcProxyFlags(line::Flags* flags);
 
   void AddServing();
   void AddCluster();
   void AddTls();
   void AddIgnored();
 
-  std::vector<std::string> warnings;
-  FlagSet set;
+  line::Flags& set;
   GrpcProxyOptions options;
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
   DiscoveryFlags discovery;
   std::string metrics_url;
   std::string data_dir = "default.proxy";
   Duration dial_keepalive_time{};
-  Duration dial_keepalive_timeout = std::chrono::seconds(20);
+  Duration dial_keepalive_timeout{};
   bool debug = false;
   TlsFlags tls;
   SharedTlsFlags shared_tls;
@@ -52,7 +47,7 @@ struct GrpcProxyFlags {
   std::array<bool, 3> ignored = {};
 };
 
-GrpcProxyFlags::GrpcProxyFlags() : set(&warnings) {
+GrpcProxyFlags::GrpcProxyFlags(line::Flags* flags) : set(*flags) {
   options.advertise.address = options.listen_address;
   options.grpc.threads = std::max(1, UsableCores() / 2);
   options.grpc.memory_bytes = AvailableMemoryBytes() / 4;
@@ -66,101 +61,89 @@ GrpcProxyFlags::GrpcProxyFlags() : set(&warnings) {
 void GrpcProxyFlags::AddServing() {
   GrpcServerOptions* const grpc = &options.grpc;
   set.Group("Clients");
-  set.Add(TextFlag("listen-addr", &options.listen_address, "Where to listen."));
-  set.Add(TextFlag("advertise-client-url", &options.advertise.address,
-                   "Address given to clients as the member list, so that they "
-                   "stay with the proxy; empty: the real members."));
-  set.Add(TextFlag("resolver-prefix", &options.advertise.prefix,
-                   "Key prefix under which proxies register, so that clients "
-                   "learn of all of them."));
-  set.Add(NumberFlag("resolver-ttl", &options.advertise.ttl_seconds,
-                     "TTL of a proxy's registration, in seconds."));
-  set.Add(TextFlag("namespace", &options.key_prefix,
-                   "A prefix that all keys get, and that clients do not see."));
-  set.Add(TextFlag("metrics-addr", &metrics_url,
-                   "A URL to serve /metrics and /health at, too."));
-  set.Add(BytesFlag("max-send-bytes", &grpc->max_request_bytes,
-                    "Maximum request size in bytes."));
-  set.Add(BytesFlag("max-recv-bytes", &options.cluster.max_answer_bytes,
-                    "Maximum response size in bytes."));
-  set.Add(NumberFlag("max-concurrent-streams", &grpc->max_concurrent_streams,
-                     "Maximum concurrent streams per connection."));
-  set.Add(DurationFlag("grpc-keepalive-min-time", &grpc->keepalive_min_time,
-                       "5s", "Clients that ping more often are closed."));
-  set.Add(DurationFlag("grpc-keepalive-interval", &grpc->keepalive_interval,
-                       "2h", "How often clients are pinged (0: never)."));
-  set.Add(
-      DurationFlag("grpc-keepalive-timeout", &grpc->keepalive_timeout, "20s",
-                   "Time to wait for a ping response before disconnecting."));
-  set.Add(SwitchFlag("debug", &debug, "Log more."));
+  set.Add("listen-addr", &options.listen_address, "Where to listen.");
+  set.Add("advertise-client-url", &options.advertise.address,
+          "Address given to clients as the member list, so that they "
+          "stay with the proxy; empty: the real members.");
+  set.Add("resolver-prefix", &options.advertise.prefix,
+          "Key prefix under which proxies register, so that clients "
+          "learn of all of them.");
+  set.Add("resolver-ttl", &options.advertise.ttl_seconds,
+          "TTL of a proxy's registration, in seconds.");
+  set.Add("namespace", &options.key_prefix,
+          "A prefix that all keys get, and that clients do not see.");
+  set.Add("metrics-addr", &metrics_url,
+          "A URL to serve /metrics and /health at, too.");
+  set.AddSize("max-send-bytes", &grpc->max_request_bytes,
+              "Maximum request size in bytes.");
+  set.AddSize("max-recv-bytes", &options.cluster.max_answer_bytes,
+              "Maximum response size in bytes.");
+  set.Add("max-concurrent-streams", &grpc->max_concurrent_streams,
+          "Maximum concurrent streams per connection.");
+  set.Add("grpc-keepalive-min-time", &grpc->keepalive_min_time,
+          "Clients that ping more often are closed.");
+  set.Add("grpc-keepalive-interval", &grpc->keepalive_interval,
+          "How often clients are pinged (0: never).");
+  set.Add("grpc-keepalive-timeout", &grpc->keepalive_timeout,
+          "Time to wait for a ping response before disconnecting.");
+  set.Add("debug", &debug, "Log more.");
 }
 
 void GrpcProxyFlags::AddCluster() {
   set.Group("Cluster");
-  Flag members = ListFlag("endpoints", &endpoints,
-                          "Comma-separated endpoints of the members.");
-  members.shown_default = endpoints.front();
-  set.Add(std::move(members));
-  set.Add(DurationFlag("endpoints-auto-sync-interval", &options.sync_interval,
-                       "0s",
-                       "How often to ask the cluster where its members are (0: "
-                       "never). With auth on, --cert must name a user."));
+  set.Add("endpoints", &endpoints, "Comma-separated endpoints of the members.");
+  set.Add("endpoints-auto-sync-interval", &options.sync_interval,
+          "How often to ask the cluster where its members are (0: "
+          "never). With auth on, --cert must name a user.");
   AddDiscoveryFlags(&discovery, &set);
-  set.Add(DurationFlag("dial-keepalive-time", &dial_keepalive_time, "0s",
-                       "Idle time before a member is pinged (0: 10s, which is "
-                       "also the minimum)."));
-  set.Add(DurationFlag(
-      "dial-keepalive-timeout", &dial_keepalive_timeout, "20s",
-      "Time to wait for a member's ping response; 3s if not given."));
-  set.Add(SwitchFlag("experimental-serializable-ordering",
-                     &options.ordered_reads,
-                     "Serializable reads never go back to an older revision."));
+  set.Add("dial-keepalive-time", &dial_keepalive_time,
+          "Idle time before a member is pinged (0: 10s, which is "
+          "also the minimum).");
+  set.Add("dial-keepalive-timeout", &dial_keepalive_timeout,
+          "Time to wait for a member's ping response; 3s if not given.");
+  set.Add("experimental-serializable-ordering", &options.ordered_reads,
+          "Serializable reads never go back to an older revision.");
 }
 
 void GrpcProxyFlags::AddTls() {
   ClientTlsOptions* const members = &options.cluster.tls;
   set.Group("TLS to the members");
-  set.Add(TextFlag("cert", &members->cert_file,
-                   "Our certificate for the members; it must have no common "
-                   "name, which they could take for a user's."));
-  set.Add(TextFlag("key", &members->key_file, "The private key."));
-  set.Add(TextFlag("cacert", &members->ca_file,
-                   "CA file for verifying the members."));
-  set.Add(SwitchFlag("insecure-skip-tls-verify", &members->trust_any_server,
-                     "Do not verify members' certificates; for tests only."));
+  set.Add("cert", &members->cert_file,
+          "Our certificate for the members; it must have no common "
+          "name, which they could take for a user's.");
+  set.Add("key", &members->key_file, "The private key.");
+  set.Add("cacert", &members->ca_file, "CA file for verifying the members.");
+  set.Add("insecure-skip-tls-verify", &members->trust_any_server,
+          "Do not verify members' certificates; for tests only.");
   set.Group("TLS to the clients");
-  set.Add(TextFlag("cert-file", &tls.options.cert_file,
-                   "Our certificate for clients."));
-  set.Add(TextFlag("key-file", &tls.options.key_file, "The private key."));
-  set.Add(TextFlag("trusted-ca-file", &tls.options.trusted_ca_file,
-                   "Require client certificates signed by this CA."));
-  set.Add(TextFlag("client-crl-file", &tls.options.crl_file,
-                   "A list of revoked certificates."));
-  set.Add(SwitchFlag("auto-tls", &tls.auto_tls,
-                     "Generate a self-signed certificate."));
-  set.Add(TextFlag("data-dir", &data_dir, "Directory for --auto-tls files."));
-  set.Add(NumberFlag("self-signed-cert-validity", &shared_tls.self_signed_years,
-                     "Validity of the --auto-tls certificate, in years."));
-  set.Add(ListFlag("listen-cipher-suites", &shared_tls.cipher_suites,
-                   "Comma-separated suites of TLS 1.2, by Go's names."));
-  set.Add(TextFlag("tls-min-version", &shared_tls.min_version,
-                   "Minimum TLS version: TLS1.2 or TLS1.3."));
-  set.Add(TextFlag("tls-max-version", &shared_tls.max_version,
-                   "Maximum TLS version: TLS1.2 or TLS1.3."));
+  set.Add("cert-file", &tls.options.cert_file, "Our certificate for clients.");
+  set.Add("key-file", &tls.options.key_file, "The private key.");
+  set.Add("trusted-ca-file", &tls.options.trusted_ca_file,
+          "Require client certificates signed by this CA.");
+  set.Add("client-crl-file", &tls.options.crl_file,
+          "A list of revoked certificates.");
+  set.Add("auto-tls", &tls.auto_tls, "Generate a self-signed certificate.");
+  set.Add("data-dir", &data_dir, "Directory for --auto-tls files.");
+  set.Add("self-signed-cert-validity", &shared_tls.self_signed_years,
+          "Validity of the --auto-tls certificate, in years.");
+  set.Add("listen-cipher-suites", &shared_tls.cipher_suites,
+          "Comma-separated suites of TLS 1.2, by Go's names.");
+  set.Add("tls-min-version", &shared_tls.min_version,
+          "Minimum TLS version: TLS1.2 or TLS1.3.");
+  set.Add("tls-max-version", &shared_tls.max_version,
+          "Maximum TLS version: TLS1.2 or TLS1.3.");
 }
 
 void GrpcProxyFlags::AddIgnored() {
   set.Group("Taken, and of no effect");
-  set.Add(SwitchFlag("enable-pprof", &ignored[0],
-                     "Profiles of Go's runtime, which is not here."));
-  set.Add(SwitchFlag("permit-without-stream", &ignored[1],
-                     "Members are always pinged."));
-  set.Add(SwitchFlag("experimental-enable-grpc-logging", &ignored[2],
-                     "/proxy/metrics counts the calls."));
-  set.Add(TextFlag(
-      "experimental-leasing-prefix", &leasing_prefix,
-      "Linearizable reads always go to the cluster. Do not run beside etcd "
-      "proxies that use this flag: they would miss this proxy's writes."));
+  set.Add("enable-pprof", &ignored[0],
+          "Profiles of Go's runtime, which is not here.");
+  set.Add("permit-without-stream", &ignored[1], "Members are always pinged.");
+  set.Add("experimental-enable-grpc-logging", &ignored[2],
+          "/proxy/metrics counts the calls.");
+  set.Add("experimental-leasing-prefix", &leasing_prefix,
+          "Linearizable reads always go to the cluster. Do not run beside etcd "
+          "proxies that use this flag: they would miss this proxy's writes.");
 }
 
 // Validates the flags, with etcd's error messages.
@@ -229,7 +212,6 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
                       Logger* logger) {
   GrpcProxyOptions* const options = &flags->options;
   options->logger = logger;
-  for (const std::string& warning : flags->warnings) logger->Warn(warning);
   std::array<char, 256> host = {};
   gethostname(host.data(), host.size() - 1);
   options->advertise.host_name = host.data();
@@ -238,7 +220,9 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
   }
   RETURN_IF_ERROR(CheckFlags(*flags));
   RETURN_IF_ERROR(CompleteCluster(flags, logger));
-  RETURN_IF_ERROR(ChooseCipherSuites(&flags->shared_tls, &flags->warnings));
+  std::vector<std::string> warnings;
+  RETURN_IF_ERROR(ChooseCipherSuites(&flags->shared_tls, &warnings));
+  for (const std::string& warning : warnings) logger->Warn(warning);
   RETURN_IF_ERROR(CompleteTls(flags->shared_tls, &flags->tls));
   ASSIGN_OR_RETURN(const std::vector<ListenUrl> urls, ListenUrls(*flags));
   const auto clock = NewThreadedLoop("clock");
@@ -269,23 +253,13 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
 
 }  // namespace
 
-int RunGrpcProxy(const std::vector<std::string>& arguments,
-                 const ProxyProcess& process) {
-  GrpcProxyFlags flags;
-  if (const auto exit_code =
-          ParseProxyFlags("grpc-proxy", kGrpcProxyJob, arguments, &flags.set)) {
-    return *exit_code;
-  }
-  const auto logger =
-      NewLogger({.level = flags.debug ? LogLevel::kDebug : LogLevel::kInfo});
-  if (!logger.ok()) {
-    std::cerr << logger.status().message() << "\n";
-    return EXIT_FAILURE;
-  }
-  const Status served = ServeGrpcProxy(&flags, process, logger->get());
-  if (served.ok()) return EXIT_SUCCESS;
-  std::cerr << served.message() << "\n";
-  return EXIT_FAILURE;
+void DefineGrpcProxy(ProxyCommand* start) {
+  const auto flags = std::make_shared<GrpcProxyFlags>(&start->flags);
+  start->run = [flags](const ProxyProcess& process) -> Status {
+    const LogLevel level = flags->debug ? LogLevel::kDebug : LogLevel::kInfo;
+    ASSIGN_OR_RETURN(const auto logger, NewLogger({.level = level}));
+    return ServeGrpcProxy(flags.get(), process, logger.get());
+  };
 }
 
 }  // namespace strata

@@ -169,10 +169,10 @@ Status ShowUser(const Context& context, const AuthArguments& given) {
 
 }  // namespace
 
-void AddAuth(CLI::App* app, Action* chosen) {
-  CLI::App* const auth =
-      AddFamily(app, "auth", "Users, roles, and what they may do");
-  SetNotes(auth, "Example:\n\n  stratautl auth users --data-dir data");
+void AddAuth(Command* root) {
+  Command* const auth =
+      root->Add("auth <command>", "Users, roles, and what they may do");
+  auth->notes = "Example:\n\n  stratautl auth users --data-dir data";
   const struct {
     const char* name;
     const char* about;
@@ -181,20 +181,20 @@ void AddAuth(CLI::App* app, Action* chosen) {
                {"roles", "All roles and their permissions", ListRoles}};
   for (const auto& [name, about, run] : lists) {
     auto options = std::make_shared<AuthArguments>();
-    CLI::App* const command = AddCommand(auth, name, about);
+    Command* const command = auth->Add(name, about);
     AddTarget(command, &options->target, "FILE");
-    SetNotes(command, std::string("Example:\n\n  stratautl auth ") + name +
-                          " data/member/snap/db");
-    Choose(command, options, run, chosen);
+    command->notes = std::string("Example:\n\n  stratautl auth ") + name +
+                     " data/member/snap/db";
+    SetRun(command, options, run);
   }
   auto options = std::make_shared<AuthArguments>();
-  CLI::App* const command =
-      AddCommand(auth, "user", "What one user may do, role by role");
-  AddOption(command, "USER", &options->user, "the user");
+  Command* const command =
+      auth->Add("user", "What one user may do, role by role");
+  command->positionals.Add("USER", &options->user, "The user");
   AddTarget(command, &options->target, "FILE");
-  AddOption(command, "--name", &options->name, "the user, instead of USER");
-  SetNotes(command, "Example:\n\n  stratautl auth user ann --data-dir data");
-  Choose(command, options, ShowUser, chosen);
+  command->flags.Add("name", &options->name, "The user, instead of USER");
+  command->notes = "Example:\n\n  stratautl auth user ann --data-dir data";
+  SetRun(command, options, ShowUser);
 }
 
 }  // namespace strata::utl

@@ -24,7 +24,7 @@ void RunAll(FakeEnv* env, const std::string& what) {
   const std::string db = Content(env, kDb);
   const std::string log = Content(env, kSegment);
   for (const auto& command : ReadingCommands()) {
-    const Outcome outcome = RunLine(env, command);
+    const LineResult outcome = RunLine(env, command);
     if (outcome.code != 0) {
       EXPECT_FALSE(outcome.err.empty()) << what << command[1];
     }
@@ -35,7 +35,7 @@ void RunAll(FakeEnv* env, const std::string& what) {
 
 TEST_F(DamageTest, SoundFilesAreSound) {
   for (const auto& command : ReadingCommands()) {
-    const Outcome outcome = RunLine(&env_, command);
+    const LineResult outcome = RunLine(&env_, command);
     EXPECT_EQ(outcome.code, 0) << command[0] << " " << command[1] << "\n"
                                << outcome.err;
     EXPECT_EQ(outcome.err, "");
@@ -75,7 +75,7 @@ TEST_F(DamageTest, WhatIsOnADamagedPageIsShown) {
   const size_t value = db.rfind("green");
   ASSERT_NE(value, std::string::npos);
   env_.FlipBit(kDb, value, 1);  // 'g' becomes 'e'
-  const Outcome got = RunLine(&env_, {"db", "get", "color", kDb});
+  const LineResult got = RunLine(&env_, {"db", "get", "color", kDb});
   EXPECT_EQ(got.code, 1);
   EXPECT_EQ(got.out, "color\nereen\n");
   EXPECT_NE(got.err.find("checksum mismatch"), std::string::npos) << got.err;

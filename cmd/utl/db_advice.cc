@@ -331,23 +331,22 @@ Status GiveAdvice(const Context& context, const AdviceArguments& options) {
 
 }  // namespace
 
-void AddDbAdvice(CLI::App* db, Action* chosen) {
+void AddDbAdvice(Command* db) {
   auto options = std::make_shared<AdviceArguments>();
-  CLI::App* command = AddCommand(
-      db, "advice", "What can be done about damage, without surgery");
+  Command* command =
+      db->Add("advice", "What can be done about damage, without surgery");
   AddTarget(command, &options->target, "FILE");
-  AddOption(command, "--wal-dir", &options->wal_dir,
-            "the member's --wal-dir, if it has one");
-  AddOption(command, "--snapshots", &options->snapshots,
-            "a directory of saved snapshots to choose from");
-  SetNotes(
-      command,
+  command->flags.Add("wal-dir", &options->wal_dir,
+                     "The member's --wal-dir, if it has one");
+  command->flags.Add("snapshots", &options->snapshots,
+                     "A directory of saved snapshots to choose from");
+  command->notes =
       "Checks the db file and, in a data directory, the log and the .snap\n"
       "files, and tries a start without writing. Lists the ways to recover,\n"
       "the one that loses least first. It changes nothing. Exit code: 0 if\n"
       "nothing is damaged. Example:\n\n"
-      "  stratautl db advice --data-dir data --snapshots /backup");
-  Choose(command, options, GiveAdvice, chosen);
+      "  stratautl db advice --data-dir data --snapshots /backup";
+  SetRun(command, options, GiveAdvice);
 }
 
 }  // namespace strata::utl

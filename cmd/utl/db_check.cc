@@ -137,20 +137,18 @@ Status CheckFile(const Context& context, const Target& target) {
 
 }  // namespace
 
-void AddDbCheck(CLI::App* db, Action* chosen) {
+void AddDbCheck(Command* db) {
   auto target = std::make_shared<Target>();
-  CLI::App* command =
-      AddCommand(db, "check", "Check a db file from end to end");
+  Command* command = db->Add("check", "Check a db file from end to end");
   AddTarget(command, target.get(), "FILE");
-  SetNotes(
-      command,
+  command->notes =
       "Both metas, every page and element of the newest state, order and\n"
       "bounds, the free pages, and that each record of the key table is one.\n"
       "Exit code: 0 if the file is whole; 1 if it is damaged, or cannot be\n"
       "checked because it is in use, missing or cannot be read. Each fault is\n"
       "told with file and offset. Example:\n\n"
-      "  stratautl db check --data-dir /var/lib/etcd/default");
-  Choose(command, target, CheckFile, chosen);
+      "  stratautl db check --data-dir /var/lib/etcd/default";
+  SetRun(command, target, CheckFile);
 }
 
 }  // namespace strata::utl

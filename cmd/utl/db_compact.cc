@@ -29,23 +29,22 @@ Status Compact(const Context& context, const CompactOptions& options) {
 
 }  // namespace
 
-void AddDbCompact(CLI::App* db, Action* chosen) {
+void AddDbCompact(Command* db) {
   auto options = std::make_shared<CompactOptions>();
-  CLI::App* command = AddCommand(
-      db, "compact", "CHANGES THE FILE: forget what is older than a revision");
+  Command* command = db->Add(
+      "compact", "CHANGES THE FILE: forget what is older than a revision");
   AddTarget(command, &options->target, "FILE");
-  AddOption(command, "--rev", &options->revision, "what stays readable",
-            Need::kRequired);
-  AddOption(command, "--etcd-level", &options->level,
-            "3.4, 3.5, 3.6 or 3.7: whose rules (default: as the file "
-            "looks)");
-  SetNotes(
-      command,
+  command->flags.Add("rev", &options->revision, "What stays readable")
+      ->required = true;
+  command->flags.Add("etcd-level", &options->level,
+                     "3.4, 3.5, 3.6 or 3.7: whose rules (default: as the file "
+                     "looks)");
+  command->notes =
       "As `etcdctl compaction` does on a server, but the other members do not\n"
       "hear of it: for a cluster's members use that. The space becomes free\n"
       "inside the file; `stratautl defrag` gives it back. Example:\n\n"
-      "  stratautl db compact --rev 700 --data-dir /var/lib/etcd/default");
-  Choose(command, options, Compact, chosen);
+      "  stratautl db compact --rev 700 --data-dir /var/lib/etcd/default";
+  SetRun(command, options, Compact);
 }
 
 }  // namespace strata::utl

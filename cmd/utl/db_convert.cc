@@ -36,23 +36,24 @@ Status Convert(const Context& context, const ConvertArguments& options) {
 
 }  // namespace
 
-void AddDbConvert(CLI::App* db, Action* chosen) {
+void AddDbConvert(Command* db) {
   auto options = std::make_shared<ConvertArguments>();
-  CLI::App* command = AddCommand(
-      db, "convert", "CHANGES THE DIRECTORY: keep the store another way");
-  AddOption(command, "--data-dir", &options->data_dir, "not in use by a server",
-            Need::kRequired);
-  AddChoice(command, "--to", &options->to, {"btree", "leveldb"},
-            "btree is etcd's file; leveldb is Strata's alone", Need::kRequired);
-  AddSwitch(command, "--keep-old", &options->keep_old,
-            "leave the old one beside it, under another name");
-  SetNotes(
-      command,
+  Command* command =
+      db->Add("convert", "CHANGES THE DIRECTORY: keep the store another way");
+  command->flags.Add("data-dir", &options->data_dir, "Not in use by a server")
+      ->required = true;
+  command->flags
+      .AddChoice("to", &options->to, {"btree", "leveldb"},
+                 "btree is etcd's file; leveldb is Strata's alone")
+      ->required = true;
+  command->flags.Add("keep-old", &options->keep_old,
+                     "Leave the old one beside it, under another name");
+  command->notes =
       "The copy is read back against the original before it takes its place;\n"
       "at every moment of a crash one of them is there, whole. Run it again\n"
       "if it was cut off. Example:\n\n"
-      "  stratautl db convert --to leveldb --data-dir /var/lib/strata");
-  Choose(command, options, Convert, chosen);
+      "  stratautl db convert --to leveldb --data-dir /var/lib/strata";
+  SetRun(command, options, Convert);
 }
 
 }  // namespace strata::utl

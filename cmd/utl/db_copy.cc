@@ -139,35 +139,34 @@ Status Defrag(const Context& context, const CopyArguments& options) {
 
 }  // namespace
 
-void AddDbCopy(CLI::App* db, Action* chosen) {
+void AddDbCopy(Command* db) {
   auto options = std::make_shared<CopyArguments>();
-  CLI::App* command =
-      AddCommand(db, "copy", "Write what a db file has to a new file, packed");
+  Command* command =
+      db->Add("copy", "Write what a db file has to a new file, packed");
   AddTarget(command, &options->target, "FILE");
-  AddOption(command, "--out", &options->out, "the new file; must not be there",
-            Need::kRequired);
-  SetNotes(
-      command,
+  command->flags.Add("out", &options->out, "The new file; must not be there")
+      ->required = true;
+  command->notes =
       "The file itself stays as it is. If one of its metas is damaged, the\n"
       "state of the other is copied (see `db advice`). Takes memory for the\n"
       "whole store. Example:\n\n"
-      "  stratautl db copy --out new.db data/member/snap/db");
-  Choose(command, options, CopyFile, chosen);
+      "  stratautl db copy --out new.db data/member/snap/db";
+  SetRun(command, options, CopyFile);
 }
 
-void AddDefrag(CLI::App* app, Action* chosen) {
+void AddDefrag(Command* root) {
   auto options = std::make_shared<CopyArguments>();
-  CLI::App* command = AddCommand(
-      app, "defrag",
-      "CHANGES THE FILE: write the db file anew, without free space");
-  AddOption(command, "--data-dir", &options->target.data_dir,
-            "not in use by a server", Need::kRequired);
-  SetNotes(
-      command,
+  Command* command = root->Add(
+      "defrag", "CHANGES THE FILE: write the db file anew, without free space",
+      kEtcdutlGroup);
+  command->flags
+      .Add("data-dir", &options->target.data_dir, "Not in use by a server")
+      ->required = true;
+  command->notes =
       "The old file stays until the new one is whole on disk. A damaged file\n"
       "is left alone. Takes memory for the whole store. Example:\n\n"
-      "  stratautl defrag --data-dir /var/lib/etcd/default");
-  Choose(command, options, Defrag, chosen);
+      "  stratautl defrag --data-dir /var/lib/etcd/default";
+  SetRun(command, options, Defrag);
 }
 
 }  // namespace strata::utl

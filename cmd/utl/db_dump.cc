@@ -85,20 +85,19 @@ Status DumpFile(const Context& context, const DumpArguments& options) {
 
 }  // namespace
 
-void AddDbDump(CLI::App* db, Action* chosen) {
+void AddDbDump(Command* db) {
   auto options = std::make_shared<DumpArguments>();
-  CLI::App* command = AddCommand(
-      db, "dump", "Print every record: changes, leases, members, and the rest");
+  Command* command = db->Add(
+      "dump", "Print every record: changes, leases, members, and the rest");
   AddTarget(command, &options->target, "FILE");
-  AddOption(command, "--bucket", &options->bucket, "only those of this bucket");
-  AddSwitch(command, "--secrets", &options->secrets,
-            "also the hashes of passwords, in JSON");
-  SetNotes(
-      command,
+  command->flags.Add("bucket", &options->bucket, "Only those of this bucket");
+  command->flags.Add("secrets", &options->secrets,
+                     "Also the hashes of passwords, in JSON");
+  command->notes =
       "In JSON keys and values are whole, in base64, one record per line.\n"
       "Example, what the server remembers of itself:\n\n"
-      "  stratautl db dump --bucket meta data/member/snap/db");
-  Choose(command, options, DumpFile, chosen);
+      "  stratautl db dump --bucket meta data/member/snap/db";
+  SetRun(command, options, DumpFile);
 }
 
 }  // namespace strata::utl

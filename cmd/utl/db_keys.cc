@@ -162,59 +162,57 @@ Status ShowHistory(const Context& context, const KeysArguments& options) {
   return reader->Finish();
 }
 
-void AddRevision(CLI::App* command, KeysArguments* options) {
-  AddOption(command, "--rev", &options->revision,
-            "as it was at this revision (default: the last)");
+void AddRevision(Command* command, KeysArguments* options) {
+  command->flags.Add("rev", &options->revision,
+                     "As it was at this revision (default: the last)");
 }
 
-void AddKeys(CLI::App* db, Action* chosen) {
+void AddKeys(Command* db) {
   auto options = std::make_shared<KeysArguments>();
-  CLI::App* command = AddCommand(db, "keys", "List the keys, in order");
+  Command* command = db->Add("keys", "List the keys, in order");
   AddTarget(command, &options->target, "FILE");
-  AddOption(command, "--prefix", &options->prefix, "only keys that begin so");
-  AddOption(command, "--from", &options->from, "only keys from this one on");
-  AddOption(command, "--limit", &options->limit, "so many at most");
+  command->flags.Add("prefix", &options->prefix, "Only keys that begin so");
+  command->flags.Add("from", &options->from, "Only keys from this one on");
+  command->flags.Add("limit", &options->limit, "So many at most");
   AddRevision(command, options.get());
-  SetNotes(command,
-           "Keys are base64 in JSON, as etcdctl's are. Example, the first ten\n"
-           "keys of /registry/ as they were at revision 700:\n\n"
-           "  stratautl db keys --prefix /registry/ --limit 10 --rev 700 db");
-  Choose(command, options, ListKeys, chosen);
+  command->notes =
+      "Keys are base64 in JSON, as etcdctl's are. Example, the first ten\n"
+      "keys of /registry/ as they were at revision 700:\n\n"
+      "  stratautl db keys --prefix /registry/ --limit 10 --rev 700 db";
+  SetRun(command, options, ListKeys);
 }
 
-void AddGet(CLI::App* db, Action* chosen) {
+void AddGet(Command* db) {
   auto options = std::make_shared<KeysArguments>();
-  CLI::App* command =
-      AddCommand(db, "get", "Show a key's value, as etcdctl get does");
-  AddOption(command, "KEY", &options->key, "the key", Need::kRequired);
+  Command* command = db->Add("get", "Show a key's value, as etcdctl get does");
+  command->positionals.Add("KEY", &options->key, "The key")->required = true;
   AddTarget(command, &options->target, "FILE");
   AddRevision(command, options.get());
-  SetNotes(command,
-           "Prints nothing if there is no such key. Example:\n\n"
-           "  stratautl db get color --rev 2 data/member/snap/db");
-  Choose(command, options, GetKey, chosen);
+  command->notes =
+      "Prints nothing if there is no such key. Example:\n\n"
+      "  stratautl db get color --rev 2 data/member/snap/db";
+  SetRun(command, options, GetKey);
 }
 
-void AddHistory(CLI::App* db, Action* chosen) {
+void AddHistory(Command* db) {
   auto options = std::make_shared<KeysArguments>();
-  CLI::App* command = AddCommand(
-      db, "history", "List all changes of a key that are not compacted");
-  AddOption(command, "KEY", &options->key, "the key", Need::kRequired);
+  Command* command =
+      db->Add("history", "List all changes of a key that are not compacted");
+  command->positionals.Add("KEY", &options->key, "The key")->required = true;
   AddTarget(command, &options->target, "FILE");
-  SetNotes(
-      command,
+  command->notes =
       "A revision is shown with the place of the change in its transaction.\n"
       "Example:\n\n"
-      "  stratautl db history color --data-dir /var/lib/etcd/default");
-  Choose(command, options, ShowHistory, chosen);
+      "  stratautl db history color --data-dir /var/lib/etcd/default";
+  SetRun(command, options, ShowHistory);
 }
 
 }  // namespace
 
-void AddDbKeys(CLI::App* db, Action* chosen) {
-  AddKeys(db, chosen);
-  AddGet(db, chosen);
-  AddHistory(db, chosen);
+void AddDbKeys(Command* db) {
+  AddKeys(db);
+  AddGet(db);
+  AddHistory(db);
 }
 
 }  // namespace strata::utl

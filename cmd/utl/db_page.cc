@@ -138,18 +138,18 @@ Status ShowPage(const Context& context, const PageArguments& options) {
 
 }  // namespace
 
-void AddDbPage(CLI::App* db, Action* chosen) {
+void AddDbPage(Command* db) {
   auto options = std::make_shared<PageArguments>();
-  CLI::App* command = AddCommand(db, "page", "Explain every byte of one page");
-  AddOption(command, "N", &options->page, "the page's number", Need::kRequired);
+  Command* command = db->Add("page", "Explain every byte of one page");
+  command->positionals.Add("N", &options->page, "The page's number")->required =
+      true;
   AddTarget(command, &options->target, "FILE");
-  AddSwitch(command, "--hex", &options->hex, "the bytes themselves, too");
-  SetNotes(
-      command,
+  command->flags.Add("hex", &options->hex, "The bytes themselves, too");
+  command->notes =
       "A page that continues another is shown with all of it. Example, the\n"
       "newest or the older meta page:\n\n"
-      "  stratautl db page 0 data/member/snap/db");
-  Choose(command, options, ShowPage, chosen);
+      "  stratautl db page 0 data/member/snap/db";
+  SetRun(command, options, ShowPage);
 }
 
 }  // namespace strata::utl

@@ -54,20 +54,19 @@ Status ListPages(const Context& context, const Target& target) {
 
 }  // namespace
 
-void AddDbPages(CLI::App* db, Action* chosen) {
+void AddDbPages(Command* db) {
   auto target = std::make_shared<Target>();
-  CLI::App* command = AddCommand(
-      db, "pages", "List all pages: kind, elements, use, and whose they are");
+  Command* command = db->Add(
+      "pages", "List all pages: kind, elements, use, and whose they are");
   AddTarget(command, target.get(), "FILE");
-  SetNotes(
-      command,
+  command->notes =
       "`parent` is the page whose element leads here or, for an overflow, the\n"
       "page that it continues. Example, the pages that are full to less than "
       "a\n"
       "quarter:\n\n"
       "  stratautl db pages data/member/snap/db -w json | jq -c "
-      "'select(.used_percent < 25)'");
-  Choose(command, target, ListPages, chosen);
+      "'select(.used_percent < 25)'";
+  SetRun(command, target, ListPages);
 }
 
 }  // namespace strata::utl

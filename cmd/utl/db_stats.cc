@@ -216,35 +216,34 @@ Status ShowStats(const Context& context, const StatsArguments& options) {
   return reader->Finish();
 }
 
-void AddOne(CLI::App* db, Action* chosen, bool only_buckets) {
+void AddOne(Command* db, bool only_buckets) {
   auto options = std::make_shared<StatsArguments>();
   options->only_buckets = only_buckets;
-  CLI::App* command =
+  Command* command =
       only_buckets
-          ? AddCommand(db, "buckets", "List the buckets and their sizes")
-          : AddCommand(db, "stats", "How the space is used, bucket by bucket");
+          ? db->Add("buckets", "List the buckets and their sizes")
+          : db->Add("stats", "How the space is used, bucket by bucket");
   AddTarget(command, &options->target, "FILE");
   if (only_buckets) {
-    SetNotes(command, "Example:\n\n  stratautl db buckets data/member/snap/db");
+    command->notes = "Example:\n\n  stratautl db buckets data/member/snap/db";
   } else {
-    AddOption(command, "--top", &options->top,
-              "of each bucket, so many of its largest values");
-    SetNotes(
-        command,
+    command->flags.Add("top", &options->top,
+                       "Of each bucket, so many of its largest values");
+    command->notes =
         "Live bytes are those of headers, elements, keys and values; bytes in\n"
         "use are all pages that are not free. `pages by tenths full` counts a\n"
         "bucket's pages: up to a tenth full, up to two tenths, and so on.\n"
         "Example:\n\n"
-        "  stratautl db stats --data-dir /var/lib/etcd/default");
+        "  stratautl db stats --data-dir /var/lib/etcd/default";
   }
-  Choose(command, options, ShowStats, chosen);
+  SetRun(command, options, ShowStats);
 }
 
 }  // namespace
 
-void AddDbStats(CLI::App* db, Action* chosen) {
-  AddOne(db, chosen, /*only_buckets=*/false);
-  AddOne(db, chosen, /*only_buckets=*/true);
+void AddDbStats(Command* db) {
+  AddOne(db, /*only_buckets=*/false);
+  AddOne(db, /*only_buckets=*/true);
 }
 
 }  // namespace strata::utl

@@ -1,10 +1,14 @@
+#include <string_view>
+#include <unordered_set>
+
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/reading/db_reader.h"
 #include "cmd/utl/reading/output.h"
 #include "cmd/utl/reading/snapshot_status.h"
-#include "cmd/utl/reading/target.h"
+#include "engine/key_value.h"
+#include "engine/meta.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::utl {
@@ -31,16 +35,41 @@ class Summer {
       if (item.flags == 0) {
         status_.hash = crc32c::Extend(status_.hash, item.value);
       }
-      ++status_.keys;
-      if (bucket_ == TableName(Table::kKey) && item.key.size() >= 8) {
-        status_.revision = LoadBig64(item.key.data());
+      ++status_.records;
+      if (bucket_ == TableName(Table::kKey)) AddChange(item);
+      if (bucket_ == TableName(Table::kMeta) &&
+          item.key == meta::kStorageVersion) {
+        status_.version = Printable(item.value);
       }
     }
   }
 
   const SnapshotStatus& status() const { return status_; }
+  // The first record of the key table that cannot be decoded.
+  const Status& fault() const { return fault_; }
 
  private:
+  void AddChange(const btree::Item& item) {
+    ChangeId id;
+    bool tombstone = false;
+    const StatusOr<KeyValue> kv = DecodeKeyValue(item.value);
+    if (!ParseRevisionKey(item.key, &id, &tombstone) || !kv.ok()) {
+      if (!fault_.ok()) return;
+      fault_ = DataLossError("cannot decode the key table's record " +
+                             Printable(item.key));
+      return;
+    }
+    status_.revision = static_cast<uint64_t>(id.main.value());
+    if (tombstone) {
+      live_keys_.erase(kv->key);
+    } else {
+      live_keys_.insert(kv->key);
+    }
+    status_.keys = live_keys_.size();
+  }
+
+  std::unordered_set<std::string_view> live_keys_;  // point into the file
+  Status fault_;
   SnapshotStatus status_;
   std::string bucket_;
   bool any_ = false;
@@ -51,28 +80,24 @@ Status ReadChecksum(Env* env, const std::string& path, uint64_t file_bytes) {
   return VerifyDbSnapshotFile(env, path).status();
 }
 
-Status ShowStatus(const Context& context, const Target& target) {
+Outcome ShowStatus(const Context& context, const std::string& release) {
+  if (context.arguments.size() != 1) {
+    return Outcome::BadArguments(
+        "snapshot status requires exactly one argument");
+  }
   ASSIGN_OR_RETURN(const SnapshotStatus status,
-                   ReadSnapshotStatus(context, target.file));
-  if (context.format == Format::kJson) {
-    const Json json = {{"hash", status.hash},
-                       {"revision", status.revision},
-                       {"totalKey", status.keys},
-                       {"totalSize", status.bytes}};
-    *context.out << Dump(json) << "\n";
-    return Status::Ok();
-  }
-  const std::vector<std::string> row = {
-      HexId(status.hash), std::to_string(status.revision),
-      std::to_string(status.keys), HumanBytes(status.bytes)};
-  if (context.format == Format::kTable) {
-    *context.out << DrawTable({"hash", "revision", "total keys", "total size"},
-                              {row});
-  } else {
-    *context.out << row[0] << ", " << row[1] << ", " << row[2] << ", " << row[3]
-                 << "\n";
-  }
-  return Status::Ok();
+                   ReadSnapshotStatus(context, context.arguments[0]));
+  const bool old = release == "3.5";
+  std::vector<SummaryField> fields = {
+      {"hash", "Hash", "hash", status.hash, HexId(status.hash)},
+      {"revision", "Revision", "revision", status.revision},
+      {"totalKey", "Keys", "total keys", old ? status.records : status.keys},
+      {"totalSize", "Size", "total size", status.bytes,
+       HumanBytes(status.bytes)}};
+  if (!old) fields.push_back({"version", "Version", "version", status.version});
+  return PrintSummary(
+      context, fields,
+      release == "3.7" ? ctl::TableStyle::kBox : ctl::TableStyle::kAscii);
 }
 
 }  // namespace
@@ -96,6 +121,8 @@ StatusOr<SnapshotStatus> ReadSnapshotStatus(const Context& context,
           progress.Add(1);
           summer.Add(visit);
         });
+    if (!summer.fault().ok())
+      faults.push_back(summer.fault().WithContext(path));
     if (faults.empty()) {
       SnapshotStatus status = summer.status();
       status.bytes = tree.meta.high_water * tree.meta.page_size;
@@ -108,21 +135,25 @@ StatusOr<SnapshotStatus> ReadSnapshotStatus(const Context& context,
   return DataLossError(text);
 }
 
-void AddSnapshot(CLI::App* app, Action* chosen) {
-  CLI::App* snapshot =
-      AddFamily(app, "snapshot", "Snapshots of the db file: look, restore");
-  SetNotes(snapshot, "Example:\n\n  stratautl snapshot status backup.db");
-  auto target = std::make_shared<Target>();
-  CLI::App* status = AddCommand(
-      snapshot, "status", "Hash, revision, records and size of a snapshot");
-  AddOption(status, "FILE", &target->file,
-            "what `snapshot save` wrote, or a db file", Need::kRequired);
-  SetNotes(status,
-           "The same numbers as etcdutl's and etcdctl's; the file is checked\n"
-           "first, and its SHA-256 if it has one. Example:\n\n"
-           "  stratautl snapshot status backup.db -w table");
-  Choose(status, target, ShowStatus, chosen);
-  AddSnapshotRestore(snapshot, chosen);
+void AddSnapshot(Command* root) {
+  Command* snapshot =
+      root->Add("snapshot <command>", "Snapshots of the db file: look, restore",
+                kEtcdutlGroup);
+  snapshot->notes = "Example:\n\n  stratautl snapshot status backup.db";
+  auto release = std::make_shared<std::string>("3.7");
+  Command* status = snapshot->Add(
+      "status FILE", "Hash, revision, keys, size and version of a snapshot");
+  status->flags.AddChoice("etcdutl-release", release.get(),
+                          {"3.5", "3.6", "3.7"},
+                          "Print as this release of etcdutl; 3.5 counts all "
+                          "records as keys, and omits the version");
+  status->notes =
+      "FILE is a snapshot or a db file. It is checked first, and so is its\n"
+      "SHA-256 if it has one. The version is the storage version, which is\n"
+      "empty before etcd 3.6. Example:\n\n"
+      "  stratautl snapshot status backup.db -w table";
+  SetRun(status, release, ShowStatus);
+  AddSnapshotRestore(snapshot);
 }
 
 }  // namespace strata::utl

@@ -1,17 +1,22 @@
+#include "cmd/utl/snapshot_restore.h"
+
 #include "base/bytes.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/reading/output.h"
-#include "server/directory/restore.h"
 
 namespace strata::utl {
 namespace {
 
-struct RestoreArguments {
-  RestoreOptions restore;
-  uint64_t initial_mmap_bytes = 0;  // taken for etcdutl's sake
-};
-
-Status Restore(const Context& context, const RestoreArguments& options) {
+Outcome Restore(const Context& context, RestoreArguments options) {
+  if (context.arguments.size() != 1) {
+    return Outcome::BadArguments(
+        "snapshot restore requires exactly one argument");
+  }
+  if ((options.restore.bump_revision > 0) != options.restore.mark_compacted) {
+    return Outcome::BadArguments(
+        "--mark-compacted required if --revision-bump > 0");
+  }
+  options.restore.snapshot = context.arguments[0];
   ASSIGN_OR_RETURN(
       const RestoredMember made,
       RestoreSnapshot(context.env, options.restore, Logger::Null()));
@@ -37,37 +42,37 @@ constexpr char kNotes[] =
 
 }  // namespace
 
-void AddSnapshotRestore(CLI::App* snapshot, Action* chosen) {
-  auto options = std::make_shared<RestoreArguments>();
+void AddRestoreFlags(RestoreArguments* options, line::Flags* flags) {
   RestoreOptions* const restore = &options->restore;
-  restore->initial_cluster = "default=http://localhost:2380";
-  restore->initial_advertise_peer_urls = {"http://localhost:2380"};
-  CLI::App* command =
-      AddCommand(snapshot, "restore", "Make a data directory from a snapshot");
-  AddOption(command, "FILE", &restore->snapshot, "what `snapshot save` wrote",
-            Need::kRequired);
-  AddOption(command, "--data-dir", &restore->data_dir,
-            "the new directory; NAME.etcd if not given");
-  AddOption(command, "--wal-dir", &restore->wal_dir,
-            "the log's directory, if it is to be elsewhere");
-  AddOption(command, "--name", &restore->name, "of this member");
-  AddOption(command, "--initial-cluster", &restore->initial_cluster,
-            "name=url,... of all members of the new cluster");
-  AddOption(command, "--initial-cluster-token", &restore->initial_cluster_token,
-            "makes the new ids differ");
-  AddList(command, "--initial-advertise-peer-urls",
-          &restore->initial_advertise_peer_urls, "peer URLs of this member");
-  AddSwitch(command, "--skip-hash-check", &restore->skip_hash_check,
-            "the file is a copy of a db file and has no SHA-256");
-  AddOption(command, "--initial-memory-map-size", &options->initial_mmap_bytes,
-            "taken for etcdutl's sake");
-  AddOption(command, "--bump-revision", &restore->bump_revision,
-            "how much further on revisions begin");
-  AddSwitch(command, "--mark-compacted", &restore->mark_compacted,
-            "what was before counts as compacted; with --bump-revision, and "
-            "only then");
-  SetNotes(command, kNotes);
-  Choose(command, options, Restore, chosen);
+  flags->Add("data-dir", &restore->data_dir,
+             "The new directory; <name>.etcd if not given");
+  flags->Add("wal-dir", &restore->wal_dir,
+             "The log's directory, if it is to be elsewhere");
+  flags->Add("name", &restore->name, "This member's name");
+  flags->Add("initial-cluster", &restore->initial_cluster,
+             "name=url,... of all members of the new cluster");
+  flags->Add("initial-cluster-token", &restore->initial_cluster_token,
+             "Makes the new ids differ");
+  flags->Add("initial-advertise-peer-urls",
+             &restore->initial_advertise_peer_urls, "Peer URLs of this member");
+  flags->Add("skip-hash-check", &restore->skip_hash_check,
+             "The file is a copy of a db file and has no SHA-256");
+  flags->AddSize("initial-memory-map-size", &options->initial_mmap_bytes,
+                 "Accepted for compatibility; has no effect");
+  flags->Add("bump-revision", &restore->bump_revision,
+             "Add this to the last revision");
+  flags->Add("mark-compacted", &restore->mark_compacted,
+             "Treat earlier revisions as compacted; required with "
+             "--bump-revision, and allowed only then");
+}
+
+void AddSnapshotRestore(Command* snapshot) {
+  auto options = std::make_shared<RestoreArguments>();
+  Command* command =
+      snapshot->Add("restore FILE", "Make a data directory from a snapshot");
+  AddRestoreFlags(options.get(), &command->flags);
+  command->notes = kNotes;
+  SetRun(command, options, Restore);
 }
 
 }  // namespace strata::utl

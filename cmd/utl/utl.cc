@@ -1,90 +1,136 @@
 #include "cmd/utl/utl.h"
 
-#include <CLI/CLI.hpp>
-#include <algorithm>
+#include <chrono>
 #include <map>
+#include <thread>
+#include <utility>
 
+#include "base/loop.h"
+#include "cmd/line/completion.h"
+#include "cmd/line/help.h"
+#include "cmd/line/parse.h"
 #include "cmd/utl/commands.h"
+#include "cmd/utl/reading/output.h"
 #include "strata_version.h"
 
 namespace strata::utl {
 namespace {
 
 constexpr char kAbout[] =
-    "stratautl: looks at the files of a data directory that no server has\n"
-    "open, Strata's or etcd's, and explains every byte of them. Nothing is\n"
+    "stratautl: looks at the files of a data directory that no server has "
+    "open, Strata's or etcd's, and explains every byte of them. Nothing is "
     "changed unless a command says so.";
 
 constexpr char kFooter[] =
-    "Exit code: 0, or 1 for any error: damage (told with file and offset),\n"
-    "a file in use (with who holds it), a wrong command line. Example:\n\n"
+    "Exit status: 0, or 1 for damage (reported with file and offset), a file\n"
+    "in use (with the process that holds it) or a wrong command line. The\n"
+    "commands of etcdutl also use its statuses 4 for an unsupported format\n"
+    "and 128 for wrong arguments. Example:\n\n"
     "  stratautl db check --data-dir /var/lib/etcd/default";
 
-void AddCommands(CLI::App* app, Action* chosen) {
-  CLI::App* db = AddFamily(
-      app, "db", "The db file: pages, buckets, keys and their history");
-  SetNotes(db, "Example:\n\n  stratautl db stats data/member/snap/db");
-  AddDbCheck(db, chosen);
-  AddDbStats(db, chosen);
-  AddDbPages(db, chosen);
-  AddDbPage(db, chosen);
-  AddDbKeys(db, chosen);
-  AddDbDump(db, chosen);
-  AddDbAdvice(db, chosen);
-  AddDbCopy(db, chosen);
-  AddDbConvert(db, chosen);
-  AddDbCompact(db, chosen);
-  CLI::App* wal =
-      AddFamily(app, "wal", "The write-ahead log: segments and records");
-  SetNotes(wal, "Example:\n\n  stratautl wal dump --data-dir data");
-  AddWalDump(wal, chosen);
-  AddWalCheck(wal, chosen);
-  AddAuth(app, chosen);
-  AddHashKv(app, chosen);
-  AddSnapshot(app, chosen);
-  AddDefrag(app, chosen);
-  CLI::App* version =
-      AddCommand(app, "version", "The version, and etcd's that it is for");
-  SetNotes(version, "Example:\n\n  stratautl version");
-  OnChosen(version, [chosen] {
-    *chosen = [](const Context& context) {
-      *context.out << "stratautl version: " << kVersion
-                   << "\nAPI version: 3.5\n";
-      return Status::Ok();
-    };
-  });
+constexpr Duration kLockRetryInterval = std::chrono::milliseconds(100);
+
+void AddCommands(Command* root) {
+  Command* db = root->Add(
+      "db <command>", "The db file: pages, buckets, keys and their history");
+  db->notes = "Example:\n\n  stratautl db stats data/member/snap/db";
+  AddDbCheck(db);
+  AddDbStats(db);
+  AddDbPages(db);
+  AddDbPage(db);
+  AddDbKeys(db);
+  AddDbDump(db);
+  AddDbAdvice(db);
+  AddDbCopy(db);
+  AddDbConvert(db);
+  AddDbCompact(db);
+  Command* wal =
+      root->Add("wal <command>", "The write-ahead log: segments and records");
+  wal->notes = "Example:\n\n  stratautl wal dump --data-dir data";
+  AddWalDump(wal);
+  AddWalCheck(wal);
+  AddAuth(root);
+  AddHashKv(root);
+  AddSnapshot(root);
+  AddDefrag(root);
+  AddMigrate(root);
+  Command* version = root->Add(
+      "version", "The version, and etcd's that it is for", kEtcdutlGroup);
+  version->notes = "Example:\n\n  stratautl version";
+  version->print = [](const auto& /*arguments*/) {
+    return std::string("stratautl version: ") + kVersion +
+           "\nAPI version: 3.7\n";
+  };
+  line::AddCompletion(root, kEtcdutlGroup);
+  line::AddHelp(root, kEtcdutlGroup);
 }
 
-int Finish(const Context& context, const Status& status) {
-  context.out->flush();
-  if (status.ok()) return EXIT_SUCCESS;
-  *context.err << "Error: " << status.message() << "\n";
-  return EXIT_FAILURE;
+Format ParseFormat(const std::string& name) {
+  // Released versions also accept the first three by number.
+  const std::map<std::string, Format> formats = {
+      {"simple", Format::kSimple}, {"0", Format::kSimple},
+      {"json", Format::kJson},     {"1", Format::kJson},
+      {"table", Format::kTable},   {"2", Format::kTable},
+      {"fields", Format::kFields}};
+  const auto found = formats.find(name);
+  return found == formats.end() ? Format::kUnsupported : found->second;
+}
+
+// Runs `command` again while another process holds a file lock that it needs,
+// for up to `timeout`; 0 is no limit. Commands take their locks before they
+// print or change anything.
+Outcome RunWhenUnlocked(const Command& command, const Context& context,
+                        Duration timeout) {
+  const auto start = std::chrono::steady_clock::now();
+  for (bool first = true;; first = false) {
+    Outcome outcome = command.run(context);
+    const Status& status = outcome.status();
+    if (status.code() != Code::kUnavailable ||
+        status.message().find(": held by ") == std::string::npos) {
+      return outcome;
+    }
+    if (timeout != Duration::zero() &&
+        std::chrono::steady_clock::now() - start >= timeout) {
+      return UnavailableError(
+          status.message() +
+          "; stop that process, or wait with a longer --timeout");
+    }
+    if (first) *context.err << "waiting: " << status.message() << std::endl;
+    std::this_thread::sleep_for(kLockRetryInterval);
+  }
+}
+
+Outcome Dispatch(const std::vector<std::string>& words, Context context) {
+  Command root("stratautl <command> [options]", kAbout);
+  root.notes = kFooter;
+  root.dialect = line::Dialect::kCli11;
+  root.has_version_flag = true;
+  std::string format = "simple";
+  Duration timeout = std::chrono::seconds(10);
+  root.flags.Add("write-out,w", &format, {"simple", "json", "table", "fields"},
+                 "Format: simple, json, table or fields; in JSON a list has "
+                 "one object per line");
+  root.flags.Add("timeout", &timeout,
+                 "How long to wait for a locked file; 0 is no limit. db, wal "
+                 "and auth wait only if this flag is given");
+  AddCommands(&root);
+  line::ParsedLine parsed = Parse(&root, words);
+  if (parsed.version) parsed.command = root.Find("version");
+  if (const auto handled = HandleUsage(parsed, context.out)) return *handled;
+  const auto& command = static_cast<const Command&>(*parsed.command);
+  context.arguments = std::move(parsed.arguments);
+  context.format = ParseFormat(format);
+  if (command.group() != kEtcdutlGroup) {
+    if (context.format == Format::kUnsupported) return UnsupportedFormat();
+    if (!root.flags.Given("timeout")) return command.run(context);
+  }
+  return RunWhenUnlocked(command, context, timeout);
 }
 
 }  // namespace
 
-int Run(const std::vector<std::string>& arguments, Context context) {
-  CLI::App app(kAbout, "stratautl");
-  app.footer(kFooter);
-  app.require_subcommand(1);
-  app.fallthrough();  // -w may stand behind the command
-  const std::map<std::string, Format> formats = {{"simple", Format::kSimple},
-                                                 {"json", Format::kJson},
-                                                 {"table", Format::kTable}};
-  app.add_option("-w,--write-out", context.format,
-                 "simple, json or table; lists are one JSON object per line")
-      ->transform(CLI::CheckedTransformer(formats).description(""));
-  Action chosen;
-  AddCommands(&app, &chosen);
-  try {
-    // The library takes them from the back.
-    app.parse(std::vector<std::string>(arguments.rbegin(), arguments.rend()));
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error, *context.out, *context.err) == 0 ? EXIT_SUCCESS
-                                                            : EXIT_FAILURE;
-  }
-  return Finish(context, chosen(context));
+int Run(const std::vector<std::string>& arguments, const Context& context) {
+  return line::Report(Dispatch(arguments, context), context.out, context.err);
 }
 
 }  // namespace strata::utl

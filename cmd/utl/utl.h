@@ -8,10 +8,10 @@
 
 namespace strata::utl {
 
-// Runs one command line, without the program's name; `context.format` is set by
-// it. Returns the exit code: 0, or 1 for any error, which is then said on
-// context.err.
-int Run(const std::vector<std::string>& arguments, Context context);
+// Runs one command line, without the program's name, which determines
+// `context.format` and `context.arguments`. Returns the exit status, one of
+// cmd/line/outcome.h. Errors are reported on context.err.
+int Run(const std::vector<std::string>& arguments, const Context& context);
 
 }  // namespace strata::utl
 

@@ -38,7 +38,7 @@ class UtlTest : public testing::Test {
     std::vector<std::string> arguments = {command.name};
     std::istringstream words(command.line.substr(command.name.size()));
     for (std::string word; words >> word;) arguments.push_back(word);
-    const Outcome outcome = RunLine(&env_, arguments);
+    const LineResult outcome = RunLine(&env_, arguments);
     std::string answer = outcome.out + outcome.err;
     if (outcome.code != 0) answer += "exit " + std::to_string(outcome.code);
     while (answer.ends_with('\n')) answer.pop_back();
@@ -123,12 +123,13 @@ TEST_F(UtlTest, EachHelpHasAnExample) {
       {"snapshot"},
       {"snapshot", "status"},
       {"defrag"},
+      {"migrate"},
       {"version"}};
   for (std::vector<std::string> command : commands) {
     std::string line = "stratautl";
     for (const std::string& word : command) line += " " + word;
     command.push_back("--help");
-    const Outcome outcome = RunLine(&env_, command);
+    const LineResult outcome = RunLine(&env_, command);
     EXPECT_EQ(outcome.code, 0) << line;
     const size_t example = outcome.out.find("xample");
     ASSERT_NE(example, std::string::npos) << line;
@@ -139,9 +140,11 @@ TEST_F(UtlTest, EachHelpHasAnExample) {
 
 TEST_F(UtlTest, WrongCommandLinesExitWithOne) {
   for (const std::vector<std::string>& command :
-       {std::vector<std::string>{},
-        {"db"},
+       {std::vector<std::string>{"nonsense"},
+        {"db", "nonsense"},
         {"db", "check"},
+        {"db", "check", kDb, "surplus"},
+        {"db", "compact", kDb},
         {"db", "check", kDb, "--data-dir", kData},
         {"db", "check", kDb, "--no-such-flag"},
         {"db", "check", "no/such/file"},
@@ -151,9 +154,35 @@ TEST_F(UtlTest, WrongCommandLinesExitWithOne) {
         {"db", "check", kDb, "-w", "yaml"},
         {"wal", "check", "no/such/log"},
         {"wal", "dump", kLog, "--type", "poem"}}) {
-    const Outcome outcome = RunLine(&env_, command);
+    const LineResult outcome = RunLine(&env_, command);
     EXPECT_EQ(outcome.code, 1) << testing::PrintToString(command);
     EXPECT_FALSE(outcome.err.empty()) << testing::PrintToString(command);
+  }
+}
+
+TEST_F(UtlTest, ReleasedSpellingsStillWork) {
+  const std::string keys =
+      RunLine(&env_, {"db", "keys", kDb, "-w", "json"}).out;
+  ASSERT_NE(keys, "");
+  EXPECT_EQ(
+      RunLine(&env_, {"db", "-w1", "keys", kDb, "--limit=-1", "--rev", ""}).out,
+      keys);
+  EXPECT_EQ(RunLine(&env_, {"db", "get", "-5", kDb}).code, 0);
+  EXPECT_EQ(RunLine(&env_, {"db", "page", "0", kDb, "--hex=on"}).out,
+            RunLine(&env_, {"db", "page", "0", kDb, "--hex"}).out);
+}
+
+TEST(MigrateTest, OnlyEntriesAfterTheLastSnapshotPreventADowngrade) {
+  for (const bool snapshot : {false, true}) {
+    FakeEnv env;
+    MakeNewerMember(&env, snapshot);
+    const LineResult result =
+        RunLine(&env, {"migrate", "--data-dir=newer", "--target-version=3.6"});
+    EXPECT_EQ(result.code, snapshot ? 0 : 1);
+    EXPECT_NE(result.err.find(snapshot ? "updated storage version: 3.6"
+                                       : "WAL contains newer entries"),
+              std::string::npos)
+        << result.err;
   }
 }
 
@@ -165,7 +194,7 @@ TEST_F(UtlTest, CompactForgetsAndDefragShrinks) {
   EXPECT_EQ(RunLine(&env_, {"db", "compact", "--rev", "5", kDb}).code, 1);
   const size_t size = Content(&env_, kDb).size();
   const std::string hash = RunLine(&env_, {"hashkv", kDb}).out;
-  const Outcome defrag = RunLine(&env_, {"defrag", "--data-dir", kData});
+  const LineResult defrag = RunLine(&env_, {"defrag", "--data-dir", kData});
   ASSERT_EQ(defrag.code, 0) << defrag.err;
   EXPECT_LT(Content(&env_, kDb).size(), size);
   EXPECT_EQ(RunLine(&env_, {"hashkv", kDb}).out, hash);
@@ -177,13 +206,13 @@ TEST_F(UtlTest, ConvertThereAndBack) {
   const std::string dump =
       RunLine(&env_, {"db", "keys", "--data-dir", kData}).out;
   const std::string hash = RunLine(&env_, {"hashkv", kDb}).out;
-  Outcome there =
+  LineResult there =
       RunLine(&env_, {"db", "convert", "--to", "leveldb", "--data-dir", kData});
   ASSERT_EQ(there.code, 0) << there.err;
-  const Outcome check = RunLine(&env_, {"db", "check", "--data-dir", kData});
+  const LineResult check = RunLine(&env_, {"db", "check", "--data-dir", kData});
   EXPECT_EQ(check.code, 1);
   EXPECT_NE(check.err.find("keeps its store in LevelDB"), std::string::npos);
-  const Outcome back =
+  const LineResult back =
       RunLine(&env_, {"db", "convert", "--to", "btree", "--data-dir", kData});
   ASSERT_EQ(back.code, 0) << back.err;
   EXPECT_EQ(RunLine(&env_, {"db", "keys", "--data-dir", kData}).out, dump);
@@ -194,7 +223,7 @@ TEST_F(UtlTest, CopyLeavesADamagedMetaBehind) {
   env_.FlipBit(kDb, 16 + 50, 3);
   EXPECT_EQ(RunLine(&env_, {"db", "check", kDb}).code, 1);
   EXPECT_EQ(RunLine(&env_, {"defrag", "--data-dir", kData}).code, 1);
-  const Outcome copy = RunLine(&env_, {"db", "copy", "--out", "new", kDb});
+  const LineResult copy = RunLine(&env_, {"db", "copy", "--out", "new", kDb});
   ASSERT_EQ(copy.code, 0) << copy.err;
   EXPECT_EQ(RunLine(&env_, {"db", "check", "new"}).code, 0);
   // It is there now.

@@ -61,13 +61,12 @@ Status CheckWal(const Context& context, const Target& target) {
 
 }  // namespace
 
-void AddWalCheck(CLI::App* wal, Action* chosen) {
+void AddWalCheck(Command* wal) {
   auto target = std::make_shared<Target>();
-  CLI::App* command =
-      AddCommand(wal, "check", "Check a log from end to end, as a start would");
+  Command* command =
+      wal->Add("check", "Check a log from end to end, as a start would");
   AddTarget(command, target.get(), "DIRECTORY");
-  SetNotes(
-      command,
+  command->notes =
       "Sums, order, meaning, and whether the tail is a torn write or damage;\n"
       "for a data directory also that the log reaches what the db file has.\n"
       "Exit code: 0 if the log is whole, a torn tail included, for a start\n"
@@ -75,8 +74,8 @@ void AddWalCheck(CLI::App* wal, Action* chosen) {
       "or\n"
       "cannot be checked because it is in use, missing or cannot be read.\n"
       "Example:\n\n"
-      "  stratautl wal check --data-dir /var/lib/etcd/default");
-  Choose(command, target, CheckWal, chosen);
+      "  stratautl wal check --data-dir /var/lib/etcd/default";
+  SetRun(command, target, CheckWal);
 }
 
 }  // namespace strata::utl

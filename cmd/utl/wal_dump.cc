@@ -158,6 +158,9 @@ class Dumper {
 Status DumpLog(const Context& context, const WalDumpArguments& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    WalPath(context.env, options.target));
+  // Fail on a locked log before the header is printed: --timeout may retry.
+  ASSIGN_OR_RETURN(const auto names, wal::ListSegments(context.env, path));
+  RETURN_IF_ERROR(OpenLog(context.env, path, names).status());
   Dumper dumper(context, options);
   const Status walked = WalkLog(
       context, path, [&](const LogPiece& piece) { return dumper.Add(piece); });
@@ -166,24 +169,23 @@ Status DumpLog(const Context& context, const WalDumpArguments& options) {
 
 }  // namespace
 
-void AddWalDump(CLI::App* wal, Action* chosen) {
+void AddWalDump(Command* wal) {
   auto options = std::make_shared<WalDumpArguments>();
-  CLI::App* command = AddCommand(
-      wal, "dump", "Print every record: where it is and what it says");
+  Command* command =
+      wal->Add("dump", "Print every record: where it is and what it says");
   AddTarget(command, &options->target, "DIRECTORY");
-  AddChoice(command, "--type", &options->type,
-            {"metadata", "entry", "state", "crc", "snapshot"},
-            "only records of this type");
-  AddOption(command, "--from", &options->from,
-            "only entries and snapshots from this index on");
-  AddOption(command, "--limit", &options->limit, "so many records at most");
-  SetNotes(
-      command,
+  command->flags.AddChoice("type", &options->type,
+                           {"metadata", "entry", "state", "crc", "snapshot"},
+                           "Only records of this type");
+  command->flags.Add("from", &options->from,
+                     "Only entries and snapshots from this index on");
+  command->flags.Add("limit", &options->limit, "So many records at most");
+  command->notes =
       "DIRECTORY is member/wal or a data directory. Behind the last record it\n"
       "says whether zeros follow, a torn write, or damage. Example, the\n"
       "requests from entry 100 on:\n\n"
-      "  stratautl wal dump --type entry --from 100 --data-dir data");
-  Choose(command, options, DumpLog, chosen);
+      "  stratautl wal dump --type entry --from 100 --data-dir data";
+  SetRun(command, options, DumpLog);
 }
 
 }  // namespace strata::utl

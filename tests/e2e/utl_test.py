@@ -106,7 +106,8 @@ class UtlTest(unittest.TestCase):
                         theirs = subprocess.run([ETCDCTL, "snapshot", "status", str(file), "-w", form],
                                                 capture_output=True, text=True, env=server.clean_environment())
                         self.assertEqual(theirs.returncode, 0, theirs.stderr)
-                        self.assertEqual(self.must("snapshot", "status", file, "-w", form).stdout, theirs.stdout)
+                        self.assertEqual(self.must("snapshot", "status", file, "-w", form,
+                                                   "--etcdutl-release=3.5").stdout, theirs.stdout)
                 # etcdctl opens the file for writing, but leaves it as it is.
                 self.assertEqual(digest(data), before)
 
@@ -127,7 +128,8 @@ class UtlTest(unittest.TestCase):
                        for key in ("yes", "also")]
         self.assertEqual(transaction, ["42.0", "42.1"])
         dumped = lines(self.must("db", "dump", "--data-dir", self.data, "-w", "json"))
-        total = json.loads(self.must("snapshot", "status", database(self.data), "-w", "json").stdout)["totalKey"]
+        total = json.loads(self.must("snapshot", "status", database(self.data), "-w", "json",
+                                     "--etcdutl-release=3.5").stdout)["totalKey"]
         self.assertEqual(len(dumped), total)
 
     def test_log_of_known_calls(self):
@@ -176,7 +178,7 @@ class UtlTest(unittest.TestCase):
                 member.must("put", "a", "1")
                 for command in (("db", "check"), ("db", "stats"), ("db", "keys"), ("db", "dump"), ("wal", "dump"),
                                 ("wal", "check"), ("hashkv",), ("db", "advice"), ("db", "compact", "--rev=2"), ("defrag",)):
-                    done = utl(*command, "--data-dir", data)
+                    done = utl(*command, "--data-dir", data, "--timeout=1ms")
                     self.assertEqual(done.returncode, 1, command)
                     self.assertIn(f"held by process {member.process.pid} ({pathlib.Path(binary).name})", done.stderr, command)
                 member.must("put", "a", "2")

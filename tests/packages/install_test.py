@@ -62,6 +62,9 @@ class InstallTest(unittest.TestCase):
                 f"{PREFIX}/bin/{program.name}",
                 f"{PREFIX}/share/man/man{section}/{program.name}.{section}",
                 f"{PREFIX}/share/bash-completion/completions/{program.name}"}, there)
+        for name in ("stratactl", "stratautl"):
+            self.assertLessEqual({f"{PREFIX}/share/zsh/vendor-completions/_{name}",
+                                  f"{PREFIX}/share/fish/vendor_completions.d/{name}.fish"}, there)
 
     def test_pages_have_every_flag(self) -> None:
         """Of the program and of its commands, as the help has them."""

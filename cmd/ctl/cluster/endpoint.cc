@@ -67,9 +67,9 @@ void AddEndpoint(Command* root) {
                 Group::kCluster);
   const auto cluster = std::make_shared<bool>(false);
   const auto revision = std::make_shared<int64_t>(0);
+  AddClusterFlag(cluster.get(), &endpoint->flags);
   Command* const health =
       endpoint->Add("health", "Whether members can serve, and how fast");
-  AddClusterFlag(cluster.get(), &health->flags);
   health->notes =
       "Exit status 1 if one cannot. Example\n"
       "  endpoint health --cluster";
@@ -78,7 +78,6 @@ void AddEndpoint(Command* root) {
   };
   Command* const status =
       endpoint->Add("status", "Release, size, leader and log of members");
-  AddClusterFlag(cluster.get(), &status->flags);
   status->notes =
       "Example\n"
       "  endpoint status --cluster -w table";
@@ -87,7 +86,6 @@ void AddEndpoint(Command* root) {
   };
   Command* const hashkv =
       endpoint->Add("hashkv", "The hash of members' keys with their history");
-  AddClusterFlag(cluster.get(), &hashkv->flags);
   hashkv->flags.Add("rev", revision.get(),
                     "Up to this revision (0: each member's last)");
   hashkv->notes =

@@ -3,9 +3,9 @@
 #include "base/strings.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
-#include "cmd/ctl/line/numbers.h"
 #include "cmd/ctl/output/text.h"
 #include "cmd/daemon/flags/values.h"
+#include "cmd/line/numbers.h"
 
 namespace strata::ctl {
 namespace {

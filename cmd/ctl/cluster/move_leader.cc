@@ -1,7 +1,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
-#include "cmd/ctl/line/numbers.h"
 #include "cmd/ctl/output/text.h"
+#include "cmd/line/numbers.h"
 
 namespace strata::ctl {
 namespace {

@@ -4,10 +4,10 @@
 
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
-#include "cmd/ctl/line/numbers.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/lease_keeper.h"
 #include "cmd/ctl/output/text.h"
+#include "cmd/line/numbers.h"
 
 namespace strata::ctl {
 namespace {

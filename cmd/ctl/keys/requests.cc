@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "cmd/ctl/line/numbers.h"
+#include "cmd/line/numbers.h"
 
 namespace strata::ctl {
 namespace {

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/strings.h"
-#include "cmd/ctl/line/flags.h"
-#include "cmd/ctl/line/outcome.h"
+#include "cmd/ctl/line.h"
+#include "cmd/line/outcome.h"
 #include "rpc/proto/rpc.pb.h"
 
 // What get, put and del ask for, as commands and as lines of a transaction.

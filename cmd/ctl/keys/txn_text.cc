@@ -5,10 +5,9 @@
 #include <utility>
 
 #include "cmd/ctl/keys/requests.h"
-#include "cmd/ctl/line/command.h"
-#include "cmd/ctl/line/numbers.h"
-#include "cmd/ctl/line/parse.h"
+#include "cmd/ctl/line.h"
 #include "cmd/daemon/flags/values.h"
+#include "cmd/line/numbers.h"
 
 namespace strata::ctl {
 namespace {

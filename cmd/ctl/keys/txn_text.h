@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/ctl/line/outcome.h"
+#include "cmd/line/outcome.h"
 #include "rpc/proto/rpc.pb.h"
 
 // The lines by which txn and `watch -i` are told what to do:

@@ -10,7 +10,7 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/txn_text.h"
 #include "cmd/ctl/keys/watch_words.h"
-#include "cmd/ctl/line/parse.h"
+#include "cmd/ctl/line.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/process.h"
 #include "cmd/ctl/live/watches.h"

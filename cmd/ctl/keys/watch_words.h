@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/ctl/line/flags.h"
+#include "cmd/ctl/line.h"
 #include "rpc/proto/rpc.pb.h"
 
 // What `watch` is told, by its command line or by a line of `watch -i`.

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "cmd/ctl/line/outcome.h"
+#include "cmd/line/outcome.h"
 
 namespace strata::ctl {
 

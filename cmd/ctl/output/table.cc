@@ -91,7 +91,7 @@ Cell Wrap(const std::string& text, size_t width) {
 class Drawing {
  public:
   Drawing(const Row& headers, const std::vector<Row>& rows, TableStyle style)
-      : strokes_(style == TableStyle::kAscii ? kAsciiStrokes : kBoxStrokes),
+      : strokes_(style == TableStyle::kBox ? kBoxStrokes : kAsciiStrokes),
         style_(style) {
     widths_.resize(headers.size());
     const std::vector<Cell> header = Measure(headers);
@@ -101,7 +101,7 @@ class Drawing {
     Line(strokes_.top);
     Draw(header, /*centred=*/true);
     // Without rows an ASCII table ends with two lines.
-    if (!rows.empty() || style == TableStyle::kAscii) Line(strokes_.middle);
+    if (!rows.empty() || style != TableStyle::kBox) Line(strokes_.middle);
     for (const auto& row : cells) Draw(row, /*centred=*/false);
     Line(strokes_.bottom);
   }
@@ -117,6 +117,8 @@ class Drawing {
       if (style_ == TableStyle::kAscii) {
         width = std::min(DisplayWidth(row[i]), kWrapWidth);
         cells.push_back(Wrap(row[i], width));
+      } else if (style_ == TableStyle::kUnwrapped) {
+        cells.push_back({row[i]});
       } else {
         cells.push_back(Split(Trimmed(row[i]), '\n'));
       }

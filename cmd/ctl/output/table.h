@@ -9,8 +9,9 @@ namespace strata::ctl {
 using Row = std::vector<std::string>;
 
 enum class TableStyle {
-  kAscii,  // "| a |", long cells in lines of 30; up to 3.6
-  kBox,    // "│ a │"; from 3.7 on
+  kAscii,      // "| a |", long cells in lines of 30; up to 3.6
+  kUnwrapped,  // like kAscii, but each cell stays on one line
+  kBox,        // "│ a │"; from 3.7 on
 };
 
 // With headers centred and in capitals, and cells to the right. REQUIRES: each

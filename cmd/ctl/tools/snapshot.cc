@@ -1,15 +1,19 @@
 #include "cmd/ctl/tools/snapshot.h"
 
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "base/bytes.h"
+#include "base/logger.h"
 #include "cmd/ctl/commands.h"
+#include "cmd/utl/snapshot_restore.h"
 #include "cmd/utl/utl.h"
 
 namespace strata::ctl {
 namespace {
 
-// As stratautl does it. etcdctl had the command until 3.5.
+// Prints as etcdctl 3.5, the last release that has the command.
 Outcome ShowStatus(Context& context) {
   if (context.arguments.size() != 1) {
     return Outcome::BadArguments(
@@ -19,12 +23,15 @@ Outcome ShowStatus(Context& context) {
     return NotFoundError("stat " + context.arguments[0] +
                          ": no such file or directory");
   }
-  std::vector<std::string> words = {"snapshot", "status"};
+  std::vector<std::string> words = {"snapshot", "status",
+                                    "--etcdutl-release=3.5"};
   const Format format = context.output->options().format;
   if (format == Format::kJson || format == Format::kPlain) {
     words.insert(words.end(), {"-w", "json"});
   } else if (format == Format::kTable) {
     words.insert(words.end(), {"-w", "table"});
+  } else if (format == Format::kFields) {
+    words.insert(words.end(), {"-w", "fields"});
   }
   words.insert(words.end(), {"--", context.arguments[0]});
   return Outcome::Silently(
@@ -32,6 +39,40 @@ Outcome ShowStatus(Context& context) {
                        .out = context.out,
                        .err = context.err,
                        .err_is_terminal = context.err_is_terminal}));
+}
+
+Outcome Restore(Context& context, RestoreOptions* options) {
+  if (context.arguments.size() != 1) {
+    return Outcome::BadArguments(
+        "snapshot restore requires exactly one argument");
+  }
+  options->snapshot = context.arguments[0];
+  ASSIGN_OR_RETURN(const RestoredMember made,
+                   RestoreSnapshot(context.env, *options, Logger::Null()));
+  // As etcdctl's log: scripts find nothing on standard output.
+  *context.err << "restored " << options->snapshot << " to " << made.data_dir
+               << ": member " << HexId(made.member.value()) << " of cluster "
+               << HexId(made.cluster.value()) << ", revision "
+               << made.revision.value() << "\n";
+  return {};
+}
+
+void AddSnapshotRestore(Command* snapshot) {
+  const auto options = std::make_shared<utl::RestoreArguments>();
+  Command* const restore = snapshot->Add(
+      "restore <file>", "Makes a member's data directory from such a file");
+  utl::AddRestoreFlags(options.get(), &restore->flags);
+  restore->notes =
+      "Each member of the new cluster is made from the same file, on its own "
+      "machine.\n\n"
+      "Example\n"
+      "  snapshot restore backup.db --name m1 --data-dir m1.etcd \\\n"
+      "    --initial-cluster m1=http://h1:2380,m2=http://h2:2380 \\\n"
+      "    --initial-advertise-peer-urls http://h1:2380";
+  restore->offline = true;
+  restore->run = [options](Context& context) {
+    return Restore(context, &options->restore);
+  };
 }
 
 }  // namespace

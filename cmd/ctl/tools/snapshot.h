@@ -9,9 +9,6 @@ namespace strata::ctl {
 // snapshot, or what was there before.
 Outcome SaveSnapshot(Context& context);
 
-// snapshot restore <filename>, which etcdctl had until 3.5.
-void AddSnapshotRestore(Command* snapshot);
-
 }  // namespace strata::ctl
 
 #endif  // STRATA_CMD_CTL_TOOLS_SNAPSHOT_H_

@@ -1,19 +1,22 @@
 #ifndef STRATA_CMD_UTL_READING_CONTEXT_H_
 #define STRATA_CMD_UTL_READING_CONTEXT_H_
 
-#include <functional>
 #include <ostream>
+#include <string>
+#include <vector>
 
 #include "base/env.h"
 #include "base/status.h"
 
 namespace strata::utl {
 
-// etcdutl's --write-out, as far as it has a meaning here.
+// etcdutl's --write-out.
 enum class Format {
-  kSimple,  // for people
-  kJson,    // lists are one object per line
-  kTable,   // in boxes, as etcdctl draws them
+  kSimple,       // for people
+  kJson,         // lists are one object per line
+  kTable,        // in boxes, as etcdctl draws them
+  kFields,       // "name" : value
+  kUnsupported,  // an error only if an etcdutl command needs the format
 };
 
 // A command's environment. The pointers are not owned.
@@ -22,11 +25,9 @@ struct Context {
   std::ostream* out = nullptr;
   std::ostream* err = nullptr;
   Format format = Format::kSimple;
-  bool err_is_terminal = false;  // progress is shown there
+  bool err_is_terminal = false;             // progress is shown there
+  std::vector<std::string> arguments = {};  // without commands and flags
 };
-
-// A command with its arguments, ready to run.
-using Action = std::function<Status(const Context&)>;
 
 }  // namespace strata::utl
 

@@ -1,10 +1,8 @@
 #include "cmd/utl/reading/output.h"
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <cinttypes>
-#include <cmath>
 #include <cstdio>
 #include <utility>
 
@@ -30,12 +28,6 @@ std::string Spaces(size_t count) { return std::string(count, ' '); }
 
 std::string PadRight(const std::string& text, size_t width) {
   return text + Spaces(width - std::min(width, text.size()));
-}
-
-std::string Line(const std::vector<size_t>& widths) {
-  std::string line = "+";
-  for (const size_t width : widths) line += std::string(width + 2, '-') + "+";
-  return line + "\n";
 }
 
 std::vector<std::string> CellTexts(const std::vector<Json>& cells) {
@@ -68,12 +60,13 @@ Rows::Rows(const Context& context, std::vector<Column> columns)
 }
 
 void Rows::Add(std::vector<Json> cells) {
-  if (context_.format == Format::kJson) {
+  if (context_.format == Format::kJson || context_.format == Format::kFields) {
     Json row = Json::object();
     for (size_t i = 0; i < cells.size(); ++i) {
       if (!cells[i].is_null()) row[columns_[i].name] = std::move(cells[i]);
     }
-    *context_.out << Dump(row) << "\n";
+    PrintFields(context_, row);
+    if (context_.format == Format::kFields) *context_.out << "\n";
   } else if (context_.format == Format::kTable) {
     kept_.push_back(CellTexts(cells));
   } else {
@@ -93,40 +86,51 @@ void Rows::AddSimple(const std::vector<std::string>& cells) {
 void Rows::Finish() {
   if (context_.format != Format::kTable) return;
   std::vector<std::string> header;
-  for (const Column& column : columns_) {
-    header.push_back(WithSpaces(column.name));
-  }
-  *context_.out << DrawTable(header, kept_);
+  for (const Column& column : columns_) header.push_back(column.name);
+  *context_.out << DrawTable(header, kept_, ctl::TableStyle::kUnwrapped);
 }
 
-std::string DrawTable(const std::vector<std::string>& header,
-                      const std::vector<std::vector<std::string>>& rows) {
-  std::vector<size_t> widths;
-  for (size_t i = 0; i < header.size(); ++i) {
-    size_t width = header[i].size();
-    for (const auto& row : rows) width = std::max(width, row[i].size());
-    widths.push_back(width);
+Status UnsupportedFormat() {
+  return InvalidArgumentError(
+      "unsupported output format: use simple, json, table or fields");
+}
+
+Outcome PrintSummary(const Context& context,
+                     const std::vector<SummaryField>& fields,
+                     ctl::TableStyle style) {
+  if (context.format == Format::kUnsupported) {
+    return {UnsupportedFormat(), Exit::kBadFeature};
   }
-  std::string table = Line(widths) + "|";
-  for (size_t i = 0; i < header.size(); ++i) {
-    const size_t gap = widths[i] - header[i].size();
-    table += Spaces(1 + gap / 2) + Capitals(header[i]) +
-             Spaces(gap - gap / 2 + 1) + "|";
+  Json json = Json::object();
+  std::string lines;
+  std::vector<std::string> header, row;
+  for (const SummaryField& field : fields) {
+    json[field.json_name] = field.value;
+    lines += Dump(field.field_name) + " : " + CellText(field.value) + "\n";
+    header.push_back(field.header);
+    row.push_back(field.text);
   }
-  table += "\n" + Line(widths);
-  for (const auto& row : rows) {
-    table += "|";
-    for (size_t i = 0; i < row.size(); ++i) {
-      table += Spaces(1 + widths[i] - row[i].size()) + row[i] + " |";
-    }
-    table += "\n";
+  if (context.format == Format::kJson) {
+    *context.out << Dump(json) << "\n";
+  } else if (context.format == Format::kFields) {
+    *context.out << lines;
+  } else if (context.format == Format::kTable) {
+    *context.out << DrawTable(header, {row}, style);
+  } else {
+    *context.out << ctl::Joined(row, ", ") << "\n";
   }
-  return table + Line(widths);
+  return {};
 }
 
 void PrintFields(const Context& context, const Json& object) {
   if (context.format == Format::kJson) {
     *context.out << Dump(object) << "\n";
+    return;
+  }
+  if (context.format == Format::kFields) {
+    for (const auto& [name, value] : object.items()) {
+      *context.out << Dump(name) << " : " << Dump(value) << "\n";
+    }
     return;
   }
   size_t width = 0;
@@ -136,7 +140,8 @@ void PrintFields(const Context& context, const Json& object) {
     width = std::max(width, name.size());
   }
   if (context.format == Format::kTable) {
-    *context.out << DrawTable({"field", "value"}, rows);
+    *context.out << DrawTable({"field", "value"}, rows,
+                              ctl::TableStyle::kUnwrapped);
     return;
   }
   for (const auto& row : rows) {
@@ -149,21 +154,6 @@ void PrintFields(const Context& context, const Json& object) {
 Json Bytes(const Context& context, std::string_view bytes, size_t limit) {
   if (context.format == Format::kJson) return EncodeBase64(bytes);
   return Printable(bytes, limit);
-}
-
-std::string HumanBytes(uint64_t bytes) {
-  constexpr std::array<const char*, 7> kUnits = {"B",  "kB", "MB", "GB",
-                                                 "TB", "PB", "EB"};
-  if (bytes < 10) return std::to_string(bytes) + " B";
-  double value = static_cast<double>(bytes);
-  size_t unit = 0;
-  for (; value >= 1000; ++unit) value /= 1000;
-  // Rounded to tenths, and from 10 on to ones.
-  value = std::round(value * 10) / 10;
-  char text[32];
-  std::snprintf(text, sizeof text, value < 10 ? "%.1f %s" : "%.0f %s", value,
-                kUnits[unit]);
-  return text;
 }
 
 void HexDump(std::ostream* out, uint64_t offset, std::string_view bytes) {

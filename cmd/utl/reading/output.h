@@ -7,14 +7,24 @@
 #include <string_view>
 #include <vector>
 
+#include "cmd/ctl/output/table.h"
+#include "cmd/ctl/output/text.h"
+#include "cmd/line/outcome.h"
 #include "cmd/utl/reading/context.h"
 
 namespace strata::utl {
 
+using ctl::HumanBytes;
 using Json = nlohmann::ordered_json;
 
+// Serializes `json` on one line, replacing invalid UTF-8.
+std::string Dump(const Json& json);
+// A cell as people see it.
+std::string CellText(const Json& cell);
+
 // A list, row by row. Simple: columns of at least the given width; JSON: one
-// object per line; table: drawn by Finish(), and so held in memory until then.
+// object per line; fields: one paragraph per row; table: drawn by Finish(), and
+// so held in memory until then.
 class Rows {
  public:
   struct Column {
@@ -36,24 +46,30 @@ class Rows {
   std::vector<std::vector<std::string>> kept_;  // for the table
 };
 
-// One object: `name: value` lines, JSON, or a table of one row per field.
+// One object: `name: value` lines, JSON, fields, or a table of one row per
+// field.
 void PrintFields(const Context& context, const Json& object);
 
-// Draws a table as etcdctl does: centred capital headers, right-aligned cells.
-std::string DrawTable(const std::vector<std::string>& header,
-                      const std::vector<std::vector<std::string>>& rows);
+// One value of a result that etcdutl prints too.
+struct SummaryField {
+  std::string json_name;   // "totalKey"
+  std::string field_name;  // "Keys"
+  std::string header;      // "total keys"
+  Json value;
+  std::string text = CellText(value);  // in the simple format and in a table
+};
 
-// Serializes `json` on one line, replacing invalid UTF-8.
-std::string Dump(const Json& json);
-// A cell as people see it.
-std::string CellText(const Json& cell);
+// Prints one result as etcdutl does.
+Outcome PrintSummary(const Context& context,
+                     const std::vector<SummaryField>& fields,
+                     ctl::TableStyle style);
+
+// The error for Format::kUnsupported.
+Status UnsupportedFormat();
 
 // Keys and values: base64 in JSON, as in etcdctl's; else printable, cut off
 // after `limit` characters.
 Json Bytes(const Context& context, std::string_view bytes, size_t limit = 64);
-
-// "25 kB", as etcdctl shows a size.
-std::string HumanBytes(uint64_t bytes);
 
 // Prints `bytes` in hexadecimal and as text, numbered from `offset`. "*" stands
 // for repeats of the previous line.

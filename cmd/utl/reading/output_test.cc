@@ -19,7 +19,8 @@ TEST(OutputTest, HumanBytes) {
 }
 
 TEST(OutputTest, TableAsEtcdctlDrawsIt) {
-  EXPECT_EQ(DrawTable({"hash", "revision"}, {{"5c94c7b", "8"}}),
+  EXPECT_EQ(DrawTable({"hash", "revision"}, {{"5c94c7b", "8"}},
+                      ctl::TableStyle::kUnwrapped),
             "+---------+----------+\n"
             "|  HASH   | REVISION |\n"
             "+---------+----------+\n"

@@ -34,10 +34,10 @@ Status CheckOne(const Target& target, const std::string& what) {
 
 }  // namespace
 
-void AddTarget(CLI::App* command, Target* target, const std::string& what) {
-  AddOption(command, what, &target->file, "what to look at");
-  AddOption(command, "--data-dir", &target->data_dir,
-            "a data directory, not in use, instead of " + what);
+void AddTarget(Command* command, Target* target, const std::string& what) {
+  command->positionals.Add(what, &target->file, "What to look at");
+  command->flags.Add("data-dir", &target->data_dir,
+                     "A data directory, not in use, instead of " + what);
 }
 
 std::string DatabaseIn(const std::string& data_dir) {

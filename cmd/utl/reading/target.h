@@ -16,7 +16,7 @@ struct Target {
 };
 
 // Adds `[FILE]`, called `what` in the help, and --data-dir.
-void AddTarget(CLI::App* command, Target* target, const std::string& what);
+void AddTarget(Command* command, Target* target, const std::string& what);
 
 // Where things are in a data directory.
 std::string DatabaseIn(const std::string& data_dir);

@@ -163,7 +163,27 @@ void MakeLog(Env* env) {
   }
 }
 
-Outcome RunLine(Env* env, const std::vector<std::string>& arguments) {
+void MakeNewerMember(Env* env, bool snapshot) {
+  auto backend = NewBackend(env, "newer");
+  ASSERT_TRUE(backend.ok()) << backend.status();
+  Batch batch;
+  batch.Put(Table::kMeta, meta::kStorageVersion, "3.7.0");
+  Write(backend->get(), batch);
+  auto wal = Wal::Create(env, "newer/member/wal", "", {.segment_bytes = 65536},
+                         Logger::Null());
+  ASSERT_TRUE(wal.ok()) << wal.status();
+  etcdserverpb::InternalRaftRequest request;
+  request.mutable_downgrade_version_test()->set_ver("3.7.0");
+  const raft::Entry entry = RequestEntry(1, request);
+  (*wal)->Append(std::span(&entry, 1),
+                 {.term = Term(1), .commit = entry.index});
+  ASSERT_TRUE((*wal)->Sync().ok());
+  if (!snapshot) return;
+  (*wal)->AppendSnapshot({.index = entry.index, .term = entry.term});
+  ASSERT_TRUE((*wal)->Sync().ok());
+}
+
+LineResult RunLine(Env* env, const std::vector<std::string>& arguments) {
   std::ostringstream out;
   std::ostringstream err;
   Context context;

@@ -26,14 +26,18 @@ void MakeLog(Env* env);
 // certificate and a role without permissions.
 void MakeUsers(Env* env);
 
-struct Outcome {
+// A data directory "newer" of storage version 3.7, whose log has a request that
+// needs 3.7. If `snapshot` is set, a snapshot covers that request.
+void MakeNewerMember(Env* env, bool snapshot);
+
+struct LineResult {
   int code = 0;
   std::string out;
   std::string err;
 };
 
 // Runs stratautl on the files of `env`.
-Outcome RunLine(Env* env, const std::vector<std::string>& arguments);
+LineResult RunLine(Env* env, const std::vector<std::string>& arguments);
 
 // Commands that only read, on the files above: all of them.
 const std::vector<std::vector<std::string>>& ReadingCommands();

@@ -1,11 +1,11 @@
-#include "cmd/ctl/line/numbers.h"
+#include "cmd/line/numbers.h"
 
 #include <charconv>
 #include <system_error>
 
 #include "cmd/daemon/flags/values.h"
 
-namespace strata::ctl {
+namespace strata {
 namespace {
 
 template <typename Number>
@@ -38,4 +38,4 @@ Status NumberError(const std::string& function, const std::string& text,
       (out_of_range ? "value out of range" : "invalid syntax"));
 }
 
-}  // namespace strata::ctl
+}  // namespace strata

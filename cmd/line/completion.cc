@@ -1,9 +1,9 @@
-#include "cmd/ctl/line/completion.h"
+#include "cmd/line/completion.h"
 
 #include <functional>
 #include <vector>
 
-namespace strata::ctl {
+namespace strata::line {
 namespace {
 
 // `command` and all below it.
@@ -13,7 +13,7 @@ void Walk(const Command& command,
   for (const auto& below : command.commands()) Walk(*below, visit);
 }
 
-// 'it'\''s', for all three shells.
+// 'it'\''s', for bash, zsh and fish.
 std::string Quote(const std::string& text) {
   std::string out = "'";
   for (const char c : text) out += c == '\'' ? "'\\''" : std::string(1, c);
@@ -35,13 +35,11 @@ std::vector<std::string> Names(const Command& command) {
   return names;
 }
 
-// "--prefix --limit", those of the root too.
-std::string FlagNames(const Command& command, const Command& root) {
+// "--prefix --limit", including inherited flags.
+std::string FlagNames(const Command& command) {
   std::vector<std::string> names;
-  for (const Flag& flag : command.flags.all()) {
-    names.push_back("--" + flag.name);
-  }
-  if (&command != &root) names.push_back(FlagNames(root, root));
+  for (const Flag* flag : command.AllFlags())
+    names.push_back("--" + flag->name);
   return Joined(names);
 }
 
@@ -86,7 +84,7 @@ std::string WordsFunction(const Command& root) {
   Walk(root, [&](const Command& command) {
     words += "    " + Quote(command.path()) +
              ")\n      names=" + Quote(Joined(Names(command))) +
-             "\n      flags=" + Quote(FlagNames(command, root)) + " ;;\n";
+             "\n      flags=" + Quote(FlagNames(command)) + " ;;\n";
   });
   return "__" + root.name() +
          "_words() {\n"
@@ -112,8 +110,6 @@ std::string WordsFunction(const Command& root) {
          "  esac\n"
          "}\n";
 }
-
-}  // namespace
 
 std::string BashCompletion(const Command& root) {
   const std::string& name = root.name();
@@ -184,10 +180,13 @@ std::string FishCompletion(const Command& root) {
       out += "complete -c " + name + " -f" + when + " -a " + below->name() +
              " -d " + Quote(below->about()) + "\n";
     }
-    for (const Flag& flag : command.flags.all()) {
-      // Those of the root may stand anywhere.
-      out += "complete -c " + name + (&command == &root ? "" : when) + " -l " +
-             flag.name;
+    // The root's flags come last, and are listed once, for all commands.
+    const bool is_root = &command == &root;
+    std::vector<const Flag*> flags = command.AllFlags();
+    if (!is_root) flags.resize(flags.size() - root.flags.all().size());
+    for (const Flag* each : flags) {
+      const Flag& flag = *each;
+      out += "complete -c " + name + (is_root ? "" : when) + " -l " + flag.name;
       if (flag.letter != 0) out += std::string(" -s ") + flag.letter;
       if (!flag.words.empty()) out += " -x -a " + Quote(Joined(flag.words));
       if (flag.words.empty() && !flag.is_switch()) out += " -r";
@@ -197,4 +196,55 @@ std::string FishCompletion(const Command& root) {
   return out;
 }
 
-}  // namespace strata::ctl
+std::string PowerShellCompletion(const Command& root) {
+  std::string table;
+  Walk(root, [&table](const Command& command) {
+    table += "    " + Quote(command.path()) + " = " +
+             Quote(Joined(Names(command))) + ", " + Quote(FlagNames(command)) +
+             "\n";
+  });
+  return "Register-ArgumentCompleter -Native -CommandName " + root.name() +
+         " -ScriptBlock {\n"
+         "  param($current, $line, $cursor)\n"
+         "  $table = @{\n" +
+         table + R"(  }
+  $place = ''
+  foreach ($word in $line.CommandElements | Select-Object -Skip 1) {
+    $next = "$place $word".Trim()
+    if ($word.Extent.EndOffset -lt $cursor -and $table.ContainsKey($next)) {
+      $place = $next
+    }
+  }
+  $table[$place][[int]$current.StartsWith('-')] -split ' ' |
+    Where-Object { $_ -and $_.StartsWith($current) }
+}
+)";
+}
+
+}  // namespace
+
+void AddCompletion(Command* root, const std::string& group) {
+  Command* const completion =
+      root->Add("completion <shell>",
+                "Prints a script by which a shell completes commands", group);
+  const auto add = [&](const std::string& shell, auto script,
+                       const std::string& before, const std::string& after) {
+    Command* const command = completion->Add(shell, "The script for " + shell);
+    command->notes =
+        "Example\n  " + before + root->name() + " completion " + shell + after;
+    command->print = [root, script](const auto& /*arguments*/) {
+      return script(*root);
+    };
+  };
+  const std::string& name = root->name();
+  add("bash", BashCompletion, "source <(",
+      ")\n\nor save it as /etc/bash_completion.d/" + name + ".");
+  add("zsh", ZshCompletion, "source <(",
+      ")\n\nor save it as _" + name + " in a directory of $fpath.");
+  add("fish", FishCompletion, "",
+      " > ~/.config/fish/completions/" + name + ".fish");
+  add("powershell", PowerShellCompletion, "",
+      " | Out-String | Invoke-Expression");
+}
+
+}  // namespace strata::line

@@ -1,5 +1,5 @@
-#ifndef STRATA_CMD_CTL_LINE_NUMBERS_H_
-#define STRATA_CMD_CTL_LINE_NUMBERS_H_
+#ifndef STRATA_CMD_LINE_NUMBERS_H_
+#define STRATA_CMD_LINE_NUMBERS_H_
 
 #include <cstdint>
 #include <string>
@@ -8,7 +8,7 @@
 
 // Numbers among the arguments, with the words of Go's strconv for those that
 // are none: etcdctl passes them on.
-namespace strata::ctl {
+namespace strata {
 
 // `base` is 10 or 16, without a prefix.
 StatusOr<int64_t> ParseInt(const std::string& text, int base);
@@ -18,6 +18,6 @@ StatusOr<uint64_t> ParseUint(const std::string& text, int base);
 Status NumberError(const std::string& function, const std::string& text,
                    bool out_of_range);
 
-}  // namespace strata::ctl
+}  // namespace strata
 
-#endif  // STRATA_CMD_CTL_LINE_NUMBERS_H_
+#endif  // STRATA_CMD_LINE_NUMBERS_H_

@@ -1,11 +1,12 @@
-#ifndef STRATA_CMD_CTL_LINE_OUTCOME_H_
-#define STRATA_CMD_CTL_LINE_OUTCOME_H_
+#ifndef STRATA_CMD_LINE_OUTCOME_H_
+#define STRATA_CMD_LINE_OUTCOME_H_
 
 #include <string>
+#include <utility>
 
 #include "base/status.h"
 
-namespace strata::ctl {
+namespace strata {
 
 // What etcdctl's exit statuses say. Scripts go by them.
 enum class Exit {
@@ -48,6 +49,6 @@ class Outcome {
   int exit_code_ = 0;
 };
 
-}  // namespace strata::ctl
+}  // namespace strata
 
-#endif  // STRATA_CMD_CTL_LINE_OUTCOME_H_
+#endif  // STRATA_CMD_LINE_OUTCOME_H_

@@ -1,0 +1,28 @@
+#ifndef STRATA_CMD_CTL_LINE_H_
+#define STRATA_CMD_CTL_LINE_H_
+
+#include "cmd/line/command.h"
+#include "cmd/line/parse.h"
+
+// The shared command-line parser, as stratactl's commands use it.
+namespace strata::ctl {
+
+class Context;
+
+using Command = line::CommandOf<Context>;
+using line::Flag;
+using line::Flags;
+using line::ParsedLine;
+
+// The headings under which the help lists commands.
+struct Group {
+  static constexpr char kKeys[] = "Keys";
+  static constexpr char kConcurrency[] = "Leases, locks and elections";
+  static constexpr char kCluster[] = "Members";
+  static constexpr char kAccess[] = "Who may do what";
+  static constexpr char kTools[] = "Tools";
+};
+
+}  // namespace strata::ctl
+
+#endif  // STRATA_CMD_CTL_LINE_H_

@@ -1,0 +1,38 @@
+#include "cmd/line/command.h"
+
+namespace strata::line {
+
+Command::Command(std::string usage, std::string about, std::string group)
+    : usage_(std::move(usage)),
+      name_(usage_.substr(0, usage_.find(' '))),
+      about_(std::move(about)),
+      group_(std::move(group)) {}
+
+std::string Command::path() const {
+  if (parent_ == nullptr) return "";
+  const std::string above = parent_->path();
+  return above.empty() ? name_ : above + " " + name_;
+}
+
+Command* Command::Find(std::string_view word) const {
+  Command* found = nullptr;
+  int count = 0;
+  for (const auto& command : commands_) {
+    if (command->name_ == word) return command.get();
+    if (command->name_.starts_with(word)) {
+      found = command.get();
+      ++count;
+    }
+  }
+  return count == 1 ? found : nullptr;
+}
+
+std::vector<const Flag*> Command::AllFlags() const {
+  std::vector<const Flag*> all;
+  for (const Command* at = this; at != nullptr; at = at->parent_) {
+    for (const Flag& flag : at->flags.all()) all.push_back(&flag);
+  }
+  return all;
+}
+
+}  // namespace strata::line

@@ -1,0 +1,153 @@
+#include "cmd/line/help.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "cmd/line/parse.h"
+
+namespace strata::line {
+namespace {
+
+constexpr size_t kColumns = 80;
+// Where a long left column ends, and the text begins a line of its own.
+constexpr size_t kLeftMax = 26;
+
+// `text` in lines, all but the first behind `indent` blanks.
+std::string Wrapped(const std::string& text, size_t indent) {
+  std::string out;
+  size_t column = indent;
+  size_t at = 0;
+  while (at < text.size()) {
+    const size_t end = std::min(text.find(' ', at), text.size());
+    const std::string word = text.substr(at, end - at);
+    if (column > indent && column + 1 + word.size() > kColumns) {
+      out += "\n" + std::string(indent, ' ');
+      column = indent;
+    } else if (column > indent) {
+      out += ' ';
+      ++column;
+    }
+    out += word;
+    column += word.size();
+    at = end + 1;
+  }
+  return out;
+}
+
+using Rows = std::vector<std::pair<std::string, std::string>>;
+
+// Two columns, the left one as wide as it needs to be.
+std::string Columns(const Rows& rows) {
+  size_t width = 0;
+  for (const auto& [left, right] : rows) {
+    if (left.size() <= kLeftMax) width = std::max(width, left.size());
+  }
+  const size_t indent = 2 + width + 2;
+  std::string out;
+  for (const auto& [left, right] : rows) {
+    out += "  " + left;
+    if (left.size() > width) {
+      out += "\n" + std::string(indent, ' ');
+    } else {
+      out += std::string(indent - 2 - left.size(), ' ');
+    }
+    out += Wrapped(right, indent) + "\n";
+  }
+  return out;
+}
+
+// Rows under headings, which keep the order of their first use.
+class Sections {
+ public:
+  void Add(const std::string& title, std::string left, std::string right) {
+    auto found = std::ranges::find(sections_, title, &Section::first);
+    if (found == sections_.end()) found = sections_.insert(found, {title, {}});
+    found->second.emplace_back(std::move(left), std::move(right));
+  }
+
+  std::string Text() const {
+    std::string out;
+    for (const auto& [title, rows] : sections_) {
+      out += "\n" + title + "\n" + Columns(rows);
+    }
+    return out;
+  }
+
+ private:
+  using Section = std::pair<std::string, Rows>;
+  std::vector<Section> sections_;
+};
+
+// A program with many global flags lists them with a command of its own.
+bool ListsFlagsApart(const Command& command) {
+  return command.Find("options") != nullptr;
+}
+
+// "hashkv, health, status"
+std::string NamesBelow(const Command& family) {
+  std::string names;
+  for (const auto& command : family.commands()) {
+    names += (names.empty() ? "" : ", ") + command->name();
+  }
+  return names;
+}
+
+}  // namespace
+
+std::string FullName(const Command& command) {
+  const Command* root = &command;
+  while (root->parent() != nullptr) root = root->parent();
+  const std::string path = command.path();
+  return path.empty() ? root->name() : root->name() + " " + path;
+}
+
+std::string FlagsHelp(const Command& command) {
+  Sections sections;
+  for (const Command* at = &command; at != nullptr; at = at->parent()) {
+    if (at != &command && ListsFlagsApart(*at)) break;
+    for (const Flag& flag : at->flags.all()) {
+      std::string left = "--" + flag.name;
+      if (flag.letter != 0) left = std::string("-") + flag.letter + ", " + left;
+      if (!flag.is_switch()) left += " " + flag.kind;
+      std::string right = flag.help + (flag.required ? " (required)" : "");
+      if (!flag.shown_default.empty()) {
+        right += " (default " + flag.shown_default + ")";
+      }
+      sections.Add(flag.group, std::move(left), std::move(right));
+    }
+  }
+  return sections.Text();
+}
+
+std::string Help(const Command& command) {
+  const bool root = command.parent() == nullptr;
+  std::string usage = command.usage();
+  if (!root) usage = FullName(*command.parent()) + " " + usage;
+  Sections sections;
+  for (const Flag& positional : command.positionals.all()) {
+    const std::string& name = positional.name;
+    usage += positional.required ? " " + name : " [" + name + "]";
+    sections.Add("Arguments", name, positional.help);
+  }
+  for (const auto& below : command.commands()) {
+    sections.Add(
+        root ? below->group() : "Commands", below->name(),
+        below->commands().empty() ? below->about() : NamesBelow(*below));
+  }
+  return Wrapped(command.about(), 0) + "\n\nUsage: " + usage + "\n" +
+         sections.Text() +
+         (ListsFlagsApart(command) ? "" : FlagsHelp(command)) +
+         (command.notes.empty() ? "" : "\n" + command.notes + "\n");
+}
+
+void AddHelp(Command* root, const std::string& group) {
+  root->Add("help [command]", "Shows what a command takes", group)->print =
+      [root](const std::vector<std::string>& words) -> StatusOr<std::string> {
+    const ParsedLine line = Parse(root, words);
+    RETURN_IF_ERROR(line.status);
+    return Help(*line.command);
+  };
+}
+
+}  // namespace strata::line

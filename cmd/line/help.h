@@ -1,0 +1,25 @@
+#ifndef STRATA_CMD_LINE_HELP_H_
+#define STRATA_CMD_LINE_HELP_H_
+
+#include <string>
+
+#include "cmd/line/command.h"
+
+namespace strata::line {
+
+// What a command takes and does; of the root, all commands in their groups.
+// Lines have at most 80 columns.
+std::string Help(const Command& command);
+
+// The command's own and inherited flags, under their headings.
+std::string FlagsHelp(const Command& command);
+
+// Adds the command `help`.
+void AddHelp(Command* root, const std::string& group);
+
+// "stratactl endpoint status"
+std::string FullName(const Command& command);
+
+}  // namespace strata::line
+
+#endif  // STRATA_CMD_LINE_HELP_H_

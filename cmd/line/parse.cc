@@ -1,0 +1,283 @@
+#include "cmd/line/parse.h"
+
+#include <cctype>
+#include <cstdint>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "cmd/daemon/flags/values.h"
+#include "cmd/line/help.h"
+
+namespace strata::line {
+namespace {
+
+// cobra's "Did you mean this?": the `names` that begin with `word`, or else the
+// nearest one. Empty if none is near.
+std::string Suggestions(const std::string& word,
+                        const std::vector<std::string>& names,
+                        const std::string& dashes) {
+  const std::string lower = Lower(word);
+  std::string found;
+  for (const std::string& name : names) {
+    if (name.starts_with(lower)) found += "\t" + dashes + name + "\n";
+  }
+  const std::string nearest = Nearest(lower, names);
+  if (found.empty() && !nearest.empty()) found = "\t" + dashes + nearest + "\n";
+  return found.empty() ? "" : "\n\nDid you mean this?\n" + found;
+}
+
+// Translates a value from `dialect` to pflag's notation.
+std::string Respelled(Dialect dialect, const Flag& flag, std::string value) {
+  if (dialect == Dialect::kCobra || flag.kind == "text") return value;
+  value = Trimmed(value);
+  if (dialect == Dialect::kGoFlag) {
+    const auto duration = ParseDuration(value);
+    return duration.ok() && *duration < Duration::zero() ? "0" : value;
+  }
+  const auto number = ParseSigned(value);
+  if (flag.is_switch()) {
+    const std::set<std::string> yes = {"", "+", "y", "yes", "on", "enable"};
+    const std::set<std::string> no = {"-", "n", "no", "off", "disable"};
+    value = Lower(value);
+    if (number.ok()) return *number > 0 ? "true" : "false";
+    return yes.contains(value) ? "true" : no.contains(value) ? "false" : value;
+  }
+  if (flag.is_unsigned && number.ok()) {
+    return std::to_string(static_cast<uint64_t>(*number));
+  }
+  const bool numeric = flag.kind == "number" || flag.kind == "size";
+  return numeric && value.empty() ? "0" : value;
+}
+
+class Parser {
+ public:
+  Parser(Command* root, std::vector<std::string> words)
+      : words_(std::move(words)) {
+    line_.command = root;
+    built_in_.Add("help,h", &line_.help, "");
+    built_in_.Add("version", &line_.version, "");
+  }
+
+  ParsedLine Run() {
+    const Status found = FindCommand();
+    // As in cobra, an unknown command is the first error only at the root.
+    if (line_.command->parent() == nullptr) line_.status = found;
+    bool stop = false;
+    while (!stop && next_ < words_.size()) {
+      const Status taken = Take(words_[next_++]);
+      stop = !taken.ok() && dialect() == Dialect::kCobra;
+      if (line_.status.ok()) line_.status = taken;
+    }
+    if (line_.status.ok()) line_.status = found.ok() ? SetPositionals() : found;
+    line_.version = line_.version && line_.status.ok() && !line_.help;
+    return std::move(line_);
+  }
+
+ private:
+  Dialect dialect() const { return line_.command->dialect; }
+
+  // Descends to the named command and removes its names from words_.
+  Status FindCommand() {
+    while (!line_.command->commands().empty()) {
+      const size_t at = FirstName();
+      if (at >= words_.size()) break;
+      const auto word = words_.begin() + static_cast<int64_t>(at);
+      Command* const below = line_.command->Find(*word);
+      if (below == nullptr) {
+        Status unknown = UnknownCommand(*word);
+        // At the root, a later --help does not excuse it.
+        if (line_.command->parent() == nullptr) words_.resize(at);
+        return unknown;
+      }
+      line_.command = below;
+      words_.erase(word);
+    }
+    return Status::Ok();
+  }
+
+  // The index of the first word that is neither a flag nor a flag's value.
+  size_t FirstName() {
+    size_t at = 0;
+    for (; at < words_.size(); ++at) {
+      const std::string& word = words_[at];
+      if (word == "--") return at + 1;
+      if (!word.empty() && word[0] != '-') break;
+      const bool is_long = word.starts_with("--");
+      if (word.find('=') != std::string::npos) continue;
+      if (!is_long && word.size() != 2) continue;
+      const Flag* const flag = is_long ? Find(word.substr(2)) : Find(word[1]);
+      if (flag == nullptr || !flag->is_switch()) ++at;
+    }
+    return at;
+  }
+
+  Status UnknownCommand(const std::string& word) const {
+    std::vector<std::string> names;
+    for (const auto& command : line_.command->commands()) {
+      names.push_back(command->name());
+    }
+    return InvalidArgumentError("unknown command " + Quoted(word) + " for " +
+                                Quoted(FullName(*line_.command)) +
+                                Suggestions(word, names, ""));
+  }
+
+  std::string FlagSuggestions(const std::string& name) const {
+    std::vector<std::string> names = {"help"};
+    for (const Flag* flag : line_.command->AllFlags()) {
+      names.push_back(flag->name);
+    }
+    return name.size() > 1 ? Suggestions(name, names, "--") : "";
+  }
+
+  Status Take(const std::string& word) {
+    if (line_.before_dashes || word.size() < 2 || word[0] != '-' ||
+        (dialect() == Dialect::kCli11 &&
+         std::isdigit(static_cast<unsigned char>(word[1])) != 0)) {
+      line_.arguments.push_back(word);
+      return Status::Ok();
+    }
+    if (word == "--") {
+      line_.before_dashes = line_.arguments.size();
+      return Status::Ok();
+    }
+    if (word[1] == '-') return TakeName(word.substr(2));
+    return dialect() == Dialect::kGoFlag && word != "-h"
+               ? TakeName(word.substr(1))
+               : TakeLetters(word.substr(1));
+  }
+
+  // `text` follows "--".
+  Status TakeName(const std::string& text) {
+    if (text[0] == '-' || text[0] == '=') {
+      return InvalidArgumentError("bad flag syntax: --" + text);
+    }
+    const size_t equals = text.find('=');
+    const std::string name = text.substr(0, equals);
+    Flag* const flag = Find(name);
+    if (flag == nullptr) {
+      return InvalidArgumentError("unknown flag: --" + name +
+                                  FlagSuggestions(name));
+    }
+    if (equals != std::string::npos) return Set(flag, text.substr(equals + 1));
+    if (flag->is_switch()) return Set(flag, "true");
+    if (next_ == words_.size()) {
+      return InvalidArgumentError("flag needs an argument: --" + name);
+    }
+    return Set(flag, words_[next_++]);
+  }
+
+  // `text` follows "-": switches, and at the end one flag with a value.
+  Status TakeLetters(const std::string& text) {
+    for (size_t i = 0; i < text.size(); ++i) {
+      const std::string rest = text.substr(i + 1);
+      Flag* const flag = Find(text[i]);
+      const std::string where =
+          std::string("'") + text[i] + "' in -" + text.substr(i);
+      if (flag == nullptr) {
+        return InvalidArgumentError(
+            "unknown shorthand flag: " + where +
+            FlagSuggestions(text.substr(0, text.find('='))));
+      }
+      if (rest.starts_with('=')) return Set(flag, rest.substr(1));
+      if (flag->is_switch()) {
+        RETURN_IF_ERROR(Set(flag, "true"));
+        continue;
+      }
+      if (!rest.empty()) return Set(flag, rest);
+      if (next_ < words_.size()) return Set(flag, words_[next_++]);
+      return InvalidArgumentError("flag needs an argument: " + where);
+    }
+    return Status::Ok();
+  }
+
+  // A flag of the command, of one above it, or a built-in one.
+  template <typename Key>
+  Flag* Find(const Key& key) {
+    for (Command* at = line_.command; at != nullptr; at = at->parent()) {
+      if (Flag* const flag = at->flags.Find(key)) return flag;
+    }
+    Flag* const flag = built_in_.Find(key);
+    const bool absent = flag != nullptr && flag->name == "version" &&
+                        !line_.command->has_version_flag;
+    return absent ? nullptr : flag;
+  }
+
+  Status Set(Flag* flag, const std::string& value) const {
+    const std::string letter =
+        flag->letter == 0 ? "" : std::string("-") + flag->letter + ", ";
+    return Set(flag, value, "\"" + letter + "--" + flag->name + "\" flag");
+  }
+
+  Status Set(Flag* flag, const std::string& value,
+             const std::string& what) const {
+    flag->given = true;
+    return flag->set(Respelled(dialect(), *flag, value))
+        .WithContext("invalid argument " + Quoted(value) + " for " + what);
+  }
+
+  Status SetPositionals() {
+    std::vector<Flag>& positionals = line_.command->positionals.all();
+    for (size_t i = 0; !positionals.empty() && i < line_.arguments.size();
+         ++i) {
+      const std::string& word = line_.arguments[i];
+      if (i == positionals.size()) {
+        return InvalidArgumentError("unexpected argument " + Quoted(word));
+      }
+      RETURN_IF_ERROR(Set(&positionals[i], word, positionals[i].name));
+    }
+    return Status::Ok();
+  }
+
+  std::vector<std::string> words_;
+  size_t next_ = 0;
+  ParsedLine line_;
+  Flags built_in_;
+};
+
+Status CheckRequired(const Command& command) {
+  for (const Flag& positional : command.positionals.all()) {
+    if (!positional.required || positional.given) continue;
+    return InvalidArgumentError("missing argument " + positional.name);
+  }
+  std::string missing;
+  for (const Flag* flag : command.AllFlags()) {
+    if (!flag->required || flag->given) continue;
+    missing += (missing.empty() ? "" : ", ") + Quoted(flag->name);
+  }
+  if (missing.empty()) return Status::Ok();
+  return InvalidArgumentError("required flag(s) " + missing + " not set");
+}
+
+}  // namespace
+
+ParsedLine Parse(Command* root, const std::vector<std::string>& words) {
+  return Parser(root, words).Run();
+}
+
+std::optional<Status> HandleUsage(const ParsedLine& line, std::ostream* out) {
+  const Command& command = *line.command;
+  if (line.help || (line.status.ok() && !command.commands().empty())) {
+    *out << Help(command);
+    return Status::Ok();
+  }
+  const Status status = line.status.ok() ? CheckRequired(command) : line.status;
+  if (!status.ok()) {
+    return InvalidArgumentError(status.message() + "\nRun '" +
+                                FullName(command) + " --help' for usage.");
+  }
+  if (!command.print) return std::nullopt;
+  const StatusOr<std::string> text = command.print(line.arguments);
+  if (text.ok()) *out << *text;
+  return text.status();
+}
+
+int Report(const Outcome& outcome, std::ostream* out, std::ostream* err) {
+  out->flush();
+  if (!outcome.status().ok()) {
+    *err << "Error: " << outcome.status().message() << "\n";
+  }
+  return outcome.exit_code();
+}
+
+}  // namespace strata::line
