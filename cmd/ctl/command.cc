@@ -5,6 +5,8 @@
 
 #include <iostream>
 
+#include "cmd/text/encoding.h"
+
 namespace strata::ctl {
 namespace {
 
@@ -93,7 +95,20 @@ StatusOr<std::string> Context::AskSecretly(const std::string& prompt) {
     answer += c;
   }
   *out << "\n";
-  return answer;
+  return PasswordOf(std::move(answer));
+}
+
+StatusOr<std::string> Context::PasswordOf(std::string line) const {
+  if (IsWideText(line)) {
+    return InvalidArgumentError(
+        "the password on standard input is in UTF-16; save it as UTF-8");
+  }
+  if (line.starts_with(kUtf8ByteOrderMark)) {
+    *err << "Warning: ignoring the byte order mark before the password\n";
+    line.erase(0, kUtf8ByteOrderMark.size());
+  }
+  if (line.ends_with('\r')) line.pop_back();
+  return line;
 }
 
 }  // namespace strata::ctl

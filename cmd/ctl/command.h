@@ -76,6 +76,8 @@ class Context {
   // Asks for something that is not to be seen: "Password: ". Canceled if the
   // user would rather end.
   StatusOr<std::string> AskSecretly(const std::string& prompt);
+  // A line of input without a byte order mark and a final \r. Refuses UTF-16.
+  StatusOr<std::string> PasswordOf(std::string line) const;
 
  private:
   std::unique_ptr<client::Channel> channel_;

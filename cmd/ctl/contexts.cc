@@ -1,14 +1,23 @@
 #include "cmd/ctl/contexts.h"
 
-#include <yaml-cpp/yaml.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <exception>
+#include <cerrno>
+#include <filesystem>
+#include <set>
+#include <string_view>
+#include <system_error>
 
-#include "base/strings.h"
+#include "cmd/text/encoding.h"
+#include "cmd/text/strings.h"
+#include "cmd/text/yaml.h"
 
 namespace strata::ctl {
 namespace {
+
+using Kind = YamlNode::Kind;
 
 constexpr uint64_t kFileBytesMax = 1 << 20;
 
@@ -18,21 +27,237 @@ std::string Value(const std::map<std::string, std::string>& variables,
   return found == variables.end() ? "" : found->second;
 }
 
-// A list as the command line has it: "a,b".
-std::string Text(const YAML::Node& node) {
-  if (!node.IsSequence()) return node.as<std::string>();
-  return JoinCommas(node.as<std::vector<std::string>>());
+// The top-level key that `key` may be a mistake for; empty if there is none.
+std::string IntendedKey(const std::string& key) {
+  const std::string lower = Lower(key);
+  if (lower.find("current") != std::string::npos) return "current";
+  return Nearest(lower, {"current", "contexts"});
 }
 
-void Read(const YAML::Node& root, ContextsFile* file) {
-  if (root["current"]) file->current = root["current"].as<std::string>("");
-  for (const auto& context : root["contexts"]) {
-    NamedContext named = {.name = context.first.as<std::string>(), .flags = {}};
-    for (const auto& flag : context.second) {
-      named.flags.emplace_back(flag.first.as<std::string>(), Text(flag.second));
+// Fills in a ContextsFile that has only its path.
+class ContextsReader {
+ public:
+  ContextsReader(const YamlFile& yaml, std::string home, ContextsFile* file)
+      : yaml_(yaml), home_(std::move(home)), file_(file) {}
+
+  Status Read() {
+    if (!yaml_.warning.empty()) Warn(yaml_.warning);
+    for (const YamlNode* entry : Entries(yaml_.root)) {
+      RETURN_IF_ERROR(entry->key == "current"    ? ReadCurrent(*entry)
+                      : entry->key == "contexts" ? ReadAll(*entry)
+                                                 : CheckUnknown(*entry));
     }
-    file->contexts.push_back(std::move(named));
+    return Status::Ok();
   }
+
+ private:
+  void Warn(const std::string& text) {
+    file_->warnings.push_back(file_->path + ": " + text);
+  }
+
+  // The entries of `map` without repeated keys.
+  std::vector<const YamlNode*> Entries(const YamlNode& map) {
+    std::vector<const YamlNode*> entries;
+    std::set<std::string_view> keys;
+    for (const YamlNode& entry : map.children) {
+      if (keys.insert(entry.key).second) {
+        entries.push_back(&entry);
+      } else {
+        Warn("line " + std::to_string(entry.line) + " repeats the key " +
+             Quoted(entry.key) + "; the first one counts");
+      }
+    }
+    return entries;
+  }
+
+  // A misspelled key would send commands to another cluster. Other keys may
+  // hold anchors for merge keys.
+  Status CheckUnknown(const YamlNode& entry) {
+    const std::string intended = IntendedKey(entry.key);
+    if (!intended.empty() && yaml_.root.Find(intended) == nullptr &&
+        (!entry.has_anchor || Lower(entry.key).starts_with("context"))) {
+      return yaml_.Error(entry.line,
+                         "unknown key; did you mean " + intended + "?");
+    }
+    if (!entry.has_anchor) {
+      Warn("line " + std::to_string(entry.line) + ": the key " +
+           Quoted(entry.key) +
+           " is unknown and ignored; the keys are current and contexts");
+    }
+    return Status::Ok();
+  }
+
+  Status ReadCurrent(const YamlNode& entry) {
+    if (entry.kind == Kind::kList || entry.kind == Kind::kMap) {
+      return yaml_.Error(entry.line, "current takes the name of one context");
+    }
+    file_->current = entry.scalar;
+    return Status::Ok();
+  }
+
+  Status ReadAll(const YamlNode& contexts) {
+    if (!IsMapOrEmpty(contexts)) {
+      return yaml_.Error(
+          contexts.line,
+          "contexts is a map of names, not a list or a value: "
+          "write \"NAME:\" below it, and the options below that");
+    }
+    for (const YamlNode* context : Entries(contexts)) {
+      if (!IsMapOrEmpty(*context)) {
+        return yaml_.Error(context->line,
+                           "a context is a map of options: write "
+                           "\"endpoints: URL\" below its name, indented");
+      }
+      NamedContext named = {.name = context->key, .flags = {}};
+      for (const YamlNode* option : Entries(*context)) {
+        if (option->kind == Kind::kNull) continue;
+        ASSIGN_OR_RETURN(std::string value, OptionValue(*option));
+        named.flags.emplace_back(option->key, std::move(value));
+      }
+      file_->contexts.push_back(std::move(named));
+    }
+    return Status::Ok();
+  }
+
+  StatusOr<std::string> OptionValue(const YamlNode& option) const {
+    const StatusOr<std::string> value = option.AsFlagValue();
+    if (!value.ok()) {
+      return yaml_.Error(option.line,
+                         option.key + " " + value.status().message());
+    }
+    const bool is_path =
+        option.key == "cacert" || option.key == "cert" || option.key == "key";
+    if (!is_path || value->empty() || value->starts_with('/')) return *value;
+    if (!value->starts_with("~/")) {
+      return JoinPath(DirName(file_->path), *value);
+    }
+    return home_.empty() ? *value : JoinPath(home_, value->substr(2));
+  }
+
+  static bool IsMapOrEmpty(const YamlNode& node) {
+    return node.kind == Kind::kMap ||
+           (node.children.empty() && node.scalar.empty());
+  }
+
+  const YamlFile& yaml_;
+  const std::string home_;
+  ContextsFile* const file_;
+};
+
+// `name` as a YAML or JSON string.
+std::string NameText(const std::string& name, bool json) {
+  const std::string lower = Lower(name);
+  const bool plain =
+      !name.empty() && lower[0] >= 'a' && lower[0] <= 'z' &&
+      lower.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.-") ==
+          std::string::npos;
+  return plain && !json && lower != "null" && !YamlBoolean(name) ? name
+                                                                 : Quoted(name);
+}
+
+// Replaces `size` bytes at `offset` of YamlFile::text.
+struct Edit {
+  size_t offset = 0;
+  size_t size = 0;
+  std::string text;
+};
+
+// Adds the key `current` before the first key.
+Edit AddCurrent(const YamlFile& yaml, const std::string& name) {
+  const std::string& text = yaml.text;
+  const size_t at = yaml.root.offset;
+  if (text[at] == '{') {
+    return {at + 1, 0, "\"current\": " + NameText(name, true) + ", "};
+  }
+  const size_t indent = at - (text.rfind('\n', at) + 1);
+  const bool crlf = text.find("\r\n") != std::string::npos;
+  return {at, 0,
+          "current: " + NameText(name, false) + (crlf ? "\r\n" : "\n") +
+              std::string(indent, ' ')};
+}
+
+// The likely edit that makes `name` current. The caller verifies the result.
+Edit SetCurrent(const YamlFile& yaml, const std::string& name) {
+  const std::string& text = yaml.text;
+  const YamlNode* const current = yaml.root.Find("current");
+  if (current == nullptr || current->merged) return AddCurrent(yaml, name);
+  const auto find = [&text](const char* set, size_t from) {
+    return std::min(text.find_first_of(set, from), text.size());
+  };
+  const bool json = text[yaml.root.offset] == '{';
+  const size_t colon = find(":", current->key_offset);
+  const size_t begin =
+      std::min(text.find_first_not_of(" \t", colon + 1), text.size());
+  size_t end = find(json ? ",} \t\r\n" : " \t\r\n", begin);
+  if (text[begin] == '"' || text[begin] == '\'') {
+    end = find(text[begin] == '"' ? "\"" : "'", begin + 1) + 1;
+  } else if (current->kind == Kind::kScalar && text[begin] != '*') {
+    end = current->offset + current->scalar.size();
+  } else if (text[begin] == '#') {
+    return {begin, 0, NameText(name, json) + " "};
+  }
+  end = std::min(end, text.size());
+  const size_t line_end = find("\n", end);
+  if (name.empty() && !json &&
+      Trimmed(text.substr(end, line_end - end)).empty()) {
+    const size_t line = text.rfind('\n', current->key_offset) + 1;
+    return {line, line_end + 1 - line, ""};
+  }
+  const bool spaced = json || begin > colon + 1;
+  return {begin, end - begin, (spaced ? "" : " ") + NameText(name, json)};
+}
+
+bool SameTree(const YamlNode& a, const YamlNode& b) {
+  return a.kind == b.kind && a.key == b.key && a.scalar == b.scalar &&
+         std::ranges::equal(a.children, b.children, SameTree);
+}
+
+std::string CurrentOf(const YamlNode& root) {
+  const YamlNode* const current = root.Find("current");
+  return current == nullptr ? "" : current->scalar;
+}
+
+// Whether `bytes` says what `before` does, except that `name` is current.
+bool OnlyCurrentChanged(YamlFile before, const std::string& bytes,
+                        const std::string& name) {
+  StatusOr<YamlFile> after = ParseYaml(bytes);
+  if (!after.ok() || CurrentOf(after->root) != name ||
+      after->warning.empty() != before.warning.empty()) {
+    return false;
+  }
+  for (YamlNode* root : {&before.root, &after->root}) {
+    std::erase_if(root->children,
+                  [](const YamlNode& entry) { return entry.key == "current"; });
+  }
+  return std::ranges::equal(before.root.children, after->root.children,
+                            SameTree);
+}
+
+// Gives `to` the owner and mode of `from`, if the machine's disk has `from`.
+Status CopyPermissions(const std::string& from, const std::string& to) {
+  struct stat old = {};
+  if (stat(from.c_str(), &old) != 0) return Status::Ok();
+  if (chown(to.c_str(), old.st_uid, old.st_gid) != 0 ||
+      chmod(to.c_str(), old.st_mode & 07777) != 0) {
+    return ErrnoError("keep the owner and mode of " + from, errno);
+  }
+  return Status::Ok();
+}
+
+// Like WriteFileAtomically, but keeps symbolic links, the owner and the mode,
+// and several processes may do it concurrently.
+Status ReplaceFile(Env* env, const std::string& path,
+                   const std::string& content) {
+  std::error_code error;
+  std::string target = std::filesystem::canonical(path, error).string();
+  if (error) target = path;
+  const std::string temporary = target + "." + std::to_string(getpid());
+  Status status = WriteFileAtomically(env, temporary, content);
+  if (status.ok()) status = CopyPermissions(target, temporary);
+  if (status.ok()) status = env->Rename(temporary, target);
+  if (status.ok()) return env->SyncDir(DirName(target));
+  env->Remove(temporary).IgnoreError();
+  return status.WithContext("cannot change " + path);
 }
 
 }  // namespace
@@ -51,39 +276,43 @@ std::string ContextsPath(const std::map<std::string, std::string>& variables) {
   return home.empty() ? "" : JoinPath(home, ".config/stratactl.yaml");
 }
 
-StatusOr<ContextsFile> ReadContexts(Env* env, const std::string& path) {
+StatusOr<ContextsFile> ReadContexts(
+    Env* env, const std::map<std::string, std::string>& variables) {
   ContextsFile file;
-  file.path = path;
-  if (path.empty()) return file;
-  const auto text = ReadFile(env, path, kFileBytesMax);
-  // As somebody else, whose HOME is still that of before (sudo -u etcd), one
-  // has no contexts: to ask for one is told as a mistake.
+  file.path = ContextsPath(variables);
+  if (file.path.empty()) return file;
+  const auto text = ReadFile(env, file.path, kFileBytesMax);
+  // After `sudo -u etcd`, HOME may still be the previous user's.
   const Code code = text.status().code();
   if (code == Code::kNotFound || code == Code::kPermissionDenied) return file;
   if (!text.ok()) return text.status();
-  try {
-    Read(YAML::Load(*text), &file);
-  } catch (const std::exception& error) {
-    return InvalidArgumentError(path + ": " + error.what());
-  }
+  const StatusOr<YamlFile> yaml = ParseYaml(*text);
+  const Status status =
+      yaml.ok() ? ContextsReader(*yaml, Value(variables, "HOME"), &file).Read()
+                : yaml.status();
+  if (!status.ok()) return status.WithContext(file.path);
   return file;
 }
 
 Status UseContext(Env* env, const ContextsFile& file, const std::string& name) {
-  ASSIGN_OR_RETURN(std::string text, ReadFile(env, file.path, kFileBytesMax));
-  const std::string line = name.empty() ? "" : "current: " + name + "\n";
-  size_t begin = 0;
-  if (!text.starts_with("current:")) {
-    begin = text.find("\ncurrent:");
-    begin = begin == std::string::npos ? begin : begin + 1;
+  if (name == file.current) return Status::Ok();
+  ASSIGN_OR_RETURN(std::string bytes, ReadFile(env, file.path, kFileBytesMax));
+  if (IsWideText(bytes)) {
+    return FailedPreconditionError(file.path +
+                                   " is in UTF-16 or UTF-32 and was not "
+                                   "changed; save it as UTF-8");
   }
-  if (begin == std::string::npos) {
-    text.insert(0, line);
-  } else {
-    const size_t end = text.find('\n', begin);
-    text.replace(begin, end == std::string::npos ? end : end + 1 - begin, line);
+  ASSIGN_OR_RETURN(YamlFile yaml, ParseYaml(bytes));
+  const Edit edit = SetCurrent(yaml, name);
+  const size_t mark =
+      bytes.starts_with(kUtf8ByteOrderMark) ? kUtf8ByteOrderMark.size() : 0;
+  bytes.replace(mark + edit.offset, edit.size, edit.text);
+  if (!OnlyCurrentChanged(std::move(yaml), bytes, name)) {
+    return FailedPreconditionError(
+        file.path + " was not changed, because its key current cannot be " +
+        "edited safely; set it to " + Quoted(name) + " by hand");
   }
-  return WriteFileAtomically(env, file.path, text);
+  return ReplaceFile(env, file.path, bytes);
 }
 
 }  // namespace strata::ctl

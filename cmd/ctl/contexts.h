@@ -20,7 +20,8 @@
 //     laptop:
 //       endpoints: [http://127.0.0.1:2379]
 //
-// What a context may set are the flags that all commands have.
+// What a context may set are the flags that all commands have. The paths in
+// cacert, cert and key may begin with ~/ or be relative to the file.
 namespace strata::ctl {
 
 struct NamedContext {
@@ -33,6 +34,7 @@ struct ContextsFile {
   std::string path;
   std::string current;  // empty: none is in use
   std::vector<NamedContext> contexts;
+  std::vector<std::string> warnings;  // about ignored parts of the file
 
   const NamedContext* Find(const std::string& name) const;
 };
@@ -41,11 +43,12 @@ struct ContextsFile {
 // Empty if there is no home.
 std::string ContextsPath(const std::map<std::string, std::string>& variables);
 
-// No contexts if there is no such file.
-StatusOr<ContextsFile> ReadContexts(Env* env, const std::string& path);
+// Reads the file at ContextsPath. No contexts if there is no such file.
+StatusOr<ContextsFile> ReadContexts(
+    Env* env, const std::map<std::string, std::string>& variables);
 
-// Makes `name` the current one: the line that says so changes, all else in the
-// file stays as it was written. Empty: none.
+// Makes `name` the current one: only that value changes in the file, which is
+// replaced atomically. Empty: none. On failure the file is unchanged.
 Status UseContext(Env* env, const ContextsFile& file, const std::string& name);
 
 }  // namespace strata::ctl

@@ -131,7 +131,10 @@ class Program {
     Flags* const flags = &root_.flags;
     RETURN_IF_ERROR(SetFromVariables(world_.variables, flags));
     ASSIGN_OR_RETURN(context_.contexts,
-                     ReadContexts(world_.env, ContextsPath(world_.variables)));
+                     ReadContexts(world_.env, world_.variables));
+    for (const std::string& warning : context_.contexts.warnings) {
+      *world_.err << "Warning: " << warning << "\n";
+    }
     const std::string& name = settings_.context.empty()
                                   ? context_.contexts.current
                                   : settings_.context;

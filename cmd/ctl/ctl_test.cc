@@ -92,7 +92,7 @@ TEST_F(CtlTest, MistakesHaveExitCodesOfEtcdctl) {
             static_cast<int>(Exit::kBadFeature));
   EXPECT_EQ(err_, "Error: unsupported output format\n");
   EXPECT_EQ(Call({"txn"}), static_cast<int>(Exit::kInvalidInput));
-  EXPECT_EQ(err_, "Error: EOF\n");
+  EXPECT_TRUE(err_.starts_with("Error: EOF: an empty line is missing"));
   EXPECT_EQ(Call({"get", "--limit", "many", "a"}), 1);
   EXPECT_TRUE(
       err_.starts_with("Error: invalid argument \"many\" for \"--limit\" flag: "

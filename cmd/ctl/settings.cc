@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "cmd/text/strings.h"
 #include "rpc/bootstrap/dns.h"
 
 namespace strata::ctl {
@@ -119,11 +120,21 @@ Status SetFromContext(const ContextsFile& file, const std::string& name,
   for (const auto& [key, value] : context->flags) {
     Flag* const flag = flags->Find(key);
     if (flag == nullptr || key == "context") {
-      return InvalidArgumentError(where + key + " is no option");
+      std::vector<std::string> names;
+      for (const Flag& each : flags->all()) names.push_back(each.name);
+      const std::string nearest = flag ? "" : Nearest(Lower(key), names);
+      return InvalidArgumentError(
+          where + Quoted(key) + " is no option" +
+          (nearest.empty() ? "" : "; did you mean " + nearest + "?"));
     }
     if (flag->given) continue;
     flag->given = true;
-    RETURN_IF_ERROR(SetAsFlag(flag, value, where + key));
+    const auto on = flag->is_switch() ? YamlBoolean(value) : std::nullopt;
+    RETURN_IF_ERROR(SetAsFlag(flag,
+                              !on   ? value
+                              : *on ? "true"
+                                    : "false",
+                              where + key));
   }
   return Status::Ok();
 }

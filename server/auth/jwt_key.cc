@@ -64,6 +64,45 @@ std::string FromNumbers(std::string_view numbers) {
   return result;
 }
 
+// PEM text without what editors add and OpenSSL minds: a byte order mark,
+// indentation, empty lines and lone carriage returns.
+std::string TidyPem(std::string_view text) {
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  std::string tidy;
+  for (const char c : text) {
+    const bool line_end = c == '\r' || c == '\n';
+    const bool at_start = tidy.empty() || tidy.back() == '\n';
+    if (at_start && (line_end || c == ' ' || c == '\t')) continue;
+    tidy += line_end ? '\n' : c;
+  }
+  return tidy + "\n";
+}
+
+// Why `text` is not a key in PEM, to be appended to an error; empty if unknown.
+std::string WhyNoKey(std::string_view text) {
+  const auto has = [text](std::string_view part) {
+    return text.find(part) != std::string_view::npos;
+  };
+  if (has({"-\0-\0-", 5}) || has({"-\0\0\0-", 5})) {
+    return ": the file is in UTF-16 or UTF-32; save it as UTF-8";
+  }
+  if (has("ENCRYPTED")) {
+    return ": the key is encrypted; decrypt it with `openssl pkey`";
+  }
+  if (has("OPENSSH") || text.starts_with("ssh-")) {
+    return ": the file is in OpenSSH's format; create keys with `openssl "
+           "genpkey`";
+  }
+  if (text.starts_with('\x30') && !has("-----BEGIN")) {
+    return ": the file looks like DER; convert it with `openssl pkey -inform "
+           "DER`";
+  }
+  if (has("----- ") || has("-----\\n")) {
+    return ": its line ends were replaced by spaces or \\n";
+  }
+  return has("-----END") ? "" : ": it has no -----END line";
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<const JwtKey>> JwtKey::New(
@@ -94,8 +133,9 @@ StatusOr<std::unique_ptr<const JwtKey>> JwtKey::New(
 
 // A key of any of the forms that there are: of its kind alone, or of all.
 JwtKey::Pkey JwtKey::Read(const std::string& text, int selection) {
+  const std::string pem = TidyPem(text);
   const std::unique_ptr<BIO, Freeing<BIO_free_all>> input(
-      BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
+      BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   EVP_PKEY* key = nullptr;
   const std::unique_ptr<OSSL_DECODER_CTX, Freeing<OSSL_DECODER_CTX_free>>
       decoder(OSSL_DECODER_CTX_new_for_pkey(&key, "PEM", nullptr, nullptr,
@@ -129,7 +169,8 @@ Status JwtKey::Load(const std::string& public_text,
   Pkey shared =
       public_text.empty() ? nullptr : Read(public_text, EVP_PKEY_PUBLIC_KEY);
   if (!public_text.empty() && shared == nullptr) {
-    return InvalidArgumentError("pub-key is no public key in PEM");
+    return InvalidArgumentError("pub-key is no public key in PEM" +
+                                WhyNoKey(public_text));
   }
   if (private_text.empty()) {
     key_ = std::move(shared);
@@ -137,7 +178,8 @@ Status JwtKey::Load(const std::string& public_text,
   }
   key_ = Read(private_text, EVP_PKEY_KEYPAIR);
   if (key_ == nullptr) {
-    return InvalidArgumentError("priv-key is no private key in PEM");
+    return InvalidArgumentError("priv-key is no private key in PEM" +
+                                WhyNoKey(private_text));
   }
   if (shared != nullptr && EVP_PKEY_eq(key_.get(), shared.get()) != 1) {
     return InvalidArgumentError("pub-key and priv-key are not of one pair");

@@ -61,6 +61,14 @@ StatusOr<std::shared_ptr<const JwtKey>> JwtTokens::ReadKey() {
     if (key_ != nullptr && texts == texts_) return key_;
     texts_ = texts;
   }
+  if (options_.method.starts_with("HS") &&
+      (secret.ends_with("\r\n") || secret.starts_with("\xef\xbb\xbf") ||
+       secret.starts_with("\xff\xfe") || secret.starts_with("\xfe\xff"))) {
+    logger_->Warn(
+        "the JWT secret has a Windows line end or a byte order mark; as in "
+        "etcd these bytes are part of it, so all members need the same file",
+        {{"file", options_.private_key_file}});
+  }
   ASSIGN_OR_RETURN(std::unique_ptr<const JwtKey> key,
                    JwtKey::New(options_.method, shared, secret));
   return std::shared_ptr<const JwtKey>(std::move(key));

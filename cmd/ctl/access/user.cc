@@ -13,7 +13,13 @@ Outcome ReadPassword(Context& context, const std::string& user,
   if (!interactive) {
     std::string line;
     std::getline(*context.in, line);
-    std::istringstream(line) >> *password;
+    const auto text = context.PasswordOf(line);
+    if (!text.ok()) return {text.status(), Exit::kBadArguments};
+    std::istringstream words(*text);
+    if (std::string more; words >> *password >> more) {
+      *context.err << "Warning: as in etcdctl, the password ends at the first "
+                      "space; --interactive=true reads the whole line\n";
+    }
     return {};
   }
   const auto first = context.AskSecretly("Password of " + user + ": ");

@@ -1,63 +1,128 @@
+#include <poll.h>
+#include <unistd.h>
+
 #include <functional>
+#include <iostream>
+#include <iterator>
 #include <memory>
+#include <sstream>
 #include <string>
 
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/txn_text.h"
-#include "cmd/daemon/flags/values.h"
+#include "cmd/text/encoding.h"
+#include "cmd/text/strings.h"
 
 namespace strata::ctl {
 namespace {
 
-// The lines up to an empty one.
-Outcome ReadBlock(Context& context, const std::string& prompt, bool interactive,
-                  const std::function<Outcome(const std::string&)>& take) {
-  if (interactive) *context.out << prompt << std::endl;
-  while (true) {
-    std::string line;
-    // A last line without an end may have been cut off.
-    if (!std::getline(*context.in, line) || context.in->eof()) {
-      return {InvalidArgumentError("EOF"), Exit::kInvalidInput};
-    }
-    line = Trimmed(line);
-    if (line.empty()) return {};
-    Outcome outcome = take(line);
-    if (outcome.exit_code() != 0) return outcome;
-  }
+// Whether standard input has an end that can be reached without waiting: it is
+// a file, or a pipe whose writer closes it within a moment.
+bool StdinEnds() {
+  constexpr int kWaitMs = 100;
+  if (isatty(STDIN_FILENO) != 0) return false;
+  pollfd input = {.fd = STDIN_FILENO, .events = POLLRDHUP, .revents = 0};
+  return lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0 || poll(&input, 1, kWaitMs) > 0;
 }
 
-Outcome ReadTxn(Context& context, bool interactive,
-                etcdserverpb::TxnRequest* request) {
-  Outcome compares = ReadBlock(
-      context, "compares:", interactive, [&](const std::string& line) {
-        const auto compare = ParseCompare(line);
-        if (!compare.ok()) {
-          return Outcome(compare.status(), Exit::kInvalidInput);
-        }
-        *request->add_compare() = *compare;
-        return Outcome();
-      });
-  if (compares.exit_code() != 0) return compares;
-  Outcome success =
-      ReadBlock(context, "success requests (get, put, del):", interactive,
-                [&](const std::string& line) {
-                  return ParseOperation(line, request->add_success());
-                });
-  if (success.exit_code() != 0) return success;
-  return ReadBlock(context, "failure requests (get, put, del):", interactive,
-                   [&](const std::string& line) {
-                     return ParseOperation(line, request->add_failure());
-                   });
-}
+// Reads the three blocks of a transaction.
+class TxnReader {
+ public:
+  TxnReader(Context& context, bool interactive)
+      : context_(context), interactive_(interactive), in_(context.in) {}
+
+  Outcome Read(etcdserverpb::TxnRequest* request) {
+    Outcome outcome = ReadBlock("compares", ":", [&](const std::string& line) {
+      const auto compare = ParseCompare(line);
+      if (!compare.ok()) return Outcome(compare.status(), Exit::kInvalidInput);
+      *request->add_compare() = *compare;
+      return Outcome();
+    });
+    if (outcome.exit_code() != 0) return outcome;
+    constexpr char kCommands[] = " (get, put, del):";
+    outcome = ReadBlock("success requests", kCommands, [&](const auto& line) {
+      return ParseOperation(line, request->add_success());
+    });
+    if (outcome.exit_code() != 0) return outcome;
+    return ReadBlock("failure requests", kCommands, [&](const auto& line) {
+      return ParseOperation(line, request->add_failure());
+    });
+  }
+
+  // A file's position is restored, for the next command of a script.
+  void WarnOfUnreadLines() {
+    if (in_ == &std::cin && !StdinEnds()) return;
+    const std::streampos position = in_->tellg();
+    const bool more = (*in_ >> std::ws).good();
+    in_->clear();
+    if (position != std::streampos(-1)) in_->seekg(position);
+    if (!more) return;
+    *context_.err << "Warning: the lines after line " << lines_
+                  << " are not read: that is the third empty line, which ends "
+                     "the transaction. Put exactly one empty line after each "
+                     "block.\n";
+  }
+
+ private:
+  // UTF-16 is converted as a whole; other input is read line by line.
+  void DetectEncoding() {
+    if (const int first = in_->peek(); first != 0xff && first != 0xfe) return;
+    decoded_.str(
+        DecodeText(std::string(std::istreambuf_iterator<char>(*in_), {})));
+    in_ = &decoded_;
+  }
+
+  // Reads the lines up to an empty one.
+  Outcome ReadBlock(const std::string& block, const std::string& prompt,
+                    const std::function<Outcome(const std::string&)>& take) {
+    if (interactive_) *context_.out << block << prompt << std::endl;
+    if (lines_ == 0) DetectEncoding();
+    while (true) {
+      std::string line;
+      // Input that ends early may have been cut off, so it is not executed.
+      if (!std::getline(*in_, line) || in_->eof()) {
+        return WithHint(
+            line, {InvalidArgumentError(
+                       "EOF: an empty line is missing after the " + block +
+                       ", so nothing was executed. Each of the "
+                       "three blocks ends with an empty line"),
+                   Exit::kInvalidInput});
+      }
+      if (lines_++ == 0 && line.starts_with(kUtf8ByteOrderMark)) {
+        line.erase(0, kUtf8ByteOrderMark.size());
+      }
+      line = Trimmed(line);
+      if (line.empty()) return {};
+      const Outcome outcome = take(line);
+      if (outcome.exit_code() != 0) return WithHint(line, outcome);
+    }
+  }
+
+  static Outcome WithHint(const std::string& line, const Outcome& failure) {
+    const std::string hint(HiddenMistake(line));
+    if (hint.empty()) return failure;
+    return {
+        InvalidArgumentError(failure.status().message() + "; the line " + hint),
+        static_cast<Exit>(failure.exit_code())};
+  }
+
+  Context& context_;
+  const bool interactive_;
+  std::istream* in_;
+  std::istringstream decoded_;
+  int64_t lines_ = 0;
+};
 
 Outcome Txn(Context& context, bool interactive) {
   if (!context.arguments.empty()) {
     return Outcome::BadArguments("txn command does not accept argument");
   }
   etcdserverpb::TxnRequest request;
-  Outcome unread = ReadTxn(context, interactive, &request);
+  TxnReader reader(context, interactive);
+  Outcome unread = reader.Read(&request);
   if (unread.exit_code() != 0) return unread;
+  reader.WarnOfUnreadLines();
   const auto answer =
       Call<etcdserverpb::TxnResponse>(context, "/etcdserverpb.KV/Txn", request);
   if (!answer.ok()) return answer.status();

@@ -6,8 +6,9 @@
 
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/line.h"
-#include "cmd/daemon/flags/values.h"
 #include "cmd/line/numbers.h"
+#include "cmd/text/encoding.h"
+#include "cmd/text/strings.h"
 
 namespace strata::ctl {
 namespace {
@@ -18,27 +19,6 @@ constexpr std::string_view kBlanks = " \t\n\f\r";
 
 void SkipBlanks(std::string_view* text) {
   text->remove_prefix(std::min(text->find_first_not_of(kBlanks), text->size()));
-}
-
-void AppendUtf8(uint32_t code, std::string* out) {
-  const auto rest = [&](int shift) {
-    *out += static_cast<char>(0x80 | (code >> shift & 0x3f));
-  };
-  if (code < 0x80) {
-    *out += static_cast<char>(code);
-  } else if (code < 0x800) {
-    *out += static_cast<char>(0xc0 | code >> 6);
-    rest(0);
-  } else if (code < 0x10000) {
-    *out += static_cast<char>(0xe0 | code >> 12);
-    rest(6);
-    rest(0);
-  } else {
-    *out += static_cast<char>(0xf0 | code >> 18);
-    rest(12);
-    rest(6);
-    rest(0);
-  }
 }
 
 bool TakeNumber(std::string_view* text, size_t digits, int base,
@@ -113,6 +93,7 @@ constexpr Target kTargets[] = {{{"ver", "version"}, Compare::VERSION},
 
 constexpr std::pair<std::string_view, Compare::CompareResult> kResults[] = {
     {"=", Compare::EQUAL},
+    {"==", Compare::EQUAL},
     {"!=", Compare::NOT_EQUAL},
     {">", Compare::GREATER},
     {"<", Compare::LESS}};
@@ -132,6 +113,42 @@ Status SetValue(const std::string& value, Compare* compare) {
   if (compare->target() == Compare::MOD) compare->set_mod_revision(number);
   if (lease) compare->set_lease(number);
   return Status::Ok();
+}
+
+// Takes a quoted string, or a word of the characters in `bare`, and the blanks
+// around it.
+StatusOr<std::string> TakeOperand(std::string_view* text,
+                                  std::string_view bare) {
+  SkipBlanks(text);
+  std::string operand(text->substr(0, text->find_first_not_of(bare)));
+  if (!operand.empty()) {
+    text->remove_prefix(operand.size());
+  } else if (text->starts_with('\'') && WordEnd(*text, 0) != text->npos) {
+    operand = text->substr(1, WordEnd(*text, 0) - 2);
+    text->remove_prefix(operand.size() + 2);
+  } else {
+    ASSIGN_OR_RETURN(operand, TakeQuoted(text));
+  }
+  SkipBlanks(text);
+  return operand;
+}
+
+// etcdctl ignores whatever follows a complete line. That is harmless only for a
+// comment or a final separator.
+bool IsComment(std::string_view rest) {
+  return rest.starts_with('#') || rest.starts_with("//") || rest == ";" ||
+         rest == ",";
+}
+
+// Whether the arguments after the second are a comment or a separator. In
+// `put key issue #12` they are not.
+bool EndsWithComment(const std::string& line,
+                     const std::vector<std::string>& arguments) {
+  const std::string& word = arguments[2];
+  if (word == ";" || word == ",") return arguments.size() == 3;
+  if (word == "#" || word == "//") return true;
+  const std::string before = Trimmed(line.substr(0, line.rfind(word)));
+  return IsComment(word) && (before.ends_with('"') || before.ends_with('\''));
 }
 
 Status Malformed(const std::string& line, const std::string& why) {
@@ -192,26 +209,21 @@ StatusOr<std::vector<std::string>> SplitWords(std::string_view line) {
 StatusOr<Compare> ParseCompare(const std::string& line) {
   const size_t parenthesis = line.find('(');
   if (parenthesis == std::string::npos) return Malformed(line, "");
-  const std::string name = line.substr(0, parenthesis);
+  const std::string name = Trimmed(line.substr(0, parenthesis));
   std::string_view rest = std::string_view(line).substr(parenthesis + 1);
-  SkipBlanks(&rest);
-  const auto key = TakeQuoted(&rest);
-  std::string operation;
-  StatusOr<std::string> value = std::string();
-  bool whole = key.ok() && rest.starts_with(')');
-  if (whole) {
-    rest.remove_prefix(1);
-    SkipBlanks(&rest);
-    operation = rest.substr(0, rest.find_first_of(kBlanks));
-    rest.remove_prefix(operation.size());
-    SkipBlanks(&rest);
-    value = TakeQuoted(&rest);
-    whole = value.ok();
+  const auto key = TakeOperand(&rest, /*bare=*/"");
+  if (!key.ok() || !rest.starts_with(')')) {
+    return Malformed(line, "; put the key in quotes: " + name + "(\"key\")");
   }
-  if (!whole) {
-    const std::string key_text = key.ok() ? *key : "";
-    return Malformed(line, "; got " + name + "(" + Quoted(key_text) + ") " +
-                               operation + " \"\"");
+  rest.remove_prefix(1);
+  SkipBlanks(&rest);
+  const std::string operation(rest.substr(0, rest.find_first_not_of("=!<>~")));
+  rest.remove_prefix(operation.size());
+  const auto value = TakeOperand(
+      &rest, name == "lease" ? "0123456789abcdefABCDEF" : "-0123456789");
+  if (operation.empty() || !value.ok() || !(rest.empty() || IsComment(rest))) {
+    return Malformed(line, "; expected one comparison with a quoted value: " +
+                               name + "(" + Quoted(*key) + ") = \"value\"");
   }
   Compare compare;
   compare.set_key(*key);
@@ -256,6 +268,12 @@ Outcome ParseOperation(const std::string& line, etcdserverpb::RequestOp* op) {
   const ParsedLine parsed = Parse(&root, *words);
   if (!parsed.status.ok() || parsed.help) return invalid("request");
   const std::string& name = parsed.command->name();
+  if (parsed.arguments.size() > 2 && name != "del" &&
+      !EndsWithComment(line, parsed.arguments)) {
+    return Outcome::BadArguments("too many arguments: " + line +
+                                 "; put quotes around a key or value that "
+                                 "has spaces");
+  }
   if (name == "get") {
     return MakeGet(get, parsed.arguments, op->mutable_request_range());
   }

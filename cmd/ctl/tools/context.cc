@@ -53,6 +53,7 @@ void AddContext(Command* root) {
       "      user: root\n"
       "    laptop:\n"
       "      endpoints: [http://127.0.0.1:2379]\n\n"
+      "Paths may begin with ~/ or be relative to this file.\n"
       "Options and variables of a command go before them. --context takes "
       "another one\nfor one command.";
   Command* const list = family->Add("list", "Lists them");

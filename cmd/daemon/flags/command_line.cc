@@ -714,7 +714,8 @@ Flags::Flags(StratadOptions* options) : set(&options->warnings) {
 // The flags of a configuration file, in place of all others.
 FlagError TakeConfigFile(const std::string& path, StratadOptions* options,
                          Flags* flags) {
-  const StatusOr<std::vector<ConfigValue>> values = ReadConfigFile(path);
+  const StatusOr<std::vector<ConfigValue>> values =
+      ReadConfigFile(path, &options->warnings);
   if (!values.ok()) {
     return {1, "error verifying flags, " + values.status().message() +
                    ". See 'stratad --help'."};

@@ -13,10 +13,13 @@ namespace strata {
 // are flag names, in any case. Keys in a section such as
 // client-transport-security map to the matching flags, and lists are joined by
 // commas. Returns InvalidArgument, with the line, for malformed input.
-StatusOr<std::vector<ConfigValue>> ParseConfig(const std::string& bytes);
+// As in etcd only the first document counts; others add to `warnings`.
+StatusOr<std::vector<ConfigValue>> ParseConfig(
+    const std::string& bytes, std::vector<std::string>* warnings);
 
 // Like ParseConfig, but reads the file at `path`.
-StatusOr<std::vector<ConfigValue>> ReadConfigFile(const std::string& path);
+StatusOr<std::vector<ConfigValue>> ReadConfigFile(
+    const std::string& path, std::vector<std::string>* warnings);
 
 }  // namespace strata
 

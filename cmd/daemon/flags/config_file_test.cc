@@ -14,7 +14,8 @@ using std::chrono::seconds;
 
 // "flag=value" of each, one a line.
 std::string Flags(const std::string& text) {
-  const auto values = ParseConfig(text);
+  std::vector<std::string> warnings;
+  const auto values = ParseConfig(text, &warnings);
   if (!values.ok()) return values.status().message();
   std::string flags;
   for (const ConfigValue& value : *values) {
@@ -50,8 +51,7 @@ TEST(ConfigFileTest, Sections) {
   // What a merge brings counts less than what stands there.
   EXPECT_EQ(Flags("x: &tls {cert-file: c, key-file: k}\n"
                   "client-transport-security: {key-file: own, <<: *tls}\n"),
-            "x=!is a section, not a value\ncert-file=c\nkey-file=k\n"
-            "key-file=own\n");
+            "x=!is a section, not a value\ncert-file=c\nkey-file=own\n");
 }
 
 // As Windows, old editors and other countries save it.
@@ -72,7 +72,8 @@ TEST(ConfigFileTest, EncodingsAndLineEnds) {
 }
 
 TEST(ConfigFileTest, WhatIsNone) {
-  EXPECT_EQ(Flags("just words"), "no keys with values");
+  EXPECT_EQ(Flags("just words"),
+            "line 1, \"just words\": expected lines of the form key: value");
   EXPECT_EQ(Flags("name: {a: b}"), "name=!is a section, not a value\n");
   EXPECT_EQ(
       Flags("a:\n\tname: b\n"),
@@ -92,10 +93,13 @@ TEST(ConfigFileTest, WhatIsNone) {
             std::string::npos);
   EXPECT_NE(Flags("// mine\n{\n\"name\": \"a\"}").find("line 1 is no comment"),
             std::string::npos);
-  EXPECT_EQ(ReadConfigFile("/nonexistent/file").status().code(),
+  std::vector<std::string> warnings;
+  EXPECT_EQ(ReadConfigFile("/nonexistent/file", &warnings).status().code(),
             Code::kNotFound);
   // What a container gets for a file that is not there.
-  EXPECT_FALSE(ReadConfigFile("/tmp").ok());
+  EXPECT_FALSE(ReadConfigFile("/tmp", &warnings).ok());
+  EXPECT_EQ(ReadConfigFile("/dev/zero", &warnings).status().code(),
+            Code::kOutOfRange);
 }
 
 class ConfiguredTest : public testing::Test {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cmd/daemon/flags/values.h"
+#include "cmd/text/strings.h"
 
 namespace strata {
 namespace {
@@ -46,10 +47,8 @@ std::optional<int64_t> YamlInteger(std::string text) {
 
 // Converts a YAML value to its command-line form.
 std::string FromYaml(const std::string& value, FlagKind kind) {
-  if (kind == FlagKind::kSwitch) {
-    const std::string word = Lower(value);
-    if (word == "yes" || word == "y" || word == "on") return "true";
-    if (word == "no" || word == "n" || word == "off") return "false";
+  if (const auto on = YamlBoolean(value); on && kind == FlagKind::kSwitch) {
+    return *on ? "true" : "false";
   }
   if (kind != FlagKind::kNumber && kind != FlagKind::kDuration) return value;
   const std::optional<int64_t> number = YamlInteger(value);

@@ -4,10 +4,8 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <charconv>
 #include <limits>
-#include <numeric>
 #include <utility>
 
 #include "base/strings.h"
@@ -29,8 +27,6 @@ constexpr std::array<Unit, 8> kUnits = {{{"ns", 1},
                                          {"m", 60e9},
                                          {"h", 3600e9}}};
 constexpr double kDurationMax = 9.2e18;
-
-constexpr std::string_view kBlanks = " \t\r\n\v\f";
 
 Status ParseError() { return InvalidArgumentError("parse error"); }
 Status RangeError() { return InvalidArgumentError("value out of range"); }
@@ -115,55 +111,7 @@ bool IsIpAddress(std::string host) {
          inet_pton(AF_INET6, host.c_str(), address.data()) == 1;
 }
 
-// Levenshtein's distance.
-size_t Edits(std::string_view a, std::string_view b) {
-  std::vector<size_t> row(b.size() + 1);
-  std::iota(row.begin(), row.end(), size_t{0});
-  for (size_t i = 0; i < a.size(); ++i) {
-    size_t diagonal = std::exchange(row[0], i + 1);
-    for (size_t j = 0; j < b.size(); ++j) {
-      const size_t replaced = diagonal + (a[i] == b[j] ? 0 : 1);
-      diagonal = row[j + 1];
-      row[j + 1] = std::min({replaced, row[j] + 1, row[j + 1] + 1});
-    }
-  }
-  return row.back();
-}
-
 }  // namespace
-
-std::string Lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
-
-std::string Trimmed(std::string_view text) {
-  const size_t begin = text.find_first_not_of(kBlanks);
-  if (begin == std::string_view::npos) return "";
-  return std::string(
-      text.substr(begin, text.find_last_not_of(kBlanks) - begin + 1));
-}
-
-std::string ToUtf8(std::string_view text) {
-  std::string valid;
-  while (!text.empty()) {
-    // The first byte gives the length; the others are 10xxxxxx.
-    const int ones = std::countl_one(static_cast<unsigned char>(text[0]));
-    const std::string_view character = text.substr(0, std::max(ones, 1));
-    const bool whole =
-        ones == 0 ||
-        (ones >= 2 && ones <= 4 && character.size() == size_t(ones) &&
-         std::ranges::all_of(character.substr(1), [](char c) {
-           return std::countl_one(static_cast<unsigned char>(c)) == 1;
-         }));
-    valid += whole ? character : "\ufffd";
-    text.remove_prefix(whole ? character.size() : 1);
-  }
-  return valid;
-}
 
 std::vector<std::string> ParseList(std::string_view text) {
   std::vector<std::string> parts;
@@ -173,24 +121,6 @@ std::vector<std::string> ParseList(std::string_view text) {
     }
   }
   return parts;
-}
-
-std::string Quoted(std::string_view text) {
-  static constexpr std::string_view kHex = "0123456789abcdef";
-  std::string quoted = "\"";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      quoted += {'\\', c};
-    } else if (c == '\r' || c == '\n' || c == '\t') {
-      quoted += {'\\', c == '\r' ? 'r' : c == '\n' ? 'n' : 't'};
-    } else if (byte < 0x20 || byte == 0x7f) {
-      quoted += {'\\', 'x', kHex[byte / 16], kHex[byte % 16]};
-    } else {
-      quoted += c;
-    }
-  }
-  return quoted + "\"";
 }
 
 StatusOr<uint64_t> ParseUnsigned(std::string_view text) {
@@ -324,19 +254,6 @@ StatusOr<AutoCompaction> ParseCompaction(const std::string& mode,
                       " revisions, so nothing is compacted: a duration needs "
                       "--auto-compaction-mode=periodic");
   return keep;
-}
-
-std::string Nearest(std::string_view name,
-                    const std::vector<std::string>& names) {
-  std::string nearest;
-  size_t fewest = name.size() / 2 + 1;
-  for (const std::string& candidate : names) {
-    const size_t edits = Edits(name, candidate);
-    if (edits >= fewest) continue;
-    fewest = edits;
-    nearest = candidate;
-  }
-  return nearest;
 }
 
 }  // namespace strata

@@ -7,22 +7,15 @@
 
 #include "base/loop.h"
 #include "base/status.h"
+#include "cmd/text/strings.h"
 #include "server/state/auto_compactor.h"
 
 // The values that etcd's flags take, in Go's notation and with etcd's words for
 // what is wrong.
 namespace strata {
 
-// Strips leading and trailing whitespace.
-std::string Trimmed(std::string_view text);
-std::string Lower(std::string_view text);  // ASCII only
-// Replaces each byte that is not part of a UTF-8 character with U+FFFD, as Go
-// does.
-std::string ToUtf8(std::string_view text);
 // "a, b," is {"a", "b"}.
 std::vector<std::string> ParseList(std::string_view text);
-// Quotes and escapes `text`, so that a Windows line end shows as "a\r".
-std::string Quoted(std::string_view text);
 
 // 8, 0x10, 0b11, 0o7 or 07, 1_000.
 StatusOr<uint64_t> ParseUnsigned(std::string_view text);
@@ -58,10 +51,6 @@ StatusOr<std::vector<ListenUrl>> ParseListenUrls(
 StatusOr<AutoCompaction> ParseCompaction(const std::string& mode,
                                          const std::string& retention,
                                          std::vector<std::string>* warnings);
-
-// The one of `names` with the fewest edits from `name`; empty if none is near.
-std::string Nearest(std::string_view name,
-                    const std::vector<std::string>& names);
 
 }  // namespace strata
 

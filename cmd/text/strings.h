@@ -1,0 +1,29 @@
+#ifndef STRATA_CMD_TEXT_STRINGS_H_
+#define STRATA_CMD_TEXT_STRINGS_H_
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace strata {
+
+// Strips leading and trailing whitespace.
+std::string Trimmed(std::string_view text);
+std::string Lower(std::string_view text);  // ASCII only
+// Replaces each byte that is not part of a UTF-8 character with U+FFFD, as Go
+// does.
+std::string ToUtf8(std::string_view text);
+// Quotes and escapes `text`, so that a Windows line end shows as "a\r".
+std::string Quoted(std::string_view text);
+
+// The one of `names` with the fewest edits from `name`; empty if none is near.
+std::string Nearest(std::string_view name,
+                    const std::vector<std::string>& names);
+
+// YAML 1.1's booleans, in any case: true, yes, y, on and their opposites.
+std::optional<bool> YamlBoolean(std::string_view scalar);
+
+}  // namespace strata
+
+#endif  // STRATA_CMD_TEXT_STRINGS_H_
