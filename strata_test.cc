@@ -55,6 +55,18 @@ TEST_F(StrataTest, KeepsThePastUntilItIsCompacted) {
   EXPECT_EQ(Get("k"), "two");
 }
 
+TEST_F(StrataTest, OpensANewVolumeThatHasLostAndFound) {
+  ASSERT_TRUE(db_->Close().ok());
+  directory_ += ".volume";
+  const std::string lost = JoinPath(directory_, "lost+found");
+  ASSERT_TRUE(Env::Posix()->MakeDirs(lost).ok());
+  Open();
+  ASSERT_TRUE(db_->Put("k", "v").ok());
+  Reopen();
+  EXPECT_EQ(Get("k"), "v");
+  EXPECT_TRUE(Env::Posix()->Exists(lost));
+}
+
 // Whoever has the directory of a secured cluster has all rights.
 TEST_F(StrataTest, OpensADirectoryWithAuth) {
   ASSERT_TRUE(db_->Put("a", "1").ok());

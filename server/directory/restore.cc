@@ -66,7 +66,9 @@ Status CheckIsNew(Env* env, const RestoreOptions& options,
                   const std::string& data_dir) {
   if (env->Exists(data_dir)) {
     const auto names = env->List(data_dir);
-    if (!names.ok() || !names->empty()) {
+    // A new ext4 volume has lost+found.
+    const auto is_data = [](const auto& name) { return name != "lost+found"; };
+    if (!names.ok() || std::ranges::any_of(*names, is_data)) {
       return FailedPreconditionError("data-dir " + Quoted(data_dir) +
                                      " not empty or could not be read");
     }
