@@ -49,7 +49,8 @@ MOVES = [
     ({DROP_IN: f"[Service]\nEnvironment=ETCD_DATA_DIR={ONE}\n",
       UNIT + ".d/override.conf": "[Service]\nRootDirectory=/x\n",
       UNIT + ".d/10.conf": "[Service]\nEnvironment=ETCD_DATA_DIR=/x\n"}, "one"),
-    ({DROP_IN: "[Service]\nExecStart=\nExecStart=/usr/bin/etcd --data-dir=/var/lib/etcd/${N}\n", DEFAULTS: "N=one"}, "one"),
+    ({DROP_IN: "[Service]\nExecStart=\nExecStart=/usr/bin/etcd --data-dir=/var/lib/etcd/${N}\n",
+      DEFAULTS: "N=one"}, "one"),
     ({DROP_IN: "[Service]\nWorkingDirectory=/var/lib/etcd\n", DEFAULTS: "ETCD_DATA_DIR=\nETCD_NAME=a\n"}, "a.etcd"),
     ({**CONFIGURED, "/etc/default/e.yml": f"---\n# data-dir: /x\ndata-dir: '{ONE}' # here\nwal-dir:\n"}, "one"),
 ]
@@ -68,6 +69,7 @@ STOPS = [
     ({DEFAULTS: "ETCD_WAL_DIR=/var/lib/etcd/gone\n"}, "no log of etcd"),
     ({DEFAULTS: "ETCD_WAL_DIR=/var/lib/etcd\n"}, "inside the other"),
     ({DEFAULTS: "ETCD_KEY_FILE = /var/lib/etcd/key\n"}, "a purge of etcd-server deletes /var/lib/etcd/key"),
+    ({DEFAULTS: "ETCD_AUTH_TOKEN=jwt,priv-key=/var/lib/etcd/jwt,ttl=1m\n"}, "deletes /var/lib/etcd/jwt:"),
     ({DROP_IN: "[Service]\nExecStart=\nExecStart=/bin/sh -c etcd\n"}, 'runs "/bin/sh"'),
     ({DROP_IN: "[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd/%i\n"}, "specifier"),
     ({DROP_IN: f"Environment=ETCD_DATA_DIR={ONE}\n"}, "systemd ignores"),
@@ -166,7 +168,8 @@ class AdoptTest(unittest.TestCase):
 
     def test_files_as_editors_save_them(self):
         wide = {"utf-16le": "UTF-16", "utf-16be": "UTF-16"}
-        saving.check_all(self, f"ETCD_DATA_DIR={ONE}\n  ETCD_NAME=a\n", lambda data: self.adopt({DEFAULTS: data}), "one",
+        saving.check_all(self, f"ETCD_DATA_DIR={ONE}\n  ETCD_NAME=a\n",
+                         lambda data: self.adopt({DEFAULTS: data}), "one",
                          {**wide, "bom": "byte order mark", "bom and crlf": "byte order mark"})
         saving.check_all(self, f"[Service]\n  Environment=ETCD_DATA_DIR={ONE}\n",
                          lambda data: self.adopt({DROP_IN: data}), "one", wide)
@@ -196,13 +199,14 @@ class AdoptTest(unittest.TestCase):
 
     def test_random_files_are_read_as_systemd_reads_them(self):
         chance = random.Random(1)
-        pieces = ["\nA=", "\nB = ", "\n", "\r\n", "\r", " ", "\t", "'", '"', "\\", "\\\n", "#", ";", "$", "`", "=", "x", "\u00e9"]
+        pieces = ["\nA=", "\nB = ", "\n", "\r\n", "\r", " ", "\t", "'", '"', "\\", "\\\n",
+                  "#", ";", "$", "`", "=", "x", "\u00e9"]
         paths = [f"/run/{number}.env" for number in range(500)]
         for path in paths:
             write(path, "A=" + "".join(chance.choices(pieces, k=chance.randrange(14))))
-        script = r'''. "$0"; set +e; for file; do (read_environment "$file" <"$file"; split "${variables[A]}"
+        script = r'''. "$1"; shift; set +e; for file; do (read_environment "$file" <"$file"; split "${variables[A]}"
             printf '%s\1' "${variables[A]}" "${variables[B]-unset}" "${words[@]}") 2>&1; printf '\0'; done'''
-        results = subprocess.run(["bash", "-c", script.replace('"$0"', ADOPT), "test", *paths],
+        results = subprocess.run(["bash", "-c", script, "test", ADOPT, *paths],
                                  capture_output=True, check=True).stdout.decode().split("\0")
         compared = 0
         for path, result in zip(paths, results):

@@ -141,8 +141,10 @@ class InputTest(Case):
                          {"cr": "carriage returns", "no final newline": "empty line is missing after the failure"})
 
     def test_txn_spacing_and_quoting(self):
-        for compare, put in [('version("color") > 0', "put shade dark # why"), ("value ( 'color' )=='red'", "put\tshade 'dark'"),
-                             ('val("color")!="" # why', 'put shade "dark" #why'), ('lease("color") = 0', 'put shade "dark";')]:
+        for compare, put in [('version("color") > 0', "put shade dark # why"),
+                             ("value ( 'color' )=='red'", "put\tshade 'dark'"),
+                             ('val("color")!="" # why', 'put shade "dark" #why'),
+                             ('lease("color") = 0', 'put shade "dark";')]:
             with self.subTest(compare=compare):
                 self.assertEqual("SUCCESS\n\nOK\ndark\n", self.txn(f"{compare}\n\n{put}\n\n\n".encode()))
 
@@ -155,7 +157,8 @@ class InputTest(Case):
                 ("value(\u201ccolor\u201d) = \u201cred\u201d\n\n\n\n", "typographic quotes"),
                 ('value("color") = red\n\n\n\n', "quoted value"),
                 ('value("color") = "red" && mod("a") > "0"\n\nput shade dark\n\n\n', "one comparison"),
-                ('value("color") = "red"\n\n\nput shade dark\n\nput shade none\n\n', "lines after line 5 are not read")]:
+                ('value("color") = "red"\n\n\nput shade dark\n\nput shade none\n\n',
+                 "lines after line 5 are not read")]:
             with self.subTest(text=text):
                 said = self.txn(text.encode())
                 self.assertIn(message, said)
@@ -246,7 +249,8 @@ class ServerFilesTest(unittest.TestCase):
 
         key = generate()
         saving.check_all(self, key.decode(), read, "serves", WIDE)
-        for data, cause in [(generate("-outform", "DER"), "DER"), (generate("-aes128", "-pass", "pass:abcd"), "encrypted"),
+        for data, cause in [(generate("-outform", "DER"), "DER"),
+                            (generate("-aes128", "-pass", "pass:abcd"), "encrypted"),
                             (key.replace(b"\n", b"\\n"), "line ends"), (key[:60], "no -----END line")]:
             self.assertIn(cause, read(data))
 
@@ -258,7 +262,8 @@ class ServerFilesTest(unittest.TestCase):
             self.member.must(*command.split())
         token = self.member.ask("auth/authenticate", {"name": "root", "password": "secret"})["token"]
         signed, _, signature = token.rpartition(".")
-        self.assertEqual(hmac.digest(secret, signed.encode(), hashlib.sha256), base64.urlsafe_b64decode(signature + "="))
+        self.assertEqual(hmac.digest(secret, signed.encode(), hashlib.sha256),
+                         base64.urlsafe_b64decode(signature + "="))
 
 
 if __name__ == "__main__":

@@ -51,7 +51,8 @@ class MachineTest(unittest.TestCase):
             member.stop()
 
     def test_the_units_permit_all_calls(self):
-        with Server(STRATAD, flags=["--idle-poll-time=1ms", "--snapshot-count=2"], wrap=[*CONFINE, MEMBER_UNIT]) as member:
+        flags = ["--idle-poll-time=1ms", "--snapshot-count=2"]
+        with Server(STRATAD, flags=flags, wrap=[*CONFINE, MEMBER_UNIT]) as member:
             for command in ("put k v", "lease grant 60", "compact 2", "defrag", "user add a:b"):
                 member.must(*command.split(), "--command-timeout=60s")
             deadline = time.monotonic() + 60
@@ -70,7 +71,8 @@ class MachineTest(unittest.TestCase):
             (self.folder / "online").write_text(online + "\n", encoding="utf-8")
             script = (f"for name in online possible; do mount --bind {self.folder}/online /sys/devices/system/cpu/$name"
                       f' || exit; done; exec taskset -c {min(os.sched_getaffinity(0))} "$@"')
-            with Server(STRATAD, wrap=["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", script, "sh"]) as member:
+            wrap = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", script, "sh"]
+            with Server(STRATAD, wrap=wrap) as member:
                 member.put("k", "v")
                 counts.append(len(threads(member)))
         self.assertLess(counts[1], 40)
