@@ -12,6 +12,7 @@
 #include "rpc/client/store/codec.h"
 #include "rpc/client/store/download.h"
 #include "rpc/client/store/renewals.h"
+#include "rpc/client/store/watcher.h"
 #include "rpc/client/store/watches.h"
 #include "rpc/client/waiter.h"
 #include "snapshot/db_snapshot.h"
@@ -25,9 +26,9 @@ using client::CallTerms;
 using client::Channel;
 using client::NumberIn;
 using client::Renewals;
-using client::WatchBatch;
 using client::Watcher;
 using client::Watches;
+using client::WatchUpdate;
 
 // To one endpoint. Each takes memory before it is connected.
 constexpr int kConnectionsMax = 4096;
@@ -47,27 +48,19 @@ struct Core {
 
   void Close() {
     closed = true;
-    OnLoop([this] {
+    client::RunOnLoop(channel->loop(), [this] {
       watches = nullptr;
       renewals = nullptr;
     });
     channel->Shutdown();
   }
 
-  void Renew(LeaseId id, Duration timeout, const Renewals::Done& done) const {
+  void Renew(LeaseId id, Duration timeout,
+             const Client::Done<int64_t>& done) const {
     if (renewals == nullptr) return done(client::ClosedError());
-    renewals->Renew(id, timeout, done);
-  }
-
-  // Runs it on the client's thread and waits for it.
-  void OnLoop(const std::function<void()>& function) const {
-    if (channel->loop()->InLoop()) return function();
-    client::Waiter<bool> waiter;
-    channel->loop()->Post([&, taker = waiter.taker()] {
-      function();
-      taker(true);
+    renewals->Renew(id, timeout, [done](const auto& response) {
+      done(client::RenewedTtl(response));
     });
-    waiter.Wait().status().IgnoreError();
   }
 
   CallTerms Terms(const CallOptions& call, bool is_read) const {
@@ -103,7 +96,7 @@ Status CheckClientOptions(const ClientOptions& options) {
   return Status::Ok();
 }
 
-StatusOr<WatchedChange> ToChange(const WatchBatch::Event& event,
+StatusOr<WatchedChange> ToChange(const WatchUpdate::Event& event,
                                  const std::shared_ptr<const void>& bytes) {
   ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(event.kv));
   WatchedChange change{
@@ -121,23 +114,20 @@ class RemoteWatchReader : public WatchReader {
       : core_(std::move(core)), watcher_(std::move(watcher)) {}
   ~RemoteWatchReader() override {
     watcher_->Stop();
-    Post([watcher = watcher_](Watches* watches) {
-      watches->Drop(watcher.get());
-    });
+    Post([watcher = watcher_](Watches* watches) { watcher->Detach(watches); });
   }
 
   StatusOr<std::optional<WatchedChanges>> Next(Duration timeout) override {
-    ASSIGN_OR_RETURN(const std::optional<WatchBatch> batch,
+    ASSIGN_OR_RETURN(const std::optional<WatchUpdate> batch,
                      watcher_->Next(timeout));
     if (watcher_->TakeWakeUp()) {
-      Post([watcher = watcher_](Watches* watches) {
-        watches->GoOn(watcher.get());
-      });
+      Post(
+          [watcher = watcher_](Watches* watches) { watcher->Attach(watches); });
     }
     if (!batch.has_value()) return std::optional<WatchedChanges>();
     WatchedChanges taken{.revision = batch->revision, .changes = {}};
     taken.changes.reserve(batch->events.size());
-    for (const WatchBatch::Event& event : batch->events) {
+    for (const WatchUpdate::Event& event : batch->events) {
       ASSIGN_OR_RETURN(WatchedChange change, ToChange(event, batch->bytes));
       taken.changes.push_back(std::move(change));
     }
@@ -163,10 +153,10 @@ class RemoteWatchReader : public WatchReader {
   const std::shared_ptr<Watcher> watcher_;
 };
 
-client::WatchWish ToWish(const WatchRequest& request) {
+client::WatchSpec ToSpec(const WatchRequest& request) {
   return {.key = std::string(request.range.key),
           .end = std::string(request.range.end),
-          .start = request.start,
+          .start = std::max(request.start, Revision()),
           .prev_kv = request.prev_kv,
           .progress = request.progress_notify,
           .no_put = request.no_put,
@@ -331,9 +321,9 @@ class RemoteDb : public Base {
   std::unique_ptr<WatchReader> BeginWatch(const WatchRequest& request,
                                           std::function<void()> on_ready) {
     auto watcher =
-        std::make_shared<Watcher>(ToWish(request), std::move(on_ready));
+        std::make_shared<Watcher>(ToSpec(request), std::move(on_ready));
     core_->channel->loop()->Post([core = core_.get(), watcher] {
-      if (core->watches != nullptr) return core->watches->Begin(watcher);
+      if (core->watches != nullptr) return watcher->Attach(core->watches.get());
       watcher->End(client::ClosedError(), Revision());
     });
     return std::make_unique<RemoteWatchReader>(core_, std::move(watcher));
@@ -505,7 +495,7 @@ StatusOr<std::unique_ptr<Client>> Client::Connect(
   RETURN_IF_ERROR(CheckClientOptions(options));
   auto core = std::make_shared<Core>(options);
   ASSIGN_OR_RETURN(core->channel, Channel::New(options));
-  core->OnLoop([&] {
+  client::RunOnLoop(core->channel->loop(), [&] {
     core->watches = std::make_unique<Watches>(core->channel.get());
     core->renewals = std::make_unique<Renewals>(core->channel.get());
   });

@@ -56,6 +56,8 @@ class Context {
   // The cluster, from the global flags. Its call_timeout is --command-timeout,
   // which counts for each call that has no timeout of its own.
   ClientOptions client;
+  // Limits a whole streamed response: --command-timeout if it was set, else 0.
+  Duration stream_timeout{};
   // What is larger is not sent.
   uint64_t max_request_bytes = 2 << 20;
   // The user's clusters by name, for the command that lists them.

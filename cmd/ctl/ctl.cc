@@ -182,6 +182,9 @@ class Program {
     }
     context_.client = ClientOptionsOf(settings_);
     context_.client.env = world_.env;
+    if (root_.flags.Given("command-timeout")) {
+      context_.stream_timeout = settings_.command_timeout;
+    }
     if (settings_.max_request_bytes != 0) {
       context_.max_request_bytes = settings_.max_request_bytes;
     }

@@ -12,11 +12,12 @@ namespace {
 constexpr Duration kDnsTimeout = std::chrono::seconds(5);
 
 bool HasScheme(const std::string& endpoint) {
-  return endpoint.find("://") != std::string::npos;
+  return endpoint.find("://") != std::string::npos ||
+         endpoint.starts_with("unix:") || endpoint.starts_with("unixs:");
 }
 
 bool IsSecure(const std::string& endpoint) {
-  return endpoint.starts_with("https://") || endpoint.starts_with("unixs://");
+  return endpoint.starts_with("https://") || endpoint.starts_with("unixs:");
 }
 
 // etcdctl's rule for endpoints without a scheme. To skip the check of a
@@ -39,9 +40,10 @@ void AddTlsFlags(Settings* settings, Flags* flags) {
 }
 
 void AddTimeFlags(Settings* settings, Flags* flags) {
-  flags->Add("dial-timeout", &settings->dial_timeout, "For one connection");
+  flags->Add("dial-timeout", &settings->dial_timeout,
+             "For one connection attempt (0: no limit)");
   flags->Add("command-timeout", &settings->command_timeout,
-             "For one call, without the time to connect");
+             "For one call; if set, also for snapshot save and get --stream");
   flags->Add("keepalive-time", &settings->keepalive_time,
              "A connection that is silent for so long is tested");
   flags->Add("keepalive-timeout", &settings->keepalive_timeout,

@@ -35,6 +35,7 @@ struct GrpcProxyFlags {
   line::Flags& set;
   GrpcProxyOptions options;
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
+  std::string sync_user;
   DiscoveryFlags discovery;
   std::string metrics_url;
   std::string data_dir = "default.proxy";
@@ -93,8 +94,10 @@ void GrpcProxyFlags::AddCluster() {
   set.Group("Cluster");
   set.Add("endpoints", &endpoints, "Comma-separated endpoints of the members.");
   set.Add("endpoints-auto-sync-interval", &options.sync_interval,
-          "How often to ask the cluster where its members are (0: "
-          "never). With auth on, --cert must name a user.");
+          "How often to ask the cluster where its members are (0: never).");
+  set.Add("endpoints-auto-sync-user", &sync_user,
+          "name:password for that request, if auth is on. The user needs no "
+          "role; clients' requests never use it.");
   AddDiscoveryFlags(&discovery, &set);
   set.Add("dial-keepalive-time", &dial_keepalive_time,
           "Idle time before a member is pinged (0: 10s, which is "
@@ -173,6 +176,15 @@ Status CompleteCluster(GrpcProxyFlags* flags, Logger* logger) {
   cluster->endpoints.clear();
   for (const FoundEndpoint& endpoint : found) {
     cluster->endpoints.push_back(endpoint.url);
+  }
+  if (!flags->sync_user.empty()) {
+    const size_t colon = flags->sync_user.find(':');
+    if (colon == 0 || colon == std::string::npos) {
+      return InvalidArgumentError(
+          "--endpoints-auto-sync-user must have the form name:password");
+    }
+    cluster->user = flags->sync_user.substr(0, colon);
+    cluster->password = flags->sync_user.substr(colon + 1);
   }
   if (flags->dial_keepalive_time > Duration::zero()) {
     cluster->keepalive_time = flags->dial_keepalive_time;

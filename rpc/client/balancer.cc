@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "rpc/client/refusals.h"
+
 namespace strata::client {
 namespace {
 
@@ -11,7 +13,8 @@ namespace {
 // by then there is a new leader.
 constexpr Duration kRepeatAfter = std::chrono::milliseconds(25);
 constexpr Duration kRepeatFor = std::chrono::milliseconds(2500);
-constexpr int kLoginsMax = 3;  // for one call
+// A call may always log in this often, and more often within kRepeatFor.
+constexpr int kLoginsMin = 3;
 
 constexpr std::string_view kNoLeader = "etcdserver: no leader";
 
@@ -26,8 +29,8 @@ class Balancer::Task {
       : method(m), terms(t), begun(now) {}
   virtual ~Task() = default;
 
-  // Gives it to the member. False: there is nothing more to be done for it.
-  virtual bool Begin(Balancer* balancer, const CallHead& head) = 0;
+  // Gives it to the member.
+  virtual void Begin(Balancer* balancer, const CallHead& head) = 0;
   virtual void Fail(const Status& why) = 0;
 
   const std::string method;
@@ -48,12 +51,11 @@ class Balancer::SingleCall : public Task {
              Done d)
       : Task(m, t, now), request(std::move(r)), done(std::move(d)) {}
 
-  bool Begin(Balancer* balancer, const CallHead& head) override {
+  void Begin(Balancer* balancer, const CallHead& head) override {
     connection = member->connection;
     call = connection->Call(head, request, [balancer, id = id](CallEnd end) {
       balancer->Ended(id, std::move(end));
     });
-    return true;
   }
   void Fail(const Status& why) override {
     if (connection != nullptr) connection->Cancel(call);
@@ -72,14 +74,14 @@ class Balancer::Opening : public Task {
   Opening(std::string_view m, const CallTerms& t, Time now, BalancedStream* s)
       : Task(m, t, now), stream(s) {}
 
-  bool Begin(Balancer* balancer, const CallHead& head) override;
+  void Begin(Balancer* balancer, const CallHead& head) override;
   void Fail(const Status& why) override;
 
   BalancedStream* const stream;
 };
 
-// A stream at whichever member there is. What is written before there is one
-// waits here.
+// A stream at whichever member there is. Keeps its first writes: until there is
+// a member, and then to repeat them after a refusal.
 class Balancer::BalancedStream : public Stream {
  public:
   BalancedStream(Balancer* balancer, std::shared_ptr<StreamReader> reader)
@@ -94,21 +96,22 @@ class Balancer::BalancedStream : public Stream {
     return wire_ != nullptr ? wire_->Writable() : early_.empty();
   }
   void Write(std::string message) override {
-    if (wire_ != nullptr) return wire_->Write(std::move(message));
-    early_.push_back(std::move(message));
+    if (wire_ != nullptr && !early_.empty()) ForgetWrites();
+    if (repeatable_) early_.push_back(message);
+    if (wire_ != nullptr) wire_->Write(std::move(message));
   }
   void EndWrites() override {
-    if (wire_ != nullptr) return wire_->EndWrites();
     writes_ended_ = true;
+    if (wire_ != nullptr) wire_->EndWrites();
   }
   void ReadMore() override {
     if (wire_ != nullptr) wire_->ReadMore();
   }
 
-  void Begun(std::unique_ptr<Stream> wire) {
-    wire_ = std::move(wire);
-    for (std::string& message : early_) wire_->Write(std::move(message));
-    early_.clear();
+  void Begin(Connection* connection, const CallHead& head) {
+    opening_ = balancer_->Remove(id);
+    wire_ = connection->Open(head, std::make_shared<Relay>(this));
+    for (const std::string& message : early_) wire_->Write(message);
     if (writes_ended_) wire_->EndWrites();
   }
   const std::shared_ptr<StreamReader>& reader() const { return reader_; }
@@ -116,19 +119,53 @@ class Balancer::BalancedStream : public Stream {
   uint64_t id = 0;  // of its task
 
  private:
+  // Outlives the stream if the reader destroys that in a callback.
+  struct Relay : StreamReader {
+    explicit Relay(BalancedStream* s) : stream(s), reader(s->reader_) {}
+
+    bool OnMessage(std::string_view bytes) override {
+      stream->ForgetWrites();
+      return reader->OnMessage(bytes);
+    }
+    void OnWritable() override { reader->OnWritable(); }
+    void OnEnd(const Status& status) override {
+      if (!stream->Reopen(status)) reader->OnEnd(status);
+    }
+
+    BalancedStream* const stream;
+    const std::shared_ptr<StreamReader> reader;
+  };
+
+  void ForgetWrites() {
+    repeatable_ = false;
+    early_.clear();
+  }
+
+  bool Reopen(const Status& refusal) {
+    if (!*alive_) return false;
+    const auto delay = balancer_->Redirect(opening_.get(), refusal);
+    if (!delay.has_value() || !repeatable_) return false;
+    wire_ = nullptr;
+    opening_->member = nullptr;
+    id = balancer_->last_id_ + 1;
+    balancer_->Add(std::move(opening_), *delay);
+    return true;
+  }
+
   Balancer* const balancer_;
   const std::shared_ptr<bool> alive_;  // it is
   const std::shared_ptr<StreamReader> reader_;
+  std::unique_ptr<Task> opening_;  // the balancer has it while wire_ is null
   std::unique_ptr<Stream> wire_;
+  bool repeatable_ = true;  // early_ has all writes, and nothing has arrived
   std::vector<std::string> early_;
   bool writes_ended_ = false;
 };
 
-bool Balancer::Opening::Begin(Balancer*, const CallHead& head) {
+void Balancer::Opening::Begin(Balancer*, const CallHead& head) {
   CallHead without_end = head;
   without_end.timeout = Duration::zero();
-  stream->Begun(member->connection->Open(without_end, stream->reader()));
-  return false;
+  stream->Begin(member->connection.get(), without_end);
 }
 
 void Balancer::Opening::Fail(const Status& why) {
@@ -183,7 +220,7 @@ std::unique_ptr<Stream> Balancer::Open(std::string_view method,
   return stream;
 }
 
-void Balancer::Add(std::unique_ptr<Task> owned) {
+void Balancer::Add(std::unique_ptr<Task> owned, Duration delay) {
   if (!*alive_) return;
   Task* const task = owned.get();
   task->id = ++last_id_;
@@ -203,7 +240,7 @@ void Balancer::Add(std::unique_ptr<Task> owned) {
     task->timer = loop_->After(task->terms.timeout,
                                [this, id = task->id] { Expire(id); });
   }
-  Place(task);
+  PlaceAfter(delay, task);
 }
 
 std::unique_ptr<Balancer::Task> Balancer::Remove(uint64_t id) {
@@ -239,7 +276,16 @@ void Balancer::Place(Task* task) {
   if (terms.as == CallTerms::As::kUser) head.token = login_.token();
   if (terms.as == CallTerms::As::kToken) head.token = terms.token;
   task->token_number = login_.number();
-  if (!task->Begin(this, head)) Remove(task->id);
+  task->Begin(this, head);
+}
+
+void Balancer::PlaceAfter(Duration delay, Task* task) {
+  if (delay == Duration::zero()) return Place(task);
+  loop_->After(delay, [this, alive = alive_, id = task->id] {
+    if (!*alive) return;
+    const auto found = tasks_.find(id);
+    if (found != tasks_.end()) Place(found->second.get());
+  });
 }
 
 void Balancer::PlaceWaiting() {
@@ -284,15 +330,27 @@ void Balancer::Expire(uint64_t id) {
   if (task != nullptr) task->Fail(ExpiredError(*task));
 }
 
+std::optional<Duration> Balancer::Redirect(Task* task, const Status& refusal) {
+  const bool in_time = loop_->Now() - task->begun <= kRepeatFor;
+  if (IsLearnerRefusal(refusal)) {
+    members_.Avoid(task->member.get());
+    const bool has_choice = task->only == nullptr && endpoints().size() > 1;
+    if (has_choice && in_time) return kRepeatAfter;
+  } else if (IsTokenRefusal(refusal) &&
+             task->terms.as == CallTerms::As::kUser &&
+             login_.Drop(task->token_number)) {
+    if (++task->logins <= kLoginsMin) return Duration::zero();
+    if (in_time) return kRepeatAfter;
+  }
+  return std::nullopt;
+}
+
 std::optional<Duration> Balancer::RepeatAfter(SingleCall* call,
                                               const CallEnd& end) {
   const Status& status = end.answer.status();
   if (end.unserved) return Duration::zero();
-  if (end.answered && call->terms.as == CallTerms::As::kUser &&
-      login_.MayHelp(status) && call->logins < kLoginsMax) {
-    ++call->logins;
-    login_.Drop(call->token_number);
-    return Duration::zero();
+  if (end.answered) {
+    if (const auto delay = Redirect(call, status)) return delay;
   }
   if (status.code() != Code::kUnavailable) return std::nullopt;
   const bool had_no_leader = end.answered && status.message() == kNoLeader;
@@ -312,13 +370,7 @@ void Balancer::Ended(uint64_t id, CallEnd end) {
   if (!end.answer.ok()) {
     if (const auto after = RepeatAfter(call, end)) {
       call->connection = nullptr;
-      if (*after == Duration::zero()) return Place(call);
-      loop_->After(*after, [this, alive = alive_, id] {
-        if (!*alive) return;
-        const auto again = tasks_.find(id);
-        if (again != tasks_.end()) Place(again->second.get());
-      });
-      return;
+      return PlaceAfter(*after, call);
     }
   }
   const auto task = Remove(id);

@@ -39,7 +39,7 @@ class Balancer : public Channel {
   Status SetEndpoints(const std::vector<std::string>& endpoints) override {
     return members_.Set(endpoints);
   }
-  void DropToken() override { login_.Drop(login_.number()); }
+  bool DropToken() override { return login_.Drop(login_.number()); }
   Loop* loop() override { return loop_; }
 
  private:
@@ -52,9 +52,10 @@ class Balancer : public Channel {
   Balancer(const ClientOptions& options, Loop* loop, Connector* connector,
            uint64_t random_seed);
 
-  void Add(std::unique_ptr<Task> task);
+  void Add(std::unique_ptr<Task> task, Duration delay = Duration::zero());
   // Gives it to a member, or has it wait for a token or a member.
   void Place(Task* task);
+  void PlaceAfter(Duration delay, Task* task);
   void PlaceWaiting();
   void LoggedIn(const Status& status);
   // Its time is over.
@@ -62,6 +63,9 @@ class Balancer : public Channel {
   // Takes it out of those that there are; null if it is not among them.
   std::unique_ptr<Task> Remove(uint64_t id);
   void Ended(uint64_t id, CallEnd end);
+  // Whether a new token or another member may overcome a member's refusal, and
+  // when to try. The refused request was not applied.
+  std::optional<Duration> Redirect(Task* task, const Status& refusal);
   // Whether it is made again, and when.
   std::optional<Duration> RepeatAfter(SingleCall* call, const CallEnd& end);
   Status ExpiredError(const Task& task) const;

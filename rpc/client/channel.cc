@@ -168,10 +168,14 @@ class ThreadedChannel : public Channel {
     });
     return status;
   }
-  void DropToken() override {
+  bool DropToken() override {
+    bool dropped = false;
     OnThread([&] {
-      if (runtime_->balancer != nullptr) runtime_->balancer->DropToken();
+      if (runtime_->balancer != nullptr) {
+        dropped = runtime_->balancer->DropToken();
+      }
     });
+    return dropped;
   }
   Loop* loop() override { return runtime_->loop.get(); }
 

@@ -60,8 +60,8 @@ class StreamReader {
   virtual bool OnMessage(std::string_view bytes) = 0;
   // There is room again, after Writable() was false.
   virtual void OnWritable() {}
-  // The stream is over: OK if the member ended it, or why it broke. Streams are
-  // not begun again by the channel: their users know where to go on.
+  // The stream is over: OK if the member ended it, or why it broke. The channel
+  // does not resume streams: only their users know where to continue.
   virtual void OnEnd(const Status& status) = 0;
 };
 
@@ -113,7 +113,9 @@ class Channel {
                                     const CallTerms& terms = {});
 
   // Opens a stream at one member. While none is connected, it waits for one, at
-  // most the terms' timeout, which does not end a stream that has begun.
+  // most the terms' timeout, which does not end a stream that has begun. A
+  // stream with a single request is repeated, as a call is, if a member refuses
+  // the token or is a learner.
   virtual std::unique_ptr<Stream> Open(
       std::string_view method, const CallTerms& terms,
       std::shared_ptr<StreamReader> reader) = 0;
@@ -123,8 +125,9 @@ class Channel {
   virtual Status SetEndpoints(const std::vector<std::string>& endpoints) = 0;
 
   // A member has refused the user's token in a message of a stream, where the
-  // channel does not see it: the next call fetches another one.
-  virtual void DropToken() = 0;
+  // channel does not see it: the next call fetches another one. Returns false
+  // if the channel has no user to log in as.
+  virtual bool DropToken() = 0;
 
   // Runs on the channel's thread, for who has state there.
   virtual Loop* loop() = 0;

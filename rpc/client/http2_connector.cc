@@ -61,7 +61,9 @@ StatusOr<std::unique_ptr<Connector>> NewHttp2Connector(
   auto connector = std::make_unique<Http2Connector>(
       thread, options,
       Http2Options{
-          .dial = {.timeout = options.connect_timeout,
+          .dial = {.timeout = options.connect_timeout > Duration::zero()
+                                  ? options.connect_timeout
+                                  : Duration::max(),
                    .user_timeout = options.keepalive_timeout},
           .keepalive_time = std::max(options.keepalive_time, kKeepaliveTimeMin),
           .keepalive_timeout = options.keepalive_timeout,

@@ -10,11 +10,6 @@ namespace {
 
 constexpr std::string_view kNotEnabled =
     "etcdserver: authentication is not enabled";
-constexpr std::string_view kNobody = "etcdserver: user name is empty";
-constexpr std::string_view kOldRevision =
-    "etcdserver: revision of auth store is old";
-// The calls of Maintenance say it so, with the code Unknown.
-constexpr std::string_view kInvalidToken = "auth: invalid auth token";
 
 // Field 2 of AuthenticateResponse.
 std::string TokenIn(std::string_view answer) {
@@ -68,18 +63,14 @@ void Login::Took(const StatusOr<std::string>& answer) {
   done_(Status::Ok());
 }
 
-void Login::Drop(uint64_t number) {
-  // Without a user there is no other token; a later one may be good.
-  if (user_.empty() || state_ != State::kReady || number != number_) return;
-  state_ = State::kNone;
-  token_.clear();
-}
-
-bool Login::MayHelp(const Status& refusal) const {
-  return !user_.empty() &&
-         (refusal.code() == Code::kUnauthenticated ||
-          refusal.message() == kInvalidToken || refusal.message() == kNobody ||
-          refusal.message() == kOldRevision);
+bool Login::Drop(uint64_t number) {
+  if (user_.empty()) return false;
+  // A later token may be valid.
+  if (state_ == State::kReady && number == number_) {
+    state_ = State::kNone;
+    token_.clear();
+  }
+  return true;
 }
 
 }  // namespace strata::client

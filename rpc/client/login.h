@@ -26,11 +26,8 @@ class Login {
 
   // Fetches one, unless that is under way.
   void Begin();
-  // Token `number` was refused.
-  void Drop(uint64_t number);
-  // Whether another token may help against such a refusal. What was refused so
-  // has changed nothing.
-  bool MayHelp(const Status& refusal) const;
+  // Token `number` was refused. Returns whether another one can be fetched.
+  bool Drop(uint64_t number);
 
  private:
   enum class State { kNone, kAsking, kReady };

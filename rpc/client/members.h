@@ -26,7 +26,7 @@ struct Member {
   Loop::TimerId rests = 0;
   Time rests_until{};
   Status failure = Status::Ok();  // the last one
-  Time avoided_until{};           // it had no leader
+  Time avoided_until{};           // it had no leader, or is a learner
 };
 
 // Who gets a call. Each endpoint has a connection, or several, and calls go

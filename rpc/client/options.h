@@ -50,7 +50,7 @@ struct ClientOptions {
   // A token made elsewhere (JWT), instead of the two.
   std::string token = {};
 
-  // For one attempt to connect, TLS included.
+  // For one attempt to connect, TLS included; 0: no limit.
   Duration connect_timeout = std::chrono::seconds(2);
   // For a call that has no timeout of its own, with all that is tried again
   // meanwhile; 0: none, it waits for a cluster as long as there is none.

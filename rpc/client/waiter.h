@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
 
@@ -39,6 +40,17 @@ class Waiter {
   CondVar ended_;
   std::optional<StatusOr<T>> result_ GUARDED_BY(mutex_);
 };
+
+// Runs `function` on the loop and waits for it. Any thread.
+inline void RunOnLoop(Loop* loop, const std::function<void()>& function) {
+  if (loop->InLoop()) return function();
+  Waiter<bool> waiter;
+  loop->Post([&function, taker = waiter.taker()] {
+    function();
+    taker(true);
+  });
+  waiter.Wait().status().IgnoreError();
+}
 
 }  // namespace strata::client
 

@@ -2,8 +2,8 @@
 
 #include <vector>
 
+#include "rpc/client/refusals.h"
 #include "rpc/proto/rpc.pb.h"
-#include "rpc/proxy/cluster/terms.h"
 
 namespace strata::proxy {
 
@@ -25,20 +25,23 @@ void EndpointSync::AskLater() {
 }
 
 void EndpointSync::Ask() {
-  client::CallTerms terms = TermsFor("");
-  terms.is_read = true;
-  channel_->Call(
-      "/etcdserverpb.Cluster/MemberList", "", terms,
-      [this, alive = alive_](const StatusOr<std::string>& answer) {
-        if (!*alive) return;
-        if (const Status taken = Take(answer); !taken.ok()) {
-          logger_->Warn("the endpoints stay as they are", {{"error", taken}});
-        }
-        AskLater();
-      });
+  channel_->Call("/etcdserverpb.Cluster/MemberList", "", {.is_read = true},
+                 [this, alive = alive_](const StatusOr<std::string>& answer) {
+                   if (!*alive) return;
+                   if (const Status taken = Take(answer); !taken.ok()) {
+                     logger_->Warn(
+                         "cannot sync the endpoints; keeping the current ones",
+                         {{"error", taken}});
+                   }
+                   AskLater();
+                 });
 }
 
 Status EndpointSync::Take(const StatusOr<std::string>& answer) {
+  if (client::IsTokenRefusal(answer.status())) {
+    return answer.status().WithContext(
+        "the member list needs a login; set --endpoints-auto-sync-user");
+  }
   if (!answer.ok()) return answer.status();
   etcdserverpb::MemberListResponse list;
   if (!list.ParseFromString(*answer)) {

@@ -11,8 +11,9 @@
 
 namespace strata::proxy {
 
-// Has a channel's endpoints follow the cluster's members, which it is asked for
-// every so often. Bound to the channel's thread.
+// Periodically sets a channel's endpoints to the client URLs of the voting
+// members. Lists them as the channel's user, if it has one. Bound to the
+// channel's thread.
 class EndpointSync {
  public:
   EndpointSync(client::Channel* channel, Duration interval, Logger* logger);

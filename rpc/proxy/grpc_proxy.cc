@@ -1,10 +1,10 @@
 #include "rpc/proxy/grpc_proxy.h"
 
-#include <future>
 #include <utility>
 
 #include "base/limits.h"
 #include "rpc/client/channel.h"
+#include "rpc/client/waiter.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/grpc/grpc_server.h"
 #include "rpc/http/server.h"
@@ -195,15 +195,8 @@ class GrpcProxyImpl : public GrpcProxy {
         .IgnoreError();
   }
 
-  // And waits for it. Not on the channel's thread.
   void OnLoop(const std::function<void()>& function) {
-    if (cluster_ == nullptr) return;
-    std::promise<void> done;
-    cluster_->loop()->Post([&] {
-      function();
-      done.set_value();
-    });
-    done.get_future().wait();
+    if (cluster_ != nullptr) client::RunOnLoop(cluster_->loop(), function);
   }
 
   const GrpcProxyOptions options_;

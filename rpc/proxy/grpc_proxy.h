@@ -27,6 +27,7 @@ struct GrpcProxyOptions {
   std::vector<MetricsAddress> metrics = {};
   GrpcServerOptions grpc = {};
 
+  // Its user serves only the proxy's own requests, never those of clients.
   ClientOptions cluster = {};
   // For the members' metrics; null: no member has https.
   TlsContext* cluster_tls = nullptr;

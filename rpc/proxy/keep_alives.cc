@@ -1,13 +1,19 @@
 #include "rpc/proxy/keep_alives.h"
 
+#include <chrono>
 #include <cstdint>
 #include <utility>
 
 #include "base/limits.h"
+#include "rpc/proto/rpc.pb.h"
 
 namespace strata::proxy {
 
-using etcdserverpb::LeaseKeepAliveResponse;
+using client::Renewals;
+
+// After this, the client's stream ends with Unavailable, and the client retries
+// here or at another endpoint. Three default election timeouts.
+constexpr Duration kRenewalTimeout = std::chrono::seconds(3);
 
 // One client's stream. The transport's callbacks are passed on to the channel's
 // thread, to which all else is bound.
@@ -54,18 +60,19 @@ class KeepAlives::Call : public StreamHandler,
     const std::string token(sink_->credentials().token);
     if (renewals_ == nullptr) renewals_ = parent_->RenewalsOf(token);
     ++pending_;
-    renewals_->Renew(lease, [self = shared_from_this()](const auto& response) {
-      self->Answer(response);
-    });
+    renewals_->Renew(LeaseId(lease), kRenewalTimeout,
+                     [self = shared_from_this()](const auto& response) {
+                       self->Answer(response);
+                     });
     paused_ = pending_ >= limits::kProxyPendingRequests;
     if (!paused_) sink_->ReadMore();
   }
 
-  void Answer(const StatusOr<LeaseKeepAliveResponse>& response) {
+  void Answer(const StatusOr<std::string>& response) {
     --pending_;
     if (over_) return;
     if (!response.ok()) return sink_->Finish(response.status());
-    sink_->Write(StreamMessage(response->SerializeAsString()));
+    sink_->Write(StreamMessage(std::string(*response)));
     if (std::exchange(paused_, false)) sink_->ReadMore();
     FinishIfDone();
   }
@@ -97,11 +104,10 @@ std::shared_ptr<Renewals> KeepAlives::RenewalsOf(const std::string& token) {
   std::weak_ptr<Renewals>& known = renewals_[callers_->IdentityOf(token)];
   std::shared_ptr<Renewals> renewals = known.lock();
   if (renewals == nullptr) {
-    renewals = std::make_shared<Renewals>(channel_, token);
+    renewals = std::make_shared<Renewals>(channel_);
     known = renewals;
-  } else {
-    renewals->SetToken(token);
   }
+  renewals->SetToken(token);
   return renewals;
 }
 

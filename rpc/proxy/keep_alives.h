@@ -7,8 +7,8 @@
 
 #include "rpc/api/stream.h"
 #include "rpc/client/channel.h"
+#include "rpc/client/store/renewals.h"
 #include "rpc/proxy/cluster/callers.h"
-#include "rpc/proxy/renewals.h"
 
 namespace strata::proxy {
 
@@ -27,11 +27,12 @@ class KeepAlives {
   class Call;
 
   // On the channel's thread. Shared by the user's calls: the last one ends it.
-  std::shared_ptr<Renewals> RenewalsOf(const std::string& token);
+  std::shared_ptr<client::Renewals> RenewalsOf(const std::string& token);
 
   client::Channel* const channel_;
   const Callers* const callers_;
-  std::map<std::string, std::weak_ptr<Renewals>> renewals_;  // by identity
+  std::map<std::string, std::weak_ptr<client::Renewals>>
+      renewals_;  // by identity
 };
 
 }  // namespace strata::proxy

@@ -88,22 +88,13 @@ StreamMethod MemberListMethod(client::Channel* channel,
 
 Registration::Registration(client::Channel* channel, AdvertiseOptions options,
                            Logger* logger)
-    : channel_(channel),
-      options_(std::move(options)),
-      logger_(logger),
-      renewals_(channel, "") {
+    : channel_(channel), options_(std::move(options)), logger_(logger) {
   Begin();
 }
 
 Registration::~Registration() {
   *alive_ = false;
   channel_->loop()->Cancel(timer_);
-}
-
-void Registration::RunAfter(Duration pause, void (Registration::*function)()) {
-  timer_ = channel_->loop()->After(pause, [this, alive = alive_, function] {
-    if (*alive) (this->*function)();
-  });
 }
 
 void Registration::Begin() {
@@ -141,26 +132,21 @@ void Registration::Put() {
                    logger_->Info("registered session with lease",
                                  {{"addr", options_.address},
                                   {"lease-ttl", options_.ttl_seconds}});
-                   Renew();
+                   Keep();
                  });
 }
 
-void Registration::Renew() {
-  renewals_.Renew(lease_, [this, alive = alive_](const auto& response) {
-    if (!*alive) return;
-    if (!response.ok() || response->ttl() <= 0) {
-      return Failed(response.ok() ? NotFoundError("the lease has ended")
-                                  : response.status());
-    }
-    RunAfter(std::chrono::milliseconds(response->ttl() * 1000 / 3),
-             &Registration::Renew);
-  });
+void Registration::Keep() {
+  keeper_ = std::make_unique<client::LeaseKeeper>(
+      channel_, LeaseId(lease_), [this](const StatusOr<std::string>& response) {
+        if (!response.ok()) Failed(response.status());
+      });
 }
 
 void Registration::Failed(const Status& why) {
   logger_->Warn("this proxy is not registered; it tries again",
                 {{"addr", options_.address}, {"error", why}});
-  RunAfter(kRetryPause, &Registration::Begin);
+  timer_ = channel_->loop()->After(kRetryPause, [this] { Begin(); });
 }
 
 }  // namespace strata::proxy

@@ -8,7 +8,7 @@
 #include "base/logger.h"
 #include "rpc/api/stream.h"
 #include "rpc/client/channel.h"
-#include "rpc/proxy/renewals.h"
+#include "rpc/client/store/renewals.h"
 
 // What clients take for the members of the cluster: the proxies themselves, so
 // that they stay with them. Proxies that share a --resolver-prefix find each
@@ -44,15 +44,14 @@ class Registration {
   void Begin();
   void Granted(const StatusOr<std::string>& answer);
   void Put();
-  void Renew();
-  void RunAfter(Duration pause, void (Registration::*function)());
+  void Keep();
   void Failed(const Status& why);
 
   client::Channel* const channel_;
   const AdvertiseOptions options_;
   Logger* const logger_;
   int64_t lease_ = 0;
-  Renewals renewals_;
+  std::unique_ptr<client::LeaseKeeper> keeper_;
   Loop::TimerId timer_ = 0;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

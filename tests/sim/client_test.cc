@@ -16,6 +16,7 @@
 #include "rpc/client/balancer.h"
 #include "rpc/client/store/codec.h"
 #include "rpc/client/store/renewals.h"
+#include "rpc/client/store/watcher.h"
 #include "rpc/client/store/watches.h"
 #include "tests/history/history.h"
 #include "tests/sim/client_network.h"
@@ -78,9 +79,9 @@ class Program {
     *history_ << "watch " << name_ << " " << key << " "
               << (end.empty() ? "-" : end) << "\n";
     watcher_ = std::make_shared<client::Watcher>(
-        client::WatchWish{.key = key, .end = end, .start = Revision(2)},
+        client::WatchSpec{.key = key, .end = end, .start = Revision(2)},
         [this] { loop_->Post([this] { ReadWatch(); }); });
-    watches_->Begin(watcher_);
+    watcher_->Attach(watches_.get());
   }
 
   void KeepLease() {
@@ -192,7 +193,7 @@ class Program {
         wrong_ = name_ + ": " + next.status().ToString();
         return;
       }
-      if (watcher_->TakeWakeUp()) watches_->GoOn(watcher_.get());
+      if (watcher_->TakeWakeUp()) watcher_->Attach(watches_.get());
       if (!next->has_value()) return;
       if ((*next)->events.empty()) {
         *history_ << "begin " << name_ << " 2\n";
@@ -211,7 +212,8 @@ class Program {
 
   void Renew() {
     const Time asked = loop_->Now();
-    renewals_->Renew(LeaseId(7), seconds(5), [=, this](const auto& renewed) {
+    renewals_->Renew(LeaseId(7), seconds(5), [=, this](const auto& response) {
+      const StatusOr<int64_t> renewed = client::RenewedTtl(response);
       if (renewed.ok()) renewed_ = asked;
       const bool gone = renewed.status().code() == Code::kNotFound;
       // Nobody knows whether it was granted until it has been renewed.

@@ -49,9 +49,10 @@ Outcome Observe(Context& context) {
   const std::string prefix = context.arguments[0] + "/";
   Session session(&context);
   while (true) {
-    ASSIGN_OR_RETURN(const auto leader,
-                     Call<RangeResponse>(context, "/etcdserverpb.KV/Range",
-                                         OldestOf(prefix), {.is_read = true}));
+    const auto read = session.Read(OldestOf(prefix));
+    if (read.status().code() == Code::kCanceled) return {};  // interrupted
+    RETURN_IF_ERROR(read.status());
+    const RangeResponse& leader = *read;
     etcdserverpb::WatchCreateRequest request;
     request.set_start_revision(leader.header().revision() + 1);
     const bool leads = !leader.kvs().empty();

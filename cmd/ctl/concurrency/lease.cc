@@ -5,9 +5,10 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/inbox.h"
-#include "cmd/ctl/live/lease_keeper.h"
+#include "cmd/ctl/live/loop_bound.h"
 #include "cmd/ctl/output/text.h"
 #include "cmd/line/numbers.h"
+#include "rpc/client/store/renewals.h"
 
 namespace strata::ctl {
 namespace {
@@ -107,16 +108,21 @@ Outcome KeepAlive(Context& context, bool once) {
   if (wrong.exit_code() != 0) return wrong;
   if (once) return KeepAliveOnce(context, lease);
   ASSIGN_OR_RETURN(client::Channel* const channel, context.channel());
-  Inbox<StatusOr<LeaseKeepAliveResponse>> answers(2);
-  const LeaseKeeper keeper(
-      channel, lease, [&answers](const auto& answer) { answers.Push(answer); });
+  Inbox<StatusOr<std::string>> answers(2);
+  const LoopBound<client::LeaseKeeper> keeper(
+      channel, LeaseId(lease),
+      [&answers](const auto& answer) { answers.Push(answer); });
   while (true) {
     const auto answer = answers.Pop();
     if (!answer.ok() && answer.status().code() != Code::kNotFound) {
       return BadConnection(answer.status());
     }
     if (!answer.ok()) break;
-    RETURN_IF_ERROR(context.output->KeepAlive(*answer));
+    LeaseKeepAliveResponse response;
+    if (!response.ParseFromString(*answer)) {
+      return DataLossError("cannot decode the member's keep-alive response");
+    }
+    RETURN_IF_ERROR(context.output->KeepAlive(response));
     context.out->flush();
   }
   if (context.output->options().format == Format::kSimple) {

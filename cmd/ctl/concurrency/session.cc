@@ -1,10 +1,12 @@
 #include "cmd/ctl/concurrency/session.h"
 
+#include <chrono>
 #include <cstdio>
 #include <limits>
 #include <utility>
 
 #include "cmd/ctl/keys/requests.h"
+#include "rpc/client/refusals.h"
 
 namespace strata::ctl {
 namespace {
@@ -13,7 +15,15 @@ using etcdserverpb::RangeRequest;
 using etcdserverpb::RangeResponse;
 using What = Happening::What;
 
-constexpr char kRange[] = "/etcdserverpb.KV/Range";
+constexpr Duration kRetryPause = std::chrono::milliseconds(100);
+
+// The error of a wait that `happening` ends; OK if it ends none.
+Status WaitError(const Happening& happening) {
+  if (happening.what == What::kWatch) return Status::Ok();
+  return happening.what == What::kInterrupt
+             ? Status(Code::kCanceled, "context canceled")
+             : NotFoundError("session expired");
+}
 
 std::string Hexadecimal(int64_t lease) {
   char text[20];
@@ -74,8 +84,8 @@ Status Session::Enter(const std::string& name, const std::string& value,
                       int64_t ttl_seconds) {
   ASSIGN_OR_RETURN(lease_, Grant(ttl_seconds));
   ASSIGN_OR_RETURN(client::Channel* const channel, context_->channel());
-  keeper_ = std::make_unique<LeaseKeeper>(
-      channel, lease_, [this](const auto& answer) {
+  keeper_ = std::make_unique<LoopBound<client::LeaseKeeper>>(
+      channel, LeaseId(lease_), [this](const auto& answer) {
         if (!answer.ok())
           happenings_.Push({.what = What::kLeaseLost, .watched = {}});
       });
@@ -92,20 +102,29 @@ Status Session::Enter(const std::string& name, const std::string& value,
   return Status::Ok();
 }
 
+StatusOr<RangeResponse> Session::Read(const RangeRequest& request) {
+  const bool started = lease_ != 0 || watch_ != 0;
+  while (true) {
+    auto answer = Call<RangeResponse>(*context_, "/etcdserverpb.KV/Range",
+                                      request, {.is_read = true});
+    if (!started || !client::IsOutage(answer.status())) return answer;
+    while (const auto happening = happenings_.PopWithin(kRetryPause)) {
+      RETURN_IF_ERROR(WaitError(*happening));
+    }
+  }
+}
+
 StatusOr<RangeResponse> Session::WaitForTurn() {
   while (true) {
     ASSIGN_OR_RETURN(const auto before,
-                     Call<RangeResponse>(*context_, kRange,
-                                         YoungestOf(prefix_, revision_ - 1),
-                                         {.is_read = true}));
+                     Read(YoungestOf(prefix_, revision_ - 1)));
     if (before.kvs().empty()) break;
     RETURN_IF_ERROR(
         WaitUntilDeleted(before.kvs(0).key(), before.header().revision()));
   }
   RangeRequest request;
   request.set_key(key_);
-  ASSIGN_OR_RETURN(auto own, Call<RangeResponse>(*context_, kRange, request,
-                                                 {.is_read = true}));
+  ASSIGN_OR_RETURN(auto own, Read(request));
   if (own.kvs().empty()) return NotFoundError("session expired");
   return own;
 }
@@ -117,12 +136,7 @@ Status Session::WaitUntilDeleted(const std::string& key, int64_t revision) {
   RETURN_IF_ERROR(Watch(request));
   while (true) {
     const Happening happening = Next();
-    if (happening.what == What::kInterrupt) {
-      return Status(Code::kCanceled, "context canceled");
-    }
-    if (happening.what == What::kLeaseLost) {
-      return NotFoundError("session expired");
-    }
+    RETURN_IF_ERROR(WaitError(happening));
     bool deleted = happening.watched.canceled();  // and so looked for again
     for (const mvccpb::Event& event : happening.watched.events()) {
       deleted = deleted || event.type() == mvccpb::Event::DELETE;
@@ -135,13 +149,17 @@ Status Session::WaitUntilDeleted(const std::string& key, int64_t revision) {
 
 Status Session::Watch(const etcdserverpb::WatchCreateRequest& request) {
   ASSIGN_OR_RETURN(client::Channel* const channel, context_->channel());
-  watches_ = std::make_unique<Watches>(
-      channel, [this, number = ++watch_](size_t /*watch*/, const auto& answer) {
-        return happenings_.Push(
-            {.what = What::kWatch, .watched = answer, .watch = number});
-      });
-  watches_->Add(request);
+  watches_ = std::make_unique<WatchFeed>(channel);
+  watches_->Add(request, [this, number = ++watch_](const auto& answer) {
+    return happenings_.Push(
+        {.what = What::kWatch, .watched = answer, .watch = number});
+  });
   return Status::Ok();
+}
+
+void Session::EndWatch() {
+  watches_.reset();
+  ++watch_;  // Next skips the responses that it has left in the inbox
 }
 
 Happening Session::Next() {

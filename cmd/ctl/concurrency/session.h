@@ -9,8 +9,9 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/interrupts.h"
-#include "cmd/ctl/live/lease_keeper.h"
-#include "cmd/ctl/live/watches.h"
+#include "cmd/ctl/live/loop_bound.h"
+#include "cmd/ctl/live/watch_feed.h"
+#include "rpc/client/store/renewals.h"
 #include "rpc/proto/rpc.pb.h"
 
 // Locks and elections as etcd's clients have them: who takes part has a key
@@ -46,9 +47,15 @@ class Session {
   // lease was lost meanwhile. The answer has our key.
   StatusOr<etcdserverpb::RangeResponse> WaitForTurn();
 
+  // Once the cluster has responded to this session, retries through an outage
+  // until it is interrupted or the lease is lost, with WaitForTurn's errors.
+  // REQUIRES: no watch is running
+  StatusOr<etcdserverpb::RangeResponse> Read(
+      const etcdserverpb::RangeRequest& request);
+
   // Reports changes of what `request` says; replaces the watch before.
   Status Watch(const etcdserverpb::WatchCreateRequest& request);
-  void EndWatch() { watches_.reset(); }
+  void EndWatch();
   Happening Next();
 
   const std::string& key() const { return key_; }
@@ -64,8 +71,8 @@ class Session {
   std::string key_;
   int64_t lease_ = 0;
   int64_t revision_ = 0;  // of the key's creation
-  std::unique_ptr<LeaseKeeper> keeper_;
-  std::unique_ptr<Watches> watches_;
+  std::unique_ptr<LoopBound<client::LeaseKeeper>> keeper_;
+  std::unique_ptr<WatchFeed> watches_;
   size_t watch_ = 0;  // the latest; what earlier ones said does not count
 };
 

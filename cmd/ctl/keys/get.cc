@@ -3,7 +3,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
-#include "cmd/ctl/live/collect.h"
+#include "rpc/client/store/download.h"
 
 namespace strata::ctl {
 namespace {
@@ -16,9 +16,9 @@ StatusOr<RangeResponse> GetStream(Context& context,
                                   const RangeRequest& request) {
   ASSIGN_OR_RETURN(client::Channel* const channel, context.channel());
   RangeResponse whole;
-  RETURN_IF_ERROR(Collect(
+  const Status read = client::ReadStream(
       channel, "/etcdserverpb.KV/RangeStream", request.SerializeAsString(),
-      {.timeout = context.client.call_timeout},
+      {.timeout = context.client.call_timeout}, context.stream_timeout,
       [&whole](std::string_view bytes) {
         etcdserverpb::RangeStreamResponse part;
         if (!part.ParseFromArray(bytes.data(),
@@ -27,7 +27,8 @@ StatusOr<RangeResponse> GetStream(Context& context,
         }
         whole.MergeFrom(part.range_response());
         return Status::Ok();
-      }));
+      });
+  if (!read.ok()) return AsEtcdctl(read);
   return whole;
 }
 

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/mutex.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/txn_text.h"
@@ -13,7 +12,7 @@
 #include "cmd/ctl/line.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/process.h"
-#include "cmd/ctl/live/watches.h"
+#include "cmd/ctl/live/watch_feed.h"
 #include "cmd/ctl/output/text.h"
 
 namespace strata::ctl {
@@ -29,23 +28,22 @@ constexpr size_t kWaitingMax = 64;
 class Printer {
  public:
   Printer(Context* context, client::Channel* channel)
-      : context_(context),
-        answers_(kWaitingMax, [this] { watches_.More(); }),
-        watches_(channel, [this](size_t watch, const WatchResponse& answer) {
-          return answers_.Push({watch, answer});
-        }) {}
+      : context_(context), answers_(kWaitingMax), watches_(channel) {
+    answers_.set_on_room([this] { watches_.ReadMore(); });
+  }
 
   // May be called while another thread prints.
   void Add(WatchWords words) {
-    const MutexLock lock(&mutex_);
-    programs_.push_back(std::move(words.program));
-    watches_.Add(words.request);
+    watches_.Add(words.request, [this, program = std::move(words.program)](
+                                    const WatchResponse& answer) {
+      return answers_.Push({program, answer});
+    });
   }
   void RequestProgress() { watches_.RequestProgress(); }
 
   // Prints one answer, when it comes. `over`: it was the last one of its watch.
   Outcome PrintNext(bool* over) {
-    const auto [watch, answer] = answers_.Pop();
+    const auto [program, answer] = answers_.Pop();
     *over = answer.canceled();
     if (answer.canceled()) {
       *context_->err << "watch was canceled (" << WhyCanceled(answer) << ")\n";
@@ -55,7 +53,7 @@ class Printer {
     }
     RETURN_IF_ERROR(context_->output->Watch(answer));
     context_->out->flush();
-    return RunPrograms(watch, answer);
+    return RunPrograms(program, answer);
   }
 
  private:
@@ -67,12 +65,8 @@ class Printer {
     return "etcdserver: mvcc: required revision is a future revision";
   }
 
-  Outcome RunPrograms(size_t watch, const WatchResponse& answer) {
-    std::vector<std::string> program;
-    {
-      const MutexLock lock(&mutex_);
-      program = programs_[watch];
-    }
+  Outcome RunPrograms(const std::vector<std::string>& program,
+                      const WatchResponse& answer) {
     if (program.empty()) return {};
     for (const mvccpb::Event& event : answer.events()) {
       const std::string revision = std::to_string(answer.header().revision());
@@ -91,10 +85,9 @@ class Printer {
   }
 
   Context* const context_;
-  Inbox<std::pair<size_t, WatchResponse>> answers_;
-  Mutex mutex_;
-  std::vector<std::vector<std::string>> programs_ GUARDED_BY(mutex_);
-  Watches watches_;  // ends before what its answers need
+  // Each with the program of its watch.
+  Inbox<std::pair<std::vector<std::string>, WatchResponse>> answers_;
+  WatchFeed watches_;  // ends before what its answers need
 };
 
 WatchVariables VariablesOf(const Context& context) {

@@ -17,9 +17,13 @@ namespace strata::ctl {
 template <typename T>
 class Inbox {
  public:
-  // `on_room` is called by who takes an item of a full inbox.
-  explicit Inbox(size_t enough, std::function<void()> on_room = nullptr)
-      : enough_(enough), on_room_(std::move(on_room)) {}
+  explicit Inbox(size_t enough) : enough_(enough) {}
+
+  // Called by the thread that takes an item from a full inbox. Set it before
+  // the first Pop.
+  void set_on_room(std::function<void()> on_room) {
+    on_room_ = std::move(on_room);
+  }
 
   // False: it is full, and the sender should wait for on_room. What comes all
   // the same is kept.
@@ -53,7 +57,7 @@ class Inbox {
 
  private:
   const size_t enough_;
-  const std::function<void()> on_room_;
+  std::function<void()> on_room_;
 
   Mutex mutex_;
   CondVar changed_;

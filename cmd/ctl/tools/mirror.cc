@@ -10,7 +10,8 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/live/inbox.h"
-#include "cmd/ctl/live/watches.h"
+#include "cmd/ctl/live/watch_feed.h"
+#include "rpc/client/refusals.h"
 
 namespace strata::ctl {
 namespace {
@@ -43,7 +44,7 @@ struct MirrorOptions {
 };
 
 // The cluster that is written to. Changes are the same when they are made
-// twice, so they are tried again for as long as a call may take.
+// twice, so they are retried; once one has succeeded, through any outage.
 class Destination {
  public:
   Destination(std::unique_ptr<client::Channel> channel,
@@ -68,10 +69,15 @@ class Destination {
   // Makes all changes so far.
   Status Flush() {
     if (request_.success().empty()) return Status::Ok();
-    const auto answer = channel_->CallAndWait(
-        "/etcdserverpb.KV/Txn", request_.SerializeAsString(),
-        {.timeout = timeout_, .is_read = true});
-    if (!answer.ok()) return answer.status();
+    Status status;
+    do {
+      status = channel_
+                   ->CallAndWait("/etcdserverpb.KV/Txn",
+                                 request_.SerializeAsString(),
+                                 {.timeout = timeout_, .is_read = true})
+                   .status();
+    } while (total_ > 0 && client::IsOutage(status));
+    RETURN_IF_ERROR(status);
     total_ += request_.success_size();
     bytes_ = 0;
     request_.Clear();
@@ -138,9 +144,11 @@ StatusOr<int64_t> CopyAll(Context& context, const MirrorOptions& options,
   SetPrefix(options.prefix, &request);
   request.set_limit(kPageKeys);
   while (true) {
-    ASSIGN_OR_RETURN(const auto page,
-                     Call<RangeResponse>(context, "/etcdserverpb.KV/Range",
-                                         request, {.is_read = true}));
+    const auto read = Call<RangeResponse>(context, "/etcdserverpb.KV/Range",
+                                          request, {.is_read = true});
+    if (request.revision() != 0 && client::IsOutage(read.status())) continue;
+    RETURN_IF_ERROR(read.status());
+    const RangeResponse& page = *read;
     if (request.revision() == 0) {
       request.set_revision(page.header().revision());
     }
@@ -172,16 +180,15 @@ Status CopyChanges(const WatchResponse& changes, Destination* destination) {
 Status Follow(Context& context, const MirrorOptions& options, int64_t revision,
               Destination* destination) {
   ASSIGN_OR_RETURN(client::Channel* const channel, context.channel());
-  std::unique_ptr<Watches> watches;
-  Inbox<WatchResponse> changes(kWaitingMax, [&watches] { watches->More(); });
-  watches = std::make_unique<Watches>(
-      channel, [&changes](size_t /*watch*/, const WatchResponse& answer) {
-        return changes.Push(answer);
-      });
+  Inbox<WatchResponse> changes(kWaitingMax);
+  WatchFeed watches(channel);
+  changes.set_on_room([&watches] { watches.ReadMore(); });
   etcdserverpb::WatchCreateRequest request;
   SetPrefix(options.prefix, &request);
   request.set_start_revision(revision);
-  watches->Add(request);
+  watches.Add(request, [&changes](const WatchResponse& answer) {
+    return changes.Push(answer);
+  });
   Time reported = channel->loop()->Now();
   while (true) {
     const Duration left = reported + kReportEvery - channel->loop()->Now();

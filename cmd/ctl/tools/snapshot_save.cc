@@ -4,11 +4,11 @@
 #include <string>
 
 #include "cmd/ctl/command.h"
-#include "cmd/ctl/live/collect.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/output/text.h"
 #include "cmd/ctl/tools/snapshot.h"
 #include "cmd/utl/reading/progress.h"
+#include "rpc/client/store/download.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::ctl {
@@ -60,11 +60,12 @@ StatusOr<std::string> SaveTo(Context& context, const std::string& path) {
   if (env->Exists(path)) RETURN_IF_ERROR(env->Remove(path));
   ASSIGN_OR_RETURN(const auto file, env->Open(path, OpenMode::kCreateNew));
   Download download(&context, file.get());
-  RETURN_IF_ERROR(Collect(channel, "/etcdserverpb.Maintenance/Snapshot", "",
-                          {.timeout = context.client.call_timeout},
-                          [&download](std::string_view message) {
-                            return download.Take(message);
-                          }));
+  RETURN_IF_ERROR(AsEtcdctl(client::ReadStream(
+      channel, "/etcdserverpb.Maintenance/Snapshot", "",
+      {.timeout = context.client.call_timeout}, context.stream_timeout,
+      [&download](std::string_view message) {
+        return download.Take(message);
+      })));
   RETURN_IF_ERROR(file->Sync());
   RETURN_IF_ERROR(VerifyDbSnapshotFile(env, path).status());
   return download.version();

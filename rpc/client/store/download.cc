@@ -13,22 +13,24 @@
 namespace strata::client {
 namespace {
 
-// Messages that wait to be written: each has 32 KiB of an etcd's.
-constexpr size_t kWaitingMax = 64;
+// Reading pauses while the caller has this much to take.
+constexpr size_t kWaitingBytesMax = 2 << 20;
 
-// Between the stream and the thread that writes.
+// Between the stream and the calling thread.
 class Queue : public StreamReader {
  public:
   bool OnMessage(std::string_view bytes) override {
     const MutexLock lock(&mutex_);
+    if (end_.has_value()) return false;  // it has timed out
     messages_.emplace_back(bytes);
+    bytes_ += bytes.size();
     changed_.Notify();
-    paused_ = messages_.size() >= kWaitingMax;
+    paused_ = bytes_ >= kWaitingBytesMax;
     return !paused_;
   }
   void OnEnd(const Status& status) override {
     const MutexLock lock(&mutex_);
-    end_ = status;
+    if (!end_.has_value()) end_ = status;
     changed_.Notify();
   }
 
@@ -43,8 +45,8 @@ class Queue : public StreamReader {
     }
     std::optional<std::string> message = std::move(messages_.front());
     messages_.pop_front();
-    *more =
-        messages_.size() <= kWaitingMax / 2 && std::exchange(paused_, false);
+    bytes_ -= message->size();
+    *more = bytes_ <= kWaitingBytesMax / 2 && std::exchange(paused_, false);
     return message;
   }
 
@@ -52,6 +54,7 @@ class Queue : public StreamReader {
   Mutex mutex_;
   CondVar changed_;
   std::deque<std::string> messages_ GUARDED_BY(mutex_);
+  size_t bytes_ GUARDED_BY(mutex_) = 0;
   bool paused_ GUARDED_BY(mutex_) = false;
   std::optional<Status> end_ GUARDED_BY(mutex_);
 };
@@ -88,27 +91,49 @@ class Checked {
 
 }  // namespace
 
-Status DownloadSnapshot(
-    Channel* channel, const CallTerms& terms,
-    const std::function<Status(const DownloadPiece&)>& take) {
-  if (channel->loop()->InLoop()) return CallbackWaitsError();
+Status ReadStream(Channel* channel, std::string_view method,
+                  std::string request, const CallTerms& terms, Duration limit,
+                  const std::function<Status(std::string_view)>& take) {
+  Loop* const loop = channel->loop();
+  if (loop->InLoop()) return CallbackWaitsError();
   const auto queue = std::make_shared<Queue>();
-  const auto stream =
-      channel->Open("/etcdserverpb.Maintenance/Snapshot", terms, queue);
-  stream->Write("");
+  const auto stream = channel->Open(method, terms, queue);
+  stream->Write(std::move(request));
   stream->EndWrites();
-  Checked checked(take);
+  if (limit > Duration::zero()) {
+    // Starts after the channel's own timer, whose error names the endpoints.
+    loop->Post([loop, limit, weak = std::weak_ptr(queue)] {
+      loop->After(limit, [weak] {
+        const auto late = weak.lock();
+        if (late == nullptr) return;
+        late->OnEnd(Status(Code::kDeadlineExceeded,
+                           "the response was incomplete at the timeout"));
+      });
+    });
+  }
   for (;;) {
     bool more = false;
     ASSIGN_OR_RETURN(const std::optional<std::string> message,
                      queue->Next(&more));
-    if (!message.has_value()) return checked.Finish();
+    if (!message.has_value()) return Status::Ok();
     if (more) stream->ReadMore();
-    RETURN_IF_ERROR(checked.Add(
-        {.bytes = BytesIn(*message, 3),
-         .remaining_bytes = static_cast<uint64_t>(NumberIn(*message, 2)),
-         .version = BytesIn(*message, 4)}));
+    RETURN_IF_ERROR(take(*message));
   }
+}
+
+Status DownloadSnapshot(
+    Channel* channel, const CallTerms& terms,
+    const std::function<Status(const DownloadPiece&)>& take) {
+  Checked checked(take);
+  RETURN_IF_ERROR(ReadStream(
+      channel, "/etcdserverpb.Maintenance/Snapshot", "", terms,
+      /*limit=*/Duration::zero(), [&checked](std::string_view message) {
+        return checked.Add(
+            {.bytes = BytesIn(message, 3),
+             .remaining_bytes = static_cast<uint64_t>(NumberIn(message, 2)),
+             .version = BytesIn(message, 4)});
+      }));
+  return checked.Finish();
 }
 
 }  // namespace strata::client

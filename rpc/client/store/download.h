@@ -11,6 +11,14 @@
 
 namespace strata::client {
 
+// Makes a call whose response is a stream, and passes each message to `take` on
+// the calling thread, with backpressure. Returns the first error of the member
+// or of `take`, or DeadlineExceeded if the stream lasts longer than `limit` (0:
+// no limit). Not in a callback.
+Status ReadStream(Channel* channel, std::string_view method,
+                  std::string request, const CallTerms& terms, Duration limit,
+                  const std::function<Status(std::string_view)>& take);
+
 // What a member sends of its database, as it comes.
 struct DownloadPiece {
   std::string_view bytes = {};

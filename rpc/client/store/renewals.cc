@@ -2,8 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <string>
-#include <utility>
+#include <vector>
 
 #include "base/wire.h"
 #include "engine/errors.h"
@@ -12,112 +11,169 @@
 namespace strata::client {
 namespace {
 
-constexpr Duration kRenewAgainAfter = std::chrono::milliseconds(50);
+// A stream that waits longer for a connection fails and is opened again. Its
+// error then tells a caller that times out which endpoints failed, and why.
+constexpr Duration kConnectionWait = std::chrono::seconds(1);
+
+// For the first renewal of a LeaseKeeper, which does not know the TTL yet.
+constexpr Duration kFirstRenewalTimeout = std::chrono::seconds(5);
+constexpr Duration kPauseAfterRefusal = std::chrono::milliseconds(500);
+// A longer TTL could overflow a Time.
+constexpr int64_t kTtlSecondsMax = int64_t{100} * 365 * 24 * 3600;
 
 }  // namespace
 
-class Renewals::Reader : public StreamReader {
- public:
-  explicit Reader(Renewals* renewals)
-      : renewals_(renewals), alive_(renewals->alive_) {}
-
-  bool OnMessage(std::string_view bytes) override {
-    if (*alive_) renewals_->Take(bytes);
-    return true;
-  }
-  void OnEnd(const Status& status) override {
-    if (*alive_) renewals_->Ended(status);
-  }
-
- private:
-  Renewals* const renewals_;
-  const std::shared_ptr<bool> alive_;
-};
-
 Renewals::Renewals(Channel* channel)
-    : channel_(channel), loop_(channel->loop()) {}
+    : loop_(channel->loop()), opener_(channel, [this] { Send(); }) {}
 
 Renewals::~Renewals() {
-  *alive_ = false;
   stream_ = nullptr;
-  while (!waiting_.empty()) {
-    Finish(waiting_.begin(), Status(Code::kCanceled, "the client ends"));
+  while (!pending_.empty()) {
+    Finish(pending_.begin()->first, last_number_, ClosedError());
   }
+  loop_->Cancel(sending_);
 }
 
 void Renewals::Renew(LeaseId lease, Duration timeout, Done done) {
-  if (!*alive_) return;
-  waiting_.push_back(
-      {.number = ++last_number_, .lease = lease, .done = std::move(done)});
-  Waiting& waiting = waiting_.back();
+  const uint64_t number = ++last_number_;
+  Caller& caller = pending_[lease].callers[number];
+  caller.done = std::move(done);
   if (timeout > Duration::zero()) {
-    waiting.timer =
-        loop_->After(timeout, [this, alive = alive_, number = waiting.number] {
-          if (*alive) Expire(number);
-        });
+    caller.timer =
+        loop_->After(timeout, [this, lease, number] { Expire(lease, number); });
   }
-  if (stream_ != nullptr) return Ask(waiting);
-  OpenSoon(Duration::zero());
+  due_.push_back(lease);
+  SendSoon();
 }
 
-void Renewals::OpenSoon(Duration delay) {
-  if (std::exchange(opening_, true)) return;
-  loop_->After(delay, [this, alive = alive_] {
-    if (!*alive) return;
-    opening_ = false;
-    if (stream_ != nullptr) return;
-    std::erase_if(waiting_, [](const Waiting& one) { return !one.done; });
-    if (waiting_.empty()) return;
-    stream_ =
-        channel_->Open("/etcdserverpb.Lease/LeaseKeepAlive",
-                       {.needs_leader = true}, std::make_shared<Reader>(this));
-    for (const Waiting& waiting : waiting_) Ask(waiting);
+void Renewals::SendSoon() {
+  if (sending_ != 0) return;
+  sending_ = loop_->After(Duration::zero(), [this] {
+    sending_ = 0;
+    Send();
   });
 }
 
-void Renewals::Ask(const Waiting& waiting) {
-  std::string message;
-  wire::AppendInt(&message, 1, waiting.lease.value());
-  stream_->Write(std::move(message));
+void Renewals::Send() {
+  if (opener_.backing_off()) return;
+  for (const LeaseId lease : std::exchange(due_, {})) {
+    const auto found = pending_.find(lease);
+    if (found == pending_.end() || found->second.covered != 0) continue;
+    if (found->second.callers.empty()) {  // all have timed out
+      pending_.erase(found);
+      continue;
+    }
+    if (stream_ == nullptr) {
+      stream_ = opener_.Open(
+          "/etcdserverpb.Lease/LeaseKeepAlive", kConnectionWait,
+          [this](std::string_view response) {
+            OnMessage(response);
+            return true;
+          },
+          [this](const Status& status) { OnEnd(status); });
+    }
+    found->second.covered = last_number_;
+    sent_.push_back(lease);
+    std::string request;
+    wire::AppendInt(&request, 1, lease.value());
+    stream_->Write(std::move(request));
+  }
 }
 
-void Renewals::Take(std::string_view message) {
-  const LeaseId lease(NumberIn(message, 2));
-  const int64_t seconds = NumberIn(message, 3);
-  const auto place = std::ranges::find(waiting_, lease, &Waiting::lease);
-  if (place == waiting_.end()) return;
-  if (seconds > 0) return Finish(place, seconds);
-  Finish(place, errors::LeaseNotFound());
+void Renewals::OnMessage(std::string_view response) {
+  const LeaseId lease(NumberIn(response, 2));
+  const auto sent = std::ranges::find(sent_, lease);
+  if (sent == sent_.end()) return;
+  sent_.erase(sent);
+  opener_.Succeeded();
+  failure_ = Status::Ok();
+  Finish(lease, pending_.at(lease).covered, std::string(response));
 }
 
-void Renewals::Ended(const Status& status) {
-  const auto stream = std::move(stream_);  // runs this
-  std::erase_if(waiting_, [](const Waiting& one) { return !one.done; });
-  if (waiting_.empty()) return;
-  if (status.code() == Code::kUnauthenticated) channel_->DropToken();
-  // A refusal is that of the first that was not answered.
-  const bool refused = status.code() == Code::kPermissionDenied ||
-                       status.code() == Code::kInvalidArgument ||
-                       status.code() == Code::kUnimplemented ||
-                       status.code() == Code::kNotFound;
-  OpenSoon(kRenewAgainAfter);
-  if (refused) Finish(waiting_.begin(), status);
+void Renewals::OnEnd(const Status& status) {
+  const auto stream = std::move(stream_);  // may own `status`
+  const std::deque<LeaseId> sent = std::exchange(sent_, {});
+  for (const LeaseId lease : sent) pending_.at(lease).covered = 0;
+  due_.insert(due_.begin(), sent.begin(), sent.end());
+  failure_ = status;
+  if (opener_.Retry(status)) return;
+  SendSoon();
+  // A member ends the stream at the first request that it refuses.
+  if (!sent.empty()) Finish(sent.front(), last_number_, status);
 }
 
-void Renewals::Expire(uint64_t number) {
-  const auto place = std::ranges::find(waiting_, number, &Waiting::number);
-  if (place == waiting_.end()) return;
-  place->timer = 0;
-  // It stays for its answer, which is not that of a later one.
-  const Done done = std::exchange(place->done, nullptr);
-  done(UnavailableError("no member has renewed the lease in time"));
+void Renewals::Expire(LeaseId lease, uint64_t number) {
+  const auto caller = pending_.at(lease).callers.extract(number);
+  // A member's own error is passed on unchanged: clients of a proxy match it.
+  std::string why = failure_.message();
+  if (!why.starts_with("etcdserver: ")) {
+    why =
+        "no member renewed the lease in time" + (why.empty() ? "" : ": " + why);
+  }
+  caller.mapped().done(UnavailableError(why));
 }
 
-void Renewals::Finish(Place place, StatusOr<int64_t> result) {
-  const Waiting finished = std::move(*place);
-  waiting_.erase(place);
-  if (finished.timer != 0) loop_->Cancel(finished.timer);
-  if (finished.done) finished.done(std::move(result));
+void Renewals::Finish(LeaseId lease, uint64_t last,
+                      const StatusOr<std::string>& result) {
+  Pending& pending = pending_.at(lease);
+  std::vector<Done> finished;
+  while (!pending.callers.empty() && pending.callers.begin()->first <= last) {
+    const auto caller = pending.callers.extract(pending.callers.begin());
+    loop_->Cancel(caller.mapped().timer);
+    finished.push_back(std::move(caller.mapped().done));
+  }
+  pending.covered = 0;
+  if (pending.callers.empty()) {
+    pending_.erase(lease);
+  } else {
+    due_.push_back(lease);
+    SendSoon();
+  }
+  for (const Done& done : finished) done(result);
+}
+
+StatusOr<int64_t> RenewedTtl(const StatusOr<std::string>& response) {
+  if (!response.ok()) return response.status();
+  const int64_t seconds = NumberIn(*response, 3);
+  if (seconds <= 0) return errors::LeaseNotFound();
+  return seconds;
+}
+
+LeaseKeeper::LeaseKeeper(Channel* channel, LeaseId lease, Renewals::Done sink)
+    : loop_(channel->loop()),
+      lease_(lease),
+      sink_(std::move(sink)),
+      expiry_(loop_->Now() + kFirstRenewalTimeout),
+      renewals_(channel) {
+  RenewAfter(Duration::zero());
+}
+
+LeaseKeeper::~LeaseKeeper() {
+  closing_ = true;
+  loop_->Cancel(timer_);
+}
+
+void LeaseKeeper::RenewAfter(Duration delay) {
+  timer_ = loop_->After(delay, [this] {
+    const Time now = loop_->Now();
+    // A process that was paused past the expiry still makes one attempt.
+    renewals_.Renew(
+        lease_, std::max(expiry_ - now, kPauseAfterRefusal),
+        [this, now](const auto& response) { OnResponse(now, response); });
+  });
+}
+
+void LeaseKeeper::OnResponse(Time sent, const StatusOr<std::string>& response) {
+  if (closing_) return;
+  if (!response.ok() && loop_->Now() + kPauseAfterRefusal < expiry_) {
+    return RenewAfter(kPauseAfterRefusal);
+  }
+  const StatusOr<int64_t> seconds = RenewedTtl(response);
+  if (!seconds.ok()) return sink_(seconds.status());
+  const Duration ttl = std::chrono::seconds(std::min(*seconds, kTtlSecondsMax));
+  expiry_ = sent + ttl;
+  RenewAfter(ttl / 3);
+  sink_(response);
 }
 
 }  // namespace strata::client

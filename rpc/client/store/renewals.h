@@ -2,58 +2,97 @@
 #define STRATA_RPC_CLIENT_STORE_RENEWALS_H_
 
 #include <cstdint>
+#include <deque>
 #include <functional>
-#include <list>
+#include <map>
 #include <memory>
+#include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/loop.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "rpc/client/channel.h"
+#include "rpc/client/store/stream_opener.h"
 
 namespace strata::client {
 
-// Renews leases, all over one stream. What is not answered when the stream
-// breaks is asked again at another member: to renew twice does no harm. Bound
-// to the channel's loop.
+// The keep-alive client of the library, stratactl and the gRPC proxy. Renews
+// leases over one stream, and repeats unanswered requests on a new one when it
+// breaks. Bound to the channel's loop, and destroyed before the channel is shut
+// down.
 class Renewals {
  public:
-  using Done = std::function<void(StatusOr<int64_t>)>;
+  // Gets the encoded LeaseKeepAliveResponse, a member's refusal, or Unavailable
+  // after the timeout. May call Renew, or destroy this object.
+  using Done = std::function<void(const StatusOr<std::string>&)>;
 
   explicit Renewals(Channel* channel);
-  // Ends what waits with Canceled. Before the channel.
+  // Fails pending renewals with ClosedError().
   ~Renewals();
 
-  // `done` gets the seconds that the lease has from when this was asked, or
-  // NotFound. `timeout` 0: none.
+  // See StreamOpener::SetToken.
+  void SetToken(std::string token) { opener_.SetToken(std::move(token)); }
+
+  // Calls `done` later, with the response to a request that was sent after this
+  // call, so its TTL may be counted from now. Concurrent calls for one lease
+  // share a request. `timeout` 0: none.
   void Renew(LeaseId lease, Duration timeout, Done done);
 
  private:
-  class Reader;
-  struct Waiting {
-    uint64_t number = 0;
-    LeaseId lease{};
+  struct Caller {
     Loop::TimerId timer = 0;
-    Done done = nullptr;  // null: its time was over
+    Done done = nullptr;
   };
-  using Place = std::list<Waiting>::iterator;
+  struct Pending {
+    std::map<uint64_t, Caller> callers;  // by number
+    // The last caller that the request in flight covers; 0: none is in flight.
+    uint64_t covered = 0;
+  };
 
-  void OpenSoon(Duration delay);
-  void Ask(const Waiting& waiting);
-  void Take(std::string_view message);
-  void Ended(const Status& status);
-  void Expire(uint64_t number);
-  void Finish(Place place, StatusOr<int64_t> result);
+  void SendSoon();
+  void Send();
+  void OnMessage(std::string_view response);
+  void OnEnd(const Status& status);
+  void Expire(LeaseId lease, uint64_t number);
+  // Completes the callers up to number `last`.
+  void Finish(LeaseId lease, uint64_t last,
+              const StatusOr<std::string>& result);
 
-  Channel* const channel_;
   Loop* const loop_;
-  std::list<Waiting> waiting_;  // in the order they were asked
+  std::map<LeaseId, Pending> pending_;
+  std::deque<LeaseId> due_;   // to be sent, unless in flight
+  std::deque<LeaseId> sent_;  // in flight, oldest first
   uint64_t last_number_ = 0;
+  Loop::TimerId sending_ = 0;
+  Status failure_;  // of the last stream, if nothing was renewed since
+  StreamOpener opener_;
   std::unique_ptr<Stream> stream_;
-  bool opening_ = false;
-  // What is to come back later looks at it.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+// The TTL in seconds that a renewal gave, or NotFound if the lease is gone.
+StatusOr<int64_t> RenewedTtl(const StatusOr<std::string>& response);
+
+// Renews one lease now and after each third of its TTL. Bound as Renewals is.
+class LeaseKeeper {
+ public:
+  // `sink` gets each response, and finally an error: NotFound if the lease is
+  // gone, or why no renewal succeeded for a whole TTL.
+  LeaseKeeper(Channel* channel, LeaseId lease, Renewals::Done sink);
+  ~LeaseKeeper();
+
+ private:
+  void RenewAfter(Duration delay);
+  void OnResponse(Time sent, const StatusOr<std::string>& response);
+
+  Loop* const loop_;
+  const LeaseId lease_;
+  const Renewals::Done sink_;
+  Time expiry_;  // at the earliest
+  Loop::TimerId timer_ = 0;
+  bool closing_ = false;
+  Renewals renewals_;  // last: its destructor calls OnResponse
 };
 
 }  // namespace strata::client

@@ -11,28 +11,24 @@ namespace {
 constexpr size_t kWaitingBytes = 1 << 20;
 constexpr size_t kWaitingBatches = 1000;
 
-size_t SizeOf(const WatchBatch& batch) {
-  return batch.bytes == nullptr ? 0 : batch.bytes->size();
-}
-
 }  // namespace
 
-StatusOr<std::optional<WatchBatch>> Watcher::Next(Duration timeout) {
+StatusOr<std::optional<WatchUpdate>> Watcher::Next(Duration timeout) {
   const MutexLock lock(&mutex_);
   while (batches_.empty() && end_.ok() && !stopped_ &&
          timeout > Duration::zero() &&
          changed_.WaitFor(&mutex_, BoundedDelay(timeout))) {
   }
-  if (stopped_) return std::optional<WatchBatch>();
+  if (stopped_) return std::optional<WatchUpdate>();
   if (!batches_.empty()) {
-    std::optional<WatchBatch> batch = std::move(batches_.front());
+    std::optional<WatchUpdate> batch = std::move(batches_.front());
     batches_.pop_front();
-    bytes_ -= SizeOf(*batch);
+    bytes_ -= batch->bytes->size();
     return batch;
   }
   if (!end_.ok()) return end_;
   asked_ = true;
-  return std::optional<WatchBatch>();
+  return std::optional<WatchUpdate>();
 }
 
 void Watcher::Stop() {
@@ -59,19 +55,37 @@ bool Watcher::Wake() {
   return std::exchange(asked_, false) && on_ready_ != nullptr;
 }
 
-bool Watcher::Add(WatchBatch batch) {
-  bool room = true;
+void Watcher::Attach(Watches* watches) {
+  id_ = watches->Add(spec_,
+                     [self = shared_from_this(), watches](WatchUpdate update) {
+                       self->Take(watches, std::move(update));
+                       return true;
+                     });
+}
+
+void Watcher::Detach(Watches* watches) {
+  if (auto spec = watches->Remove(id_)) spec_ = std::move(*spec);
+}
+
+void Watcher::Take(Watches* watches, WatchUpdate update) {
+  using Kind = WatchUpdate::Kind;
+  const Kind kind = update.kind;
+  if (kind == Kind::kCanceled) return End(update.status, update.compacted);
+  if (kind == Kind::kInterrupted || kind == Kind::kSynced) return;
+  if (kind == Kind::kCreated && std::exchange(created_, true)) return;
+  bool full = false;
   bool call = false;
   {
     const MutexLock lock(&mutex_);
-    if (stopped_) return true;
-    bytes_ += SizeOf(batch);
-    batches_.push_back(std::move(batch));
-    room = bytes_ < kWaitingBytes && batches_.size() < kWaitingBatches;
+    if (stopped_) return;
+    bytes_ += update.bytes->size();
+    batches_.push_back(std::move(update));
+    full = bytes_ >= kWaitingBytes || batches_.size() >= kWaitingBatches;
+    rests_ = full;
     call = Wake();
   }
-  if (call) on_ready_();
-  return room;
+  if (full) Detach(watches);
+  if (call) on_ready_();  // may destroy `watches`
 }
 
 void Watcher::End(const Status& why, Revision compact_revision) {
@@ -84,12 +98,6 @@ void Watcher::End(const Status& why, Revision compact_revision) {
     call = Wake();
   }
   if (call) on_ready_();
-}
-
-bool Watcher::Rest() {
-  const MutexLock lock(&mutex_);
-  rests_ = !batches_.empty();
-  return rests_;
 }
 
 }  // namespace strata::client

@@ -6,82 +6,60 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <string>
-#include <string_view>
-#include <vector>
+#include <utility>
 
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
 #include "base/types.h"
-#include "engine/requests.h"
+#include "rpc/client/store/watches.h"
 
 namespace strata::client {
-
-// What a member said of a watch: whole revisions, in their order, or none.
-struct WatchBatch {
-  struct Event {
-    bool is_delete = false;
-    std::string_view kv;    // encoded
-    std::string_view prev;  // the same; empty: none
-  };
-
-  Revision revision{};
-  std::vector<Event> events = {};
-  std::shared_ptr<const std::string> bytes = nullptr;  // what they point into
-};
-
-// What is watched; a WatchRequest that owns its bytes.
-struct WatchWish {
-  std::string key = {};
-  std::string end = {};
-  Revision start{};  // 0: from now on
-  bool prev_kv = false;
-  bool progress = false;  // wanted by the reader
-  bool no_put = false;
-  bool no_delete = false;
-};
 
 // Between the stream that all watches of a client share and one reader: what
 // has come and was not read. A reader that does not keep up does not hold up
 // others, and costs no more than a bound: its watch rests, and goes on where it
 // was once there is room. Thread-safe.
-class Watcher {
+class Watcher : public std::enable_shared_from_this<Watcher> {
  public:
   // `on_ready` is called on the client's thread when there is something after
   // Next had nothing; null: nobody is told.
-  Watcher(WatchWish wish, std::function<void()> on_ready)
-      : wish_(std::move(wish)), on_ready_(std::move(on_ready)) {}
-
-  const WatchWish& wish() const { return wish_; }
+  Watcher(WatchSpec spec, std::function<void()> on_ready)
+      : on_ready_(std::move(on_ready)), spec_(std::move(spec)) {}
 
   // --- the reader ---
   // Waits at most `timeout`; nullopt: nothing came, or it was stopped. An error
-  // is said again and again.
-  StatusOr<std::optional<WatchBatch>> Next(Duration timeout);
+  // is said again and again. The first update is kCreated, later ones are
+  // kEvents or kProgress.
+  StatusOr<std::optional<WatchUpdate>> Next(Duration timeout);
   void Stop();
   // The first revision that can be watched, if that is why it ended.
   Revision compact_revision() const;
-  // Once: there is room again, and the watch rests.
+  // True once when a paused watch has room again: Attach is then due.
   bool TakeWakeUp();
 
-  // --- the stream ---
-  // False: there is no room for more.
-  bool Add(WatchBatch batch);
+  // --- the channel's loop ---
+  // Starts or resumes the watch.
+  void Attach(Watches* watches);
+  void Detach(Watches* watches);
   void End(const Status& why, Revision compact_revision);
-  // The watch rests until the reader has room. False: it has by now.
-  bool Rest();
 
  private:
+  void Take(Watches* watches, WatchUpdate update);
   // Wakes a reader that waits. True: on_ready_ is to be called, without the
   // lock.
   bool Wake() REQUIRES(mutex_);
 
-  const WatchWish wish_;
   const std::function<void()> on_ready_;
+
+  // Bound to the channel's loop.
+  WatchSpec spec_;
+  Watches::Id id_ = 0;
+  bool created_ = false;
+
   mutable Mutex mutex_;
   CondVar changed_;
-  std::deque<WatchBatch> batches_ GUARDED_BY(mutex_);
+  std::deque<WatchUpdate> batches_ GUARDED_BY(mutex_);
   size_t bytes_ GUARDED_BY(mutex_) = 0;
   bool rests_ GUARDED_BY(mutex_) = false;
   bool stopped_ GUARDED_BY(mutex_) = false;

@@ -1,61 +1,63 @@
 #include "rpc/client/store/watches.h"
 
 #include <algorithm>
-#include <chrono>
-#include <string>
-#include <utility>
-#include <vector>
 
 #include "base/wire.h"
 #include "engine/errors.h"
+#include "rpc/client/refusals.h"
 #include "rpc/client/store/codec.h"
 
 namespace strata::client {
 namespace {
 
-constexpr Duration kWatchAgainAfter = std::chrono::milliseconds(50);
-// Streams that are refused for what no other member would take either.
-constexpr int kRefusalsMax = 3;
+using Kind = WatchUpdate::Kind;
 
-// Fields of WatchRequest and WatchCreateRequest.
-std::string CreateMessage(const WatchWish& wish, Revision start, int64_t id) {
-  std::string create;
-  // Without a key it is the smallest.
-  wire::AppendBytes(&create, 1,
-                    wish.key.empty() ? std::string(1, '\0') : wish.key);
-  if (!wish.end.empty()) wire::AppendBytes(&create, 2, wish.end);
-  if (start > Revision()) wire::AppendInt(&create, 3, start.value());
-  wire::AppendUint(&create, 4, 1);  // progress
-  if (wish.no_put) wire::AppendUint(&create, 5, 0);
-  if (wish.no_delete) wire::AppendUint(&create, 5, 1);
-  if (wish.prev_kv) wire::AppendUint(&create, 6, 1);
-  wire::AppendInt(&create, 7, id);
-  std::string message;
-  wire::AppendBytes(&message, 1, create);
-  return message;
-}
+// With more streams, the watches of the oldest one move to the newest.
+constexpr size_t kStreamsMax = 16;
+// The watch ID of a response that concerns the whole stream.
+constexpr int64_t kWholeStream = -1;
 
-std::string CancelMessage(int64_t id) {
-  std::string cancel;
-  wire::AppendInt(&cancel, 1, id);
-  std::string message;
-  wire::AppendBytes(&message, 2, cancel);
-  return message;
-}
-
-// A WatchResponse; it points into the message.
-struct Response {
-  Revision revision{};
-  int64_t id = 0;
-  bool created = false;
-  bool canceled = false;
-  Revision compacted{};
-  std::string_view reason = {};
-  std::vector<WatchBatch::Event> events = {};
+// Fields of WatchRequest and WatchResponse.
+enum RequestField { kCreate = 1, kCancel = 2, kRequestProgress = 3 };
+enum ResponseField {
+  kHeader = 1,
+  kWatchId = 2,
+  kIsCreated = 3,
+  kIsCanceled = 4,
+  kCompactRevision = 5,
+  kCancelReason = 6,
+  kEvent = 11,
 };
 
-WatchBatch::Event DecodeEvent(std::string_view bytes) {
-  WatchBatch::Event event;
+std::string Request(RequestField field, std::string_view body) {
+  std::string request;
+  wire::AppendBytes(&request, field, body);
+  return request;
+}
+
+std::string CreateRequest(const WatchSpec& spec) {
+  std::string create;
+  // An empty key means the smallest one.
+  wire::AppendBytes(&create, 1,
+                    spec.key.empty() ? std::string(1, '\0') : spec.key);
+  if (!spec.end.empty()) wire::AppendBytes(&create, 2, spec.end);
+  if (spec.start != Revision()) wire::AppendInt(&create, 3, spec.start.value());
+  // Progress notifications keep a quiet watch ahead of compactions.
+  wire::AppendUint(&create, 4, 1);
+  if (spec.no_put) wire::AppendUint(&create, 5, 0);
+  if (spec.no_delete) wire::AppendUint(&create, 5, 1);
+  if (spec.prev_kv) wire::AppendUint(&create, 6, 1);
+  return Request(kCreate, create);
+}
+
+std::string CancelRequest(int64_t member_id) {
+  std::string cancel;
+  wire::AppendInt(&cancel, 1, member_id);
+  return Request(kCancel, cancel);
+}
+
+WatchUpdate::Event DecodeEvent(std::string_view bytes) {
+  WatchUpdate::Event event;
   wire::Reader reader(bytes);
   wire::Field field;
   while (reader.Next(&field)) {
@@ -66,228 +68,259 @@ WatchBatch::Event DecodeEvent(std::string_view bytes) {
   return event;
 }
 
-Response DecodeResponse(std::string_view message) {
+Revision RevisionOfEvent(const WatchUpdate::Event& event) {
+  return Revision(NumberIn(event.kv, 3));
+}
+
+// A member gives a text for a canceled watch, but no code.
+Status CancelError(std::string_view response) {
+  if (NumberIn(response, kCompactRevision) > 0) return errors::Compacted();
+  const std::string reason(BytesIn(response, kCancelReason));
+  if (reason.empty()) {
+    return Status(Code::kCanceled, "the member canceled the watch");
+  }
+  const bool denied = reason.find("permission denied") != std::string::npos;
+  return Status(denied ? Code::kPermissionDenied : Code::kInvalidArgument,
+                reason);
+}
+
+struct Response {
+  int64_t id = 0;
+  bool created = false;
+  WatchUpdate update = {};
+};
+
+Response DecodeResponse(std::string message) {
   Response response;
-  wire::Reader reader(message);
+  WatchUpdate& update = response.update;
+  update.bytes = std::make_shared<const std::string>(std::move(message));
+  bool canceled = false;
+  wire::Reader reader(*update.bytes);
   wire::Field field;
   while (reader.Next(&field)) {
     const auto number = static_cast<int64_t>(field.varint);
-    if (field.number == 1) {
-      response.revision = Revision(NumberIn(field.bytes, 3));
-    } else if (field.number == 2) {
-      response.id = number;
-    } else if (field.number == 3) {
-      response.created = number != 0;
-    } else if (field.number == 4) {
-      response.canceled = number != 0;
-    } else if (field.number == 5) {
-      response.compacted = Revision(number);
-    } else if (field.number == 6) {
-      response.reason = field.bytes;
-    } else if (field.number == 11) {
-      response.events.push_back(DecodeEvent(field.bytes));
+    if (field.number == kHeader) {
+      update.revision = Revision(NumberIn(field.bytes, 3));
+    }
+    if (field.number == kWatchId) response.id = number;
+    if (field.number == kIsCreated) response.created = number != 0;
+    if (field.number == kIsCanceled) canceled = number != 0;
+    if (field.number == kCompactRevision) update.compacted = Revision(number);
+    if (field.number == kEvent) {
+      update.events.push_back(DecodeEvent(field.bytes));
     }
   }
+  if (canceled) update.status = CancelError(*update.bytes);
+  update.kind = canceled                      ? Kind::kCanceled
+                : response.created            ? Kind::kCreated
+                : !update.events.empty()      ? Kind::kEvents
+                : response.id == kWholeStream ? Kind::kSynced
+                                              : Kind::kProgress;
   return response;
 }
 
-// Of an encoded KeyValue.
-Revision ModRevisionOf(std::string_view kv) {
-  return Revision(NumberIn(kv, 3));
-}
-
-bool Has(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
-}
-
-// Why a member has ended a watch, of which it tells no code.
-Status ReasonError(std::string_view reason) {
-  const std::string text(reason);
-  if (Has(reason, "permission denied")) {
-    return Status(Code::kPermissionDenied, text);
+WatchUpdate WithoutEventsBefore(Revision start, std::string_view response) {
+  std::string rest;
+  wire::AppendBytes(&rest, kHeader, BytesIn(response, kHeader));
+  wire::Reader reader(response);
+  wire::Field field;
+  while (reader.Next(&field)) {
+    if (field.number == kEvent &&
+        RevisionOfEvent(DecodeEvent(field.bytes)) >= start) {
+      wire::AppendBytes(&rest, kEvent, field.bytes);
+    }
   }
-  if (reason.empty()) return Status(Code::kCanceled, "the member ended it");
-  return InvalidArgumentError(text);
+  return DecodeResponse(std::move(rest)).update;
 }
 
-bool IsOfToken(std::string_view reason) {
-  return Has(reason, "invalid auth token") ||
-         Has(reason, "user name is empty") ||
-         Has(reason, "revision of auth store is old");
+WatchUpdate Cancellation(const Status& why) {
+  std::string response;
+  wire::AppendUint(&response, kIsCanceled, 1);
+  wire::AppendBytes(&response, kCancelReason, why.message());
+  return {.kind = Kind::kCanceled,
+          .status = why,
+          .bytes = std::make_shared<const std::string>(std::move(response))};
 }
 
 }  // namespace
 
-class Watches::Reader : public StreamReader {
- public:
-  explicit Reader(Watches* watches)
-      : watches_(watches), alive_(watches->alive_) {}
-
-  bool OnMessage(std::string_view bytes) override {
-    if (*alive_) watches_->Take(bytes);
-    return true;
-  }
-  void OnEnd(const Status& status) override {
-    if (*alive_) watches_->Ended(status);
-  }
-
- private:
-  Watches* const watches_;
-  const std::shared_ptr<bool> alive_;
-};
-
-Watches::Watches(Channel* channel)
-    : channel_(channel), loop_(channel->loop()) {}
+Watches::Watches(Channel* channel) : opener_(channel, [this] { Place(); }) {}
 
 Watches::~Watches() {
   *alive_ = false;
-  stream_ = nullptr;
-  EndAll(Status(Code::kCanceled, "the client ends"));
-}
-
-void Watches::EndAll(const Status& why) {
-  by_id_.clear();
-  creating_.clear();
-  // Who hears of it may begin others.
-  const auto ended = std::exchange(watches_, {});
-  for (const auto& [watcher, watch] : ended) {
-    watch.watcher->End(why, Revision());
+  links_.clear();
+  for (const auto& [id, watch] : std::exchange(watches_, {})) {
+    watch->sink(Cancellation(ClosedError()));
   }
 }
 
-void Watches::Begin(const std::shared_ptr<Watcher>& watcher) {
-  Watch* const watch = &watches_[watcher.get()];
-  watch->watcher = watcher;
-  watch->next = watcher->wish().start;
-  if (stream_ == nullptr) return OpenSoon();
-  Create(watch);
+Watches::Id Watches::Add(WatchSpec spec, Sink sink) {
+  const Id id = ++last_id_;
+  watches_[id] = std::make_shared<Watch>(
+      Watch{.spec = std::move(spec), .sink = std::move(sink)});
+  waiting_.insert(id);
+  Place();
+  return id;
 }
 
-void Watches::Drop(const Watcher* watcher) {
-  const auto found = watches_.find(watcher);
-  if (found == watches_.end()) return;
-  Cancel(&found->second);
+std::optional<WatchSpec> Watches::Remove(Id id) {
+  const auto found = watches_.find(id);
+  if (found == watches_.end()) return std::nullopt;
+  const std::shared_ptr<Watch> watch = found->second;
+  if (watch->member_id.has_value()) {
+    watch->link->stream->Write(CancelRequest(*watch->member_id));
+  }
+  Unlink(id);
+  waiting_.erase(id);
   watches_.erase(found);
-  if (watches_.empty()) {
-    stream_ = nullptr;
-    by_id_.clear();
-    creating_.clear();
+  return watch->spec;
+}
+
+void Watches::RequestProgress() {
+  for (Link& link : links_) {
+    link.synced.reset();
+    link.stream->Write(Request(kRequestProgress, ""));
   }
 }
 
-void Watches::GoOn(const Watcher* watcher) {
-  const auto found = watches_.find(watcher);
-  if (found == watches_.end() || !found->second.rests) return;
-  found->second.rests = false;
-  if (stream_ != nullptr) Create(&found->second);
+void Watches::ReadMore() {
+  for (const Link& link : links_) link.stream->ReadMore();
 }
 
-void Watches::OpenSoon() {
-  if (std::exchange(opening_, true)) return;
-  const Duration delay = refusals_ == 0 ? Duration::zero() : kWatchAgainAfter;
-  loop_->After(delay, [this, alive = alive_] {
-    if (!*alive) return;
-    opening_ = false;
-    if (stream_ == nullptr && !watches_.empty()) Open();
-  });
-}
-
-void Watches::Open() {
-  stream_ = channel_->Open("/etcdserverpb.Watch/Watch", {.needs_leader = true},
-                           std::make_shared<Reader>(this));
-  for (auto& [watcher, watch] : watches_) {
-    if (!watch.rests) Create(&watch);
+void Watches::Place() {
+  if (waiting_.empty() || opener_.backing_off()) return;
+  if (current_ == nullptr) {
+    Link* const link = current_ = &links_.emplace_back();
+    link->stream = opener_.Open(
+        "/etcdserverpb.Watch/Watch", /*wait=*/Duration::zero(),
+        [this, link](std::string_view bytes) { return OnMessage(link, bytes); },
+        [this, link](const Status& why) {
+          Break(link, why, /*resume=*/opener_.Retry(why));
+        });
+  }
+  for (const Id id : std::exchange(waiting_, {})) {
+    Watch& watch = *watches_.at(id);
+    watch.link = current_;
+    current_->watches.insert(id);
+    current_->creating.push_back(id);
+    current_->stream->Write(CreateRequest(watch.spec));
   }
 }
 
-void Watches::Create(Watch* watch) {
-  watch->id = ++last_id_;
-  by_id_[watch->id] = watch;
-  creating_.push_back(watch->id);
-  stream_->Write(CreateMessage(watch->watcher->wish(), watch->next, watch->id));
+void Watches::Unlink(Id id) {
+  Watch& watch = *watches_.at(id);
+  Link* const link = std::exchange(watch.link, nullptr);
+  if (link == nullptr) return;
+  waiting_.insert(id);
+  if (watch.member_id.has_value()) link->running.erase(*watch.member_id);
+  watch.member_id.reset();
+  link->watches.erase(id);
+  if (!link->watches.empty()) return;
+  if (link == current_) current_ = nullptr;
+  links_.remove_if([link](const Link& each) { return &each == link; });
 }
 
-void Watches::Cancel(Watch* watch) {
-  if (watch->id == 0) return;
-  if (stream_ != nullptr) stream_->Write(CancelMessage(watch->id));
-  by_id_.erase(std::exchange(watch->id, 0));
-}
-
-Watches::Watch* Watches::Find(int64_t id) {
-  const auto found = by_id_.find(id);
-  return found == by_id_.end() ? nullptr : found->second;
-}
-
-void Watches::Take(std::string_view message) {
-  refusals_ = 0;
-  const auto bytes = std::make_shared<const std::string>(message);
-  Response response = DecodeResponse(*bytes);
-  if (response.created && !creating_.empty()) {
-    // Answers to these come in the order of the requests; a refusal may name no
-    // watch.
-    response.id = creating_.front();
-    creating_.pop_front();
+bool Watches::OnMessage(Link* link, std::string_view message) {
+  auto [member_id, created, update] = DecodeResponse(std::string(message));
+  if (update.kind == Kind::kSynced) return OnSynced(link, std::move(update));
+  Id id = 0;
+  if (created && !link->creating.empty()) {
+    id = link->creating.front();
+    link->creating.pop_front();
+  } else if (!created && link->running.contains(member_id)) {
+    id = link->running[member_id];
   }
-  Watch* const watch = Find(response.id);
-  if (watch == nullptr) return;  // it was dropped meanwhile
-  if (response.canceled) {
-    return Canceled(watch, response.reason, response.compacted);
+  if (!link->watches.contains(id)) {  // it was removed
+    if (update.kind == Kind::kCreated) {
+      link->stream->Write(CancelRequest(member_id));
+    }
+    return true;
   }
-  if (response.created) return Created(watch, response.revision);
-  // After another beginning some may come again.
-  std::erase_if(response.events, [&](const WatchBatch::Event& event) {
-    return ModRevisionOf(event.kv) < watch->next;
-  });
-  const bool progress = response.events.empty();
-  const Revision last =
-      progress ? response.revision : ModRevisionOf(response.events.back().kv);
-  watch->next = std::max(watch->next, last + 1);
-  if (progress && !watch->watcher->wish().progress) return;
-  const std::shared_ptr<Watcher> watcher = watch->watcher;
-  const bool room = watcher->Add({.revision = response.revision,
-                                  .events = std::move(response.events),
-                                  .bytes = bytes});
-  if (room) return;
-  // Its reader may have dropped it when it was told.
-  const auto found = watches_.find(watcher.get());
-  if (found == watches_.end() || !watcher->Rest()) return;
-  Cancel(&found->second);
-  found->second.rests = true;
-}
-
-void Watches::Created(Watch* watch, Revision revision) {
-  if (watch->next == Revision()) watch->next = revision + 1;
-  if (std::exchange(watch->told, true)) return;
-  watch->watcher->Add({.revision = revision});
-}
-
-void Watches::Canceled(Watch* watch, std::string_view reason,
-                       Revision compacted) {
-  if (IsOfToken(reason) && ++watch->logins < kRefusalsMax) {
-    return Ended(Status(Code::kUnauthenticated, std::string(reason)));
+  if (update.kind == Kind::kCanceled) {
+    return OnCanceled(link, id, std::move(update));
   }
-  const std::shared_ptr<Watcher> watcher = watch->watcher;
-  by_id_.erase(watch->id);
-  watches_.erase(watcher.get());
-  watcher->End(
-      compacted > Revision() ? errors::Compacted() : ReasonError(reason),
-      compacted);
+  if (!created) return OnEvents(id, std::move(update));
+  opener_.Succeeded();
+  link->running[member_id] = id;
+  link->synced.reset();  // it did not cover this watch
+  Watch& watch = *watches_.at(id);
+  watch.member_id = member_id;
+  if (watch.spec.start == Revision()) watch.spec.start = update.revision + 1;
+  return Deliver(id, std::move(update));
 }
 
-void Watches::Ended(const Status& status) {
-  const auto stream = std::move(stream_);  // runs this
-  by_id_.clear();
-  creating_.clear();
-  for (auto& [watcher, watch] : watches_) watch.id = 0;
-  ++refusals_;
-  if (IsOfToken(status.message())) channel_->DropToken();
-  // Others may do better, but not for ever, and not about everything.
-  const bool hopeless = status.code() == Code::kUnimplemented ||
-                        status.code() == Code::kInvalidArgument ||
-                        status.code() == Code::kPermissionDenied ||
-                        status.code() == Code::kUnauthenticated;
-  if (hopeless && refusals_ > kRefusalsMax) return EndAll(status);
-  if (!watches_.empty()) OpenSoon();
+bool Watches::OnEvents(Id id, WatchUpdate update) {
+  WatchSpec& spec = watches_.at(id)->spec;
+  if (update.kind == Kind::kProgress) {
+    spec.start = std::max(spec.start, update.revision + 1);
+    return !spec.progress || Deliver(id, std::move(update));
+  }
+  // An etcd member that catches up may send events from before the start.
+  if (RevisionOfEvent(update.events.front()) < spec.start) {
+    update = WithoutEventsBefore(spec.start, *update.bytes);
+    if (update.events.empty()) return true;
+  }
+  spec.start = RevisionOfEvent(update.events.back()) + 1;
+  return Deliver(id, std::move(update));
+}
+
+// No start advances here: early releases of etcd 3.4 and 3.5 reply to a
+// progress request before they have sent the events that precede it.
+bool Watches::OnSynced(Link* link, WatchUpdate update) {
+  link->synced = update;
+  const auto synced = [](const Link& each) { return each.synced.has_value(); };
+  if (!std::ranges::all_of(links_, synced)) return true;
+  std::set<Id> ids;
+  for (Link& each : links_) {
+    if (each.synced->revision < update.revision) update = *each.synced;
+    each.synced.reset();
+    for (const auto& [member_id, id] : each.running) ids.insert(id);
+  }
+  return DeliverToAll(ids, update);
+}
+
+bool Watches::OnCanceled(Link* link, Id id, WatchUpdate update) {
+  const Status why = update.status;
+  // Only the current link has the latest token.
+  const bool resume =
+      IsTokenRefusal(why) && (link != current_ || opener_.Retry(why));
+  if (!resume) return Deliver(id, std::move(update));
+  if (link == current_) current_ = nullptr;
+  Unlink(id);
+  Place();
+  if (current_ == nullptr && links_.size() >= kStreamsMax) {
+    Break(&links_.front(), why, /*resume=*/true);
+  }
+  return true;
+}
+
+void Watches::Break(Link* link, const Status& why, bool resume) {
+  const WatchUpdate update =
+      resume ? WatchUpdate{.kind = Kind::kInterrupted, .status = why}
+             : Cancellation(why);
+  const std::set<Id> ids = link->watches;
+  for (const Id id : ids) {
+    Unlink(id);
+    if (!resume) waiting_.erase(id);
+  }
+  DeliverToAll(ids, update);
+}
+
+bool Watches::Deliver(Id id, WatchUpdate update) {
+  const auto found = watches_.find(id);
+  if (found == watches_.end()) return true;
+  const std::shared_ptr<Watch> watch = found->second;
+  if (update.kind == Kind::kCanceled) Remove(id);
+  return watch->sink(std::move(update));
+}
+
+bool Watches::DeliverToAll(const std::set<Id>& ids, const WatchUpdate& update) {
+  const std::shared_ptr<bool> alive = alive_;
+  bool more = true;
+  for (const Id id : ids) {
+    if (*alive) more = Deliver(id, update) && more;
+  }
+  return more;
 }
 
 }  // namespace strata::client

@@ -31,7 +31,7 @@ class ChannelLayer : public client::Channel {
   Status SetEndpoints(const std::vector<std::string>& endpoints) override {
     return below_->SetEndpoints(endpoints);
   }
-  void DropToken() override { below_->DropToken(); }
+  bool DropToken() override { return below_->DropToken(); }
   void Shutdown() override { below_->Shutdown(); }
   Loop* loop() override { return below_->loop(); }
 

@@ -52,15 +52,17 @@ class FakeCluster::Stream : public client::Stream {
 
   void End(const Status& status) {
     watchers_.clear();
-    Post([this, status] { reader_->OnEnd(status); });
+    Post([reader = reader_, status] { reader->OnEnd(status); });
   }
   // Tells each watcher the next of what it has not heard.
   void Deliver() {
     Post([this] {
       bool more = false;
+      const std::shared_ptr<bool> alive = alive_;
       for (auto watcher = watchers_.begin(); watcher != watchers_.end();) {
         const auto next = std::next(watcher);
         more |= Tell(watcher->first, &watcher->second);
+        if (!*alive) return;
         watcher = next;
       }
       if (more) Deliver();
@@ -81,9 +83,10 @@ class FakeCluster::Stream : public client::Stream {
     });
   }
 
+  // The reader may destroy this stream.
   void Say(WatchResponse response) {
     *response.mutable_header() = cluster_->Header();
-    reader_->OnMessage(response.SerializeAsString());
+    std::shared_ptr(reader_)->OnMessage(response.SerializeAsString());
   }
 
   void Create(const WatchCreateRequest& request) {
@@ -95,13 +98,13 @@ class FakeCluster::Stream : public client::Stream {
       response.set_cancel_reason("etcdserver: invalid auth token");
       return Say(response);
     }
-    response.set_watch_id(request.watch_id());
+    response.set_watch_id(next_id_);
     const int64_t start = request.start_revision();
-    watchers_[request.watch_id()] = {
+    watchers_[next_id_++] = {
         .request = request,
         .next = start == 0 ? cluster_->revision_ + 1 : start};
-    Say(response);
     Deliver();
+    Say(response);
   }
 
   // True: there is more.
@@ -125,16 +128,16 @@ class FakeCluster::Stream : public client::Stream {
     }
     watcher->next =
         std::max(watcher->next, std::min(end, cluster_->revision_ + 1));
+    const bool more = watcher->next <= cluster_->revision_;
     if (!response.events().empty()) Say(response);
-    const auto found = watchers_.find(id);
-    return found != watchers_.end() &&
-           found->second.next <= cluster_->revision_;
+    return more;
   }
 
   FakeCluster* const cluster_;
   const std::string token_;
   const std::shared_ptr<client::StreamReader> reader_;
   std::map<int64_t, Watcher> watchers_;
+  int64_t next_id_ = 0;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

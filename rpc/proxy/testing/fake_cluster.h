@@ -44,7 +44,7 @@ class FakeCluster : public client::Channel {
   Status SetEndpoints(const std::vector<std::string>&) override {
     return Status::Ok();
   }
-  void DropToken() override {}
+  bool DropToken() override { return false; }
   void Shutdown() override {}
   Loop* loop() override { return loop_; }
 

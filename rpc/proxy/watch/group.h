@@ -17,14 +17,13 @@ namespace strata::proxy {
 class Group {
  public:
   // `kept_bytes` counts what all groups keep, and outlives this.
-  Group(int64_t id, WatchedRange range, int64_t start, uint64_t* kept_bytes)
-      : id_(id),
-        range_(std::move(range)),
-        next_(start),
-        kept_bytes_(kept_bytes) {}
+  Group(WatchedRange range, int64_t start, uint64_t* kept_bytes)
+      : range_(std::move(range)), next_(start), kept_bytes_(kept_bytes) {}
   ~Group();  // REQUIRES: no watcher is in it
 
-  int64_t id() const { return id_; }
+  // Of its watch at the cluster.
+  uint64_t id() const { return id_; }
+  void set_id(uint64_t id) { id_ = id; }
   const WatchedRange& range() const { return range_; }
   // The member has told of all before it.
   int64_t next() const { return next_; }
@@ -69,7 +68,7 @@ class Group {
   void DropRead();
   void DropFirst();
 
-  const int64_t id_;
+  uint64_t id_ = 0;
   const WatchedRange range_;
   int64_t next_;
   int64_t began_at_ = 0;

@@ -2,18 +2,17 @@
 #define STRATA_RPC_PROXY_WATCH_UPSTREAM_H_
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
 #include "rpc/client/channel.h"
+#include "rpc/client/store/watches.h"
 #include "rpc/proto/rpc.pb.h"
 #include "rpc/proxy/watch/group.h"
 #include "rpc/proxy/watch/watcher.h"
@@ -30,18 +29,17 @@ struct WatchWorld {
   uint64_t max_message_bytes = 0;  // to those who take fragments
 };
 
-// The watchers of one user at the cluster, all on one stream of one member. Of
+// The watchers of one user at the cluster, over client::Watches. Of
 // each range that clients watch there is one, as far as they are at the same
 // point of its history. When the member is lost another one goes on where it
 // was, and the clients hear nothing of it. Bound to the channel's thread.
 class Upstream {
  public:
-  Upstream(WatchWorld* world, std::string token);
+  explicit Upstream(WatchWorld* world);
   ~Upstream();  // REQUIRES: no watcher has joined
 
-  // The token of another client of the same user, which a member has just
-  // accepted.
-  void SetFreshToken(const std::string& token) { fresh_token_ = token; }
+  // A token of this user that a member has just accepted. Call it before Join.
+  void SetFreshToken(const std::string& token) { watches_.SetToken(token); }
 
   // Has the watcher told of all from watcher->next on. Its owner hears more.
   void Join(Watcher* watcher);
@@ -54,8 +52,6 @@ class Upstream {
   void Forget(WatcherOwner* owner);
 
  private:
-  class Reader;
-
   Group* FindGroup(const Watcher& watcher) const;
   Group* NewGroup(const Watcher& watcher);
   void RemoveGroup(Group* group);
@@ -63,41 +59,27 @@ class Upstream {
   void Unlist(Group* group);
   std::set<WatcherOwner*> Owners() const;
 
-  void Open();
-  void OpenLater();
-  void CloseStream();
-  void SendCreate(Group* group);
-  void SendCancel(const Group& group);
-  void Send(const etcdserverpb::WatchRequest& request);
-
-  void OnMessage(std::string_view bytes);
-  void OnCreated(const etcdserverpb::WatchResponse& response);
-  void OnRefused(Group* group, const etcdserverpb::WatchResponse& response);
-  void OnProgress(const etcdserverpb::WatchResponse& response);
+  void OnUpdate(Group* group, const client::WatchUpdate& update);
+  void OnCreated(Group* group, int64_t revision);
+  void OnRefused(Group* group, etcdserverpb::WatchResponse response);
   void OnTold(Group* group, etcdserverpb::WatchResponse response);
-  void OnEnd(const Status& status);
-  // A member does not know the token any more. False: there is no other.
-  bool ChangeToken();
-  void GiveUp(const Status& why);
+  void OnInterrupted(Group* group, const Status& why);
+  // Ends the streams of the group's clients, which then reconnect and resume.
+  void GiveUp(Group* group, const Status& why);
+  // Ends the group's watch; its watchers are to join other groups.
+  void Dissolve(Group* group);
 
   // Those of a range that have come to the same point become one.
   void Gather(const Group& group);
 
   WatchWorld* const world_;
-  std::string token_;  // the stream's
-  std::string fresh_token_;
-  std::map<int64_t, std::unique_ptr<Group>> groups_;
+  client::Watches watches_;
+  // By the ID of their watch.
+  std::map<client::Watches::Id, std::unique_ptr<Group>> groups_;
   std::map<WatchedRange, std::vector<Group*>> ranges_;  // without the ended
-  int64_t last_group_ = 0;
-
-  std::unique_ptr<client::Stream> stream_;  // null: to be opened
-  std::deque<int64_t> creating_;            // in the order of the answers
   std::set<WatcherOwner*> await_progress_;
   Time asked_for_progress_ = Time::min();
-  Duration pause_{};            // before the next try to open
-  Loop::TimerId opening_ = 0;   // for that
   Loop::TimerId patience_ = 0;  // while no member watches
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace strata::proxy

@@ -31,7 +31,7 @@ std::shared_ptr<Upstream> WatchProxy::UpstreamOf(const std::string& token) {
   std::weak_ptr<Upstream>& known = upstreams_[callers_->IdentityOf(token)];
   std::shared_ptr<Upstream> upstream = known.lock();
   if (upstream == nullptr) {
-    upstream = std::make_shared<Upstream>(&world_, token);
+    upstream = std::make_shared<Upstream>(&world_);
     known = upstream;
   }
   return upstream;

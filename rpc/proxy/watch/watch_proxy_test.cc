@@ -268,6 +268,25 @@ TEST_F(WatchProxyTest, ALostMemberIsReplacedWithAGoodToken) {
   EXPECT_EQ(second->end->code(), Code::kUnavailable);
 }
 
+TEST_F(WatchProxyTest, AnExpiredTokenDoesNotDisturbRunningWatches) {
+  callers_.LoggedIn("ann", "old");
+  callers_.LoggedIn("ann", "new");
+  const auto quiet = NewClient("old");
+  quiet->Watch(On("quiet"));
+  Run();
+  for (int i = 0; i < 5; ++i) cluster_.Write({"k"}, "v");
+  Run();
+  cluster_.Compact(6);
+  cluster_.Refuse("old");
+  const auto late = NewClient("new");
+  late->Watch(On("k"));
+  Run();
+  cluster_.Write({"k", "quiet"}, "v");
+  Run();
+  EXPECT_EQ(quiet->Story(), (Story{"created 0", "0 put quiet@7"}));
+  EXPECT_EQ(late->Story(), (Story{"created 0", "0 put k@7"}));
+}
+
 TEST_F(WatchProxyTest, AnswersComeInTheOrderOfTheRequests) {
   const auto client = NewClient();
   WatchCreateRequest chosen = On("a");
