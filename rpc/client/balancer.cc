@@ -143,6 +143,7 @@ class Balancer::BalancedStream : public Stream {
 
   bool Reopen(const Status& refusal) {
     if (!*alive_) return false;
+    // Also prepares the next stream, if this one cannot be repeated.
     const auto delay = balancer_->Redirect(opening_.get(), refusal);
     if (!delay.has_value() || !repeatable_) return false;
     wire_ = nullptr;

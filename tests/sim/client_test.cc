@@ -33,7 +33,6 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr int kActors = 5;
-constexpr int kWatchers = 2;
 constexpr uint64_t kKeys = 5;
 constexpr int64_t kLeaseSeconds = 30;
 

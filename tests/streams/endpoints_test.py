@@ -105,8 +105,9 @@ class MemberList(unittest.TestCase):
                 self.assertIn(member.name, must(anonymous.endpoint, "--user=root:r", "member", "list"))
 
             # This proxy can serve without the gateway only if it has synced its endpoints.
+            login = "--endpoints-auto-sync-user=sync:s"
             with StandIn(STRATAD, "gateway", member.endpoint) as gateway, \
-                    StandIn(STRATAD, "grpc-proxy", gateway.endpoint, [sync, "--endpoints-auto-sync-user=sync:s"]) as proxy:
+                    StandIn(STRATAD, "grpc-proxy", gateway.endpoint, [sync, login]) as proxy:
                 def serves_without_the_gateway() -> bool:
                     gateway.kill()
                     served = run(proxy.endpoint, "--user=root:r", "--command-timeout=2s", "get", "a").returncode == 0

@@ -6,7 +6,7 @@ import unittest
 from stratactl import PATIENCE_S, STRATAD, Running, must
 
 from cluster import Cluster, Member, wait
-from server import ETCD_3_5, Server
+from server import ETCD, ETCD_3_5, Server
 from standing_before import StandIn
 
 ROOT = "--user=root:secret"
@@ -56,7 +56,8 @@ class Tokens(unittest.TestCase):
         with contextlib.ExitStack() as stack:
             mirror = stack.enter_context(Server(STRATAD))
             proxy = stack.enter_context(StandIn(STRATAD, "grpc-proxy", member.endpoint))
-            sets = [Commands(stack, member.endpoint, "direct", mirror), Commands(stack, proxy.endpoint, "proxied", mirror)]
+            sets = [Commands(stack, member.endpoint, "direct", mirror),
+                    Commands(stack, proxy.endpoint, "proxied", mirror)]
             for number in range(rounds):
                 # A restart invalidates simple tokens, a new user invalidates a JWT.
                 must(member.endpoint, ROOT, "user", "add", f"user{number}:x")
@@ -82,8 +83,9 @@ class Tokens(unittest.TestCase):
             self.survive(cluster.members[0], rounds=4)
 
     def test_simple_tokens_of_etcd(self) -> None:
-        with Cluster([ETCD_3_5]) as cluster:
-            self.survive(cluster.members[0], rounds=1)
+        for binary in (ETCD, ETCD_3_5):
+            with self.subTest(binary), Cluster([binary]) as cluster:
+                self.survive(cluster.members[0], rounds=1)
 
     def test_jwt(self) -> None:
         cluster = Cluster([STRATAD], level="3.7")

@@ -16,7 +16,7 @@ template <typename T>
 class LoopBound {
  public:
   template <typename... Arguments>
-  explicit LoopBound(client::Channel* channel, Arguments... arguments)
+  explicit LoopBound(client::Channel* channel, const Arguments&... arguments)
       : loop_(channel->loop()) {
     client::RunOnLoop(
         loop_, [&] { object_ = std::make_unique<T>(channel, arguments...); });

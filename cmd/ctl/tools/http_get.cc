@@ -26,10 +26,13 @@ StatusOr<std::string> HttpGet(const ClientOptions& client,
                                 .client_only = true};
     ASSIGN_OR_RETURN(tls, TlsContext::Make(options, client.env, client.logger));
   }
+  const Duration connect_timeout = client.connect_timeout > Duration::zero()
+                                       ? client.connect_timeout
+                                       : Duration::max();
   auto response = FetchAndWait(HttpClient::New("http", tls.get()).get(),
                                {.url = parsed.Url(),
                                 .path = path,
-                                .connect_timeout = client.connect_timeout,
+                                .connect_timeout = connect_timeout,
                                 .max_response_bytes = 64 << 20});
   if (response.ok() && response->status == 200) {
     return std::move(response->body);

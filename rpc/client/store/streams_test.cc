@@ -262,13 +262,19 @@ TEST_F(WatchesTest, EndsIfNoTokenIsAccepted) {
   EXPECT_EQ(Seen(), Lines{std::string("b: ") + kInvalidToken});
 }
 
-TEST_F(WatchesTest, ARefusalEndsOnlyItsWatch) {
+TEST_F(WatchesTest, APermissionDeniedToANewTokenEndsOnlyItsWatch) {
+  const WatchResponse denied = Refused("etcdserver: permission denied");
   Watch("secret");
   Watch("k");
-  last().Send(Refused("etcdserver: permission denied"));
-  last().Send(Created(4));
-  last().Send(Events({5}));
+  Peer& first = last();
+  first.Send(denied);
+  first.Send(Created(4));
+  Wait();
+  EXPECT_EQ(Seen(), Lines());
+  last().Send(denied);
+  first.Send(Events({5}));
   EXPECT_EQ(Seen(), (Lines{"secret: etcdserver: permission denied", "k@5"}));
+  EXPECT_EQ(dropped_tokens_, 1);
 }
 
 TEST_F(WatchesTest, AWatchRemovedBeforeItsCreationIsCanceledAfterIt) {

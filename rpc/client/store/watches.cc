@@ -245,6 +245,7 @@ bool Watches::OnMessage(Link* link, std::string_view message) {
   link->synced.reset();  // it did not cover this watch
   Watch& watch = *watches_.at(id);
   watch.member_id = member_id;
+  watch.denied = false;
   if (watch.spec.start == Revision()) watch.spec.start = update.revision + 1;
   return Deliver(id, std::move(update));
 }
@@ -280,7 +281,12 @@ bool Watches::OnSynced(Link* link, WatchUpdate update) {
 }
 
 bool Watches::OnCanceled(Link* link, Id id, WatchUpdate update) {
-  const Status why = update.status;
+  Status why = update.status;
+  // Early releases of etcd 3.4 report an invalid token as a denied permission.
+  if (why.code() == Code::kPermissionDenied &&
+      !std::exchange(watches_.at(id)->denied, true)) {
+    why = Status(Code::kUnauthenticated, update.status.message());
+  }
   // Only the current link has the latest token.
   const bool resume =
       IsTokenRefusal(why) && (link != current_ || opener_.Retry(why));

@@ -103,6 +103,7 @@ class Watches {
     Sink sink;
     Link* link = nullptr;  // null: in waiting_
     std::optional<int64_t> member_id = {};
+    bool denied = false;  // since it was last created
   };
 
   // Sends the create requests of the waiting watches.

@@ -5,6 +5,7 @@
 
 #include "rpc/api/stream.h"
 #include "rpc/client/channel.h"
+#include "rpc/client/refusals.h"
 
 namespace strata::proxy {
 
@@ -35,7 +36,7 @@ inline bool IsPassing(const Status& status) {
     case Code::kAborted:
       return true;
     default:
-      return false;
+      return client::IsLearnerRefusal(status);
   }
 }
 

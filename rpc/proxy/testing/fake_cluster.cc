@@ -95,7 +95,7 @@ class FakeCluster::Stream : public client::Stream {
     if (cluster_->refused_.contains(token_)) {
       response.set_canceled(true);
       response.set_watch_id(-1);
-      response.set_cancel_reason("etcdserver: invalid auth token");
+      response.set_cancel_reason(cluster_->refused_.at(token_));
       return Say(response);
     }
     response.set_watch_id(next_id_);
@@ -183,8 +183,7 @@ void FakeCluster::Call(std::string_view method, std::string,
   CHECK(method == "/etcdserverpb.KV/Txn");
   loop_->Post([this, token = terms.token, done = std::move(done)] {
     if (refused_.contains(token)) {
-      return done(
-          Status(Code::kUnauthenticated, "etcdserver: invalid auth token"));
+      return done(Status(Code::kUnauthenticated, refused_.at(token)));
     }
     etcdserverpb::TxnResponse response;
     *response.mutable_header() = Header();

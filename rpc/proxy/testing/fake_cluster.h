@@ -26,7 +26,10 @@ class FakeCluster : public client::Channel {
   // Its streams end, as those of a member that is lost do.
   void Break(const Status& status);
   // Whoever shows it is refused.
-  void Refuse(const std::string& token) { refused_.insert(token); }
+  void Refuse(const std::string& token,
+              const std::string& reason = "etcdserver: invalid auth token") {
+    refused_[token] = reason;
+  }
 
   int64_t revision() const { return revision_; }
   const std::vector<mvccpb::Event>& history() const { return history_; }
@@ -58,7 +61,7 @@ class FakeCluster : public client::Channel {
   int64_t compacted_ = 0;
   std::vector<mvccpb::Event> history_;
   std::set<Stream*> streams_;
-  std::set<std::string> refused_;
+  std::map<std::string, std::string> refused_;  // reasons, by token
   uint64_t calls_ = 0;
 };
 

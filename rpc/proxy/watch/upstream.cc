@@ -120,9 +120,15 @@ void Upstream::OnUpdate(Group* group, const client::WatchUpdate& update) {
   const Kind kind = update.kind;
   if (kind == Kind::kInterrupted) return OnInterrupted(group, update.status);
   if (kind == Kind::kCreated) return OnCreated(group, update.revision.value());
-  // Only the clients can fetch a new token.
-  if (client::IsTokenRefusal(update.status))
+  // Only the clients can fetch a new token. Early releases of etcd 3.4 report
+  // an invalid one as a denied permission; a real denial reaches the clients
+  // when they try to resume.
+  const bool denied_resumption =
+      update.status.code() == Code::kPermissionDenied && !group->created() &&
+      std::ranges::any_of(group->watchers(), &Watcher::created);
+  if (denied_resumption || client::IsTokenRefusal(update.status)) {
     return GiveUp(group, update.status);
+  }
   WatchResponse response;
   if (!response.ParseFromString(*update.bytes)) {
     return GiveUp(group, DataLossError("cannot decode a watch response"));

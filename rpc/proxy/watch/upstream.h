@@ -29,10 +29,9 @@ struct WatchWorld {
   uint64_t max_message_bytes = 0;  // to those who take fragments
 };
 
-// The watchers of one user at the cluster, over client::Watches. Of
-// each range that clients watch there is one, as far as they are at the same
-// point of its history. When the member is lost another one goes on where it
-// was, and the clients hear nothing of it. Bound to the channel's thread.
+// The watches of one user at the cluster: one for each range, shared by the
+// clients that are at the same point of its history. They resume at another
+// member without the clients noticing. Bound to the channel's thread.
 class Upstream {
  public:
   explicit Upstream(WatchWorld* world);

@@ -268,6 +268,19 @@ TEST_F(WatchProxyTest, ALostMemberIsReplacedWithAGoodToken) {
   EXPECT_EQ(second->end->code(), Code::kUnavailable);
 }
 
+TEST_F(WatchProxyTest, ADeniedResumptionMakesTheClientReconnect) {
+  const auto client = NewClient("old");
+  client->Watch(On("k"));
+  Run();
+  cluster_.Refuse("old", "etcdserver: permission denied");
+  cluster_.Break(UnavailableError("gone"));
+  cluster_.Write({"k"}, "v");
+  Run();
+  EXPECT_EQ(client->Story(), (Story{"created 0"}));
+  ASSERT_TRUE(client->end.has_value());
+  EXPECT_EQ(client->end->code(), Code::kUnavailable);
+}
+
 TEST_F(WatchProxyTest, AnExpiredTokenDoesNotDisturbRunningWatches) {
   callers_.LoggedIn("ann", "old");
   callers_.LoggedIn("ann", "new");
