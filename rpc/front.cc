@@ -3,10 +3,11 @@
 #include <array>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/check.h"
-#include "rpc/net/rare_log.h"
+#include "rpc/address_check.h"
 #include "rpc/net/tls_stream.h"
 #include "rpc/preface.h"
 
@@ -21,7 +22,9 @@ class FrontImpl;
 
 // The first byte of a ClientHello's record.
 constexpr char kTlsHandshake = 0x16;
+// Each reason for a rejection is logged once per interval, up to a limit.
 constexpr Duration kLogInterval = std::chrono::seconds(1);
+constexpr size_t kLoggedReasonsMax = 10;
 
 // A connection that is nobody's yet. Bound to the thread.
 class Newcomer {
@@ -37,11 +40,14 @@ class Newcomer {
   void Judge(std::string_view first_bytes);
   void StartTls();
   void OnHandshake(const Status& status);
+  void OnAddressChecked(const Status& status);
   // Reads what comes inside of TLS.
   void ReadTls();
   ConnectionInfo Info() const;
   void GiveToGrpc();
   void GiveToHttp();
+  void TimedOut();
+  void Reject(const Status& why);
   void Leave();
 
   FrontImpl* const front_;
@@ -54,13 +60,19 @@ class Newcomer {
   Deadline deadline_;
   Deadline look_;
   Duration look_after_ = kFirstLook;
+  // Expires with this object, which may be before its address is checked.
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+  bool checks_address_ = false;
 };
 
 class FrontImpl : public Front {
  public:
   FrontImpl(IoThread* thread, const FrontOptions& options,
             std::vector<FrontAddress> addresses)
-      : thread_(thread), options_(options), addresses_(std::move(addresses)) {}
+      : thread_(thread),
+        options_(options),
+        addresses_(std::move(addresses)),
+        address_check_(std::make_unique<AddressCheck>(thread)) {}
 
   Status Start(Listeners listeners) {
     if (listeners.empty()) {
@@ -89,20 +101,37 @@ class FrontImpl : public Front {
     thread_->Run([this] {
       listeners_.clear();
       newcomers_.clear();
+      address_check_ = nullptr;
     });
   }
 
   IoThread* thread() const { return thread_; }
   const FrontOptions& options() const { return options_; }
+  AddressCheck* address_check() const { return address_check_.get(); }
   // Destroys it.
   void Remove(Newcomer* newcomer) { newcomers_.erase(newcomer); }
 
   void LogRejected(const std::string& peer, const Status& why) {
-    uint64_t more = 0;
-    if (!rejected_.Due(thread_->Now(), &more)) return;
-    options_.listen.logger->Warn(
-        "rejected connection",
-        {{"remote-addr", peer}, {"error", why}, {"rejected-before", more}});
+    Logger* const logger = options_.listen.logger;
+    const std::string message =
+        "rejected connection on " + options_.endpoint + " endpoint";
+    // Load balancers and TCP probes close connections before the handshake.
+    if (why.code() == Code::kAborted) {
+      return logger->Debug(message,
+                           {{"remote-addr", peer}, {"error", why.message()}});
+    }
+    if (const Time now = thread_->Now(); now >= interval_end_) {
+      interval_end_ = now + kLogInterval;
+      logged_.clear();
+    }
+    if (logged_.size() == kLoggedReasonsMax ||
+        !logged_.insert(why.message()).second) {
+      ++not_logged_;
+      return;
+    }
+    logger->Warn(message, {{"remote-addr", peer},
+                           {"error", why.message()},
+                           {"rejected-before", std::exchange(not_logged_, 0)}});
   }
 
  private:
@@ -121,7 +150,10 @@ class FrontImpl : public Front {
   // Bound to the thread.
   Listeners listeners_;
   std::map<Newcomer*, std::unique_ptr<Newcomer>> newcomers_;
-  RareLog rejected_{kLogInterval};
+  std::unique_ptr<AddressCheck> address_check_;
+  Time interval_end_ = Time::min();
+  std::set<std::string> logged_;  // reasons, in this interval
+  uint64_t not_logged_ = 0;       // since the last line
 };
 
 Newcomer::Newcomer(FrontImpl* front, const FrontAddress* address, int fd,
@@ -130,13 +162,12 @@ Newcomer::Newcomer(FrontImpl* front, const FrontAddress* address, int fd,
       address_(address),
       peer_(std::move(peer)),
       plain_(NewPlainStream(front->thread(), fd)),
-      deadline_(front->thread(), [this] { Leave(); }),
+      deadline_(front->thread(), [this] { TimedOut(); }),
       look_(front->thread(), [this] { Look(); }) {}
 
 void Newcomer::Start() {
   deadline_.Set(front_->options().first_bytes_timeout);
   if (!address_->plain) return StartTls();
-  if (!TakesTls() && address_->grpc == nullptr) return GiveToHttp();
   Look();
 }
 
@@ -147,7 +178,13 @@ void Newcomer::Look() {
     return plain_->AwaitRead([this] { Look(); });
   }
   if (got.outcome != ByteStream::Outcome::kDone) return Leave();
-  if (TakesTls() && bytes[0] == kTlsHandshake) return StartTls();
+  if (bytes[0] == kTlsHandshake) {
+    if (TakesTls()) return StartTls();
+    return Reject(UnavailableError(
+        "the client began a TLS handshake, but this port does not serve TLS; "
+        "the client must use http://"));
+  }
+  if (!TakesTls() && address_->grpc == nullptr) return GiveToHttp();
   Judge({bytes.data(), got.bytes});
 }
 
@@ -168,10 +205,7 @@ void Newcomer::Judge(std::string_view first_bytes) {
 
 void Newcomer::StartTls() {
   auto config = address_->tls->Current();
-  if (!config.ok()) {
-    front_->LogRejected(peer_, config.status());
-    return Leave();
-  }
+  if (!config.ok()) return Reject(config.status());
   tls_ = TlsStream::Server(
       front_->thread(), plain_->Release(), std::move(*config),
       {.http_1_1 = address_->http != nullptr, .h2 = address_->grpc != nullptr});
@@ -180,10 +214,21 @@ void Newcomer::StartTls() {
 }
 
 void Newcomer::OnHandshake(const Status& status) {
-  if (!status.ok()) {
-    front_->LogRejected(peer_, status);
-    return Leave();
+  if (!status.ok()) return Reject(status);
+  if (!front_->options().check_client_address) {
+    return OnAddressChecked(Status::Ok());
   }
+  checks_address_ = true;
+  front_->address_check()->Check(
+      tls_->peer_identity(), peer_,
+      [this, alive = std::weak_ptr<bool>(alive_)](const Status& checked) {
+        if (!alive.expired()) OnAddressChecked(checked);
+      });
+}
+
+void Newcomer::OnAddressChecked(const Status& status) {
+  checks_address_ = false;
+  if (!status.ok()) return Reject(status);
   if (address_->grpc == nullptr) return GiveToHttp();
   ReadTls();
 }
@@ -202,8 +247,9 @@ void Newcomer::ReadTls() {
 
 ConnectionInfo Newcomer::Info() const {
   if (tls_ == nullptr) return {.peer = peer_};
-  return {
-      .peer = peer_, .tls = true, .certificate_name = tls_->certificate_name()};
+  return {.peer = peer_,
+          .tls = true,
+          .certificate_name = tls_->peer_identity().common_name};
 }
 
 void Newcomer::GiveToGrpc() {
@@ -224,6 +270,17 @@ void Newcomer::GiveToHttp() {
     address_->http->Adopt(std::move(plain_), std::move(info),
                           /*first_bytes=*/{});
   }
+  Leave();
+}
+
+void Newcomer::TimedOut() {
+  if (!checks_address_) return Leave();
+  Reject(UnavailableError(
+      "tls: timed out looking up the names in the client's certificate"));
+}
+
+void Newcomer::Reject(const Status& why) {
+  front_->LogRejected(peer_, why);
   Leave();
 }
 

@@ -35,6 +35,11 @@ struct FrontOptions {
   // A connection that has not shown by then what it is, after its handshake if
   // there is one, is closed.
   Duration first_bytes_timeout = std::chrono::seconds(10);
+  // Completes the log message "rejected connection on client endpoint".
+  std::string endpoint = "client";
+  // Whether a client's certificate must be for the address it connects from;
+  // see AddressCheck.
+  bool check_client_address = false;
 };
 
 // Listens, makes the handshake of TLS, and gives each connection to the server

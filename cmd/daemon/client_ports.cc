@@ -217,6 +217,7 @@ std::string ClientPorts::MetricsPage() const {
                       .client_requests = &client_requests_,
                       .health = [this] { return plain_.counts(); },
                       .peers = parts_.peers,
+                      .certificates = parts_.certificates,
                       .features = features_,
                       .handling_times = handling_times_});
 }

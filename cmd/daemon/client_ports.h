@@ -14,6 +14,7 @@
 #include "rpc/grpc/grpc_server.h"
 #include "rpc/http/server.h"
 #include "rpc/monitor/call_stats.h"
+#include "rpc/monitor/certificate_monitor.h"
 #include "rpc/monitor/client_requests.h"
 #include "rpc/monitor/leader_monitor.h"
 #include "rpc/monitor/metrics.h"
@@ -41,6 +42,7 @@ class ClientPorts {
     // Statistics of the other members; null if there are none.
     std::function<std::vector<peer::PeerStats>()> peers = nullptr;
     TlsContext* tls = nullptr;  // if a URL needs it
+    const CertificateMonitor* certificates = nullptr;
     Logger* logger = Logger::Null();
   };
 

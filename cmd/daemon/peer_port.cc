@@ -125,6 +125,7 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
   std::unique_ptr<PeerPort> port(
       new PeerPort(std::move(tls), node_loop, logger, node->snapshot_send));
   port->reuse_port_ = options.reuse_port;
+  port->check_addresses_ = !flags.skip_client_san_verification;
   if (is_new) {
     RETURN_IF_ERROR(Join(port->transport_->client(), pause,
                          options.join_existing, node, logger));
@@ -170,11 +171,14 @@ Status PeerPort::Serve(const std::vector<ListenUrl>& urls, Node* node,
                          .tls = url.tls ? tls_.get() : nullptr});
     logger_->Info("serving peer traffic", {{"url", url.url}});
   }
-  ASSIGN_OR_RETURN(front_, Front::Start(&thread_,
-                                        {.listen = {.env = Env::Posix(),
-                                                    .logger = logger_,
-                                                    .reuse_port = reuse_port_}},
-                                        addresses));
+  ASSIGN_OR_RETURN(front_,
+                   Front::Start(&thread_,
+                                {.listen = {.env = Env::Posix(),
+                                            .logger = logger_,
+                                            .reuse_port = reuse_port_},
+                                 .endpoint = "peer",
+                                 .check_client_address = check_addresses_},
+                                addresses));
   return Status::Ok();
 }
 

@@ -46,6 +46,9 @@ class PeerPort {
   // The log's loop, which AddTo gives to the node.
   CombiningLoop* log() { return &log_; }
 
+  // Null if no peer URL is https.
+  TlsContext* tls() const { return tls_.get(); }
+
   std::vector<peer::PeerStats> Stats() const { return transport_->Stats(); }
 
  private:
@@ -55,6 +58,7 @@ class PeerPort {
   const std::unique_ptr<TlsContext> tls_;  // null: no https
   Logger* const logger_;
   bool reuse_port_ = false;
+  bool check_addresses_ = false;
   CombiningLoop log_{"log"};
   const std::unique_ptr<peer::PeerTransport> transport_;
   const std::unique_ptr<LeaderClient> leader_client_;

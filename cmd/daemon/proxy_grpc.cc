@@ -15,6 +15,7 @@
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
 #include "cmd/daemon/readiness.h"
+#include "rpc/monitor/certificate_monitor.h"
 #include "rpc/proxy/certificate.h"
 #include "rpc/proxy/grpc_proxy.h"
 
@@ -245,6 +246,8 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
   ASSIGN_OR_RETURN(const std::unique_ptr<TlsContext> member_tls,
                    TlsContext::Make(MemberTlsOptions(options->cluster.tls),
                                     Env::Posix(), logger));
+  const CertificateMonitor certificates(clock.get(),
+                                        {tls.get(), member_tls.get()}, logger);
   options->cluster_tls = member_tls.get();
   options->listen_address = urls[0].address;
   options->tls = urls[0].tls ? tls.get() : nullptr;

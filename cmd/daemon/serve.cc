@@ -14,6 +14,7 @@
 #include "cmd/daemon/client_ports.h"
 #include "cmd/daemon/peer_port.h"
 #include "cmd/daemon/readiness.h"
+#include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
 #include "rpc/services.h"
 #include "server/node/node.h"
@@ -117,6 +118,10 @@ Status ServeNode(const StratadOptions& options, ServiceLoops loops,
                     {.max_request_bytes = options.grpc.max_request_bytes});
   parts.services = &services;
   if (peers != nullptr) parts.peers = [peers] { return peers->Stats(); };
+  const CertificateMonitor certificates(
+      parts.worker, {parts.tls, peers == nullptr ? nullptr : peers->tls()},
+      parts.logger);
+  parts.certificates = &certificates;
   ASSIGN_OR_RETURN(const std::unique_ptr<ClientPorts> ports,
                    ClientPorts::Open(options, parts, std::move(listeners)));
   {

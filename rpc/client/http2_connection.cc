@@ -16,6 +16,7 @@ constexpr uint32_t kStreamWindowBytes = 1 << 20;
 constexpr int32_t kConnectionWindowBytes = 16 << 20;
 // So much is given to the socket at once.
 constexpr size_t kSendBytes = 64 << 10;
+constexpr std::string_view kConnectionLost = "connection lost";
 
 constexpr uint8_t kConstant =
     NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE;
@@ -199,6 +200,13 @@ void Http2Connection::Connected(StatusOr<std::unique_ptr<ByteStream>> stream) {
   Flush();
   if (stream_ == nullptr) return;
   stream_->AwaitRead([this] { Read(); });
+  // With TLS 1.3 the server may still reject our certificate. Its first frame
+  // shows that it has not; until then calls go to other members.
+  if (endpoint_.tls) return WatchLife();
+  GoUp();
+}
+
+void Http2Connection::GoUp() {
   if (const auto up = std::exchange(events_.up, nullptr)) up();
 }
 
@@ -319,7 +327,7 @@ void Http2Connection::Read() {
     const auto got = stream_->Read(scratch, IoThread::kScratchBytes);
     if (got.outcome == ByteStream::Outcome::kWait) break;
     if (got.outcome != ByteStream::Outcome::kDone) {
-      return Fail(UnavailableError("the member closed the connection"));
+      return Fail(stream_->failure().WithContext(kConnectionLost));
     }
     last_heard_ = thread_->Now();
     asked_ = false;
@@ -339,6 +347,7 @@ bool Http2Connection::Take(std::string_view bytes) {
     return false;
   }
   if (closing_) GoDown(UnavailableError("the member closes the connection"));
+  GoUp();
   RunEvents();
   return stream_ != nullptr;
 }
@@ -403,7 +412,7 @@ void Http2Connection::Flush() {
       break;
     }
     if (sent.outcome != ByteStream::Outcome::kDone) {
-      return Fail(UnavailableError("the connection is broken"));
+      return Fail(stream_->failure().WithContext(kConnectionLost));
     }
     out_.erase(0, sent.bytes);
   }
@@ -438,6 +447,9 @@ void Http2Connection::WatchLife() {
 
 void Http2Connection::CheckLife() {
   watching_life_ = false;
+  if (events_.up != nullptr) {
+    return Fail(UnavailableError("no response after the TLS handshake"));
+  }
   // Who asks without a call in progress is taken for an attacker.
   if (session_ == nullptr || calls_.empty()) return;
   if (asked_) {

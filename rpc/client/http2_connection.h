@@ -67,6 +67,8 @@ class Http2Connection : public Connection,
   void EndCall(std::unique_ptr<Http2Call>* ended);
   void FlushSoon();
   void Flush();
+  // Reports, once, that it takes calls.
+  void GoUp();
   // Takes no more calls. Those that it has go on.
   void GoDown(const Status& why);
   // Ends it, with all calls.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/posix/process_stats.h"
 #include "base/status.h"
+#include "rpc/monitor/certificate_monitor.h"
 #include "rpc/monitor/metric_families.h"
 #include "rpc/monitor/peer_metrics.h"
 #include "rpc/proto/rpc.pb.h"
@@ -351,6 +353,20 @@ void AddOurOwn(const NodeStats& stats, Node* node, Families* out) {
              node->store()->Sizes().pending_bytes);
 }
 
+void AddCertificates(const CertificateMonitor& certificates, Families* out) {
+  const std::set<x509::Expiry> expiries = certificates.Expiries();
+  if (expiries.empty()) return;
+  out->Family(
+      "strata_certificate_expiry_timestamp_seconds",
+      "When a certificate or trusted CA expires, in seconds since 1970.",
+      MetricType::kGauge);
+  for (const x509::Expiry& each : expiries) {
+    out->Sample(static_cast<double>(each.seconds), {{"file", each.file},
+                                                    {"serial", each.serial},
+                                                    {"subject", each.subject}});
+  }
+}
+
 }  // namespace
 
 void AddCalls(const CallObserver& calls, Families* out) {
@@ -435,6 +451,9 @@ std::string MetricsText(const MetricsSources& sources) {
   AddFeatures(sources.features, &families);
   AddProcess(&families);
   AddOurOwn(stats, sources.node, &families);
+  if (sources.certificates != nullptr) {
+    AddCertificates(*sources.certificates, &families);
+  }
   return families.Text();
 }
 

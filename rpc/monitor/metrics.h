@@ -14,6 +14,8 @@
 
 namespace strata {
 
+class CertificateMonitor;
+
 // A switch of --feature-gates.
 struct FeatureGate {
   std::string name = {};   // "LeaseCheckpoint"
@@ -29,6 +31,7 @@ struct MetricsSources {
   std::function<HealthCounts()> health = nullptr;   // null: omitted
   // Returns the statistics of all other members; null if there are none.
   std::function<std::vector<peer::PeerStats>()> peers = nullptr;
+  const CertificateMonitor* certificates = nullptr;  // null: omitted
   std::vector<FeatureGate> features = {};
   // Whether to report grpc_server_handling_seconds for each method, which makes
   // up nearly a third of all lines.

@@ -3,15 +3,21 @@
 #include <fcntl.h>
 #include <sys/socket.h>
 
+#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
+#include <cctype>
 #include <cerrno>
+#include <system_error>
 #include <utility>
 
 namespace strata {
 namespace {
 
 using Outcome = ByteStream::Outcome;
+
+// The first byte of the record with which a TLS server may reject plain text.
+constexpr char kTlsAlert = 0x15;
 
 ByteStream::Result Receive(int fd, char* into, size_t size, int flags) {
   for (;;) {
@@ -33,13 +39,25 @@ class SocketStream : public PlainStream {
   ~SocketStream() override { *open_ = false; }
 
   Result Read(char* into, size_t size) override {
-    return ReadSocket(fd(), into, size);
+    const Result got = Note(ReadSocket(fd(), into, size));
+    if (got.bytes > 0 && into[0] != kTlsAlert) responded_ = true;
+    return got;
   }
   Result Peek(char* into, size_t size) override {
-    return Receive(fd(), into, size, MSG_PEEK);
+    return Note(Receive(fd(), into, size, MSG_PEEK));
   }
   Result Write(std::string_view bytes) override {
-    return WriteSocket(fd(), bytes);
+    return Note(WriteSocket(fd(), bytes));
+  }
+
+  Status failure() const override {
+    const int error = error_;
+    const bool closed = error == 0 || error == ECONNRESET || error == EPIPE;
+    if (responded_ || !closed) return UnavailableError(SocketErrorText(error));
+    return UnavailableError(
+        SocketErrorText(error) +
+        ": the connection was closed without a response; if the port serves "
+        "TLS, use https://");
   }
 
   void AwaitRead(Ready ready) override {
@@ -68,6 +86,11 @@ class SocketStream : public PlainStream {
   // -1 once it is closed, with which every system call fails.
   int fd() { return descriptor_.native_handle(); }
 
+  Result Note(Result result) {
+    if (result.outcome == Outcome::kFailed) error_ = errno;
+    return result;
+  }
+
   void Await(Descriptor::wait_type what, Ready ready) {
     if (!descriptor_.is_open()) return;
     descriptor_.async_wait(what, [open = open_, ready = std::move(ready)](
@@ -77,6 +100,8 @@ class SocketStream : public PlainStream {
   }
 
   Descriptor descriptor_;
+  std::atomic<int> error_ = 0;  // also set by writers on other threads
+  bool responded_ = false;
   // Pending waits check this flag before they call back.
   const std::shared_ptr<bool> open_ = std::make_shared<bool>(true);
 };
@@ -97,6 +122,13 @@ ByteStream::Result WriteSocket(int fd, std::string_view bytes) {
     if (errno == EAGAIN) return {.outcome = Outcome::kWait};
     if (errno != EINTR) return {.outcome = Outcome::kFailed};
   }
+}
+
+std::string SocketErrorText(int error) {
+  if (error == 0) return "EOF";
+  std::string text = std::generic_category().message(error);
+  text[0] = static_cast<char>(std::tolower(text[0]));
+  return text;
 }
 
 std::unique_ptr<PlainStream> NewPlainStream(IoThread* thread, int fd) {

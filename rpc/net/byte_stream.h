@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/status.h"
 #include "rpc/net/io_thread.h"
 
 namespace strata {
@@ -44,6 +45,10 @@ class ByteStream {
   // take.
   virtual Result Write(std::string_view bytes) = 0;
 
+  // After kFailed or kEnd: why, as an Unavailable error for the user. With TLS
+  // 1.3, this is where a client learns that its certificate was rejected.
+  virtual Status failure() const = 0;
+
   // Calls `ready` once, never inline, when reading (writing) is worth another
   // try. One wait of each kind may be pending. Close drops pending waits.
   virtual void AwaitRead(Ready ready) = 0;
@@ -68,9 +73,12 @@ class PlainStream : public ByteStream {
 // A connected socket of any family, owned from now on. Made non-blocking.
 std::unique_ptr<PlainStream> NewPlainStream(IoThread* thread, int fd);
 
-// One try on a bare socket. Neither blocks, nor raises a signal.
+// One try on a bare socket. Neither blocks, nor raises a signal. After kFailed,
+// errno says why.
 ByteStream::Result ReadSocket(int fd, char* into, size_t size);
 ByteStream::Result WriteSocket(int fd, std::string_view bytes);
+// Go's text for such an errno ("connection reset by peer"); "EOF" for 0.
+std::string SocketErrorText(int error);
 
 }  // namespace strata
 

@@ -1,23 +1,25 @@
-#include <arpa/inet.h>
 #include <openssl/bn.h>
 #include <openssl/ec.h>
+#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
 #include <array>
 #include <utility>
 
-#include "rpc/net/openssl.h"
 #include "rpc/net/tls.h"
+#include "rpc/x509/identity.h"
+#include "rpc/x509/openssl.h"
+#include "rpc/x509/pem.h"
 
 namespace strata {
 namespace {
 
 constexpr int kSerialBits = 127;  // positive
 constexpr int64_t kSecondsOfYear = 365LL * 24 * 3600;
+constexpr uint64_t kGeneratedBytesMax = 1 << 20;
 
-using OwnedExtension =
-    std::unique_ptr<X509_EXTENSION, OpensslFree<X509_EXTENSION_free>>;
-using OwnedNumber = std::unique_ptr<BIGNUM, OpensslFree<BN_free>>;
+using OwnedExtension = x509::Owned<X509_EXTENSION, X509_EXTENSION_free>;
+using OwnedNumber = x509::Owned<BIGNUM, BN_free>;
 
 bool AddExtension(X509* certificate, int kind, const std::string& value) {
   X509V3_CTX context;
@@ -31,8 +33,9 @@ bool AddExtension(X509* certificate, int kind, const std::string& value) {
 std::string AlternativeNames(const std::vector<std::string>& hosts) {
   std::string names;
   for (const std::string& host : hosts) {
+    const bool is_name = x509::CanonicalAddress(host).empty();
     names += (names.empty() ? "" : ",") +
-             std::string(IsAddress(host) ? "IP:" : "DNS:") + host;
+             std::string(is_name ? "DNS:" : "IP:") + host;
   }
   return names;
 }
@@ -70,10 +73,14 @@ bool Fill(X509* certificate, EVP_PKEY* key,
          X509_sign(certificate, key, EVP_sha512()) > 0;
 }
 
-std::string ContentOf(BIO* bio) {
-  char* data = nullptr;
-  const long size = BIO_get_mem_data(bio, &data);
-  return std::string(data, static_cast<size_t>(size));
+// `now` is in seconds since 1970.
+Status CheckUsable(const x509::PemFile& cert, const x509::PemFile& key,
+                   int64_t now) {
+  ASSIGN_OR_RETURN(const x509::KeyPair pair, x509::ReadKeyPair(cert, key));
+  const x509::Expiry expiry =
+      x509::ExpiryOf(pair.chain.all.front().get(), cert.path);
+  if (expiry.seconds > now) return Status::Ok();
+  return InvalidArgumentError(cert.path + ": expired at " + expiry.time);
 }
 
 }  // namespace
@@ -88,28 +95,37 @@ Status UseSelfSigned(Env* env, const std::string& directory,
   options->cert_file = JoinPath(directory, "cert.pem");
   options->key_file = JoinPath(directory, "key.pem");
   options->self_signed = true;
-  if (env->Exists(options->cert_file) && env->Exists(options->key_file)) {
-    return Status::Ok();
-  }
-  const OwnedKey key(EVP_EC_gen("P-521"));
-  const OwnedX509 certificate(X509_new());
   const int64_t now = wall_now / 1'000'000'000;
-  const OwnedBio cert_pem(BIO_new(BIO_s_mem()));
-  const OwnedBio key_pem(BIO_new(BIO_s_mem()));
+  if (env->Exists(options->cert_file) && env->Exists(options->key_file)) {
+    // A file that cannot be read may be intact, so it is not replaced.
+    ASSIGN_OR_RETURN(const std::string cert,
+                     ReadFile(env, options->cert_file, kGeneratedBytesMax));
+    ASSIGN_OR_RETURN(const std::string key,
+                     ReadFile(env, options->key_file, kGeneratedBytesMax));
+    const Status usable =
+        CheckUsable({options->cert_file, cert}, {options->key_file, key}, now);
+    if (usable.ok()) return Status::Ok();
+    logger->Warn("replacing unusable auto-TLS files", {{"error", usable}});
+  }
+  const x509::OwnedKey key(EVP_EC_gen("P-521"));
+  const x509::OwnedX509 certificate(X509_new());
+  const x509::OwnedBio cert_pem(BIO_new(BIO_s_mem()));
+  const x509::OwnedBio key_pem(BIO_new(BIO_s_mem()));
   if (key == nullptr ||
       !Fill(certificate.get(), key.get(), hosts, now,
             now + static_cast<int64_t>(years) * kSecondsOfYear) ||
       PEM_write_bio_X509(cert_pem.get(), certificate.get()) != 1 ||
       PEM_write_bio_PrivateKey(key_pem.get(), key.get(), nullptr, nullptr, 0,
                                nullptr, nullptr) != 1) {
-    return InternalError("cannot make a certificate: " + OpensslError());
+    return InternalError("cannot make a certificate: " + x509::OpensslError());
   }
+  // A crash between the two writes leaves a pair that the next start replaces.
   RETURN_IF_ERROR(env->MakeDirs(directory));
-  RETURN_IF_ERROR(
-      WriteFileAtomically(env, options->key_file, ContentOf(key_pem.get())));
-  RETURN_IF_ERROR(
-      WriteFileAtomically(env, options->cert_file, ContentOf(cert_pem.get())));
-  logger->Warn("made a certificate that it signs itself",
+  RETURN_IF_ERROR(WriteFileAtomically(env, options->key_file,
+                                      x509::ContentOf(key_pem.get())));
+  RETURN_IF_ERROR(WriteFileAtomically(env, options->cert_file,
+                                      x509::ContentOf(cert_pem.get())));
+  logger->Warn("created a self-signed certificate",
                {{"cert-file", options->cert_file}, {"years", years}});
   return Status::Ok();
 }

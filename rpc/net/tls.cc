@@ -1,18 +1,33 @@
 #include "rpc/net/tls.h"
 
-#include <arpa/inet.h>
 #include <openssl/ssl.h>
-#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "rpc/net/openssl.h"
+#include "rpc/x509/chain.h"
+#include "rpc/x509/openssl.h"
+#include "rpc/x509/pem.h"
 
 namespace strata {
 namespace {
 
 constexpr uint64_t kMaxFileBytes = 16 << 20;
+constexpr size_t kExpiriesPerFileMax = 32;
+constexpr std::string_view kUnverified = "tls: failed to verify certificate";
+
+// Go's defaults. All suites have forward secrecy: none uses RSA key exchange.
+constexpr const char* kDefaultSuites =
+    "ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:"
+    "ECDHE-ECDSA-AES256-GCM-SHA384:ECDHE-RSA-AES256-GCM-SHA384:"
+    "ECDHE-ECDSA-CHACHA20-POLY1305:ECDHE-RSA-CHACHA20-POLY1305:"
+    "ECDHE-ECDSA-AES128-SHA:ECDHE-RSA-AES128-SHA:"
+    "ECDHE-ECDSA-AES256-SHA:ECDHE-RSA-AES256-SHA";
+constexpr const char* kGroups = "X25519:P-256:P-384:P-521";
+constexpr const char* kSignatureSchemes =
+    "ECDSA+SHA256:ECDSA+SHA384:ECDSA+SHA512:ed25519:"
+    "rsa_pss_rsae_sha256:rsa_pss_rsae_sha384:rsa_pss_rsae_sha512:"
+    "RSA+SHA256:RSA+SHA384:RSA+SHA512";
 
 // Maps Go's names of the two ChaCha20 suites to the RFC's.
 std::string StandardName(const std::string& name) {
@@ -43,56 +58,37 @@ int ProtocolVersion(TlsVersion version) {
   return 0;
 }
 
-// No one is there to be asked for a password.
-int NoPassword(char*, int, int, void*) { return 0; }
-
-std::vector<OwnedX509> ReadCertificates(std::string_view pem) {
-  std::vector<OwnedX509> found;
-  const OwnedBio bio = ReadingBio(pem);
-  while (X509* const one =
-             PEM_read_bio_X509(bio.get(), nullptr, NoPassword, nullptr)) {
-    found.emplace_back(one);
+// Records when the certificates of `file` expire, and what was skipped in it.
+void NoteFile(const x509::Certificates& certificates, const std::string& file,
+              std::set<x509::Expiry>* expiries,
+              std::set<std::string>* warnings) {
+  std::vector<x509::Expiry> all;
+  all.reserve(certificates.all.size());
+  for (const x509::OwnedX509& each : certificates.all) {
+    all.push_back(x509::ExpiryOf(each.get(), file));
   }
-  ERR_clear_error();
-  return found;
+  std::ranges::stable_sort(all, {}, &x509::Expiry::seconds);
+  all.resize(std::min(all.size(), kExpiriesPerFileMax));
+  expiries->insert(all.begin(), all.end());
+  if (!certificates.warning.empty()) warnings->insert(certificates.warning);
 }
 
-std::string SerialOf(const ASN1_INTEGER* serial) {
-  return std::string(reinterpret_cast<const char*>(ASN1_STRING_get0_data(
-                         reinterpret_cast<const ASN1_STRING*>(serial))),
-                     static_cast<size_t>(ASN1_STRING_length(
-                         reinterpret_cast<const ASN1_STRING*>(serial))));
-}
-
-bool IsFor(X509* certificate, const std::string& host) {
-  if (X509_check_ip_asc(certificate, host.c_str(), 0) == 1) return true;
-  return X509_check_host(certificate, host.data(), host.size(),
-                         X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
-                             X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS,
-                         nullptr) == 1;
-}
-
-// Verifies the signatures and a server's host, then the options' allow lists.
-int VerifyAllowed(X509_STORE_CTX* store, void* config) {
-  if (X509_verify_cert(store) <= 0) return 0;
-  const auto* const self = static_cast<const TlsConfig*>(config);
-  if (self->Allows(X509_STORE_CTX_get0_cert(store))) return 1;
-  X509_STORE_CTX_set_error(store, X509_V_ERR_HOSTNAME_MISMATCH);
-  return 0;
-}
-
-// Whether a client may come in.
-int VerifyClient(X509_STORE_CTX* store, void* config) {
-  if (VerifyAllowed(store, config) == 0) return 0;
-  const auto* const self = static_cast<const TlsConfig*>(config);
-  X509* const leaf = X509_STORE_CTX_get0_cert(store);
-  STACK_OF(X509)* const sent = X509_STORE_CTX_get0_untrusted(store);
-  bool revoked = self->IsRevoked(leaf);
-  for (int i = 0; i < sk_X509_num(sent); ++i) {
-    revoked = revoked || self->IsRevoked(sk_X509_value(sent, i));
+void NoteServerProblems(X509* certificate, const std::string& file,
+                        std::set<std::string>* warnings) {
+  if (!x509::IdentityOf(certificate).has_hosts()) {
+    warnings->insert(
+        file +
+        ": the certificate has no subject alternative names, so clients and "
+        "members will reject it; reissue it with "
+        "subjectAltName=DNS:NAME,IP:ADDRESS for the hosts of its URLs");
   }
-  if (revoked) X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
-  return revoked ? 0 : 1;
+  // OpenSSL's handshake requires this, although Go's does not.
+  if (EVP_PKEY_get_base_id(X509_get0_pubkey(certificate)) == EVP_PKEY_EC &&
+      (X509_get_key_usage(certificate) & KU_DIGITAL_SIGNATURE) == 0) {
+    warnings->insert(file +
+                     ": the ECDSA certificate lacks keyUsage=digitalSignature, "
+                     "so it works only with TLS 1.3");
+  }
 }
 
 // ALPN names as encoded in a ClientHello.
@@ -114,8 +110,8 @@ bool Has(std::string_view list, std::string_view protocol,
 
 int ChooseProtocol(SSL* ssl, const unsigned char** out, unsigned char* out_size,
                    const unsigned char* in, unsigned in_size, void*) {
-  const auto* const protocols =
-      static_cast<const TlsProtocols*>(SSL_get_app_data(ssl));
+  const TlsProtocols* const protocols =
+      &static_cast<const TlsHandshake*>(SSL_get_app_data(ssl))->protocols;
   const std::string_view offered(reinterpret_cast<const char*>(in), in_size);
   const bool found =
       (protocols->h2 && Has(offered, kH2, out, out_size)) ||
@@ -123,41 +119,7 @@ int ChooseProtocol(SSL* ssl, const unsigned char** out, unsigned char* out_size,
   return found ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
-Status TrustAuthorities(SSL_CTX* context, const std::string& file,
-                        const std::string& pem, bool names_them) {
-  if (file.empty()) {
-    SSL_CTX_set_default_verify_paths(context);
-    return Status::Ok();
-  }
-  const std::vector<OwnedX509> authorities = ReadCertificates(pem);
-  if (authorities.empty()) {
-    return InvalidArgumentError(file + ": no certificate in it");
-  }
-  for (const OwnedX509& authority : authorities) {
-    X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
-    if (names_them) SSL_CTX_add_client_CA(context, authority.get());
-  }
-  // Each certificate in the file is a trust anchor, as in Go.
-  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context),
-                              X509_V_FLAG_PARTIAL_CHAIN);
-  return Status::Ok();
-}
-
 }  // namespace
-
-std::string CommonNameOf(x509_st* certificate) {
-  const X509_NAME* const subject = X509_get_subject_name(certificate);
-  int last = -1;
-  for (int next = -1; (next = X509_NAME_get_index_by_NID(
-                           subject, NID_commonName, next)) >= 0;) {
-    last = next;
-  }
-  if (last < 0) return "";
-  const ASN1_STRING* const name =
-      X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, last));
-  return std::string(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name)),
-                     static_cast<size_t>(ASN1_STRING_length(name)));
-}
 
 StatusOr<TlsVersion> ParseTlsVersion(std::string_view text) {
   if (text.empty()) return TlsVersion::kUnset;
@@ -198,7 +160,7 @@ StatusOr<std::shared_ptr<const TlsConfig>> TlsConfig::Make(
 Status TlsConfig::MakeServer() {
   server_ = SSL_CTX_new(TLS_server_method());
   RETURN_IF_ERROR(SetCommon(server_));
-  RETURN_IF_ERROR(UseCertificate(server_, files_.cert, files_.key));
+  RETURN_IF_ERROR(UseCertificate(server_, /*as_server=*/true));
   SSL_CTX_set_alpn_select_cb(server_, ChooseProtocol, nullptr);
   // A resumed session would bypass the certificate checks.
   SSL_CTX_set_session_cache_mode(server_, SSL_SESS_CACHE_OFF);
@@ -210,30 +172,27 @@ Status TlsConfig::MakeServer() {
   }
   SSL_CTX_set_verify(server_, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                      nullptr);
-  SSL_CTX_set_cert_verify_callback(server_, VerifyClient, this);
-  return TrustAuthorities(server_, options_.trusted_ca_file, files_.ca,
-                          /*names_them=*/true);
+  SSL_CTX_set_cert_verify_callback(server_, Verify, this);
+  return TrustAuthorities(server_, /*as_server=*/true);
 }
 
 Status TlsConfig::MakeClient() {
   client_ = SSL_CTX_new(TLS_client_method());
   RETURN_IF_ERROR(SetCommon(client_));
-  if (!options_.client_cert_file.empty()) {
-    RETURN_IF_ERROR(
-        UseCertificate(client_, files_.client_cert, files_.client_key));
-  } else if (!options_.empty()) {
-    RETURN_IF_ERROR(UseCertificate(client_, files_.cert, files_.key));
+  if (!CertificateFile(/*as_server=*/false).empty()) {
+    RETURN_IF_ERROR(UseCertificate(client_, /*as_server=*/false));
   }
-  SSL_CTX_set_verify(client_,
-                     options_.self_signed ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
-                     nullptr);
-  SSL_CTX_set_cert_verify_callback(client_, VerifyAllowed, this);
-  return TrustAuthorities(client_, options_.trusted_ca_file, files_.ca,
-                          /*names_them=*/false);
+  SSL_CTX_set_verify(client_, SSL_VERIFY_PEER, nullptr);
+  SSL_CTX_set_cert_verify_callback(client_, Verify, this);
+  return TrustAuthorities(client_, /*as_server=*/false);
 }
 
 Status TlsConfig::SetCommon(ssl_ctx_st* context) const {
-  SSL_CTX_set_min_proto_version(context, ProtocolVersion(options_.min_version));
+  // OpenSSL's security levels reject certificates that Go accepts, so the
+  // algorithms are listed here, and x509::VerifyChain judges certificates.
+  SSL_CTX_set_security_level(context, 0);
+  SSL_CTX_set_min_proto_version(
+      context, std::max(ProtocolVersion(options_.min_version), TLS1_2_VERSION));
   SSL_CTX_set_max_proto_version(context, ProtocolVersion(options_.max_version));
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
   // A writer retries with the same bytes, possibly at another address. An idle
@@ -247,76 +206,144 @@ Status TlsConfig::SetCommon(ssl_ctx_st* context) const {
     if (IsTls13(name)) continue;
     suites += (suites.empty() ? "" : ":") + std::string(OpensslName(name));
   }
-  if (!suites.empty() &&
-      SSL_CTX_set_cipher_list(context, suites.c_str()) != 1) {
-    return InvalidArgumentError("cipher suites: " + OpensslError());
+  // A suite without authentication or encryption is never enabled.
+  suites = suites.empty() ? kDefaultSuites : suites + ":!aNULL:!eNULL";
+  if (SSL_CTX_set_cipher_list(context, suites.c_str()) != 1 ||
+      SSL_CTX_set1_groups_list(context, kGroups) != 1 ||
+      SSL_CTX_set1_sigalgs_list(context, kSignatureSchemes) != 1) {
+    return InvalidArgumentError("cipher suites: " + x509::OpensslError());
   }
   return Status::Ok();
 }
 
-Status TlsConfig::UseCertificate(ssl_ctx_st* context, const std::string& cert,
-                                 const std::string& key) const {
-  const std::vector<OwnedX509> chain = ReadCertificates(cert);
-  if (chain.empty()) {
-    return InvalidArgumentError(
-        "tls: failed to find any PEM data in certificate input");
+Status TlsConfig::UseCertificate(ssl_ctx_st* context, bool as_server) {
+  const bool separate = !as_server && !options_.client_cert_file.empty();
+  const std::string& file = CertificateFile(as_server);
+  ASSIGN_OR_RETURN(
+      const x509::KeyPair pair,
+      separate
+          ? x509::ReadKeyPair({file, files_.client_cert},
+                              {options_.client_key_file, files_.client_key})
+          : x509::ReadKeyPair({file, files_.cert},
+                              {options_.key_file, files_.key}));
+  const std::vector<x509::OwnedX509>& chain = pair.chain.all;
+  bool used = SSL_CTX_use_certificate(context, chain.front().get()) == 1 &&
+              SSL_CTX_use_PrivateKey(context, pair.key.get()) == 1;
+  for (size_t i = 1; used && i < chain.size(); ++i) {
+    used = SSL_CTX_add1_chain_cert(context, chain[i].get()) == 1;
   }
-  const OwnedBio bio = ReadingBio(key);
-  const OwnedKey private_key(
-      PEM_read_bio_PrivateKey(bio.get(), nullptr, NoPassword, nullptr));
-  if (private_key == nullptr) {
-    ERR_clear_error();
-    return InvalidArgumentError(
-        "tls: failed to find any PEM data in key input");
+  if (!used) {
+    return InvalidArgumentError(file + ": tls: " + x509::OpensslError());
   }
-  if (SSL_CTX_use_certificate(context, chain.front().get()) != 1) {
-    return InvalidArgumentError("tls: certificate: " + OpensslError());
+  NoteFile(pair.chain, file, &expiries_, &warnings_);
+  if (as_server && !options_.self_signed) {
+    NoteServerProblems(chain.front().get(), file, &warnings_);
   }
-  if (SSL_CTX_use_PrivateKey(context, private_key.get()) != 1 ||
-      SSL_CTX_check_private_key(context) != 1) {
-    ERR_clear_error();
-    return InvalidArgumentError("tls: private key does not match public key");
+  return Status::Ok();
+}
+
+Status TlsConfig::TrustAuthorities(ssl_ctx_st* context, bool as_server) {
+  const std::string& file = options_.trusted_ca_file;
+  if (file.empty()) {
+    SSL_CTX_set_default_verify_paths(context);
+    return Status::Ok();
   }
-  for (size_t i = 1; i < chain.size(); ++i) {
-    SSL_CTX_add1_chain_cert(context, chain[i].get());
+  ASSIGN_OR_RETURN(const x509::Certificates authorities,
+                   x509::ReadCertificates({file, files_.ca}));
+  for (const x509::OwnedX509& authority : authorities.all) {
+    X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
+    if (as_server) SSL_CTX_add_client_CA(context, authority.get());
   }
+  NoteFile(authorities, file, &expiries_, &warnings_);
   return Status::Ok();
 }
 
 Status TlsConfig::ReadRevoked() {
   if (options_.crl_file.empty()) return Status::Ok();
-  const OwnedBio pem = ReadingBio(files_.crl);
-  OwnedCrl list(PEM_read_bio_X509_CRL(pem.get(), nullptr, NoPassword, nullptr));
-  if (list == nullptr) {
-    const OwnedBio der = ReadingBio(files_.crl);
-    list.reset(d2i_X509_CRL_bio(der.get(), nullptr));
-  }
-  ERR_clear_error();
-  if (list == nullptr) {
-    return InvalidArgumentError(options_.crl_file +
-                                ": no list of revoked certificates");
-  }
+  ASSIGN_OR_RETURN(const x509::OwnedCrl list,
+                   x509::ReadCrl({options_.crl_file, files_.crl}));
   STACK_OF(X509_REVOKED)* const revoked = X509_CRL_get_REVOKED(list.get());
   for (int i = 0; i < sk_X509_REVOKED_num(revoked); ++i) {
-    revoked_.insert(SerialOf(
+    revoked_.emplace(x509::BytesOf(
         X509_REVOKED_get0_serialNumber(sk_X509_REVOKED_value(revoked, i))));
   }
   return Status::Ok();
 }
 
-bool TlsConfig::Allows(x509_st* certificate) const {
-  if (!options_.allowed_names.empty()) {
-    return std::ranges::count(options_.allowed_names,
-                              CommonNameOf(certificate)) > 0;
+int TlsConfig::Verify(x509_store_ctx_st* store, void* config) {
+  const auto* const self = static_cast<const TlsConfig*>(config);
+  const auto* const ssl = static_cast<const SSL*>(
+      X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  auto* const handshake = static_cast<TlsHandshake*>(SSL_get_app_data(ssl));
+  handshake->refusal = SSL_is_server(ssl) != 0
+                           ? self->CheckClient(store)
+                           : self->CheckServer(store, handshake->server_name);
+  if (handshake->refusal.ok()) return 1;
+  // Go sends "bad certificate", except for some failures of a client's chain.
+  if (SSL_is_server(ssl) == 0 || X509_STORE_CTX_get_error(store) == X509_V_OK) {
+    X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
   }
-  if (options_.allowed_hostnames.empty()) return true;
-  return std::ranges::any_of(
-      options_.allowed_hostnames,
-      [&](const std::string& host) { return IsFor(certificate, host); });
+  return 0;
 }
 
-bool TlsConfig::IsRevoked(x509_st* certificate) const {
-  return revoked_.contains(SerialOf(X509_get0_serialNumber(certificate)));
+Status TlsConfig::CheckClient(x509_store_ctx_st* store) const {
+  RETURN_IF_ERROR(CheckChain(store, /*as_server=*/true));
+  // The untrusted certificates are all that the client sent, its own included.
+  const STACK_OF(X509)* const sent = X509_STORE_CTX_get0_untrusted(store);
+  for (int i = 0; i < sk_X509_num(sent); ++i) {
+    const X509* const each = sk_X509_value(sent, i);
+    const std::string serial(x509::BytesOf(X509_get0_serialNumber(each)));
+    if (!revoked_.contains(serial)) continue;
+    X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
+    return UnavailableError("transport: certificate serial " +
+                            x509::LowerAscii(x509::SerialOf(each)) +
+                            " revoked: \"" + x509::SubjectOf(each) +
+                            "\" is listed in " + options_.crl_file);
+  }
+  return CheckAllowed(x509::IdentityOf(X509_STORE_CTX_get0_cert(store)));
+}
+
+Status TlsConfig::CheckServer(x509_store_ctx_st* store,
+                              const std::string& name) const {
+  if (options_.self_signed) return Status::Ok();
+  RETURN_IF_ERROR(CheckChain(store, /*as_server=*/false));
+  const x509::Identity identity =
+      x509::IdentityOf(X509_STORE_CTX_get0_cert(store));
+  RETURN_IF_ERROR(x509::VerifyHost(identity, name).WithContext(kUnverified));
+  return CheckAllowed(identity);
+}
+
+Status TlsConfig::CheckChain(x509_store_ctx_st* store, bool as_server) const {
+  x509::Verdict verdict = x509::VerifyChain(
+      store, as_server ? x509::Purpose::kClient : x509::Purpose::kServer);
+  if (verdict.ok()) return Status::Ok();
+  X509_STORE_CTX_set_error(store, verdict.code);
+  if (verdict.code == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY) {
+    verdict.why +=
+        options_.trusted_ca_file.empty()
+            ? "; no CA file is configured, and the system does not trust it"
+            : "; add it to " + options_.trusted_ca_file +
+                  ", or append missing intermediates to the certificate";
+  }
+  return UnavailableError(verdict.why).WithContext(kUnverified);
+}
+
+Status TlsConfig::CheckAllowed(const x509::Identity& identity) const {
+  const std::vector<std::string>& names = options_.allowed_names;
+  const std::vector<std::string>& hosts = options_.allowed_hostnames;
+  const auto is_for = [&](const std::string& host) {
+    return x509::VerifyHost(identity, host).ok();
+  };
+  if ((names.empty() && hosts.empty()) ||
+      std::ranges::count(names, identity.common_name) > 0 ||
+      std::ranges::any_of(hosts, is_for)) {
+    return Status::Ok();
+  }
+  return UnavailableError(
+      "client certificate authentication failed: the certificate of \"" +
+      x509::ListNames({identity.common_name}) + "\" has none of the allowed " +
+      (names.empty() ? "host names: " : "common names: ") +
+      x509::ListNames(names.empty() ? hosts : names));
 }
 
 namespace {
@@ -340,6 +367,14 @@ Status Quoted(const std::string& what, const TlsOptions& options) {
 
 }  // namespace
 
+StatusOr<std::string> ReadCommonName(Env* env, const std::string& file) {
+  std::string pem;
+  RETURN_IF_ERROR(ReadTo(env, file, &pem));
+  ASSIGN_OR_RETURN(const x509::Certificates certificates,
+                   x509::ReadCertificates({file, pem}));
+  return x509::IdentityOf(certificates.all.front().get()).common_name;
+}
+
 StatusOr<std::unique_ptr<TlsContext>> TlsContext::Make(
     const TlsOptions& options, Env* env, Logger* logger) {
   if ((options.cert_file.empty() || options.key_file.empty()) &&
@@ -361,9 +396,16 @@ StatusOr<std::unique_ptr<TlsContext>> TlsContext::Make(
   std::unique_ptr<TlsContext> context(new TlsContext(options, env, logger));
   ASSIGN_OR_RETURN(TlsConfig::Files files, context->ReadFiles());
   const MutexLock lock(&context->mutex_);
-  ASSIGN_OR_RETURN(context->current_,
-                   TlsConfig::Make(options, std::move(files)));
+  RETURN_IF_ERROR(context->Load(std::move(files)));
   return context;
+}
+
+Status TlsContext::Load(TlsConfig::Files files) {
+  ASSIGN_OR_RETURN(current_, TlsConfig::Make(options_, std::move(files)));
+  for (const std::string& warning : current_->warnings()) {
+    logger_->Warn(warning);
+  }
+  return Status::Ok();
 }
 
 StatusOr<TlsConfig::Files> TlsContext::ReadFiles() const {
@@ -380,30 +422,27 @@ StatusOr<TlsConfig::Files> TlsContext::ReadFiles() const {
 StatusOr<std::shared_ptr<const TlsConfig>> TlsContext::Current() {
   const MutexLock lock(&mutex_);
   StatusOr<TlsConfig::Files> files = ReadFiles();
-  if (files.ok() && *files == current_->files()) return current_;
   Status wrong = files.status();
-  if (files.ok()) {
-    auto made = TlsConfig::Make(options_, *files);
-    if (made.ok()) {
-      current_ = *made;
+  if (files.ok() && *files != current_->files()) {
+    wrong = Load(*files);
+    if (wrong.ok()) {
       logger_->Info("TLS files have changed; new connections use them",
                     {{"cert-file", options_.cert_file}});
-      return current_;
     }
-    wrong = made.status();
   }
-  const bool crl_stands = options_.crl_file.empty() ||
-                          (files.ok() && files->crl == current_->files().crl);
-  // Log unusable contents once, not at every connection.
-  if (!files.ok() || !(*files == refused_)) {
-    logger_->Warn(crl_stands ? "TLS files have changed and are of no use; "
-                               "those of before hold"
-                             : "TLS files are of no use; no connection is let "
-                               "in",
+  // Log each problem once, not at every connection.
+  const bool is_new = std::exchange(logged_, wrong) != wrong;
+  if (wrong.ok()) return current_;
+  const bool same_crl = options_.crl_file.empty() ||
+                        (files.ok() && files->crl == current_->files().crl);
+  if (is_new) {
+    logger_->Warn(same_crl ? "cannot load the changed TLS files; keeping the "
+                             "previous ones"
+                           : "cannot load the TLS files, and the revocation "
+                             "list may have changed; rejecting new connections",
                   {{"error", wrong}});
-    if (files.ok()) refused_ = *files;
   }
-  if (crl_stands) return current_;
+  if (same_crl) return current_;
   return wrong;
 }
 

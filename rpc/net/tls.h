@@ -12,9 +12,10 @@
 #include "base/logger.h"
 #include "base/mutex.h"
 #include "base/status.h"
+#include "rpc/x509/identity.h"
 
 struct ssl_ctx_st;
-struct x509_st;
+struct x509_store_ctx_st;
 
 namespace strata {
 
@@ -60,13 +61,20 @@ struct TlsProtocols {
   bool h2 = true;
 };
 
+// The part of a connection that OpenSSL's callbacks read and write.
+struct TlsHandshake {
+  TlsProtocols protocols = {};
+  std::string server_name = {};  // that a client expects
+  Status refusal = {};           // why we rejected the peer's certificate
+};
+
 // "TLS1.2"; empty is kUnset.
 StatusOr<TlsVersion> ParseTlsVersion(std::string_view text);
 // OK if we know all of these suites.
 Status CheckCipherSuites(const std::vector<std::string>& names);
 
-// A certificate's common name (the last of several, as in Go); empty: none.
-std::string CommonNameOf(x509_st* certificate);
+// The common name of the first certificate in a PEM file; empty: none.
+StatusOr<std::string> ReadCommonName(Env* env, const std::string& file);
 
 // The options and a snapshot of their files' contents. Immutable; a connection
 // keeps the config it started with.
@@ -85,19 +93,25 @@ class TlsConfig {
 
   const Files& files() const { return files_; }
   // OpenSSL's contexts for accepting and connecting; they point to this object.
-  // A server connection has TlsProtocols as its application data; a client
-  // connection must set the expected host (SSL_set1_host).
+  // A connection must have a TlsHandshake as its application data.
   ssl_ctx_st* server() const { return server_; }
   ssl_ctx_st* client() const { return client_; }
 
-  // Whether the options allow the peer's certificate, which is already
-  // verified.
-  bool Allows(x509_st* certificate) const;
   // The name that the certificate of the server at `host` must have.
   const std::string& ServerName(const std::string& host) const {
     return options_.server_name.empty() ? host : options_.server_name;
   }
-  bool IsRevoked(x509_st* certificate) const;
+  // The certificate that we send as a server or as a client; empty: none.
+  const std::string& CertificateFile(bool as_server) const {
+    return as_server || options_.client_cert_file.empty()
+               ? options_.cert_file
+               : options_.client_cert_file;
+  }
+
+  // Of our certificates and the authorities; of a large file, the earliest.
+  const std::set<x509::Expiry>& expiries() const { return expiries_; }
+  // Problems with the files that do not prevent their use.
+  const std::set<std::string>& warnings() const { return warnings_; }
 
  private:
   TlsConfig(const TlsOptions& options, Files files);
@@ -105,15 +119,25 @@ class TlsConfig {
   Status MakeServer();
   Status MakeClient();
   Status SetCommon(ssl_ctx_st* context) const;
-  Status UseCertificate(ssl_ctx_st* context, const std::string& cert,
-                        const std::string& key) const;
+  Status UseCertificate(ssl_ctx_st* context, bool as_server);
+  Status TrustAuthorities(ssl_ctx_st* context, bool as_server);
   Status ReadRevoked();
+
+  // OpenSSL's callback for the peer's certificates; 1 accepts them.
+  static int Verify(x509_store_ctx_st* store, void* config);
+  // These set the error of `store`, which selects the alert.
+  Status CheckClient(x509_store_ctx_st* store) const;
+  Status CheckServer(x509_store_ctx_st* store, const std::string& name) const;
+  Status CheckChain(x509_store_ctx_st* store, bool as_server) const;
+  Status CheckAllowed(const x509::Identity& identity) const;
 
   const TlsOptions options_;
   const Files files_;
   ssl_ctx_st* server_ = nullptr;
   ssl_ctx_st* client_ = nullptr;
   std::set<std::string> revoked_;  // serial numbers
+  std::set<x509::Expiry> expiries_;
+  std::set<std::string> warnings_;
 };
 
 // Tracks the TLS files: renewed certificates apply to new connections without a
@@ -137,19 +161,21 @@ class TlsContext {
       : options_(options), env_(env), logger_(logger) {}
 
   StatusOr<TlsConfig::Files> ReadFiles() const;
+  // Makes `files` the current config, if they are usable.
+  Status Load(TlsConfig::Files files) REQUIRES(mutex_);
 
   const TlsOptions options_;
   Env* const env_;
   Logger* const logger_;
   Mutex mutex_;
   std::shared_ptr<const TlsConfig> current_ GUARDED_BY(mutex_);
-  TlsConfig::Files refused_ GUARDED_BY(mutex_);  // the last unusable files
+  Status logged_ GUARDED_BY(mutex_);  // why the latest files are unusable
 };
 
 // Creates a key and a self-signed certificate, as etcd's --auto-tls does:
 // DIRECTORY/cert.pem and key.pem, for `hosts` (addresses or names), valid for
-// `years` from `wall_now` (nanoseconds since 1970). Keeps the files if both
-// exist. Sets the files of `options`.
+// `years` from `wall_now` (nanoseconds since 1970). Keeps existing files unless
+// they are unusable or expired. Sets the files of `options`.
 Status UseSelfSigned(Env* env, const std::string& directory,
                      const std::vector<std::string>& hosts, uint64_t years,
                      int64_t wall_now, Logger* logger, TlsOptions* options);

@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/tls.h"
+#include "rpc/x509/identity.h"
 
 struct ssl_st;
 
@@ -32,16 +33,19 @@ class TlsSession {
   TlsSession& operator=(const TlsSession&) = delete;
 
   // Advances the handshake as far as possible; returns true once it is
-  // complete. An error says why it failed.
+  // complete. An error says why it failed. It is Unavailable, except that a
+  // server gets Aborted if the client just closed the connection.
   StatusOr<bool> Handshake();
-  // The common name of the peer's verified certificate; empty: none.
-  std::string certificate_name() const;
+  // The names in the peer's verified certificate, if it sent one.
+  x509::Identity peer_identity() const;
 
   // A short read means that no more bytes had arrived.
   Result Read(char* into, size_t size);
   // The next call must begin with all the bytes that this one did not take: a
   // part of them may be encrypted already.
   Result Write(std::string_view bytes);
+  // After kFailed or kEnd: why.
+  Status failure() const;
 
   // What the next Handshake or Read has to wait for. kNothing: the session has
   // buffered bytes, or the end of input, that polling would not report.
@@ -59,14 +63,21 @@ class TlsSession {
   void Attach(ssl_ctx_st* context) REQUIRES(mutex_);
   // Maps the `result` of an unsuccessful OpenSSL call to an outcome.
   ByteStream::Outcome Judge(int result) REQUIRES(mutex_);
+  // Describes OpenSSL's latest error, and clears it.
+  Status Explain() REQUIRES(mutex_);
+  std::string ExplainAlert(int alert) const REQUIRES(mutex_);
+  Status ExplainClose() const REQUIRES(mutex_);
 
   const std::shared_ptr<const TlsConfig> config_;
-  const TlsProtocols protocols_;
 
   mutable Mutex mutex_;
   const std::unique_ptr<Wire> wire_ PT_GUARDED_BY(mutex_);
+  TlsHandshake handshake_ GUARDED_BY(mutex_);
   ssl_st* ssl_ GUARDED_BY(mutex_) = nullptr;
   bool dead_ GUARDED_BY(mutex_) = false;  // OpenSSL must not be asked again
+  Status failure_ GUARDED_BY(mutex_);
+  bool established_ GUARDED_BY(mutex_) = false;  // the handshake is complete
+  bool has_read_ GUARDED_BY(mutex_) = false;     // application data
   Need need_ GUARDED_BY(mutex_) = Need::kReadable;
 };
 

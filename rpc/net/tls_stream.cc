@@ -29,6 +29,7 @@ class SessionStream : public TlsStream {
   Result Write(std::string_view bytes) override {
     return session_->Write(bytes);
   }
+  Status failure() const override { return session_->failure(); }
 
   void AwaitRead(Ready ready) override {
     switch (session_->need()) {
@@ -59,8 +60,8 @@ class SessionStream : public TlsStream {
     socket_->Close();
   }
 
-  std::string certificate_name() const override {
-    return session_->certificate_name();
+  x509::Identity peer_identity() const override {
+    return session_->peer_identity();
   }
 
   std::unique_ptr<Socket> Release(std::string first_bytes) override {

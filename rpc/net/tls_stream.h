@@ -10,13 +10,14 @@
 #include "rpc/net/io_thread.h"
 #include "rpc/net/socket.h"
 #include "rpc/net/tls.h"
+#include "rpc/x509/identity.h"
 
 namespace strata {
 
 // A connection with TLS. Bound to an IoThread.
 class TlsStream : public ByteStream {
  public:
-  // Receives OK, or why the handshake failed.
+  // Receives the result of TlsSession::Handshake.
   using Done = std::function<void(const Status&)>;
 
   // Our end is the server's. Takes the socket.
@@ -33,8 +34,8 @@ class TlsStream : public ByteStream {
   // Call this first. `done` is called once, unless the stream is closed before.
   virtual void Handshake(Done done) = 0;
 
-  // After Handshake: the peer's verified common name; empty: none.
-  virtual std::string certificate_name() const = 0;
+  // After Handshake: the names in the peer's verified certificate, if any.
+  virtual x509::Identity peer_identity() const = 0;
   // Gives the connection away, with the bytes already read from it. No other
   // method may be called afterwards.
   virtual std::unique_ptr<Socket> Release(std::string first_bytes) = 0;

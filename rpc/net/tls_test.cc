@@ -149,7 +149,9 @@ TEST_F(TlsTest, Handshakes) {
   const auto config = Config(SelfSigned());
   EXPECT_EQ(Shake(config, "localhost"), "OK, OK");
   EXPECT_EQ(Shake(config, "127.0.0.1"), "OK, OK");
-  EXPECT_NE(Shake(config, "other.example").find("mismatch"), std::string::npos);
+  EXPECT_NE(Shake(config, "other.example")
+                .find("valid for localhost, not other.example"),
+            std::string::npos);
 }
 
 // What the options allow holds for whom we dial, too.
@@ -159,12 +161,36 @@ TEST_F(TlsTest, AServerMustBeOneThatIsAllowed) {
   options.allowed_hostnames = {"other.example", "localhost"};
   EXPECT_EQ(Shake(server, "127.0.0.1", Config(options)), "OK, OK");
   options.allowed_hostnames = {"other.example"};
-  EXPECT_NE(Shake(server, "127.0.0.1", Config(options)).find("mismatch"),
-            std::string::npos);
+  EXPECT_NE(
+      Shake(server, "127.0.0.1", Config(options)).find("none of the allowed"),
+      std::string::npos);
   options.allowed_hostnames = {};
   options.allowed_names = {"another"};
-  EXPECT_NE(Shake(server, "127.0.0.1", Config(options)).find("mismatch"),
-            std::string::npos);
+  EXPECT_NE(
+      Shake(server, "127.0.0.1", Config(options)).find("none of the allowed"),
+      std::string::npos);
+}
+
+// With TLS 1.3 the client's handshake is complete before the server has seen
+// its certificate. The server's alert must survive a write that fails first.
+TEST_F(TlsTest, AClientLearnsAfterItsHandshakeThatItNeedsACertificate) {
+  const TlsOptions options = SelfSigned();
+  const auto anonymous =
+      Config({.trusted_ca_file = options.cert_file, .client_only = true});
+  for (const bool writes : {false, true}) {
+    ASSERT_EQ(Shake(Config(options), "localhost", anonymous),
+              "Unavailable: tls: client didn't provide a certificate, OK");
+    thread_.Run([&] {
+      server_->Close();
+      char byte = 0;
+      EXPECT_EQ(
+          (writes ? client_->Write("a") : client_->Read(&byte, 1)).outcome,
+          ByteStream::Outcome::kFailed);
+      EXPECT_EQ(client_->failure().message(),
+                "remote error: tls: certificate required; the server requires "
+                "a client certificate, and none is configured");
+    });
+  }
 }
 
 TEST_F(TlsTest, ManyBytesBothWaysThroughARelay) {
@@ -284,10 +310,14 @@ TEST_F(TlsTest, WhatIsWrongWithFiles) {
             "hostname=\"b\")");
   options.allowed_names = {};
   options.trusted_ca_file = options.key_file;
-  EXPECT_EQ(made(), options.key_file + ": no certificate in it");
+  EXPECT_EQ(made(), options.key_file +
+                        ": tls: failed to find any PEM data in certificate "
+                        "input: the file contains only PRIVATE KEY");
   options.trusted_ca_file = "";
   options.crl_file = options.key_file;
-  EXPECT_EQ(made(), options.key_file + ": no list of revoked certificates");
+  EXPECT_EQ(made(), options.key_file +
+                        ": no list of revoked certificates: the file contains "
+                        "only PRIVATE KEY");
   options.crl_file = "/none";
   EXPECT_EQ(made(), "open /none: no such file or directory");
 }

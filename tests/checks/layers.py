@@ -35,7 +35,7 @@ FOLDERS = {
                "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/members", "server/node"],
-    "rpc": ["rpc/proto", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
+    "rpc": ["rpc/proto", "rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
             "rpc/client", "rpc/client/store",
             "rpc/gateway", "rpc/peer", "rpc/members", "rpc/bootstrap",
             "rpc/monitor", "rpc/console", "rpc", "rpc/proxy/cluster", "rpc/proxy/watch", "rpc/proxy"],

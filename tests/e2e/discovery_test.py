@@ -143,7 +143,7 @@ class DiscoveryTest(unittest.TestCase):
         self.some.gone += wrong
         for member in wrong:
             member.launch()
-        wrong[0].wait("a refusal", lambda: "hostname mismatch" in wrong[0].log())
+        wrong[0].wait("a refusal", lambda: ", not strata.test" in wrong[0].log())
         self.assertFalse(any(member.healthy() for member in wrong))
         # For the host, if one is; and whenever a member starts again.
         self.some.gone += self.some.members

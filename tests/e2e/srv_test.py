@@ -93,7 +93,7 @@ class SrvTest(unittest.TestCase):
         self.assertEqual(self.run_both("put", "a", "b", "-d", "secure.test", *trusting), (0, "OK\n", ""))
         status, _, errors = self.run_both("put", "a", "b", "-d", "other.test", *trusting)
         self.assertEqual(status, 1)
-        self.assertIn("hostname mismatch", errors)
+        self.assertIn(", not other.test", errors)
 
 
 if __name__ == "__main__":

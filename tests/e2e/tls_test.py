@@ -350,7 +350,7 @@ class TlsTest(unittest.TestCase):
         renewed = self.ca.issue("half-renewed", ["127.0.0.1", "localhost"])
         shutil.copy(renewed.cert, live.cert)
         self.assertEqual(handshake(subject.client_port, self.ca)[2], before)
-        self.assertIn("those of before hold", subject.log())
+        self.assertIn("keeping the previous ones", subject.log())
         shutil.copy(renewed.key, live.key)
         self.assertNotEqual(handshake(subject.client_port, self.ca)[2], before)
 

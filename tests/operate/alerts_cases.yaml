@@ -226,3 +226,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: strata, instance: b}
             exp_annotations: {summary: b of strata has 90% of its files open.}
+
+  - name: a certificate enters its last three weeks and is renewed, another expires
+    interval: 1m
+    input_series:
+      - {series: 'strata_certificate_expiry_timestamp_seconds{job="strata", instance="a", file="a.crt", subject="CN=a"}', values: '1815000x20 9000000x20'}
+      - {series: 'strata_certificate_expiry_timestamp_seconds{job="strata", instance="b", file="ca.crt", subject="CN=ca"}', values: '9000000x10 600x10 9000000x20'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: StrataCertificateExpiresSoon, exp_alerts: []}
+      - eval_time: 15m
+        alertname: StrataCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, instance: a, file: a.crt, subject: CN=a}
+            exp_annotations: {summary: CN=a in a.crt on a expires in 20d 23h 55m 0s.}
+      - {eval_time: 30m, alertname: StrataCertificateExpiresSoon, exp_alerts: []}
+      - {eval_time: 5m, alertname: StrataCertificateExpired, exp_alerts: []}
+      - eval_time: 15m
+        alertname: StrataCertificateExpired
+        exp_alerts:
+          - exp_labels: {severity: critical, job: strata, instance: b, file: ca.crt, subject: CN=ca}
+            exp_annotations: {summary: CN=ca in ca.crt on b has expired.}

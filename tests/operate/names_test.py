@@ -15,8 +15,8 @@ import asked
 import cluster
 
 HANDLING = "grpc_server_handling_seconds_bucket"
-# Has a value only while an alarm is raised.
-SOMETIMES = {"etcd_debugging_server_alarms"}
+# Have a value only while an alarm is raised, or with TLS (see tests/tls).
+SOMETIMES = {"etcd_debugging_server_alarms", "strata_certificate_expiry_timestamp_seconds"}
 
 
 def listed(path: pathlib.Path) -> set[str]:

@@ -129,3 +129,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} has {{ $value | humanizePercentage }} of its files open.'
+
+      # etcd does not export this metric.
+      - alert: StrataCertificateExpiresSoon
+        expr: (strata_certificate_expiry_timestamp_seconds - time()) > 0 < 21 * 24 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
+
+      - alert: StrataCertificateExpired
+        expr: strata_certificate_expiry_timestamp_seconds <= time()
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }} has expired.'

@@ -39,8 +39,6 @@ constexpr Renamed kRenamed[] = {
     {"client-transport-security/allowed-hostname",
      "client-cert-allowed-hostname"},
     {"client-transport-security/crl-file", "client-crl-file"},
-    {"client-transport-security/skip-client-san-verification",
-     "peer-skip-client-san-verification"},
     {"peer-transport-security/allowed-cn", "peer-cert-allowed-cn"},
     {"peer-transport-security/allowed-hostname", "peer-cert-allowed-hostname"},
     {"discovery-config/client/auth/username", "discovery-user"}};

@@ -29,7 +29,7 @@ constexpr std::string_view kNoV2Discovery =
 constexpr std::string_view kOwnPace = "compactions pace themselves";
 constexpr std::string_view kSilence = "it is always 5s";
 constexpr std::string_view kNoSan =
-    "a peer's address is never checked against its certificate";
+    "a client's address is never checked against its certificate";
 constexpr std::string_view kNoOld = "only etcd 3.4 has this flag";
 
 constexpr IdleFlag kFlags[] = {
@@ -44,9 +44,8 @@ constexpr IdleFlag kFlags[] = {
      "reads wait for no write", true},
     {"experimental-stop-grpc-service-on-defrag", "false", Say::kNothing,
      "the service goes on while the file is made shorter", true},
-    {"peer-skip-client-san-verification", "false", Say::kNothing, kNoSan, true},
-    {"experimental-peer-skip-client-san-verification", "false", Say::kNothing,
-     kNoSan, true},
+    // The key of client-transport-security in a configuration file.
+    {"skip-client-san-verification", "false", Say::kNothing, kNoSan, true},
     {"enable-pprof", "false", Say::kWarning, "/debug/pprof is not served",
      true},
     {"enable-distributed-tracing", "false", Say::kWarning, kNoTraces, true},

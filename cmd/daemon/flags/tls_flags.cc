@@ -28,6 +28,16 @@ bool IsTls13(const std::string& name) {
   return name.find("_WITH_") == std::string::npos;
 }
 
+void AddSanFlags(TlsFlags* tls, FlagSet* flags) {
+  bool* const skip = &tls->skip_client_san_verification;
+  flags->Add(SwitchFlag(
+      "peer-skip-client-san-verification", skip,
+      "With =false (etcd's default), a member's certificate must be for the "
+      "address that it connects from."));
+  flags->Add(SwitchFlag("experimental-peer-skip-client-san-verification", skip,
+                        "Same as --peer-skip-client-san-verification."));
+}
+
 }  // namespace
 
 void AddTlsFlags(const std::string& prefix, TlsFlags* tls, FlagSet* flags) {
@@ -63,6 +73,7 @@ void AddTlsFlags(const std::string& prefix, TlsFlags* tls, FlagSet* flags) {
   flags->Add(
       SwitchFlag(prefix + "auto-tls", &tls->auto_tls,
                  "Generate a self-signed certificate if no files are given."));
+  if (peer) AddSanFlags(tls, flags);
 }
 
 void AddSharedTlsFlags(SharedTlsFlags* shared, FlagSet* flags) {
@@ -70,7 +81,8 @@ void AddSharedTlsFlags(SharedTlsFlags* shared, FlagSet* flags) {
                         "Years that certificates made by auto-tls last."));
   flags->Add(ListFlag("cipher-suites", &shared->cipher_suites,
                       "Comma-separated suites of TLS 1.2, by Go's names; "
-                      "those of TLS 1.3 cannot be chosen."));
+                      "those of TLS 1.3 cannot be chosen. The default is Go's, "
+                      "without RSA key exchange."));
   flags->Add(TextFlag("tls-min-version", &shared->min_version,
                       "Minimum TLS version: TLS1.2 or TLS1.3."));
   flags->Add(TextFlag("tls-max-version", &shared->max_version,

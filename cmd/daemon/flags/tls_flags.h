@@ -20,6 +20,8 @@ namespace strata {
 struct TlsFlags {
   TlsOptions options = {};
   bool auto_tls = false;
+  // Members only. etcd's default is false.
+  bool skip_client_san_verification = true;
 };
 
 struct SharedTlsFlags {
