@@ -31,24 +31,17 @@ Logins::Logins(std::vector<Loop*> threads, const SecretSource& secrets,
 
 void Logins::Check(const std::string& user, std::string password,
                    std::string hash, std::function<void(StatusOr<bool>)> done) {
-  const Digest digest = DigestOf(user, password, hash);
-  const auto reply =
-      std::make_shared<const std::function<void(StatusOr<bool>)>>(
-          std::move(done));
-  if (Knows(digest)) return (*reply)(true);
-  if (password.size() > kMaxCheckedBytes) return (*reply)(false);
+  if (password.size() > kMaxCheckedBytes) return done(false);
   // Names that are nobody's take turns as if they were one user.
   const std::string turn = hash.empty() ? "" : user;
-  const bool added = Add(turn, [this, digest, password = std::move(password),
-                                hash = std::move(hash), reply] {
-    // Another client of the user may have been checked meanwhile.
-    const bool right =
-        Knows(digest) ||
-        (IsPassword(password, hash.empty() ? nobodys_ : hash) && !hash.empty());
-    if (right) Remember(digest);
-    (*reply)(right);
-  });
-  if (!added) (*reply)(errors::TooManyRequests());
+  const Digest digest = DigestOf(user, password, hash);
+  Job job = {.digest = digest,
+             .password = std::move(password),
+             .hash = std::move(hash),
+             .done = std::move(done)};
+  const Admission admission = Add(turn, &job);
+  if (admission == Admission::kCached) job.done(true);
+  if (admission == Admission::kRefused) job.done(errors::TooManyRequests());
 }
 
 void Logins::Hash(const std::string& user, std::string password,
@@ -56,48 +49,75 @@ void Logins::Hash(const std::string& user, std::string password,
   const auto reply =
       std::make_shared<const std::function<void(StatusOr<std::string>)>>(
           std::move(done));
-  const bool added = Add(user, [this, password = std::move(password), reply] {
+  Job job = {.task = [this, password = std::move(password), reply] {
     PasswordSalt salt;
     secrets_(salt);
     (*reply)(HashPassword(password, cost_, salt));
-  });
-  if (!added) (*reply)(errors::TooManyRequests());
+  }};
+  if (Add(user, &job) == Admission::kRefused) {
+    (*reply)(errors::TooManyRequests());
+  }
 }
 
-bool Logins::Add(const std::string& user, std::function<void()> work) {
+Logins::Admission Logins::Add(const std::string& user, Job* job) {
   Loop* thread = nullptr;
   {
     const MutexLock lock(&mutex_);
-    if (waiting_in_all_ == kMaxWaiting) return false;
-    std::deque<std::function<void()>>& own = waiting_[user];
-    if (own.size() == kMaxWaitingOfOne) return false;
+    if (job->task == nullptr && waiting_in_all_ == 0 && guessed_.empty() &&
+        known_.contains(job->digest)) {
+      return Admission::kCached;
+    }
+    if (waiting_in_all_ == kMaxWaiting) return Admission::kRefused;
+    std::deque<Job>& own = waiting_[user];
+    if (own.size() == kMaxWaitingOfOne) return Admission::kRefused;
     if (own.empty()) turns_.push_back(user);
-    own.push_back(std::move(work));
+    own.push_back(std::move(*job));
     ++waiting_in_all_;
     thread = threads_[next_thread_++ % threads_.size()];
   }
   // Which one it does is decided when the thread is free.
   thread->Post([self = shared_from_this()] { self->DoNext(); });
-  return true;
+  return Admission::kQueued;
+}
+
+Logins::Job Logins::TakeNext(std::string* user) {
+  *user = std::move(turns_.front());
+  turns_.pop_front();
+  const auto found = waiting_.find(*user);
+  Job job = std::move(found->second.front());
+  found->second.pop_front();
+  --waiting_in_all_;
+  if (found->second.empty()) {
+    waiting_.erase(found);
+  } else {
+    turns_.push_back(*user);
+  }
+  return job;
 }
 
 void Logins::DoNext() {
-  std::function<void()> work;
+  std::string user;
+  Job job;
+  bool is_guess = false;
+  bool from_cache = false;
   {
     const MutexLock lock(&mutex_);
-    const std::string user = std::move(turns_.front());
-    turns_.pop_front();
-    const auto found = waiting_.find(user);
-    work = std::move(found->second.front());
-    found->second.pop_front();
-    --waiting_in_all_;
-    if (found->second.empty()) {
-      waiting_.erase(found);
-    } else {
-      turns_.push_back(user);
-    }
+    job = TakeNext(&user);
+    is_guess = job.task == nullptr && !known_.contains(job.digest);
+    if (is_guess) guessed_.insert(user);
+    from_cache = !is_guess && !guessed_.contains(user);
   }
-  work();
+  if (job.task != nullptr) return job.task();
+  if (from_cache) return job.done(true);
+  const bool right =
+      IsPassword(job.password, job.hash.empty() ? nobodys_ : job.hash) &&
+      !job.hash.empty();
+  if (is_guess) {
+    const MutexLock lock(&mutex_);
+    guessed_.erase(guessed_.find(user));
+    if (right) Remember(job.digest);
+  }
+  job.done(right);
 }
 
 Logins::Digest Logins::DigestOf(const std::string& user,
@@ -115,13 +135,7 @@ Logins::Digest Logins::DigestOf(const std::string& user,
   return digest;
 }
 
-bool Logins::Knows(const Digest& digest) const {
-  const MutexLock lock(&mutex_);
-  return known_.contains(digest);
-}
-
 void Logins::Remember(const Digest& digest) {
-  const MutexLock lock(&mutex_);
   if (!known_.insert(digest).second) return;
   known_since_.push_back(digest);
   if (known_since_.size() <= kMaxKnown) return;

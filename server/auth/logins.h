@@ -27,9 +27,18 @@ using SecretSource = std::function<void(std::span<char>)>;
 // out; beyond kMaxWaiting, of which one user has at most half, the next is
 // refused.
 //
-// A password that was right is known for a while: a thousand clients of one
-// user that come back after a leader has changed cost one check. What is kept
-// is a keyed digest, never the password. Thread-safe.
+// A password that was right is cached, so a thousand clients of one user that
+// come back after a leader change cost a few checks. The cache holds keyed
+// digests, never passwords. A fast response reveals that a password is right,
+// and its absence that it is wrong, so the cache never lets a check overtake a
+// guess, which is a password that it does not have:
+//
+//  - A check skips the queue only if no other waits and no guess is running.
+//  - A queued check skips bcrypt only if no guess for its user is running.
+//  - A full queue refuses right and wrong passwords alike, and a guess is
+//    hashed even if its caller has gone.
+//
+// Thread-safe.
 class Logins : public std::enable_shared_from_this<Logins> {
  public:
   static constexpr size_t kMaxWaiting = 10'000;
@@ -54,13 +63,23 @@ class Logins : public std::enable_shared_from_this<Logins> {
   static constexpr size_t kMaxCheckedBytes = 511;
   using Digest = std::array<char, 32>;
 
-  // False: too many wait.
-  bool Add(const std::string& user, std::function<void()> work);
+  // A password to check against `hash`, or else a `task` to run.
+  struct Job {
+    Digest digest = {};
+    std::string password = {};
+    std::string hash = {};
+    std::function<void(StatusOr<bool>)> done = nullptr;
+    std::function<void()> task = nullptr;
+  };
+  enum class Admission { kQueued, kCached, kRefused };
+
+  // Takes the job only if it queues it.
+  Admission Add(const std::string& user, Job* job);
   void DoNext();
+  Job TakeNext(std::string* user) REQUIRES(mutex_);
   Digest DigestOf(const std::string& user, const std::string& password,
                   const std::string& hash) const;
-  bool Knows(const Digest& digest) const;
-  void Remember(const Digest& digest);
+  void Remember(const Digest& digest) REQUIRES(mutex_);
 
   const std::vector<Loop*> threads_;
   const SecretSource secrets_;
@@ -68,11 +87,12 @@ class Logins : public std::enable_shared_from_this<Logins> {
   Digest key_ = {};           // of the digests
   std::string nobodys_ = {};  // a hash that no password has
 
-  mutable Mutex mutex_;
-  std::map<std::string, std::deque<std::function<void()>>> waiting_
-      GUARDED_BY(mutex_);
+  Mutex mutex_;
+  std::map<std::string, std::deque<Job>> waiting_ GUARDED_BY(mutex_);
   std::deque<std::string> turns_ GUARDED_BY(mutex_);  // users of waiting_
   size_t waiting_in_all_ GUARDED_BY(mutex_) = 0;
+  // The user of each guess that a thread is hashing.
+  std::multiset<std::string> guessed_ GUARDED_BY(mutex_);
   size_t next_thread_ GUARDED_BY(mutex_) = 0;
   std::set<Digest> known_ GUARDED_BY(mutex_);
   std::deque<Digest> known_since_ GUARDED_BY(mutex_);  // the oldest first

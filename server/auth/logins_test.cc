@@ -3,7 +3,11 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <ctime>
+#include <future>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "base/testing/sim_loop.h"
 #include "server/errors.h"
@@ -49,6 +53,74 @@ TEST_F(LoginsTest, KnowsAPasswordThatWasRight) {
   // Of a user that there is not, and of one whose password has changed.
   EXPECT_EQ(Check("secret", ""), "wrong");
   EXPECT_EQ(Check("secret", HashOf("other")), "wrong");
+}
+
+TEST_F(LoginsTest, ACachedPasswordWaitsForEarlierGuesses) {
+  const std::string hash = HashOf("secret");
+  ASSERT_EQ(Check("secret", hash), "right");
+  std::string order;
+  for (const char* const password : {"a", "b", "secret", "c", "secret"}) {
+    logins_->Check("ann", password, hash, [&](const StatusOr<bool>& right) {
+      order += *right ? "+" : "-";
+    });
+  }
+  EXPECT_EQ(order, "");
+  sim_.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(order, "--+-+");
+  EXPECT_EQ(Check("secret", hash), "known");
+}
+
+// Otherwise one guess for each user would be free.
+TEST_F(LoginsTest, ACachedPasswordDoesNotSkipTheQueueOfOtherUsers) {
+  const std::string hash = HashOf("secret");
+  ASSERT_EQ(Check("secret", hash), "right");
+  logins_->Check("bob", "guess", hash, [](const StatusOr<bool>&) {});
+  EXPECT_EQ(Check("secret", hash), "right");
+}
+
+TEST_F(LoginsTest, AFullQueueRefusesACachedPasswordToo) {
+  const std::string hash = HashOf("secret");
+  ASSERT_EQ(Check("secret", hash), "right");
+  for (size_t i = 0; i < Logins::kMaxWaitingOfOne; ++i) {
+    logins_->Check("ann", "guess", hash, [](const StatusOr<bool>&) {});
+  }
+  for (const char* const password : {"secret", "guess"}) {
+    Status status;
+    logins_->Check("ann", password, hash, [&](const StatusOr<bool>& right) {
+      status = right.status();
+    });
+    EXPECT_EQ(status, errors::TooManyRequests()) << password;
+  }
+  thread_->Halt();
+}
+
+// Measures CPU time, which the machine's load does not change.
+TEST(LoginsOnThreadsTest, ACachedPasswordIsCheapUnlessAGuessIsRunning) {
+  const std::string hash =
+      HashPassword("secret", kDefaultBcryptCost, {}).value();
+  const std::unique_ptr<Loop> first = NewThreadedLoop("login");
+  const std::unique_ptr<Loop> second = NewThreadedLoop("login");
+  const auto logins = std::make_shared<Logins>(
+      std::vector<Loop*>{first.get(), second.get()},
+      [](std::span<char> bytes) { std::ranges::fill(bytes, 'x'); },
+      kDefaultBcryptCost);
+  // Checks all at once; returns the CPU time until the last one's response.
+  const auto cost_of = [&](const std::vector<std::string>& passwords) {
+    std::vector<std::future<std::clock_t>> ends;
+    const std::clock_t began = std::clock();
+    for (const std::string& password : passwords) {
+      const auto end = std::make_shared<std::promise<std::clock_t>>();
+      ends.push_back(end->get_future());
+      logins->Check("ann", password, hash, [end](const StatusOr<bool>&) {
+        end->set_value(std::clock());
+      });
+    }
+    for (const auto& end : ends) end.wait();
+    return ends.back().get() - began;
+  };
+  const std::clock_t bcrypt = cost_of({"guess"});
+  EXPECT_LT(cost_of(std::vector<std::string>(200, "secret")), 20 * bcrypt);
+  EXPECT_GT(cost_of({"guess", "secret"}), bcrypt / 3);
 }
 
 TEST_F(LoginsTest, TakesHashesOfGo) {
