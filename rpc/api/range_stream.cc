@@ -25,6 +25,8 @@ constexpr int64_t kPieceKeys = 4096;
 constexpr uint64_t kPieceBytes = 256 << 10;
 // The work of one turn on the pool (see RangeScan): a whole piece, usually.
 constexpr size_t kTurnWork = 3 * kPieceKeys;
+// Half a piece, because a turn also takes the key-value that exceeds its work.
+constexpr size_t kCuttingWork = kPieceBytes / 2 / RangeScan::kBytesPerWork;
 constexpr Duration kCompactionCheckInterval = std::chrono::milliseconds(100);
 
 bool InKeyOrder(const etcdserverpb::RangeRequest& request) {
@@ -72,9 +74,13 @@ class RangeStream : public StreamHandler,
           "etcdserverpb.RangeRequest");
     }
     RETURN_IF_ERROR(CheckRange(request_));
-    if (InKeyOrder(request_)) return Status::Ok();
+    listing_ = !InKeyOrder(request_);
+    if (!listing_ ||
+        request_.sort_order() == etcdserverpb::RangeRequest::NONE) {
+      return Status::Ok();
+    }
     return UnimplementedError(
-        "etcdserver: RangeStream has no order but that of the keys");
+        "RangeStream does not support custom sort orders");
   }
 
   void Begin() {
@@ -139,7 +145,7 @@ class RangeStream : public StreamHandler,
 
   // Returns whether more pieces follow.
   StatusOr<bool> Continue() {
-    if (!first_read_ && reader_ == nullptr) {
+    if (!first_read_ && scan_ == nullptr) {
       RETURN_IF_ERROR(CheckAccess());
       reader_ = node_->store()->Pin();
     }
@@ -148,7 +154,7 @@ class RangeStream : public StreamHandler,
     if (!listing_ && !DelaysCompaction() && !sink_->Writable()) return true;
     // A listed rest is cut into pieces by the work that a turn gets.
     const bool cutting = reader_ == nullptr;
-    size_t work = cutting ? kPieceBytes / RangeScan::kBytesPerWork : kTurnWork;
+    size_t work = cutting ? kCuttingWork : kTurnWork;
     if (listing_ && !cutting) {
       ASSIGN_OR_RETURN(const bool listed, scan_->Select(&work));
       RETURN_IF_ERROR(Reserve(scan_->memory_bytes()));

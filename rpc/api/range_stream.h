@@ -16,8 +16,9 @@ namespace strata {
 // equal the response of Range: all carry key-values, and the last adds the
 // header, the count and whether the limit left keys out.
 //
-// A range that is not in key order would have to be read whole first, so it
-// fails with Unimplemented and the client must use Range.
+// As in etcd, a sort order other than ascending keys fails with Unimplemented,
+// but a sort target without an order is accepted. Such a stream first lists and
+// sorts its keys, within the call's budget.
 //
 // A compaction does not end the stream. If one passes its revision, the stream
 // lists its remaining keys, within the call's budget, so that the compaction

@@ -136,6 +136,9 @@ class RangeStreamTest : public testing::Test {
 };
 
 TEST_F(RangeStreamTest, PiecesMergedAreTheAnswerOfRange) {
+  // No sort target gives the order of the keys.
+  Put(50, std::string(40 << 10, 'a'));
+  Put(3, std::string(40 << 10, 'z'));
   for (const std::string request :
        {"key: 'k1000'", "key: 'k' range_end: 'l'", "key: 'x' range_end: 'y'",
         "key: 'k' range_end: 'l' limit: 50",
@@ -146,7 +149,13 @@ TEST_F(RangeStreamTest, PiecesMergedAreTheAnswerOfRange) {
         "key: 'k' range_end: '\\0' keys_only: true limit: 60",
         "key: 'k' range_end: 'l' count_only: true",
         "key: 'k' range_end: 'l' revision: 20",
-        "key: 'k' range_end: 'l' sort_order: ASCEND serializable: true"}) {
+        "key: 'k' range_end: 'l' sort_order: ASCEND serializable: true",
+        "key: 'k' range_end: 'l' sort_target: VALUE",
+        "key: 'k' range_end: 'l' sort_target: MOD",
+        "key: 'k' range_end: 'l' sort_target: VERSION limit: 20",
+        "key: 'k' range_end: 'l' sort_target: VALUE keys_only: true",
+        "key: 'k' range_end: 'l' sort_target: CREATE count_only: true limit: 3",
+        "key: 'x' range_end: 'y' sort_target: VALUE"}) {
     const auto sink = std::make_shared<SlowSink>(1000);
     const auto handler = Begin(sink, request);
     EXPECT_TRUE(sink->AwaitEnd().ok()) << request;
