@@ -182,7 +182,7 @@ def join(args, compressed):
         learner = some.add(args.stratad, through=leader)
         cluster.wait("the snapshot", lambda: "saved database snapshot" in learner.log(), 300, learner.log_tail)
         took, sent = time.monotonic() - start, sent_bytes(leader, learner)
-        cluster.wait("the new member", lambda: "installed a snapshot" in learner.log(), 300, learner.log_tail)
+        cluster.wait("the new member", lambda: "applied snapshot" in learner.log(), 300, learner.log_tail)
         during = ended(load)
         changed = leader.status()["raftTerm"] != term or some.leader() is not leader
         some.promote(learner, through=leader)  # a learner does not tell its hash

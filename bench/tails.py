@@ -110,7 +110,7 @@ class Tails:
 
     def new_member(self) -> None:
         learner = self.cluster.add(self.args.stratad, wrap=["nice", "-n", str(self.args.new_member_nice)])
-        learner.wait("its store", lambda: "installed a snapshot" in learner.log(), PATIENCE_S)
+        learner.wait("its store", lambda: "applied snapshot" in learner.log(), PATIENCE_S)
         learner.wait("its port", lambda: "ready to serve client requests" in learner.log(), PATIENCE_S)
         newest = revision(self.member)
         learner.wait("the log after its store", lambda: revision(learner) >= newest, PATIENCE_S)

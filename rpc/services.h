@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/logger.h"
 #include "base/loop.h"
 #include "rpc/api/cluster_service.h"
 #include "rpc/api/health_service.h"
@@ -38,15 +39,17 @@ struct ServiceLoops {
 class Services {
  public:
   Services(Node* node, const ServiceLoops& loops, KvOptions options,
-           WatchServiceOptions watch_options = {})
+           WatchServiceOptions watch_options = {},
+           Logger* logger = Logger::Null())
       : node_(node),
         loops_(loops),
         reads_(NewReadPool(loops)),
         kv_(node, reads_, options),
         lease_(node),
-        maintenance_(node, loops.hasher),
+        maintenance_(node, loops.hasher, logger),
         cluster_(node),
         auth_(node, loops.claims),
+        health_(node),
         watch_(node, watch_options),
         lock_({node, node->watch_hub(), loops.claims}),
         election_({node, node->watch_hub(), loops.claims}) {}

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/env.h"
 #include "base/loop.h"
 #include "base/loop/combining_loop.h"
@@ -75,7 +76,11 @@ void ShrinkAtStart(const StratadOptions& options, Node* node, Logger* logger) {
   });
 }
 
-void TellReady(const std::string& notify_socket, Logger* logger) {
+void TellReady(const std::string& notify_socket, const Node& node,
+               Logger* logger) {
+  logger->Info("published local member to cluster through raft",
+               {{"local-member-id", HexId(node.member_id().value())},
+                {"cluster-id", HexId(node.cluster_id().value())}});
   logger->Info("ready to serve client requests");
   if (const Status told = NotifyReady(notify_socket); !told.ok()) {
     logger->Warn("could not tell systemd", {{"error", told}});
@@ -115,7 +120,8 @@ Status ServeNode(const StratadOptions& options, ServiceLoops loops,
                  const std::function<void()>& wait) {
   const auto workers = AddWorkerThreads(&loops);
   Services services(parts.node, loops, options.kv,
-                    {.max_request_bytes = options.grpc.max_request_bytes});
+                    {.max_request_bytes = options.grpc.max_request_bytes},
+                    parts.logger);
   parts.services = &services;
   if (peers != nullptr) parts.peers = [peers] { return peers->Stats(); };
   const CertificateMonitor certificates(
@@ -127,7 +133,7 @@ Status ServeNode(const StratadOptions& options, ServiceLoops loops,
   {
     const Readiness readiness(
         parts.node, options.node.advertise_client_urls, parts.timer,
-        [&] { TellReady(options.notify_socket, parts.logger); });
+        [&] { TellReady(options.notify_socket, *parts.node, parts.logger); });
     wait();
   }
   parts.logger->Info("stopping: finishing the calls that are being served");

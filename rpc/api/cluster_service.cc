@@ -91,20 +91,29 @@ void ClusterService::MemberUpdate(etcdserverpb::MemberUpdateRequest* request,
 void ClusterService::MemberPromote(const Credentials& credentials,
                                    etcdserverpb::MemberPromoteRequest* request,
                                    Reply reply) {
-  // While auth is off the token has not been checked, and may be anything.
-  const bool checked = node_->auth()->store().enabled();
-  node_->PromoteMemberAs(
-      std::string(checked ? credentials.token : ""), MemberId(request->id()),
-      AnswerWith<etcdserverpb::MemberPromoteResponse>(node_, std::move(reply)));
+  Promotion promotion = {.id = MemberId(request->id())};
+  // While auth is off the credentials have not been checked.
+  if (node_->auth()->store().enabled()) {
+    promotion.token = credentials.token;
+    promotion.by_certificate =
+        credentials.token.empty() && !credentials.certificate_name.empty();
+  }
+  node_->Promote(promotion, AnswerWith<etcdserverpb::MemberPromoteResponse>(
+                                node_, std::move(reply)));
 }
 
-void ClusterService::MemberList(etcdserverpb::MemberListRequest* request,
+void ClusterService::MemberList(const Credentials& credentials,
+                                etcdserverpb::MemberListRequest* request,
                                 Reply reply) {
   if (!request->linearizable()) return AnswerMemberList(reply);
-  node_->ReadIndex([this, reply = std::move(reply)](const Status& status) {
-    if (!status.ok()) return reply(status);
-    AnswerMemberList(reply);
-  });
+  node_->ReadIndex(
+      [this, credentials, reply = std::move(reply)](const Status& read) {
+        // This member may only now have learned that auth is on.
+        const Status status =
+            read.ok() ? node_->auth()->CheckUser(credentials) : read;
+        if (!status.ok()) return reply(status);
+        AnswerMemberList(reply);
+      });
 }
 
 void ClusterService::AnswerMemberList(const Reply& reply) const {

@@ -19,7 +19,8 @@ class ClusterService {
   void MemberAdd(etcdserverpb::MemberAddRequest* request, Reply reply);
   void MemberRemove(etcdserverpb::MemberRemoveRequest* request, Reply reply);
   void MemberUpdate(etcdserverpb::MemberUpdateRequest* request, Reply reply);
-  void MemberList(etcdserverpb::MemberListRequest* request, Reply reply);
+  void MemberList(const Credentials& credentials,
+                  etcdserverpb::MemberListRequest* request, Reply reply);
   void MemberPromote(const Credentials& credentials,
                      etcdserverpb::MemberPromoteRequest* request, Reply reply);
 

@@ -9,6 +9,13 @@ namespace {
 
 using grpc::health::v1::HealthCheckResponse;
 
+bool HasJoined(const Node& node) {
+  const Membership membership = node.membership();
+  const auto self = membership.members.find(node.member_id());
+  return self != membership.members.end() &&
+         !(self->second.name.empty() && self->second.client_urls.empty());
+}
+
 class HealthWatch : public StreamHandler {
  public:
   explicit HealthWatch(std::shared_ptr<StreamSink> sink)
@@ -46,7 +53,8 @@ void HealthService::Check(
     return reply(NotFoundError("unknown service"));
   }
   grpc::health::v1::HealthCheckResponse response;
-  response.set_status(grpc::health::v1::HealthCheckResponse::SERVING);
+  response.set_status(HasJoined(*node_) ? HealthCheckResponse::SERVING
+                                        : HealthCheckResponse::NOT_SERVING);
   reply(response.SerializeAsString());
 }
 

@@ -4,17 +4,24 @@
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 #include "rpc/proto/health.pb.h"
+#include "server/node/node.h"
 
 namespace strata {
 
-// A member that can respond at all reports SERVING.
+// A member that can respond at all reports SERVING, even without a quorum. One
+// that is joining reports NOT_SERVING until the member list has its name.
 class HealthService {
  public:
+  explicit HealthService(const Node* node) : node_(node) {}
+
   void Check(grpc::health::v1::HealthCheckRequest* request, Reply reply);
+
+ private:
+  const Node* const node_;
 };
 
-// Health.Watch sends a service's status at once and on every change. A member
-// that responds is always serving, so no second message follows.
+// Health.Watch sends a service's status at once and on every change. It reports
+// SERVING for as long as the member responds, so no second message follows.
 StreamMethod HealthWatchMethod();
 
 }  // namespace strata

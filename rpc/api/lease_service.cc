@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "base/mutex.h"
 #include "engine/errors.h"
@@ -147,9 +148,6 @@ class KeepAlive : public StreamHandler,
 void LeaseService::LeaseGrant(const Credentials& credentials,
                               etcdserverpb::LeaseGrantRequest* request,
                               Reply reply) {
-  if (Status user = node_->auth()->CheckUser(credentials); !user.ok()) {
-    return reply(std::move(user));
-  }
   if (request->id() == 0) request->set_id(node_->NewLeaseId().value());
   auto* const proposal = NewRaftRequest(request);
   proposal->unsafe_arena_set_allocated_lease_grant(request);
@@ -168,9 +166,6 @@ void LeaseService::LeaseGrant(const Credentials& credentials,
 void LeaseService::LeaseRevoke(const Credentials& credentials,
                                etcdserverpb::LeaseRevokeRequest* request,
                                Reply reply) {
-  if (Status user = node_->auth()->CheckUser(credentials); !user.ok()) {
-    return reply(std::move(user));
-  }
   auto* const proposal = NewRaftRequest(request);
   proposal->unsafe_arena_set_allocated_lease_revoke(request);
   Propose<std::monostate>(
@@ -184,9 +179,6 @@ void LeaseService::LeaseRevoke(const Credentials& credentials,
 void LeaseService::LeaseTimeToLive(
     const Credentials& credentials,
     etcdserverpb::LeaseTimeToLiveRequest* request, Reply reply) {
-  if (Status user = node_->auth()->CheckUser(credentials); !user.ok()) {
-    return reply(std::move(user));
-  }
   const LeaseId id(request->id());
   if (request->keys()) {
     // The lease table knows the number of keys, but not their size.
@@ -209,25 +201,32 @@ void LeaseService::LeaseLeases(
   reply(ListFor(credentials));
 }
 
-// Fails unless the caller may read all keys of all leases.
 StatusOr<std::string> LeaseService::ListFor(
     const Credentials& credentials) const {
-  const uint64_t changes = node_->auth()->store().changes();
-  ASSIGN_OR_RETURN(const Access access, node_->auth()->AccessOf(credentials));
-  RETURN_IF_ERROR(access.CheckUser());
   const uint64_t leases = node_->store()->leases().size();
   RETURN_IF_ERROR(
       ReserveForList(credentials, leases, leases * sizeof(LeaseId)));
   etcdserverpb::LeaseLeasesResponse response;
   FillHeader(CurrentHeader(node_), response.mutable_header());
-  for (const LeaseId id : node_->Leases()) {
-    RETURN_IF_ERROR(access.CheckLeaseRead(node_->store()->leases(), id));
-    response.add_leases()->set_id(id.value());
-  }
-  if (node_->auth()->store().changes() != changes) {
-    RETURN_IF_ERROR(node_->auth()->CheckUnchanged(access));
-  }
+  ASSIGN_OR_RETURN(const std::vector<LeaseId> ids,
+                   ListLeases(node_, credentials));
+  for (const LeaseId id : ids) response.add_leases()->set_id(id.value());
   return response.SerializeAsString();
+}
+
+StatusOr<std::vector<LeaseId>> ListLeases(Node* node,
+                                          const Credentials& credentials) {
+  const uint64_t changes = node->auth()->store().changes();
+  ASSIGN_OR_RETURN(const Access access, node->auth()->AccessOf(credentials));
+  RETURN_IF_ERROR(access.CheckUser());
+  std::vector<LeaseId> ids = node->Leases();
+  for (const LeaseId id : ids) {
+    RETURN_IF_ERROR(access.CheckLeaseRead(node->store()->leases(), id));
+  }
+  if (node->auth()->store().changes() != changes) {
+    RETURN_IF_ERROR(node->auth()->CheckUnchanged(access));
+  }
+  return ids;
 }
 
 StreamMethod LeaseKeepAliveMethod(Node* node) {

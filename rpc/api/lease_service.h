@@ -2,6 +2,7 @@
 #define STRATA_RPC_API_LEASE_SERVICE_H_
 
 #include <string>
+#include <vector>
 
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
@@ -30,6 +31,11 @@ class LeaseService {
 
   Node* const node_;
 };
+
+// Returns Node::Leases(), or fails unless the caller may read all keys of all
+// leases.
+StatusOr<std::vector<LeaseId>> ListLeases(Node* node,
+                                          const Credentials& credentials);
 
 // Lease.LeaseKeepAlive: each request renews a lease and is answered, in order,
 // with the new TTL. A TTL of 0 means that the lease and its keys are gone.

@@ -134,11 +134,16 @@ void MaintenanceService::HashKV(etcdserverpb::HashKVRequest* request,
 // etcd answers with an empty message.
 void MaintenanceService::Defragment(etcdserverpb::DefragmentRequest*,
                                     Reply reply) {
-  node_->store()->Shrink(
-      nullptr, [reply = std::move(reply)](const auto& progress) {
-        if (!progress.ok()) return reply(progress.status());
-        reply(etcdserverpb::DefragmentResponse().SerializeAsString());
-      });
+  logger_->Info("starting defragment");
+  node_->store()->Shrink(nullptr, [logger = logger_, reply = std::move(reply)](
+                                      const auto& progress) {
+    if (!progress.ok()) {
+      logger->Warn("failed to defragment", {{"error", progress.status()}});
+      return reply(progress.status());
+    }
+    logger->Info("finished defragmenting directory");
+    reply(etcdserverpb::DefragmentResponse().SerializeAsString());
+  });
 }
 
 // etcd answers with an empty message here too.

@@ -1,6 +1,7 @@
 #ifndef STRATA_RPC_API_MAINTENANCE_SERVICE_H_
 #define STRATA_RPC_API_MAINTENANCE_SERVICE_H_
 
+#include "base/logger.h"
 #include "base/loop.h"
 #include "rpc/api/unary.h"
 #include "rpc/proto/rpc.pb.h"
@@ -14,7 +15,8 @@ namespace strata {
 // revision.
 class MaintenanceService {
  public:
-  MaintenanceService(Node* node, Loop* hasher) : node_(node), hasher_(hasher) {}
+  MaintenanceService(Node* node, Loop* hasher, Logger* logger)
+      : node_(node), hasher_(hasher), logger_(logger) {}
 
   void Status(etcdserverpb::StatusRequest* request, Reply reply);
   void Hash(etcdserverpb::HashRequest* request, Reply reply);
@@ -28,6 +30,7 @@ class MaintenanceService {
  private:
   Node* const node_;
   Loop* const hasher_;
+  Logger* const logger_;
 };
 
 }  // namespace strata

@@ -119,6 +119,12 @@ void AwaitToken(Node* node, UnaryMethod* method) {
   };
 }
 
+void AwaitToken(Node* node, const Credentials& credentials,
+                std::function<void(const Status&)> done) {
+  if (!IsAhead(node, credentials)) return done(Status::Ok());
+  node->ReadIndex(std::move(done));
+}
+
 void AwaitToken(Node* node, StreamMethod* method) {
   method->open = [node, begin = std::move(method->open)](
                      const std::shared_ptr<StreamSink>& sink)

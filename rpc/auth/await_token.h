@@ -1,6 +1,8 @@
 #ifndef STRATA_RPC_AUTH_AWAIT_TOKEN_H_
 #define STRATA_RPC_AUTH_AWAIT_TOKEN_H_
 
+#include <functional>
+
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 #include "server/node/node.h"
@@ -12,6 +14,10 @@ namespace strata {
 // this member has. `node` outlives the method.
 void AwaitToken(Node* node, UnaryMethod* method);
 void AwaitToken(Node* node, StreamMethod* method);
+// The same wait for a caller that is not a method. Calls `done` once, on any
+// thread, possibly before it returns.
+void AwaitToken(Node* node, const Credentials& credentials,
+                std::function<void(const Status&)> done);
 
 }  // namespace strata
 

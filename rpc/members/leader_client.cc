@@ -48,7 +48,7 @@ class HttpLeaderClient : public LeaderClient {
   void DescribeLease(
       MemberId leader, LeaseId id, bool with_keys, Duration timeout,
       std::function<void(StatusOr<LeaseDescription>)> reply) override;
-  void PromoteMember(MemberId leader, MemberId id, const std::string& token,
+  void PromoteMember(MemberId leader, const Promotion& promotion,
                      std::function<void(StatusOr<Membership>)> reply) override;
   void HashKv(MemberId member, Revision revision,
               std::function<void(StatusOr<MemberHash>)> reply) override {
@@ -150,23 +150,44 @@ Status PromoteError(const HttpResponse& response) {
   }
   std::string text = response.body;
   while (text.ends_with('\n')) text.pop_back();
-  if (text == errors::NotEnoughStarted().message()) {
-    return errors::NotEnoughStarted();
+  // A token expires on each member separately. Clients log in again when they
+  // get InvalidAuthToken.
+  for (const Status& known :
+       {errors::NotEnoughStarted(), errors::InvalidAuthToken(),
+        errors::PermissionDenied(), errors::UserNotFound()}) {
+    if (text == known.message()) return known;
   }
   return Status(Code::kUnknown, "member promote: unknown error(" + text + ")");
 }
 
+// A leader that has the path names its cluster in every response.
+bool LacksPath(const HttpResponse& response) {
+  return response.status == 404 &&
+         std::ranges::none_of(response.headers, [](const auto& header) {
+           return header.first == "X-Etcd-Cluster-ID";
+         });
+}
+
 void HttpLeaderClient::PromoteMember(
-    MemberId leader, MemberId id, const std::string& token,
+    MemberId leader, const Promotion& promotion,
     std::function<void(StatusOr<Membership>)> reply) {
+  const bool check_only = promotion.check_only;
   Post(
-      leader, "/members/promote/" + std::to_string(id.value()), "", kTimeout,
-      [reply = std::move(reply)](const StatusOr<HttpResponse>& response) {
+      leader,
+      std::string(check_only ? kCheckPromotionPath : kPromotePath) +
+          std::to_string(promotion.id.value()),
+      "", kTimeout,
+      [check_only,
+       reply = std::move(reply)](const StatusOr<HttpResponse>& response) {
         if (!response.ok()) return reply(errors::TimedOut());
+        if (check_only && LacksPath(*response)) {
+          return reply(
+              UnimplementedError("the leader cannot check a promotion"));
+        }
         if (response->status != 200) return reply(PromoteError(*response));
         reply(DecodeMembersJson(response->body));
       },
-      token);
+      promotion.token);
 }
 
 // The prefix of etcd's errors for a compacted and for a future revision.

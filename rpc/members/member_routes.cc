@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/wire.h"
+#include "rpc/api/admission.h"
 #include "rpc/members/members_json.h"
 #include "rpc/proto/rpc.pb.h"
 #include "server/errors.h"
@@ -13,7 +14,6 @@
 namespace strata::peer {
 namespace {
 
-constexpr std::string_view kPromote = "/members/promote/";
 constexpr uint64_t kMaxBodyBytes = 64 << 10;
 
 HttpResponse Text(int status, std::string_view text) {
@@ -61,25 +61,72 @@ bool Leads(const Node& node) {
   return node.replication().leader == node.member_id();
 }
 
-void Promote(Node* node, const HttpRequest& request, const HttpReply& reply) {
-  if (request.method != "POST") return reply(MethodNotAllowed("POST"));
+HttpResponse AuthRefusal(const Status& status) {
+  if (status == errors::UserEmpty()) {
+    return Text(401, status.message() +
+                         ": the promotion was forwarded without a token; send "
+                         "it to the leader's client port");
+  }
+  return Text(status == errors::InvalidAuthToken() ? 401 : 403,
+              status.message());
+}
+
+void RunPromotion(Node* node, const Promotion& promotion,
+                  const HttpReply& reply) {
+  if (!Leads(*node)) return reply(PromoteRefusal(errors::NotLeader()));
+  node->Promote(promotion, [reply](const StatusOr<Membership>& members) {
+    reply(members.ok() ? Json(EncodeMembersJson(*members))
+                       : PromoteRefusal(members.status()));
+  });
+}
+
+// The follower may have applied a login or a grant before this member, so a
+// token is refused only after catching up.
+void PromoteForRoot(Node* node, const Promotion& promotion,
+                    const HttpReply& reply) {
+  const Status allowed = node->auth()->CheckRoot({.token = promotion.token});
+  if (allowed.ok()) return RunPromotion(node, promotion, reply);
+  if (promotion.token.empty()) return reply(AuthRefusal(allowed));
+  node->ReadIndex([node, promotion, reply](const Status& read) {
+    if (!read.ok()) return reply(PromoteRefusal(read));
+    const Status now = node->auth()->CheckRoot({.token = promotion.token});
+    if (!now.ok()) return reply(AuthRefusal(now));
+    RunPromotion(node, promotion, reply);
+  });
+}
+
+void Promote(Node* node, std::string_view prefix, const HttpRequest& request,
+             const HttpReply& send) {
+  if (request.method != "POST") return send(MethodNotAllowed("POST"));
+  const HttpReply reply = [node, send](HttpResponse response) {
+    send(WithCluster(*node, std::move(response)));
+  };
   const std::string_view text =
-      std::string_view(request.path).substr(kPromote.size());
+      std::string_view(request.path).substr(prefix.size());
   uint64_t id = 0;
   const char* const end = text.data() + text.size();
   const auto [parsed, error] = std::from_chars(text.data(), end, id);
   if (error != std::errc() || parsed != end) {
-    return reply(WithCluster(*node, Text(404, "member " + std::string(text) +
-                                                  " not found in cluster")));
+    return reply(
+        Text(404, "member " + std::string(text) + " not found in cluster"));
   }
-  if (!Leads(*node)) {
-    return reply(WithCluster(*node, PromoteRefusal(errors::NotLeader())));
+  if (prefix == kCheckPromotionPath) {
+    return RunPromotion(node, {.id = MemberId(id), .check_only = true}, reply);
   }
-  node->PromoteMember(MemberId(id), [node, reply](
-                                        const StatusOr<Membership>& members) {
-    reply(WithCluster(*node, members.ok() ? Json(EncodeMembersJson(*members))
-                                          : PromoteRefusal(members.status())));
-  });
+  Promotion promotion = {.id = MemberId(id)};
+  if (const std::string* const token = request.Find("Authorization")) {
+    promotion.token = WithoutBearer(*token);
+  }
+  PromoteForRoot(node, promotion, reply);
+}
+
+HttpRoute PromoteRoute(Node* node, std::string_view prefix) {
+  return WholeBodyRoute(
+      std::string(prefix), kMaxBodyBytes,
+      [node, prefix](const HttpRequest& request, const std::string&,
+                     const HttpReply& reply) {
+        Promote(node, prefix, request, reply);
+      });
 }
 
 HttpResponse LeaseRefusal(const Status& status) {
@@ -253,10 +300,8 @@ std::vector<HttpRoute> MemberRoutes(Node* node, Loop* worker) {
                  return WithCluster(
                      *node, Json(EncodeMembersJson(node->membership())));
                }),
-      WholeBodyRoute(
-          std::string(kPromote), kMaxBodyBytes,
-          [node](const HttpRequest& request, const std::string&,
-                 const HttpReply& reply) { Promote(node, request, reply); }),
+      PromoteRoute(node, kPromotePath),
+      PromoteRoute(node, kCheckPromotionPath),
       WholeBodyRoute("/leases", kMaxBodyBytes,
                      [node](const HttpRequest& request, const std::string& body,
                             const HttpReply& reply) {

@@ -1,6 +1,7 @@
 #ifndef STRATA_RPC_MEMBERS_MEMBER_ROUTES_H_
 #define STRATA_RPC_MEMBERS_MEMBER_ROUTES_H_
 
+#include <string_view>
 #include <vector>
 
 #include "rpc/http/handler.h"
@@ -11,6 +12,13 @@ namespace strata::peer {
 // The field that wraps a LeaseTimeToLiveRequest or its response in etcd's
 // messages between members.
 inline constexpr uint32_t kTimeToLiveField = 1;
+
+// Both are followed by a learner's ID in decimal. The first promotes it, and
+// needs an administrator's token while auth is on. The second is Strata's own:
+// it changes nothing, and fails as the promotion would.
+inline constexpr std::string_view kPromotePath = "/members/promote/";
+inline constexpr std::string_view kCheckPromotionPath =
+    "/members/check-promotion/";
 
 // The paths of the peer port beside raft's, as etcd has them: /version,
 // /members, /members/promote/ID, /members/hashkv,

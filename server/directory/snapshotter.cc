@@ -127,6 +127,9 @@ void Snapshotter::Recorded(const Point& point, const Status& status) {
     return Failed();
   }
   world_.logger->Info("took a raft snapshot", {{"index", point.index.value()}});
+  // The same event in etcd's words. Scripts wait for either line.
+  world_.logger->Info("saved snapshot to disk",
+                      {{"snapshot-index", point.index.value()}});
   taken_ = point.wanted;
   // A snapshot requested meanwhile does not wait for the next entry.
   if (cluster_->snapshots_wanted() != taken_ && !Stopped()) return TakeNow();

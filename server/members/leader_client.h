@@ -29,6 +29,16 @@ struct LeaseDescription {
   std::vector<std::string> keys = {};  // if they were asked for
 };
 
+// A request to make a learner a voter.
+struct Promotion {
+  MemberId id;
+  std::string token = {};  // the caller's, for the leader to check; or empty
+  // This member has verified that the caller's certificate is an
+  // administrator's. The leader cannot repeat that check.
+  bool by_certificate = false;
+  bool check_only = false;  // change nothing; fail as the promotion would
+};
+
 // Sends other members the requests that bypass raft, over etcd's peer paths.
 // Any thread. Each `reply` is called once, on any thread, and gets TimedOut if
 // the leader does not respond within `timeout`.
@@ -40,9 +50,9 @@ class LeaderClient {
   virtual void DescribeLease(
       MemberId leader, LeaseId id, bool with_keys, Duration timeout,
       std::function<void(StatusOr<LeaseDescription>)> reply) = 0;
-  // `token` is the client's, or empty. An etcd leader checks it if auth is on.
+  // `check_only` fails with Unimplemented if the leader's release lacks it.
   virtual void PromoteMember(
-      MemberId leader, MemberId id, const std::string& token,
+      MemberId leader, const Promotion& promotion,
       std::function<void(StatusOr<Membership>)> reply) = 0;
   // Asks any member for the hash of its keys. OutOfRange: the member does not
   // have that revision, not yet or not any more.

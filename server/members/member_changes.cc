@@ -163,25 +163,48 @@ void MemberChanges::Propose(raft::ConfChange change, MembersReply reply) {
 
 // --- promotion ---
 
-void MemberChanges::PromoteMember(MemberId id, MembersReply reply,
-                                  const std::string& token) {
+void MemberChanges::PromoteMember(const Promotion& promotion,
+                                  MembersReply reply) {
   if (const Status status = member_->CheckTransport(); !status.ok()) {
     return reply(status);
   }
   const MemberId leader = consensus_->leader();
   if (leader == MemberId()) return reply(errors::NoLeader());
-  if (leader == member_->self) {
-    member_->world.loop->Post([this, id, reply = std::move(reply)] {
-      PromoteAsLeader(id, [this, reply](const StatusOr<Membership>& members) {
-        CountRefusedPromotion(members.status());
-        reply(members);
-      });
-    });
-    return;
+  if (leader != member_->self) {
+    return ForwardPromotion(leader, promotion, std::move(reply));
   }
+  reply = [this,
+           reply = std::move(reply)](const StatusOr<Membership>& members) {
+    CountRefusedPromotion(members.status());
+    reply(members);
+  };
+  member_->world.loop->Post([this, promotion, reply = std::move(reply)] {
+    if (!promotion.check_only) return PromoteAsLeader(promotion.id, reply);
+    const Status ready = CheckPromotion(promotion.id);
+    if (!ready.ok()) return reply(ready);
+    reply(member_->cluster.membership());
+  });
+}
+
+// Without a token the leader would refuse. So for a caller with a certificate
+// it only says whether the learner is ready, and this member proposes the
+// change, as it does any other change of members that it has authorized.
+void MemberChanges::ForwardPromotion(MemberId leader,
+                                     const Promotion& promotion,
+                                     MembersReply reply) {
   LeaderClient* const client = member_->world.leader_client;
   if (client == nullptr) return reply(errors::NotLeader());
-  client->PromoteMember(leader, id, token, std::move(reply));
+  if (!promotion.by_certificate) {
+    return client->PromoteMember(leader, promotion, std::move(reply));
+  }
+  client->PromoteMember(
+      leader, {.id = promotion.id, .check_only = true},
+      [this, client, leader, id = promotion.id,
+       reply = std::move(reply)](const StatusOr<Membership>& ready) {
+        if (ready.ok()) return ProposePromotion(id, reply);
+        if (ready.status().code() != Code::kUnimplemented) return reply(ready);
+        client->PromoteMember(leader, {.id = id}, reply);
+      });
 }
 
 // Counts only refusals of client requests, because this member retries the
@@ -194,6 +217,10 @@ void MemberChanges::CountRefusedPromotion(const Status& status) {
 void MemberChanges::PromoteAsLeader(MemberId id, const MembersReply& reply) {
   const Status ready = CheckPromotion(id);
   if (!ready.ok()) return reply(ready);
+  ProposePromotion(id, reply);
+}
+
+void MemberChanges::ProposePromotion(MemberId id, const MembersReply& reply) {
   Propose({.type = raft::ConfChangeType::kAddNode,
            .node = id,
            .context = EncodePromotion(id)},

@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "server/members/consensus.h"
+#include "server/members/leader_client.h"
 #include "server/members/member_context.h"
 #include "server/members/quorum_check.h"
 #include "snapshot/snap_file.h"
@@ -31,8 +32,7 @@ class MemberChanges {
   void RemoveMember(MemberId id, MembersReply reply);
   void UpdateMember(MemberId id, const std::vector<std::string>& peer_urls,
                     MembersReply reply);
-  void PromoteMember(MemberId id, MembersReply reply,
-                     const std::string& token = "");
+  void PromoteMember(const Promotion& promotion, MembersReply reply);
   void MoveLeader(MemberId to, std::function<void(const Status&)> done);
 
   // Makes the learner `id` a voter, or says why it cannot be one yet. NotLeader
@@ -47,6 +47,9 @@ class MemberChanges {
   void LookAtNewVoter(const MemberRecord& record, std::function<void()> done);
   // Proposes the change and answers with the members after it.
   void Propose(raft::ConfChange change, MembersReply reply);
+  void ForwardPromotion(MemberId leader, const Promotion& promotion,
+                        MembersReply reply);
+  void ProposePromotion(MemberId id, const MembersReply& reply);
   Status CheckPromotion(MemberId id) const;
   void CountRefusedPromotion(const Status& status);
 

@@ -31,7 +31,8 @@ class MemberChangesTest : public testing::Test {
         [&](const auto& done) { changes_.RemoveMember(MemberId(id), done); });
   }
   Status Promote(MemberId id) {
-    return Wait([&](const auto& done) { changes_.PromoteMember(id, done); });
+    return Wait(
+        [&](const auto& done) { changes_.PromoteMember({.id = id}, done); });
   }
   // The learner `id` has started, is up and has `match` of a log of 10,000.
   void StartLearner(const MemberRecord& learner, uint64_t match) {
@@ -55,7 +56,6 @@ class MemberChangesTest : public testing::Test {
   NewVoters new_voters_{member_.context.get(), member_.consensus.get(),
                         &changes_};
 
- private:
   Status Wait(const std::function<void(MemberChanges::MembersReply)>& ask) {
     Status answer = UnavailableError("no answer");
     ask([&answer](const StatusOr<Membership>& members) {
@@ -108,9 +108,41 @@ TEST_F(MemberChangesTest, AFollowerPassesAPromotionOn) {
   EXPECT_EQ(Promote(MemberId(3)), Status::Ok());
   ASSERT_EQ(member_.client.asked_to_promote.size(), 1u);
   EXPECT_EQ(member_.client.asked_to_promote.front().first, MemberId(2));
-  changes_.PromoteMember(
-      MemberId(3), [](const auto&) {}, "token.7");
-  EXPECT_EQ(member_.client.promotion_token, "token.7");
+  changes_.PromoteMember({.id = MemberId(3), .token = "token.7"},
+                         [](const auto&) {});
+  EXPECT_EQ(member_.client.asked_to_promote.back().second.token, "token.7");
+}
+
+TEST_F(MemberChangesTest, ACheckOfAPromotionChangesNothing) {
+  const auto added = Add("http://new", /*is_learner=*/true);
+  ASSERT_TRUE(added.ok()) << added.status();
+  const auto check = [&](const auto& done) {
+    changes_.PromoteMember({.id = added->id, .check_only = true}, done);
+  };
+  StartLearner(*added, 8'000);
+  EXPECT_EQ(Wait(check), errors::LearnerNotReady());
+  StartLearner(*added, 9'500);
+  EXPECT_EQ(Wait(check), Status::Ok());
+  EXPECT_FALSE(IsVoter(added->id));
+}
+
+TEST_F(MemberChangesTest, AFollowerPromotesForACallerWithACertificate) {
+  const auto added = Add("http://new", /*is_learner=*/true);
+  ASSERT_TRUE(added.ok()) << added.status();
+  member_.consensus->leader_id = MemberId(2);
+  const auto promote = [&](const auto& done) {
+    changes_.PromoteMember({.id = added->id, .by_certificate = true}, done);
+  };
+  member_.client.promotion_check = errors::LearnerNotReady();
+  EXPECT_EQ(Wait(promote), errors::LearnerNotReady());
+  // A leader of an earlier release is left to decide.
+  member_.client.promotion_check = UnimplementedError("no such path");
+  EXPECT_EQ(Wait(promote), Status::Ok());
+  EXPECT_FALSE(member_.client.asked_to_promote.back().second.check_only);
+  EXPECT_FALSE(IsVoter(added->id));
+  member_.client.promotion_check = Status::Ok();
+  EXPECT_EQ(Wait(promote), Status::Ok());
+  EXPECT_TRUE(IsVoter(added->id));
 }
 
 TEST_F(MemberChangesTest, ANewVoterGetsItsVoteWhenItHasCaughtUp) {

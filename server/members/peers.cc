@@ -1,10 +1,9 @@
 #include "server/members/peers.h"
 
-#include <cstdint>
 #include <optional>
 #include <utility>
 
-#include "base/bytes.h"
+#include "server/members/event_log.h"
 #include "server/replication/transport.h"
 #include "server/state/removed.h"
 
@@ -30,9 +29,7 @@ void Peers::Replace(const Membership& membership) {
 }
 
 void Peers::Apply(const raft::ConfChange& change) {
-  member_->world.logger->Info("the cluster's members have changed",
-                              {{"member-id", HexId(change.node.value())},
-                               {"kind", static_cast<uint64_t>(change.type)}});
+  LogMemberChange(*member_, change);
   Transport* const transport = member_->world.transport;
   const std::optional<MemberRecord> changed =
       member_->cluster.Find(change.node);

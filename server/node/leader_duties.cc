@@ -3,10 +3,13 @@
 #include <utility>
 
 #include "engine/store/lease_table.h"
+#include "server/members/event_log.h"
 
 namespace strata {
 
 void LeaderDuties::LeaderChanged(const raft::SoftState& now) {
+  LogLeaderChange(*member_, std::exchange(leader_, now.leader), now.leader,
+                  now.term);
   if (now.leader != MemberId() && now.leader != last_leader_) {
     last_leader_ = now.leader;
     Bump(&member_->counters.leader_changes);

@@ -49,8 +49,9 @@ class LeaderDuties {
   ClusterVersion* const version_;
   NewVoters* const new_voters_;
 
-  Term leading_in_;  // 0: this member does not lead
-  MemberId last_leader_;
+  Term leading_in_;       // 0: this member does not lead
+  MemberId leader_;       // 0: there is none
+  MemberId last_leader_;  // stays while there is none
   bool keeps_leases_ = false;
 };
 

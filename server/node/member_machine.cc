@@ -1,12 +1,15 @@
 #include "server/node/member_machine.h"
 
 #include <algorithm>
+#include <optional>
+#include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "engine/errors.h"
 #include "server/errors.h"
+#include "server/members/event_log.h"
 #include "server/state/command.h"
 #include "server/state/quota.h"
 #include "server/state/written_keys.h"
@@ -64,7 +67,10 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
                          .counters = &member->counters,
                          .persist_lease_checkpoints =
                              member->options.persist_lease_checkpoints},
-               [compactions = parts.compactions](Revision revision) {
+               [compactions = parts.compactions,
+                logger = member->world.logger](Revision revision) {
+                 logger->Info("finished scheduled compaction",
+                              {{"compact-revision", revision.value()}});
                  compactions->Finished(revision);
                }),
       applied_(member, store_),
@@ -144,7 +150,12 @@ void MemberMachine::ApplyOne(const CommittedEntry& entry,
 StatusOr<ApplyResult> MemberMachine::ApplyRequest(
     const etcdserverpb::InternalRaftRequest& request, LogIndex index, Term term,
     Waiter waiter) {
+  std::optional<std::string> version;
+  if (request.has_v2() || request.has_cluster_version_set()) {
+    version = member_->cluster.membership().cluster_version;
+  }
   StatusOr<ApplyResult> result = applier_.Apply(request, index, term, waiter);
+  if (version) LogVersionChange(*member_, *version);
   if (!applier_.damage().ok() && !IsHalted()) Fail(applier_.damage());
   if (!applier_.damage().ok()) return Undecided(applier_.damage());
   if (request.has_alarm()) member_->damage.Applied(request, &result);

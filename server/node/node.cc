@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <future>
 #include <memory>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -12,6 +13,7 @@
 #include "engine/store/lease_table.h"
 #include "server/directory/opening.h"
 #include "server/load/txn_reads.h"
+#include "server/members/event_log.h"
 #include "server/node/node_impl.h"
 #include "server/state/convert.h"
 
@@ -72,6 +74,7 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
       watch_hub_(
           MakeWatchHub(*member_, store_.store.get(), proposals_.ids()->Next())),
       own_requests_(member_.get(), &proposals_, &alarms_, auth_.get()),
+      publisher_(member_.get(), &proposals_),
       lessor_(
           member_->world.loop,
           [this](LeaseId id, auto done) {
@@ -154,9 +157,12 @@ Status NodeImpl::StartAlone(DataDir* dir) {
   Opening opening(member_->options, *dir, member_->cluster.membership(),
                   proposals_.ids());
   RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
+  LogLeaderChange(*member_, MemberId(), member_->self, opening.term());
+  const std::string version = member_->cluster.membership().cluster_version;
   for (const raft::Entry& entry : opening.entries()) {
     RETURN_IF_ERROR(machine_.applier()->Replay(entry));
   }
+  LogVersionChange(*member_, version);
   const LogPosition position{.term = opening.term(),
                              .last_index = opening.last_index()};
   replicators_.OpenAlone(position, std::move(dir->wal));
@@ -181,10 +187,11 @@ Status NodeImpl::StartMember(DataDir* dir) {
   replicators_.OpenRaft(dir, applied);
   workers_.Start(dir->snapshot_index, machine_.applied());
   workers_.MakeChecker();
+  publisher_.HoldRequests();
   // What is committed is applied on the loop, soon and not before this returns.
   member_->world.loop->Post([this] {
     proposals_.raft()->Start();
-    own_requests_.Publish();
+    publisher_.Publish();
     version_.Watch();
     workers_.StartChecker();
   });
@@ -195,7 +202,27 @@ void NodeImpl::ReadIndex(std::function<void(const Status&)> done) {
   if (IsCutOff(*member_, proposals_)) {
     return done(member_->damage.HaltedError(Code::kUnavailable));
   }
-  proposals_.replicator()->ReadIndex(std::move(done));
+  if (!publisher_.holding()) {
+    return proposals_.replicator()->ReadIndex(std::move(done));
+  }
+  publisher_.Await([this, done = std::move(done)](const Status& status) {
+    if (!status.ok()) return done(status);
+    if (IsCutOff(*member_, proposals_)) return ReadIndex(done);
+    proposals_.replicator()->ReadIndex(done);
+  });
+}
+
+void NodeImpl::ProposeDeferred(
+    etcdserverpb::InternalRaftRequest* request,
+    std::function<void(StatusOr<ApplyResult>)> reply) {
+  if (!publisher_.holding()) {
+    return proposals_.Propose(Term(), request, std::move(reply));
+  }
+  publisher_.Await(
+      [this, request, reply = std::move(reply)](const Status& status) {
+        if (!status.ok()) return reply(status);
+        proposals_.Propose(Term(), request, reply);
+      });
 }
 
 std::vector<AlarmRecord> NodeImpl::alarms() const {
@@ -295,6 +322,7 @@ Status NodeImpl::Stop() {
     std::promise<void> done;
     member_->world.loop->Post([&] {
       member_->timers.Stop();
+      publisher_.Release();
       done.set_value();
     });
     done.get_future().wait();

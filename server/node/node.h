@@ -60,7 +60,9 @@ class Node {
       std::function<void(StatusOr<ApplyResult>)> reply) = 0;
 
   // Calls `done` once store() shows every change acknowledged before this call.
-  // May call back before it returns (one member always does). Any thread.
+  // May call back before it returns (one member always does). Like Propose, it
+  // waits until a new member has published its name: see publisher.h. Any
+  // thread.
   virtual void ReadIndex(std::function<void(const Status&)> done) = 0;
 
   // For a `physical` compaction: calls `done` once the space is freed.
@@ -102,11 +104,9 @@ class Node {
                             MembersReply reply) = 0;
   // Makes a learner a voter if it has nearly all of the log. The request goes
   // to the leader, because only the leader knows the learner's progress.
-  // `token` is forwarded with it: the client's, or empty if auth is off.
-  virtual void PromoteMemberAs(const std::string& token, MemberId id,
-                               MembersReply reply) = 0;
+  virtual void Promote(const Promotion& promotion, MembersReply reply) = 0;
   void PromoteMember(MemberId id, MembersReply reply) {
-    PromoteMemberAs("", id, std::move(reply));
+    Promote({.id = id}, std::move(reply));
   }
   // The others, as this member knows them; none if it does not lead. `done` is
   // called on the node's loop.

@@ -20,6 +20,7 @@
 #include "server/node/node.h"
 #include "server/node/own_requests.h"
 #include "server/node/proposals.h"
+#include "server/node/publisher.h"
 #include "server/node/replicators.h"
 #include "server/node/workers.h"
 #include "server/space/disk_space.h"
@@ -41,6 +42,7 @@ namespace strata {
 //   lease_requests      what only the leader knows, through leader_questions
 //   auth                users, roles, and who has logged in (server/auth/)
 //   own_requests        what the member asks without a client
+//   publisher           its name and client URLs, which requests wait for
 //   workers             what goes on beside the requests
 //   member_store        how the store is opened
 //   server/members/     who is in the cluster, and at which version
@@ -60,9 +62,7 @@ class NodeImpl final : public Node {
                std::function<void(StatusOr<ApplyResult>)> reply) override;
   void ProposeDeferred(
       etcdserverpb::InternalRaftRequest* request,
-      std::function<void(StatusOr<ApplyResult>)> reply) override {
-    proposals_.Propose(Term(), request, std::move(reply));
-  }
+      std::function<void(StatusOr<ApplyResult>)> reply) override;
   void ReadIndex(std::function<void(const Status&)> done) override;
   void WaitCompacted(Revision revision, std::function<void()> done) override {
     compactions_.Wait(revision, std::move(done));
@@ -96,9 +96,8 @@ class NodeImpl final : public Node {
                     MembersReply reply) override {
     changes_.UpdateMember(id, peer_urls, std::move(reply));
   }
-  void PromoteMemberAs(const std::string& token, MemberId id,
-                       MembersReply reply) override {
-    changes_.PromoteMember(id, std::move(reply), token);
+  void Promote(const Promotion& promotion, MembersReply reply) override {
+    changes_.PromoteMember(promotion, std::move(reply));
   }
   void DescribeFollowers(
       std::function<void(const std::vector<FollowerState>&)> done) override;
@@ -156,6 +155,7 @@ class NodeImpl final : public Node {
   Proposals proposals_;
   const std::unique_ptr<WatchHub> watch_hub_;
   OwnRequests own_requests_;
+  Publisher publisher_;
   Lessor lessor_;
   LeaseRequests lease_requests_;
   ClusterVersion version_;

@@ -1,19 +1,11 @@
 #include "server/node/own_requests.h"
 
-#include <chrono>
 #include <memory>
-#include <optional>
 #include <utility>
 
-#include "server/directory/opening.h"
 #include "server/errors.h"
 
 namespace strata {
-namespace {
-
-constexpr Duration kPublishRetry = std::chrono::milliseconds(500);
-
-}  // namespace
 
 void OwnRequests::RevokeLease(LeaseId id, std::function<void(Status)> done) {
   const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
@@ -51,24 +43,6 @@ void OwnRequests::RaiseCorrupt(MemberId member) {
   request->mutable_alarm()->set_memberid(member.value());
   request->mutable_alarm()->set_alarm(etcdserverpb::CORRUPT);
   consensus_->ProposeOwn(request, Term(), [](const Status&) {});
-}
-
-void OwnRequests::PublishLater() {
-  member_->timers.After(kPublishRetry, [this] { Publish(); });
-}
-
-void OwnRequests::Publish() {
-  const NodeOptions& options = member_->options;
-  const std::optional<MemberRecord> self = member_->cluster.Find(member_->self);
-  if (self && self->name == options.name &&
-      self->client_urls == options.advertise_client_urls) {
-    return;
-  }
-  if (!self || consensus_->leader() == MemberId()) return PublishLater();
-  consensus_->ProposeOwn(
-      std::make_shared<etcdserverpb::InternalRaftRequest>(
-          SelfAttributesRequest(member_->level, member_->self, options)),
-      Term(), [this](const Status&) { PublishLater(); });
 }
 
 }  // namespace strata

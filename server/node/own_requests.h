@@ -14,8 +14,7 @@
 namespace strata {
 
 // The requests that a member makes without a client: it ends leases, records
-// what is left of them, compacts, reports damage, and tells the cluster its own
-// name. Any thread, but for Publish.
+// what is left of them, compacts, and reports damage. Any thread.
 class OwnRequests {
  public:
   // All outlive this object.
@@ -35,13 +34,7 @@ class OwnRequests {
   // Raises the CORRUPT alarm if it is not raised yet; 0: for no member.
   void RaiseCorrupt(MemberId member);
 
-  // Tells the cluster this member's name and client URLs, again and again until
-  // it knows them. Bound to the member's loop.
-  void Publish();
-
  private:
-  void PublishLater();
-
   MemberContext* const member_;
   Consensus* const consensus_;
   const Alarms* const alarms_;

@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <chrono>
 #include <memory>
 #include <optional>
 
@@ -10,8 +9,6 @@
 
 namespace strata {
 namespace {
-
-using std::chrono::seconds;
 
 class OwnRequestsTest : public testing::Test {
  protected:
@@ -45,18 +42,6 @@ TEST_F(OwnRequestsTest, TheLeaderCompacts) {
   member_.consensus->is_alone = true;
   EXPECT_EQ(Compact(), Status::Ok());
   EXPECT_EQ(member_.consensus->requests.size(), 2u);
-}
-
-TEST_F(OwnRequestsTest, AMemberTellsItsNameUntilTheClusterKnowsIt) {
-  member_.consensus->leader_id = MemberId();
-  member_.loop->Post([this] { requests_.Publish(); });
-  member_.sim.RunFor(seconds(5));
-  EXPECT_TRUE(member_.consensus->requests.empty());
-  member_.consensus->leader_id = MemberId(2);
-  member_.sim.RunFor(seconds(5));
-  EXPECT_EQ(member_.consensus->requests.size(), 1u);
-  EXPECT_EQ(member_.context->cluster.Find(MemberId(1))->name,
-            member_.context->options.name);
 }
 
 }  // namespace

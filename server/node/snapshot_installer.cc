@@ -38,7 +38,7 @@ Status AddMembers(const MemberContext& member, const Store& store,
 
 void SnapshotInstaller::Install(const raft::Snapshot& snapshot,
                                 std::function<void(const Status&)> done) {
-  member_->world.logger->Info("installing a snapshot",
+  member_->world.logger->Info("applying snapshot",
                               {{"index", snapshot.metadata.index.value()}});
   state_.store->Abandon();
   member_->world.flusher->Post(
@@ -91,7 +91,7 @@ Status SnapshotInstaller::Adopt(std::unique_ptr<Store> store,
   state_.compactions->Finished(current->compact_revision());
   state_.watch_hub->Published();
   member_->timers.After(kOldContentTime, [current] { current->DropOld(); });
-  member_->world.logger->Info("installed a snapshot",
+  member_->world.logger->Info("applied snapshot",
                               {{"index", snapshot.metadata.index.value()},
                                {"revision", current->revision().value()}});
   return Status::Ok();

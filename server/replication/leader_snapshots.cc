@@ -49,14 +49,17 @@ void LeaderSnapshots::Hand(MemberId to, Term term,
   snapshot->done = [this, to, term](bool ok) {
     inbox_->Run([this, to, term, ok] { Sent(to, term, ok); });
   };
-  world_.logger->Info("sending a snapshot",
-                      {{"to", HexId(to.value())}, {"index", index.value()}});
+  world_.logger->Info("sending database snapshot",
+                      {{"remote-peer-id", HexId(to.value())},
+                       {"snapshot-index", index.value()}});
   world_.transport->SendSnapshot(std::move(*snapshot));
 }
 
 void LeaderSnapshots::Sent(MemberId to, Term term, bool ok) {
   if (!LeadsIn(term)) return;
   if (!ok) return Postpone(to);
+  world_.logger->Info("sent database snapshot",
+                      {{"remote-peer-id", HexId(to.value())}});
   holds_.Sent(to, world_.loop->Now());
   offers_.Forget([to](MemberId member) { return member == to; });
   raft_->ReportSnapshot(to, true);

@@ -78,7 +78,15 @@ void RaftReplicator::MoveLeader(MemberId to,
   inbox_.Run([this, to, done = std::move(done)] {
     if (raft().leader() == to) return done(Status::Ok());
     if (transfer_.pending()) return done(errors::TimedOutTransfer());
-    transfer_.Begin(to, Deadline(), done);
+    const LogField target("new-leader-member-id", HexId(to.value()));
+    world_.logger->Info("leadership transfer starting", {target});
+    transfer_.Begin(
+        to, Deadline(),
+        [logger = world_.logger, target, done](const Status& status) {
+          if (status.ok())
+            logger->Info("leadership transfer finished", {target});
+          done(status);
+        });
     shell_.raft()->TransferLeadership(to);
   });
 }

@@ -1,6 +1,7 @@
 #include "server/state/auto_compactor.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "engine/errors.h"
@@ -71,16 +72,18 @@ void AutoCompactor::LookAtNotes() {
 }
 
 void AutoCompactor::Compact(Revision revision) {
-  logger_->Info("starting auto compaction", {{"revision", revision.value()}});
-  store_.compact(revision, [this, revision](const Status& status) {
+  const std::string what = keep_.revisions > 0 ? "auto revision compaction"
+                                               : "auto periodic compaction";
+  logger_->Info("starting " + what, {{"revision", revision.value()}});
+  store_.compact(revision, [this, revision, what](const Status& status) {
     if (!status.ok() && status != errors::Compacted()) {
-      logger_->Warn("failed auto compaction; trying again",
+      logger_->Warn("failed " + what + "; trying again",
                     {{"revision", revision.value()}, {"error", status}});
       return;
     }
     last_success_ = loop_->Now();
     last_ = revision;
-    logger_->Info("finished auto compaction", {{"revision", revision.value()}});
+    logger_->Info("completed " + what, {{"revision", revision.value()}});
   });
 }
 

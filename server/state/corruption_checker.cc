@@ -147,12 +147,14 @@ void CorruptionChecker::State::Compare(const HashKvResult& before,
       return Raise(answer.member, "its keys differ from the leader's");
     }
   }
-  world_.logger->Info("compared the keys of all members",
+  world_.logger->Info("finished peer corruption check",
                       {{"revision", before.current.value()},
                        {"members", static_cast<uint64_t>(checked)}});
 }
 
 // --- after a compaction ---
+
+constexpr char kCompactionChecked[] = "finished compaction hash check";
 
 // A compaction's hash is equal on all members, however far they have applied.
 // At levels without such a hash, the keys are compared at the current revision.
@@ -168,6 +170,7 @@ void CorruptionChecker::State::CheckCompaction() {
       if (CompareCompaction(compacted, own, answers)) {
         checked_compaction_ = compacted;
       }
+      world_.logger->Info(kCompactionChecked);
     });
   });
 }
@@ -175,9 +178,10 @@ void CorruptionChecker::State::CheckCompaction() {
 // Checks the newest unchecked compaction. If a member does not have it, falls
 // back to the compaction before.
 void CorruptionChecker::State::CheckNewest(std::vector<HashKvResult> hashes) {
-  if (hashes.empty()) return;
+  if (hashes.empty() || hashes.back().hash_revision <= checked_compaction_) {
+    return world_.logger->Info(kCompactionChecked);
+  }
   const HashKvResult own = hashes.back();
-  if (own.hash_revision <= checked_compaction_) return;
   hashes.pop_back();
   AskOthers(own.hash_revision,
             [this, own, hashes = std::move(hashes)](const Answers& answers) {
@@ -186,6 +190,7 @@ void CorruptionChecker::State::CheckNewest(std::vector<HashKvResult> hashes) {
               }
               checked_compaction_ =
                   std::max(checked_compaction_, own.hash_revision);
+              world_.logger->Info(kCompactionChecked);
             });
 }
 
@@ -206,7 +211,7 @@ bool CorruptionChecker::State::CompareCompaction(Revision compacted,
   }
   if (members.size() == 1) {
     if (answered < answers.size()) return false;
-    world_.logger->Info("compared what a compaction has left at all members",
+    world_.logger->Info("successfully checked hash on whole cluster",
                         {{"revision", own.hash_revision.value()},
                          {"members", static_cast<uint64_t>(answered)}});
     return true;

@@ -89,10 +89,11 @@ class FakeLeaderClient final : public LeaderClient {
       std::function<void(StatusOr<LeaseDescription>)> reply) override {
     reply(errors::TimedOut());
   }
-  void PromoteMember(MemberId leader, MemberId id, const std::string& token,
+  void PromoteMember(MemberId leader, const Promotion& promotion,
                      std::function<void(StatusOr<Membership>)> reply) override {
-    asked_to_promote.emplace_back(leader, id);
-    promotion_token = token;
+    asked_to_promote.emplace_back(leader, promotion);
+    if (promotion.check_only && !promotion_check.ok())
+      return reply(promotion_check);
     reply(Membership());
   }
   void HashKv(MemberId, Revision,
@@ -112,8 +113,8 @@ class FakeLeaderClient final : public LeaderClient {
   }
 
   std::map<MemberId, MemberRelease> releases;
-  std::vector<std::pair<MemberId, MemberId>> asked_to_promote;
-  std::string promotion_token;
+  std::vector<std::pair<MemberId, Promotion>> asked_to_promote;
+  Status promotion_check;  // the leader's response to `check_only`
   std::vector<std::vector<std::string>> looked_at;
 };
 

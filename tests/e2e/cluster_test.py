@@ -79,7 +79,7 @@ def a_follower_gets_a_snapshot(some):
         leader.must("put", f"missed{number}", str(number))
     leader.must("txn", stdin=txn.encode())
     follower.start()
-    follower.wait("a snapshot", lambda: "installed a snapshot" in follower.log())
+    follower.wait("a snapshot", lambda: "applied snapshot" in follower.log())
     some.check_equal()
     check(follower.must("get", "missed44", "--consistency=s", "--print-value-only").strip() == "44", "it is there")
 

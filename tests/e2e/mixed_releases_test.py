@@ -188,7 +188,7 @@ class Etcd37Test(MixedTest):
         self.write(some, 250)
         ours = some.add(STRATAD)
         some.promote(ours)
-        self.assertIn("installed a snapshot", ours.log())
+        self.assertIn("applied snapshot", ours.log())
         self.assertEqual(versions(ours)["etcdserver"], "3.7.1")
         self.check_under_each_leader(some)
         some.members[0].become(STRATAD)

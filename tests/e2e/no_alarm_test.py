@@ -29,9 +29,8 @@ ETCDS = {"3.4": server.ETCD, "3.5": server.ETCD_3_5}
 FLAGS = {"3.4": ["--experimental-corrupt-check-time=1s"],
          "3.5": ["--experimental-corrupt-check-time=1s", "--experimental-compact-hash-check-enabled",
                  "--experimental-compact-hash-check-time=1s"]}
-# What a leader says when it has compared all members: etcd's, and ours.
-COMPARED = {"3.4": ("finished peer corruption check", "compared the keys of all members"),
-            "3.5": ("successfully checked hash on whole cluster", "compared what a compaction has left")}
+# What a leader says when it has compared all members.
+COMPARED = {"3.4": "finished peer corruption check", "3.5": "successfully checked hash on whole cluster"}
 KEYS = 200
 WRITERS = 3
 LEADS_S = 4  # before another does
@@ -110,9 +109,9 @@ def check_no_alarm(some: cluster.Cluster) -> None:
 
 def have_compared(some: cluster.Cluster, level: str) -> list[bool]:
     """Whether one of etcd's has, and one of ours."""
-    etcds, ours = COMPARED[level]
-    return [any(server.is_ours(member.binary) == is_ours and text in member.log() for member in some.members)
-            for is_ours, text in ((False, etcds), (True, ours))]
+    return [any(server.is_ours(member.binary) == is_ours and COMPARED[level] in member.log()
+                for member in some.members)
+            for is_ours in (False, True)]
 
 
 def lead(some: cluster.Cluster, member: cluster.Member) -> None:

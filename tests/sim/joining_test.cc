@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <optional>
+#include <string>
 
 #include "base/check.h"
 #include "tests/sim/cluster.h"
@@ -55,6 +56,23 @@ class AloneTest : public JoiningTest {
  protected:
   AloneTest() : JoiningTest({.members = 1}) {}
 };
+
+TEST_F(JoiningTest, ANewMemberIsListedBeforeItServes) {
+  const auto added = Add(/*is_learner=*/false, 3);
+  ASSERT_TRUE(added.ok()) << added.status();
+  Member* const member = cluster_.AddNew(0, added->id, Cluster::UrlsOf(3));
+  CHECK_OK(member->Start());
+  std::optional<std::string> name_at_read;
+  member->node()->ReadIndex([&](const Status& status) {
+    EXPECT_EQ(status, Status::Ok());
+    name_at_read = member->node()->membership().members[added->id].name;
+  });
+  CHECK_OK(cluster_.Put(member, "a", "1"));
+  EXPECT_NE(Known(added->id).name, "");
+  ASSERT_TRUE(
+      cluster_.RunUntil([&] { return name_at_read.has_value(); }, seconds(1)));
+  EXPECT_NE(*name_at_read, "");
+}
 
 // With a vote that is not there the cluster would be at its end.
 TEST_F(AloneTest, ASecondVoterVotesWhenItHasCaughtUp) {

@@ -82,11 +82,11 @@ class SimLeaderClient final : public LeaderClient {
     };
     network_->Ask(self_, leader, ask);
   }
-  void PromoteMember(MemberId leader, MemberId id, const std::string&,
+  void PromoteMember(MemberId leader, const Promotion& promotion,
                      std::function<void(StatusOr<Membership>)> reply) override {
-    network_->Ask(self_, leader, [id, reply = Home(reply)](Node* node) {
+    network_->Ask(self_, leader, [promotion, reply = Home(reply)](Node* node) {
       if (node == nullptr) return reply(errors::TimedOut());
-      node->PromoteMember(id, reply);
+      node->Promote(promotion, reply);
     });
   }
   void Release(MemberId member,

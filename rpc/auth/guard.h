@@ -1,0 +1,22 @@
+#ifndef STRATA_RPC_AUTH_GUARD_H_
+#define STRATA_RPC_AUTH_GUARD_H_
+
+#include <vector>
+
+#include "rpc/api/stream.h"
+#include "rpc/api/unary.h"
+#include "server/node/node.h"
+
+namespace strata {
+
+// Wraps each method in the checks that precede its handler, in this order: a
+// learner refuses most methods, a token that is ahead of this member is awaited
+// (await_token.h), and the caller must satisfy the method's rule in guard.cc.
+// A method without a rule refuses every call, even while auth is off.
+// `node` outlives the methods.
+void Guard(Node* node, std::vector<UnaryMethod>* methods);
+void Guard(Node* node, std::vector<StreamMethod>* methods);
+
+}  // namespace strata
+
+#endif  // STRATA_RPC_AUTH_GUARD_H_
