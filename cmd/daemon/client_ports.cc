@@ -40,7 +40,7 @@ std::vector<HttpRoute> ClientRoutes(const StratadOptions& options,
     std::ranges::move(ConsoleRoutes(console, routes),
                       std::back_inserter(routes));
   }
-  return WithAccess(options.http.access, std::move(routes));
+  return WithAccess(options.http.access, std::move(routes), kConsolePath);
 }
 
 void LogUrl(const ListenUrl& url, std::string_view what, Logger* logger) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "rpc/auth/await_token.h"
 #include "rpc/gateway/call_terms.h"
 #include "rpc/gateway/codes.h"
 #include "rpc/http/text.h"
@@ -12,11 +13,6 @@ namespace {
 
 // Of requests that have none.
 constexpr uint64_t kMaxBodyBytes = 64 << 10;
-
-Status CheckUser(const HttpRequest& request, Node* node) {
-  ASSIGN_OR_RETURN(const CallTerms terms, ReadCallTerms(request));
-  return node->auth()->CheckUser(terms.credentials());
-}
 
 }  // namespace
 
@@ -42,16 +38,36 @@ HttpRoute GetRoute(
       });
 }
 
-HttpRoute UsersRoute(std::string path, Node* node,
-                     std::function<void(const HttpReply&)> serve) {
-  return GetRoute(std::move(path),
-                  [node, serve = std::move(serve)](const HttpRequest& request,
-                                                   const HttpReply& reply) {
-                    const Status allowed = CheckUser(request, node);
-                    if (!allowed.ok())
-                      return reply(GatewayError(allowed, node->level()));
-                    serve(reply);
-                  });
+HttpRoute UsersRoute(
+    std::string path, Node* node,
+    std::function<void(const KeptCredentials&, const HttpReply&)> serve) {
+  return GetRoute(
+      std::move(path), [node, serve = std::move(serve)](
+                           const HttpRequest& request, const HttpReply& reply) {
+        AwaitCredentials(
+            node, request,
+            [node, serve, reply](const StatusOr<KeptCredentials>& caller) {
+              const Status allowed =
+                  caller.ok() ? node->auth()->CheckUser(caller->view())
+                              : caller.status();
+              if (!allowed.ok())
+                return reply(GatewayError(allowed, node->level()));
+              serve(*caller, reply);
+            });
+      });
+}
+
+void AwaitCredentials(
+    Node* node, const HttpRequest& request,
+    std::function<void(const StatusOr<KeptCredentials>&)> done) {
+  const StatusOr<CallTerms> terms = ReadCallTerms(request);
+  if (!terms.ok()) return done(terms.status());
+  AwaitToken(node, terms->credentials(),
+             [kept = KeptCredentials(terms->credentials()),
+              done = std::move(done)](const Status& status) {
+               if (!status.ok()) return done(status);
+               done(kept);
+             });
 }
 
 }  // namespace strata

@@ -24,8 +24,16 @@ HttpRoute GetRoute(
 
 // The same, for those who have logged in if auth is on. Errors are the JSON
 // gateway's.
-HttpRoute UsersRoute(std::string path, Node* node,
-                     std::function<void(const HttpReply&)> serve);
+HttpRoute UsersRoute(
+    std::string path, Node* node,
+    std::function<void(const KeptCredentials&, const HttpReply&)> serve);
+
+// Calls `done`, on any thread, with the request's credentials once this member
+// can judge them (rpc/auth/await_token.h). As in the JSON gateway, a client
+// certificate identifies nobody: it may be a proxy's.
+void AwaitCredentials(
+    Node* node, const HttpRequest& request,
+    std::function<void(const StatusOr<KeptCredentials>&)> done);
 
 }  // namespace strata
 

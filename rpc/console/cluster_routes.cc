@@ -8,7 +8,9 @@
 
 #include "base/bytes.h"
 #include "engine/store/lease_table.h"
+#include "rpc/api/lease_service.h"
 #include "rpc/console/answer.h"
+#include "rpc/gateway/codes.h"
 #include "rpc/proto/rpc.pb.h"
 
 namespace strata {
@@ -81,8 +83,7 @@ Json DescribeCluster(Node* node, const std::vector<FollowerState>& followers,
           {"members", std::move(members)}};
 }
 
-Json DescribeLeases(Node* node) {
-  std::vector<LeaseId> ids = node->Leases();
+Json DescribeLeases(Node* node, std::vector<LeaseId> ids) {
   const size_t total = ids.size();
   ids.resize(std::min(total, kMaxLeases));
   const LeaseTable& table = node->store()->leases();
@@ -104,15 +105,21 @@ Json DescribeLeases(Node* node) {
 
 std::vector<HttpRoute> ClusterRoutes(Node* node, Loop* worker,
                                      std::function<Peers()> peers) {
-  auto members = [node, peers = std::move(peers)](const HttpReply& reply) {
+  auto members = [node, peers = std::move(peers)](const KeptCredentials&,
+                                                  const HttpReply& reply) {
     node->DescribeFollowers(
         [node, peers, reply](const std::vector<FollowerState>& followers) {
           reply(JsonAnswer(DescribeCluster(
               node, followers, peers == nullptr ? Peers() : peers())));
         });
   };
-  auto leases = [node, worker](const HttpReply& reply) {
-    worker->Post([node, reply] { reply(JsonAnswer(DescribeLeases(node))); });
+  auto leases = [node, worker](const KeptCredentials& caller,
+                               const HttpReply& reply) {
+    worker->Post([node, caller, reply] {
+      StatusOr<std::vector<LeaseId>> ids = ListLeases(node, caller.view());
+      if (!ids.ok()) return reply(GatewayError(ids.status(), node->level()));
+      reply(JsonAnswer(DescribeLeases(node, *std::move(ids))));
+    });
   };
   return {UsersRoute("/console/members", node, std::move(members)),
           UsersRoute("/console/leases", node, std::move(leases))};

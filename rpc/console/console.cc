@@ -1,6 +1,7 @@
 #include "rpc/console/console.h"
 
 #include <algorithm>
+#include <cctype>
 #include <cstdint>
 #include <iterator>
 #include <memory>
@@ -12,14 +13,11 @@
 #include "rpc/console/cluster_routes.h"
 #include "rpc/console/key_routes.h"
 #include "rpc/console/page.h"
-#include "rpc/gateway/call_terms.h"
 #include "rpc/http/text.h"
 #include "server/auth/auth.h"
 
 namespace strata {
 namespace {
-
-constexpr std::string_view kRoot = "/console";
 
 // What of the other routes the page asks for.
 constexpr std::string_view kReads[] = {"/metrics", "/v3/kv/range", "/v3/watch",
@@ -37,16 +35,33 @@ HttpRoute Refusal(std::string path, uint64_t max_body_bytes,
       });
 }
 
-// Browsers say which site's page has them ask.
+// Whether `origin` is "scheme://" followed by `host`. "null" never is.
+bool IsOriginOf(std::string_view origin, const std::string* host) {
+  const size_t scheme_end = origin.find("://");
+  if (host == nullptr || scheme_end == std::string_view::npos) return false;
+  const auto lower = [](unsigned char letter) { return std::tolower(letter); };
+  return std::ranges::equal(origin.substr(scheme_end + 3), *host, {}, lower,
+                            lower);
+}
+
+// Browsers send Sec-Fetch-Site only to https and to localhost. Elsewhere they
+// send Origin with every request that can write or whose response a foreign
+// page could read. A page cannot set Host, and X-Forwarded-Host only after a
+// CORS preflight, which fails here.
 bool IsForeign(const HttpRequest& request) {
-  const std::string* const site = request.Find("Sec-Fetch-Site");
-  return site != nullptr && *site != "same-origin" && *site != "none";
+  if (const std::string* const site = request.Find("Sec-Fetch-Site")) {
+    return *site != "same-origin" && *site != "none";
+  }
+  const std::string* const origin = request.Find("Origin");
+  return origin != nullptr && !IsOriginOf(*origin, request.Find("Host")) &&
+         !IsOriginOf(*origin, request.Find("X-Forwarded-Host"));
 }
 
 HttpRoute ForOwnPage(HttpRoute route) {
   const auto refusal = std::make_shared<const HttpRoute>(
       Refusal(route.path, route.max_body_bytes,
-              "only the console's own page may ask here"));
+              "only the console's own page may send requests here; behind a "
+              "proxy, forward the Host header or set X-Forwarded-Host"));
   route.open = [served = std::move(route.open), refusal](
                    HttpRequest request, std::shared_ptr<HttpSink> sink) {
     return IsForeign(request)
@@ -58,12 +73,11 @@ HttpRoute ForOwnPage(HttpRoute route) {
 
 // What the page has to know before it asks for anything else; for all.
 HttpResponse AnswerSession(const ConsoleOptions& options,
-                           const HttpRequest& request) {
+                           const StatusOr<KeptCredentials>& credentials) {
   const Auth* const auth = options.node->auth();
-  const StatusOr<CallTerms> terms = ReadCallTerms(request);
   std::string user;
-  if (terms.ok()) {
-    const StatusOr<Caller> caller = auth->Identify(terms->credentials());
+  if (credentials.ok()) {
+    const StatusOr<Caller> caller = auth->Identify(credentials->view());
     if (caller.ok()) user = caller->user;
   }
   return JsonAnswer({{"auth", auth->store().enabled()},
@@ -80,7 +94,7 @@ std::vector<HttpRoute> ConsoleRoutes(const ConsoleOptions& options,
     const HttpRoute* const route = FindRoute(served, path);
     if (route == nullptr || route->path != path) return;
     HttpRoute below = *route;
-    below.path = std::string(kRoot) + std::string(path);
+    below.path = kConsolePath + std::string(path);
     if (!allowed) {
       below = Refusal(below.path, below.max_body_bytes,
                       "the console changes nothing: start stratad with "
@@ -90,11 +104,15 @@ std::vector<HttpRoute> ConsoleRoutes(const ConsoleOptions& options,
   };
   for (const std::string_view path : kReads) add(path, true);
   for (const std::string_view path : kWrites) add(path, options.writes);
-  routes.push_back(
-      GetRoute("/console/session",
-               [options](const HttpRequest& request, const HttpReply& reply) {
-                 reply(AnswerSession(options, request));
-               }));
+  routes.push_back(GetRoute(
+      "/console/session",
+      [options](const HttpRequest& request, const HttpReply& reply) {
+        AwaitCredentials(
+            options.node, request,
+            [options, reply](const StatusOr<KeptCredentials>& credentials) {
+              reply(AnswerSession(options, credentials));
+            });
+      }));
   std::ranges::move(KeyRoutes(options.node, options.worker),
                     std::back_inserter(routes));
   std::ranges::move(ClusterRoutes(options.node, options.worker, options.peers),

@@ -11,6 +11,8 @@
 
 namespace strata {
 
+inline constexpr char kConsolePath[] = "/console";
+
 struct ConsoleOptions {
   // Both outlive the routes.
   Node* node = nullptr;
@@ -26,8 +28,8 @@ struct ConsoleOptions {
 // page can. `served` are the routes of the JSON gateway and /metrics, some of
 // which are served below /console too, as they are.
 //
-// A browser that asks for another site's page is refused: CORS (access.h) does
-// not hold for the console.
+// Requests that a page of another origin makes are refused. Pass kConsolePath
+// to WithAccess, so that --cors does not apply here.
 std::vector<HttpRoute> ConsoleRoutes(const ConsoleOptions& options,
                                      const std::vector<HttpRoute>& served);
 

@@ -17,7 +17,6 @@
 #include "rpc/console/answer.h"
 #include "rpc/console/key_level.h"
 #include "rpc/console/key_search.h"
-#include "rpc/gateway/call_terms.h"
 #include "rpc/gateway/codes.h"
 #include "server/load/read_pool.h"
 
@@ -160,12 +159,11 @@ StatusOr<Json> ReadFor(const Credentials& credentials, const Reading& reading,
 
 using Understand = StatusOr<Reading> (*)(const Question&, const Store*);
 
-StatusOr<Json> Answer(Understand understand, const HttpRequest& request,
+StatusOr<Json> Answer(Understand understand, const Credentials& credentials,
                       const std::string& body, Node* node) {
-  ASSIGN_OR_RETURN(const CallTerms terms, ReadCallTerms(request));
   ASSIGN_OR_RETURN(const Question question, Question::Parse(body));
   ASSIGN_OR_RETURN(const Reading reading, understand(question, node->store()));
-  return ReadFor(terms.credentials(), reading, node->auth());
+  return ReadFor(credentials, reading, node->auth());
 }
 
 // One request. Connections take turns on the pool, and a request whose client
@@ -173,11 +171,11 @@ StatusOr<Json> Answer(Understand understand, const HttpRequest& request,
 class KeyExchange : public HttpHandler,
                     public std::enable_shared_from_this<KeyExchange> {
  public:
-  KeyExchange(Understand understand, Node* node, ReadPool* pool,
+  KeyExchange(Understand understand, Node* node, std::shared_ptr<ReadPool> pool,
               HttpRequest request, std::shared_ptr<HttpSink> sink)
       : understand_(understand),
         node_(node),
-        pool_(pool),
+        pool_(std::move(pool)),
         request_(std::move(request)),
         sink_(std::move(sink)) {}
 
@@ -186,24 +184,31 @@ class KeyExchange : public HttpHandler,
     return true;
   }
   void OnBodyEnd() override {
-    pool_->Add(request_.account.get(), [self = shared_from_this()] {
-      if (!self->gone_) self->Serve();
-      return ReadPool::Next::kDone;
-    });
+    AwaitCredentials(
+        node_, request_,
+        [self = shared_from_this()](const StatusOr<KeptCredentials>& caller) {
+          self->pool_->Add(self->request_.account.get(), [self, caller] {
+            if (!self->gone_) self->Serve(caller);
+            return ReadPool::Next::kDone;
+          });
+        });
   }
   void OnWritable() override {}
   void OnDone() override { gone_ = true; }
 
  private:
-  void Serve() const {
-    const StatusOr<Json> answer = Answer(understand_, request_, body_, node_);
+  void Serve(const StatusOr<KeptCredentials>& caller) const {
+    const StatusOr<Json> answer =
+        caller.ok() ? Answer(understand_, caller->view(), body_, node_)
+                    : StatusOr<Json>(caller.status());
     sink_->Reply(answer.ok() ? JsonAnswer(*answer)
                              : GatewayError(answer.status(), node_->level()));
   }
 
   const Understand understand_;
   Node* const node_;
-  ReadPool* const pool_;  // the route's, which outlives its exchanges
+  // Shared because the wait for a token may outlast the route.
+  const std::shared_ptr<ReadPool> pool_;
   const HttpRequest request_;
   const std::shared_ptr<HttpSink> sink_;
   std::string body_;
@@ -214,9 +219,8 @@ HttpRoute Route(std::string path, Understand understand, Node* node,
                 const std::shared_ptr<ReadPool>& pool) {
   return {std::move(path), kMaxKeyBodyBytes,
           [=](HttpRequest request, std::shared_ptr<HttpSink> sink) {
-            return std::make_shared<KeyExchange>(understand, node, pool.get(),
-                                                 std::move(request),
-                                                 std::move(sink));
+            return std::make_shared<KeyExchange>(
+                understand, node, pool, std::move(request), std::move(sink));
           }};
 }
 

@@ -48,7 +48,8 @@ HttpResponse AnswerFile(const EmbeddedFile& file, const HttpRequest& request) {
       .status = 200,
       .headers = {{"Content-Type", std::string(TypeOf(file.name))},
                   {"Content-Security-Policy", std::string(kPolicy)},
-                  {"Referrer-Policy", "no-referrer"},
+                  // With no-referrer some browsers send "Origin: null".
+                  {"Referrer-Policy", "same-origin"},
                   // Asked for again each time, so that no page is older than
                   // its server.
                   {"Cache-Control", "no-cache"},

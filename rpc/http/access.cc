@@ -56,6 +56,11 @@ Headers CorsHeaders(const HttpAccess& access, const HttpRequest& request) {
       {"Access-Control-Allow-Origin", std::move(origin)}};
 }
 
+bool IsAtOrBelow(std::string_view path, std::string_view root) {
+  return !root.empty() && path.starts_with(root) &&
+         (path.size() == root.size() || path[root.size()] == '/');
+}
+
 // Adds headers to whatever is answered.
 class HeaderSink : public HttpSink {
  public:
@@ -104,7 +109,8 @@ class FixedHandler : public HttpHandler {
 }  // namespace
 
 std::vector<HttpRoute> WithAccess(HttpAccess access,
-                                  std::vector<HttpRoute> routes) {
+                                  std::vector<HttpRoute> routes,
+                                  const std::string& no_cors_path) {
   if (FindRoute(routes, "/") == nullptr) {
     routes.push_back(
         WholeBodyRoute("/", /*max_body_bytes=*/1 << 20,
@@ -114,7 +120,7 @@ std::vector<HttpRoute> WithAccess(HttpAccess access,
   const auto shared = std::make_shared<const HttpAccess>(std::move(access));
   for (HttpRoute& route : routes) {
     route.open =
-        [shared, is_tree = route.path.ends_with('/'),
+        [shared, no_cors_path, is_tree = route.path.ends_with('/'),
          served = std::move(route.open)](
             HttpRequest request,
             std::shared_ptr<HttpSink> sink) -> std::shared_ptr<HttpHandler> {
@@ -122,8 +128,11 @@ std::vector<HttpRoute> WithAccess(HttpAccess access,
         return std::make_shared<FixedHandler>(RefuseHost(request),
                                               std::move(sink));
       }
-      auto with_headers = std::make_shared<HeaderSink>(
-          CorsHeaders(*shared, request), std::move(sink));
+      auto with_headers =
+          std::make_shared<HeaderSink>(IsAtOrBelow(request.path, no_cors_path)
+                                           ? Headers()
+                                           : CorsHeaders(*shared, request),
+                                       std::move(sink));
       if (request.method == "OPTIONS") {
         return std::make_shared<FixedHandler>(HttpResponse{},
                                               std::move(with_headers));

@@ -21,9 +21,11 @@ struct HttpAccess {
 // The routes of a listener, each behind the rules above: their responses carry
 // the headers of CORS, OPTIONS is answered, a request for another host is
 // refused with 421, and what no route has with 404. A path such as "//health"
-// is sent to the one that it means.
+// is sent to the one that it means. Responses for `no_cors_path` and the paths
+// below it carry no CORS headers, whatever --cors says.
 std::vector<HttpRoute> WithAccess(HttpAccess access,
-                                  std::vector<HttpRoute> routes);
+                                  std::vector<HttpRoute> routes,
+                                  const std::string& no_cors_path = "");
 
 }  // namespace strata
 

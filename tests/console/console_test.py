@@ -436,5 +436,25 @@ class Secured(Console):
         self.page.wait_text(".detail .note.error", "permission denied")
 
 
+class PlainHttp(unittest.TestCase):
+    """Under names other than localhost, where a browser sends no Sec-Fetch-Site. Both lead to the member."""
+
+    def test_only_its_own_page_reads_and_writes(self) -> None:
+        member = self.enterContext(Server(STRATAD, flags=["--console-writes"], level="3.5"))
+        browser = self.enterContext(Browser(flags=("--no-proxy-server", "--host-resolver-rules=MAP *.test 127.0.0.1")))
+        console = f"http://member.test:{member.client_port}/console"
+        member.put("colour", "red")
+        own = browser.open(console + "#keys/colour")
+        own.wait_text(".detail pre", "red")
+
+        other = browser.open(f"http://other.test:{member.client_port}/version")
+        other.wait("location.hostname === 'other.test'")
+        self.assertEqual(other.run(f"fetch('{console}/members').then(() => 'read', () => 'blocked')"), "blocked")
+        for referrer in ("origin", "no-referrer"):  # the second sends "Origin: null"
+            other.run(f"""fetch('{console}/v3/kv/txn', {{method: 'POST', mode: 'no-cors', referrerPolicy: '{referrer}',
+                body: JSON.stringify({{success: [{{request_put: {{key: btoa('planted')}}}}]}})}}).then(() => true)""")
+        self.assertNotIn("kvs", member.ask("kv/range", {"key": encoded("planted")}))
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -37,7 +37,7 @@ class BrowserError(Exception):
 class Browser:
     """One browser with a new profile. Used by one thread."""
 
-    def __init__(self, width: int = 1280, height: int = 900) -> None:
+    def __init__(self, width: int = 1280, height: int = 900, flags: tuple[str, ...] = ()) -> None:
         program = next(filter(None, map(shutil.which, PROGRAMS)), None)
         assert program, "chromium is missing: tools/setup"
         self.root = pathlib.Path(tempfile.mkdtemp(prefix="browser-", dir=os.environ.get("TEST_TMPDIR")))
@@ -54,7 +54,7 @@ class Browser:
             [program, "--headless", "--remote-debugging-pipe", "--no-first-run", "--disable-background-networking",
              "--disable-component-update", "--disable-sync", "--disable-quic", "--disable-gpu",
              "--disable-dev-shm-usage", *(["--no-sandbox"] if os.getuid() == 0 else []),
-             f"--user-data-dir={self.root / 'profile'}", f"--window-size={width},{height}", "about:blank"],
+             f"--user-data-dir={self.root / 'profile'}", f"--window-size={width},{height}", *flags, "about:blank"],
             preexec_fn=connect, pass_fds=(3, 4), env=dict(os.environ, HOME=str(self.root)), start_new_session=True,
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         os.close(to_read)
