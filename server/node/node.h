@@ -61,7 +61,7 @@ class Node {
 
   // Calls `done` once store() shows every change acknowledged before this call.
   // May call back before it returns (one member always does). Like Propose, it
-  // waits until a new member has published its name: see publisher.h. Any
+  // waits until a new member has published its name: members/publisher.h. Any
   // thread.
   virtual void ReadIndex(std::function<void(const Status&)> done) = 0;
 

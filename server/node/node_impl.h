@@ -14,13 +14,13 @@
 #include "server/members/member_context.h"
 #include "server/members/new_voters.h"
 #include "server/members/peers.h"
+#include "server/members/publisher.h"
 #include "server/node/lease_requests.h"
 #include "server/node/member_machine.h"
 #include "server/node/member_store.h"
 #include "server/node/node.h"
 #include "server/node/own_requests.h"
 #include "server/node/proposals.h"
-#include "server/node/publisher.h"
 #include "server/node/replicators.h"
 #include "server/node/workers.h"
 #include "server/space/disk_space.h"
@@ -42,7 +42,6 @@ namespace strata {
 //   lease_requests      what only the leader knows, through leader_questions
 //   auth                users, roles, and who has logged in (server/auth/)
 //   own_requests        what the member asks without a client
-//   publisher           its name and client URLs, which requests wait for
 //   workers             what goes on beside the requests
 //   member_store        how the store is opened
 //   server/members/     who is in the cluster, and at which version

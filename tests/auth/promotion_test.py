@@ -1,5 +1,4 @@
 """Promotions of learners while auth is on: promotion_test.py STRATAD"""
-import json
 import os
 import pathlib
 import subprocess

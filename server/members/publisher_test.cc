@@ -1,4 +1,4 @@
-#include "server/node/publisher.h"
+#include "server/members/publisher.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
-#ifndef STRATA_SERVER_NODE_PUBLISHER_H_
-#define STRATA_SERVER_NODE_PUBLISHER_H_
+#ifndef STRATA_SERVER_MEMBERS_PUBLISHER_H_
+#define STRATA_SERVER_MEMBERS_PUBLISHER_H_
 
 #include <atomic>
 #include <deque>
@@ -61,4 +61,4 @@ class Publisher {
 
 }  // namespace strata
 
-#endif  // STRATA_SERVER_NODE_PUBLISHER_H_
+#endif  // STRATA_SERVER_MEMBERS_PUBLISHER_H_
