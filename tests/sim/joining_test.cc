@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "rpc/api/health_service.h"
 #include "tests/sim/cluster.h"
 
 // How members come in: new voters without a vote, levels, quotas that differ.
@@ -57,11 +58,22 @@ class AloneTest : public JoiningTest {
   AloneTest() : JoiningTest({.members = 1}) {}
 };
 
+bool ReportsServing(Member* member) {
+  grpc::health::v1::HealthCheckRequest request;
+  grpc::health::v1::HealthCheckResponse response;
+  HealthService(member->node())
+      .Check(&request, [&](const StatusOr<std::string>& bytes) {
+        CHECK(response.ParseFromString(*bytes));
+      });
+  return response.status() == grpc::health::v1::HealthCheckResponse::SERVING;
+}
+
 TEST_F(JoiningTest, ANewMemberIsListedBeforeItServes) {
   const auto added = Add(/*is_learner=*/false, 3);
   ASSERT_TRUE(added.ok()) << added.status();
   Member* const member = cluster_.AddNew(0, added->id, Cluster::UrlsOf(3));
   CHECK_OK(member->Start());
+  EXPECT_FALSE(ReportsServing(member));
   std::optional<std::string> name_at_read;
   member->node()->ReadIndex([&](const Status& status) {
     EXPECT_EQ(status, Status::Ok());
@@ -72,6 +84,7 @@ TEST_F(JoiningTest, ANewMemberIsListedBeforeItServes) {
   ASSERT_TRUE(
       cluster_.RunUntil([&] { return name_at_read.has_value(); }, seconds(1)));
   EXPECT_NE(*name_at_read, "");
+  EXPECT_TRUE(ReportsServing(member));
 }
 
 // With a vote that is not there the cluster would be at its end.
