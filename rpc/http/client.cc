@@ -200,7 +200,7 @@ void Exchange::Flush() {
       });
     }
     if (sent.outcome != ByteStream::Outcome::kDone) {
-      return Broken(UnavailableError("write: the connection is broken"));
+      return Broken(stream->failure());
     }
     deadline_->Set(request_.idle_timeout);
     out_sent_ += sent.bytes;
@@ -221,10 +221,10 @@ void Exchange::Read() {
       error_code error;
       if (head_given_) parser_.put_eof(error);
       if (head_given_ && !error) return Finish(Status::Ok());
-      return Broken(UnavailableError("the connection was closed"));
+      return Broken(connection_->stream()->failure());
     }
     case ByteStream::Outcome::kFailed:
-      return Broken(UnavailableError("read: the connection is broken"));
+      return Broken(connection_->stream()->failure());
     case ByteStream::Outcome::kDone:
       reused_ = false;  // the server has seen the request
       deadline_->Set(request_.idle_timeout);

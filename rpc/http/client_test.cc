@@ -185,7 +185,7 @@ TEST_F(PoolTest, OnlyAnIdempotentRequestIsSentTwice) {
   auto failed = Start({.method = "POST"});
   ASSERT_TRUE(server_.Receive());
   server_.HangUp();
-  EXPECT_EQ(failed.get(), "the connection was closed");
+  EXPECT_EQ(failed.get(), "EOF");
   EXPECT_FALSE(server_.HasCaller());
 }
 

@@ -105,14 +105,10 @@ void SnapshotSender::Send(OutgoingSnapshot snapshot, bool ours) {
     const std::string to = HexId(shared->message.to.value());
     SnapshotCounters* const counters = &options_.counters->snapshots_sent;
     ++counters->under_way;
-    options_.logger->Info("sending database snapshot",
-                          {{"remote-peer-id", to}});
     const Time began = options_.client->Now();
     const Status status = SendAll(*shared, ours);
     counters->Ended(status.ok(), options_.client->Now() - began);
-    if (status.ok()) {
-      options_.logger->Info("sent database snapshot", {{"remote-peer-id", to}});
-    } else {
+    if (!status.ok()) {
       options_.logger->Warn("failed to send database snapshot",
                             {{"remote-peer-id", to}, {"error", status}});
     }
