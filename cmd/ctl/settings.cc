@@ -1,10 +1,9 @@
 #include "cmd/ctl/settings.h"
 
 #include <algorithm>
-#include <cctype>
 
 #include "cmd/text/strings.h"
-#include "rpc/bootstrap/dns.h"
+#include "rpc/proxy/discovery.h"
 
 namespace strata::ctl {
 namespace {
@@ -50,11 +49,6 @@ void AddTimeFlags(Settings* settings, Flags* flags) {
              "And given up when the test has no answer for so long");
 }
 
-Status SetAsFlag(Flag* flag, const std::string& value,
-                 const std::string& where) {
-  return flag->set(value).WithContext(where);
-}
-
 }  // namespace
 
 void AddGlobalFlags(Settings* settings, Flags* flags) {
@@ -89,14 +83,8 @@ void AddGlobalFlags(Settings* settings, Flags* flags) {
 }
 
 std::string VariableOf(const std::string& flag) {
-  if (flag == "etcdctl-release") return "ETCDCTL_RELEASE";
-  std::string name = "ETCDCTL_" + flag;
-  for (char& c : name) {
-    c = c == '-'
-            ? '_'
-            : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  }
-  return name;
+  return line::VariableName("ETCDCTL_",
+                            flag == "etcdctl-release" ? "release" : flag);
 }
 
 Status SetFromVariables(const Variables& variables, Flags* flags) {
@@ -106,8 +94,7 @@ Status SetFromVariables(const Variables& variables, Flags* flags) {
     if (flag.given || found == variables.end() || found->second.empty()) {
       continue;
     }
-    flag.given = true;
-    RETURN_IF_ERROR(SetAsFlag(&flag, found->second, name));
+    RETURN_IF_ERROR(flag.SetAsPflag(found->second).WithContext(name));
   }
   return Status::Ok();
 }
@@ -122,21 +109,14 @@ Status SetFromContext(const ContextsFile& file, const std::string& name,
   for (const auto& [key, value] : context->flags) {
     Flag* const flag = flags->Find(key);
     if (flag == nullptr || key == "context") {
-      std::vector<std::string> names;
-      for (const Flag& each : flags->all()) names.push_back(each.name);
-      const std::string nearest = flag ? "" : Nearest(Lower(key), names);
       return InvalidArgumentError(
           where + Quoted(key) + " is no option" +
-          (nearest.empty() ? "" : "; did you mean " + nearest + "?"));
+          (flag ? "" : DidYouMean(Lower(key), flags->Names())));
     }
     if (flag->given) continue;
-    flag->given = true;
     const auto on = flag->is_switch() ? YamlBoolean(value) : std::nullopt;
-    RETURN_IF_ERROR(SetAsFlag(flag,
-                              !on   ? value
-                              : *on ? "true"
-                                    : "false",
-                              where + key));
+    const std::string text = !on ? value : *on ? "true" : "false";
+    RETURN_IF_ERROR(flag->SetAsPflag(text).WithContext(where + key));
   }
   return Status::Ok();
 }
@@ -181,34 +161,17 @@ ClientOptions ClientOptionsOf(const Settings& settings) {
 StatusOr<std::vector<std::string>> DiscoverEndpoints(const Settings& settings,
                                                      std::ostream* err) {
   ASSIGN_OR_RETURN(const auto dns, Dns::New("", kDnsTimeout));
-  const std::string& suffix = settings.discovery_srv_name;
+  ASSIGN_OR_RETURN(const auto found,
+                   FindClientEndpoints(dns.get(), settings.discovery_srv,
+                                       settings.discovery_srv_name));
   std::vector<std::string> endpoints;
-  std::vector<std::string> problems;
-  for (const bool tls : {true, false}) {
-    const std::string service = std::string("_etcd-client") +
-                                (tls ? "-ssl" : "") +
-                                (suffix.empty() ? "" : "-" + suffix);
-    const auto records =
-        dns->LookupSrv(service + "._tcp." + settings.discovery_srv);
-    if (!records.ok()) {
-      problems.push_back(records.status().message());
-      continue;
+  for (const FoundEndpoint& endpoint : found) {
+    if (IsSecure(endpoint.url) || settings.insecure_discovery) {
+      endpoints.push_back(endpoint.url);
+    } else {
+      *err << "ignoring discovered insecure endpoint \"" << endpoint.url
+           << "\"\n";
     }
-    for (const SrvRecord& record : *records) {
-      const std::string endpoint = (tls ? "https://" : "http://") +
-                                   record.target + ":" +
-                                   std::to_string(record.port);
-      if (!tls && !settings.insecure_discovery) {
-        *err << "ignoring discovered insecure endpoint \"" << endpoint
-             << "\"\n";
-        continue;
-      }
-      endpoints.push_back(endpoint);
-    }
-  }
-  if (problems.size() == 2) {
-    return NotFoundError("dns lookup errors: " + problems[0] + " and " +
-                         problems[1]);
   }
   return endpoints;
 }

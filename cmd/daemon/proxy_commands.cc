@@ -3,8 +3,8 @@
 #include <iostream>
 
 #include "cmd/daemon/flags/command_line.h"
-#include "cmd/daemon/flags/values.h"
 #include "cmd/line/parse.h"
+#include "cmd/text/strings.h"
 
 namespace strata {
 namespace {

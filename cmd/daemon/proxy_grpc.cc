@@ -15,6 +15,7 @@
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
 #include "cmd/daemon/readiness.h"
+#include "rpc/client/http2_connector.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/proxy/certificate.h"
 #include "rpc/proxy/grpc_proxy.h"
@@ -212,15 +213,6 @@ StatusOr<std::vector<ListenUrl>> ListenUrls(const GrpcProxyFlags& flags) {
   return urls;
 }
 
-// TLS options for requests to a member outside its gRPC API.
-TlsOptions MemberTlsOptions(const ClientTlsOptions& tls) {
-  return {.cert_file = tls.cert_file,
-          .key_file = tls.key_file,
-          .trusted_ca_file = tls.ca_file,
-          .self_signed = tls.trust_any_server,
-          .client_only = true};
-}
-
 Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
                       Logger* logger) {
   GrpcProxyOptions* const options = &flags->options;
@@ -244,7 +236,7 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
                            JoinPath(flags->data_dir, "fixtures/proxy"),
                            Env::Posix(), clock->WallNow(), logger));
   ASSIGN_OR_RETURN(const std::unique_ptr<TlsContext> member_tls,
-                   TlsContext::Make(MemberTlsOptions(options->cluster.tls),
+                   TlsContext::Make(client::ToTlsOptions(options->cluster.tls),
                                     Env::Posix(), logger));
   const CertificateMonitor certificates(clock.get(),
                                         {tls.get(), member_tls.get()}, logger);

@@ -3,6 +3,8 @@
 #include <functional>
 #include <vector>
 
+#include "cmd/text/strings.h"
+
 namespace strata::line {
 namespace {
 
@@ -20,15 +22,6 @@ std::string Quote(const std::string& text) {
   return out + "'";
 }
 
-std::string Joined(const std::vector<std::string>& words,
-                   const std::string& between = " ") {
-  std::string out;
-  for (const std::string& word : words) {
-    out += (out.empty() ? "" : between) + word;
-  }
-  return out;
-}
-
 std::vector<std::string> Names(const Command& command) {
   std::vector<std::string> names;
   for (const auto& below : command.commands()) names.push_back(below->name());
@@ -40,7 +33,7 @@ std::string FlagNames(const Command& command) {
   std::vector<std::string> names;
   for (const Flag* flag : command.AllFlags())
     names.push_back("--" + flag->name);
-  return Joined(names);
+  return Joined(names, " ");
 }
 
 // All commands ("'lease grant'") but help, behind which the names of the others
@@ -67,7 +60,7 @@ std::string ValueCases(const Command& root) {
       if (flag.words.empty()) {
         others += (others.empty() ? "" : "|") + typed;
       } else {
-        cases += "    " + typed + ") found=" + Quote(Joined(flag.words)) +
+        cases += "    " + typed + ") found=" + Quote(Joined(flag.words, " ")) +
                  "; return ;;\n";
       }
     }
@@ -83,7 +76,7 @@ std::string WordsFunction(const Command& root) {
   std::string words;
   Walk(root, [&](const Command& command) {
     words += "    " + Quote(command.path()) +
-             ")\n      names=" + Quote(Joined(Names(command))) +
+             ")\n      names=" + Quote(Joined(Names(command), " ")) +
              "\n      flags=" + Quote(FlagNames(command)) + " ;;\n";
   });
   return "__" + root.name() +
@@ -166,7 +159,7 @@ std::string FishCompletion(const Command& root) {
                     "    for word in (commandline -opc)[2..-1]\n"
                     "        set -l next (string trim -- \"$place $word\")\n"
                     "        contains -- \"$next\" " +
-                    Joined(Paths(root)) +
+                    Joined(Paths(root), " ") +
                     "\n"
                     "        and set place $next\n"
                     "    end\n"
@@ -188,7 +181,8 @@ std::string FishCompletion(const Command& root) {
       const Flag& flag = *each;
       out += "complete -c " + name + (is_root ? "" : when) + " -l " + flag.name;
       if (flag.letter != 0) out += std::string(" -s ") + flag.letter;
-      if (!flag.words.empty()) out += " -x -a " + Quote(Joined(flag.words));
+      if (!flag.words.empty())
+        out += " -x -a " + Quote(Joined(flag.words, " "));
       if (flag.words.empty() && !flag.is_switch()) out += " -r";
       out += " -d " + Quote(flag.help) + "\n";
     }
@@ -200,8 +194,8 @@ std::string PowerShellCompletion(const Command& root) {
   std::string table;
   Walk(root, [&table](const Command& command) {
     table += "    " + Quote(command.path()) + " = " +
-             Quote(Joined(Names(command))) + ", " + Quote(FlagNames(command)) +
-             "\n";
+             Quote(Joined(Names(command), " ")) + ", " +
+             Quote(FlagNames(command)) + "\n";
   });
   return "Register-ArgumentCompleter -Native -CommandName " + root.name() +
          " -ScriptBlock {\n"

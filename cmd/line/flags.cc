@@ -1,42 +1,63 @@
 #include "cmd/line/flags.h"
 
 #include <algorithm>
+#include <cctype>
 #include <type_traits>
 
 #include "base/strings.h"
-#include "cmd/daemon/flags/flag_kinds.h"
-#include "cmd/daemon/flags/values.h"
 #include "cmd/line/numbers.h"
-#include "server/stats/slow_log.h"
+#include "cmd/text/byte_size.h"
+#include "cmd/text/strings.h"
 
 namespace strata::line {
 namespace {
 
-using Setter = std::function<Status(const std::string&)>;
-
-// Rewords the errors of `set` as those of Go's strconv.`function`.
-Setter AsStrconv(const char* function, Setter set) {
-  return [function, set = std::move(set)](const std::string& value) {
-    Status status = set(value);
-    if (status.ok()) return status;
-    return NumberError(function, value,
-                       status.message() == "value out of range");
-  };
+template <typename Number, typename Wide>
+StatusOr<Number> Narrowed(const StatusOr<Wide>& number) {
+  if (!number.ok()) return number.status();
+  if (std::in_range<Number>(*number)) return static_cast<Number>(*number);
+  return InvalidArgumentError("value out of range");
 }
 
-strata::Flag NumberOf(Flags::Number target) {
-  return std::visit([](auto* to) { return NumberFlag("", to, ""); }, target);
+template <typename Number>
+StatusOr<Number> ParseNumber(const std::string& text) {
+  return std::is_signed_v<Number> ? Narrowed<Number>(ParseSigned(text))
+                                  : Narrowed<Number>(ParseUnsigned(text));
 }
 
 }  // namespace
 
-Flag* Flags::New(const std::string& name, const std::string& kind,
-                 const std::string& help, std::string shown_default,
-                 Setter set) {
+Status Flag::SetAsPflag(const std::string& value) {
+  given = true;
+  Status status = set(value);
+  if (status.ok()) return status;
+  if (is_switch()) return NumberError("ParseBool", value, false);
+  if (kind == Kind::kNumber) {
+    return NumberError(is_unsigned ? "ParseUint" : "ParseInt", value,
+                       status.message() == "value out of range");
+  }
+  if (kind != Kind::kDuration) return status;
+  return InvalidArgumentError(ParseDuration(value + "s").ok()
+                                  ? "time: missing unit in duration " +
+                                        Quoted(value)
+                                  : "time: invalid duration " + Quoted(value));
+}
+
+std::string Flag::Normalized(const std::string& value) const {
+  if (kind != Kind::kDuration) {
+    return kind == Kind::kText ? value : Trimmed(value);
+  }
+  const auto duration = ParseDuration(Trimmed(value));
+  return duration.ok() && *duration < Duration::zero() ? "0" : Trimmed(value);
+}
+
+Flag* Flags::AddCustom(const std::string& name,
+                       const std::string& shown_default,
+                       const std::string& help, Setter set, Kind kind) {
   Flag flag = {.name = name.substr(0, name.find(',')),
                .help = help,
                .kind = kind,
-               .shown_default = std::move(shown_default),
+               .shown_default = shown_default,
                .set = std::move(set),
                .group = group_};
   if (flag.name.size() < name.size()) flag.letter = name.back();
@@ -46,13 +67,18 @@ Flag* Flags::New(const std::string& name, const std::string& kind,
 
 Flag* Flags::Add(const std::string& name, bool* target,
                  const std::string& help) {
-  return New(name, "", help, *target ? "true" : "",
-             AsStrconv("ParseBool", SwitchFlag("", target, "").set));
+  const auto set = [target](const std::string& value) {
+    const StatusOr<bool> on = ParseBool(value);
+    *target = on.ok() && *on;
+    return on.status();
+  };
+  return AddCustom(name, *target ? "true" : "false", help, set, Kind::kSwitch);
 }
 
 Flag* Flags::Add(const std::string& name, std::string* target,
                  const std::string& help) {
-  return New(name, "text", help, *target, TextFlag("", target, "").set);
+  return AddCustom(name, *target, help, Store(target, std::identity()),
+                   Kind::kText);
 }
 
 Flag* Flags::Add(const std::string& name, std::string* target,
@@ -76,40 +102,25 @@ Flag* Flags::AddChoice(const std::string& name, std::string* target,
 
 Flag* Flags::Add(const std::string& name, Number target,
                  const std::string& help) {
-  const bool is_unsigned = std::visit(
-      []<typename Type>(Type*) { return std::is_unsigned_v<Type>; }, target);
-  const strata::Flag number = NumberOf(target);
-  Flag* const flag =
-      New(name, "number", help,
-          number.shown_default == "0" ? "" : number.shown_default,
-          AsStrconv(is_unsigned ? "ParseUint" : "ParseInt", number.set));
-  flag->is_unsigned = is_unsigned;
-  return flag;
+  const auto add = [&]<typename Type>(Type* number) {
+    Flag* const flag =
+        AddCustom(name, std::to_string(*number), help,
+                  Store(number, ParseNumber<Type>), Kind::kNumber);
+    flag->is_unsigned = std::is_unsigned_v<Type>;
+    return flag;
+  };
+  return std::visit(add, target);
 }
 
 Flag* Flags::AddSize(const std::string& name, Number target,
                      const std::string& help) {
-  Flag* const flag = Add(name, target, help);
-  flag->kind = "size";
-  flag->set = WithByteUnits(NumberOf(target)).set;
-  return flag;
+  return WithByteUnits(Add(name, target, help));
 }
 
 Flag* Flags::Add(const std::string& name, Duration* target,
                  const std::string& help) {
-  const auto set = [target](const std::string& value) {
-    const auto duration = ParseDuration(value);
-    if (duration.ok()) {
-      *target = *duration;
-      return Status::Ok();
-    }
-    return InvalidArgumentError(
-        ParseDuration(value + "s").ok()
-            ? "time: missing unit in duration " + Quoted(value)
-            : "time: invalid duration " + Quoted(value));
-  };
-  return New(name, "duration", help,
-             *target == Duration::zero() ? "" : GoDuration(*target), set);
+  return AddCustom(name, DurationText(*target), help,
+                   Store(target, ParseDuration), Kind::kDuration);
 }
 
 Flag* Flags::Add(const std::string& name, std::vector<std::string>* target,
@@ -125,7 +136,7 @@ Flag* Flags::Add(const std::string& name, std::vector<std::string>* target,
     }
     return Status::Ok();
   };
-  return New(name, "list", help, JoinCommas(*target), set);
+  return AddCustom(name, JoinCommas(*target), help, set, Kind::kList);
 }
 
 const Flag* Flags::Find(std::string_view name) const {
@@ -145,6 +156,32 @@ Flag* Flags::Find(char letter) {
 bool Flags::Given(std::string_view name) const {
   const Flag* const flag = Find(name);
   return flag != nullptr && flag->given;
+}
+
+std::vector<std::string> Flags::Names() const {
+  std::vector<std::string> names;
+  for (const Flag& flag : flags_) {
+    if (!flag.hidden) names.push_back(flag.name);
+  }
+  return names;
+}
+
+Flag* WithByteUnits(Flag* number) {
+  number->kind = Kind::kSize;
+  number->set = [set = number->set](const std::string& value) {
+    if (ParseSigned(value).ok() || ParseUnsigned(value).ok()) return set(value);
+    ASSIGN_OR_RETURN(const uint64_t bytes, ParseByteSize(value));
+    return set(std::to_string(bytes));
+  };
+  return number;
+}
+
+std::string VariableName(const std::string& prefix, const std::string& flag) {
+  std::string name = prefix;
+  for (const unsigned char c : flag) {
+    name += c == '-' ? '_' : static_cast<char>(std::toupper(c));
+  }
+  return name;
 }
 
 }  // namespace strata::line

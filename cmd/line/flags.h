@@ -14,27 +14,54 @@
 
 namespace strata::line {
 
+using Setter = std::function<Status(const std::string& value)>;
+
+// A setter that stores the result of `parse`, a value or a StatusOr of one.
+template <typename Value, typename Parse>
+Setter Store(Value* target, Parse parse) {
+  return [target, parse](const std::string& text) {
+    if constexpr (requires { parse(text).status(); }) {
+      ASSIGN_OR_RETURN(*target, parse(text));
+    } else {
+      *target = parse(text);
+    }
+    return Status::Ok();
+  };
+}
+
+// The type of a flag's value. A switch may stand without one, for "true".
+enum class Kind { kSwitch, kText, kNumber, kSize, kDuration, kList, kOther };
+
 // One flag of a command, or of all.
 struct Flag {
   std::string name;  // without dashes
   char letter = 0;   // -w; 0: none
   std::string help;
-  std::string kind;           // "duration"; empty: a switch
-  std::string shown_default;  // empty: nothing worth to be shown
-  std::function<Status(const std::string& value)> set;
+  Kind kind = Kind::kOther;
+  std::string shown_default;
+  Setter set;  // fails with the messages of Go's flag package
   std::vector<std::string> words = {};  // the values there are, for completion
   std::string group = "Options";        // its heading in the help
   bool is_unsigned = false;
   bool required = false;
-  bool given = false;  // on the command line
+  bool hidden = false;  // stratad neither shows nor suggests it
+  bool given = false;   // on the command line, by its variable or in a file
+  // stratad got a non-empty value. Templates pass empty text for unset values.
+  bool has_value = false;
 
-  // May stand without a value, which is then "true".
-  bool is_switch() const { return kind.empty(); }
+  bool is_switch() const { return kind == Kind::kSwitch; }
+  bool is_number() const {
+    return kind == Kind::kNumber || kind == Kind::kSize;
+  }
+  // Marks it as given and calls `set`, but fails with pflag's messages.
+  Status SetAsPflag(const std::string& value);
+  // `value` as stratad and its proxies read it: trimmed unless it is text, and
+  // 0 in place of a negative duration.
+  std::string Normalized(const std::string& value) const;
 };
 
-// Flags in pflag's notation: "--limit 5", "--limit=5", "-w json",
-// "-wjson", "-w=json", "--prefix", "--prefix=false". What a target holds when
-// its flag is added is the default. Targets outlive the parse.
+// The flags of a command. What a target holds when its flag is added is the
+// default. Targets outlive the parse.
 class Flags {
  public:
   using Number = std::variant<int32_t*, uint32_t*, int64_t*, uint64_t*>;
@@ -63,23 +90,30 @@ class Flags {
   Flag* AddChoice(const std::string& name, std::string* target,
                   const std::vector<std::string>& words,
                   const std::string& help);
+  // A flag whose value `set` parses and stores.
+  Flag* AddCustom(const std::string& name, const std::string& shown_default,
+                  const std::string& help, Setter set,
+                  Kind kind = Kind::kOther);
 
   // Null if there is none.
   Flag* Find(std::string_view name);
   const Flag* Find(std::string_view name) const;
   Flag* Find(char letter);
   bool Given(std::string_view name) const;
+  std::vector<std::string> Names() const;  // without hidden flags
   const std::vector<Flag>& all() const { return flags_; }
   std::vector<Flag>& all() { return flags_; }
 
  private:
-  Flag* New(const std::string& name, const std::string& kind,
-            const std::string& help, std::string shown_default,
-            std::function<Status(const std::string&)> set);
-
   std::vector<Flag> flags_;
   std::string group_ = "Options";
 };
+
+// Lets a numeric flag take a size with a unit too, and returns it.
+Flag* WithByteUnits(Flag* number);
+
+// "ETCD_DATA_DIR" for "ETCD_" and "data-dir".
+std::string VariableName(const std::string& prefix, const std::string& flag);
 
 }  // namespace strata::line
 

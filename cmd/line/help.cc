@@ -79,6 +79,17 @@ class Sections {
   std::vector<Section> sections_;
 };
 
+// What follows a flag's name, by Kind.
+constexpr const char* kKindNames[] = {"",          " text", " number", " size",
+                                      " duration", " list", " value"};
+
+// As in pflag, the help omits a default that is its type's zero value.
+bool IsZero(const Flag& flag) {
+  const std::string& shown = flag.shown_default;
+  return shown.empty() || (flag.kind != Kind::kText &&
+                           (shown == "false" || shown == "0" || shown == "0s"));
+}
+
 // A program with many global flags lists them with a command of its own.
 bool ListsFlagsApart(const Command& command) {
   return command.Find("options") != nullptr;
@@ -109,9 +120,9 @@ std::string FlagsHelp(const Command& command) {
     for (const Flag& flag : at->flags.all()) {
       std::string left = "--" + flag.name;
       if (flag.letter != 0) left = std::string("-") + flag.letter + ", " + left;
-      if (!flag.is_switch()) left += " " + flag.kind;
+      left += kKindNames[static_cast<int>(flag.kind)];
       std::string right = flag.help + (flag.required ? " (required)" : "");
-      if (!flag.shown_default.empty()) {
+      if (!IsZero(flag)) {
         right += " (default " + flag.shown_default + ")";
       }
       sections.Add(flag.group, std::move(left), std::move(right));

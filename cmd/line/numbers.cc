@@ -1,12 +1,64 @@
 #include "cmd/line/numbers.h"
 
+#include <algorithm>
+#include <array>
 #include <charconv>
+#include <limits>
 #include <system_error>
+#include <utility>
 
-#include "cmd/daemon/flags/values.h"
+#include "cmd/text/strings.h"
 
 namespace strata {
 namespace {
+
+struct Unit {
+  std::string_view name;
+  double nanoseconds;
+};
+// Longer names first: "ms" is not minutes.
+constexpr std::array<Unit, 8> kUnits = {{{"ns", 1},
+                                         {"us", 1e3},
+                                         {"\u00b5s", 1e3},  // micro
+                                         {"\u03bcs", 1e3},  // mu
+                                         {"ms", 1e6},
+                                         {"s", 1e9},
+                                         {"m", 60e9},
+                                         {"h", 3600e9}}};
+constexpr double kDurationMax = 9.2e18;
+
+Status ParseError() { return InvalidArgumentError("parse error"); }
+Status RangeError() { return InvalidArgumentError("value out of range"); }
+
+// Takes "1.5ms" off the front of `text`.
+StatusOr<double> TakeTerm(std::string_view* text) {
+  const size_t size =
+      std::min(text->find_first_not_of("0123456789."), text->size());
+  const std::string_view digits = text->substr(0, size);
+  double number = 0;
+  const auto [end, error] =
+      std::from_chars(digits.data(), digits.data() + digits.size(), number,
+                      std::chars_format::fixed);
+  if (error != std::errc() || end != digits.data() + digits.size()) {
+    return ParseError();
+  }
+  text->remove_prefix(size);
+  for (const Unit& unit : kUnits) {
+    if (!text->starts_with(unit.name)) continue;
+    text->remove_prefix(unit.name.size());
+    return number * unit.nanoseconds;
+  }
+  return ParseError();
+}
+
+// Strips a prefix such as "0x" and returns the base that it stands for.
+int TakeBase(std::string_view* text) {
+  if (text->size() < 2 || text->front() != '0') return 10;
+  const char letter = text->size() > 2 ? Lower(text->substr(1, 1))[0] : '0';
+  const int base = letter == 'x' ? 16 : letter == 'b' ? 2 : 8;
+  text->remove_prefix(letter == 'x' || letter == 'b' || letter == 'o' ? 2 : 1);
+  return base;
+}
 
 template <typename Number>
 StatusOr<Number> Parse(const std::string& function, const std::string& text,
@@ -20,6 +72,83 @@ StatusOr<Number> Parse(const std::string& function, const std::string& text,
 }
 
 }  // namespace
+
+StatusOr<bool> ParseBool(std::string_view text) {
+  for (const char* yes : {"1", "t", "T", "TRUE", "true", "True"}) {
+    if (text == yes) return true;
+  }
+  for (const char* no : {"0", "f", "F", "FALSE", "false", "False"}) {
+    if (text == no) return false;
+  }
+  return ParseError();
+}
+
+StatusOr<uint64_t> ParseUnsigned(std::string_view text) {
+  const std::string_view whole = text;
+  const int base = TakeBase(&text);
+  std::string digits;
+  // An underscore must follow a digit or the base prefix, and precede a digit.
+  bool after_digit = text.size() < whole.size();
+  for (const char c : text) {
+    if (c == '_' && !after_digit) return ParseError();
+    after_digit = c != '_';
+    if (after_digit) digits += c;
+  }
+  if (!after_digit) return ParseError();
+  uint64_t number = 0;
+  const char* const end = digits.data() + digits.size();
+  const auto [parsed, error] =
+      std::from_chars(digits.data(), end, number, base);
+  if (error == std::errc::result_out_of_range) return RangeError();
+  if (error != std::errc() || parsed != end) return ParseError();
+  return number;
+}
+
+StatusOr<int64_t> ParseSigned(std::string_view text) {
+  const bool negative = text.starts_with('-');
+  if (negative || text.starts_with('+')) text.remove_prefix(1);
+  ASSIGN_OR_RETURN(const uint64_t magnitude, ParseUnsigned(text));
+  constexpr uint64_t kMax = std::numeric_limits<int64_t>::max();
+  if (magnitude > kMax + (negative ? 1 : 0)) return RangeError();
+  return static_cast<int64_t>(negative ? -magnitude : magnitude);
+}
+
+StatusOr<Duration> ParseDuration(std::string_view text) {
+  const bool negative = text.starts_with('-');
+  if (negative || text.starts_with('+')) text.remove_prefix(1);
+  if (text == "0") return Duration::zero();
+  double nanoseconds = 0;
+  do {
+    ASSIGN_OR_RETURN(const double term, TakeTerm(&text));
+    nanoseconds += term;
+  } while (!text.empty());
+  if (nanoseconds > kDurationMax) return ParseError();
+  return Duration(static_cast<int64_t>(negative ? -nanoseconds : nanoseconds));
+}
+
+std::string DurationText(Duration duration) {
+  const int64_t all = duration.count();
+  if (all < 0) return "-" + DurationText(-duration);
+  // The largest unit of which there is one, or seconds behind minutes.
+  constexpr std::pair<int64_t, const char*> kUnits[] = {
+      {1'000'000'000, "s"}, {1'000'000, "ms"}, {1'000, "\u00b5s"}, {1, "ns"}};
+  if (all == 0) return "0s";
+  std::string text;
+  const int64_t minutes = all / 60'000'000'000;
+  if (minutes >= 60) text += std::to_string(minutes / 60) + "h";
+  if (minutes > 0) text += std::to_string(minutes % 60) + "m";
+  const int64_t rest = all % 60'000'000'000;
+  const auto* unit = kUnits;
+  while (minutes == 0 && rest < unit->first) ++unit;
+  text += std::to_string(rest / unit->first);
+  if (rest % unit->first != 0) {
+    // The part below one, as digits behind a point: those of 1.xyz.
+    std::string digits = std::to_string(unit->first + rest % unit->first);
+    digits.erase(digits.find_last_not_of('0') + 1);
+    text += "." + digits.substr(1);
+  }
+  return text + unit->second;
+}
 
 StatusOr<int64_t> ParseInt(const std::string& text, int base) {
   // Go takes a plus too.

@@ -3,14 +3,29 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
+#include "base/loop.h"
 #include "base/status.h"
 
-// Numbers among the arguments, with the words of Go's strconv for those that
-// are none: etcdctl passes them on.
+// Booleans, numbers and durations in Go's notation.
 namespace strata {
 
-// `base` is 10 or 16, without a prefix.
+// Values of flags. Errors are those of Go's flag package: "parse error" or
+// "value out of range".
+StatusOr<bool> ParseBool(std::string_view text);
+// 8, 0x10, 0b11, 0o7 or 07, 1_000.
+StatusOr<uint64_t> ParseUnsigned(std::string_view text);
+// Like ParseUnsigned, with an optional sign.
+StatusOr<int64_t> ParseSigned(std::string_view text);
+// "5s", "1h30m", "1.5ms", "-5s", "0"; a number needs its unit.
+StatusOr<Duration> ParseDuration(std::string_view text);
+
+// "12.760322ms", "1m0.5s"
+std::string DurationText(Duration duration);
+
+// Arguments of commands. `base` is 10 or 16, without a prefix. Errors are those
+// of Go's strconv, which etcdctl prints.
 StatusOr<int64_t> ParseInt(const std::string& text, int base);
 StatusOr<uint64_t> ParseUint(const std::string& text, int base);
 

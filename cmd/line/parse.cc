@@ -6,8 +6,9 @@
 #include <string_view>
 #include <utility>
 
-#include "cmd/daemon/flags/values.h"
 #include "cmd/line/help.h"
+#include "cmd/line/numbers.h"
+#include "cmd/text/strings.h"
 
 namespace strata::line {
 namespace {
@@ -29,12 +30,9 @@ std::string Suggestions(const std::string& word,
 
 // Translates a value from `dialect` to pflag's notation.
 std::string Respelled(Dialect dialect, const Flag& flag, std::string value) {
-  if (dialect == Dialect::kCobra || flag.kind == "text") return value;
+  if (dialect == Dialect::kCobra || flag.kind == Kind::kText) return value;
+  if (dialect == Dialect::kGoFlag) return flag.Normalized(value);
   value = Trimmed(value);
-  if (dialect == Dialect::kGoFlag) {
-    const auto duration = ParseDuration(value);
-    return duration.ok() && *duration < Duration::zero() ? "0" : value;
-  }
   const auto number = ParseSigned(value);
   if (flag.is_switch()) {
     const std::set<std::string> yes = {"", "+", "y", "yes", "on", "enable"};
@@ -46,8 +44,7 @@ std::string Respelled(Dialect dialect, const Flag& flag, std::string value) {
   if (flag.is_unsigned && number.ok()) {
     return std::to_string(static_cast<uint64_t>(*number));
   }
-  const bool numeric = flag.kind == "number" || flag.kind == "size";
-  return numeric && value.empty() ? "0" : value;
+  return flag.is_number() && value.empty() ? "0" : value;
 }
 
 class Parser {
@@ -211,8 +208,7 @@ class Parser {
 
   Status Set(Flag* flag, const std::string& value,
              const std::string& what) const {
-    flag->given = true;
-    return flag->set(Respelled(dialect(), *flag, value))
+    return flag->SetAsPflag(Respelled(dialect(), *flag, value))
         .WithContext("invalid argument " + Quoted(value) + " for " + what);
   }
 

@@ -5,6 +5,8 @@
 #include <numeric>
 #include <utility>
 
+#include "base/strings.h"
+
 namespace strata {
 namespace {
 
@@ -40,6 +42,16 @@ std::string Trimmed(std::string_view text) {
   if (begin == std::string_view::npos) return "";
   return std::string(
       text.substr(begin, text.find_last_not_of(kBlanks) - begin + 1));
+}
+
+std::vector<std::string> ParseList(std::string_view text) {
+  std::vector<std::string> parts;
+  for (const std::string& part : SplitCommas(text)) {
+    if (std::string trimmed = Trimmed(part); !trimmed.empty()) {
+      parts.push_back(std::move(trimmed));
+    }
+  }
+  return parts;
 }
 
 std::string ToUtf8(std::string_view text) {
@@ -89,6 +101,12 @@ std::string Nearest(std::string_view name,
     nearest = candidate;
   }
   return nearest;
+}
+
+std::string DidYouMean(std::string_view name,
+                       const std::vector<std::string>& names) {
+  const std::string nearest = Nearest(name, names);
+  return nearest.empty() ? "" : "; did you mean " + nearest + "?";
 }
 
 std::optional<bool> YamlBoolean(std::string_view scalar) {

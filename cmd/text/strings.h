@@ -17,9 +17,25 @@ std::string ToUtf8(std::string_view text);
 // Quotes and escapes `text`, so that a Windows line end shows as "a\r".
 std::string Quoted(std::string_view text);
 
+// "a, b," is {"a", "b"}.
+std::vector<std::string> ParseList(std::string_view text);
+
+template <typename Strings>
+std::string Joined(const Strings& strings, std::string_view between) {
+  std::string text;
+  for (const std::string& one : strings) {
+    if (&one != &*strings.begin()) text += between;
+    text += one;
+  }
+  return text;
+}
+
 // The one of `names` with the fewest edits from `name`; empty if none is near.
 std::string Nearest(std::string_view name,
                     const std::vector<std::string>& names);
+// "; did you mean NEAREST?", or empty.
+std::string DidYouMean(std::string_view name,
+                       const std::vector<std::string>& names);
 
 // YAML 1.1's booleans, in any case: true, yes, y, on and their opposites.
 std::optional<bool> YamlBoolean(std::string_view scalar);

@@ -13,15 +13,6 @@ namespace {
 // Who asks more often than every 5 s is sent away by members of etcd.
 constexpr Duration kKeepaliveTimeMin = std::chrono::seconds(10);
 
-TlsOptions ToTlsOptions(const ClientTlsOptions& options) {
-  return {.cert_file = options.cert_file,
-          .key_file = options.key_file,
-          .trusted_ca_file = options.ca_file,
-          .server_name = options.server_name,
-          .self_signed = options.trust_any_server,
-          .client_only = true};
-}
-
 class Http2Connector : public Connector {
  public:
   Http2Connector(IoThread* thread, const ClientOptions& client,
@@ -55,6 +46,15 @@ class Http2Connector : public Connector {
 };
 
 }  // namespace
+
+TlsOptions ToTlsOptions(const ClientTlsOptions& options) {
+  return {.cert_file = options.cert_file,
+          .key_file = options.key_file,
+          .trusted_ca_file = options.ca_file,
+          .server_name = options.server_name,
+          .self_signed = options.trust_any_server,
+          .client_only = true};
+}
 
 StatusOr<std::unique_ptr<Connector>> NewHttp2Connector(
     IoThread* thread, const ClientOptions& options) {

@@ -7,8 +7,12 @@
 #include "rpc/client/connection.h"
 #include "rpc/client/options.h"
 #include "rpc/net/io_thread.h"
+#include "rpc/net/tls.h"
 
 namespace strata::client {
+
+// The same settings, as TlsContext takes them.
+TlsOptions ToTlsOptions(const ClientTlsOptions& options);
 
 // Connects over sockets, on the thread. InvalidArgument for TLS files that are
 // of no use.

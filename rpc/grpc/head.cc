@@ -2,6 +2,7 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <cstdint>
@@ -180,23 +181,23 @@ HttpRequest HeadReader::TakeRequest() {
   return std::exchange(request_, {});
 }
 
-std::optional<Duration> ParseTimeout(std::string_view text) {
-  // At most eight digits.
-  if (text.size() < 2 || text.size() > 9) return std::nullopt;
-  const std::optional<Duration> unit = UnitOf(text.back());
-  text.remove_suffix(1);
+std::optional<Duration> ParseAnyTimeout(std::string_view text) {
+  const auto unit = text.empty() ? std::nullopt : UnitOf(text.back());
+  if (!unit) return std::nullopt;
   int64_t value = 0;
-  const auto parsed =
-      std::from_chars(text.data(), text.data() + text.size(), value);
-  if (!unit.has_value() || parsed.ec != std::errc() || value < 0 ||
-      parsed.ptr != text.data() + text.size()) {
+  const char* const end = &text.back();
+  const auto [parsed, error] = std::from_chars(text.data(), end, value);
+  if (error != std::errc() || parsed != end) return std::nullopt;
+  const int64_t limit = Duration::max() / *unit;
+  return *unit * std::clamp(value, -limit, limit);
+}
+
+std::optional<Duration> ParseTimeout(std::string_view text) {
+  const std::optional<Duration> timeout = ParseAnyTimeout(text);
+  // At most eight digits.
+  if (!timeout || *timeout < Duration::zero() || text.size() > 9)
     return std::nullopt;
-  }
-  if (*unit >= std::chrono::seconds(1) &&
-      value > kMaxSeconds / (*unit / std::chrono::seconds(1))) {
-    value = kMaxSeconds / (*unit / std::chrono::seconds(1));
-  }
-  return *unit * value;
+  return std::min<Duration>(*timeout, std::chrono::seconds(kMaxSeconds));
 }
 
 std::string PercentEncoded(std::string_view message) {

@@ -76,6 +76,9 @@ bool IsGrpcType(std::string_view content_type);
 // Parses gRPC's TimeoutValue and TimeoutUnit ("3S", "100m"); nullopt if
 // invalid.
 std::optional<Duration> ParseTimeout(std::string_view text);
+// Like ParseTimeout, but as in etcd's JSON gateway the value may be negative or
+// have more than eight digits. It is clamped to the range of Duration.
+std::optional<Duration> ParseAnyTimeout(std::string_view text);
 
 // A status' message as the grpc-message header has it: bytes that are not
 // printable ASCII, and '%', as %XX.

@@ -41,7 +41,7 @@ FOLDERS = {
             "rpc/monitor", "rpc/console", "rpc", "rpc/proxy/cluster", "rpc/proxy/watch", "rpc/proxy"],
     "recipes": ["recipes"],
     "cmd": ["cmd/text",
-            "cmd/daemon/flags", "cmd/line", "cmd/daemon", "cmd/ctl/output", "cmd/utl/reading", "cmd/utl",
+            "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/utl/reading", "cmd/utl",
             "cmd/ctl/live", "cmd/ctl", "cmd/ctl/keys",
             "cmd/ctl/concurrency", "cmd/ctl/cluster", "cmd/ctl/access",
             "cmd/ctl/tools", "cmd"],

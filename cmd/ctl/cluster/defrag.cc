@@ -4,7 +4,7 @@
 #include "cmd/ctl/cluster/endpoints.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
-#include "cmd/ctl/output/text.h"
+#include "cmd/line/numbers.h"
 
 namespace strata::ctl {
 namespace {

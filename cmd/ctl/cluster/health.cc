@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "cmd/ctl/live/inbox.h"
-#include "cmd/ctl/output/text.h"
+#include "cmd/line/numbers.h"
 
 namespace strata::ctl {
 namespace {

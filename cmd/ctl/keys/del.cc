@@ -5,7 +5,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
-#include "cmd/daemon/flags/values.h"
+#include "cmd/text/strings.h"
 
 namespace strata::ctl {
 namespace {

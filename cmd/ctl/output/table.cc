@@ -41,12 +41,6 @@ Cell Split(std::string_view text, char at) {
   }
 }
 
-std::string Trimmed(const std::string& text) {
-  const size_t begin = text.find_first_not_of(" \t\r\n");
-  if (begin == std::string::npos) return "";
-  return text.substr(begin, text.find_last_not_of(" \t\r\n") + 1 - begin);
-}
-
 size_t Width(const Cell& cell) {
   size_t width = 0;
   for (const auto& line : cell) width = std::max(width, DisplayWidth(line));

@@ -1,10 +1,11 @@
 #ifndef STRATA_CMD_CTL_OUTPUT_TEXT_H_
 #define STRATA_CMD_CTL_OUTPUT_TEXT_H_
 
-#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
+
+#include "cmd/text/strings.h"
 
 // Values as etcdctl, a program in Go, writes them.
 namespace strata::ctl {
@@ -27,28 +28,10 @@ size_t DisplayWidth(std::string_view text);
 // "25 kB"
 std::string HumanBytes(uint64_t bytes);
 
-// "12.760322ms", "1m0.5s"
-std::string DurationText(std::chrono::nanoseconds duration);
-
 // "[a b]", of what a range-for over strings gives.
 template <typename Strings>
 std::string ListText(const Strings& strings) {
-  std::string text = "[";
-  for (const std::string& one : strings) {
-    if (text.size() > 1) text += ' ';
-    text += one;
-  }
-  return text + "]";
-}
-
-template <typename Strings>
-std::string Joined(const Strings& strings, std::string_view between) {
-  std::string text;
-  for (const std::string& one : strings) {
-    if (&one != &*strings.begin()) text += between;
-    text += one;
-  }
-  return text;
+  return "[" + Joined(strings, " ") + "]";
 }
 
 }  // namespace strata::ctl

@@ -4,6 +4,7 @@
 
 #include "cmd/ctl/output/json_writer.h"
 #include "cmd/ctl/output/table.h"
+#include "cmd/line/numbers.h"
 
 namespace strata::ctl {
 namespace {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "rpc/client/http2_connector.h"
 #include "rpc/http/client.h"
 #include "rpc/net/endpoint.h"
 #include "rpc/net/tls.h"
@@ -18,12 +19,7 @@ StatusOr<std::string> HttpGet(const ClientOptions& client,
                    ParseEndpoint(endpoint, !client.tls.empty()));
   std::unique_ptr<TlsContext> tls;
   if (parsed.tls) {
-    const TlsOptions options = {.client_cert_file = client.tls.cert_file,
-                                .client_key_file = client.tls.key_file,
-                                .trusted_ca_file = client.tls.ca_file,
-                                .server_name = client.tls.server_name,
-                                .self_signed = client.tls.trust_any_server,
-                                .client_only = true};
+    const TlsOptions options = client::ToTlsOptions(client.tls);
     ASSIGN_OR_RETURN(tls, TlsContext::Make(options, client.env, client.logger));
   }
   const Duration connect_timeout = client.connect_timeout > Duration::zero()

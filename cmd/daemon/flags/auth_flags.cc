@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "cmd/daemon/flags/flag_kinds.h"
+#include "cmd/daemon/flags/values.h"
 #include "server/auth/password.h"
 
 namespace strata {
@@ -69,6 +69,14 @@ Status ParseToken(const std::string& value, AuthOptions* auth,
   return Status::Ok();
 }
 
+// As in etcd, 0 selects the default.
+StatusOr<std::chrono::seconds> ParseTokenTtl(const std::string& value) {
+  ASSIGN_OR_RETURN(const uint64_t seconds, ParseUnsigned(value));
+  constexpr uint64_t kMaxSeconds = 4'000'000'000;
+  return std::chrono::seconds(seconds == 0 ? 300
+                                           : std::min(seconds, kMaxSeconds));
+}
+
 // As in etcd, a cost out of range selects the default.
 Status ParseCost(const std::string& value, int* cost,
                  std::vector<std::string>* warnings) {
@@ -86,37 +94,22 @@ Status ParseCost(const std::string& value, int* cost,
 }  // namespace
 
 void AddAuthFlags(AuthOptions* auth, std::vector<std::string>* warnings,
-                  FlagSet* flags) {
-  flags->Add({.name = "auth-token",
-              .shown_default = "simple",
-              .help =
-                  "Type of auth token: simple, or "
-                  "jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.",
-              .set = [=](const std::string& value) {
-                return ParseToken(value, auth, warnings);
-              }});
-  flags->Add({.name = "auth-token-ttl",
-              .shown_default = "300",
-              .help = "Seconds until an unused simple token expires.",
-              .set =
-                  [=](const std::string& value) {
-                    ASSIGN_OR_RETURN(const uint64_t seconds,
-                                     ParseUnsigned(value));
-                    // 0 selects the default, as in etcd.
-                    constexpr uint64_t kMaxSeconds = 4'000'000'000;
-                    auth->token_ttl = std::chrono::seconds(
-                        seconds == 0 ? 300 : std::min(seconds, kMaxSeconds));
-                    return Status::Ok();
-                  },
-              .kind = FlagKind::kNumber});
-  flags->Add({.name = "bcrypt-cost",
-              .shown_default = std::to_string(kDefaultBcryptCost),
-              .help = "Cost of hashing a password; each step doubles the time.",
-              .set =
-                  [=](const std::string& value) {
-                    return ParseCost(value, &auth->bcrypt_cost, warnings);
-                  },
-              .kind = FlagKind::kNumber});
+                  line::Flags* flags) {
+  flags->AddCustom("auth-token", "simple",
+                   "Type of auth token: simple, or "
+                   "jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m.",
+                   [=](const std::string& value) {
+                     return ParseToken(value, auth, warnings);
+                   });
+  flags->AddCustom(
+      "auth-token-ttl", "300", "Seconds until an unused simple token expires.",
+      line::Store(&auth->token_ttl, ParseTokenTtl), line::Kind::kNumber);
+  const auto set_cost = [=](const std::string& value) {
+    return ParseCost(value, &auth->bcrypt_cost, warnings);
+  };
+  flags->AddCustom("bcrypt-cost", std::to_string(kDefaultBcryptCost),
+                   "Cost of hashing a password; each step doubles the time.",
+                   set_cost, line::Kind::kNumber);
 }
 
 }  // namespace strata

@@ -4,14 +4,14 @@
 #include <string>
 #include <vector>
 
-#include "cmd/daemon/flags/flag_set.h"
+#include "cmd/line/flags.h"
 #include "server/options.h"
 
 namespace strata {
 
 // Adds the authentication flags. `auth` and `warnings` must outlive `flags`.
 void AddAuthFlags(AuthOptions* auth, std::vector<std::string>* warnings,
-                  FlagSet* flags);
+                  line::Flags* flags);
 
 }  // namespace strata
 

@@ -2,51 +2,49 @@
 
 #include <algorithm>
 
-#include "cmd/daemon/flags/flag_kinds.h"
+#include "cmd/daemon/flags/values.h"
 
 namespace strata {
 
-void AddBootstrapFlags(BootstrapFlags* target, FlagSet* flags) {
+void AddBootstrapFlags(BootstrapFlags* target, line::Flags* flags) {
   DiscoveryOptions* const v3 = &target->discovery;
-  flags->Add(TextFlag("discovery-srv", &target->srv_domain,
-                      "DNS domain whose SRV records name the members of a new "
-                      "cluster. Without --peer-trusted-ca-file, their "
-                      "certificates must match this domain during bootstrap."));
-  flags->Add(TextFlag("discovery-srv-name", &target->srv_name,
-                      "Suffix after _etcd-server- in the SRV record names."));
-  flags->Add(TextFlag("discovery-dns-servers", &target->dns_servers,
-                      "Strata's own: DNS servers for SRV discovery, as "
-                      "host:port,...; the system's if not given."));
-  flags->Add(TextFlag("discovery-token", &v3->token,
-                      "Token under which a new cluster's members register in "
-                      "the discovery cluster."));
-  flags->Add(ListFlag("discovery-endpoints", &v3->endpoints,
-                      "Endpoints of the discovery cluster."));
-  flags->Add(DurationFlag("discovery-dial-timeout", &v3->dial_timeout, "2s",
-                          "Timeout for connecting to the discovery cluster."));
-  flags->Add(DurationFlag("discovery-request-timeout", &v3->request_timeout,
-                          "5s", "Timeout for a discovery request."));
-  flags->Add(DurationFlag("discovery-keepalive-time", &v3->keepalive_time, "2s",
-                          "Interval between pings of the discovery cluster."));
-  flags->Add(DurationFlag("discovery-keepalive-timeout", &v3->keepalive_timeout,
-                          "6s",
-                          "Time to wait for the discovery cluster's ping "
-                          "response before disconnecting."));
-  flags->Add(SwitchFlag("discovery-insecure-transport", &v3->insecure_transport,
-                        "Connect to the discovery cluster without TLS."));
-  flags->Add(SwitchFlag(
-      "discovery-insecure-skip-tls-verify", &v3->insecure_skip_tls_verify,
-      "Do not verify the discovery cluster's certificate; for tests only."));
-  flags->Add(TextFlag("discovery-cert", &v3->cert,
-                      "Client certificate for the discovery cluster, in PEM."));
+  flags->Add("discovery-srv", &target->srv_domain,
+             "DNS domain whose SRV records name the members of a new "
+             "cluster. Without --peer-trusted-ca-file, their "
+             "certificates must match this domain during bootstrap.");
+  flags->Add("discovery-srv-name", &target->srv_name,
+             "Suffix after _etcd-server- in the SRV record names.");
+  flags->Add("discovery-dns-servers", &target->dns_servers,
+             "Strata's own: DNS servers for SRV discovery, as "
+             "host:port,...; the system's if not given.");
+  flags->Add("discovery-token", &v3->token,
+             "Token under which a new cluster's members register in "
+             "the discovery cluster.");
+  AddList("discovery-endpoints", &v3->endpoints,
+          "Endpoints of the discovery cluster.", flags);
+  flags->Add("discovery-dial-timeout", &v3->dial_timeout,
+             "Timeout for connecting to the discovery cluster.");
+  flags->Add("discovery-request-timeout", &v3->request_timeout,
+             "Timeout for a discovery request.");
+  flags->Add("discovery-keepalive-time", &v3->keepalive_time,
+             "Interval between pings of the discovery cluster.");
+  flags->Add("discovery-keepalive-timeout", &v3->keepalive_timeout,
+             "Time to wait for the discovery cluster's ping "
+             "response before disconnecting.");
+  flags->Add("discovery-insecure-transport", &v3->insecure_transport,
+             "Connect to the discovery cluster without TLS.");
   flags->Add(
-      TextFlag("discovery-key", &v3->key, "Private key of --discovery-cert."));
-  flags->Add(TextFlag("discovery-cacert", &v3->cacert,
-                      "CA file for verifying the discovery cluster."));
-  flags->Add(TextFlag("discovery-user", &v3->user,
-                      "name[:password] for the discovery cluster."));
-  flags->Add(TextFlag("discovery-password", &v3->password,
-                      "The password, if it is not in --discovery-user."));
+      "discovery-insecure-skip-tls-verify", &v3->insecure_skip_tls_verify,
+      "Do not verify the discovery cluster's certificate; for tests only.");
+  flags->Add("discovery-cert", &v3->cert,
+             "Client certificate for the discovery cluster, in PEM.");
+  flags->Add("discovery-key", &v3->key, "Private key of --discovery-cert.");
+  flags->Add("discovery-cacert", &v3->cacert,
+             "CA file for verifying the discovery cluster.");
+  flags->Add("discovery-user", &v3->user,
+             "name[:password] for the discovery cluster.");
+  flags->Add("discovery-password", &v3->password,
+             "The password, if it is not in --discovery-user.");
 }
 
 Status CheckBootstrap(const BootstrapFlags& given, bool initial_cluster_given) {

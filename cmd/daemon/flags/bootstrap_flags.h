@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/daemon/flags/flag_set.h"
+#include "cmd/line/flags.h"
 #include "rpc/bootstrap/discovery.h"
 
 namespace strata {
@@ -21,7 +21,7 @@ struct BootstrapFlags {
   bool any() const { return !srv_domain.empty() || by_discovery(); }
 };
 
-void AddBootstrapFlags(BootstrapFlags* target, FlagSet* flags);
+void AddBootstrapFlags(BootstrapFlags* target, line::Flags* flags);
 
 // Rejects the combinations of bootstrap flags that etcd rejects.
 Status CheckBootstrap(const BootstrapFlags& given, bool initial_cluster_given);

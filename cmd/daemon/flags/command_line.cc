@@ -12,10 +12,9 @@
 #include "cmd/daemon/flags/auth_flags.h"
 #include "cmd/daemon/flags/config_file.h"
 #include "cmd/daemon/flags/feature_gates.h"
-#include "cmd/daemon/flags/flag_kinds.h"
-#include "cmd/daemon/flags/flag_set.h"
 #include "cmd/daemon/flags/ignored_flags.h"
 #include "cmd/daemon/flags/log_flags.h"
+#include "cmd/daemon/flags/sources.h"
 #include "cmd/daemon/flags/tls_flags.h"
 #include "cmd/daemon/flags/values.h"
 #include "strata_version.h"
@@ -49,6 +48,20 @@ are powers of 1000, 8GiB and 512Mi powers of 1024. For a first try:
   etcdctl put greeting hello
 )";
 
+// Lists the flags in etcd's layout.
+std::string HelpText(const line::Flags& flags) {
+  std::string text(kIntroduction);
+  std::string group;
+  for (const line::Flag& flag : flags.all()) {
+    if (flag.hidden) continue;
+    if (flag.group != group) text += "\n" + flag.group + ":\n";
+    group = flag.group;
+    text += "  --" + flag.name + " '" + flag.shown_default + "'\n    " +
+            flag.help + "\n";
+  }
+  return text;
+}
+
 // The second line is in etcd's format, with a new directory's version.
 std::string VersionText() {
   return std::string("strata Version: ") + kVersion +
@@ -60,142 +73,151 @@ constexpr uint64_t kMinPageBytes = 1024;
 constexpr uint64_t kMaxPageBytes = 65536;
 
 // Adds the gRPC server's flags.
-void AddGrpcFlags(GrpcServerOptions* grpc, FlagSet* flags) {
-  flags->Add(BytesFlag("max-request-bytes", &grpc->max_request_bytes,
-                       "Maximum request size in bytes."));
-  flags->Add(NumberFlag("max-concurrent-streams", &grpc->max_concurrent_streams,
-                        "Maximum concurrent streams per connection."));
-  flags->Add(DurationFlag("grpc-keepalive-min-time", &grpc->keepalive_min_time,
-                          "5s", "Clients that ping more often are closed."));
-  flags->Add(DurationFlag("grpc-keepalive-interval", &grpc->keepalive_interval,
-                          "2h", "How often clients are pinged (0: never)."));
-  flags->Add(
-      DurationFlag("grpc-keepalive-timeout", &grpc->keepalive_timeout, "20s",
-                   "Time to wait for a ping response before disconnecting."));
-  Flag memory =
-      BytesFlag("grpc-memory-bytes", &grpc->memory_bytes,
+void AddGrpcFlags(GrpcServerOptions* grpc, line::Flags* flags) {
+  flags->AddSize("max-request-bytes", &grpc->max_request_bytes,
+                 "Maximum request size in bytes.");
+  flags->Add("max-concurrent-streams", &grpc->max_concurrent_streams,
+             "Maximum concurrent streams per connection.");
+  flags->Add("grpc-keepalive-min-time", &grpc->keepalive_min_time,
+             "Clients that ping more often are closed.");
+  flags
+      ->Add("grpc-keepalive-interval", &grpc->keepalive_interval,
+            "How often clients are pinged (0: never).")
+      ->shown_default = "2h";
+  flags->Add("grpc-keepalive-timeout", &grpc->keepalive_timeout,
+             "Time to wait for a ping response before disconnecting.");
+  flags
+      ->AddSize("grpc-memory-bytes", &grpc->memory_bytes,
                 "Strata's own: total memory for requests and responses, of "
                 "gRPC and JSON, above which requests are refused. One "
                 "response may take three quarters of it, and counts four "
-                "times as JSON (0: no limit).");
-  memory.shown_default = "a quarter of the memory limit";
-  flags->Add(std::move(memory));
-  flags->Add(NumberFlag("grpc-threads", &grpc->threads,
-                        "Strata's own: threads that serve calls; by default "
-                        "one for every two processors."));
-  flags->Add(
-      DurationFlag("idle-poll-time", &grpc->idle_poll_time, "0s",
-                   "Strata's own: how long two processors poll rather than "
-                   "sleep after a request (0: never). Spends idle processor "
-                   "time to lower a single client's latency."));
+                "times as JSON (0: no limit).")
+      ->shown_default = "a quarter of the memory limit";
+  flags->Add("grpc-threads", &grpc->threads,
+             "Strata's own: threads that serve calls; by default "
+             "one for every two processors.");
+  flags->Add("idle-poll-time", &grpc->idle_poll_time,
+             "Strata's own: how long two processors poll rather than "
+             "sleep after a request (0: never). Spends idle processor "
+             "time to lower a single client's latency.");
 }
 
 // The name is sent to other members in messages that require UTF-8.
-Flag NameFlag(StratadOptions* options) {
-  auto set = [options](const std::string& value) {
-    std::string* const name = &options->node.name;
-    *name = ToUtf8(value);
-    if (*name != value) {
-      options->warnings.push_back("--name is not in UTF-8: " + *name);
-    }
-    return Status::Ok();
-  };
-  return {.name = "name",
-          .shown_default = options->node.name,
-          .help = "Human-readable name.",
-          .set = set,
-          .kind = FlagKind::kText};
+void AddName(StratadOptions* options, line::Flags* flags) {
+  std::string* const name = &options->node.name;
+  flags->Add("name", name, "Human-readable name.")->set =
+      [=](const std::string& value) {
+        *name = ToUtf8(value);
+        if (*name != value) {
+          options->warnings.push_back("--name is not in UTF-8: " + *name);
+        }
+        return Status::Ok();
+      };
 }
 
-void AddMemberFlags(StratadOptions* options, FlagSet* flags) {
+// An empty value leaves the default.
+void AddUrls(const std::string& name, std::vector<std::string>* target,
+             const std::string& help, line::Flags* flags) {
+  const auto set = [target](const std::string& value) {
+    ASSIGN_OR_RETURN(std::vector<std::string> urls, ParseUrls(value));
+    if (!urls.empty()) *target = std::move(urls);
+    return Status::Ok();
+  };
+  flags->AddCustom(name, target->empty() ? "" : target->front(), help, set);
+}
+
+void AddMemberFlags(StratadOptions* options, line::Flags* flags) {
   NodeOptions* const node = &options->node;
   flags->Group("Member");
-  flags->Add(NameFlag(options));
-  Flag data_dir = TextFlag("data-dir", &node->data_dir,
-                           "Directory of the data; made if missing.");
-  data_dir.shown_default = "${name}.etcd";
-  flags->Add(std::move(data_dir));
-  flags->Add(TextFlag("wal-dir", &node->wal_dir,
-                      "Directory of the log, if not inside --data-dir."));
-  flags->Add(
-      NumberFlag("snapshot-count", &node->snapshot_count,
-                 "Log entries between raft snapshots (0: the default)."));
-  flags->Add(BytesFlag(
+  AddName(options, flags);
+  flags
+      ->Add("data-dir", &node->data_dir,
+            "Directory of the data; made if missing.")
+      ->shown_default = "${name}.etcd";
+  flags->Add("wal-dir", &node->wal_dir,
+             "Directory of the log, if not inside --data-dir.");
+  flags->Add("snapshot-count", &node->snapshot_count,
+             "Log entries between raft snapshots (0: the default).");
+  flags->AddSize(
       "snapshot-bytes", &node->snapshot_bytes,
-      "Strata's own: maximum log bytes between raft snapshots (0: no limit)."));
+      "Strata's own: maximum log bytes between raft snapshots (0: no limit).");
   for (const char* flag :
        {"experimental-snapshot-catch-up-entries",
         "experimental-snapshot-catchup-entries", "snapshot-catchup-entries"}) {
-    flags->Add(NumberFlag(flag, &node->snapshot_catch_up_entries,
-                          "Log entries kept behind a raft snapshot, for "
-                          "followers that are slow."));
+    flags->Add(flag, &node->snapshot_catch_up_entries,
+               "Log entries kept behind a raft snapshot, for "
+               "followers that are slow.");
   }
-  flags->Add(UrlsFlag("listen-client-urls", &options->listen_client_urls,
-                      "Comma-separated URLs to serve clients on: gRPC, and "
-                      "HTTP unless --listen-client-http-urls is given."));
-  flags->Add(UrlsFlag("listen-client-http-urls",
-                      &options->listen_client_http_urls,
-                      "URLs for HTTP alone, which the client URLs then do not "
-                      "serve."));
-  flags->Add(UrlsFlag("listen-metrics-urls", &options->listen_metrics_urls,
-                      "Additional URLs that serve only /metrics and /health."));
-  flags->Add(NumberFlag("max-snapshots", &node->max_snapshots,
-                        "Snapshot files kept (0 is all)."));
-  flags->Add(
-      NumberFlag("max-wals", &node->max_wals, "Log files kept (0 is all)."));
-  flags->Add(NumberFlag("max-txn-ops", &options->kv.max_txn_ops,
-                        "Maximum number of operations in a transaction."));
+  AddUrls("listen-client-urls", &options->listen_client_urls,
+          "Comma-separated URLs to serve clients on: gRPC, and "
+          "HTTP unless --listen-client-http-urls is given.",
+          flags);
+  AddUrls("listen-client-http-urls", &options->listen_client_http_urls,
+          "URLs for HTTP alone, which the client URLs then do not "
+          "serve.",
+          flags);
+  AddUrls("listen-metrics-urls", &options->listen_metrics_urls,
+          "Additional URLs that serve only /metrics and /health.", flags);
+  flags->Add("max-snapshots", &node->max_snapshots,
+             "Snapshot files kept (0 is all).");
+  flags->Add("max-wals", &node->max_wals, "Log files kept (0 is all).");
+  flags->Add("max-txn-ops", &options->kv.max_txn_ops,
+             "Maximum number of operations in a transaction.");
   for (const char* flag : {"experimental-watch-progress-notify-interval",
                            "watch-progress-notify-interval"}) {
-    flags->Add(DurationFlag(flag, &node->watch_progress_interval, "10m",
-                            "Interval between watch progress notifications."));
+    flags
+        ->Add(flag, &node->watch_progress_interval,
+              "Interval between watch progress notifications.")
+        ->shown_default = "10m";
   }
-  flags->Add(SwitchFlag("socket-reuse-port", &options->reuse_port,
-                        "Let other processes listen on our ports too."));
-  flags->Add(
-      {.name = "feature-gates",
-       .shown_default = "",
-       .help = "Comma-separated NAME=true or NAME=false. InitialCorruptCheck, "
-               "CompactHashCheck, LeaseCheckpoint and LeaseCheckpointPersist "
-               "take effect; etcd's other gates are ignored.",
-       .set = [options](const std::string& value) {
-         return TakeFeatureGates(value, options);
-       }});
-  flags->Add(SwitchFlag("memory-mlock", &node->btree.mlock,
-                        "Keep the backend's pages in memory."));
-  flags->Add(SwitchFlag("experimental-memory-mlock", &node->btree.mlock,
-                        "etcd 3.5's name of --memory-mlock."));
+  flags->Add("socket-reuse-port", &options->reuse_port,
+             "Let other processes listen on our ports too.");
+  flags->AddCustom(
+      "feature-gates", "",
+      "Comma-separated NAME=true or NAME=false. InitialCorruptCheck, "
+      "CompactHashCheck, LeaseCheckpoint and LeaseCheckpointPersist "
+      "take effect; etcd's other gates are ignored.",
+      [options](const std::string& value) {
+        return TakeFeatureGates(value, options);
+      });
+  flags->Add("memory-mlock", &node->btree.mlock,
+             "Keep the backend's pages in memory.");
+  flags->Add("experimental-memory-mlock", &node->btree.mlock,
+             "etcd 3.5's name of --memory-mlock.");
 }
 
-// Like ChoiceFlag, but as in etcd an unknown word selects the default.
-Flag WordFlag(const std::string& name, const std::string& usual,
-              const std::map<std::string, std::function<void()>>& choices,
-              const std::string& help, std::vector<std::string>* warnings) {
-  Flag flag = ChoiceFlag(name, usual, choices, help);
-  flag.set = [choices, name, usual, warnings](const std::string& value) {
+// Like OneOf, but as in etcd an unknown word selects the default, `usual`.
+template <typename Value>
+void AddWord(const std::string& name, Value* target, const std::string& usual,
+             const std::map<std::string, Value>& choices,
+             const std::string& help, std::vector<std::string>* warnings,
+             line::Flags* flags) {
+  flags->AddCustom(name, usual, help, [=](const std::string& value) {
     const bool known = choices.contains(value);
-    choices.at(known ? value : usual)();
+    *target = choices.at(known ? value : usual);
     if (!known && !value.empty()) {
       warnings->push_back("--" + name + "=" + value + " is taken for " + usual);
     }
     return Status::Ok();
-  };
-  return flag;
+  });
 }
 
-// A numeric flag whose value `take` validates and stores.
-Flag CheckedFlag(std::string name, std::string shown, std::string help,
-                 std::function<Status(uint64_t)> take) {
-  auto set = [take = std::move(take)](const std::string& value) {
-    uint64_t parsed = 0;
-    RETURN_IF_ERROR(NumberFlag("", &parsed, "").set(value));
-    return take(parsed);
+// A numeric flag whose value `take` validates and stores in `target`.
+template <typename Target>
+line::Flag* AddChecked(const std::string& name, Target* target,
+                       const std::string& shown, const std::string& help,
+                       Status (*take)(uint64_t, Target*), line::Flags* flags) {
+  const auto set = [target, take](const std::string& value) {
+    ASSIGN_OR_RETURN(const uint64_t number, ParseUnsigned(value));
+    return take(number, target);
   };
-  return {.name = std::move(name),
-          .shown_default = std::move(shown),
-          .help = std::move(help),
-          .set = std::move(set),
-          .kind = FlagKind::kNumber};
+  return flags->AddCustom(name, shown, help, set, line::Kind::kNumber);
+}
+
+Status TakeMilliseconds(uint64_t count, Duration* duration) {
+  if (count > UINT32_MAX) return InvalidArgumentError("value out of range");
+  *duration = std::chrono::milliseconds(count);
+  return Status::Ok();
 }
 
 Status TakePageSize(uint64_t bytes, BtreeOptions* btree) {
@@ -222,173 +244,152 @@ Status TakeShrinkPercent(uint64_t percent, ShrinkOptions* shrink) {
 }
 
 // Adds the flags for the file of --backend=btree.
-void AddBtreeFlags(NodeOptions* node, FlagSet* flags) {
+void AddBtreeFlags(NodeOptions* node, line::Flags* flags) {
   BtreeOptions* const btree = &node->btree;
-  flags->Add(SwitchFlag("backend-freelist-sync", &btree->freelist_sync,
-                        "Strata's own: store the freelist in each commit, so "
-                        "that startup need not scan for free pages."));
-  flags->Add(WithByteUnits(CheckedFlag(
-      "backend-page-size", "0",
+  flags->Add("backend-freelist-sync", &btree->freelist_sync,
+             "Strata's own: store the freelist in each commit, so "
+             "that startup need not scan for free pages.");
+  WithByteUnits(AddChecked(
+      "backend-page-size", btree, "0",
       "Strata's own: page size of a new file in bytes (0: the system's).",
-      [btree](uint64_t bytes) { return TakePageSize(bytes, btree); })));
-  flags->Add(CheckedFlag(
-      "backend-fill-percent", "100",
-      "Strata's own: how full the pages of a split are, 10 to 100.",
-      [btree](uint64_t percent) { return TakeFillPercent(percent, btree); }));
-  flags->Add(BytesFlag("backend-initial-mmap-size", &btree->initial_mmap_bytes,
-                       "Strata's own: address space reserved for the file to "
-                       "grow into; takes no memory."));
-  auto populate = [btree](MmapPopulate value) {
-    return [btree, value] { btree->mmap_populate = value; };
-  };
-  flags->Add(ChoiceFlag("backend-mmap-populate", "off",
-                        {{"off", populate(MmapPopulate::kOff)},
-                         {"on", populate(MmapPopulate::kOn)},
-                         {"auto", populate(MmapPopulate::kAuto)}},
-                        "Strata's own: read the file in at start: on, off, or "
-                        "auto, if it is at most half of the free memory."));
+      TakePageSize, flags));
+  AddChecked("backend-fill-percent", btree, "100",
+             "Strata's own: how full the pages of a split are, 10 to 100.",
+             TakeFillPercent, flags);
+  flags->AddSize("backend-initial-mmap-size", &btree->initial_mmap_bytes,
+                 "Strata's own: address space reserved for the file to "
+                 "grow into; takes no memory.");
+  flags->AddCustom(
+      "backend-mmap-populate", "off",
+      "Strata's own: read the file in at start: on, off, or "
+      "auto, if it is at most half of the free memory.",
+      line::Store(&btree->mmap_populate,
+                  OneOf<MmapPopulate>({{"off", MmapPopulate::kOff},
+                                       {"on", MmapPopulate::kOn},
+                                       {"auto", MmapPopulate::kAuto}})));
   ShrinkOptions* const shrink = &node->shrink;
-  flags->Add(CheckedFlag("backend-auto-shrink-percent", "30",
-                         "Strata's own: shrink the file when this percentage "
-                         "of it is free (0: only on Defragment).",
-                         [shrink](uint64_t percent) {
-                           return TakeShrinkPercent(percent, shrink);
-                         }));
-  flags->Add(
-      BytesFlag("backend-auto-shrink-bytes", &shrink->free_bytes,
-                "Strata's own: minimum free bytes for an automatic shrink."));
+  AddChecked("backend-auto-shrink-percent", shrink, "30",
+             "Strata's own: shrink the file when this percentage "
+             "of it is free (0: only on Defragment).",
+             TakeShrinkPercent, flags);
+  flags->AddSize("backend-auto-shrink-bytes", &shrink->free_bytes,
+                 "Strata's own: minimum free bytes for an automatic shrink.");
 }
 
-void AddBackendFlags(StratadOptions* options, FlagSet* flags) {
+void AddBackendFlags(StratadOptions* options, line::Flags* flags) {
   NodeOptions* const node = &options->node;
   flags->Group("Backend");
-  flags->Add(DurationFlag("backend-batch-interval", &node->batch_interval,
-                          "100ms",
-                          "Time after which changes go to the backend."));
-  Flag batch_limit =
-      NumberFlag("backend-batch-limit", &node->batch_changes,
+  flags->Add("backend-batch-interval", &node->batch_interval,
+             "Time after which changes go to the backend.");
+  line::Flag* const batch_limit =
+      flags->Add("backend-batch-limit", &node->batch_changes,
                  "Number of changes that triggers a write to the backend.");
   // As in etcd, a negative limit writes after every change.
-  batch_limit.set = [exact = batch_limit.set](const std::string& value) {
+  batch_limit->set = [exact = batch_limit->set](const std::string& value) {
     const auto number = ParseSigned(value);
     return exact(number.ok() && *number < 0 ? "1" : value);
   };
-  flags->Add(std::move(batch_limit));
-  flags->Add(BytesFlag("quota-backend-bytes", &node->quota_backend_bytes,
-                       "Live data above this raise the NOSPACE alarm (0: 2 "
-                       "GiB, negative: no limit)."));
-  flags->Add(TextFlag("auto-compaction-mode", &options->compaction_mode,
-                      "periodic or revision: what auto-compaction-retention "
-                      "counts."));
-  flags->Add(TextFlag("auto-compaction-retention",
-                      &options->compaction_retention,
-                      "History that auto-compaction keeps: hours or a duration "
-                      "(8, 90m), or a number of revisions; 0 keeps all."));
-  const auto freelist = [node](FreelistType type) {
-    return [node, type] { node->btree.freelist_type = type; };
-  };
+  flags->AddSize("quota-backend-bytes", &node->quota_backend_bytes,
+                 "Live data above this raise the NOSPACE alarm (0: 2 "
+                 "GiB, negative: no limit).");
+  flags->Add("auto-compaction-mode", &options->compaction_mode,
+             "periodic or revision: what auto-compaction-retention "
+             "counts.");
+  flags->Add("auto-compaction-retention", &options->compaction_retention,
+             "History that auto-compaction keeps: hours or a duration "
+             "(8, 90m), or a number of revisions; 0 keeps all.");
   for (const char* flag : {"experimental-backend-bbolt-freelist-type",
                            "backend-bbolt-freelist-type"}) {
-    flags->Add(WordFlag(flag, "map",
-                        {{"map", freelist(FreelistType::kMap)},
-                         {"array", freelist(FreelistType::kArray)}},
-                        "How free pages are kept in memory: map or array.",
-                        &options->warnings));
+    AddWord(flag, &node->btree.freelist_type, "map",
+            {{"map", FreelistType::kMap}, {"array", FreelistType::kArray}},
+            "How free pages are kept in memory: map or array.",
+            &options->warnings, flags);
   }
   for (const char* flag : {"experimental-bootstrap-defrag-threshold-megabytes",
                            "bootstrap-defrag-threshold-megabytes"}) {
-    flags->Add(NumberFlag(flag, &options->defrag_at_start_megabytes,
-                          "Shrink the file at startup if this many megabytes "
-                          "of it are free (0: never)."));
+    flags->Add(flag, &options->defrag_at_start_megabytes,
+               "Shrink the file at startup if this many megabytes "
+               "of it are free (0: never).");
   }
-  flags->Add(BytesFlag("scrub-bytes-per-second", &node->scrub.bytes_per_second,
-                       "Strata's own: how fast the backend's checksums are "
-                       "checked in the background; 0: not at all."));
-  flags->Add(DurationFlag(
-      "scrub-pause", &node->scrub.pause, "24h0m0s",
-      "Strata's own: pause between background checksum passes over the file."));
+  flags->AddSize("scrub-bytes-per-second", &node->scrub.bytes_per_second,
+                 "Strata's own: how fast the backend's checksums are "
+                 "checked in the background; 0: not at all.");
+  flags->Add(
+      "scrub-pause", &node->scrub.pause,
+      "Strata's own: pause between background checksum passes over the file.");
   AddBtreeFlags(node, flags);
-  flags->Add(ChoiceFlag(
+  flags->AddCustom(
       "backend", "btree",
-      {{"btree", [node] { node->backend = BackendKind::kBtree; }},
-       {"leveldb", [node] { node->backend = BackendKind::kLevelDb; }},
-       {"mem", [node] { node->backend = BackendKind::kMem; }}},
       "Strata's own: btree, etcd's file format; leveldb, which etcd cannot "
-      "read; or mem, which keeps only the log on disk."));
+      "read; or mem, which keeps only the log on disk.",
+      line::Store(&node->backend,
+                  OneOf<BackendKind>({{"btree", BackendKind::kBtree},
+                                      {"leveldb", BackendKind::kLevelDb},
+                                      {"mem", BackendKind::kMem}})));
 }
 
-void AddClusteringFlags(StratadOptions* options, FlagSet* flags) {
+void AddClusteringFlags(StratadOptions* options, line::Flags* flags) {
   NodeOptions* const node = &options->node;
   flags->Group("Clustering");
-  flags->Add(UrlsFlag("initial-advertise-peer-urls",
-                      &node->initial_advertise_peer_urls,
-                      "Peer URLs of a new member; they determine its id."));
-  flags->Add(
-      {.name = "initial-cluster",
-       .shown_default = "",
-       .help = "Initial members, as name=url,...; by default only this member.",
-       .set = [node](const std::string& value) {
-         node->initial_cluster = TidyInitialCluster(value);
-         return Status::Ok();
-       }});
-  flags->Add(TextFlag("initial-cluster-token", &node->initial_cluster_token,
-                      "Makes the ids of one new cluster differ from "
-                      "another's."));
-  flags->Add(
-      ChoiceFlag("initial-cluster-state", "new",
-                 {{"new", [options] { options->join_existing = false; }},
-                  {"existing", [options] { options->join_existing = true; }}},
-                 "new, or existing to join a cluster that has added this "
-                 "member. Ignored once the member has data."));
+  AddUrls("initial-advertise-peer-urls", &node->initial_advertise_peer_urls,
+          "Peer URLs of a new member; they determine its id.", flags);
+  flags->AddCustom(
+      "initial-cluster", "",
+      "Initial members, as name=url,...; by default only this member.",
+      line::Store(&node->initial_cluster, TidyInitialCluster));
+  flags->Add("initial-cluster-token", &node->initial_cluster_token,
+             "Makes the ids of one new cluster differ from "
+             "another's.");
+  flags->AddCustom(
+      "initial-cluster-state", "new",
+      "new, or existing to join a cluster that has added this "
+      "member. Ignored once the member has data.",
+      line::Store(&options->join_existing,
+                  OneOf<bool>({{"new", false}, {"existing", true}})));
   AddBootstrapFlags(&options->bootstrap, flags);
-  flags->Add(UrlsFlag("advertise-client-urls", &node->advertise_client_urls,
-                      "Client URLs that this member tells others."));
-  flags->Add(UrlsFlag(
-      "listen-peer-urls", &options->listen_peer_urls,
-      "Comma-separated URLs to serve other members on. Without this or "
-      "--initial-cluster, the member runs alone and opens no peer port."));
-  flags->Add(MillisecondsFlag("heartbeat-interval", &node->heartbeat_interval,
-                              "Milliseconds between a leader's heartbeats."));
-  flags->Add(MillisecondsFlag("election-timeout", &node->election_timeout,
-                              "Milliseconds without a leader until a member "
-                              "campaigns, and up to twice that."));
-  flags->Add(SwitchFlag("initial-election-tick-advance",
-                        &node->initial_election_tick_advance,
-                        "At a start, hold an election soon if there are enough "
-                        "members and no leader."));
-  flags->Add(SwitchFlag("pre-vote", &node->pre_vote,
-                        "Ask whether an election can be won before holding "
-                        "it."));
-  flags->Add(SwitchFlag("strict-reconfig-check", &node->strict_reconfig_check,
-                        "Refuse changes of members that could cost the "
-                        "quorum."));
-  flags->Add(NumberFlag(
-      "max-learners", &node->max_learners,
-      "Maximum number of learners; use the same value on all members."));
+  AddUrls("advertise-client-urls", &node->advertise_client_urls,
+          "Client URLs that this member tells others.", flags);
+  AddUrls("listen-peer-urls", &options->listen_peer_urls,
+          "Comma-separated URLs to serve other members on. Without this or "
+          "--initial-cluster, the member runs alone and opens no peer port.",
+          flags);
+  AddChecked("heartbeat-interval", &node->heartbeat_interval, "100",
+             "Milliseconds between a leader's heartbeats.", TakeMilliseconds,
+             flags);
+  AddChecked("election-timeout", &node->election_timeout, "1000",
+             "Milliseconds without a leader until a member "
+             "campaigns, and up to twice that.",
+             TakeMilliseconds, flags);
+  flags->Add("initial-election-tick-advance",
+             &node->initial_election_tick_advance,
+             "At a start, hold an election soon if there are enough "
+             "members and no leader.");
+  flags->Add("pre-vote", &node->pre_vote,
+             "Ask whether an election can be won before holding "
+             "it.");
+  flags->Add("strict-reconfig-check", &node->strict_reconfig_check,
+             "Refuse changes of members that could cost the "
+             "quorum.");
+  flags->Add("max-learners", &node->max_learners,
+             "Maximum number of learners; use the same value on all members.");
   for (const char* flag :
        {"experimental-downgrade-check-time", "downgrade-check-time"}) {
-    flags->Add(DurationFlag(flag, &node->downgrade_check_period, "5s",
-                            "How often the leader looks at the members' "
-                            "versions."));
+    flags->Add(flag, &node->downgrade_check_period,
+               "How often the leader looks at the members' "
+               "versions.");
   }
-  flags->Add(SwitchFlag("auto-promote-learners", &node->auto_promote_learners,
-                        "Strata's own: as the leader, make a learner a voter "
-                        "as soon as it has caught up."));
-  auto set = [node](const std::string& value) {
-    ASSIGN_OR_RETURN(node->level, Level::Parse(value));
-    return Status::Ok();
-  };
-  flags->Add({.name = "etcd-level",
-              .shown_default = "3.5",
-              .help =
-                  "Strata's own: the etcd release whose rules are "
-                  "followed, 3.4, 3.5, 3.6 or 3.7; an existing directory or "
-                  "restored backup has its own, and a new member takes that "
-                  "of its cluster.",
-              .set = set});
+  flags->Add("auto-promote-learners", &node->auto_promote_learners,
+             "Strata's own: as the leader, make a learner a voter "
+             "as soon as it has caught up.");
+  flags->AddCustom("etcd-level", "3.5",
+                   "Strata's own: the etcd release whose rules are "
+                   "followed, 3.4, 3.5, 3.6 or 3.7; an existing directory or "
+                   "restored backup has its own, and a new member takes that "
+                   "of its cluster.",
+                   line::Store(&node->level, Level::Parse));
 }
 
-void AddSecurityFlags(StratadOptions* options, FlagSet* flags) {
+void AddSecurityFlags(StratadOptions* options, line::Flags* flags) {
   flags->Group("Security");
   AddTlsFlags("", &options->client_tls, flags);
   AddTlsFlags("peer-", &options->peer_tls, flags);
@@ -397,17 +398,9 @@ void AddSecurityFlags(StratadOptions* options, FlagSet* flags) {
 }
 
 // A comma-separated set; "*" or an empty value allows everything.
-Flag NamesFlag(std::string name, std::set<std::string>* target,
-               std::string help) {
-  auto set = [target](const std::string& value) {
-    const std::vector<std::string> names = ParseList(value);
-    *target = {names.begin(), names.end()};
-    return Status::Ok();
-  };
-  return {.name = std::move(name),
-          .shown_default = "*",
-          .help = std::move(help),
-          .set = std::move(set)};
+std::set<std::string> ParseNames(const std::string& value) {
+  const std::vector<std::string> names = ParseList(value);
+  return {names.begin(), names.end()};
 }
 
 // Normalizes origins as browsers do: "HTTP://a/" becomes "http://a".
@@ -419,88 +412,81 @@ void TidyOrigins(std::set<std::string>* origins) {
   *origins = std::move(tidy);
 }
 
-void AddHttpFlags(StratadOptions* options, FlagSet* flags) {
+void AddHttpFlags(StratadOptions* options, line::Flags* flags) {
   HttpOptions* const http = &options->http;
   flags->Group("HTTP");
-  flags->Add(SwitchFlag("enable-grpc-gateway", &http->gateway,
-                        "Serve the API in JSON too, and a web page at "
-                        "/console."));
-  flags->Add(SwitchFlag("console-writes", &http->console_writes,
-                        "Let the page at /console change keys and leases, not "
-                        "only show them."));
-  flags->Add(
-      NamesFlag("cors", &http->access.origins,
-                "Comma-separated origins allowed by CORS (* or empty: all)."));
-  flags->Add(NamesFlag("host-whitelist", &http->access.hosts,
-                       "Comma-separated host names accepted from clients "
-                       "without TLS (* or empty: all)."));
+  flags->Add("enable-grpc-gateway", &http->gateway,
+             "Serve the API in JSON too, and a web page at "
+             "/console.");
+  flags->Add("console-writes", &http->console_writes,
+             "Let the page at /console change keys and leases, not "
+             "only show them.");
+  flags->AddCustom("cors", "*",
+                   "Comma-separated origins allowed by CORS (* or empty: all).",
+                   line::Store(&http->access.origins, ParseNames));
+  flags->AddCustom("host-whitelist", "*",
+                   "Comma-separated host names accepted from clients "
+                   "without TLS (* or empty: all).",
+                   line::Store(&http->access.hosts, ParseNames));
   flags->Group("Monitoring");
-  bool* const times = &options->handling_times;
-  flags->Add(WordFlag("metrics", "basic",
-                      {{"basic", [times] { *times = false; }},
-                       {"extensive", [times] { *times = true; }}},
-                      "extensive: /metrics also has the times of calls by "
-                      "method, grpc_server_handling_seconds.",
-                      &options->warnings));
+  AddWord("metrics", &options->handling_times, "basic",
+          {{"basic", false}, {"extensive", true}},
+          "extensive: /metrics also has the times of calls by "
+          "method, grpc_server_handling_seconds.",
+          &options->warnings, flags);
   for (const char* name :
        {"warning-apply-duration", "experimental-warning-apply-duration"}) {
-    flags->Add(DurationFlag(
-        name, &options->node.warning_apply_duration, "100ms",
-        "Log applies and reads that take longer than this (0: never)."));
+    flags->Add(name, &options->node.warning_apply_duration,
+               "Log applies and reads that take longer than this (0: never).");
   }
   for (const char* name : {"warning-unary-request-duration",
                            "experimental-warning-unary-request-duration"}) {
-    flags->Add(DurationFlag(
-        name, &options->warning_unary_duration, "300ms",
-        "Log unary requests that take longer than this (0: never)."));
+    flags->Add(name, &options->warning_unary_duration,
+               "Log unary requests that take longer than this (0: never).");
   }
 }
 
-void AddSnapshotSendFlags(NodeOptions* node, FlagSet* flags) {
-  flags->Add(BytesFlag(
+void AddSnapshotSendFlags(NodeOptions* node, line::Flags* flags) {
+  flags->AddSize(
       "snapshot-send-bytes-per-second", &node->snapshot_send.bytes_per_second,
       "Rate limit for sending a snapshot to a member (0: no limit). It is "
       "exceeded as far as needed for the snapshot to arrive while the leader "
-      "still has the log that follows it."));
-  flags->Add(SwitchFlag("snapshot-send-compressed",
-                        &node->snapshot_send.compress,
-                        "Compress snapshots to strata members with zstd."));
+      "still has the log that follows it.");
+  flags->Add("snapshot-send-compressed", &node->snapshot_send.compress,
+             "Compress snapshots to strata members with zstd.");
 }
 
-void AddCorruptionFlags(StratadOptions* options, FlagSet* flags) {
+void AddCorruptionFlags(StratadOptions* options, line::Flags* flags) {
   CorruptionCheckOptions* const check = &options->node.corruption_check;
-  flags->Add(SwitchFlag("experimental-initial-corrupt-check",
-                        &options->initial_corrupt_check,
-                        "Compare the keys with the other members' before "
-                        "anybody is served; if they differ, do not start."));
+  flags->Add("experimental-initial-corrupt-check",
+             &options->initial_corrupt_check,
+             "Compare the keys with the other members' before "
+             "anybody is served; if they differ, do not start.");
   for (const char* name :
        {"corrupt-check-time", "experimental-corrupt-check-time"}) {
-    flags->Add(DurationFlag(name, &check->period, "0s",
-                            "How often the leader compares the keys of all "
-                            "members (0: never)."));
+    flags->Add(name, &check->period,
+               "How often the leader compares the keys of all "
+               "members (0: never).");
   }
-  flags->Add(SwitchFlag("experimental-compact-hash-check-enabled",
-                        &check->compactions,
-                        "The leader compares the keys of all members after "
-                        "each compaction."));
+  flags->Add("experimental-compact-hash-check-enabled", &check->compactions,
+             "The leader compares the keys of all members after "
+             "each compaction.");
   for (const char* name :
        {"compact-hash-check-time", "experimental-compact-hash-check-time"}) {
-    flags->Add(DurationFlag(
-        name, &check->compaction_period, "1m0s",
-        "How often the leader looks for new compactions to compare."));
+    flags->Add(name, &check->compaction_period,
+               "How often the leader looks for new compactions to compare.");
   }
 }
 
-void AddLeaseFlags(StratadOptions* options, FlagSet* flags) {
-  flags->Add(SwitchFlag(
+void AddLeaseFlags(StratadOptions* options, line::Flags* flags) {
+  flags->Add(
       "experimental-enable-lease-checkpoint", &options->node.lease_checkpoints,
       "The leader replicates the remaining TTL of long leases every five "
-      "minutes, so that they expire however often the leader changes."));
-  flags->Add(
-      SwitchFlag("experimental-enable-lease-checkpoint-persist",
-                 &options->node.persist_lease_checkpoints,
-                 "Keep lease checkpoints across restarts (always on from level "
-                 "3.6); requires --experimental-enable-lease-checkpoint."));
+      "minutes, so that they expire however often the leader changes.");
+  flags->Add("experimental-enable-lease-checkpoint-persist",
+             &options->node.persist_lease_checkpoints,
+             "Keep lease checkpoints across restarts (always on from level "
+             "3.6); requires --experimental-enable-lease-checkpoint.");
 }
 
 // As etcd.
@@ -541,8 +527,12 @@ Status CheckTimeouts(const NodeOptions& node) {
   return Status::Ok();
 }
 
+bool HasValue(const line::Flags& flags, std::string_view name) {
+  return flags.Find(name)->has_value;
+}
+
 // Completes and validates the clustering options.
-Status CompleteCluster(const FlagSet& flags, StratadOptions* options) {
+Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
   NodeOptions* const node = &options->node;
   RETURN_IF_ERROR(CheckTimeouts(*node));
   // As in etcd, rounded to whole ticks and then to whole seconds.
@@ -550,13 +540,13 @@ Status CompleteCluster(const FlagSet& flags, StratadOptions* options) {
   node->min_lease_ttl_seconds = std::chrono::ceil<std::chrono::seconds>(
                                     3 * ticks / 2 * node->heartbeat_interval)
                                     .count();
-  options->serve_peers = flags.HasValue("listen-peer-urls") ||
+  options->serve_peers = HasValue(flags, "listen-peer-urls") ||
                          !node->initial_cluster.empty() ||
                          options->bootstrap.any() || options->join_existing;
   RETURN_IF_ERROR(
       CheckBootstrap(options->bootstrap, !node->initial_cluster.empty()));
-  if (flags.HasValue("listen-peer-urls") &&
-      !flags.HasValue("initial-advertise-peer-urls") &&
+  if (HasValue(flags, "listen-peer-urls") &&
+      !HasValue(flags, "initial-advertise-peer-urls") &&
       node->initial_cluster.empty()) {
     node->initial_advertise_peer_urls = options->listen_peer_urls;
   }
@@ -600,7 +590,7 @@ void TakeDefaults(StratadOptions* options) {
   if (*ping > Duration::zero()) *ping = std::max(*ping, kMinPingInterval);
 }
 
-Status Complete(const FlagSet& flags, StratadOptions* options) {
+Status Complete(const line::Flags& flags, StratadOptions* options) {
   NodeOptions* const node = &options->node;
   if (options->grpc.threads < 1) {
     return InvalidArgumentError("--grpc-threads must be at least 1");
@@ -658,7 +648,7 @@ CommandLine Refuse(const FlagError& error) {
 // The options with their defaults, and the flags that set them.
 struct Flags {
   explicit Flags(StratadOptions* options);
-  FlagSet set;
+  line::Flags set;
   bool no_fsync = false;
   std::string config_file;
   bool from_file = false;  // all values come from the configuration file
@@ -667,7 +657,7 @@ struct Flags {
       R"("compress": false})";
 };
 
-Flags::Flags(StratadOptions* options) : set(&options->warnings) {
+Flags::Flags(StratadOptions* options) {
   *options = StratadOptions();
   options->listen_client_urls = {"http://localhost:2379"};
   options->listen_peer_urls = {"http://localhost:2380"};
@@ -699,16 +689,16 @@ Flags::Flags(StratadOptions* options) : set(&options->warnings) {
   AddLoggingFlags(&options->log, &log_rotation, &set);
   AddIgnoredFlags(&options->warnings, &set);
   set.Group("Configuration file");
-  set.Add(TextFlag("config-file", &config_file,
-                   "YAML or JSON with etcd's keys; all other flags and "
-                   "variables are then ignored."));
+  set.Add("config-file", &config_file,
+          "YAML or JSON with etcd's keys; all other flags and "
+          "variables are then ignored.");
   set.Group("Unsafe feature");
-  set.Add(SwitchFlag("force-new-cluster", &options->node.force_new_cluster,
-                     "Form a one-member cluster from this member's data when "
-                     "the others are lost for good. Removes them, and drops "
-                     "log entries not known to be committed."));
-  set.Add(SwitchFlag("unsafe-no-fsync", &no_fsync,
-                     "Do not sync: a power loss loses data."));
+  set.Add("force-new-cluster", &options->node.force_new_cluster,
+          "Form a one-member cluster from this member's data when "
+          "the others are lost for good. Removes them, and drops "
+          "log entries not known to be committed.");
+  set.Add("unsafe-no-fsync", &no_fsync,
+          "Do not sync: a power loss loses data.");
 }
 
 // The flags of a configuration file, in place of all others.
@@ -724,7 +714,7 @@ FlagError TakeConfigFile(const std::string& path, StratadOptions* options,
   options->warnings.push_back("read the configuration from " + path +
                               (values->empty() ? ", which sets nothing" : "") +
                               "; other flags and variables are ignored");
-  FlagError error = flags->set.ParseConfig(*values);
+  FlagError error = SetFromConfig(*values, &flags->set, &options->warnings);
   if (error.exit_code != 0) error.text = path + ": " + error.text;
   return error;
 }
@@ -732,7 +722,7 @@ FlagError TakeConfigFile(const std::string& path, StratadOptions* options,
 Status CompleteAll(const Flags& flags, StratadOptions* options) {
   options->node.fsync = !flags.no_fsync;
   // etcd makes this check for flags and variables, but not for a file.
-  if (!flags.from_file && flags.set.HasValue("listen-client-urls") &&
+  if (!flags.from_file && HasValue(flags.set, "listen-client-urls") &&
       !flags.set.Given("advertise-client-urls")) {
     return InvalidArgumentError(
         "--advertise-client-urls is required when --listen-client-urls is set "
@@ -752,7 +742,7 @@ std::optional<CommandLine> TakeCommand(
   for (const std::string& argument : arguments) {
     if (argument == "-h" || argument == "-help" || argument == "--help") {
       StratadOptions defaults;
-      return Print(std::string(kIntroduction) + Flags(&defaults).set.Help());
+      return Print(HelpText(Flags(&defaults).set));
     }
     if (argument == "-version" || argument == "--version") {
       return Print(VersionText());
@@ -769,15 +759,16 @@ CommandLine ParseCommandLine(const std::vector<std::string>& arguments,
   CommandLine result;
   StratadOptions* const options = &result.options;
   auto flags = std::make_unique<Flags>(options);
-  FlagError error = flags->set.ParseArguments(arguments);
+  FlagError error =
+      SetFromArguments(arguments, &flags->set, &options->warnings);
   if (error.exit_code != 0) return Refuse(error);
   std::string file = flags->config_file;
-  if (const auto variable = env.find(VariableName("config-file"));
+  if (const auto variable = env.find("ETCD_CONFIG_FILE");
       file.empty() && variable != env.end()) {
     file = variable->second;
   }
   if (file.empty()) {
-    error = flags->set.ParseEnvironment(env);
+    error = SetFromEnvironment(env, &flags->set, &options->warnings);
   } else {
     flags = std::make_unique<Flags>(options);
     error = TakeConfigFile(file, options, flags.get());

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/daemon/flags/flag_set.h"
+#include "cmd/daemon/flags/sources.h"
 
 namespace strata {
 

@@ -4,7 +4,6 @@
 #include <string_view>
 
 #include "base/strings.h"
-#include "cmd/daemon/flags/flag_kinds.h"
 #include "cmd/daemon/flags/values.h"
 
 namespace strata {
@@ -64,11 +63,11 @@ Status TakeFeatureGates(const std::string& gates, StratadOptions* options) {
       return InvalidArgumentError("missing bool value for " + name);
     }
     const std::string value = Trimmed(part.substr(equals + 1));
-    bool on = false;
-    if (!SwitchFlag("", &on, "").set(value).ok()) {
+    const StatusOr<bool> on = ParseBool(value);
+    if (!on.ok()) {
       return InvalidArgumentError("invalid value of " + name + "=" + value);
     }
-    RETURN_IF_ERROR(TakeGate(name, on, options));
+    RETURN_IF_ERROR(TakeGate(name, *on, options));
   }
   return Status::Ok();
 }

@@ -3,7 +3,7 @@
 #include <string_view>
 #include <utility>
 
-#include "cmd/daemon/flags/flag_kinds.h"
+#include "cmd/line/numbers.h"
 
 namespace strata {
 namespace {
@@ -97,21 +97,15 @@ constexpr std::string_view kRetired[] = {"cluster-active-size",
                                          "test.coverprofile",
                                          "test.outputdir"};
 
-// "true" and "1" are one value of a switch.
-bool IsUsual(const IdleFlag& flag, const std::string& value) {
-  if (!flag.is_switch) return value == flag.usual;
-  bool truth = false;
-  const Status read = SwitchFlag("", &truth, "").set(value);
-  return !read.ok() || (truth ? "true" : "false") == flag.usual;
-}
-
 Status Take(const IdleFlag& flag, const std::string& value,
             std::vector<std::string>* warnings) {
+  bool usual = value == flag.usual;
   if (flag.is_switch) {
-    bool truth = false;
-    RETURN_IF_ERROR(SwitchFlag("", &truth, "").set(value));
+    // "true" and "1" are one value of a switch.
+    ASSIGN_OR_RETURN(const bool on, ParseBool(value));
+    usual = on == (flag.usual == "true");
   }
-  if (flag.say == Say::kNothing || IsUsual(flag, value)) return Status::Ok();
+  if (flag.say == Say::kNothing || usual) return Status::Ok();
   if (flag.say == Say::kRefusal) {
     return InvalidArgumentError(std::string(flag.why));
   }
@@ -122,33 +116,26 @@ Status Take(const IdleFlag& flag, const std::string& value,
 
 }  // namespace
 
-void AddIgnoredFlags(std::vector<std::string>* warnings, FlagSet* flags) {
+void AddIgnoredFlags(std::vector<std::string>* warnings, line::Flags* flags) {
   flags->Group("Taken for etcd's sake, without effect");
   for (const IdleFlag& flag : kFlags) {
-    flags->Add({.name = std::string(flag.name),
-                .shown_default = std::string(flag.usual),
-                .help = std::string(flag.why) + ".",
-                .set =
-                    [&flag, warnings](const std::string& value) {
-                      return Take(flag, value, warnings);
-                    },
-                .kind = flag.is_switch ? FlagKind::kSwitch : FlagKind::kOther});
+    const auto set = [&flag, warnings](const std::string& value) {
+      return Take(flag, value, warnings);
+    };
+    flags->AddCustom(std::string(flag.name), std::string(flag.usual),
+                     std::string(flag.why) + ".", set,
+                     flag.is_switch ? line::Kind::kSwitch : line::Kind::kOther);
   }
   for (const std::string_view name : kRetired) {
     const std::string hint =
         name == "config" ? "; a configuration file is --config-file's" : "";
-    flags->Add({.name = std::string(name),
-                .shown_default = "",
-                .help = "",
-                .set =
-                    [warnings, name, hint](const std::string&) {
-                      warnings->push_back("--" + std::string(name) +
-                                          " does nothing, in etcd neither" +
-                                          hint);
-                      return Status::Ok();
-                    },
-                .kind = FlagKind::kSwitch,
-                .hidden = true});
+    const auto set = [warnings, name, hint](const std::string&) {
+      warnings->push_back("--" + std::string(name) +
+                          " does nothing, in etcd neither" + hint);
+      return Status::Ok();
+    };
+    flags->AddCustom(std::string(name), "", "", set, line::Kind::kSwitch)
+        ->hidden = true;
   }
 }
 

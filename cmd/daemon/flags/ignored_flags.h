@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cmd/daemon/flags/flag_set.h"
+#include "cmd/line/flags.h"
 
 namespace strata {
 
@@ -12,7 +12,7 @@ namespace strata {
 // command lines, environments and files work. A value that asks for a missing
 // feature draws a warning, or an error if it cannot be ignored (such as v2
 // discovery). `warnings` must outlive the set.
-void AddIgnoredFlags(std::vector<std::string>* warnings, FlagSet* flags);
+void AddIgnoredFlags(std::vector<std::string>* warnings, line::Flags* flags);
 
 }  // namespace strata
 

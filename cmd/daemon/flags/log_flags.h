@@ -3,14 +3,15 @@
 
 #include <string>
 
-#include "cmd/daemon/flags/flag_set.h"
 #include "cmd/daemon/flags/logger.h"
+#include "cmd/line/flags.h"
 
 namespace strata {
 
 // Adds etcd's logging flags. `rotation` receives the rotation JSON unparsed,
 // because etcd parses it only if rotation is enabled.
-void AddLoggingFlags(LogOptions* log, std::string* rotation, FlagSet* flags);
+void AddLoggingFlags(LogOptions* log, std::string* rotation,
+                     line::Flags* flags);
 
 }  // namespace strata
 

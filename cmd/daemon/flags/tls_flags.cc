@@ -3,19 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "cmd/daemon/flags/flag_kinds.h"
+#include "cmd/daemon/flags/values.h"
 
 namespace strata {
 namespace {
-
-// "127.0.0.1" of "127.0.0.1:2379", "::1" of "[::1]:2379".
-std::string HostOf(const ListenUrl& url) {
-  std::string host = url.address.substr(0, url.address.rfind(':'));
-  if (host.starts_with('[') && host.ends_with(']')) {
-    host = host.substr(1, host.size() - 2);
-  }
-  return host;
-}
 
 // Suites that Go has and OpenSSL has not.
 constexpr std::string_view kOfGoAlone[] = {
@@ -28,65 +19,63 @@ bool IsTls13(const std::string& name) {
   return name.find("_WITH_") == std::string::npos;
 }
 
-void AddSanFlags(TlsFlags* tls, FlagSet* flags) {
+void AddSanFlags(TlsFlags* tls, line::Flags* flags) {
   bool* const skip = &tls->skip_client_san_verification;
-  flags->Add(SwitchFlag(
+  flags->Add(
       "peer-skip-client-san-verification", skip,
       "With =false (etcd's default), a member's certificate must be for the "
-      "address that it connects from."));
-  flags->Add(SwitchFlag("experimental-peer-skip-client-san-verification", skip,
-                        "Same as --peer-skip-client-san-verification."));
+      "address that it connects from.");
+  flags->Add("experimental-peer-skip-client-san-verification", skip,
+             "Same as --peer-skip-client-san-verification.");
 }
 
 }  // namespace
 
-void AddTlsFlags(const std::string& prefix, TlsFlags* tls, FlagSet* flags) {
+void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags) {
   TlsOptions* const options = &tls->options;
   const bool peer = !prefix.empty();
   const std::string who = peer ? "members" : "clients";
-  flags->Add(TextFlag(prefix + "cert-file", &options->cert_file,
-                      "Our certificate for " + who + ", in PEM."));
-  flags->Add(TextFlag(prefix + "key-file", &options->key_file,
-                      "The certificate's private key."));
-  flags->Add(SwitchFlag(prefix + "client-cert-auth", &options->client_cert_auth,
-                        "Require a client certificate."));
-  flags->Add(
-      TextFlag(prefix + "client-cert-file", &options->client_cert_file,
-               "Separate certificate for outgoing connections, if any."));
-  flags->Add(TextFlag(prefix + "client-key-file", &options->client_key_file,
-                      "Private key for outgoing connections."));
-  flags->Add(TextFlag(prefix + "trusted-ca-file", &options->trusted_ca_file,
-                      "CA file for verifying " + who + "."));
-  flags->Add(TextFlag(peer ? "peer-crl-file" : "client-crl-file",
-                      &options->crl_file,
-                      "A list of revoked certificates, in DER or PEM."));
-  flags->Add(ListFlag(
-      peer ? "peer-cert-allowed-hostname" : "client-cert-allowed-hostname",
-      &options->allowed_hostnames,
-      "Comma-separated: a certificate must be for one of these."));
-  flags->Add(ListFlag(
+  flags->Add(prefix + "cert-file", &options->cert_file,
+             "Our certificate for " + who + ", in PEM.");
+  flags->Add(prefix + "key-file", &options->key_file,
+             "The certificate's private key.");
+  flags->Add(prefix + "client-cert-auth", &options->client_cert_auth,
+             "Require a client certificate.");
+  flags->Add(prefix + "client-cert-file", &options->client_cert_file,
+             "Separate certificate for outgoing connections, if any.");
+  flags->Add(prefix + "client-key-file", &options->client_key_file,
+             "Private key for outgoing connections.");
+  flags->Add(prefix + "trusted-ca-file", &options->trusted_ca_file,
+             "CA file for verifying " + who + ".");
+  flags->Add(peer ? "peer-crl-file" : "client-crl-file", &options->crl_file,
+             "A list of revoked certificates, in DER or PEM.");
+  AddList(peer ? "peer-cert-allowed-hostname" : "client-cert-allowed-hostname",
+          &options->allowed_hostnames,
+          "Comma-separated: a certificate must be for one of these.", flags);
+  AddList(
       peer ? "peer-cert-allowed-cn" : "client-cert-allowed-cn",
       &options->allowed_names,
       std::string(peer ? "" : "Strata's own (etcd has it in files alone): ") +
           "Comma-separated: a certificate must have one of these common "
-          "names."));
-  flags->Add(
-      SwitchFlag(prefix + "auto-tls", &tls->auto_tls,
-                 "Generate a self-signed certificate if no files are given."));
+          "names.",
+      flags);
+  flags->Add(prefix + "auto-tls", &tls->auto_tls,
+             "Generate a self-signed certificate if no files are given.");
   if (peer) AddSanFlags(tls, flags);
 }
 
-void AddSharedTlsFlags(SharedTlsFlags* shared, FlagSet* flags) {
-  flags->Add(NumberFlag("self-signed-cert-validity", &shared->self_signed_years,
-                        "Years that certificates made by auto-tls last."));
-  flags->Add(ListFlag("cipher-suites", &shared->cipher_suites,
-                      "Comma-separated suites of TLS 1.2, by Go's names; "
-                      "those of TLS 1.3 cannot be chosen. The default is Go's, "
-                      "without RSA key exchange."));
-  flags->Add(TextFlag("tls-min-version", &shared->min_version,
-                      "Minimum TLS version: TLS1.2 or TLS1.3."));
-  flags->Add(TextFlag("tls-max-version", &shared->max_version,
-                      "Maximum TLS version: TLS1.2 or TLS1.3."));
+void AddSharedTlsFlags(SharedTlsFlags* shared, line::Flags* flags) {
+  flags->Add("self-signed-cert-validity", &shared->self_signed_years,
+             "Years that certificates made by auto-tls last.");
+  AddList("cipher-suites", &shared->cipher_suites,
+          "Comma-separated suites of TLS 1.2, by Go's names; "
+          "those of TLS 1.3 cannot be chosen. The default is Go's, "
+          "without RSA key exchange.",
+          flags);
+  flags->Add("tls-min-version", &shared->min_version,
+             "Minimum TLS version: TLS1.2 or TLS1.3.");
+  flags->Add("tls-max-version", &shared->max_version,
+             "Maximum TLS version: TLS1.2 or TLS1.3.");
 }
 
 Status ChooseCipherSuites(SharedTlsFlags* shared,
@@ -176,7 +165,7 @@ StatusOr<std::unique_ptr<TlsContext>> OpenTls(
   std::vector<std::string> hosts;
   for (const ListenUrl& url : urls) {
     if (url.tls && !url.address.starts_with("unix:")) {
-      hosts.push_back(HostOf(url));
+      hosts.push_back(HostOf(url.address));
     }
   }
   if (options.empty()) {

@@ -9,8 +9,8 @@
 #include "base/env.h"
 #include "base/logger.h"
 #include "base/status.h"
-#include "cmd/daemon/flags/flag_set.h"
 #include "cmd/daemon/flags/values.h"
+#include "cmd/line/flags.h"
 #include "rpc/net/tls.h"
 
 // etcd's flags of TLS: one set for clients (--cert-file and so on), one for
@@ -32,8 +32,8 @@ struct SharedTlsFlags {
 };
 
 // `prefix` is "" or "peer-".
-void AddTlsFlags(const std::string& prefix, TlsFlags* tls, FlagSet* flags);
-void AddSharedTlsFlags(SharedTlsFlags* shared, FlagSet* flags);
+void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags);
+void AddSharedTlsFlags(SharedTlsFlags* shared, line::Flags* flags);
 
 // Keeps only the configurable suites: TLS 1.2 suites that OpenSSL knows.
 // Rejects a list that this empties, because an empty list allows all suites.

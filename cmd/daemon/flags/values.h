@@ -1,12 +1,14 @@
 #ifndef STRATA_CMD_DAEMON_FLAGS_VALUES_H_
 #define STRATA_CMD_DAEMON_FLAGS_VALUES_H_
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "base/loop.h"
 #include "base/status.h"
+#include "cmd/line/flags.h"
+#include "cmd/line/numbers.h"
 #include "cmd/text/strings.h"
 #include "server/state/auto_compactor.h"
 
@@ -14,16 +16,22 @@
 // what is wrong.
 namespace strata {
 
-// "a, b," is {"a", "b"}.
-std::vector<std::string> ParseList(std::string_view text);
+// Adds a comma-separated list. Unlike in pflag, a repeated flag replaces it.
+void AddList(const std::string& name, std::vector<std::string>* target,
+             const std::string& help, line::Flags* flags);
 
-// 8, 0x10, 0b11, 0o7 or 07, 1_000.
-StatusOr<uint64_t> ParseUnsigned(std::string_view text);
-// Like ParseUnsigned, with an optional sign.
-StatusOr<int64_t> ParseSigned(std::string_view text);
-
-// "5s", "1h30m", "1.5ms", "-5s", "0"; a number needs its unit.
-StatusOr<Duration> ParseDuration(std::string_view text);
+// Returns a parser that maps each word of `choices` to its value.
+template <typename Value>
+auto OneOf(const std::map<std::string, Value>& choices) {
+  return [choices](const std::string& word) -> StatusOr<Value> {
+    if (choices.contains(word)) return choices.at(word);
+    std::vector<std::string> words;
+    words.reserve(choices.size());
+    for (const auto& choice : choices) words.push_back(choice.first);
+    return InvalidArgumentError("invalid value; it is one of " +
+                                Joined(words, ", "));
+  };
+}
 
 // Parses comma-separated URLs as etcd does: http or https with only a host and
 // port, or unix or unixs with a socket path. The result is sorted and
@@ -34,6 +42,9 @@ StatusOr<std::vector<std::string>> ParseUrls(std::string_view text);
 // empty parts. Parts that are not NAME=URL are kept, because a member that has
 // data ignores the flag.
 std::string TidyInitialCluster(std::string_view text);
+
+// "127.0.0.1" of "127.0.0.1:2379", "::1" of "[::1]:2379".
+std::string HostOf(const std::string& address);
 
 // A URL and the address to bind for it.
 struct ListenUrl {

@@ -117,7 +117,7 @@ Outcome PrintSummary(const Context& context,
   } else if (context.format == Format::kTable) {
     *context.out << DrawTable(header, {row}, style);
   } else {
-    *context.out << ctl::Joined(row, ", ") << "\n";
+    *context.out << Joined(row, ", ") << "\n";
   }
   return {};
 }

@@ -1,0 +1,160 @@
+#include "cmd/daemon/flags/sources.h"
+
+#include <charconv>
+#include <cmath>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "cmd/line/numbers.h"
+#include "cmd/text/strings.h"
+
+namespace strata {
+namespace {
+
+constexpr char kVariablePrefix[] = "ETCD_";
+constexpr std::string_view kSeeHelp = "See 'stratad --help'.";
+
+FlagError Usage(std::string text) { return {2, std::move(text)}; }
+FlagError Refused(std::string text) { return {1, std::move(text)}; }
+
+std::string InvalidValue(const std::string& value, const std::string& what,
+                         const Status& status) {
+  return "invalid value " + Quoted(value) + " for " + what + ": " +
+         status.message();
+}
+
+// Parses a YAML integer: Go's notations, and forms such as 8e9.
+std::optional<int64_t> YamlInteger(std::string text) {
+  if (const auto number = ParseSigned(text); number.ok()) return *number;
+  std::erase(text, '_');
+  double number = 0;
+  const char* const end = text.data() + text.size();
+  const auto [parsed, error] = std::from_chars(text.data(), end, number);
+  constexpr double kMax = 9.2e18;
+  if (error != std::errc() || parsed != end || std::abs(number) > kMax ||
+      number != std::trunc(number)) {
+    return std::nullopt;
+  }
+  return static_cast<int64_t>(number);
+}
+
+// Converts a YAML value to its command-line form. A duration without a unit is
+// in nanoseconds.
+std::string FromYaml(const std::string& value, const line::Flag& flag) {
+  if (const auto on = YamlBoolean(value); on && flag.is_switch()) {
+    return *on ? "true" : "false";
+  }
+  const bool duration = flag.kind == line::Kind::kDuration;
+  const std::optional<int64_t> number = YamlInteger(value);
+  if (!number || !(duration || flag.is_number())) return value;
+  return std::to_string(*number) + (duration ? "ns" : "");
+}
+
+Status SetFlag(line::Flag* flag, const std::string& what,
+               const std::string& value, std::vector<std::string>* warnings) {
+  flag->given = true;
+  flag->has_value = flag->has_value || !value.empty();
+  if (flag->kind == line::Kind::kText && value.ends_with('\r')) {
+    warnings->push_back("the value of " + what + " is " + Quoted(value) +
+                        ": it is from a file with Windows line ends");
+  }
+  return flag->set(flag->Normalized(value));
+}
+
+}  // namespace
+
+// Go's grammar: -name or --name, then =value or, except for a switch, the next
+// argument. "--" ends the flags.
+FlagError SetFromArguments(const std::vector<std::string>& arguments,
+                           line::Flags* flags,
+                           std::vector<std::string>* warnings) {
+  for (size_t i = 0; i < arguments.size(); ++i) {
+    if (arguments[i] == "--" && i + 1 == arguments.size()) break;
+    const std::string& argument = arguments[i];
+    const size_t dashes = argument.starts_with("--") ? 2 : 1;
+    if (!argument.starts_with('-') || argument.size() == dashes) {
+      return Refused("'" + argument + "' is not a valid flag. " +
+                     std::string(kSeeHelp));
+    }
+    const size_t equals = argument.find('=');
+    const std::string name = argument.substr(
+        dashes, equals == std::string::npos ? equals : equals - dashes);
+    line::Flag* const flag = flags->Find(name);
+    if (flag == nullptr) {
+      const std::string nearest = Nearest(name, flags->Names());
+      return Usage(
+          "flag provided but not defined: -" + name +
+          (nearest.empty() ? "" : "\nDid you mean --" + nearest + "?"));
+    }
+    std::string value = "true";
+    if (equals != std::string::npos) {
+      value = argument.substr(equals + 1);
+    } else if (!flag->is_switch()) {
+      if (i + 1 == arguments.size()) {
+        return Usage("flag needs an argument: -" + name);
+      }
+      value = arguments[++i];
+    }
+    const Status status = SetFlag(flag, "--" + name, value, warnings);
+    if (!status.ok()) {
+      return Usage(InvalidValue(value, "flag -" + name, status));
+    }
+  }
+  return {};
+}
+
+FlagError SetFromEnvironment(const std::map<std::string, std::string>& env,
+                             line::Flags* flags,
+                             std::vector<std::string>* warnings) {
+  std::set<std::string> known;
+  std::vector<std::string> variables;  // those to suggest
+  for (line::Flag& flag : flags->all()) {
+    const std::string variable = line::VariableName(kVariablePrefix, flag.name);
+    known.insert(variable);
+    if (!flag.hidden) variables.push_back(variable);
+    const auto found = env.find(variable);
+    if (found == env.end() || found->second.empty()) continue;
+    if (flag.given) {
+      warnings->push_back("environment variable " + variable +
+                          " does nothing: --" + flag.name + " is given");
+      continue;
+    }
+    const Status status = SetFlag(&flag, variable, found->second, warnings);
+    if (!status.ok()) {
+      return Refused(InvalidValue(found->second, variable, status) + ". " +
+                     std::string(kSeeHelp));
+    }
+  }
+  for (const auto& [name, value] : env) {
+    if (!name.starts_with(kVariablePrefix) || known.contains(name)) continue;
+    warnings->push_back("unrecognized environment variable " + name +
+                        DidYouMean(name, variables));
+  }
+  return {};
+}
+
+FlagError SetFromConfig(const std::vector<ConfigValue>& values,
+                        line::Flags* flags,
+                        std::vector<std::string>* warnings) {
+  for (const auto& [key, name, value, problem] : values) {
+    line::Flag* const flag = flags->Find(name);
+    if (flag == nullptr) {
+      warnings->push_back("the configuration file's key " + Quoted(key) +
+                          " is unknown and does nothing" +
+                          DidYouMean(name, flags->Names()));
+      continue;
+    }
+    if (!problem.empty()) return Refused(Quoted(key) + " " + problem);
+    if (flag->given) {
+      warnings->push_back("the configuration file has " + Quoted(key) +
+                          " more than once; the last one counts");
+    }
+    const Status status = SetFlag(flag, key, FromYaml(value, *flag), warnings);
+    if (!status.ok()) return Refused(InvalidValue(value, key, status));
+  }
+  return {};
+}
+
+}  // namespace strata

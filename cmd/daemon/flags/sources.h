@@ -1,0 +1,42 @@
+#ifndef STRATA_CMD_DAEMON_FLAGS_SOURCES_H_
+#define STRATA_CMD_DAEMON_FLAGS_SOURCES_H_
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cmd/line/flags.h"
+
+// Sets stratad's flags from its arguments, ETCD_ variables and configuration
+// file, with etcd's error messages and exit codes. Settings with no effect, or
+// a surprising one, are reported in `warnings`.
+namespace strata {
+
+// A value of a configuration file.
+struct ConfigValue {
+  std::string key;   // as the file has it, with its section: "auth: user"
+  std::string flag;  // the flag that the key sets, if any
+  std::string value;
+  std::string problem = {};  // why the value is unusable; empty if usable
+};
+
+// What is wrong with a command line, and the exit code it deserves.
+struct FlagError {
+  int exit_code = 0;  // 0: nothing is wrong
+  std::string text;
+};
+
+FlagError SetFromArguments(const std::vector<std::string>& arguments,
+                           line::Flags* flags,
+                           std::vector<std::string>* warnings);
+// Sets only the flags that were not given.
+FlagError SetFromEnvironment(const std::map<std::string, std::string>& env,
+                             line::Flags* flags,
+                             std::vector<std::string>* warnings);
+// Ignores unknown keys as etcd does, but warns about them.
+FlagError SetFromConfig(const std::vector<ConfigValue>& values,
+                        line::Flags* flags, std::vector<std::string>* warnings);
+
+}  // namespace strata
+
+#endif  // STRATA_CMD_DAEMON_FLAGS_SOURCES_H_
