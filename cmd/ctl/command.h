@@ -23,9 +23,22 @@
 
 namespace strata::ctl {
 
+// Where the program runs. Streams are borrowed.
+struct World {
+  // By which it was called. As "etcdctl" it calls itself so.
+  std::string program = "stratactl";
+  std::map<std::string, std::string> variables = {};  // of the environment
+  Env* env = nullptr;
+  std::istream* in = nullptr;
+  std::ostream* out = nullptr;
+  std::ostream* err = nullptr;
+  bool out_is_terminal = false;
+  bool err_is_terminal = false;  // progress is shown there
+};
+
 // The world of a command, made by ctl.cc from the global flags. Used by the
 // main thread.
-class Context {
+class Context : public World {
  public:
   Context() = default;
   ~Context();
@@ -38,17 +51,6 @@ class Context {
   std::optional<size_t> before_dashes;
   // The command that runs: command->flags.Given("cluster").
   const Command* command = nullptr;
-  // "stratactl", or "etcdctl" if it was called so.
-  std::string program;
-
-  // Of the environment.
-  std::map<std::string, std::string> variables;
-  Env* env = nullptr;
-  std::istream* in = nullptr;
-  std::ostream* out = nullptr;
-  std::ostream* err = nullptr;
-  bool out_is_terminal = false;
-  bool err_is_terminal = false;  // progress is shown there
   // Prints answers in the format that was asked for. When it refuses one, the
   // exit status is kBadFeature, whatever the command returns.
   Output* output = nullptr;

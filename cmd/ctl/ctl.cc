@@ -8,6 +8,7 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/contexts.h"
 #include "cmd/ctl/line.h"
+#include "cmd/ctl/settings.h"
 #include "cmd/daemon/flags/logger.h"
 #include "cmd/line/completion.h"
 #include "cmd/line/help.h"
@@ -162,14 +163,7 @@ class Program {
                                   .out = world_.out,
                                   .err = world_.err});
     context_.command = &command;
-    context_.program = world_.program;
-    context_.variables = world_.variables;
-    context_.env = world_.env;
-    context_.in = world_.in;
-    context_.out = world_.out;
-    context_.err = world_.err;
-    context_.out_is_terminal = world_.out_is_terminal;
-    context_.err_is_terminal = world_.err_is_terminal;
+    static_cast<World&>(context_) = world_;
     context_.output = output_.get();
     return PrepareClient(command);
   }

@@ -9,6 +9,7 @@
 
 #include "base/testing/fake_env.h"
 #include "cmd/ctl/line.h"
+#include "cmd/ctl/settings.h"
 #include "cmd/line/outcome.h"
 
 namespace strata::ctl {

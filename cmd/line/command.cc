@@ -27,6 +27,13 @@ Command* Command::Find(std::string_view word) const {
   return count == 1 ? found : nullptr;
 }
 
+std::vector<std::string> Command::SubcommandNames() const {
+  std::vector<std::string> names;
+  names.reserve(commands_.size());
+  for (const auto& command : commands_) names.push_back(command->name_);
+  return names;
+}
+
 std::vector<const Flag*> Command::AllFlags() const {
   std::vector<const Flag*> all;
   for (const Command* at = this; at != nullptr; at = at->parent_) {

@@ -57,6 +57,7 @@ class Command {
 
   // The subcommand of this name, or the only one with this prefix; else null.
   Command* Find(std::string_view word) const;
+  std::vector<std::string> SubcommandNames() const;
   // The command's own flags, then those that it inherits.
   std::vector<const Flag*> AllFlags() const;
 

@@ -22,12 +22,6 @@ std::string Quote(const std::string& text) {
   return out + "'";
 }
 
-std::vector<std::string> Names(const Command& command) {
-  std::vector<std::string> names;
-  for (const auto& below : command.commands()) names.push_back(below->name());
-  return names;
-}
-
 // "--prefix --limit", including inherited flags.
 std::string FlagNames(const Command& command) {
   std::vector<std::string> names;
@@ -76,7 +70,7 @@ std::string WordsFunction(const Command& root) {
   std::string words;
   Walk(root, [&](const Command& command) {
     words += "    " + Quote(command.path()) +
-             ")\n      names=" + Quote(Joined(Names(command), " ")) +
+             ")\n      names=" + Quote(Joined(command.SubcommandNames(), " ")) +
              "\n      flags=" + Quote(FlagNames(command)) + " ;;\n";
   });
   return "__" + root.name() +
@@ -194,7 +188,7 @@ std::string PowerShellCompletion(const Command& root) {
   std::string table;
   Walk(root, [&table](const Command& command) {
     table += "    " + Quote(command.path()) + " = " +
-             Quote(Joined(Names(command), " ")) + ", " +
+             Quote(Joined(command.SubcommandNames(), " ")) + ", " +
              Quote(FlagNames(command)) + "\n";
   });
   return "Register-ArgumentCompleter -Native -CommandName " + root.name() +

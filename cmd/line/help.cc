@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cmd/line/parse.h"
+#include "cmd/text/strings.h"
 
 namespace strata::line {
 namespace {
@@ -95,15 +96,6 @@ bool ListsFlagsApart(const Command& command) {
   return command.Find("options") != nullptr;
 }
 
-// "hashkv, health, status"
-std::string NamesBelow(const Command& family) {
-  std::string names;
-  for (const auto& command : family.commands()) {
-    names += (names.empty() ? "" : ", ") + command->name();
-  }
-  return names;
-}
-
 }  // namespace
 
 std::string FullName(const Command& command) {
@@ -142,9 +134,10 @@ std::string Help(const Command& command) {
     sections.Add("Arguments", name, positional.help);
   }
   for (const auto& below : command.commands()) {
-    sections.Add(
-        root ? below->group() : "Commands", below->name(),
-        below->commands().empty() ? below->about() : NamesBelow(*below));
+    sections.Add(root ? below->group() : "Commands", below->name(),
+                 below->commands().empty()
+                     ? below->about()
+                     : Joined(below->SubcommandNames(), ", "));
   }
   return Wrapped(command.about(), 0) + "\n\nUsage: " + usage + "\n" +
          sections.Text() +

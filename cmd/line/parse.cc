@@ -110,10 +110,7 @@ class Parser {
   }
 
   Status UnknownCommand(const std::string& word) const {
-    std::vector<std::string> names;
-    for (const auto& command : line_.command->commands()) {
-      names.push_back(command->name());
-    }
+    const auto names = line_.command->SubcommandNames();
     return InvalidArgumentError("unknown command " + Quoted(word) + " for " +
                                 Quoted(FullName(*line_.command)) +
                                 Suggestions(word, names, ""));
