@@ -23,6 +23,22 @@ std::string JoinCommas(const std::vector<std::string>& parts) {
   return joined;
 }
 
+std::string Lower(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower) {
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  }
+  return lower;
+}
+
+std::string Trimmed(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r\n\v\f";
+  const size_t begin = text.find_first_not_of(kBlanks);
+  if (begin == std::string_view::npos) return "";
+  return std::string(
+      text.substr(begin, text.find_last_not_of(kBlanks) - begin + 1));
+}
+
 std::string PrefixEnd(std::string_view prefix) {
   const size_t last = prefix.find_last_not_of('\xff');
   if (last == std::string_view::npos) return std::string(1, '\0');

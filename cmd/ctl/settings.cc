@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cmd/text/strings.h"
+#include "rpc/client/login.h"
 #include "rpc/proxy/discovery.h"
 
 namespace strata::ctl {
@@ -143,11 +144,7 @@ ClientOptions ClientOptionsOf(const Settings& settings) {
   options.user = settings.user;
   options.password = settings.password;
   options.token = settings.token;
-  const size_t colon = options.user.find(':');
-  if (options.password.empty() && colon != std::string::npos) {
-    options.password = options.user.substr(colon + 1);
-    options.user.resize(colon);
-  }
+  client::SplitUser(&options);
   options.connect_timeout = settings.dial_timeout;
   options.call_timeout = settings.command_timeout;
   options.keepalive_time = settings.keepalive_time;

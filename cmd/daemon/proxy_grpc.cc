@@ -16,6 +16,7 @@
 #include "cmd/daemon/proxy_endpoints.h"
 #include "cmd/daemon/readiness.h"
 #include "rpc/client/http2_connector.h"
+#include "rpc/client/login.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/proxy/certificate.h"
 #include "rpc/proxy/grpc_proxy.h"
@@ -179,14 +180,11 @@ Status CompleteCluster(GrpcProxyFlags* flags, Logger* logger) {
   for (const FoundEndpoint& endpoint : found) {
     cluster->endpoints.push_back(endpoint.url);
   }
-  if (!flags->sync_user.empty()) {
-    const size_t colon = flags->sync_user.find(':');
-    if (colon == 0 || colon == std::string::npos) {
-      return InvalidArgumentError(
-          "--endpoints-auto-sync-user must have the form name:password");
-    }
-    cluster->user = flags->sync_user.substr(0, colon);
-    cluster->password = flags->sync_user.substr(colon + 1);
+  cluster->user = flags->sync_user;
+  if (!cluster->user.empty() &&
+      (!client::SplitUser(cluster) || cluster->user.empty())) {
+    return InvalidArgumentError(
+        "--endpoints-auto-sync-user must have the form name:password");
   }
   if (flags->dial_keepalive_time > Duration::zero()) {
     cluster->keepalive_time = flags->dial_keepalive_time;

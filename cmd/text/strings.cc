@@ -5,12 +5,8 @@
 #include <numeric>
 #include <utility>
 
-#include "base/strings.h"
-
 namespace strata {
 namespace {
-
-constexpr std::string_view kBlanks = " \t\r\n\v\f";
 
 // Levenshtein's distance.
 size_t Edits(std::string_view a, std::string_view b) {
@@ -28,21 +24,6 @@ size_t Edits(std::string_view a, std::string_view b) {
 }
 
 }  // namespace
-
-std::string Lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
-
-std::string Trimmed(std::string_view text) {
-  const size_t begin = text.find_first_not_of(kBlanks);
-  if (begin == std::string_view::npos) return "";
-  return std::string(
-      text.substr(begin, text.find_last_not_of(kBlanks) - begin + 1));
-}
 
 std::vector<std::string> ParseList(std::string_view text) {
   std::vector<std::string> parts;

@@ -6,11 +6,10 @@
 #include <string_view>
 #include <vector>
 
+#include "base/strings.h"
+
 namespace strata {
 
-// Strips leading and trailing whitespace.
-std::string Trimmed(std::string_view text);
-std::string Lower(std::string_view text);  // ASCII only
 // Replaces each byte that is not part of a UTF-8 character with U+FFFD, as Go
 // does.
 std::string ToUtf8(std::string_view text);

@@ -17,14 +17,6 @@ constexpr Duration kLook = std::chrono::milliseconds(500);
 // As etcd: 2 s, 4 s and so on after calls that failed.
 constexpr int kMaxDoublings = 8;
 
-std::string Trimmed(std::string text) {
-  const auto is_space = [](char c) { return c == ' ' || (c >= 9 && c <= 13); };
-  while (!text.empty() && is_space(text.back())) text.pop_back();
-  size_t begin = 0;
-  while (begin < text.size() && is_space(text[begin])) ++begin;
-  return text.substr(begin);
-}
-
 class Joiner {
  public:
   Joiner(Registry* registry, const std::string& token, MemberId id,

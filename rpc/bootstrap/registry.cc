@@ -1,30 +1,16 @@
-#include <algorithm>
 #include <utility>
 
-#include "base/wire.h"
+#include "engine/key_value.h"
 #include "rpc/bootstrap/discovery.h"
 #include "rpc/client/channel.h"
+#include "rpc/client/login.h"
+#include "rpc/client/store/codec.h"
 
 // The registry in another cluster: a client of etcd's API.
 namespace strata {
 namespace {
 
 using client::Channel;
-
-// Field numbers are those of rpc/proto/kv.proto and rpc.proto.
-Registry::Row ReadRow(std::string_view kv) {
-  Registry::Row row;
-  wire::Reader reader(kv);
-  wire::Field field;
-  while (reader.Next(&field)) {
-    if (field.number == 1) row.key = std::string(field.bytes);
-    if (field.number == 2) {
-      row.create_revision = static_cast<int64_t>(field.varint);
-    }
-    if (field.number == 5) row.value = std::string(field.bytes);
-  }
-  return row;
-}
 
 class ClusterRegistry : public Registry {
  public:
@@ -33,25 +19,25 @@ class ClusterRegistry : public Registry {
 
   StatusOr<std::vector<Row>> Range(const std::string& key,
                                    const std::string& range_end) override {
-    std::string request;
-    wire::AppendBytes(&request, 1, key);
-    if (!range_end.empty()) wire::AppendBytes(&request, 2, range_end);
-    ASSIGN_OR_RETURN(const std::string answer,
-                     Call("/etcdserverpb.KV/Range", std::move(request)));
+    const RangeRequest request = {.range = {key, range_end}};
+    ASSIGN_OR_RETURN(std::string answer,
+                     Call("/etcdserverpb.KV/Range",
+                          client::Encode(request, /*serializable=*/false)));
+    ASSIGN_OR_RETURN(const RangeResult result,
+                     client::DecodeRange(std::move(answer)));
     std::vector<Row> rows;
-    wire::Reader reader(answer);
-    wire::Field field;
-    while (reader.Next(&field)) {
-      if (field.number == 2) rows.push_back(ReadRow(field.bytes));
+    for (const std::string_view encoded : result.kvs) {
+      ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(encoded));
+      rows.push_back({.key = std::string(kv.key),
+                      .value = std::string(kv.value),
+                      .create_revision = kv.create_revision.value()});
     }
     return rows;
   }
 
   Status Put(const std::string& key, const std::string& value) override {
-    std::string request;
-    wire::AppendBytes(&request, 1, key);
-    wire::AppendBytes(&request, 2, value);
-    return Call("/etcdserverpb.KV/Put", std::move(request)).status();
+    const PutRequest request = {.key = key, .value = value};
+    return Call("/etcdserverpb.KV/Put", client::Encode(request)).status();
   }
 
  private:
@@ -71,22 +57,20 @@ class ClusterRegistry : public Registry {
 
 StatusOr<std::unique_ptr<Registry>> Registry::Connect(
     Env* env, const DiscoveryOptions& options) {
-  const size_t colon = options.user.find(':');
   ClientOptions client{
       .endpoints = {},
       .tls = {.ca_file = options.cacert,
               .cert_file = options.cert,
               .key_file = options.key,
               .trust_any_server = options.insecure_skip_tls_verify},
-      .user = options.user.substr(0, colon),
-      .password = options.password.empty() && colon != std::string::npos
-                      ? options.user.substr(colon + 1)
-                      : options.password,
+      .user = options.user,
+      .password = options.password,
       .connect_timeout = options.dial_timeout,
       .call_timeout = options.request_timeout,
       .keepalive_time = options.keepalive_time,
       .keepalive_timeout = options.keepalive_timeout,
       .env = env};
+  client::SplitUser(&client);
   for (const std::string& endpoint : options.endpoints) {
     const bool has_scheme = endpoint.find("://") != std::string::npos;
     const std::string scheme =

@@ -24,6 +24,15 @@ std::string TokenIn(std::string_view answer) {
 
 }  // namespace
 
+bool SplitUser(ClientOptions* options) {
+  const size_t colon = options->user.find(':');
+  if (!options->password.empty()) return true;
+  if (colon == std::string::npos) return false;
+  options->password = options->user.substr(colon + 1);
+  options->user.resize(colon);
+  return true;
+}
+
 Login::Login(Channel* channel, const ClientOptions& options,
              std::function<void(const Status&)> done)
     : channel_(channel),

@@ -10,6 +10,10 @@
 
 namespace strata::client {
 
+// etcdctl's --user: without a password, "name:password" sets both. Returns
+// whether a password is given, even an empty one.
+bool SplitUser(ClientOptions* options);
+
 // The token of a channel's user: fetched before the first call, and again when
 // a member refuses it. Bound to the channel's loop.
 class Login {

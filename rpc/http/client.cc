@@ -422,6 +422,18 @@ std::shared_ptr<Fetch> FetchWhole(
   return client->Start(std::move(request), std::move(handler));
 }
 
+void FetchFromAny(HttpClient* client, std::vector<std::string> urls,
+                  FetchRequest request,
+                  const std::function<void(StatusOr<HttpResponse>)>& done) {
+  if (urls.empty()) return done(UnavailableError("no URL"));
+  request.url = urls.front();
+  urls.erase(urls.begin());
+  FetchWhole(client, request, [=](StatusOr<HttpResponse> response) {
+    if (response.ok() || urls.empty()) return done(std::move(response));
+    FetchFromAny(client, urls, request, done);
+  });
+}
+
 StatusOr<HttpResponse> FetchAndWait(HttpClient* client, FetchRequest request) {
   auto answer = std::make_shared<std::promise<StatusOr<HttpResponse>>>();
   FetchWhole(client, std::move(request), [answer](auto response) {

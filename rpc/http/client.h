@@ -90,7 +90,12 @@ std::shared_ptr<Fetch> FetchWhole(
     HttpClient* client, FetchRequest request,
     std::function<void(StatusOr<HttpResponse>)> done);
 
-// The same, waited for.
+// The same, from the first of `urls` that responds.
+void FetchFromAny(HttpClient* client, std::vector<std::string> urls,
+                  FetchRequest request,
+                  const std::function<void(StatusOr<HttpResponse>)>& done);
+
+// FetchWhole, waited for.
 StatusOr<HttpResponse> FetchAndWait(HttpClient* client, FetchRequest request);
 
 }  // namespace strata

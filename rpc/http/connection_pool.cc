@@ -6,7 +6,8 @@
 namespace strata {
 namespace {
 
-// A connection is closed after one to two such periods without a request.
+// After a burst of requests, all connections but one are closed this much
+// later.
 constexpr Duration kIdlePeriod = std::chrono::seconds(30);
 
 }  // namespace
@@ -34,7 +35,6 @@ std::unique_ptr<ClientConnection> ConnectionPool::Take() {
   if (idle_.empty()) return nullptr;
   std::unique_ptr<ClientConnection> connection = std::move(idle_.back());
   idle_.pop_back();
-  unused_ = std::min(unused_, idle_.size());
   connection->AwaitRead([] {});
   return connection;
 }
@@ -42,7 +42,7 @@ std::unique_ptr<ClientConnection> ConnectionPool::Take() {
 void ConnectionPool::Put(std::unique_ptr<ClientConnection> connection) {
   Watch(connection.get());
   idle_.push_back(std::move(connection));
-  if (!std::exchange(expiring_, true)) expiry_.Set(kIdlePeriod);
+  if (idle_.size() == 2) expiry_.Set(kIdlePeriod);
 }
 
 // A server sends nothing on an idle connection, but for records of TLS itself.
@@ -56,11 +56,7 @@ void ConnectionPool::Watch(ClientConnection* connection) {
 }
 
 void ConnectionPool::CloseSurplus() {
-  const auto surplus = static_cast<ptrdiff_t>(std::min(unused_, idle_.size()));
-  idle_.erase(idle_.begin(), idle_.begin() + surplus);
-  unused_ = idle_.size();
-  expiring_ = !idle_.empty();
-  if (expiring_) expiry_.Set(kIdlePeriod);
+  if (!idle_.empty()) idle_.erase(idle_.begin(), idle_.end() - 1);
 }
 
 }  // namespace strata

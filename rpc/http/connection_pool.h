@@ -54,9 +54,6 @@ class ConnectionPool {
   int in_use_ = 0;
   std::deque<std::function<bool()>> waiting_;
   std::vector<std::unique_ptr<ClientConnection>> idle_;  // the oldest first
-  // The first `unused_` of them have been idle since expiry_ was last set.
-  size_t unused_ = 0;
-  bool expiring_ = false;
   Deadline expiry_;
 };
 

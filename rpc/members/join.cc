@@ -199,18 +199,8 @@ std::optional<Level> FoundingLevel(HttpClient* client,
 
 void Probe(HttpClient* client, std::vector<std::string> urls,
            std::function<void(const Status&)> done) {
-  if (urls.empty()) return done(UnavailableError("no URL"));
-  FetchRequest request;
-  request.url = urls.back();
-  request.path = "/version";
-  urls.pop_back();
-  FetchWhole(client, std::move(request),
-             [client, urls = std::move(urls),
-              done = std::move(done)](const auto& response) {
-               if (response.ok()) return done(Status::Ok());
-               if (!urls.empty()) return Probe(client, urls, done);
-               done(response.status());
-             });
+  FetchFromAny(client, std::move(urls), {.path = "/version"},
+               [done = std::move(done)](auto got) { done(got.status()); });
 }
 
 Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request) {

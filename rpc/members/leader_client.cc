@@ -24,21 +24,6 @@ constexpr size_t kMaxLeaderResponseBytes = 100 << 20;
 
 using Answer = std::function<void(StatusOr<HttpResponse>)>;
 
-// Tries the URLs in order until one responds. REQUIRES: `urls` is not empty.
-void Ask(HttpClient* client, std::vector<std::string> urls,
-         FetchRequest request, const Answer& done) {
-  request.url = urls.front();
-  urls.erase(urls.begin());
-  FetchWhole(client, request,
-             [client, urls = std::move(urls), request,
-              done](StatusOr<HttpResponse> response) {
-               if (response.ok() || urls.empty()) {
-                 return done(std::move(response));
-               }
-               Ask(client, urls, request, done);
-             });
-}
-
 class HttpLeaderClient : public LeaderClient {
  public:
   explicit HttpLeaderClient(PeerTransport* transport) : transport_(transport) {}
@@ -78,7 +63,8 @@ class HttpLeaderClient : public LeaderClient {
     request.body = std::move(body);
     request.max_response_bytes = kMaxLeaderResponseBytes;
     request.idle_timeout = timeout;
-    Ask(transport_->client(), std::move(urls), std::move(request), done);
+    FetchFromAny(transport_->client(), std::move(urls), std::move(request),
+                 done);
   }
 
   PeerTransport* const transport_;
@@ -223,11 +209,11 @@ StatusOr<MemberHash> DecodeHash(const HttpResponse& response) {
 void HttpLeaderClient::Release(
     MemberId member, std::function<void(StatusOr<MemberRelease>)> reply) {
   std::vector<std::string> urls = transport_->UrlsOf(member);
-  if (urls.empty()) return reply(UnavailableError("no URL"));
   FetchRequest request;
   request.path = "/version";
   request.idle_timeout = kTimeout;
-  Ask(transport_->client(), std::move(urls), std::move(request),
+  FetchFromAny(
+      transport_->client(), std::move(urls), std::move(request),
       [reply = std::move(reply)](const auto& response) {
         if (!response.ok()) return reply(response.status());
         const auto versions = DecodeVersionsJson(response->body);
@@ -245,18 +231,17 @@ void HttpLeaderClient::Release(
 void AskHashKv(HttpClient* client, ClusterId cluster,
                std::vector<std::string> urls, Revision revision,
                std::function<void(StatusOr<MemberHash>)> reply) {
-  if (urls.empty()) return reply(UnavailableError("no URL"));
   FetchRequest request;
   request.path = "/members/hashkv";
   request.headers = {{"Content-Type", "application/json"},
                      {"X-Etcd-Cluster-ID", HexId(cluster.value())}};
   request.body = R"({"revision":)" + std::to_string(revision.value()) + "}";
   request.idle_timeout = kTimeout;
-  Ask(client, std::move(urls), std::move(request),
-      [reply = std::move(reply)](const auto& response) {
-        if (!response.ok()) return reply(response.status());
-        reply(DecodeHash(*response));
-      });
+  FetchFromAny(client, std::move(urls), std::move(request),
+               [reply = std::move(reply)](const auto& response) {
+                 if (!response.ok()) return reply(response.status());
+                 reply(DecodeHash(*response));
+               });
 }
 
 Status CheckInitialHashes(Node* node, HttpClient* client, Logger* logger) {

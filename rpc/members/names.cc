@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "rpc/net/address.h"
+#include "rpc/net/endpoint.h"
 
 namespace strata::peer {
 namespace {
@@ -33,22 +34,19 @@ void Names::ResolveAll(std::vector<std::string>* urls) {
 }
 
 std::string Names::Resolve(const std::string& url) {
-  const size_t begin = url.find("://") + 3;
-  const size_t end = url.rfind(':');
-  if (!url.starts_with("http") || end < begin) return url;
-  std::string host = url.substr(begin, end - begin);
+  const auto endpoint = ParseEndpoint(url, /*tls=*/false);
+  if (!endpoint.ok() || !endpoint->socket.empty()) return url;
+  const std::string& host = endpoint->host;
   // As in etcd, "localhost" is not an alias of 127.0.0.1.
   if (host == "localhost") return url;
-  if (host.starts_with('[') && host.ends_with(']')) {
-    host = host.substr(1, host.size() - 2);
-  }
   std::string& address = addresses_[host];
   while (address.empty()) {
     address = look_up_(host);
     if (!address.empty()) break;
     if (--tries_left_ <= 0 || pause_(kBetweenTries)) return url;
   }
-  return url.substr(0, begin) + address + url.substr(end);
+  return (endpoint->tls ? "https://" : "http://") +
+         JoinHostPort(address, std::to_string(endpoint->port));
 }
 
 }  // namespace strata::peer

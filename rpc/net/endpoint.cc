@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "base/strings.h"
 #include "rpc/net/address.h"
 
 namespace strata {
@@ -12,12 +13,6 @@ constexpr size_t kMaxHostName = 253;
 
 Status Wrong(std::string_view text, const std::string& why) {
   return InvalidArgumentError("endpoint \"" + std::string(text) + "\": " + why);
-}
-
-std::string_view Trimmed(std::string_view text) {
-  const size_t begin = text.find_first_not_of(" \t\r\n");
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(" \t\r\n") - begin + 1);
 }
 
 StatusOr<Endpoint> ParseSocket(std::string_view text, bool tls,
@@ -41,13 +36,11 @@ std::string Endpoint::Url() const {
          "://" + (socket.empty() ? authority : socket);
 }
 
-StatusOr<Endpoint> ParseEndpoint(std::string_view text, bool tls) {
-  text = Trimmed(text);
+StatusOr<Endpoint> ParseEndpoint(std::string_view given, bool tls) {
+  const std::string text = Trimmed(given);
   std::string_view rest = text;
-  std::string scheme(text.substr(0, text.find(':')));
-  for (char& c : scheme)
-    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
-  const bool is_url = text.substr(scheme.size()).starts_with("://");
+  const std::string scheme = Lower(text.substr(0, text.find(':')));
+  const bool is_url = rest.substr(scheme.size()).starts_with("://");
   if (is_url) rest.remove_prefix(scheme.size() + 3);
   if ((scheme == "unix" || scheme == "unixs") && text.size() > scheme.size()) {
     return ParseSocket(text, tls || scheme == "unixs",
@@ -70,7 +63,7 @@ StatusOr<Endpoint> ParseEndpoint(std::string_view text, bool tls) {
     return Wrong(text, "expected HOST:PORT");
   }
   if (host.empty()) host = "127.0.0.1";  // ":2379" is this machine
-  Endpoint endpoint{.name = std::string(text),
+  Endpoint endpoint{.name = text,
                     .tls = tls,
                     .host = std::string(host),
                     .port = kDefaultPort};

@@ -24,7 +24,7 @@ struct Endpoint {
 
 // Parses a URL, or any other spelling that etcdctl takes. `tls` applies to
 // those without a scheme, and to "unix:".
-StatusOr<Endpoint> ParseEndpoint(std::string_view text, bool tls);
+StatusOr<Endpoint> ParseEndpoint(std::string_view given, bool tls);
 
 }  // namespace strata
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/strings.h"
 #include "rpc/x509/chain.h"
 #include "rpc/x509/openssl.h"
 #include "rpc/x509/pem.h"
@@ -296,9 +297,9 @@ Status TlsConfig::CheckClient(x509_store_ctx_st* store) const {
     if (!revoked_.contains(serial)) continue;
     X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
     return UnavailableError("transport: certificate serial " +
-                            x509::LowerAscii(x509::SerialOf(each)) +
-                            " revoked: \"" + x509::SubjectOf(each) +
-                            "\" is listed in " + options_.crl_file);
+                            Lower(x509::SerialOf(each)) + " revoked: \"" +
+                            x509::SubjectOf(each) + "\" is listed in " +
+                            options_.crl_file);
   }
   return CheckAllowed(x509::IdentityOf(X509_STORE_CTX_get0_cert(store)));
 }

@@ -7,6 +7,7 @@
 #include <array>
 #include <ctime>
 
+#include "base/strings.h"
 #include "rpc/x509/openssl.h"
 
 namespace strata::x509 {
@@ -74,8 +75,8 @@ bool IsHostName(std::string_view name) {
 }
 
 bool MatchesHost(std::string_view san, std::string_view dialed) {
-  const std::string pattern = LowerAscii(san);
-  std::string host = LowerAscii(dialed);
+  const std::string pattern = Lower(san);
+  std::string host = Lower(dialed);
   if (host.empty() || host == ".") return false;
   if (pattern == host) return true;
   if (host.ends_with('.')) host.pop_back();

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/strings.h"
 #include "rpc/x509/identity.h"
 
 namespace strata::x509 {
@@ -41,8 +42,8 @@ std::vector<std::string_view> Subtrees(const STACK_OF(GENERAL_SUBTREE) * all,
 
 // "a.org" covers itself and its subdomains, ".a.org" only the subdomains.
 bool InDomain(std::string_view name, std::string_view constraint) {
-  const std::string host = LowerAscii(name);
-  const std::string domain = LowerAscii(constraint);
+  const std::string host = Lower(name);
+  const std::string domain = Lower(constraint);
   if (domain.empty() || domain.starts_with('.')) return host.ends_with(domain);
   return host == domain || host.ends_with("." + domain);
 }
@@ -82,14 +83,14 @@ bool Covers(std::string_view constraint, int type, std::string_view name) {
     return InDomain(DomainOf(type, name), constraint);
   }
   return name.starts_with(constraint.substr(0, at + 1)) &&
-         LowerAscii(name) == LowerAscii(constraint);
+         Lower(name) == Lower(constraint);
 }
 
 // Whether the wildcard `name` can stand for the name `constraint`.
 bool WildcardReaches(std::string_view name, std::string_view constraint) {
   const size_t dot = constraint.find('.');
   return name.starts_with("*.") && dot != constraint.npos &&
-         LowerAscii(name.substr(1)) == LowerAscii(constraint.substr(dot));
+         Lower(name.substr(1)) == Lower(constraint.substr(dot));
 }
 
 bool Permits(const NAME_CONSTRAINTS& constraints, int type,

@@ -67,14 +67,6 @@ inline std::string TimeText(const ASN1_TIME* time) {
   return text.data();
 }
 
-inline std::string LowerAscii(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c += 'a' - 'A';
-  }
-  return lower;
-}
-
 // Returns why this thread's last OpenSSL call failed, and clears the error.
 inline std::string OpensslError() {
   const unsigned long error = ERR_peek_last_error();

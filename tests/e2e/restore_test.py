@@ -77,11 +77,11 @@ class RestoreTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return data
 
-    def refused(self, text, *flags, file=None, data=None):
+    def refused(self, text, *flags, file=None, data=None, status=1):
         data = data or self.directory()
         there = data.exists() and sorted(data.rglob("*"))
         done = run(STRATAUTL, "snapshot", "restore", file or self.saved, "--data-dir", data, *flags)
-        self.assertEqual(done.returncode, 1)
+        self.assertEqual(done.returncode, status)
         self.assertIn(text, done.stderr)
         if there is not False:
             self.assertEqual(sorted(data.rglob("*")), there)
@@ -215,7 +215,7 @@ class RestoreTest(unittest.TestCase):
                     member.stop()
         self.assertEqual(len(hashes), 1)
         for flags in ((f"--bump-revision={BUMP}",), ("--mark-compacted",)):
-            self.refused("--mark-compacted required if --revision-bump > 0", *self.single(), *flags)
+            self.refused("--mark-compacted required if --revision-bump > 0", *self.single(), *flags, status=128)
         self.refused("--bump-revision is too large", *self.single(), f"--bump-revision={2**63 - 1}", "--mark-compacted")
 
     def test_refusals(self):

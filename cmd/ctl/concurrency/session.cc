@@ -1,10 +1,10 @@
 #include "cmd/ctl/concurrency/session.h"
 
 #include <chrono>
-#include <cstdio>
 #include <limits>
 #include <utility>
 
+#include "base/bytes.h"
 #include "cmd/ctl/keys/requests.h"
 #include "rpc/client/refusals.h"
 
@@ -23,12 +23,6 @@ Status WaitError(const Happening& happening) {
   return happening.what == What::kInterrupt
              ? Status(Code::kCanceled, "context canceled")
              : NotFoundError("session expired");
-}
-
-std::string Hexadecimal(int64_t lease) {
-  char text[20];
-  std::snprintf(text, sizeof text, "%llx", static_cast<long long>(lease));
-  return text;
 }
 
 RangeRequest ByAge(const std::string& prefix, RangeRequest::SortOrder order) {
@@ -90,7 +84,7 @@ Status Session::Enter(const std::string& name, const std::string& value,
           happenings_.Push({.what = What::kLeaseLost, .watched = {}});
       });
   prefix_ = name + "/";
-  key_ = prefix_ + Hexadecimal(lease_);
+  key_ = prefix_ + HexId(static_cast<uint64_t>(lease_));
   etcdserverpb::PutRequest request;
   request.set_key(key_);
   request.set_value(value);

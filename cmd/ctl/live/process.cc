@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "cmd/daemon/flags/values.h"
+#include "cmd/text/strings.h"
 
 namespace strata::ctl {
 namespace {

@@ -11,6 +11,7 @@
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
+#include "rpc/client/login.h"
 #include "rpc/client/refusals.h"
 
 namespace strata::ctl {
@@ -121,18 +122,12 @@ StatusOr<std::unique_ptr<client::Channel>> ConnectTo(
       endpoint.find("://") == std::string::npos) {
     client.endpoints = {"https://" + endpoint};
   }
-  const size_t colon = options.user.find(':');
   client.token.clear();
   client.user = options.user;
   client.password = options.password;
-  if (!options.user.empty() && options.password.empty()) {
-    if (colon == std::string::npos) {
-      ASSIGN_OR_RETURN(client.password,
-                       context.AskSecretly("Destination Password: "));
-    } else {
-      client.user = options.user.substr(0, colon);
-      client.password = options.user.substr(colon + 1);
-    }
+  if (!client.user.empty() && !client::SplitUser(&client)) {
+    ASSIGN_OR_RETURN(client.password,
+                     context.AskSecretly("Destination Password: "));
   }
   return client::Channel::New(client);
 }
