@@ -282,6 +282,7 @@ class RemoteDb : public Base {
         core_->options.env, path, [this](const ByteSink& sink) {
           return client::DownloadSnapshot(
               core_->channel.get(), core_->Terms(options_, /*is_read=*/true),
+              /*limit=*/Duration::zero(),
               [&](const client::DownloadPiece& piece) {
                 return sink(piece.bytes);
               });

@@ -18,7 +18,7 @@
 #include "rpc/client/http2_connector.h"
 #include "rpc/client/login.h"
 #include "rpc/monitor/certificate_monitor.h"
-#include "rpc/proxy/certificate.h"
+#include "rpc/net/tls.h"
 #include "rpc/proxy/grpc_proxy.h"
 
 namespace strata {
@@ -166,8 +166,12 @@ Status CheckFlags(const GrpcProxyFlags& flags) {
     return InvalidArgumentError("invalid advertise-client-url \"\"");
   }
   const std::string& cert = flags.options.cluster.tls.cert_file;
-  return cert.empty() ? Status::Ok()
-                      : proxy::CheckNamesNobody(Env::Posix(), cert);
+  if (cert.empty()) return Status::Ok();
+  // Members would take that name for the user of every client of the proxy.
+  ASSIGN_OR_RETURN(const std::string name, ReadCommonName(Env::Posix(), cert));
+  if (name.empty()) return Status::Ok();
+  return InvalidArgumentError("cert has non empty Common Name (" + name +
+                              "): " + cert);
 }
 
 // Fills in the members' endpoints and the connection options.

@@ -1,6 +1,5 @@
 #include <cstdlib>
-#include <iostream>
-#include <memory>
+#include <optional>
 #include <string>
 
 #include "cmd/ctl/command.h"
@@ -14,61 +13,29 @@
 namespace strata::ctl {
 namespace {
 
-using etcdserverpb::SnapshotResponse;
-
-// Writes what comes, and shows how far it is.
-class Download {
- public:
-  Download(Context* context, File* file) : file_(file) {
-    shown_.err = context->err;
-    shown_.err_is_terminal = context->err_is_terminal;
-  }
-
-  Status Take(std::string_view message) {
-    SnapshotResponse part;
-    if (!part.ParseFromArray(message.data(),
-                             static_cast<int>(message.size()))) {
-      return DataLossError("a part of the snapshot is no message");
-    }
-    if (progress_ == nullptr) {
-      const uint64_t total = part.remaining_bytes() + part.blob().size();
-      progress_ =
-          std::make_unique<utl::Progress>(shown_, "saving", "bytes", total);
-      version_ = part.version();
-    }
-    RETURN_IF_ERROR(file_->WriteAt(bytes_, part.blob()));
-    bytes_ += part.blob().size();
-    progress_->Add(part.blob().size());
-    return Status::Ok();
-  }
-
-  // Of the server; those before 3.6 do not say it.
-  const std::string& version() const { return version_; }
-
- private:
-  File* const file_;
-  utl::Context shown_;
-  std::unique_ptr<utl::Progress> progress_;
-  std::string version_;
-  uint64_t bytes_ = 0;
-};
-
-// The server's version.
+// Shows its progress, and returns the server's version: empty before 3.6.
 StatusOr<std::string> SaveTo(Context& context, const std::string& path) {
   ASSIGN_OR_RETURN(client::Channel* const channel, context.channel());
-  Env* const env = context.env;
-  if (env->Exists(path)) RETURN_IF_ERROR(env->Remove(path));
-  ASSIGN_OR_RETURN(const auto file, env->Open(path, OpenMode::kCreateNew));
-  Download download(&context, file.get());
-  RETURN_IF_ERROR(AsEtcdctl(client::ReadStream(
-      channel, "/etcdserverpb.Maintenance/Snapshot", "",
-      {.timeout = context.client.call_timeout}, context.stream_timeout,
-      [&download](std::string_view message) {
-        return download.Take(message);
-      })));
-  RETURN_IF_ERROR(file->Sync());
-  RETURN_IF_ERROR(VerifyDbSnapshotFile(env, path).status());
-  return download.version();
+  utl::Context shown;
+  shown.err = context.err;
+  shown.err_is_terminal = context.err_is_terminal;
+  std::optional<utl::Progress> progress;
+  std::string version;
+  const auto download = [&](const ByteSink& sink) {
+    return client::DownloadSnapshot(
+        channel, {.timeout = context.client.call_timeout},
+        context.stream_timeout, [&](const client::DownloadPiece& piece) {
+          if (!progress.has_value()) {
+            progress.emplace(shown, "saving", "bytes",
+                             piece.bytes.size() + piece.remaining_bytes);
+            version = piece.version;
+          }
+          progress->Add(piece.bytes.size());
+          return sink(piece.bytes);
+        });
+  };
+  RETURN_IF_ERROR(AsEtcdctl(WriteDbSnapshotFile(context.env, path, download)));
+  return version;
 }
 
 Outcome Failed(const Status& status) { return {status, Exit::kInterrupted}; }
@@ -85,21 +52,12 @@ Outcome SaveSnapshot(Context& context) {
         ListText(context.client.endpoints)));
   }
   const std::string& path = context.arguments[0];
-  const std::string partial = path + ".part";
-  Env* const env = context.env;
-  // What is there of it is of no use to anybody.
-  const Interrupts interrupts([env, &partial] {
-    env->Remove(partial).IgnoreError();
+  const Interrupts interrupts([env = context.env, &path] {
+    env->Remove(path + ".part").IgnoreError();
     std::_Exit(static_cast<int>(Exit::kInterrupted));
   });
-  const auto version = SaveTo(context, partial);
-  Status status = version.status();
-  if (status.ok()) status = env->Rename(partial, path);
-  if (status.ok()) status = env->SyncDir(DirName(path));
-  if (!status.ok()) {
-    if (env->Exists(partial)) env->Remove(partial).IgnoreError();
-    return Failed(status);
-  }
+  const auto version = SaveTo(context, path);
+  if (!version.ok()) return Failed(version.status());
   context.output->Say("Snapshot saved at " + path);
   if (context.output->options().release >= Release::k3_6 && !version->empty()) {
     context.output->Say("Server version " + *version);

@@ -122,12 +122,12 @@ Status ReadStream(Channel* channel, std::string_view method,
 }
 
 Status DownloadSnapshot(
-    Channel* channel, const CallTerms& terms,
+    Channel* channel, const CallTerms& terms, Duration limit,
     const std::function<Status(const DownloadPiece&)>& take) {
   Checked checked(take);
   RETURN_IF_ERROR(ReadStream(
-      channel, "/etcdserverpb.Maintenance/Snapshot", "", terms,
-      /*limit=*/Duration::zero(), [&checked](std::string_view message) {
+      channel, "/etcdserverpb.Maintenance/Snapshot", "", terms, limit,
+      [&checked](std::string_view message) {
         return checked.Add(
             {.bytes = BytesIn(message, 3),
              .remaining_bytes = static_cast<uint64_t>(NumberIn(message, 2)),

@@ -29,9 +29,9 @@ struct DownloadPiece {
 // Asks a member for its database (Maintenance.Snapshot) and gives it to `take`,
 // piece by piece, on the caller's thread, which may be slow: the member waits.
 // Checks the SHA-256 with which it ends, and which `take` does not get. An
-// error of `take` ends it. Not in a callback.
+// error of `take` ends it. `limit` is ReadStream's. Not in a callback.
 Status DownloadSnapshot(
-    Channel* channel, const CallTerms& terms,
+    Channel* channel, const CallTerms& terms, Duration limit,
     const std::function<Status(const DownloadPiece&)>& take);
 
 }  // namespace strata::client
