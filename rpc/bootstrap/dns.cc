@@ -17,22 +17,25 @@ namespace {
 
 constexpr int kTries = 2;  // of each server
 
-Status DnsError(const std::string& name, int code) {
-  const std::string text = "lookup " + name + ": " + ares_strerror(code);
-  return code == ARES_ENOTFOUND || code == ARES_ENODATA
-             ? NotFoundError(text)
-             : UnavailableError(text);
-}
-
 // What a callback of the library leaves.
-struct SrvAnswer {
+template <typename Record>
+struct DnsAnswer {
   int code = ARES_SUCCESS;
-  std::vector<SrvRecord> records = {};
+  std::vector<Record> records = {};
+
+  StatusOr<std::vector<Record>> Result(const std::string& name) const {
+    if (code == ARES_SUCCESS && !records.empty()) return records;
+    const int error = code == ARES_SUCCESS ? ARES_ENODATA : code;
+    const std::string text = "lookup " + name + ": " + ares_strerror(error);
+    return error == ARES_ENOTFOUND || error == ARES_ENODATA
+               ? NotFoundError(text)
+               : UnavailableError(text);
+  }
 };
 
 void TakeSrv(void* argument, int code, int /*timeouts*/, unsigned char* bytes,
              int size) {
-  auto* const answer = static_cast<SrvAnswer*>(argument);
+  auto* const answer = static_cast<DnsAnswer<SrvRecord>*>(argument);
   ares_srv_reply* list = nullptr;
   answer->code = code;
   if (code == ARES_SUCCESS) {
@@ -49,19 +52,14 @@ void TakeSrv(void* argument, int code, int /*timeouts*/, unsigned char* bytes,
   ares_free_data(list);
 }
 
-struct HostAnswer {
-  int code = ARES_SUCCESS;
-  std::vector<std::string> addresses = {};
-};
-
 void TakeHost(void* argument, int code, int /*timeouts*/,
               ares_addrinfo* found) {
-  auto* const answer = static_cast<HostAnswer*>(argument);
+  auto* const answer = static_cast<DnsAnswer<std::string>*>(argument);
   answer->code = code;
   if (found == nullptr) return;
   for (const ares_addrinfo_node* node = found->nodes; node != nullptr;
        node = node->ai_next) {
-    answer->addresses.push_back(
+    answer->records.push_back(
         SocketAddress::Of(node->ai_addr, node->ai_addrlen).Host());
   }
   ares_freeaddrinfo(found);
@@ -142,29 +140,25 @@ StatusOr<std::unique_ptr<Dns>> Dns::New(const std::string& servers,
 }
 
 StatusOr<std::vector<SrvRecord>> Dns::LookupSrv(const std::string& name) {
-  SrvAnswer answer;
+  DnsAnswer<SrvRecord> answer;
   ares_search(channel_->ares, name.c_str(), ns_c_in, ns_t_srv, TakeSrv,
               &answer);
   channel_->Run();
-  if (answer.code != ARES_SUCCESS) return DnsError(name, answer.code);
-  if (answer.records.empty()) return DnsError(name, ARES_ENODATA);
   std::ranges::sort(answer.records, [](const auto& a, const auto& b) {
     return std::tie(a.priority, a.target, a.port) <
            std::tie(b.priority, b.target, b.port);
   });
-  return std::move(answer.records);
+  return answer.Result(name);
 }
 
 StatusOr<std::vector<std::string>> Dns::LookupHost(const std::string& host) {
-  HostAnswer answer;
+  DnsAnswer<std::string> answer;
   ares_addrinfo_hints hints = {};
   hints.ai_family = AF_UNSPEC;
   ares_getaddrinfo(channel_->ares, host.c_str(), nullptr, &hints, TakeHost,
                    &answer);
   channel_->Run();
-  if (answer.code != ARES_SUCCESS) return DnsError(host, answer.code);
-  if (answer.addresses.empty()) return DnsError(host, ARES_ENODATA);
-  return std::move(answer.addresses);
+  return answer.Result(host);
 }
 
 }  // namespace strata

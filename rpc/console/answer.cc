@@ -9,12 +9,6 @@
 #include "rpc/http/text.h"
 
 namespace strata {
-namespace {
-
-// Of requests that have none.
-constexpr uint64_t kMaxBodyBytes = 64 << 10;
-
-}  // namespace
 
 HttpResponse JsonAnswer(const Json& json) {
   return {.status = 200,
@@ -22,20 +16,6 @@ HttpResponse JsonAnswer(const Json& json) {
                       {"Cache-Control", "no-store"}},
           .body = json.dump(/*indent=*/-1, ' ', /*ensure_ascii=*/false,
                             Json::error_handler_t::replace)};
-}
-
-HttpRoute GetRoute(
-    std::string path,
-    std::function<void(const HttpRequest&, const HttpReply&)> serve) {
-  return WholeBodyRoute(
-      std::move(path), kMaxBodyBytes,
-      [serve = std::move(serve)](const HttpRequest& request, const std::string&,
-                                 const HttpReply& reply) {
-        if (auto refusal = RefuseAllButGet(request)) {
-          return reply(std::move(*refusal));
-        }
-        serve(request, reply);
-      });
 }
 
 HttpRoute UsersRoute(

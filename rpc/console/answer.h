@@ -17,13 +17,8 @@ using Json = nlohmann::ordered_json;
 // JSON that no cache keeps. Text that is no UTF-8 gets U+FFFD in its place.
 HttpResponse JsonAnswer(const Json& json);
 
-// A route for GET.
-HttpRoute GetRoute(
-    std::string path,
-    std::function<void(const HttpRequest&, const HttpReply&)> serve);
-
-// The same, for those who have logged in if auth is on. Errors are the JSON
-// gateway's.
+// A route for GET, for those who have logged in if auth is on. Errors are the
+// JSON gateway's.
 HttpRoute UsersRoute(
     std::string path, Node* node,
     std::function<void(const KeptCredentials&, const HttpReply&)> serve);

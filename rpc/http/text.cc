@@ -133,6 +133,20 @@ std::optional<HttpResponse> RefuseAllButGet(const HttpRequest& request) {
   return refusal;
 }
 
+HttpRoute GetRoute(
+    std::string path,
+    std::function<void(const HttpRequest&, const HttpReply&)> serve) {
+  return WholeBodyRoute(
+      std::move(path), /*max_body_bytes=*/64 << 10,
+      [serve = std::move(serve)](const HttpRequest& request, const std::string&,
+                                 const HttpReply& reply) {
+        if (auto refusal = RefuseAllButGet(request)) {
+          return reply(std::move(*refusal));
+        }
+        serve(request, reply);
+      });
+}
+
 HttpResponse MovedTo(std::string_view method, std::string_view path,
                      std::string_view query) {
   std::string location = Escape(path);

@@ -2,6 +2,7 @@
 #define STRATA_RPC_HTTP_TEXT_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -43,6 +44,10 @@ HttpResponse MovedTo(std::string_view method, std::string_view path,
 std::string CleanPath(std::string_view path);
 // What a request of another method than GET is answered; none for a GET.
 std::optional<HttpResponse> RefuseAllButGet(const HttpRequest& request);
+// A route that refuses other methods in that way.
+HttpRoute GetRoute(
+    std::string path,
+    std::function<void(const HttpRequest&, const HttpReply&)> serve);
 
 }  // namespace strata
 

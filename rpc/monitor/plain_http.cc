@@ -73,20 +73,6 @@ class Once {
   const std::function<void(const Status&)> done_;
 };
 
-using Serve = std::function<void(const HttpRequest&, const HttpReply&)>;
-
-HttpRoute GetRoute(std::string path, Serve serve) {
-  return WholeBodyRoute(
-      std::move(path), kMaxBodyBytes,
-      [serve = std::move(serve)](const HttpRequest& request, const std::string&,
-                                 const HttpReply& reply) {
-        if (auto refusal = RefuseAllButGet(request)) {
-          return reply(std::move(*refusal));
-        }
-        serve(request, reply);
-      });
-}
-
 }  // namespace
 
 // The lines of one set of checks.

@@ -43,7 +43,6 @@ class OwnedFd {
   int fd_;
 };
 
-// `only_ipv4`: "0.0.0.0" leaves IPv6 to another listener.
 StatusOr<SocketAddress> TcpAddress(const std::string& address, bool only_ipv4) {
   std::string_view host;
   std::string_view port;
@@ -194,9 +193,11 @@ class SocketListener : public Listener {
   RareLog refused_{kLogInterval};
 };
 
-StatusOr<std::unique_ptr<Listener>> OpenOne(const std::string& address,
-                                            const ListenOptions& options,
-                                            bool only_ipv4) {
+}  // namespace
+
+StatusOr<std::unique_ptr<Listener>> Listener::Open(const std::string& address,
+                                                   const ListenOptions& options,
+                                                   bool only_ipv4) {
   const bool on_unix = address.starts_with(kUnix);
   const std::string path = on_unix ? address.substr(kUnix.size()) : "";
   const StatusOr<SocketAddress> parsed =
@@ -210,13 +211,6 @@ StatusOr<std::unique_ptr<Listener>> OpenOne(const std::string& address,
   return std::make_unique<SocketListener>(*fd, path, options);
 }
 
-}  // namespace
-
-StatusOr<std::unique_ptr<Listener>> Listener::Open(
-    const std::string& address, const ListenOptions& options) {
-  return OpenOne(address, options, /*only_ipv4=*/false);
-}
-
 StatusOr<Listeners> OpenListeners(const std::vector<std::string>& addresses,
                                   const ListenOptions& options) {
   Listeners listeners;
@@ -225,7 +219,7 @@ StatusOr<Listeners> OpenListeners(const std::vector<std::string>& addresses,
     const bool only_ipv4 = std::ranges::any_of(
         addresses, [&](auto& other) { return other.ends_with("]:" + port); });
     ASSIGN_OR_RETURN(listeners.emplace_back(),
-                     OpenOne(address, options, only_ipv4));
+                     Listener::Open(address, options, only_ipv4));
   }
   return listeners;
 }

@@ -34,10 +34,12 @@ class Listener {
   using Accepted = std::function<void(int fd, std::string peer)>;
 
   // Listens on "127.0.0.1:2379", "[::]:0" or "unix:/a/path". "0.0.0.0" and
-  // "[::]" both accept IPv4 and IPv6. The file of a unix socket that no process
-  // listens on is replaced; it is removed by the destructor.
+  // "[::]" both accept IPv4 and IPv6, unless `only_ipv4` limits the first. The
+  // file of a unix socket that no process listens on is replaced; it is removed
+  // by the destructor.
   static StatusOr<std::unique_ptr<Listener>> Open(const std::string& address,
-                                                  const ListenOptions& options);
+                                                  const ListenOptions& options,
+                                                  bool only_ipv4 = false);
   // Must run on the IoThread if Accept was called.
   virtual ~Listener() = default;
 

@@ -16,17 +16,13 @@ namespace {
 
 constexpr Duration kDialTimeout = std::chrono::seconds(5);
 
-std::string UrlOf(const std::string& scheme, const SrvRecord& record) {
-  return scheme + "://" +
-         JoinHostPort(record.target, std::to_string(record.port));
-}
-
 Status Add(Dns* dns, const std::string& scheme, const std::string& name,
            std::vector<FoundEndpoint>* found) {
   ASSIGN_OR_RETURN(const auto records, dns->LookupSrv(name));
   for (const SrvRecord& record : records) {
     found->push_back(
-        {.url = UrlOf(scheme, record),
+        {.url = scheme + "://" +
+                JoinHostPort(record.target, std::to_string(record.port)),
          .share = {.priority = record.priority, .weight = record.weight}});
   }
   return Status::Ok();

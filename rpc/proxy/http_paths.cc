@@ -14,19 +14,6 @@ namespace {
 
 constexpr Duration kHealthTimeout = std::chrono::seconds(1);
 
-HttpRoute GetRoute(const std::string& path,
-                   std::function<void(const HttpReply&)> serve) {
-  return WholeBodyRoute(
-      path, /*max_body_bytes=*/0,
-      [serve = std::move(serve)](const HttpRequest& request, const std::string&,
-                                 const HttpReply& reply) {
-        if (request.method == "GET") return serve(reply);
-        reply({.status = 405,
-               .headers = {{"Allow", "GET"}, PlainText()},
-               .body = "Method Not Allowed\n"});
-      });
-}
-
 HttpResponse Metrics(std::string text) {
   return {.status = 200,
           .headers = {{"Content-Type", "text/plain; version=0.0.4"}},
@@ -36,13 +23,18 @@ HttpResponse Metrics(std::string text) {
 }  // namespace
 
 std::vector<HttpRoute> HttpPaths::Routes() {
-  const auto health = [this](const HttpReply& reply) { ServeHealth(reply); };
-  return {
-      GetRoute("/health", health), GetRoute("/proxy/health", health),
-      GetRoute("/metrics",
-               [this](const HttpReply& reply) { ServeMemberMetrics(reply); }),
-      GetRoute("/proxy/metrics",
-               [this](const HttpReply& reply) { reply(Metrics(metrics_())); })};
+  const auto health = [this](const HttpRequest&, const HttpReply& reply) {
+    ServeHealth(reply);
+  };
+  return {GetRoute("/health", health), GetRoute("/proxy/health", health),
+          GetRoute("/metrics",
+                   [this](const HttpRequest&, const HttpReply& reply) {
+                     ServeMemberMetrics(reply);
+                   }),
+          GetRoute("/proxy/metrics",
+                   [this](const HttpRequest&, const HttpReply& reply) {
+                     reply(Metrics(metrics_()));
+                   })};
 }
 
 void HttpPaths::ServeHealth(const HttpReply& reply) const {

@@ -1,13 +1,11 @@
 #include "cmd/daemon/flags/values.h"
 
-#include <arpa/inet.h>
-
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <utility>
 
 #include "base/strings.h"
+#include "rpc/x509/identity.h"
 
 namespace strata {
 namespace {
@@ -45,12 +43,6 @@ StatusOr<std::string> ParseUrl(std::string_view text) {
         "URL address does not have the form \"host:port\": " + url);
   }
   return url;
-}
-
-bool IsIpAddress(const std::string& host) {
-  std::array<unsigned char, sizeof(in6_addr)> address;
-  return inet_pton(AF_INET, host.c_str(), address.data()) == 1 ||
-         inet_pton(AF_INET6, host.c_str(), address.data()) == 1;
 }
 
 }  // namespace
@@ -98,7 +90,7 @@ StatusOr<ListenUrl> ParseListenUrl(const std::string& url) {
   }
   const size_t colon = rest.rfind(':');
   const std::string host = rest.substr(0, colon);
-  if (host != "localhost" && !IsIpAddress(HostOf(rest))) {
+  if (host != "localhost" && x509::CanonicalAddress(HostOf(rest)).empty()) {
     return InvalidArgumentError("expected IP in URL for binding (" + url + ")");
   }
   return ListenUrl{.url = url,
