@@ -191,7 +191,8 @@ def who_asks_for_a_leader_is_told(stratad):
         check(is_served(left), "no answer")
         gone.kill()
         left.wait("no leader", lambda: not left.status().get("leader"))
-        check(not is_served(left), "served without a leader")
+        # As in etcd, a leader that has just exited counts for up to two election timeouts.
+        left.wait("a refusal", lambda: not is_served(left))
         # Who does not ask is served.
         check(left.must("get", "k", "--consistency=s", "--print-value-only") == "v\n", "no local reads")
         # One that has just started may still find a leader, for three election timeouts.
