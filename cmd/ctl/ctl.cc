@@ -186,15 +186,21 @@ class Program {
                             settings_.token.empty() &&
                             settings_.password.empty() &&
                             settings_.user.find(':') == std::string::npos;
-    if (!settings_.debug) return Status::Ok();
+    // These wait for a cluster without a timeout, so they must say why.
+    const bool waits =
+        command.name() == "watch" || command.name() == "make-mirror";
+    if (!settings_.debug && !waits) return Status::Ok();
     for (const Flag& flag : root_.flags.all()) {
-      if (flag.given && flag.name != "password" && flag.name != "user") {
+      if (settings_.debug && flag.given && flag.name != "password" &&
+          flag.name != "user") {
         *world_.err << VariableOf(flag.name) << " is set\n";
       }
     }
-    ASSIGN_OR_RETURN(logger_, NewLogger({.level = LogLevel::kDebug,
-                                         .format = LogFormat::kConsole,
-                                         .outputs = {"stderr"}}));
+    ASSIGN_OR_RETURN(logger_,
+                     NewLogger({.level = settings_.debug ? LogLevel::kDebug
+                                                         : LogLevel::kWarn,
+                                .format = LogFormat::kConsole,
+                                .outputs = {"stderr"}}));
     context_.client.logger = logger_.get();
     return Status::Ok();
   }

@@ -200,10 +200,10 @@ void Http2Connection::Connected(StatusOr<std::unique_ptr<ByteStream>> stream) {
   Flush();
   if (stream_ == nullptr) return;
   stream_->AwaitRead([this] { Read(); });
-  // With TLS 1.3 the server may still reject our certificate. Its first frame
-  // shows that it has not; until then calls go to other members.
-  if (endpoint_.tls) return WatchLife();
-  GoUp();
+  // The kernel also accepts connections for a process that hangs, and with TLS
+  // 1.3 the server may still reject our certificate. So calls go to other
+  // members until its first frame arrives.
+  WatchLife();
 }
 
 void Http2Connection::GoUp() {
@@ -448,7 +448,7 @@ void Http2Connection::WatchLife() {
 void Http2Connection::CheckLife() {
   watching_life_ = false;
   if (events_.up != nullptr) {
-    return Fail(UnavailableError("no response after the TLS handshake"));
+    return Fail(UnavailableError("connected, but the server does not respond"));
   }
   // Who asks without a call in progress is taken for an attacker.
   if (session_ == nullptr || calls_.empty()) return;

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "rpc/client/refusals.h"
+
 namespace strata::client {
 namespace {
 
@@ -32,6 +34,7 @@ Members::Members(Loop* loop, Connector* connector, const ClientOptions& options,
                  uint64_t random_seed, std::function<void()> up)
     : loop_(loop),
       connector_(connector),
+      logger_(options.logger),
       tls_(!options.tls.empty()),
       connections_(static_cast<size_t>(std::max(options.connections, 1))),
       up_(std::move(up)),
@@ -127,13 +130,10 @@ void Members::Avoid(Member* member) {
 }
 
 std::string Members::WhyNone(const std::shared_ptr<Member>& only) const {
-  const auto text = [](const Member& member) {
-    return member.endpoint.name + ": " + member.failure.message();
-  };
-  if (only != nullptr) return only->failure.ok() ? "" : text(*only);
   std::string why;
-  for (const auto& member : members_) {
-    if (!member->failure.ok()) why += (why.empty() ? "" : "; ") + text(*member);
+  for (const auto& member : only == nullptr ? members_ : std::vector{only}) {
+    why += (why.empty() ? "" : "; ") + member->endpoint.name + ": " +
+           (member->failure.ok() ? "no response" : member->failure.message());
   }
   return why;
 }
@@ -182,7 +182,16 @@ void Members::WentDown(const std::shared_ptr<Member>& member,
                        const Status& why) {
   const bool was_up = std::exchange(member->up, false);
   member->connection = nullptr;
-  member->failure = why;
+  if (std::exchange(member->failure, why) != why && !was_up) {
+    // Unlike an outage, a mistake in the TLS settings does not end by itself.
+    const LogLevel level = Mentions(why, "tls:") || Mentions(why, "https://")
+                               ? LogLevel::kWarn
+                               : LogLevel::kInfo;
+    if (logger_->Enabled(level)) {
+      logger_->Log(level, "cannot connect to an endpoint",
+                   {{"endpoint", member->endpoint.name}, {"error", why}});
+    }
+  }
   // One that worked until now is dialled again at once: it may only have
   // restarted.
   member->rest = std::clamp(member->rest * 2, kRestMin, kRestMax);

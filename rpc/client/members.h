@@ -71,6 +71,7 @@ class Members {
 
   Loop* const loop_;
   Connector* const connector_;
+  Logger* const logger_;
   const bool tls_;
   const size_t connections_;  // to each endpoint
   const std::function<void()> up_;

@@ -8,9 +8,31 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <sstream>
 #include <string_view>
 
+#include "base/env.h"
+#include "base/strings.h"
+
 namespace strata {
+namespace {
+
+// To Go, "a.test" and "a.test." are one name in /etc/hosts; to libc they are
+// two. Returns the spelling that the file has, else `host`.
+std::string AsInHostsFile(const std::string& host) {
+  const std::string name = Lower(host);
+  const std::string other =
+      name.ends_with('.') ? name.substr(0, name.size() - 1) : name + ".";
+  const auto file = ReadFile(Env::Posix(), "/etc/hosts", 16 << 20);
+  std::istringstream words(file.ok() ? Lower(*file) : "");
+  for (std::string word; words >> word;) {
+    if (word == name || word == other) return word;
+    if (word.starts_with('#')) std::getline(words, word);
+  }
+  return host;
+}
+
+}  // namespace
 
 StatusOr<SocketAddress> SocketAddress::OfUnixSocket(const std::string& path) {
   sockaddr_un name = {};
@@ -78,8 +100,8 @@ StatusOr<std::vector<SocketAddress>> Resolve(const std::string& host,
   addrinfo hints = {};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = numeric_only ? AI_NUMERICHOST : 0;
+  std::string name = numeric_only ? host : AsInHostsFile(host);
   // A URL has the zone of an IPv6 address escaped: "fe80::1%25eth0".
-  std::string name = host;
   const size_t zone = name.find("%25");
   if (zone != name.npos && !name.ends_with("%25")) name.erase(zone + 1, 2);
   addrinfo* found = nullptr;

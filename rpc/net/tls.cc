@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/posix/pipes.h"
 #include "base/strings.h"
 #include "rpc/x509/chain.h"
 #include "rpc/x509/openssl.h"
@@ -352,7 +353,7 @@ namespace {
 // Reports a missing file with Go's error text.
 Status ReadTo(Env* env, const std::string& path, std::string* content) {
   if (path.empty()) return Status::Ok();
-  auto read = ReadFile(env, path, kMaxFileBytes);
+  auto read = ReadFileOrPipe(env, path, kMaxFileBytes);
   if (!read.ok() && read.status().code() == Code::kNotFound) {
     return NotFoundError("open " + path + ": no such file or directory");
   }

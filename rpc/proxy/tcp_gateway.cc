@@ -66,7 +66,9 @@ class TcpGatewayImpl : public TcpGateway {
   using Dialled = StatusOr<std::unique_ptr<ByteStream>>;
 
   std::unique_ptr<Dialer> Dial(size_t endpoint, Dialer::Done done) {
-    return Dialer::Start(&thread_, options_.endpoints[endpoint].address,
+    Endpoint address = options_.endpoints[endpoint].address;
+    address.tls = false;  // TLS is between the client and the member
+    return Dialer::Start(&thread_, address,
                          /*tls=*/nullptr, {.timeout = options_.connect_timeout},
                          std::move(done));
   }

@@ -87,6 +87,13 @@ class Connections(unittest.TestCase):
         self.assertNotEqual(names[0], names[1])
         self.assertEqual(gateway.stop(), 0)
 
+    def test_bytes_for_an_https_endpoint_pass_unread(self) -> None:
+        echo = Echo(b"a")
+        echo.endpoint = "https://" + echo.endpoint
+        gateway = fronted(echo)
+        self.addCleanup(gateway.close)
+        self.assertEqual(ask(gateway.client_port, b"hello"), b"ahello")
+
     def test_one_that_is_dead_rests(self) -> None:
         dead, alive = Echo(b"d"), Echo(b"a")
         gateway = fronted(dead, alive, flags=("--retry-delay=2s",))

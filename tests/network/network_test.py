@@ -110,6 +110,13 @@ class NetworkTest(unittest.TestCase):
         self.start(members)
         self.assertEqual(self.stratactl(f"db.test:{members[0].client_port}", "put", "k", "v"), "OK\n")
 
+    def test_a_final_dot_does_not_matter_in_the_hosts_file(self):
+        HOSTS.write_text("# a.db.test.\n127.0.0.1 A.db.test\n127.0.0.1 b.db.test.\n")
+        members = [Named("a", "a.db.test."), Named("b", "b.db.test")]
+        self.start(members)
+        for member in members:
+            self.assertEqual(self.stratactl(f"{member.hostname}:{member.client_port}", "put", "k", "v"), "OK\n")
+
     def test_either_wildcard_takes_both_ip_versions(self):
         members = [Named("a", "[::1]", listen="0.0.0.0"), Named("b", "127.0.0.1", listen="[::]")]
         self.start(members)
@@ -148,12 +155,12 @@ class NetworkTest(unittest.TestCase):
                 return sum(int(line.split()[-1]) for line in client.getresponse().read().decode().splitlines()
                            if line.startswith("etcd_network_peer_round_trip_time_seconds_count"))
 
-            cluster.wait("a probe", probes)
+            cluster.wait("two probes", lambda: probes() >= 2)
             before, probed = connections_opened(), probes()
             for _ in range(200):
                 self.assertIn('"TTL":"600"', post(client, "lease/keepalive", lease))
             cluster.wait("two more probes", lambda: probes() >= probed + 2)
-            # A renewal may need a second connection while a probe uses the first.
+            # Each member needs a second connection if another request coincides with a probe.
             self.assertLessEqual(connections_opened() - before, 2)
 
     def test_a_leaders_exit_is_not_reported_sooner_than_by_etcd(self):

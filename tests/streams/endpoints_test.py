@@ -72,6 +72,15 @@ class OneMember(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
 
 
+class HungMember(unittest.TestCase):
+    def test_commands_go_to_the_others(self) -> None:
+        with Server(STRATAD) as member, socket.create_server(("127.0.0.1", 0)) as hung:
+            silent = "127.0.0.1:%d" % hung.getsockname()[1]  # the kernel accepts, as for a stopped process
+            for _ in range(8):
+                must(f"{silent},{member.endpoint}", "put", "key", "value")
+            self.assertIn(f"{silent}: no response", run(silent, "--command-timeout=200ms", "get", "key").stderr)
+
+
 class Learners(unittest.TestCase):
     def test_a_learner_among_the_endpoints_is_skipped(self) -> None:
         for level in ("3.5", "3.7"):  # they refuse with different codes

@@ -67,13 +67,13 @@ class DiagnosticsTest(unittest.TestCase):
             all(str(text) in line for text in texts) for line in log_of(member).splitlines()), 30, member.log_tail)
 
     def error_of(self, url, *flags, cert=None):
-        """Of stratactl. It has no cause to report if the timeout falls within an attempt; then it runs again."""
+        """Of stratactl. It has no cause to report if the timeout falls within the first attempt; then it runs again."""
         identity = [f"--cert={cert.path}", f"--key={cert.key}"] if cert else []
         for seconds in (0.4, 2, 10):
             done = subprocess.run([STRATACTL, f"--endpoints={url}", f"--command-timeout={seconds}s", *flags, *identity,
                                    "get", "key"], capture_output=True, text=True, env=server.clean_environment())
             self.assertNotEqual(done.returncode, 0)
-            if not done.stderr.rstrip().endswith(f"within {seconds} s)"):
+            if not done.stderr.rstrip().endswith(": no response)"):
                 break
         return done.stderr
 
@@ -147,6 +147,28 @@ class DiagnosticsTest(unittest.TestCase):
         plain = self.start(server.Server(STRATAD))
         self.assertIn("use http://", self.error_of(f"https://{plain.endpoint}", f"--cacert={self.root.path}"))
         self.logs(plain, "rejected connection on client endpoint", "this port does not serve TLS")
+
+    def test_commands_without_a_timeout_say_why_they_wait(self):
+        member = self.start(pki.TlsServer(STRATAD, self.stranger))
+        flags = [f"--endpoints={member.url}", f"--cacert={self.root.path}"]
+        for command in ([STRATACTL, "watch", "key"],
+                        [STRATAD, "grpc-proxy", "start", f"--listen-addr=127.0.0.1:{server.free_port()}",
+                         "--endpoints-auto-sync-interval=100ms", f"--data-dir={member.root}/proxy"]):
+            log = member.root / "command.log"
+            with log.open("w") as output, subprocess.Popen([*command, *flags], stderr=output,
+                                                           env=server.clean_environment()) as process:
+                try:
+                    cluster.wait("the cause", lambda: "unknown authority" in log.read_text(), 30, log.read_text)
+                finally:
+                    process.kill()
+
+    def test_files_may_be_pipes(self):
+        member = self.start(pki.TlsServer(STRATAD, self.good))
+        done = subprocess.run(["bash", "-c", '"$0" --endpoints="$1" --command-timeout=30s --cacert <(cat "$2") '
+                               '--cert <(cat "$3") --key <(cat "$4") endpoint health',
+                               STRATACTL, member.url, self.root.path, self.good.path, self.good.key],
+                              capture_output=True, text=True, env=server.clean_environment())
+        self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_probes_are_not_logged(self):
         member = self.start(self.peer())

@@ -6,6 +6,7 @@
 
 #include "base/wire.h"
 #include "engine/errors.h"
+#include "rpc/client/refusals.h"
 #include "rpc/client/store/codec.h"
 
 namespace strata::client {
@@ -14,6 +15,10 @@ namespace {
 // A stream that waits longer for a connection fails and is opened again. Its
 // error then tells a caller that times out which endpoints failed, and why.
 constexpr Duration kConnectionWait = std::chrono::seconds(1);
+
+// A member that is silent for this long may hang, so another one is asked. The
+// wait doubles each time, in case the whole cluster is slow.
+constexpr Duration kSilenceMax = std::chrono::seconds(2);
 
 // For the first renewal of a LeaseKeeper, which does not know the TTL yet.
 constexpr Duration kFirstRenewalTimeout = std::chrono::seconds(5);
@@ -32,6 +37,7 @@ Renewals::~Renewals() {
     Finish(pending_.begin()->first, last_number_, ClosedError());
   }
   loop_->Cancel(sending_);
+  loop_->Cancel(silence_);
 }
 
 void Renewals::Renew(LeaseId lease, Duration timeout, Done done) {
@@ -74,10 +80,20 @@ void Renewals::Send() {
     }
     found->second.covered = last_number_;
     sent_.push_back(lease);
+    if (sent_.size() == 1) AwaitResponse();
     std::string request;
     wire::AppendInt(&request, 1, lease.value());
     stream_->Write(std::move(request));
   }
+}
+
+void Renewals::AwaitResponse() {
+  loop_->Cancel(std::exchange(silence_, 0));
+  if (sent_.empty()) return;
+  silence_ = loop_->After(kSilenceMax * (1 << silences_), [this] {
+    silences_ = std::min(silences_ + 1, 8);
+    OnEnd(UnavailableError("the member does not respond"));
+  });
 }
 
 void Renewals::OnMessage(std::string_view response) {
@@ -85,6 +101,8 @@ void Renewals::OnMessage(std::string_view response) {
   const auto sent = std::ranges::find(sent_, lease);
   if (sent == sent_.end()) return;
   sent_.erase(sent);
+  silences_ = 0;
+  AwaitResponse();
   opener_.Succeeded();
   failure_ = Status::Ok();
   Finish(lease, pending_.at(lease).covered, std::string(response));
@@ -95,6 +113,7 @@ void Renewals::OnEnd(const Status& status) {
   const std::deque<LeaseId> sent = std::exchange(sent_, {});
   for (const LeaseId lease : sent) pending_.at(lease).covered = 0;
   due_.insert(due_.begin(), sent.begin(), sent.end());
+  AwaitResponse();
   failure_ = status;
   if (opener_.Retry(status)) return;
   SendSoon();
@@ -106,7 +125,7 @@ void Renewals::Expire(LeaseId lease, uint64_t number) {
   const auto caller = pending_.at(lease).callers.extract(number);
   // A member's own error is passed on unchanged: clients of a proxy match it.
   std::string why = failure_.message();
-  if (!why.starts_with("etcdserver: ")) {
+  if (!why.starts_with("etcdserver: ") || IsTokenRefusal(failure_)) {
     why =
         "no member renewed the lease in time" + (why.empty() ? "" : ": " + why);
   }

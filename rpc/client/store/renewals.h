@@ -20,8 +20,8 @@ namespace strata::client {
 
 // The keep-alive client of the library, stratactl and the gRPC proxy. Renews
 // leases over one stream, and repeats unanswered requests on a new one when it
-// breaks. Bound to the channel's loop, and destroyed before the channel is shut
-// down.
+// breaks or stays silent. Bound to the channel's loop, and destroyed before the
+// channel is shut down.
 class Renewals {
  public:
   // Gets the encoded LeaseKeepAliveResponse, a member's refusal, or Unavailable
@@ -53,6 +53,8 @@ class Renewals {
 
   void SendSoon();
   void Send();
+  // Restarts the timer that gives the stream up, if a request is in flight.
+  void AwaitResponse();
   void OnMessage(std::string_view response);
   void OnEnd(const Status& status);
   void Expire(LeaseId lease, uint64_t number);
@@ -66,7 +68,9 @@ class Renewals {
   std::deque<LeaseId> sent_;  // in flight, oldest first
   uint64_t last_number_ = 0;
   Loop::TimerId sending_ = 0;
-  Status failure_;  // of the last stream, if nothing was renewed since
+  Loop::TimerId silence_ = 0;
+  int silences_ = 0;  // streams given up in a row
+  Status failure_;    // of the last stream, if nothing was renewed since
   StreamOpener opener_;
   std::unique_ptr<Stream> stream_;
 };

@@ -416,9 +416,23 @@ TEST_F(RenewalsTest, AGivenTokenIsReplacedOnlyByAnotherGivenOne) {
 
 TEST_F(RenewalsTest, ATimeoutReportsWhyTheLastStreamFailed) {
   Renew({7});
-  Break(UnavailableError("etcdserver: no leader"));
-  world_.RunFor(seconds(30));
+  while (seen_.empty()) Break(UnavailableError("etcdserver: no leader"));
   EXPECT_EQ(Seen(), Lines{"7: etcdserver: no leader"});
+}
+
+TEST_F(RenewalsTest, ASilentStreamIsReplacedAfterAGrowingWait) {
+  Renew({7});
+  world_.RunFor(seconds(2));
+  EXPECT_EQ(peers_.size(), 2);
+  world_.RunFor(seconds(3));
+  EXPECT_EQ(peers_.size(), 2);
+  world_.RunFor(seconds(1));
+  EXPECT_EQ(peers_.size(), 3);
+  EXPECT_EQ(Requests(), Ids{7});
+  Respond(7);
+  EXPECT_EQ(Seen(), Lines{"7 60s"});
+  world_.RunFor(seconds(60));
+  EXPECT_TRUE(last().open);
 }
 
 TEST_F(RenewalsTest, AKeeperRenewsEachThirdOfTheTtlUntilTheLeaseIsGone) {
@@ -442,7 +456,8 @@ TEST_F(RenewalsTest, AKeeperGivesUpWhenTheLeaseMayHaveExpired) {
   world_.RunFor(seconds(59));
   EXPECT_EQ(Seen(), Lines{"7 60s"});
   world_.RunFor(seconds(1));
-  EXPECT_EQ(Seen(), Lines{"7: no member renewed the lease in time"});
+  EXPECT_EQ(Seen(), Lines{"7: no member renewed the lease in time: the member "
+                          "does not respond"});
 }
 
 }  // namespace
