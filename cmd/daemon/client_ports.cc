@@ -44,14 +44,10 @@ std::vector<HttpRoute> ClientRoutes(const StratadOptions& options,
 }
 
 void LogUrl(const ListenUrl& url, std::string_view what, Logger* logger) {
-  if (url.tls) {
-    logger->Info("serving traffic securely",
-                 {{"traffic", what}, {"address", url.address}});
-  } else {
-    logger->Info(
-        "serving traffic insecurely; anyone who can connect may read and write",
-        {{"traffic", what}, {"address", url.address}});
-  }
+  logger->Info(url.tls
+                   ? "serving client traffic securely"
+                   : "serving client traffic insecurely; it is not encrypted",
+               {{"traffic", what}, {"address", url.address}});
 }
 
 ListenOptions ListenOptionsOf(const StratadOptions& options, Logger* logger) {
@@ -176,7 +172,7 @@ void ClientPorts::LogServing(const StratadOptions& options) const {
     LogUrl(url, "http", parts_.logger);
   }
   for (const ListenUrl& url : options.metrics_urls) {
-    LogUrl(url, "metrics", parts_.logger);
+    parts_.logger->Info("serving metrics", {{"address", url.url}});
   }
 }
 

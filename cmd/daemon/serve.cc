@@ -66,13 +66,15 @@ Status ServePeers(const StratadOptions& options, PeerPort* peers, Node* node,
 void ShrinkAtStart(const StratadOptions& options, Node* node, Logger* logger) {
   const BackendSizes sizes = node->store()->Sizes();
   const uint64_t least = options.defrag_at_start_megabytes << 20;
-  if (least == 0 || sizes.file_bytes < sizes.in_use_bytes + least) return;
-  logger->Info("making the backend's file shorter",
-               {{"bytes", sizes.file_bytes}, {"in-use", sizes.in_use_bytes}});
+  if (least == 0) return;
+  const bool skip = sizes.file_bytes < sizes.in_use_bytes + least;
+  logger->Info(skip ? "Skipping defragmentation" : "defragmenting",
+               {{"current-db-size-bytes", sizes.file_bytes},
+                {"current-db-size-in-use-bytes", sizes.in_use_bytes}});
+  if (skip) return;
   node->store()->Shrink(nullptr, [logger](const auto& progress) {
     if (progress.ok()) return;
-    logger->Warn("could not make the backend's file shorter",
-                 {{"error", progress.status()}});
+    logger->Warn("failed to defragment", {{"error", progress.status()}});
   });
 }
 

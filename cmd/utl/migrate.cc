@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <compare>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -41,12 +42,13 @@ struct SchemaVersion {
   std::string Short() const {
     return std::to_string(major) + "." + std::to_string(minor);
   }
+  // As a field of etcdutl's log.
+  std::string Field() const {
+    return "\t{\"storage-version\": \"" + Short() + "\"}";
+  }
   std::string Full() const { return Short() + ".0"; }
 
-  friend bool operator==(const SchemaVersion&, const SchemaVersion&) = default;
-  friend bool operator<(const SchemaVersion& a, const SchemaVersion& b) {
-    return a.major != b.major ? a.major < b.major : a.minor < b.minor;
-  }
+  friend auto operator<=>(const SchemaVersion&, const SchemaVersion&) = default;
 };
 
 constexpr SchemaVersion kOldestVersion = {3, 5};
@@ -54,17 +56,23 @@ constexpr SchemaVersion kFirstStoredVersion = {3, 6};
 constexpr SchemaVersion kNewestVersion = {3, 7};
 
 StatusOr<SchemaVersion> ParseTarget(const std::string& text) {
-  const auto target = SchemaVersion::Parse(text + ".0");
-  if (!target || std::ranges::count(text, '.') != 1) {
+  if (std::ranges::count(text, '.') != 1) {
     return InvalidArgumentError(
         "wrong target version format, expected \"X.Y\", got \"" +
         Printable(text) + "\"");
   }
-  if (*target < kOldestVersion) {
-    return InvalidArgumentError("target version \"" + target->Short() +
+  const size_t dot = text.find('.');
+  for (const std::string& part : {text.substr(0, dot), text.substr(dot + 1)}) {
+    RETURN_IF_ERROR(ParseInt(part, 10).status().WithContext(
+        "failed to parse target version"));
+  }
+  const auto target =
+      SchemaVersion::Parse(text + ".0").value_or(SchemaVersion());
+  if (target < kOldestVersion) {
+    return InvalidArgumentError("target version \"" + target.Short() +
                                 "\" not supported. Minimal \"3.5\"");
   }
-  return *target;
+  return target;
 }
 
 // From 3.6 on the version is stored. 3.5 is recognized by the term that it
@@ -149,7 +157,7 @@ Outcome Migrate(const Context& context, const MigrateArguments& options) {
   ASSIGN_OR_RETURN(const SchemaVersion current, DetectVersion(backend.get()));
   // Like etcdutl, reports on stderr and prints nothing on stdout.
   if (current == *target) {
-    *context.err << "storage version up-to-date: " << current.Short() << "\n";
+    *context.err << "storage version up-to-date" << current.Field() << "\n";
     return {};
   }
   ASSIGN_OR_RETURN(const SchemaVersion log,
@@ -166,10 +174,10 @@ Outcome Migrate(const Context& context, const MigrateArguments& options) {
   RETURN_IF_ERROR(backend->Write(batch));
   RETURN_IF_ERROR(backend->Sync());
   if (allowed.ok()) {
-    *context.err << "updated storage version: " << target->Short() << "\n";
+    *context.err << "updated storage version" << target->Field() << "\n";
   } else {
     *context.err << allowed.message() << "\nforcefully "
-                 << (stored ? "set storage version: " + target->Short()
+                 << (stored ? "set storage version" + target->Field()
                             : "cleared storage version")
                  << "\n";
   }

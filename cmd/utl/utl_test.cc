@@ -179,7 +179,7 @@ TEST(MigrateTest, OnlyEntriesAfterTheLastSnapshotPreventADowngrade) {
     const LineResult result =
         RunLine(&env, {"migrate", "--data-dir=newer", "--target-version=3.6"});
     EXPECT_EQ(result.code, snapshot ? 0 : 1);
-    EXPECT_NE(result.err.find(snapshot ? "updated storage version: 3.6"
+    EXPECT_NE(result.err.find(snapshot ? "updated storage version"
                                        : "WAL contains newer entries"),
               std::string::npos)
         << result.err;

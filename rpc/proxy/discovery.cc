@@ -20,9 +20,12 @@ Status Add(Dns* dns, const std::string& scheme, const std::string& name,
            std::vector<FoundEndpoint>* found) {
   ASSIGN_OR_RETURN(const auto records, dns->LookupSrv(name));
   for (const SrvRecord& record : records) {
+    // The final dot keeps the resolver's search list from changing the name.
+    const bool numeric = Resolve(record.target, "", /*numeric_only=*/true).ok();
+    const std::string host = record.target + (numeric ? "" : ".");
     found->push_back(
-        {.url = scheme + "://" +
-                JoinHostPort(record.target, std::to_string(record.port)),
+        {.url =
+             scheme + "://" + JoinHostPort(host, std::to_string(record.port)),
          .share = {.priority = record.priority, .weight = record.weight}});
   }
   return Status::Ok();

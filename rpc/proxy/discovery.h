@@ -14,7 +14,7 @@ namespace strata {
 
 // Where a cluster serves its clients, as DNS says it.
 struct FoundEndpoint {
-  std::string url = {};  // "https://db1.example.com:2379"
+  std::string url = {};  // "https://db1.example.com.:2379"
   EndpointShare share = {};
 };
 

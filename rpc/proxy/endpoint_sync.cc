@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "base/strings.h"
 #include "rpc/client/refusals.h"
 #include "rpc/proto/rpc.pb.h"
 
@@ -54,6 +55,8 @@ Status EndpointSync::Take(const StatusOr<std::string>& answer) {
                 member.clienturls().end());
   }
   if (urls.empty()) return NotFoundError("no member has a client URL");
+  if (urls == channel_->endpoints()) return Status::Ok();
+  logger_->Info("synced the endpoints", {{"endpoints", JoinCommas(urls)}});
   return channel_->SetEndpoints(urls);
 }
 

@@ -54,13 +54,14 @@ class Scripts(unittest.TestCase):
     def test_the_log_has_the_words_of_etcd(self) -> None:
         flags = ["--snapshot-count=10", "--snapshot-catchup-entries=1", "--experimental-corrupt-check-time=1s",
                  "--experimental-compact-hash-check-enabled", "--experimental-compact-hash-check-time=1s",
-                 "--auto-compaction-retention=1s", "--election-timeout=3000"]
+                 "--auto-compaction-retention=1s", "--election-timeout=3000",
+                 "--experimental-bootstrap-defrag-threshold-megabytes=1000"]
         with cluster.Cluster([STRATAD], level="3.5", flags=flags) as some:
             first = some.members[0]
             one = f"{first.id():x}"
             expect(first, f"{one} became leader at term", f"raft.node: {one} elected leader {one} at term",
                    "set initial cluster version", "published local member to cluster through raft",
-                   "ready to serve client requests")
+                   "ready to serve client requests", "serving client traffic", "Skipping defragmentation")
             for number in range(30):
                 first.put("k", str(number))
             expect(first, "saved snapshot", "starting auto periodic compaction", "completed auto periodic compaction",

@@ -5,7 +5,7 @@ import subprocess
 import time
 import unittest
 
-from programs import STRATAD, STRATAUTL, run, server, start_member
+from programs import STRATACTL, STRATAD, STRATAUTL, run, server, start_member
 
 
 def status(data: pathlib.Path) -> dict[str, object]:
@@ -32,9 +32,11 @@ class OfflineTest(unittest.TestCase):
         member.stop()
         before = status(member.data_dir)
         self.assertEqual((before["totalKey"], before["revision"], before["version"]), (1, 6, "3.7.0"))
-        self.migrate(member, "3.7", 0, "storage version up-to-date")
-        for target in ("3", "3.6.0", "v3.6", "3.x", ""):
+        self.migrate(member, "3.7", 0, 'storage version up-to-date\t{"storage-version": "3.7"}')
+        for target in ("3", "3.6.0", ""):
             self.migrate(member, target, 128, "wrong target version format")
+        for target in ("v3.6", "3.x"):
+            self.migrate(member, target, 128, "failed to parse target version: strconv.ParseInt")
         self.migrate(member, "3.4", 128, 'Minimal "3.5"', "--force")
         self.migrate(member, "3.8", 1, 'version "3.8.0" is not supported')
         self.migrate(member, "4.0", 1, "changing major storage version is not supported")
@@ -48,6 +50,13 @@ class OfflineTest(unittest.TestCase):
         self.assertEqual(status(member.data_dir), before)
         member.start()
         self.assertEqual(member.must("get", "a"), "a\nvalue\n")
+
+    def test_stratactl_defragments_a_directory_as_etcdctl_3_5_does(self) -> None:
+        member = self.member(STRATAD, "3.5")
+        member.stop()
+        done = run(STRATACTL, "defrag", "--data-dir", member.data_dir)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("Finished defragmenting directory", done.stdout)
 
     def test_etcds_directory_goes_up_and_back(self) -> None:
         member = self.member(server.ETCD_3_5, "3.5")

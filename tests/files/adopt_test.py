@@ -35,6 +35,8 @@ CONFIGURED = {DEFAULTS: "ETCD_CONFIG_FILE=/etc/default/e.yml\nETCD_DATA_DIR=/var
 MOVES = [
     ({}, "default"),
     ({DEFAULTS: f"ETCD_DATA_DIR = {ONE}\n"}, "one"),
+    ({**CONFIGURED, "/etc/default/e.yml":
+      f"data-dir: {ONE}\ndiscovery:\ndiscovery-srv:\nlog-outputs: [stderr]\n"}, "one"),
     ({DEFAULTS: f"ETCD_DATA_DIR=/x\n; no\n\tETCD_DATA_DIR='{ONE}/'\n#ETCD_DATA_DIR=/y\n"}, "one"),
     ({DEFAULTS: "ETCD_DATA_DIR=/var/lib/\\\netcd/my\\ data"}, "my data"),
     ({DEFAULTS: f'NOTE="\nETCD_DATA_DIR={ONE}\n"\n'}, "default"),
@@ -70,6 +72,9 @@ STOPS = [
     ({DEFAULTS: "ETCD_WAL_DIR=/var/lib/etcd\n"}, "inside the other"),
     ({DEFAULTS: "ETCD_KEY_FILE = /var/lib/etcd/key\n"}, "a purge of etcd-server deletes /var/lib/etcd/key"),
     ({DEFAULTS: "ETCD_AUTH_TOKEN=jwt,priv-key=/var/lib/etcd/jwt,ttl=1m\n"}, "deletes /var/lib/etcd/jwt:"),
+    ({DEFAULTS: "ETCD_DISCOVERY=http://127.0.0.1:9/x\n"}, "no v2 discovery"),
+    ({DEFAULTS: "ETCD_LOG_OUTPUTS=stderr,/var/log/etcd.log\n"}, "cannot write the log file"),
+    ({**CONFIGURED, "/etc/default/e.yml": f"data-dir: {ONE}\nlog-outputs: [/x.log]\n"}, "cannot write the log file"),
     ({DROP_IN: "[Service]\nExecStart=\nExecStart=/bin/sh -c etcd\n"}, 'runs "/bin/sh"'),
     ({DROP_IN: "[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd/%i\n"}, "specifier"),
     ({DROP_IN: f"Environment=ETCD_DATA_DIR={ONE}\n"}, "systemd ignores"),
@@ -165,6 +170,14 @@ class AdoptTest(unittest.TestCase):
             fcntl.flock(db, fcntl.LOCK_EX)
             done = subprocess.run([ADOPT, "--dry-run"], capture_output=True, text=True, check=False)
         self.assertIn(f"{ONE} was used more recently", done.stderr)
+
+    def test_it_stops_at_a_mounted_log(self):
+        wal = "/var/lib/etcd/default/member/wal"
+        prepare({wal + "/0.wal": ""})
+        subprocess.run(["mount", "--bind", wal, wal], check=True)
+        self.addCleanup(subprocess.run, ["umount", wal], check=True)
+        done = subprocess.run([ADOPT, "--dry-run"], capture_output=True, text=True, check=False)
+        self.assertIn(f"{wal} is a mount point", done.stderr)
 
     def test_files_as_editors_save_them(self):
         wide = {"utf-16le": "UTF-16", "utf-16be": "UTF-16"}

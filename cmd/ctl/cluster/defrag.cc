@@ -1,10 +1,12 @@
 #include <chrono>
 #include <memory>
+#include <string>
 
 #include "cmd/ctl/cluster/endpoints.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/line/numbers.h"
+#include "cmd/utl/utl.h"
 
 namespace strata::ctl {
 namespace {
@@ -43,12 +45,18 @@ void AddDefrag(Command* root) {
       "defrag", "Gives the space of deleted data back to the file system",
       Group::kCluster);
   AddClusterFlag(cluster.get(), &defrag->flags);
+  const auto data_dir = std::make_shared<std::string>();
+  defrag->flags.Add("data-dir", data_dir.get(),
+                    "Defragment this directory of a stopped member instead");
   defrag->notes =
       "A member of etcd answers nobody while it does so: take one after the\n"
       "other, and give large ones time. Example\n"
       "  defrag --endpoints 10.0.0.1:2379 --command-timeout 2m";
-  defrag->run = [cluster](Context& context) {
-    return Defrag(context, *cluster);
+  defrag->run = [cluster, data_dir](Context& context) {
+    if (data_dir->empty()) return Defrag(context, *cluster);
+    return Outcome::Silently(
+        utl::Run({"defrag", "--data-dir=" + *data_dir},
+                 {.env = context.env, .out = context.out, .err = context.err}));
   };
 }
 

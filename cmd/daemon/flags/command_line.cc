@@ -563,12 +563,19 @@ Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
 Status CompleteClientTls(StratadOptions* options) {
   RETURN_IF_ERROR(ChooseCipherSuites(&options->tls, &options->warnings));
   RETURN_IF_ERROR(CompleteTls(options->tls, &options->client_tls));
-  for (const auto* urls : {&options->client_urls, &options->client_http_urls,
-                           &options->metrics_urls}) {
+  for (const auto* urls : {&options->client_urls, &options->client_http_urls}) {
     for (const ListenUrl& url : *urls) {
       RETURN_IF_ERROR(
           CheckTlsFor(url, options->client_tls, &options->warnings));
     }
+  }
+  const TlsFlags& tls = options->client_tls;
+  for (const ListenUrl& url : options->metrics_urls) {
+    if (!url.tls || tls.auto_tls || !tls.options.empty()) continue;
+    return InvalidArgumentError(
+        "client TLS key/cert (--cert-file, --key-file) must be provided for "
+        "metrics secure url " +
+        url.url);
   }
   return Status::Ok();
 }

@@ -130,6 +130,12 @@ TEST_F(ConfiguredTest, TheFileAlone) {
   EXPECT_EQ(line.options.node.max_wals, NodeOptions().max_wals);
 }
 
+TEST_F(ConfiguredTest, AnEmptyWordLeavesTheDefault) {
+  const CommandLine line = Parse("initial-cluster-state: \"\"\n");
+  ASSERT_TRUE(line.serve) << line.error;
+  EXPECT_FALSE(line.options.join_existing);
+}
+
 // The keys of the file that comes with etcd 3.4, and some of later releases.
 TEST_F(ConfiguredTest, TheKeysOfEtcdsOwnFile) {
   const CommandLine line = Parse(R"(

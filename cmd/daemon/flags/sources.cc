@@ -152,6 +152,8 @@ FlagError SetFromConfig(const std::vector<ConfigValue>& values,
                           " more than once; the last one counts");
     }
     const Status status = SetFlag(flag, key, FromYaml(value, *flag), warnings);
+    // Templates write "" for a word that is not set.
+    if (value.empty() && flag->kind == line::Kind::kOther) continue;
     if (!status.ok()) return Refused(InvalidValue(value, key, status));
   }
   return {};
