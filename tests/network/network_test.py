@@ -53,10 +53,17 @@ class Named(cluster.Member):
         return f"http://{self.hostname}:{self.peer_port}"
 
 
-def connections_opened():
-    """By any process of this network."""
-    names, values = (line.split() for line in open("/proc/net/snmp") if line.startswith("Tcp:"))
-    return int(values[names.index("ActiveOpens")])
+class CountingConnection(http.client.HTTPConnection):
+    connects = 0
+
+    def connect(self):
+        self.connects += 1
+        super().connect()
+
+    def opened_by_others(self):
+        """The number of connections that were opened in this network, apart from this one's."""
+        names, values = (line.split() for line in open("/proc/net/snmp") if line.startswith("Tcp:"))
+        return int(values[names.index("ActiveOpens")]) - self.connects
 
 
 def post(connection, path, body, headers={}):
@@ -140,6 +147,8 @@ class NetworkTest(unittest.TestCase):
             self.dns.records[f"_etcd-{service}._tcp.etcd.default.svc.test", SRV] = [(port, member.hostname)]
         member.flags.append("--discovery-srv=etcd")
         member.start()
+        # A target is a complete name, which the search list must not lead elsewhere.
+        self.dns.records[member.hostname + ".other.test", A] = ["127.0.0.2"]
         done = subprocess.run([STRATACTL, "--discovery-srv=etcd", "put", "k", "v"], capture_output=True, text=True,
                               timeout=60, env=server.clean_environment())
         self.assertEqual(done.stdout, "OK\n", done.stderr)
@@ -148,7 +157,7 @@ class NetworkTest(unittest.TestCase):
         with cluster.Cluster([STRATAD] * 2, level=None) as members:
             follower = members.follower()
             lease = {"ID": follower.ask("lease/grant", {"TTL": 600})["ID"]}
-            client = self.enterContext(contextlib.closing(http.client.HTTPConnection(follower.endpoint)))
+            client = self.enterContext(contextlib.closing(CountingConnection(follower.endpoint)))
 
             def probes():
                 client.request("GET", "/metrics")
@@ -156,12 +165,12 @@ class NetworkTest(unittest.TestCase):
                            if line.startswith("etcd_network_peer_round_trip_time_seconds_count"))
 
             cluster.wait("two probes", lambda: probes() >= 2)
-            before, probed = connections_opened(), probes()
+            before, probed = client.opened_by_others(), probes()
             for _ in range(200):
                 self.assertIn('"TTL":"600"', post(client, "lease/keepalive", lease))
             cluster.wait("two more probes", lambda: probes() >= probed + 2)
             # Each member needs a second connection if another request coincides with a probe.
-            self.assertLessEqual(connections_opened() - before, 2)
+            self.assertLessEqual(client.opened_by_others() - before, 2)
 
     def test_a_leaders_exit_is_not_reported_sooner_than_by_etcd(self):
         with cluster.Cluster([STRATAD] * 2, flags=["--election-timeout=2000"], level=None) as members:
