@@ -92,7 +92,7 @@ size_t Outgoing::Take(char* into, size_t size) {
   size_t taken = 0;
   const auto copy = [&](std::string_view from) {
     const size_t count = std::min(size - taken, from.size());
-    std::memcpy(into + taken, from.data(), count);
+    from.copy(into + taken, count);
     taken += count;
     offset_ += count;
   };

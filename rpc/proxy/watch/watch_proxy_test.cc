@@ -105,7 +105,9 @@ WatchCreateRequest On(const std::string& key, int64_t start = 0) {
 class WatchProxyTest : public testing::Test {
  protected:
   ~WatchProxyTest() override {
-    for (const auto& client : clients_) client->call->OnDone();
+    for (const auto& client : clients_) {
+      std::exchange(client->call, nullptr)->OnDone();
+    }
     world_.RunUntilIdle();
     EXPECT_EQ(cluster_.streams(), 0);
     EXPECT_EQ(proxy_.counts().shared_watchers, 0);
