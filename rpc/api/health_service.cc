@@ -9,13 +9,6 @@ namespace {
 
 using grpc::health::v1::HealthCheckResponse;
 
-bool HasJoined(const Node& node) {
-  const Membership membership = node.membership();
-  const auto self = membership.members.find(node.member_id());
-  return self != membership.members.end() &&
-         !(self->second.name.empty() && self->second.client_urls.empty());
-}
-
 class HealthWatch : public StreamHandler {
  public:
   explicit HealthWatch(std::shared_ptr<StreamSink> sink)
@@ -44,6 +37,13 @@ class HealthWatch : public StreamHandler {
 };
 
 }  // namespace
+
+bool HasJoined(const Node& node) {
+  const Membership membership = node.membership();
+  const auto self = membership.members.find(node.member_id());
+  return self != membership.members.end() &&
+         !(self->second.name.empty() && self->second.client_urls.empty());
+}
 
 void HealthService::Check(
     grpc::health::v1::HealthCheckRequest* request,

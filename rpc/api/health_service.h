@@ -8,6 +8,10 @@
 
 namespace strata {
 
+// False for a new member of a cluster until the member list has its name. Until
+// then its store may be empty. Copies the membership.
+bool HasJoined(const Node& node);
+
 // A member that can respond at all reports SERVING, even without a quorum. One
 // that is joining reports NOT_SERVING until the member list has its name.
 class HealthService {

@@ -1,20 +1,41 @@
 #include "rpc/auth/await_token.h"
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/mutex.h"
+#include "rpc/api/health_service.h"
 
 namespace strata {
 namespace {
 
-bool IsAhead(Node* node, const Credentials& credentials) {
-  return !credentials.token.empty() &&
-         node->auth()->IsAhead(credentials, node->store()->applied());
-}
+// Decides whether a call must wait until this member has caught up.
+class CatchUp {
+ public:
+  // Probes and operators may look at a member while it joins.
+  CatchUp(Node* node, std::string_view path)
+      : node_(node),
+        joined_(std::make_shared<std::atomic<bool>>(
+            path.starts_with("/grpc.health.") || path.ends_with("/Status"))) {}
+
+  bool Needed(const Credentials& credentials) const {
+    if (!*joined_) {
+      if (!HasJoined(*node_)) return true;
+      *joined_ = true;
+    }
+    return !credentials.token.empty() &&
+           node_->auth()->IsAhead(credentials, node_->store()->applied());
+  }
+
+ private:
+  Node* node_;
+  std::shared_ptr<std::atomic<bool>> joined_;
+};
 
 // Stands for a call that begins when the login has been applied. What happens
 // until then waits here: at most one message, as no more is read.
@@ -105,10 +126,11 @@ class WaitingHandler : public StreamHandler,
 }  // namespace
 
 void AwaitToken(Node* node, UnaryMethod* method) {
-  method->call = [node, call = std::move(method->call)](
+  method->call = [node, catch_up = CatchUp(node, method->path),
+                  call = std::move(method->call)](
                      const Credentials& credentials, std::string_view request,
                      google::protobuf::Arena* arena, Reply reply) {
-    if (!IsAhead(node, credentials)) {
+    if (!catch_up.Needed(credentials)) {
       return call(credentials, request, arena, std::move(reply));
     }
     node->ReadIndex([call, credentials, request = std::string(request), arena,
@@ -121,15 +143,16 @@ void AwaitToken(Node* node, UnaryMethod* method) {
 
 void AwaitToken(Node* node, const Credentials& credentials,
                 std::function<void(const Status&)> done) {
-  if (!IsAhead(node, credentials)) return done(Status::Ok());
+  if (!CatchUp(node, "").Needed(credentials)) return done(Status::Ok());
   node->ReadIndex(std::move(done));
 }
 
 void AwaitToken(Node* node, StreamMethod* method) {
-  method->open = [node, begin = std::move(method->open)](
-                     const std::shared_ptr<StreamSink>& sink)
+  method->open =
+      [node, catch_up = CatchUp(node, method->path),
+       begin = std::move(method->open)](const std::shared_ptr<StreamSink>& sink)
       -> std::shared_ptr<StreamHandler> {
-    if (!IsAhead(node, sink->credentials())) return begin(sink);
+    if (!catch_up.Needed(sink->credentials())) return begin(sink);
     auto handler = std::make_shared<WaitingHandler>(begin, sink);
     node->ReadIndex([handler](const Status& status) { handler->GoOn(status); });
     return handler;

@@ -11,7 +11,9 @@ namespace strata {
 
 // A client may log in at one member and go on at another, which has not applied
 // the login yet. From then on a call of `method` with such a token waits until
-// this member has. `node` outlives the method.
+// this member has. On a member that is still joining, which knows no keys,
+// users or members yet, every call waits but Status and health checks. `node`
+// outlives the method.
 void AwaitToken(Node* node, UnaryMethod* method);
 void AwaitToken(Node* node, StreamMethod* method);
 // The same wait for a caller that is not a method. Calls `done` once, on any

@@ -40,6 +40,20 @@ class Scripts(unittest.TestCase):
                 listed = {one.get("name"): one for one in member.ask("cluster/member/list", {})["members"]}
                 self.assertEqual(listed[member.name]["clientURLs"], [f"http://{member.endpoint}"], probe)
 
+    def test_a_new_member_never_answers_from_an_empty_store(self) -> None:
+        probes = ((False, "kv/range", {"key": encoded("k"), "serializable": True}, "kvs"),
+                  (False, "cluster/member/list", {}, "members"),
+                  (True, "kv/range", {"key": encoded("k"), "serializable": True}, "kvs"))
+        with cluster.Cluster([STRATAD], level="3.5") as some:
+            some.members[0].put("k", "v")
+            for learner, path, body, field in probes:
+                member = some.add(STRATAD, learner=learner)
+                deadline = time.monotonic() + 60
+                while not member.listening():
+                    self.assertLess(time.monotonic(), deadline)
+                    time.sleep(0.002)
+                self.assertIn(field, member.ask(path, body))
+
     def test_a_founder_without_a_quorum_serves_what_needs_none(self) -> None:
         some = cluster.Cluster([STRATAD] * 3, level="3.5")
         self.addCleanup(some.close)
