@@ -129,7 +129,11 @@ class ContextsReader {
         option.key == "cacert" || option.key == "cert" || option.key == "key";
     if (!is_path || value->empty() || value->starts_with('/')) return *value;
     if (!value->starts_with("~/")) {
-      return JoinPath(DirName(file_->path), *value);
+      // Earlier releases looked only in the working directory.
+      const std::string beside = JoinPath(DirName(file_->path), *value);
+      const bool only_here = access(beside.c_str(), F_OK) != 0 &&
+                             access(value->c_str(), F_OK) == 0;
+      return only_here ? *value : beside;
     }
     return home_.empty() ? *value : JoinPath(home_, value->substr(2));
   }

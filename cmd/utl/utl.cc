@@ -116,6 +116,12 @@ Outcome Dispatch(const std::vector<std::string>& words, Context context) {
   AddCommands(&root);
   line::ParsedLine parsed = Parse(&root, words);
   if (parsed.version) parsed.command = root.Find("version");
+  // Only etcdutl's commands succeed without a subcommand, as cobra has it.
+  if (parsed.status.ok() && parsed.command != &root &&
+      !parsed.command->commands().empty() &&
+      parsed.command->group() != kEtcdutlGroup) {
+    parsed.status = InvalidArgumentError("a subcommand is required");
+  }
   if (const auto handled = HandleUsage(parsed, context.out)) return *handled;
   const auto& command = static_cast<const Command&>(*parsed.command);
   context.arguments = std::move(parsed.arguments);

@@ -141,6 +141,7 @@ TEST_F(UtlTest, EachHelpHasAnExample) {
 TEST_F(UtlTest, WrongCommandLinesExitWithOne) {
   for (const std::vector<std::string>& command :
        {std::vector<std::string>{"nonsense"},
+        {"db"},
         {"db", "nonsense"},
         {"db", "check"},
         {"db", "check", kDb, "surplus"},

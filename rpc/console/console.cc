@@ -1,7 +1,6 @@
 #include "rpc/console/console.h"
 
 #include <algorithm>
-#include <cctype>
 #include <cstdint>
 #include <iterator>
 #include <memory>
@@ -9,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/strings.h"
 #include "rpc/console/answer.h"
 #include "rpc/console/cluster_routes.h"
 #include "rpc/console/key_routes.h"
@@ -35,13 +35,15 @@ HttpRoute Refusal(std::string path, uint64_t max_body_bytes,
       });
 }
 
-// Whether `origin` is "scheme://" followed by `host`. "null" never is.
-bool IsOriginOf(std::string_view origin, const std::string* host) {
+// Whether `origin` is "scheme://" followed by `hosts`, or by the first of them
+// after several proxies. "null" never is. An origin omits the default port.
+bool IsOriginOf(const std::string& origin, const std::string* hosts) {
   const size_t scheme_end = origin.find("://");
-  if (host == nullptr || scheme_end == std::string_view::npos) return false;
-  const auto lower = [](unsigned char letter) { return std::tolower(letter); };
-  return std::ranges::equal(origin.substr(scheme_end + 3), *host, {}, lower,
-                            lower);
+  if (hosts == nullptr || scheme_end == std::string::npos) return false;
+  const std::string host = Lower(Trimmed(hosts->substr(0, hosts->find(','))));
+  const std::string authority = Lower(origin.substr(scheme_end + 3));
+  return host == authority ||
+         host == authority + (origin.starts_with("https") ? ":443" : ":80");
 }
 
 // Browsers send Sec-Fetch-Site only to https and to localhost. Elsewhere they
@@ -61,7 +63,8 @@ HttpRoute ForOwnPage(HttpRoute route) {
   const auto refusal = std::make_shared<const HttpRoute>(
       Refusal(route.path, route.max_body_bytes,
               "only the console's own page may send requests here; behind a "
-              "proxy, forward the Host header or set X-Forwarded-Host"));
+              "proxy, forward Host or set X-Forwarded-Host, with the port "
+              "that the browser uses"));
   route.open = [served = std::move(route.open), refusal](
                    HttpRequest request, std::shared_ptr<HttpSink> sink) {
     return IsForeign(request)
