@@ -4,6 +4,7 @@
 #include <netinet/tcp.h>
 
 #include <algorithm>
+#include <boost/asio/io_context.hpp>
 #include <cerrno>
 #include <chrono>
 #include <cstring>
@@ -12,14 +13,71 @@
 #include <utility>
 #include <vector>
 
+#include "base/loop/detached.h"
+#include "base/mutex.h"
 #include "rpc/net/address.h"
-#include "rpc/net/resolver.h"
 #include "rpc/net/tls_stream.h"
 
 namespace strata {
 namespace {
 
 constexpr Duration kFallbackDelay = std::chrono::milliseconds(300);
+constexpr size_t kMaxLookupsInFlight = 128;  // of one IoThread
+
+using Resolved = std::function<void(StatusOr<std::vector<SocketAddress>>)>;
+
+// The name lookups of one IoThread. Each runs on a thread of its own, so an
+// unanswered name delays no other. Dials share a lookup in flight: a retry then
+// gets the result of one that takes longer than a dial may. As a service, this
+// ends with the thread's context, which a lookup may outlive.
+class Lookups : public boost::asio::execution_context::service {
+ public:
+  static inline boost::asio::execution_context::id id;
+
+  explicit Lookups(boost::asio::execution_context& context)
+      : service(context) {}
+
+  // Calls `done` later, on `thread`.
+  void Start(IoThread* thread, const std::string& host, const std::string& port,
+             Resolved done) {
+    if (auto numeric = Resolve(host, port, /*numeric_only=*/true);
+        numeric.ok()) {
+      return thread->Post([numeric, done = std::move(done)] { done(numeric); });
+    }
+    const std::string name = JoinHostPort(host, port);
+    if (!waiting_.contains(name) && waiting_.size() >= kMaxLookupsInFlight) {
+      return thread->Post([host, done = std::move(done)] {
+        done(UnavailableError("lookup " + host + ": too many in flight"));
+      });
+    }
+    std::vector<Resolved>& waiting = waiting_[name];
+    waiting.push_back(std::move(done));
+    if (waiting.size() > 1) return;
+    RunDetached([this, life = life_, thread, host, port, name] {
+      auto found = Resolve(host, port);
+      const MutexLock lock(&life->mutex);
+      if (life->ended) return;
+      thread->Post([this, name, found = std::move(found)] {
+        const auto finished = waiting_.extract(name);
+        for (const Resolved& each : finished.mapped()) each(found);
+      });
+    });
+  }
+
+ private:
+  struct Life {
+    Mutex mutex;
+    bool ended GUARDED_BY(mutex) = false;
+  };
+
+  void shutdown() override {
+    const MutexLock lock(&life_->mutex);
+    life_->ended = true;
+  }
+
+  const std::shared_ptr<Life> life_ = std::make_shared<Life>();
+  std::map<std::string, std::vector<Resolved>> waiting_;
+};
 
 // The outcome of a non-blocking connect, as an errno. A socket that was given
 // the very port it dials connects to itself: no process listens there.
@@ -60,8 +118,9 @@ class SocketDialer : public Dialer {
       TryNext();
     };
     if (endpoint_.socket.empty()) {
-      return ResolveLater(thread_, endpoint_.host,
-                          std::to_string(endpoint_.port), found);
+      boost::asio::execution_context& context = *thread_->context();
+      return boost::asio::use_service<Lookups>(context).Start(
+          thread_, endpoint_.host, std::to_string(endpoint_.port), found);
     }
     thread_->Post(
         [found, file = SocketAddress::OfUnixSocket(endpoint_.socket)] {
