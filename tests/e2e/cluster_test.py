@@ -90,8 +90,12 @@ def members_change(some, stratad):
     check(refused.returncode != 0, "a learner served a put")
     done = some.ctl("member", "add", "another", "--learner", "--peer-urls=http://127.0.0.1:1")
     check("too many learner members in cluster" in error(done), error(done))
-    done = some.ctl("member", "add", "another", f"--peer-urls={learner.peer_url}")
-    check("Peer URLs already exists" in error(done), error(done))
+    def refusal():
+        # Until the others have reconnected to the member that restarted, that is the reason.
+        said = error(some.ctl("member", "add", "another", f"--peer-urls={learner.peer_url}"))
+        return "unhealthy cluster" not in said and (said or "added")
+    said = cluster.wait("a healthy cluster", refusal)
+    check("Peer URLs already exists" in said, said)
     some.promote(learner)
     learner.must("put", "through", "member")
     done = some.ctl("member", "promote", f"{learner.member_id:x}")
