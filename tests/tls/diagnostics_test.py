@@ -21,25 +21,13 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
 
 import cluster
 import pki
+import private_network
 import server
 import shapes
 
 STRATAD, STRATACTL = map(os.path.abspath, sys.argv[1:3])
-INSIDE = "STRATA_TLS_TEST_INSIDE"
 HOSTS = "127.0.0.1 localhost\n127.0.0.2 first.test m2.etcd.test\n127.0.0.3 other.test\n"
 METRIC = "strata_certificate_expiry_timestamp_seconds"
-
-
-def enter_own_network():
-    if INSIDE not in os.environ:
-        command = ["unshare", "--user", "--map-root-user", "--mount", "--net", sys.executable, *sys.argv]
-        os.execvpe(command[0], command, {**os.environ, INSIDE: "1"})
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    directory = server.scratch("strata-tls-")
-    for name, text in (("resolv.conf", "nameserver 127.0.0.1\noptions timeout:30\n"), ("hosts", HOSTS)):
-        (directory / name).write_text(text)
-        subprocess.run(["mount", "--bind", directory / name, f"/etc/{name}"], check=True)
-    shutil.rmtree(directory)
 
 
 def log_of(member):
@@ -266,5 +254,7 @@ class DiagnosticsTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    enter_own_network()
+    private_network.enter()
+    private_network.HOSTS.write_text(HOSTS)
+    private_network.RESOLV_CONF.write_text("nameserver 127.0.0.1\noptions timeout:30\n")
     unittest.main(argv=sys.argv[:1] + sys.argv[3:])
