@@ -1,11 +1,7 @@
 #ifndef STRATA_STRATA_VERSION_H_
 #define STRATA_STRATA_VERSION_H_
 
-namespace strata {
-
-// Of the programs, the library and the packages.
-inline constexpr char kVersion[] = "0.1.0";
-
-}  // namespace strata
+// Kept for existing programs. New code includes <strata/version.h>.
+#include "strata/version.h"
 
 #endif  // STRATA_STRATA_VERSION_H_

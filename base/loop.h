@@ -7,11 +7,12 @@
 #include <memory>
 #include <string>
 
+#include "strata/types.h"
+
 namespace strata {
 
 // Monotonic time since an arbitrary start.
 using Time = std::chrono::nanoseconds;
-using Duration = std::chrono::nanoseconds;
 
 // Time and order, passed in. A loop runs posted functions one at a time, in the
 // order they were posted; what is bound to a loop needs no lock. Nothing

@@ -120,8 +120,8 @@ TEST(StatusOr, ATemporaryCanBeWalked) {
 
 TEST(StatusDeathTest, OurMistakesAbort) {
   EXPECT_DEATH(Half(1).value(), "CHECK failed.*InvalidArgument: odd");
-  EXPECT_DEATH(StatusOr<int>{Status::Ok()}, "needs an error");
-  EXPECT_DEATH(Status(Code::kOk, "text"), "OK has no message");
+  EXPECT_DEATH((void)StatusOr<int>{Status::Ok()}, "needs an error");
+  EXPECT_DEATH((void)Status(Code::kOk, "text"), "OK has no message");
 }
 
 TEST(CheckDeathTest, NamesPlaceConditionAndText) {

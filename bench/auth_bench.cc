@@ -20,14 +20,17 @@ constexpr int kRanges = 10;  // one of each role
 class Member {
  public:
   Member() {
-    StoreOptions options;
+    engine::StoreOptions options;
     options.flusher = loop_.get();
-    store_ = Store::Open(NewMemBackend(), options, Logger::Null()).value();
-    NodeWorld world;
+    store_ =
+        engine::Store::Open(engine::NewMemBackend(), options, Logger::Null())
+            .value();
+    server::NodeWorld world;
     world.loop = loop_.get();
     world.background = loop_.get();
     world.logger = Logger::Null();
-    auth_ = Auth::New(Level::V3_5(), NodeOptions(), world).value();
+    auth_ =
+        server::Auth::New(Level::V3_5(), server::NodeOptions(), world).value();
     CHECK(auth_->mutable_store()->Restore(*store_).ok());
     AddUser("root");
     AddUser("ann");
@@ -56,8 +59,8 @@ class Member {
   static std::string KeyOf(int range) {
     return "range" + std::to_string(range) + "/";
   }
-  const Auth& auth() const { return *auth_; }
-  Credentials credentials() const { return {.token = token_}; }
+  const server::Auth& auth() const { return *auth_; }
+  server::Credentials credentials() const { return {.token = token_}; }
 
  private:
   void Apply(const etcdserverpb::InternalRaftRequest& request) {
@@ -83,8 +86,8 @@ class Member {
   }
 
   const std::unique_ptr<Loop> loop_ = NewThreadedLoop("loop");
-  std::unique_ptr<Store> store_;
-  std::unique_ptr<Auth> auth_;
+  std::unique_ptr<engine::Store> store_;
+  std::unique_ptr<server::Auth> auth_;
   std::string token_;
   uint64_t index_ = 0;
 };

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "rpc/client/channel.h"
+#include "client/channel.h"
 
 namespace strata::bench {
 namespace {

@@ -55,7 +55,7 @@ WorkloadRunner::WorkloadRunner(std::string engine, std::string directory,
       cache_bytes_(cache_bytes),
       random_bytes_(MakeRandomBytes(sizes.seed)),
       random_(sizes.seed),
-      index_(std::make_unique<KeyIndex>()) {
+      index_(std::make_unique<engine::KeyIndex>()) {
   std::filesystem::remove_all(directory_);
   std::filesystem::create_directories(directory_);
   order_.resize(sizes_.num);
@@ -178,15 +178,15 @@ void WorkloadRunner::CommitPuts(const std::vector<std::string>& keys,
   std::unique_lock<std::shared_mutex> lock(mutex_);
   Revision revision = revision_;
   for (const std::string& key : keys) {
-    const ChangeId id{++revision, 0};
-    const KeyState state = index_->Put(key, id).value();
+    const engine::ChangeId id{++revision, 0};
+    const engine::KeyState state = index_->Put(key, id).value();
     const KeyValue kv{.key = key,
                       .create_revision = state.create_revision,
                       .mod_revision = id.main,
                       .version = state.version,
                       .value = NextValue()};
-    revisions.emplace_back(RevisionKey(id, false).view());
-    values.push_back(EncodeKeyValue(kv));
+    revisions.emplace_back(engine::RevisionKey(id, false).view());
+    values.push_back(engine::EncodeKeyValue(kv));
     *bytes += revisions.back().size() + values.back().size();
   }
   lock.unlock();
@@ -278,14 +278,15 @@ WorkloadResult WorkloadRunner::ReadWith(uint64_t reads, const Read& read) {
 }
 
 void WorkloadRunner::GetKey(Slot* slot, std::string_view key) {
-  std::optional<KeyState> state;
+  std::optional<engine::KeyState> state;
   {
     std::shared_lock<std::shared_mutex> lock(mutex_);
     state = index_->Get(key, slot->at).value();
   }
   CHECK(state.has_value()) << "no key " << key;
-  const auto bytes = slot->reader->Get(RevisionKey(state->id, false).view());
-  const auto kv = DecodeKeyValue(bytes);
+  const auto bytes =
+      slot->reader->Get(engine::RevisionKey(state->id, false).view());
+  const auto kv = engine::DecodeKeyValue(bytes);
   CHECK_OK(kv);
   CHECK_EQ(kv->key, key);
 }
@@ -308,7 +309,8 @@ std::optional<WorkloadResult> WorkloadRunner::ReadRev() {
   }
   return ReadWith(sizes_.reads_or_num(), [&](Slot* slot) {
     const Revision at = revisions[slot->random.Below(revisions.size())];
-    const auto bytes = slot->reader->Get(RevisionKey({at, 0}, false).view());
+    const auto bytes =
+        slot->reader->Get(engine::RevisionKey({at, 0}, false).view());
     CHECK_GT(bytes.size(), sizes_.value_bytes);
   });
 }
@@ -334,7 +336,7 @@ std::optional<WorkloadResult> WorkloadRunner::ReadRange() {
     auto at = index_->LowerBound(KeyOf(slot->random.Below(sizes_.num)));
     // As a store does it (engine/keyspace/range.cc): the index, then the
     // values.
-    std::vector<RevisionKey> found;
+    std::vector<engine::RevisionKey> found;
     for (uint64_t i = 0; i < sizes_.range && at.Valid(); ++i, at.Next()) {
       if (const auto state = at->history.Get(revision_))
         found.emplace_back(state->id, false);
@@ -342,7 +344,8 @@ std::optional<WorkloadResult> WorkloadRunner::ReadRange() {
     std::vector<std::string_view> keys;
     for (size_t i = 0; i < found.size(); ++i) {
       keys.push_back(found[i].view());
-      if (keys.size() < View::kWarmKeys && i + 1 < found.size()) continue;
+      if (keys.size() < engine::View::kWarmKeys && i + 1 < found.size())
+        continue;
       slot->reader->Warm(keys);
       for (const std::string_view key : keys) slot->reader->Get(key);
       keys.clear();
@@ -406,7 +409,7 @@ std::optional<WorkloadResult> WorkloadRunner::Mixed() {
 std::optional<WorkloadResult> WorkloadRunner::Compact() {
   WorkloadResult result{.unit = "row", .latency_of = "commit"};
   std::string resume;
-  std::vector<RemovedChange> removed;
+  std::vector<engine::RemovedChange> removed;
   const auto begin = Clock::now();
   while (!index_->CompactStep(revision_, true, kCompactKeys, &resume, &removed)
               .value()) {
@@ -415,7 +418,7 @@ std::optional<WorkloadResult> WorkloadRunner::Compact() {
   std::sort(removed.begin(), removed.end());
   for (size_t from = 0; from < removed.size(); from += sizes_.batch) {
     const size_t to = std::min<size_t>(removed.size(), from + sizes_.batch);
-    std::vector<RevisionKey> keys;
+    std::vector<engine::RevisionKey> keys;
     std::vector<Engine::Change> changes;
     keys.reserve(to - from);
     for (size_t i = from; i < to; ++i) {
@@ -447,13 +450,13 @@ std::optional<WorkloadResult> WorkloadRunner::Shrink() {
 }
 
 void WorkloadRunner::RebuildIndex() {
-  index_ = std::make_unique<KeyIndex>();
+  index_ = std::make_unique<engine::KeyIndex>();
   engine_->NewReader()->Scan([this](std::string_view key,
                                     std::string_view value) {
-    ChangeId id;
+    engine::ChangeId id;
     bool tombstone = false;
-    CHECK(ParseRevisionKey(key, &id, &tombstone));
-    const auto kv = DecodeKeyValue(value);
+    CHECK(engine::ParseRevisionKey(key, &id, &tombstone));
+    const auto kv = engine::DecodeKeyValue(value);
     CHECK_OK(kv);
     CHECK_OK(index_->Restore(kv->key, {id, kv->create_revision, kv->version}));
   });
@@ -469,7 +472,7 @@ std::optional<WorkloadResult> WorkloadRunner::Open() {
     const auto begin = Clock::now();
     Timed(&result.latency, [&] {
       OpenEngineAs(/*sync_commits=*/false);
-      engine_->NewReader()->Get(RevisionKey(last->id, false).view());
+      engine_->NewReader()->Get(engine::RevisionKey(last->id, false).view());
     });
     result.seconds += SecondsSince(begin);
   }

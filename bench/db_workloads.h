@@ -133,7 +133,7 @@ class WorkloadRunner {
   std::unique_ptr<Engine> engine_;
   // Guards the index and revision_ where a workload reads beside writing.
   std::shared_mutex mutex_;
-  std::unique_ptr<KeyIndex> index_;
+  std::unique_ptr<engine::KeyIndex> index_;
   Revision revision_{1};
   Revision compacted_{0};
   std::vector<uint32_t> order_;  // of the first puts

@@ -17,27 +17,28 @@
 namespace strata {
 namespace {
 
-void Echo(const Credentials&, std::string_view request,
-          google::protobuf::Arena*, const Reply& reply) {
+void Echo(const server::Credentials&, std::string_view request,
+          google::protobuf::Arena*, const rpc::Reply& reply) {
   reply(std::string(request));
 }
 
-std::unique_ptr<TlsContext> SelfSigned(const char* directory, int64_t now) {
-  TlsOptions options;
-  CHECK_OK(UseSelfSigned(Env::Posix(), directory, {"localhost"}, /*years=*/1,
-                         now, Logger::Null(), &options));
-  return TlsContext::Make(options, Env::Posix(), Logger::Null()).value();
+std::unique_ptr<rpc::TlsContext> SelfSigned(const char* directory,
+                                            int64_t now) {
+  rpc::TlsOptions options;
+  CHECK_OK(rpc::UseSelfSigned(Env::Posix(), directory, {"localhost"},
+                              /*years=*/1, now, Logger::Null(), &options));
+  return rpc::TlsContext::Make(options, Env::Posix(), Logger::Null()).value();
 }
 
 // Until a signal ends the process.
 void ServeEcho(const char* address, const char* directory) {
-  IoThread thread("front");
+  rpc::IoThread thread("front");
   const auto tls =
       directory == nullptr ? nullptr : SelfSigned(directory, thread.WallNow());
-  const auto grpc = GrpcServer::Start(
+  const auto grpc = rpc::GrpcServer::Start(
       {}, {{.path = "/strata.bench.Echo/Echo", .call = Echo}});
   CHECK_OK(grpc);
-  const auto front = Front::Start(
+  const auto front = rpc::Front::Start(
       &thread, {},
       {{.address = address, .grpc = grpc->get(), .tls = tls.get()}});
   CHECK_OK(front);

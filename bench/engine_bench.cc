@@ -36,7 +36,7 @@ class Subject {
  public:
   Subject(int64_t kind, bool fsync) {
     if (kind == kMem) {
-      backend_ = NewMemBackend();
+      backend_ = engine::NewMemBackend();
       return;
     }
     char name[] = "/tmp/engine_bench.XXXXXX";
@@ -55,17 +55,17 @@ class Subject {
   // REQUIRES: not kMem
   void Reopen() {
     backend_.reset();
-    auto opened = OpenBtreeBackend(Env::Posix(), directory_ + "/db", options_,
-                                   Logger::Null());
+    auto opened = engine::OpenBtreeBackend(Env::Posix(), directory_ + "/db",
+                                           options_, Logger::Null());
     CHECK_OK(opened);
     backend_ = std::move(opened).value();
   }
 
   void Append(int keys, int batch_keys) {
     const std::string value(kValueBytes, 'v');
-    Batch batch;
+    engine::Batch batch;
     for (int i = 0; i < keys; ++i) {
-      batch.Put(Table::kKey, KeyOfRevision(++revision_), value);
+      batch.Put(engine::Table::kKey, KeyOfRevision(++revision_), value);
       if (static_cast<int>(batch.changes().size()) < batch_keys) continue;
       CHECK_OK(backend_->Write(batch));
       batch.Clear();
@@ -73,18 +73,18 @@ class Subject {
     CHECK_OK(backend_->Write(batch));
   }
 
-  std::shared_ptr<const View> NewView() {
+  std::shared_ptr<const engine::View> NewView() {
     auto view = backend_->NewView();
     CHECK_OK(view);
     return *view;
   }
 
-  Backend* backend() { return backend_.get(); }
+  engine::Backend* backend() { return backend_.get(); }
 
  private:
   std::string directory_;
   BtreeOptions options_;
-  std::unique_ptr<Backend> backend_;
+  std::unique_ptr<engine::Backend> backend_;
   uint64_t revision_ = 0;
 };
 
@@ -130,7 +130,8 @@ void BM_Get(benchmark::State& state) {
   auto view = subject.NewView();
   Random random(1);
   for (auto _ : state) {
-    auto got = view->Get(Table::kKey, KeyOfRevision(random.Between(1, kKeys)));
+    auto got =
+        view->Get(engine::Table::kKey, KeyOfRevision(random.Between(1, kKeys)));
     benchmark::DoNotOptimize(got);
     CHECK(got.ok() && got->has_value());
   }
@@ -150,7 +151,7 @@ void BM_OpenAndGet(benchmark::State& state) {
     subject.Reopen();
     auto view = subject.NewView();
     for (int i = 1; i <= kKeys; i += step) {
-      auto got = view->Get(Table::kKey, KeyOfRevision(i));
+      auto got = view->Get(engine::Table::kKey, KeyOfRevision(i));
       CHECK(got.ok() && got->has_value());
     }
   }
@@ -167,7 +168,7 @@ void BM_Scan(benchmark::State& state) {
   auto view = subject.NewView();
   for (auto _ : state) {
     uint64_t bytes = 0;
-    auto it = view->NewIterator(Table::kKey);
+    auto it = view->NewIterator(engine::Table::kKey);
     for (it->SeekToFirst(); it->Valid(); it->Next()) {
       bytes += it->value().size();
     }
@@ -185,9 +186,9 @@ void BM_EraseAndPut(benchmark::State& state) {
   subject.Append(kKeys, 10000);
   uint64_t first = 1;
   for (auto _ : state) {
-    Batch batch;
+    engine::Batch batch;
     for (int i = 0; i < kStep; ++i) {
-      batch.Erase(Table::kKey, KeyOfRevision(first++));
+      batch.Erase(engine::Table::kKey, KeyOfRevision(first++));
     }
     CHECK_OK(subject.backend()->Write(batch));
     subject.Append(kStep, kStep);

@@ -16,7 +16,7 @@
 #include "engine/btree/image.h"
 #include "engine/btree/transaction.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr uint32_t kPageSize = 4096;
@@ -139,6 +139,6 @@ BENCHMARK(BM_TakeAndGive)
     ->ArgsProduct({{0, 1}, {1000, 100000, 1000000}});
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 BENCHMARK_MAIN();

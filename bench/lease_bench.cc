@@ -25,8 +25,8 @@
 #include "bench/histogram.h"
 #include "bench/load.h"
 #include "bench/print_json.h"
-#include "rpc/client/channel.h"
-#include "rpc/client/store/codec.h"
+#include "client/channel.h"
+#include "client/store/codec.h"
 #include "strata_client.h"
 
 namespace strata::bench {

@@ -47,51 +47,51 @@ class Subject {
 
   void Open() {
     backend_.reset();
-    auto opened =
-        OpenBtreeBackend(Env::Posix(), path(), options_, Logger::Null());
+    auto opened = engine::OpenBtreeBackend(Env::Posix(), path(), options_,
+                                           Logger::Null());
     CHECK_OK(opened);
     backend_ = std::move(opened).value();
   }
 
   void Append(int keys) {
     const std::string value(kValueBytes, 'v');
-    Batch batch;
+    engine::Batch batch;
     for (int i = 1; i <= keys; ++i) {
-      batch.Put(Table::kKey, KeyOfRevision(++revision_), value);
+      batch.Put(engine::Table::kKey, KeyOfRevision(++revision_), value);
       if (i % kBatchKeys == 0) Write(&batch);
     }
     Write(&batch);
   }
   // One in `n` stays, as after a compaction.
   void EraseMost(int n) {
-    Batch batch;
+    engine::Batch batch;
     for (uint64_t i = 1; i <= revision_; ++i) {
-      if (i % n != 0) batch.Erase(Table::kKey, KeyOfRevision(i));
+      if (i % n != 0) batch.Erase(engine::Table::kKey, KeyOfRevision(i));
       if (batch.changes().size() == kBatchKeys) Write(&batch);
     }
     Write(&batch);
   }
-  void Write(Batch* batch) {
+  void Write(engine::Batch* batch) {
     CHECK_OK(backend_->Write(*batch));
     batch->Clear();
   }
 
-  Backend* backend() { return backend_.get(); }
+  engine::Backend* backend() { return backend_.get(); }
   std::string path() const { return directory_ + "/db"; }
   uint64_t revision() const { return revision_; }
 
  private:
   BtreeOptions options_;
   std::string directory_;
-  std::unique_ptr<Backend> backend_;
+  std::unique_ptr<engine::Backend> backend_;
   uint64_t revision_ = 0;
 };
 
-uint64_t Scan(Backend* backend) {
+uint64_t Scan(engine::Backend* backend) {
   auto view = backend->NewView();
   CHECK_OK(view);
   uint64_t bytes = 0;
-  auto it = (*view)->NewIterator(Table::kKey);
+  auto it = (*view)->NewIterator(engine::Table::kKey);
   for (it->SeekToFirst(); it->Valid(); it->Next()) bytes += it->value().size();
   return bytes;
 }
@@ -193,9 +193,9 @@ void BM_FillAtRandom(benchmark::State& state) {
   const std::string value(kValueBytes, 'v');
   uint64_t keys = 0;
   for (auto _ : state) {
-    Batch batch;
+    engine::Batch batch;
     for (int i = 0; i < kBatchKeys; ++i) {
-      batch.Put(Table::kLease, KeyOfRevision(random.Next()), value);
+      batch.Put(engine::Table::kLease, KeyOfRevision(random.Next()), value);
     }
     subject.Write(&batch);
     keys += kBatchKeys;

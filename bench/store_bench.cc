@@ -36,12 +36,12 @@ std::string Key(uint64_t i) {
   return key;
 }
 
-std::unique_ptr<Backend> OpenBackend(BackendKind kind) {
-  if (kind == kMem) return NewMemBackend();
+std::unique_ptr<engine::Backend> OpenBackend(BackendKind kind) {
+  if (kind == kMem) return engine::NewMemBackend();
   BtreeOptions options;
   options.fsync = false;
-  auto backend = OpenBtreeBackend(Env::Posix(), std::string(kDirectory) + "/db",
-                                  options, Logger::Null());
+  auto backend = engine::OpenBtreeBackend(
+      Env::Posix(), std::string(kDirectory) + "/db", options, Logger::Null());
   CHECK_OK(backend);
   return std::move(*backend);
 }
@@ -54,9 +54,10 @@ void Clear() {
 // A store and its flusher.
 struct Bed {
   explicit Bed(BackendKind kind) : flusher(NewThreadedLoop("flusher")) {
-    StoreOptions options;
+    engine::StoreOptions options;
     options.flusher = flusher.get();
-    auto opened = Store::Open(OpenBackend(kind), options, Logger::Null());
+    auto opened =
+        engine::Store::Open(OpenBackend(kind), options, Logger::Null());
     CHECK_OK(opened);
     store = std::move(*opened);
   }
@@ -76,7 +77,7 @@ struct Bed {
   }
 
   std::unique_ptr<Loop> flusher;
-  std::unique_ptr<Store> store;
+  std::unique_ptr<engine::Store> store;
   uint64_t index = 0;
 };
 
@@ -147,9 +148,9 @@ void BM_GetReplaceable(benchmark::State& state) {
   Bed bed(kMem);
   for (uint64_t i = 0; i < 1000; ++i) bed.Put(Key(i), "value");
   bed.Flush();
-  std::unique_ptr<Store> store = std::move(bed.store);
+  std::unique_ptr<engine::Store> store = std::move(bed.store);
   if (state.range(0) == 1) {
-    store = std::make_unique<ReplaceableStore>(std::move(store));
+    store = std::make_unique<server::ReplaceableStore>(std::move(store));
   }
   const std::string key = Key(777);
   for (auto _ : state) {
@@ -162,9 +163,9 @@ BENCHMARK(BM_GetReplaceable)->ArgName("replaceable")->Arg(0)->Arg(1);
 
 void BM_RevisionReplaceable(benchmark::State& state) {
   Bed bed(kMem);
-  std::unique_ptr<Store> store = std::move(bed.store);
+  std::unique_ptr<engine::Store> store = std::move(bed.store);
   if (state.range(0) == 1) {
-    store = std::make_unique<ReplaceableStore>(std::move(store));
+    store = std::make_unique<server::ReplaceableStore>(std::move(store));
   }
   for (auto _ : state) benchmark::DoNotOptimize(store->revision());
   CHECK_OK(store->Close());
@@ -234,7 +235,7 @@ BENCHMARK(BM_Range100000)->Unit(benchmark::kMillisecond);
 void BM_IndexMemory(benchmark::State& state) {
   for (auto _ : state) {
     const size_t empty = mallinfo2().uordblks + mallinfo2().hblkhd;
-    KeyIndex index;
+    engine::KeyIndex index;
     for (uint64_t i = 0; i < kMillion; ++i) {
       CHECK_OK(index.Put(Key(i * 7919 % kMillion),
                          {Revision(static_cast<int64_t>(i) + 2), 0}));
@@ -252,9 +253,10 @@ void BM_OpenBackend(benchmark::State& state) {
   CHECK_OK(filled->store->Close());
   filled->store.reset();
   for (auto _ : state) OpenBackend(kBtree);
-  StoreOptions options;
+  engine::StoreOptions options;
   options.flusher = filled->flusher.get();
-  auto opened = Store::Open(OpenBackend(kBtree), options, Logger::Null());
+  auto opened =
+      engine::Store::Open(OpenBackend(kBtree), options, Logger::Null());
   CHECK_OK(opened);
   filled->store = std::move(*opened);
 }
@@ -266,10 +268,11 @@ void BM_Open(benchmark::State& state) {
   CHECK_OK(filled->store->Close());
   filled->store.reset();
   for (auto _ : state) {
-    StoreOptions options;
+    engine::StoreOptions options;
     options.flusher = filled->flusher.get();
     options.helper = filled->flusher.get();
-    auto opened = Store::Open(OpenBackend(kBtree), options, Logger::Null());
+    auto opened =
+        engine::Store::Open(OpenBackend(kBtree), options, Logger::Null());
     CHECK_OK(opened);
     state.PauseTiming();
     filled->store = std::move(*opened);

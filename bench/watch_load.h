@@ -10,7 +10,7 @@
 
 #include "base/status.h"
 #include "bench/histogram.h"
-#include "rpc/client/channel.h"
+#include "client/channel.h"
 
 namespace strata::bench {
 

@@ -76,22 +76,22 @@ int EndRemoved(strata::Logger* logger) {
   return EXIT_SUCCESS;
 }
 
-int Run(const strata::StratadOptions& options) {
-  auto logger = strata::NewLogger(options.log);
+int Run(const strata::daemon::StratadOptions& options) {
+  auto logger = strata::daemon::NewLogger(options.log);
   if (!logger.ok()) {
     std::cerr << logger.status().message() << "\n";
     return EXIT_FAILURE;
   }
   strata::Logger* const log = logger->get();
-  const strata::Status status = strata::Serve(
+  const strata::Status status = strata::daemon::Serve(
       options, log, PauseOrStop, [log] { WaitForSignal(log); },
       [log](const strata::Status& fatal) {
-        if (strata::IsMemberRemoved(fatal)) std::_Exit(EndRemoved(log));
+        if (strata::server::IsMemberRemoved(fatal)) std::_Exit(EndRemoved(log));
         log->Error("stopping at once", {{"error", fatal}});
         std::_Exit(EXIT_FAILURE);
       });
   if (status.ok()) return EXIT_SUCCESS;
-  if (strata::IsMemberRemoved(status)) return EndRemoved(log);
+  if (strata::server::IsMemberRemoved(status)) return EndRemoved(log);
   log->Error("failed", {{"error", status}});
   if (status.code() == strata::Code::kDataLoss) {
     log->Info(
@@ -104,10 +104,10 @@ int Run(const strata::StratadOptions& options) {
 std::optional<int> RunProxy(
     const std::vector<std::string>& arguments,
     const std::map<std::string, std::string>& environment) {
-  if (!strata::IsProxyCommand(arguments)) return std::nullopt;
+  if (!strata::daemon::IsProxyCommand(arguments)) return std::nullopt;
   PrepareProcess();
   const auto socket = environment.find("NOTIFY_SOCKET");
-  return strata::RunProxyCommand(
+  return strata::daemon::RunProxyCommand(
       arguments,
       {.notify_socket = socket == environment.end() ? "" : socket->second,
        .wait = WaitForSignal});
@@ -123,8 +123,8 @@ int main(int argc, char** argv) {
   if (const auto exit_code = RunProxy(arguments, environment)) {
     return output.Finish(*exit_code);
   }
-  const strata::CommandLine line =
-      strata::ParseCommandLine(arguments, environment);
+  const strata::daemon::CommandLine line =
+      strata::daemon::ParseCommandLine(arguments, environment);
   std::cout << line.output;
   std::cerr << line.error;
   if (!line.serve) return output.Finish(line.exit_code);

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-namespace strata {
+namespace strata::engine {
 
 // Bytes that stay where they are until the arena goes, all at once. Costs an
 // allocation for each block and nothing for what is in it. Used by one thread;
@@ -68,6 +68,11 @@ class Arena {
   size_t next_bytes_ = kFirstBlockBytes;
 };
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::Arena;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_ARENA_H_

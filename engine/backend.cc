@@ -1,6 +1,6 @@
 #include "engine/backend.h"
 
-namespace strata {
+namespace strata::engine {
 
 std::string_view TableName(Table table) {
   switch (table) {
@@ -76,4 +76,4 @@ StatusOr<ScrubProgress> Backend::ScrubStep(
   return ScrubProgress{.finished = true};
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -12,8 +12,9 @@
 
 #include "base/status.h"
 #include "engine/arena.h"
+#include "strata/storage_options.h"
 
-namespace strata {
+namespace strata::engine {
 
 // The tables of a store: etcd's bbolt buckets, by etcd's names.
 enum class Table : uint8_t {
@@ -133,22 +134,6 @@ struct ScrubProgress {
   bool finished = false;       // with all of it; the next step begins again
 };
 
-// A state that is no longer the newest, but that views still show.
-struct OldView {
-  uint64_t id = 0;            // of the state: older ones have smaller ids
-  uint64_t pinned_bytes = 0;  // that could be used again but for it
-};
-
-// How far a shrinking is.
-struct ShrinkProgress {
-  bool done = false;           // the file is as short as it gets
-  uint64_t file_bytes = 0;     // the file's length now
-  uint64_t live_bytes = 0;     // of it, what the newest state uses
-  uint64_t written_bytes = 0;  // pages moved since it began
-  // This step could do nothing: the oldest view that is in the way.
-  std::optional<OldView> blocker = std::nullopt;
-};
-
 // Where the store keeps its tables. Interchangeable: one suite
 // (engine/testing/backend_suite.h) tests every implementation.
 //
@@ -207,6 +192,21 @@ class Backend {
   virtual std::vector<OldView> OldViews() const { return {}; }
 };
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::Backend;
+using engine::BackendSizes;
+using engine::Batch;
+using engine::CheckBatch;
+using engine::kMaxBackendKeyBytes;
+using engine::kMaxBackendValueBytes;
+using engine::kTableCount;
+using engine::ScrubProgress;
+using engine::Table;
+using engine::TableName;
+using engine::View;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_BACKEND_H_

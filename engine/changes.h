@@ -9,7 +9,7 @@
 #include "base/types.h"
 #include "engine/key_value.h"
 
-namespace strata {
+namespace strata::engine {
 
 // One change, as stored: `kv` is an encoded KeyValue, of a tombstone with the
 // key alone.
@@ -45,6 +45,14 @@ struct ChangeList {
   std::shared_ptr<const void> pin;  // keeps what `changes` point to
 };
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::Change;
+using engine::ChangeList;
+using engine::ChangeRequest;
+using engine::KeyChange;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_CHANGES_H_

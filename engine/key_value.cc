@@ -3,7 +3,7 @@
 #include "base/bytes.h"
 #include "base/wire.h"
 
-namespace strata {
+namespace strata::engine {
 
 namespace {
 
@@ -158,4 +158,4 @@ bool SplitAtValue(std::string_view bytes, std::string_view* before,
   return reader.ok();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

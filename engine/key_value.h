@@ -21,7 +21,7 @@
 //
 // {main 5, sub 0} of `put a b`:  00..05 5f 00..00  ->  0a 01 61 10 05 18 05
 //                                                      20 01 2a 01 62
-namespace strata {
+namespace strata::engine {
 
 // One change: the revision it belongs to and its place in it.
 struct ChangeId {
@@ -73,6 +73,18 @@ bool DecodeKey(std::string_view bytes, std::string_view* key);
 bool SplitAtValue(std::string_view bytes, std::string_view* before,
                   std::string_view* after);
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::ChangeId;
+using engine::DecodeKey;
+using engine::DecodeKeyValue;
+using engine::EncodeKeyValue;
+using engine::KeyValueSize;
+using engine::ParseRevisionKey;
+using engine::RevisionKey;
+using engine::SplitAtValue;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_KEY_VALUE_H_

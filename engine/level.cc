@@ -1,4 +1,4 @@
-#include "engine/level.h"
+#include "strata/level.h"
 
 #include <charconv>
 

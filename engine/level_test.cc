@@ -1,8 +1,8 @@
-#include "engine/level.h"
+#include "strata/level.h"
 
 #include <gtest/gtest.h>
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 TEST(LevelTest, NamesItself) {
@@ -74,4 +74,4 @@ TEST(LevelTest, Rules) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

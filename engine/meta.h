@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 
 // The records of the meta table that the store keeps, by etcd's names.
-namespace strata::meta {
+namespace strata::engine::meta {
 
 // The last log entry whose effects are in the backend: 8 bytes, big-endian.
 inline constexpr std::string_view kConsistentIndex = "consistent_index";
@@ -35,6 +35,6 @@ inline std::string EncodeNumber(uint64_t number) {
   return bytes;
 }
 
-}  // namespace strata::meta
+}  // namespace strata::engine::meta
 
 #endif  // STRATA_ENGINE_META_H_

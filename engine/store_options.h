@@ -10,11 +10,11 @@
 #include "base/limits.h"
 #include "base/loop.h"
 #include "base/status.h"
-#include "engine/level.h"
 #include "engine/scrub.h"
 #include "engine/shrink.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::engine {
 
 class IndexFileOpener;  // engine/index/index_file.h
 
@@ -80,6 +80,12 @@ struct StoreOptions {
   IndexFileOpener* index_opener = nullptr;
 };
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::IndexFileOptions;
+using engine::StoreOptions;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_STORE_OPTIONS_H_

@@ -5,7 +5,7 @@
 
 #include "base/histogram.h"
 
-namespace strata {
+namespace strata::engine {
 
 // What a store has done since it was opened. A value. Durations in seconds,
 // unless they say milliseconds.
@@ -41,6 +41,12 @@ struct HashResult {
   int64_t revision = 0;
 };
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::HashResult;
+using engine::StoreStats;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_STORE_STATS_H_

@@ -72,7 +72,7 @@ StatusOr<RangeResult> CutPrefix(size_t size, RangeResult result) {
   bytes->reserve(total);  // it never moves: each gets shorter
   for (std::string_view& each : result.kvs) {
     std::string_view key;
-    if (!DecodeKey(each, &key) || key.size() <= size) {
+    if (!engine::DecodeKey(each, &key) || key.size() <= size) {
       return DataLossError("a key without the prefix that was asked for");
     }
     // The key is the first field.

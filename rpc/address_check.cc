@@ -13,7 +13,7 @@
 #include "base/mutex.h"
 #include "rpc/net/address.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr size_t kLookupThreadsMax = 16;
@@ -135,4 +135,4 @@ void AddressCheck::Finish(const Query& query, const Status& status) {
   for (const Done& done : finished.mapped()) done(status);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -12,7 +12,7 @@
 #include "rpc/net/io_thread.h"
 #include "rpc/x509/identity.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // etcd's check of a peer's certificate against the address it connects from.
 // It passes if the certificate has no DNS or IP SANs, if the address is one of
@@ -45,6 +45,6 @@ class AddressCheck {
   std::map<Query, std::vector<Done>> waiting_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_ADDRESS_CHECK_H_

@@ -11,7 +11,7 @@
 #include "rpc/net/tls_stream.h"
 #include "rpc/preface.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // While a connection's first bytes are some, and not enough, they are looked at
@@ -296,4 +296,4 @@ StatusOr<std::unique_ptr<Front>> Front::Start(
   return front;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

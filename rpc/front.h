@@ -15,7 +15,7 @@
 #include "rpc/net/listener.h"
 #include "rpc/net/tls.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // One address and what is served there. By the first bytes of a connection:
 // those of HTTP/2 go to gRPC's server, which has the paths of the HTTP server
@@ -63,6 +63,6 @@ class Front {
   virtual void Shutdown() = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_FRONT_H_

@@ -6,7 +6,7 @@
 
 // How HTTP/2 begins (RFC 9113, 3.4): fixed bytes, then a SETTINGS frame, whose
 // head is 9 bytes with the frame's type as the fourth.
-namespace strata {
+namespace strata::rpc {
 
 inline constexpr std::string_view kHttp2Preface =
     "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -27,6 +27,6 @@ inline Protocol ProtocolOf(std::string_view bytes) {
                                          : Protocol::kHttp2;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_PREFACE_H_

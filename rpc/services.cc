@@ -7,7 +7,7 @@
 #include "rpc/api/snapshot_stream.h"
 #include "rpc/auth/guard.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 UnaryMethod ThroughLog(UnaryMethod method) {
@@ -17,10 +17,11 @@ UnaryMethod ThroughLog(UnaryMethod method) {
 
 }  // namespace
 
-std::shared_ptr<ReadPool> Services::NewReadPool(const ServiceLoops& loops) {
+std::shared_ptr<server::ReadPool> Services::NewReadPool(
+    const ServiceLoops& loops) {
   std::vector<Loop*> workers = loops.more_workers;
   workers.push_back(loops.worker);
-  return std::make_shared<ReadPool>(std::move(workers));
+  return std::make_shared<server::ReadPool>(std::move(workers));
 }
 
 std::vector<UnaryMethod> Services::Methods() {
@@ -78,4 +79,4 @@ std::vector<StreamMethod> Services::Streams() {
   return streams;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -23,7 +23,7 @@
 // The services of the v3 API as a member of one answers them, without a
 // transport. Thread-safe: what they share is the node. A request lives on an
 // arena, of which a handler takes what it needs.
-namespace strata {
+namespace strata::rpc {
 
 // Where the services work, beside the threads of the transport. All must have
 // ended before the node is destroyed, and not before it has stopped.
@@ -38,7 +38,7 @@ struct ServiceLoops {
 // All of the above; outlives what Methods() gave.
 class Services {
  public:
-  Services(Node* node, const ServiceLoops& loops, KvOptions options,
+  Services(server::Node* node, const ServiceLoops& loops, KvOptions options,
            WatchServiceOptions watch_options = {},
            Logger* logger = Logger::Null())
       : node_(node),
@@ -60,11 +60,12 @@ class Services {
   std::vector<StreamMethod> Streams();
 
  private:
-  static std::shared_ptr<ReadPool> NewReadPool(const ServiceLoops& loops);
+  static std::shared_ptr<server::ReadPool> NewReadPool(
+      const ServiceLoops& loops);
 
-  Node* const node_;
+  server::Node* const node_;
   const ServiceLoops loops_;
-  const std::shared_ptr<ReadPool> reads_;
+  const std::shared_ptr<server::ReadPool> reads_;
   KvService kv_;
   LeaseService lease_;
   MaintenanceService maintenance_;
@@ -76,6 +77,6 @@ class Services {
   ElectionService election_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_SERVICES_H_

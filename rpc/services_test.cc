@@ -13,7 +13,7 @@
 #include "base/env.h"
 #include "base/loop.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using google::protobuf::TextFormat;
@@ -30,7 +30,7 @@ class ServicesTest : public testing::Test {
   void Open(Level level) {
     TearDown();
     const auto* info = testing::UnitTest::GetInstance()->current_test_info();
-    NodeOptions options;
+    server::NodeOptions options;
     options.data_dir =
         JoinPath(std::getenv("TEST_TMPDIR"), info->name()) + level.ToString();
     options.level = level;
@@ -39,12 +39,12 @@ class ServicesTest : public testing::Test {
     options.wal_segment_bytes = 1 << 20;
     options.initial_advertise_peer_urls = {"http://localhost:2380"};
     options.advertise_client_urls = {"http://localhost:2379"};
-    auto node = Node::Open(options, {.env = Env::Posix(),
-                                     .loop = loop_.get(),
-                                     .flusher = flusher_.get(),
-                                     .background = background_.get(),
-                                     .logger = Logger::Null(),
-                                     .on_fatal = nullptr});
+    auto node = server::Node::Open(options, {.env = Env::Posix(),
+                                             .loop = loop_.get(),
+                                             .flusher = flusher_.get(),
+                                             .background = background_.get(),
+                                             .logger = Logger::Null(),
+                                             .on_fatal = nullptr});
     ASSERT_TRUE(node.ok()) << node.status();
     node_ = std::move(*node);
     services_ =
@@ -133,7 +133,7 @@ class ServicesTest : public testing::Test {
   const std::unique_ptr<Loop> background_ = NewThreadedLoop("background");
   const std::unique_ptr<Loop> worker_ = NewThreadedLoop("worker");
   const std::unique_ptr<Loop> hasher_ = NewThreadedLoop("hasher");
-  std::unique_ptr<Node> node_;
+  std::unique_ptr<server::Node> node_;
   std::unique_ptr<Services> services_;
   std::vector<UnaryMethod> methods_;
 };
@@ -382,4 +382,4 @@ TEST_F(ServicesTest, LeasesAreGrantedListedAndRevoked) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

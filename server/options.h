@@ -16,12 +16,12 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/backends/backend_dir.h"
-#include "engine/level.h"
 #include "engine/store/store.h"
-#include "server/durability.h"
 #include "snapshot/snap_file.h"
+#include "strata/level.h"
+#include "strata/storage_options.h"
 
-namespace strata {
+namespace strata::server {
 
 class LeaderClient;  // server/members/leader_client.h
 class Transport;     // server/replication/transport.h
@@ -73,7 +73,7 @@ struct AuthOptions {
 struct ExistingCluster {
   ClusterId id = {};
   MemberId self = {};  // the id under which this member was added
-  std::vector<MemberRecord> members = {};
+  std::vector<snapshot::MemberRecord> members = {};
 };
 
 struct NodeOptions {
@@ -104,7 +104,7 @@ struct NodeOptions {
   ShrinkOptions shrink = {};
   // DataPaths decides where the index files are. With changes = 0 there are no
   // such files, and each start rebuilds the index.
-  IndexFileOptions index_file = {};
+  engine::IndexFileOptions index_file = {};
   uint64_t snapshot_count = limits::kSnapshotCount;  // 0: the default
   uint64_t snapshot_bytes = uint64_t{512} << 20;     // log bytes; 0: no limit
   // 0: the default.
@@ -192,6 +192,6 @@ struct NodeWorld {
   std::function<void(const Status&)> on_fatal;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_OPTIONS_H_

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 
-namespace strata {
+namespace strata::snapshot {
 namespace {
 
 constexpr uint64_t kPieceBytes = 1 << 20;
@@ -99,4 +99,4 @@ StatusOr<uint64_t> VerifyDbSnapshotFile(Env* env, const std::string& path) {
   return database_bytes;
 }
 
-}  // namespace strata
+}  // namespace strata::snapshot

@@ -10,7 +10,7 @@
 #include "base/env.h"
 #include "base/status.h"
 
-namespace strata {
+namespace strata::snapshot {
 
 // A copy of the store as etcd's `snapshot save` keeps it: the bytes of a bbolt
 // file, then their SHA-256.
@@ -51,6 +51,6 @@ Status WriteDbSnapshotFile(Env* env, const std::string& path,
 // it. DataLoss if it does not match or is not there.
 StatusOr<uint64_t> VerifyDbSnapshotFile(Env* env, const std::string& path);
 
-}  // namespace strata
+}  // namespace strata::snapshot
 
 #endif  // STRATA_SNAPSHOT_DB_SNAPSHOT_H_

@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-namespace strata {
+namespace strata::snapshot {
 namespace {
 
 class DbSnapshotTest : public ::testing::Test {
@@ -84,4 +84,4 @@ TEST_F(DbSnapshotTest, AFailedSinkEndsIt) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::snapshot

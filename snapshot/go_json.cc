@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-namespace strata {
+namespace strata::snapshot {
 namespace {
 
 // Outside of strings none of these occurs.
@@ -67,4 +67,4 @@ bool ReadStrings(const OrderedJson* field, std::vector<std::string>* out) {
   return true;
 }
 
-}  // namespace strata
+}  // namespace strata::snapshot

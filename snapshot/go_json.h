@@ -6,7 +6,7 @@
 #include <vector>
 
 // What the JSON of etcd's Go code needs beyond the library. Never throws.
-namespace strata {
+namespace strata::snapshot {
 
 // Fields in the order they were added, as Go writes a struct.
 using OrderedJson = nlohmann::ordered_json;
@@ -21,6 +21,6 @@ const OrderedJson* FindField(const OrderedJson& json, const char* name);
 bool ReadString(const OrderedJson* field, std::string* out);
 bool ReadStrings(const OrderedJson* field, std::vector<std::string>* out);
 
-}  // namespace strata
+}  // namespace strata::snapshot
 
 #endif  // STRATA_SNAPSHOT_GO_JSON_H_

@@ -1,6 +1,6 @@
 #include "snapshot/member_json.h"
 
-namespace strata {
+namespace strata::snapshot {
 namespace {
 
 void AddIds(const char* name, const std::vector<MemberId>& ids,
@@ -100,4 +100,4 @@ StatusOr<MemberRecord> DecodeMemberJson(std::string_view json) {
   return member;
 }
 
-}  // namespace strata
+}  // namespace strata::snapshot

@@ -5,7 +5,7 @@
 #include "snapshot/go_json.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::snapshot {
 
 // The two halves of a member, as the v2 store keeps them: what raft must know
 // (peer URLs, learner) and what the member says of itself (name, client URLs).
@@ -16,6 +16,6 @@ void AddAttributes(const MemberRecord& member, OrderedJson* json);
 // known are passed over, as Go does.
 Status ReadMemberFields(const OrderedJson& json, MemberRecord* member);
 
-}  // namespace strata
+}  // namespace strata::snapshot
 
 #endif  // STRATA_SNAPSHOT_MEMBER_JSON_H_

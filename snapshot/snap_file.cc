@@ -6,7 +6,7 @@
 #include "base/crc32c.h"
 #include "base/wire.h"
 
-namespace strata {
+namespace strata::snapshot {
 namespace {
 
 // snappb.Snapshot, around raftpb.Snapshot and its metadata.
@@ -186,4 +186,4 @@ Status RemoveOldSnapFiles(Env* env, const std::string& directory,
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::snapshot

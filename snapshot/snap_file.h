@@ -12,7 +12,7 @@
 #include "base/status.h"
 #include "raft/types.h"
 
-namespace strata {
+namespace strata::snapshot {
 
 // A raft snapshot as etcd keeps it: `member/snap/%016x-%016x.snap` (term,
 // index), a CRC-checked message whose data is, up to etcd 3.5, the v2 store as
@@ -100,6 +100,6 @@ StatusOr<raft::ConfState> DecodeConfStateJson(std::string_view json);
 std::string EncodeAttributesJson(const std::string& name,
                                  const std::vector<std::string>& client_urls);
 
-}  // namespace strata
+}  // namespace strata::snapshot
 
 #endif  // STRATA_SNAPSHOT_SNAP_FILE_H_

@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 
-namespace strata {
+namespace strata::snapshot {
 namespace {
 
 constexpr MemberId kFirst{0xc137cfae40bcdb4c};
@@ -156,4 +156,4 @@ TEST_F(SnapFileTest, KeepsTheNewest) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::snapshot

@@ -14,7 +14,7 @@
 //   /0/removed_members/<id>
 //   /0/version                       3.4.0
 //   /1                               the keys of v2 users: none
-namespace strata {
+namespace strata::snapshot {
 namespace {
 
 constexpr int kEventCapacity = 1000;  // etcd indexes its ring by it
@@ -221,4 +221,4 @@ StatusOr<Membership> DecodeV2Store(std::string_view json) {
   return reader.Result();
 }
 
-}  // namespace strata
+}  // namespace strata::snapshot

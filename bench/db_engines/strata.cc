@@ -17,7 +17,7 @@ constexpr uint64_t kShrinkStepBytes = 4 << 20;
 
 class StrataReader : public Engine::Reader {
  public:
-  explicit StrataReader(Backend* backend) {
+  explicit StrataReader(engine::Backend* backend) {
     auto view = backend->NewView();
     CHECK_OK(view);
     view_ = std::move(*view);
@@ -26,26 +26,27 @@ class StrataReader : public Engine::Reader {
   // As the store reads: what has to be copied goes with the fork.
   std::string_view Get(std::string_view key) override {
     fork_ = view_->Fork();
-    auto value = (fork_ == nullptr ? view_ : fork_)->Get(Table::kKey, key);
+    auto value =
+        (fork_ == nullptr ? view_ : fork_)->Get(engine::Table::kKey, key);
     CHECK_OK(value);
     CHECK(value->has_value()) << "a revision is missing";
     return **value;
   }
 
   void Warm(std::span<const std::string_view> keys) override {
-    view_->Warm(Table::kKey, keys);
+    view_->Warm(engine::Table::kKey, keys);
   }
 
   void Scan(const Row& row) override {
-    auto at = view_->NewIterator(Table::kKey);
+    auto at = view_->NewIterator(engine::Table::kKey);
     for (at->SeekToFirst(); at->Valid(); at->Next())
       row(at->key(), at->value());
     CHECK_OK(at->status());
   }
 
  private:
-  std::shared_ptr<const View> view_;
-  std::shared_ptr<const View> fork_;
+  std::shared_ptr<const engine::View> view_;
+  std::shared_ptr<const engine::View> fork_;
 };
 
 class StrataEngine : public Engine {
@@ -53,20 +54,21 @@ class StrataEngine : public Engine {
   StrataEngine(const std::string& name, const EngineOptions& options)
       : directory_(options.directory) {
     if (name == "strata-mem") {
-      backend_ = NewMemBackend();
+      backend_ = engine::NewMemBackend();
     } else if (name == "strata-leveldb") {
       compactor_ = NewThreadedLoop("compactor");
       LeveldbOptions leveldb{.block_cache_bytes = options.cache_bytes,
                              .compactor = compactor_.get()};
       sync_commits_ = options.sync_commits;
-      Take(OpenLeveldbBackend(Env::Posix(), directory_, leveldb,
-                              Logger::Null()));
+      Take(engine::OpenLeveldbBackend(Env::Posix(), directory_, leveldb,
+                                      Logger::Null()));
     } else {
       BtreeOptions btree;
       btree.freelist_sync = name == "strata-btree-fl";
       // A commit of the btree is durable, or nothing of it is.
       btree.fsync = options.sync_commits;
-      Take(OpenBtreeBackend(Env::Posix(), Database(), btree, Logger::Null()));
+      Take(engine::OpenBtreeBackend(Env::Posix(), Database(), btree,
+                                    Logger::Null()));
     }
   }
 
@@ -74,10 +76,10 @@ class StrataEngine : public Engine {
     batch_.Clear();
     for (const Change& change : changes) {
       if (change.erase) {
-        batch_.Erase(Table::kKey, change.key);
+        batch_.Erase(engine::Table::kKey, change.key);
       } else {
         // As the store hands over what is in its memtable.
-        batch_.PutBorrowed(Table::kKey, change.key, change.value);
+        batch_.PutBorrowed(engine::Table::kKey, change.key, change.value);
       }
     }
     CHECK_OK(backend_->Write(batch_));
@@ -111,7 +113,7 @@ class StrataEngine : public Engine {
  private:
   std::string Database() const { return JoinPath(directory_, "db"); }
 
-  void Take(StatusOr<std::unique_ptr<Backend>> opened) {
+  void Take(StatusOr<std::unique_ptr<engine::Backend>> opened) {
     CHECK_OK(opened);
     backend_ = std::move(*opened);
   }
@@ -119,8 +121,8 @@ class StrataEngine : public Engine {
   const std::string directory_;
   bool sync_commits_ = false;
   std::unique_ptr<Loop> compactor_;
-  std::unique_ptr<Backend> backend_;
-  Batch batch_;
+  std::unique_ptr<engine::Backend> backend_;
+  engine::Batch batch_;
 };
 
 }  // namespace

@@ -99,13 +99,13 @@ StatusOr<std::string> Context::AskSecretly(const std::string& prompt) {
 }
 
 StatusOr<std::string> Context::PasswordOf(std::string line) const {
-  if (IsWideText(line)) {
+  if (text::IsWideText(line)) {
     return InvalidArgumentError(
         "the password on standard input is in UTF-16; save it as UTF-8");
   }
-  if (line.starts_with(kUtf8ByteOrderMark)) {
+  if (line.starts_with(text::kUtf8ByteOrderMark)) {
     *err << "Warning: ignoring the byte order mark before the password\n";
-    line.erase(0, kUtf8ByteOrderMark.size());
+    line.erase(0, text::kUtf8ByteOrderMark.size());
   }
   if (line.ends_with('\r')) line.pop_back();
   return line;

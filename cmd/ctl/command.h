@@ -14,12 +14,12 @@
 #include "base/env.h"
 #include "base/loop.h"
 #include "base/status.h"
+#include "client/channel.h"
 #include "cmd/ctl/contexts.h"
 #include "cmd/ctl/line.h"
 #include "cmd/ctl/output/output.h"
 #include "cmd/line/outcome.h"
-#include "rpc/client/channel.h"
-#include "rpc/client/options.h"
+#include "strata/client_options.h"
 
 namespace strata::ctl {
 
@@ -92,7 +92,7 @@ class Context : public World {
 // errors. Call has it so.
 Status AsEtcdctl(const Status& status);
 
-// One question, one answer: messages of rpc/proto.
+// One question, one answer: messages of proto.
 //
 //   ASSIGN_OR_RETURN(const auto answer,
 //                    Call<etcdserverpb::AlarmResponse>(

@@ -17,7 +17,7 @@
 namespace strata::ctl {
 namespace {
 
-using Kind = YamlNode::Kind;
+using Kind = text::YamlNode::Kind;
 
 constexpr uint64_t kFileBytesMax = 1 << 20;
 
@@ -31,18 +31,19 @@ std::string Value(const std::map<std::string, std::string>& variables,
 std::string IntendedKey(const std::string& key) {
   const std::string lower = Lower(key);
   if (lower.find("current") != std::string::npos) return "current";
-  return Nearest(lower, {"current", "contexts"});
+  return text::Nearest(lower, {"current", "contexts"});
 }
 
 // Fills in a ContextsFile that has only its path.
 class ContextsReader {
  public:
-  ContextsReader(const YamlFile& yaml, std::string home, ContextsFile* file)
+  ContextsReader(const text::YamlFile& yaml, std::string home,
+                 ContextsFile* file)
       : yaml_(yaml), home_(std::move(home)), file_(file) {}
 
   Status Read() {
     if (!yaml_.warning.empty()) Warn(yaml_.warning);
-    for (const YamlNode* entry : Entries(yaml_.root)) {
+    for (const text::YamlNode* entry : Entries(yaml_.root)) {
       RETURN_IF_ERROR(entry->key == "current"    ? ReadCurrent(*entry)
                       : entry->key == "contexts" ? ReadAll(*entry)
                                                  : CheckUnknown(*entry));
@@ -56,15 +57,15 @@ class ContextsReader {
   }
 
   // The entries of `map` without repeated keys.
-  std::vector<const YamlNode*> Entries(const YamlNode& map) {
-    std::vector<const YamlNode*> entries;
+  std::vector<const text::YamlNode*> Entries(const text::YamlNode& map) {
+    std::vector<const text::YamlNode*> entries;
     std::set<std::string_view> keys;
-    for (const YamlNode& entry : map.children) {
+    for (const text::YamlNode& entry : map.children) {
       if (keys.insert(entry.key).second) {
         entries.push_back(&entry);
       } else {
         Warn("line " + std::to_string(entry.line) + " repeats the key " +
-             Quoted(entry.key) + "; the first one counts");
+             text::Quoted(entry.key) + "; the first one counts");
       }
     }
     return entries;
@@ -72,7 +73,7 @@ class ContextsReader {
 
   // A misspelled key would send commands to another cluster. Other keys may
   // hold anchors for merge keys.
-  Status CheckUnknown(const YamlNode& entry) {
+  Status CheckUnknown(const text::YamlNode& entry) {
     const std::string intended = IntendedKey(entry.key);
     if (!intended.empty() && yaml_.root.Find(intended) == nullptr &&
         (!entry.has_anchor || Lower(entry.key).starts_with("context"))) {
@@ -81,13 +82,13 @@ class ContextsReader {
     }
     if (!entry.has_anchor) {
       Warn("line " + std::to_string(entry.line) + ": the key " +
-           Quoted(entry.key) +
+           text::Quoted(entry.key) +
            " is unknown and ignored; the keys are current and contexts");
     }
     return Status::Ok();
   }
 
-  Status ReadCurrent(const YamlNode& entry) {
+  Status ReadCurrent(const text::YamlNode& entry) {
     if (entry.kind == Kind::kList || entry.kind == Kind::kMap) {
       return yaml_.Error(entry.line, "current takes the name of one context");
     }
@@ -95,21 +96,21 @@ class ContextsReader {
     return Status::Ok();
   }
 
-  Status ReadAll(const YamlNode& contexts) {
+  Status ReadAll(const text::YamlNode& contexts) {
     if (!IsMapOrEmpty(contexts)) {
       return yaml_.Error(
           contexts.line,
           "contexts is a map of names, not a list or a value: "
           "write \"NAME:\" below it, and the options below that");
     }
-    for (const YamlNode* context : Entries(contexts)) {
+    for (const text::YamlNode* context : Entries(contexts)) {
       if (!IsMapOrEmpty(*context)) {
         return yaml_.Error(context->line,
                            "a context is a map of options: write "
                            "\"endpoints: URL\" below its name, indented");
       }
       NamedContext named = {.name = context->key, .flags = {}};
-      for (const YamlNode* option : Entries(*context)) {
+      for (const text::YamlNode* option : Entries(*context)) {
         if (option->kind == Kind::kNull) continue;
         ASSIGN_OR_RETURN(std::string value, OptionValue(*option));
         named.flags.emplace_back(option->key, std::move(value));
@@ -119,7 +120,7 @@ class ContextsReader {
     return Status::Ok();
   }
 
-  StatusOr<std::string> OptionValue(const YamlNode& option) const {
+  StatusOr<std::string> OptionValue(const text::YamlNode& option) const {
     const StatusOr<std::string> value = option.AsFlagValue();
     if (!value.ok()) {
       return yaml_.Error(option.line,
@@ -138,12 +139,12 @@ class ContextsReader {
     return home_.empty() ? *value : JoinPath(home_, value->substr(2));
   }
 
-  static bool IsMapOrEmpty(const YamlNode& node) {
+  static bool IsMapOrEmpty(const text::YamlNode& node) {
     return node.kind == Kind::kMap ||
            (node.children.empty() && node.scalar.empty());
   }
 
-  const YamlFile& yaml_;
+  const text::YamlFile& yaml_;
   const std::string home_;
   ContextsFile* const file_;
 };
@@ -155,8 +156,9 @@ std::string NameText(const std::string& name, bool json) {
       !name.empty() && lower[0] >= 'a' && lower[0] <= 'z' &&
       lower.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.-") ==
           std::string::npos;
-  return plain && !json && lower != "null" && !YamlBoolean(name) ? name
-                                                                 : Quoted(name);
+  return plain && !json && lower != "null" && !text::YamlBoolean(name)
+             ? name
+             : text::Quoted(name);
 }
 
 // Replaces `size` bytes at `offset` of YamlFile::text.
@@ -167,7 +169,7 @@ struct Edit {
 };
 
 // Adds the key `current` before the first key.
-Edit AddCurrent(const YamlFile& yaml, const std::string& name) {
+Edit AddCurrent(const text::YamlFile& yaml, const std::string& name) {
   const std::string& text = yaml.text;
   const size_t at = yaml.root.offset;
   if (text[at] == '{') {
@@ -181,9 +183,9 @@ Edit AddCurrent(const YamlFile& yaml, const std::string& name) {
 }
 
 // The likely edit that makes `name` current. The caller verifies the result.
-Edit SetCurrent(const YamlFile& yaml, const std::string& name) {
+Edit SetCurrent(const text::YamlFile& yaml, const std::string& name) {
   const std::string& text = yaml.text;
-  const YamlNode* const current = yaml.root.Find("current");
+  const text::YamlNode* const current = yaml.root.Find("current");
   if (current == nullptr || current->merged) return AddCurrent(yaml, name);
   const auto find = [&text](const char* set, size_t from) {
     return std::min(text.find_first_of(set, from), text.size());
@@ -211,27 +213,28 @@ Edit SetCurrent(const YamlFile& yaml, const std::string& name) {
   return {begin, end - begin, (spaced ? "" : " ") + NameText(name, json)};
 }
 
-bool SameTree(const YamlNode& a, const YamlNode& b) {
+bool SameTree(const text::YamlNode& a, const text::YamlNode& b) {
   return a.kind == b.kind && a.key == b.key && a.scalar == b.scalar &&
          std::ranges::equal(a.children, b.children, SameTree);
 }
 
-std::string CurrentOf(const YamlNode& root) {
-  const YamlNode* const current = root.Find("current");
+std::string CurrentOf(const text::YamlNode& root) {
+  const text::YamlNode* const current = root.Find("current");
   return current == nullptr ? "" : current->scalar;
 }
 
 // Whether `bytes` says what `before` does, except that `name` is current.
-bool OnlyCurrentChanged(YamlFile before, const std::string& bytes,
+bool OnlyCurrentChanged(text::YamlFile before, const std::string& bytes,
                         const std::string& name) {
-  StatusOr<YamlFile> after = ParseYaml(bytes);
+  StatusOr<text::YamlFile> after = text::ParseYaml(bytes);
   if (!after.ok() || CurrentOf(after->root) != name ||
       after->warning.empty() != before.warning.empty()) {
     return false;
   }
-  for (YamlNode* root : {&before.root, &after->root}) {
-    std::erase_if(root->children,
-                  [](const YamlNode& entry) { return entry.key == "current"; });
+  for (text::YamlNode* root : {&before.root, &after->root}) {
+    std::erase_if(root->children, [](const text::YamlNode& entry) {
+      return entry.key == "current";
+    });
   }
   return std::ranges::equal(before.root.children, after->root.children,
                             SameTree);
@@ -290,7 +293,7 @@ StatusOr<ContextsFile> ReadContexts(
   const Code code = text.status().code();
   if (code == Code::kNotFound || code == Code::kPermissionDenied) return file;
   if (!text.ok()) return text.status();
-  const StatusOr<YamlFile> yaml = ParseYaml(*text);
+  const StatusOr<text::YamlFile> yaml = text::ParseYaml(*text);
   const Status status =
       yaml.ok() ? ContextsReader(*yaml, Value(variables, "HOME"), &file).Read()
                 : yaml.status();
@@ -301,20 +304,21 @@ StatusOr<ContextsFile> ReadContexts(
 Status UseContext(Env* env, const ContextsFile& file, const std::string& name) {
   if (name == file.current) return Status::Ok();
   ASSIGN_OR_RETURN(std::string bytes, ReadFile(env, file.path, kFileBytesMax));
-  if (IsWideText(bytes)) {
+  if (text::IsWideText(bytes)) {
     return FailedPreconditionError(file.path +
                                    " is in UTF-16 or UTF-32 and was not "
                                    "changed; save it as UTF-8");
   }
-  ASSIGN_OR_RETURN(YamlFile yaml, ParseYaml(bytes));
+  ASSIGN_OR_RETURN(text::YamlFile yaml, text::ParseYaml(bytes));
   const Edit edit = SetCurrent(yaml, name);
-  const size_t mark =
-      bytes.starts_with(kUtf8ByteOrderMark) ? kUtf8ByteOrderMark.size() : 0;
+  const size_t mark = bytes.starts_with(text::kUtf8ByteOrderMark)
+                          ? text::kUtf8ByteOrderMark.size()
+                          : 0;
   bytes.replace(mark + edit.offset, edit.size, edit.text);
   if (!OnlyCurrentChanged(std::move(yaml), bytes, name)) {
     return FailedPreconditionError(
         file.path + " was not changed, because its key current cannot be " +
-        "edited safely; set it to " + Quoted(name) + " by hand");
+        "edited safely; set it to " + text::Quoted(name) + " by hand");
   }
   return ReplaceFile(env, file.path, bytes);
 }

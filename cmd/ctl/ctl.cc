@@ -59,24 +59,24 @@ class Program {
   }
 
   int Run(const std::vector<std::string>& words) {
-    const Outcome outcome = RunLine(words);
+    const line::Outcome outcome = RunLine(words);
     line::Report(outcome, world_.out, world_.err);
     return ExitCode(outcome);
   }
 
  private:
-  int ExitCode(const Outcome& outcome) const {
+  int ExitCode(const line::Outcome& outcome) const {
     if (output_ != nullptr && output_->refused()) {
-      return static_cast<int>(Exit::kBadFeature);
+      return static_cast<int>(line::Exit::kBadFeature);
     }
     if (context_.client_refused()) {
-      return static_cast<int>(Exit::kBadArguments);
+      return static_cast<int>(line::Exit::kBadArguments);
     }
     // etcdctl logs in before it does anything, and so has no client then.
     const std::string& message = outcome.status().message();
     if (!settings_.user.empty() &&
         message.find("authentication failed") != std::string::npos) {
-      return static_cast<int>(Exit::kBadConnection);
+      return static_cast<int>(line::Exit::kBadConnection);
     }
     return outcome.exit_code();
   }
@@ -97,14 +97,14 @@ class Program {
                   " options\" what\nall of them do.";
   }
 
-  Outcome RunLine(const std::vector<std::string>& words) {
+  line::Outcome RunLine(const std::vector<std::string>& words) {
     RETURN_IF_ERROR(CheckApi());
     ParsedLine line = Parse(&root_, words);
     if (line.version) line.command = root_.Find("version");
     if (const auto handled = HandleUsage(line, world_.out)) return *handled;
     const auto& command = static_cast<const Command&>(*line.command);
     RETURN_IF_ERROR(ReadSettings(command));
-    Outcome unprepared = Prepare(command);
+    line::Outcome unprepared = Prepare(command);
     if (unprepared.exit_code() != 0) return unprepared;
     context_.arguments = std::move(line.arguments);
     context_.before_dashes = line.before_dashes;
@@ -144,17 +144,17 @@ class Program {
                : SetFromContext(context_.contexts, name, flags);
   }
 
-  Outcome Prepare(const Command& command) {
+  line::Outcome Prepare(const Command& command) {
     const auto format = ParseFormat(settings_.write_out);
     const auto release = ParseRelease(settings_.release);
     if (!format && !command.offline) {
       return {InvalidArgumentError("unsupported output format"),
-              Exit::kBadFeature};
+              line::Exit::kBadFeature};
     }
     if (!release) {
       return {InvalidArgumentError("unknown release of etcdctl: " +
                                    settings_.release),
-              Exit::kBadFeature};
+              line::Exit::kBadFeature};
     }
     output_ =
         Output::New(OutputOptions{.format = format.value_or(Format::kSimple),
@@ -196,11 +196,11 @@ class Program {
         *world_.err << VariableOf(flag.name) << " is set\n";
       }
     }
-    ASSIGN_OR_RETURN(logger_,
-                     NewLogger({.level = settings_.debug ? LogLevel::kDebug
-                                                         : LogLevel::kWarn,
-                                .format = LogFormat::kConsole,
-                                .outputs = {"stderr"}}));
+    ASSIGN_OR_RETURN(
+        logger_, daemon::NewLogger({.level = settings_.debug ? LogLevel::kDebug
+                                                             : LogLevel::kWarn,
+                                    .format = daemon::LogFormat::kConsole,
+                                    .outputs = {"stderr"}}));
     context_.client.logger = logger_.get();
     return Status::Ok();
   }

@@ -86,13 +86,13 @@ TEST_F(CtlTest, CommandsMayBeShortened) {
 }
 
 TEST_F(CtlTest, MistakesHaveExitCodesOfEtcdctl) {
-  EXPECT_EQ(Call({"get"}), static_cast<int>(Exit::kBadArguments));
+  EXPECT_EQ(Call({"get"}), static_cast<int>(line::Exit::kBadArguments));
   EXPECT_EQ(Call({"get", "a", "--order=up"}),
-            static_cast<int>(Exit::kBadFeature));
+            static_cast<int>(line::Exit::kBadFeature));
   EXPECT_EQ(Call({"get", "a", "-w", "xml"}),
-            static_cast<int>(Exit::kBadFeature));
+            static_cast<int>(line::Exit::kBadFeature));
   EXPECT_EQ(err_, "Error: unsupported output format\n");
-  EXPECT_EQ(Call({"txn"}), static_cast<int>(Exit::kInvalidInput));
+  EXPECT_EQ(Call({"txn"}), static_cast<int>(line::Exit::kInvalidInput));
   EXPECT_TRUE(err_.starts_with("Error: EOF: an empty line is missing"));
   EXPECT_EQ(Call({"get", "--limit", "many", "a"}), 1);
   EXPECT_TRUE(
@@ -112,10 +112,11 @@ TEST_F(CtlTest, TheFlagGoesBeforeTheVariableAndThatBeforeTheContext) {
   WriteContexts(
       "current: odd\ncontexts:\n  odd:\n    write-out: from-context\n");
   // The format that is refused is the one that counts.
-  EXPECT_EQ(Call({"get", "a"}), static_cast<int>(Exit::kBadFeature));
+  EXPECT_EQ(Call({"get", "a"}), static_cast<int>(line::Exit::kBadFeature));
   variables_["ETCDCTL_WRITE_OUT"] = "simple";
-  EXPECT_EQ(Call({"get"}), static_cast<int>(Exit::kBadArguments));
-  EXPECT_EQ(Call({"get", "a", "-w=xml"}), static_cast<int>(Exit::kBadFeature));
+  EXPECT_EQ(Call({"get"}), static_cast<int>(line::Exit::kBadArguments));
+  EXPECT_EQ(Call({"get", "a", "-w=xml"}),
+            static_cast<int>(line::Exit::kBadFeature));
 }
 
 TEST_F(CtlTest, AContextIsPutToUseAndTheFileKeepsItsComments) {

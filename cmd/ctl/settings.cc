@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "client/login.h"
 #include "cmd/text/strings.h"
-#include "rpc/client/login.h"
-#include "rpc/proxy/discovery.h"
+#include "proxy/discovery.h"
 
 namespace strata::ctl {
 namespace {
@@ -111,11 +111,11 @@ Status SetFromContext(const ContextsFile& file, const std::string& name,
     Flag* const flag = flags->Find(key);
     if (flag == nullptr || key == "context") {
       return InvalidArgumentError(
-          where + Quoted(key) + " is no option" +
-          (flag ? "" : DidYouMean(Lower(key), flags->Names())));
+          where + text::Quoted(key) + " is no option" +
+          (flag ? "" : text::DidYouMean(Lower(key), flags->Names())));
     }
     if (flag->given) continue;
-    const auto on = flag->is_switch() ? YamlBoolean(value) : std::nullopt;
+    const auto on = flag->is_switch() ? text::YamlBoolean(value) : std::nullopt;
     const std::string text = !on ? value : *on ? "true" : "false";
     RETURN_IF_ERROR(flag->SetAsPflag(text).WithContext(where + key));
   }
@@ -157,12 +157,12 @@ ClientOptions ClientOptionsOf(const Settings& settings) {
 
 StatusOr<std::vector<std::string>> DiscoverEndpoints(const Settings& settings,
                                                      std::ostream* err) {
-  ASSIGN_OR_RETURN(const auto dns, Dns::New("", kDnsTimeout));
+  ASSIGN_OR_RETURN(const auto dns, discovery::Dns::New("", kDnsTimeout));
   ASSIGN_OR_RETURN(const auto found,
-                   FindClientEndpoints(dns.get(), settings.discovery_srv,
-                                       settings.discovery_srv_name));
+                   proxy::FindClientEndpoints(dns.get(), settings.discovery_srv,
+                                              settings.discovery_srv_name));
   std::vector<std::string> endpoints;
-  for (const FoundEndpoint& endpoint : found) {
+  for (const proxy::FoundEndpoint& endpoint : found) {
     if (IsSecure(endpoint.url) || settings.insecure_discovery) {
       endpoints.push_back(endpoint.url);
     } else {

@@ -11,7 +11,7 @@
 #include "base/status.h"
 #include "cmd/ctl/contexts.h"
 #include "cmd/ctl/line.h"
-#include "rpc/client/options.h"
+#include "strata/client_options.h"
 
 // The flags that all commands have, and what etcdctl makes of them.
 namespace strata::ctl {

@@ -6,41 +6,44 @@
 #include <vector>
 
 #include "base/env.h"
-#include "rpc/bootstrap/srv_cluster.h"
+#include "discovery/srv_cluster.h"
 #include "server/directory/identity.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 // Timeout of one query to one DNS server.
 constexpr Duration kDnsTimeout = std::chrono::seconds(2);
 
-Status FindByDns(const BootstrapFlags& flags, NodeOptions* options,
+Status FindByDns(const BootstrapFlags& flags, server::NodeOptions* options,
                  Logger* logger) {
-  ASSIGN_OR_RETURN(const auto dns, Dns::New(flags.dns_servers, kDnsTimeout));
-  ASSIGN_OR_RETURN(options->initial_cluster,
-                   FindSrvCluster(dns.get(),
-                                  {.domain = flags.srv_domain,
-                                   .service_suffix = flags.srv_name,
-                                   .name = options->name,
-                                   .advertise_peer_urls =
-                                       options->initial_advertise_peer_urls},
-                                  logger));
+  ASSIGN_OR_RETURN(const auto dns,
+                   discovery::Dns::New(flags.dns_servers, kDnsTimeout));
+  ASSIGN_OR_RETURN(
+      options->initial_cluster,
+      discovery::FindSrvCluster(
+          dns.get(),
+          {.domain = flags.srv_domain,
+           .service_suffix = flags.srv_name,
+           .name = options->name,
+           .advertise_peer_urls = options->initial_advertise_peer_urls},
+          logger));
   ASSIGN_OR_RETURN(const auto members,
-                   ParseInitialCluster(options->initial_cluster,
-                                       options->initial_cluster_token));
+                   server::ParseInitialCluster(options->initial_cluster,
+                                               options->initial_cluster_token));
   // Both sets of URLs lead to this member. Advertise those from DNS, because
   // the other members know no other name.
   const auto self =
-      std::ranges::find(members, options->name, &MemberRecord::name);
+      std::ranges::find(members, options->name, &snapshot::MemberRecord::name);
   if (self != members.end()) {
     options->initial_advertise_peer_urls = self->peer_urls;
   }
   return Status::Ok();
 }
 
-Status FindByDiscovery(const DiscoveryOptions& discovery, const Pause& pause,
-                       NodeOptions* options, Logger* logger) {
+Status FindByDiscovery(const discovery::DiscoveryOptions& discovery,
+                       const discovery::Pause& pause,
+                       server::NodeOptions* options, Logger* logger) {
   std::vector<std::string> urls = options->initial_advertise_peer_urls;
   std::ranges::sort(urls);
   std::string self;
@@ -48,10 +51,10 @@ Status FindByDiscovery(const DiscoveryOptions& discovery, const Pause& pause,
     self += (self.empty() ? "" : ",") + options->name + "=" + url;
   }
   ASSIGN_OR_RETURN(const auto registry,
-                   Registry::Connect(Env::Posix(), discovery));
-  auto cluster =
-      JoinByDiscovery(registry.get(), discovery.token,
-                      MakeMemberId(urls, discovery.token), self, pause, logger);
+                   discovery::Registry::Connect(Env::Posix(), discovery));
+  auto cluster = discovery::JoinByDiscovery(
+      registry.get(), discovery.token,
+      server::MakeMemberId(urls, discovery.token), self, pause, logger);
   if (!cluster.ok()) return cluster.status().WithContext("failed to join");
   logger->Info("discovery joined cluster successfully",
                {{"cluster", *cluster}});
@@ -62,8 +65,8 @@ Status FindByDiscovery(const DiscoveryOptions& discovery, const Pause& pause,
 
 }  // namespace
 
-Status FindCluster(const BootstrapFlags& flags, const Pause& pause,
-                   NodeOptions* options, Logger* logger) {
+Status FindCluster(const BootstrapFlags& flags, const discovery::Pause& pause,
+                   server::NodeOptions* options, Logger* logger) {
   if (!flags.srv_domain.empty()) return FindByDns(flags, options, logger);
   if (!flags.by_discovery()) return Status::Ok();
   return FindByDiscovery(flags.discovery, pause, options, logger);
@@ -71,9 +74,9 @@ Status FindCluster(const BootstrapFlags& flags, const Pause& pause,
 
 std::string PeerServerName(const BootstrapFlags& flags,
                            const std::string& initial_cluster,
-                           const TlsOptions& tls) {
+                           const rpc::TlsOptions& tls) {
   const bool https = initial_cluster.find("https://") != std::string::npos;
   return https && tls.trusted_ca_file.empty() ? flags.srv_domain : "";
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

@@ -9,13 +9,13 @@
 #include "rpc/net/tls.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::daemon {
 
 // Finds a new member's cluster as the flags direct, and stores the initial
 // cluster (with discovery, its token too) in `options`. Blocks until the other
 // members have registered; `pause` says when to give up.
-Status FindCluster(const BootstrapFlags& flags, const Pause& pause,
-                   NodeOptions* options, Logger* logger);
+Status FindCluster(const BootstrapFlags& flags, const discovery::Pause& pause,
+                   server::NodeOptions* options, Logger* logger);
 
 // The name that other members' certificates must match. As in etcd, it is the
 // --discovery-srv domain while that cluster bootstraps, if the cluster uses
@@ -23,8 +23,8 @@ Status FindCluster(const BootstrapFlags& flags, const Pause& pause,
 // match the hosts of the members' URLs, as after a restart.
 std::string PeerServerName(const BootstrapFlags& flags,
                            const std::string& initial_cluster,
-                           const TlsOptions& tls);
+                           const rpc::TlsOptions& tls);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_BOOTSTRAP_H_

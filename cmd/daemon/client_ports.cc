@@ -11,13 +11,13 @@
 #include "base/env.h"
 #include "base/limits.h"
 #include "cmd/daemon/flags/feature_gates.h"
-#include "rpc/console/console.h"
+#include "console/console.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/http/access.h"
 #include "rpc/monitor/metrics.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 uint64_t FileLimit() {
@@ -27,20 +27,20 @@ uint64_t FileLimit() {
 }
 
 // The plain HTTP routes, plus the gateway and the console if enabled.
-std::vector<HttpRoute> ClientRoutes(const StratadOptions& options,
-                                    const GatewayOptions& gateway,
-                                    const ConsoleOptions& console,
-                                    const std::vector<UnaryMethod>& methods,
-                                    const std::vector<StreamMethod>& streams,
-                                    PlainHttp* plain) {
-  std::vector<HttpRoute> routes = plain->Routes();
+std::vector<rpc::HttpRoute> ClientRoutes(
+    const StratadOptions& options, const rpc::GatewayOptions& gateway,
+    const console::ConsoleOptions& console,
+    const std::vector<rpc::UnaryMethod>& methods,
+    const std::vector<rpc::StreamMethod>& streams, rpc::PlainHttp* plain) {
+  std::vector<rpc::HttpRoute> routes = plain->Routes();
   if (options.http.gateway) {
-    std::ranges::move(GatewayRoutes(gateway, methods, streams),
+    std::ranges::move(rpc::GatewayRoutes(gateway, methods, streams),
                       std::back_inserter(routes));
-    std::ranges::move(ConsoleRoutes(console, routes),
+    std::ranges::move(console::ConsoleRoutes(console, routes),
                       std::back_inserter(routes));
   }
-  return WithAccess(options.http.access, std::move(routes), kConsolePath);
+  return rpc::WithAccess(options.http.access, std::move(routes),
+                         console::kConsolePath);
 }
 
 void LogUrl(const ListenUrl& url, std::string_view what, Logger* logger) {
@@ -50,7 +50,8 @@ void LogUrl(const ListenUrl& url, std::string_view what, Logger* logger) {
                {{"traffic", what}, {"address", url.address}});
 }
 
-ListenOptions ListenOptionsOf(const StratadOptions& options, Logger* logger) {
+rpc::ListenOptions ListenOptionsOf(const StratadOptions& options,
+                                   Logger* logger) {
   return {
       .env = Env::Posix(), .logger = logger, .reuse_port = options.reuse_port};
 }
@@ -61,7 +62,7 @@ ClientPorts::ClientPorts(const StratadOptions& options, const Parts& parts)
     : parts_(parts),
       features_(parts.node->level() >= Level::V3_6()
                     ? FeatureGatesOf(options)
-                    : std::vector<FeatureGate>()),
+                    : std::vector<rpc::FeatureGate>()),
       handling_times_(options.handling_times),
       calls_(options.warning_unary_duration, parts.timer, parts.logger,
              parts.node->level()),
@@ -74,8 +75,8 @@ ClientPorts::ClientPorts(const StratadOptions& options, const Parts& parts)
 
 ClientPorts::~ClientPorts() = default;
 
-StatusOr<Listeners> ClientPorts::Listen(const StratadOptions& options,
-                                        Logger* logger) {
+StatusOr<rpc::Listeners> ClientPorts::Listen(const StratadOptions& options,
+                                             Logger* logger) {
   std::vector<std::string> addresses;
   std::set<std::string> seen;
   for (const auto* urls : {&options.client_urls, &options.client_http_urls,
@@ -84,11 +85,12 @@ StatusOr<Listeners> ClientPorts::Listen(const StratadOptions& options,
       if (seen.insert(url.address).second) addresses.push_back(url.address);
     }
   }
-  return OpenListeners(addresses, ListenOptionsOf(options, logger));
+  return rpc::OpenListeners(addresses, ListenOptionsOf(options, logger));
 }
 
 StatusOr<std::unique_ptr<ClientPorts>> ClientPorts::Open(
-    const StratadOptions& options, const Parts& parts, Listeners listeners) {
+    const StratadOptions& options, const Parts& parts,
+    rpc::Listeners listeners) {
   std::unique_ptr<ClientPorts> ports(new ClientPorts(options, parts));
   const Status started = ports->Start(options, std::move(listeners));
   if (!started.ok()) {
@@ -98,14 +100,15 @@ StatusOr<std::unique_ptr<ClientPorts>> ClientPorts::Open(
   return ports;
 }
 
-Status ClientPorts::Start(const StratadOptions& options, Listeners listeners) {
-  Node* const node = parts_.node;
-  const std::vector<UnaryMethod> methods =
+Status ClientPorts::Start(const StratadOptions& options,
+                          rpc::Listeners listeners) {
+  server::Node* const node = parts_.node;
+  const std::vector<rpc::UnaryMethod> methods =
       calls_.Observe(parts_.services->Methods());
-  const std::vector<StreamMethod> streams =
+  const std::vector<rpc::StreamMethod> streams =
       calls_.Observe(parts_.services->Streams());
-  GrpcServerOptions grpc = options.grpc;
-  grpc.budget = std::make_shared<Budget>(grpc.memory_bytes);
+  rpc::GrpcServerOptions grpc = options.grpc;
+  grpc.budget = std::make_shared<server::Budget>(grpc.memory_bytes);
   // We drop a leader as soon as its port refuses connections. etcd keeps it for
   // up to two election timeouts, so its clients do not notice the election.
   const auto has_leader = [node, peers = parts_.peers,
@@ -118,47 +121,48 @@ Status ClientPorts::Start(const StratadOptions& options, Listeners listeners) {
   // etcd serves no client until it has found a leader, so a request that
   // requires a leader must not get "no leader" right after we start.
   Loop* const timer = parts_.timer;
-  const Time found_until =
-      timer->Now() + LeaderMonitor::kTimeouts * options.node.election_timeout;
+  const Time found_until = timer->Now() + rpc::LeaderMonitor::kTimeouts *
+                                              options.node.election_timeout;
   const auto found = std::make_shared<std::atomic<bool>>(false);
   const auto finds_leader = [has_leader, timer, found_until, found] {
     const bool has = has_leader();
     if (has) *found = true;
     return has || (!*found && timer->Now() < found_until);
   };
-  grpc.admit = [this, finds_leader](const CallMetadata& call) {
+  grpc.admit = [this, finds_leader](const rpc::CallMetadata& call) {
     RETURN_IF_ERROR(client_requests_.Add(call.is_stream, call.client_version));
     return call.asks_for_leader && !finds_leader() ? errors::NoLeader()
                                                    : Status::Ok();
   };
-  const GatewayOptions gateway = {
+  const rpc::GatewayOptions gateway = {
       .level = node->level(),
       .loop = timer,
       .max_request_bytes = grpc.max_request_bytes,
       .max_concurrent_streams = grpc.max_concurrent_streams,
       .admit = grpc.admit,
       .leader_streams = &leader_streams_};
-  ASSIGN_OR_RETURN(grpc_,
-                   GrpcServer::Start(grpc, methods, streams, parts_.loops));
-  monitor_ = std::make_unique<LeaderMonitor>(
+  ASSIGN_OR_RETURN(
+      grpc_, rpc::GrpcServer::Start(grpc, methods, streams, parts_.loops));
+  monitor_ = std::make_unique<rpc::LeaderMonitor>(
       parts_.timer, options.node.election_timeout, has_leader, [this] {
         grpc_->FinishStreamsForLeader();
         leader_streams_.Finish(errors::NoLeader());
       });
-  const ConsoleOptions console = {.node = node,
-                                  .worker = parts_.worker,
-                                  .peers = parts_.peers,
-                                  .writes = options.http.console_writes};
-  http_ = HttpServer::New(
+  const console::ConsoleOptions console = {
+      .node = node,
+      .worker = parts_.worker,
+      .peers = parts_.peers,
+      .writes = options.http.console_writes};
+  http_ = rpc::HttpServer::New(
       &thread_,
       ClientRoutes(options, gateway, console, methods, streams, &plain_),
       {.write_buffer_bytes = limits::kStreamQueueBytes, .budget = grpc.budget});
-  metrics_ = HttpServer::New(
-      &thread_, WithAccess(options.http.access, plain_.MetricsRoutes()));
+  metrics_ = rpc::HttpServer::New(
+      &thread_, rpc::WithAccess(options.http.access, plain_.MetricsRoutes()));
   ASSIGN_OR_RETURN(
-      front_, Front::Start(&thread_,
-                           {.listen = ListenOptionsOf(options, parts_.logger)},
-                           Addresses(options), std::move(listeners)));
+      front_, rpc::Front::Start(
+                  &thread_, {.listen = ListenOptionsOf(options, parts_.logger)},
+                  Addresses(options), std::move(listeners)));
   LogServing(options);
   return Status::Ok();
 }
@@ -176,13 +180,13 @@ void ClientPorts::LogServing(const StratadOptions& options) const {
   }
 }
 
-std::vector<FrontAddress> ClientPorts::Addresses(
+std::vector<rpc::FrontAddress> ClientPorts::Addresses(
     const StratadOptions& options) const {
-  std::vector<FrontAddress> addresses;
-  const auto add = [&](const ListenUrl& url, GrpcServer* grpc,
-                       HttpServer* http) {
+  std::vector<rpc::FrontAddress> addresses;
+  const auto add = [&](const ListenUrl& url, rpc::GrpcServer* grpc,
+                       rpc::HttpServer* http) {
     // As in etcd, http and https URLs with one address share a listener.
-    for (FrontAddress& address : addresses) {
+    for (rpc::FrontAddress& address : addresses) {
       if (address.address != url.address) continue;
       address.plain = address.plain || !url.tls;
       if (url.tls) address.tls = parts_.tls;
@@ -208,14 +212,14 @@ std::vector<FrontAddress> ClientPorts::Addresses(
 }
 
 std::string ClientPorts::MetricsPage() const {
-  return MetricsText({.node = parts_.node,
-                      .calls = &calls_,
-                      .client_requests = &client_requests_,
-                      .health = [this] { return plain_.counts(); },
-                      .peers = parts_.peers,
-                      .certificates = parts_.certificates,
-                      .features = features_,
-                      .handling_times = handling_times_});
+  return rpc::MetricsText({.node = parts_.node,
+                           .calls = &calls_,
+                           .client_requests = &client_requests_,
+                           .health = [this] { return plain_.counts(); },
+                           .peers = parts_.peers,
+                           .certificates = parts_.certificates,
+                           .features = features_,
+                           .handling_times = handling_times_});
 }
 
 void ClientPorts::Shutdown(Duration grace) {
@@ -226,4 +230,4 @@ void ClientPorts::Shutdown(Duration grace) {
   if (metrics_ != nullptr) metrics_->Shutdown(grace);
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

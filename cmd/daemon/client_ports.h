@@ -26,7 +26,7 @@
 #include "rpc/services.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::daemon {
 
 // Everything that clients connect to: the gRPC and HTTP servers, and the
 // listeners in front of them.
@@ -34,24 +34,25 @@ class ClientPorts {
  public:
   // Dependencies, which must all outlive the ports.
   struct Parts {
-    Node* node = nullptr;
-    NodeLoops loops = {};
-    Services* services = nullptr;
+    server::Node* node = nullptr;
+    rpc::NodeLoops loops = {};
+    rpc::Services* services = nullptr;
     Loop* timer = nullptr;   // times checks, looks for a leader
     Loop* worker = nullptr;  // long reads
     // Statistics of the other members; null if there are none.
-    std::function<std::vector<peer::PeerStats>()> peers = nullptr;
-    TlsContext* tls = nullptr;  // if a URL needs it
-    const CertificateMonitor* certificates = nullptr;
+    std::function<std::vector<rpc::peer::PeerStats>()> peers = nullptr;
+    rpc::TlsContext* tls = nullptr;  // if a URL needs it
+    const rpc::CertificateMonitor* certificates = nullptr;
     Logger* logger = Logger::Null();
   };
 
   // Binds the ports. Clients that connect wait until Open serves them.
-  static StatusOr<Listeners> Listen(const StratadOptions& options,
-                                    Logger* logger);
+  static StatusOr<rpc::Listeners> Listen(const StratadOptions& options,
+                                         Logger* logger);
   // Starts serving. `listeners` must come from Listen with the same options.
   static StatusOr<std::unique_ptr<ClientPorts>> Open(
-      const StratadOptions& options, const Parts& parts, Listeners listeners);
+      const StratadOptions& options, const Parts& parts,
+      rpc::Listeners listeners);
   ~ClientPorts();  // REQUIRES: Shutdown has returned
 
   // Stops listening and lets requests in flight finish.
@@ -60,27 +61,27 @@ class ClientPorts {
  private:
   ClientPorts(const StratadOptions& options, const Parts& parts);
 
-  Status Start(const StratadOptions& options, Listeners listeners);
-  std::vector<FrontAddress> Addresses(const StratadOptions& options) const;
+  Status Start(const StratadOptions& options, rpc::Listeners listeners);
+  std::vector<rpc::FrontAddress> Addresses(const StratadOptions& options) const;
   void LogServing(const StratadOptions& options) const;
 
   std::string MetricsPage() const;
 
   const Parts parts_;
-  const std::vector<FeatureGate> features_;  // as in etcd at this level
-  const bool handling_times_;                // reported in /metrics
-  IoThread thread_{"front"};
-  CallObserver calls_;
-  ClientRequests client_requests_;
-  LeaderStreams leader_streams_;
-  PlainHttp plain_;
-  std::unique_ptr<GrpcServer> grpc_;
-  std::unique_ptr<HttpServer> http_;     // all paths
-  std::unique_ptr<HttpServer> metrics_;  // --listen-metrics-urls
-  std::unique_ptr<Front> front_;
-  std::unique_ptr<LeaderMonitor> monitor_;
+  const std::vector<rpc::FeatureGate> features_;  // as in etcd at this level
+  const bool handling_times_;                     // reported in /metrics
+  rpc::IoThread thread_{"front"};
+  rpc::CallObserver calls_;
+  rpc::ClientRequests client_requests_;
+  rpc::LeaderStreams leader_streams_;
+  rpc::PlainHttp plain_;
+  std::unique_ptr<rpc::GrpcServer> grpc_;
+  std::unique_ptr<rpc::HttpServer> http_;     // all paths
+  std::unique_ptr<rpc::HttpServer> metrics_;  // --listen-metrics-urls
+  std::unique_ptr<rpc::Front> front_;
+  std::unique_ptr<rpc::LeaderMonitor> monitor_;
 };
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_CLIENT_PORTS_H_

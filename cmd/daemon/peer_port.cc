@@ -14,7 +14,7 @@
 #include "wal/reader.h"
 #include "wal/wal.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 // A member that reads nothing for this long is disconnected, and dials again.
@@ -43,17 +43,17 @@ bool KnowsNothing(const std::string& directory) {
 }
 
 // Fills in the cluster's membership, for a member that has no directory yet.
-Status Join(HttpClient* client, const Pause& pause, bool join_existing,
-            NodeOptions* options, Logger* logger) {
+Status Join(rpc::HttpClient* client, const discovery::Pause& pause,
+            bool join_existing, server::NodeOptions* options, Logger* logger) {
   if (options->initial_cluster.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(auto members,
-                   ParseInitialCluster(options->initial_cluster,
-                                       options->initial_cluster_token));
-  peer::Names names(pause);
+                   server::ParseInitialCluster(options->initial_cluster,
+                                               options->initial_cluster_token));
+  rpc::peer::Names names(pause);
   std::vector<std::string>* const advertised =
       &options->initial_advertise_peer_urls;
   const auto self =
-      std::ranges::find(members, options->name, &MemberRecord::name);
+      std::ranges::find(members, options->name, &snapshot::MemberRecord::name);
   // A joining member uses the URLs that it was added with, whatever
   // --initial-advertise-peer-urls says.
   if (self != members.end() &&
@@ -61,16 +61,16 @@ Status Join(HttpClient* client, const Pause& pause, bool join_existing,
     *advertised = self->peer_urls;
   }
   RETURN_IF_ERROR(
-      FindLocalMember(members, options->name, *advertised).status());
-  const peer::JoinRequest request = {.name = options->name,
-                                     .initial_cluster = std::move(members),
-                                     .level = options->level};
+      server::FindLocalMember(members, options->name, *advertised).status());
+  const rpc::peer::JoinRequest request = {.name = options->name,
+                                          .initial_cluster = std::move(members),
+                                          .level = options->level};
   if (!join_existing) {
-    options->level = peer::FoundingLevel(client, request, logger);
-    return peer::CheckNotStartedBefore(client, request);
+    options->level = rpc::peer::FoundingLevel(client, request, logger);
+    return rpc::peer::CheckNotStartedBefore(client, request);
   }
-  ASSIGN_OR_RETURN(const peer::JoinedCluster joined,
-                   peer::JoinCluster(client, &names, request, logger));
+  ASSIGN_OR_RETURN(const rpc::peer::JoinedCluster joined,
+                   rpc::peer::JoinCluster(client, &names, request, logger));
   options->join = joined.cluster;
   options->level = joined.level;
   return Status::Ok();
@@ -78,13 +78,14 @@ Status Join(HttpClient* client, const Pause& pause, bool join_existing,
 
 }  // namespace
 
-PeerPort::PeerPort(std::unique_ptr<TlsContext> tls, CombiningLoop* node_loop,
-                   Logger* logger, const SnapshotSendOptions& snapshots)
+PeerPort::PeerPort(std::unique_ptr<rpc::TlsContext> tls,
+                   CombiningLoop* node_loop, Logger* logger,
+                   const server::SnapshotSendOptions& snapshots)
     : tls_(std::move(tls)),
       logger_(logger),
-      transport_(peer::PeerTransport::New(logger, tls_.get(), snapshots,
-                                          {.node = node_loop, .log = &log_})),
-      leader_client_(peer::NewLeaderClient(transport_.get())) {}
+      transport_(rpc::peer::PeerTransport::New(
+          logger, tls_.get(), snapshots, {.node = node_loop, .log = &log_})),
+      leader_client_(rpc::peer::NewLeaderClient(transport_.get())) {}
 
 PeerPort::~PeerPort() { Shutdown(); }
 
@@ -93,14 +94,14 @@ Status PeerPort::CheckFree(const StratadOptions& options) {
   for (const ListenUrl& url : options.peer_urls) {
     addresses.push_back(url.address);
   }
-  return OpenListeners(addresses,
-                       {.env = Env::Posix(), .reuse_port = options.reuse_port})
+  return rpc::OpenListeners(
+             addresses, {.env = Env::Posix(), .reuse_port = options.reuse_port})
       .status();
 }
 
 StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
-    const StratadOptions& options, const Pause& pause, CombiningLoop* node_loop,
-    NodeOptions* node, Logger* logger) {
+    const StratadOptions& options, const discovery::Pause& pause,
+    CombiningLoop* node_loop, server::NodeOptions* node, Logger* logger) {
   TlsFlags flags = options.peer_tls;
   const auto open_tls = [&] {
     return OpenTls(flags, options.tls, options.peer_urls,
@@ -108,8 +109,8 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
                    Env::Posix(), node_loop->WallNow(), logger);
   };
   // Load TLS first, so that a member with unusable files is never announced.
-  ASSIGN_OR_RETURN(std::unique_ptr<TlsContext> tls, open_tls());
-  const std::string log = DataPaths(*node).wal;
+  ASSIGN_OR_RETURN(std::unique_ptr<rpc::TlsContext> tls, open_tls());
+  const std::string log = server::DataPaths(*node).wal;
   const bool is_new = !Env::Posix()->Exists(log) ||
                       (options.join_existing && KnowsNothing(log));
   if (is_new) {
@@ -133,21 +134,21 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
   return port;
 }
 
-void PeerPort::AddTo(NodeWorld* world) {
+void PeerPort::AddTo(server::NodeWorld* world) {
   world->transport = transport_.get();
   world->leader_client = leader_client_.get();
   world->log = &log_;
   world->random_seed = Random::SeedFromSystem();
 }
 
-Status PeerPort::CheckHashes(Node* node) {
-  return peer::CheckInitialHashes(node, transport_->client(), logger_);
+Status PeerPort::CheckHashes(server::Node* node) {
+  return rpc::peer::CheckInitialHashes(node, transport_->client(), logger_);
 }
 
-Status PeerPort::Serve(const std::vector<ListenUrl>& urls, Node* node,
+Status PeerPort::Serve(const std::vector<ListenUrl>& urls, server::Node* node,
                        Loop* worker) {
   std::vector<std::string> advertised;
-  const Membership membership = node->membership();
+  const snapshot::Membership membership = node->membership();
   if (const auto self = membership.members.find(node->member_id());
       self != membership.members.end()) {
     advertised = self->second.peer_urls;
@@ -156,14 +157,14 @@ Status PeerPort::Serve(const std::vector<ListenUrl>& urls, Node* node,
                         .cluster = node->cluster_id(),
                         .version = node->level().ServerVersion(),
                         .peer_urls = std::move(advertised)});
-  std::vector<HttpRoute> routes = transport_->Routes();
-  for (HttpRoute& route : peer::MemberRoutes(node, worker)) {
+  std::vector<rpc::HttpRoute> routes = transport_->Routes();
+  for (rpc::HttpRoute& route : rpc::peer::MemberRoutes(node, worker)) {
     routes.push_back(std::move(route));
   }
-  server_ = HttpServer::New(
+  server_ = rpc::HttpServer::New(
       &thread_, std::move(routes),
       {.body_timeout = kBodyTimeout, .write_timeout = kWriteTimeout});
-  std::vector<FrontAddress> addresses;
+  std::vector<rpc::FrontAddress> addresses;
   for (const ListenUrl& url : urls) {
     addresses.push_back({.address = url.address,
                          .http = server_.get(),
@@ -172,13 +173,13 @@ Status PeerPort::Serve(const std::vector<ListenUrl>& urls, Node* node,
     logger_->Info("serving peer traffic", {{"url", url.url}});
   }
   ASSIGN_OR_RETURN(front_,
-                   Front::Start(&thread_,
-                                {.listen = {.env = Env::Posix(),
-                                            .logger = logger_,
-                                            .reuse_port = reuse_port_},
-                                 .endpoint = "peer",
-                                 .check_client_address = check_addresses_},
-                                addresses));
+                   rpc::Front::Start(&thread_,
+                                     {.listen = {.env = Env::Posix(),
+                                                 .logger = logger_,
+                                                 .reuse_port = reuse_port_},
+                                      .endpoint = "peer",
+                                      .check_client_address = check_addresses_},
+                                     addresses));
   return Status::Ok();
 }
 
@@ -189,4 +190,4 @@ void PeerPort::Shutdown() {
   server_ = nullptr;
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

@@ -15,7 +15,7 @@
 #include "rpc/peer/transport.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::daemon {
 
 // Connects a member to its cluster: the transport to the other members and the
 // port that they dial. Created before the node, serves once the node is open,
@@ -29,17 +29,18 @@ class PeerPort {
   // joining, and stores the results in `node`. Blocks; `pause` says when to
   // give up. `node_loop` must outlive the port.
   static StatusOr<std::unique_ptr<PeerPort>> Prepare(
-      const StratadOptions& options, const Pause& pause,
-      CombiningLoop* node_loop, NodeOptions* node, Logger* logger);
+      const StratadOptions& options, const discovery::Pause& pause,
+      CombiningLoop* node_loop, server::NodeOptions* node, Logger* logger);
   ~PeerPort();
 
   // Adds the parts of the port that the node needs to `world`.
-  void AddTo(NodeWorld* world);
+  void AddTo(server::NodeWorld* world);
 
   // Compares the node's hash with its peers'. Optional; call before Serve.
-  Status CheckHashes(Node* node);
+  Status CheckHashes(server::Node* node);
   // Sets the transport's identity and listens. Slow requests run on `worker`.
-  Status Serve(const std::vector<ListenUrl>& urls, Node* node, Loop* worker);
+  Status Serve(const std::vector<ListenUrl>& urls, server::Node* node,
+               Loop* worker);
   // Stops serving. Call before the node is destroyed.
   void Shutdown();
 
@@ -47,26 +48,28 @@ class PeerPort {
   CombiningLoop* log() { return &log_; }
 
   // Null if no peer URL is https.
-  TlsContext* tls() const { return tls_.get(); }
+  rpc::TlsContext* tls() const { return tls_.get(); }
 
-  std::vector<peer::PeerStats> Stats() const { return transport_->Stats(); }
+  std::vector<rpc::peer::PeerStats> Stats() const {
+    return transport_->Stats();
+  }
 
  private:
-  PeerPort(std::unique_ptr<TlsContext> tls, CombiningLoop* node_loop,
-           Logger* logger, const SnapshotSendOptions& snapshots);
+  PeerPort(std::unique_ptr<rpc::TlsContext> tls, CombiningLoop* node_loop,
+           Logger* logger, const server::SnapshotSendOptions& snapshots);
 
-  const std::unique_ptr<TlsContext> tls_;  // null: no https
+  const std::unique_ptr<rpc::TlsContext> tls_;  // null: no https
   Logger* const logger_;
   bool reuse_port_ = false;
   bool check_addresses_ = false;
   CombiningLoop log_{"log"};
-  const std::unique_ptr<peer::PeerTransport> transport_;
-  const std::unique_ptr<LeaderClient> leader_client_;
-  IoThread thread_{"peer-port"};
-  std::unique_ptr<HttpServer> server_;
-  std::unique_ptr<Front> front_;
+  const std::unique_ptr<rpc::peer::PeerTransport> transport_;
+  const std::unique_ptr<server::LeaderClient> leader_client_;
+  rpc::IoThread thread_{"peer-port"};
+  std::unique_ptr<rpc::HttpServer> server_;
+  std::unique_ptr<rpc::Front> front_;
 };
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_PEER_PORT_H_

@@ -6,7 +6,7 @@
 #include "cmd/line/parse.h"
 #include "cmd/text/strings.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 // Adds `name` and returns its subcommand `start`.
@@ -18,8 +18,8 @@ ProxyCommand* AddStart(ProxyCommand* root, const std::string& name,
   return start;
 }
 
-Outcome RunProxyLine(const std::vector<std::string>& words,
-                     const ProxyProcess& process) {
+line::Outcome RunProxyLine(const std::vector<std::string>& words,
+                           const ProxyProcess& process) {
   ProxyCommand root("stratad", "");
   root.dialect = line::Dialect::kGoFlag;
   DefineGateway(AddStart(
@@ -35,11 +35,12 @@ Outcome RunProxyLine(const std::vector<std::string>& words,
   }
   if (const auto handled = HandleUsage(parsed, &std::cout)) return *handled;
   for (const std::string& word : parsed.arguments) {
-    std::cerr << "Warning: ignoring the argument " << Quoted(word) << "\n";
+    std::cerr << "Warning: ignoring the argument " << text::Quoted(word)
+              << "\n";
   }
   for (const std::string& word : words) {
     if (!word.ends_with('\r')) continue;
-    std::cerr << "Warning: " << Quoted(word)
+    std::cerr << "Warning: " << text::Quoted(word)
               << " is from a file with Windows line ends\n";
   }
   return static_cast<const ProxyCommand*>(parsed.command)->run(process);
@@ -71,4 +72,4 @@ void AddDiscoveryFlags(DiscoveryFlags* target, line::Flags* flags) {
              "host:port,...; the system's if not given.");
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

@@ -10,7 +10,7 @@
 
 // `stratad gateway start` and `stratad grpc-proxy start`, which run in front of
 // a cluster rather than as a member.
-namespace strata {
+namespace strata::daemon {
 
 // What the process provides to a proxy command.
 struct ProxyProcess {
@@ -42,6 +42,6 @@ struct DiscoveryFlags {
 };
 void AddDiscoveryFlags(DiscoveryFlags* target, line::Flags* flags);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_PROXY_COMMANDS_H_

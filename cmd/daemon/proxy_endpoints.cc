@@ -6,39 +6,40 @@
 
 #include "base/env.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 // Timeout of one query to one DNS server.
 constexpr Duration kEndpointsDnsTimeout = std::chrono::seconds(2);
 
-StatusOr<std::vector<FoundEndpoint>> Discover(const DiscoveryFlags& discovery,
-                                              const std::string& ca_file,
-                                              Logger* logger) {
+StatusOr<std::vector<proxy::FoundEndpoint>> Discover(
+    const DiscoveryFlags& discovery, const std::string& ca_file,
+    Logger* logger) {
   ASSIGN_OR_RETURN(const auto dns, NewProxyDns(discovery));
-  ASSIGN_OR_RETURN(
-      std::vector<FoundEndpoint> found,
-      FindClientEndpoints(dns.get(), discovery.domain, discovery.suffix));
-  for (const FoundEndpoint& endpoint : found) {
+  ASSIGN_OR_RETURN(std::vector<proxy::FoundEndpoint> found,
+                   proxy::FindClientEndpoints(dns.get(), discovery.domain,
+                                              discovery.suffix));
+  for (const proxy::FoundEndpoint& endpoint : found) {
     logger->Info(
         "discovered an endpoint from SRV",
         {{"srv-server", discovery.domain}, {"endpoint", endpoint.url}});
   }
   if (discovery.insecure) return found;
-  return KeepSecure(std::move(found), discovery.domain, ca_file, Env::Posix(),
-                    logger);
+  return proxy::KeepSecure(std::move(found), discovery.domain, ca_file,
+                           Env::Posix(), logger);
 }
 
 }  // namespace
 
-StatusOr<std::unique_ptr<Dns>> NewProxyDns(const DiscoveryFlags& discovery) {
-  return Dns::New(discovery.dns_servers, kEndpointsDnsTimeout);
+StatusOr<std::unique_ptr<discovery::Dns>> NewProxyDns(
+    const DiscoveryFlags& discovery) {
+  return discovery::Dns::New(discovery.dns_servers, kEndpointsDnsTimeout);
 }
 
-StatusOr<std::vector<FoundEndpoint>> ProxyEndpoints(
+StatusOr<std::vector<proxy::FoundEndpoint>> ProxyEndpoints(
     const DiscoveryFlags& discovery, const std::string& ca_file,
     const std::vector<std::string>& given, Logger* logger) {
-  std::vector<FoundEndpoint> endpoints;
+  std::vector<proxy::FoundEndpoint> endpoints;
   if (!discovery.domain.empty()) {
     ASSIGN_OR_RETURN(endpoints, Discover(discovery, ca_file, logger));
   }
@@ -57,4 +58,4 @@ StatusOr<std::string> ProxyListenAddress(const std::string& address) {
   return address.starts_with(':') ? "[::]" + address : address;
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

@@ -8,16 +8,17 @@
 #include "base/logger.h"
 #include "base/status.h"
 #include "cmd/daemon/proxy_commands.h"
-#include "rpc/proxy/discovery.h"
+#include "proxy/discovery.h"
 
-namespace strata {
+namespace strata::daemon {
 
 // Creates the resolver for a proxy's DNS lookups.
-StatusOr<std::unique_ptr<Dns>> NewProxyDns(const DiscoveryFlags& discovery);
+StatusOr<std::unique_ptr<discovery::Dns>> NewProxyDns(
+    const DiscoveryFlags& discovery);
 
 // Returns the members' endpoints: from DNS if discovery is on and finds usable
 // ones, else `given`. Blocks. InvalidArgument if there are none.
-StatusOr<std::vector<FoundEndpoint>> ProxyEndpoints(
+StatusOr<std::vector<proxy::FoundEndpoint>> ProxyEndpoints(
     const DiscoveryFlags& discovery, const std::string& ca_file,
     const std::vector<std::string>& given, Logger* logger);
 
@@ -25,6 +26,6 @@ StatusOr<std::vector<FoundEndpoint>> ProxyEndpoints(
 // for all addresses.
 StatusOr<std::string> ProxyListenAddress(const std::string& address);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_PROXY_ENDPOINTS_H_

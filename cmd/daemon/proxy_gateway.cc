@@ -8,21 +8,21 @@
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
 #include "cmd/daemon/readiness.h"
-#include "rpc/proxy/tcp_gateway.h"
+#include "proxy/tcp_gateway.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 struct GatewayFlags {
-  TcpGatewayOptions options;
+  proxy::TcpGatewayOptions options;
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
   DiscoveryFlags discovery;
   std::string ca_file;
 };
 
 // Rejects an endpoint that is the gateway itself, which would loop forever.
-Status CheckNotSelf(const Endpoint& endpoint, const std::string& listen_address,
-                    Dns* dns) {
+Status CheckNotSelf(const rpc::Endpoint& endpoint,
+                    const std::string& listen_address, discovery::Dns* dns) {
   const size_t colon = listen_address.rfind(':');
   if (listen_address.substr(colon + 1) != std::to_string(endpoint.port)) {
     return Status::Ok();
@@ -39,7 +39,7 @@ Status CheckNotSelf(const Endpoint& endpoint, const std::string& listen_address,
 
 Status ServeGateway(GatewayFlags* flags, const ProxyProcess& process,
                     Logger* logger) {
-  TcpGatewayOptions* const options = &flags->options;
+  proxy::TcpGatewayOptions* const options = &flags->options;
   options->logger = logger;
   options->random_seed = Random::SeedFromSystem();
   ASSIGN_OR_RETURN(const auto endpoints,
@@ -47,9 +47,9 @@ Status ServeGateway(GatewayFlags* flags, const ProxyProcess& process,
                                   flags->endpoints, logger));
   ASSIGN_OR_RETURN(const auto dns, NewProxyDns(flags->discovery));
   std::vector<std::string> names;
-  for (const FoundEndpoint& endpoint : endpoints) {
-    ASSIGN_OR_RETURN(Endpoint address,
-                     ParseEndpoint(endpoint.url, /*tls=*/false));
+  for (const proxy::FoundEndpoint& endpoint : endpoints) {
+    ASSIGN_OR_RETURN(rpc::Endpoint address,
+                     rpc::ParseEndpoint(endpoint.url, /*tls=*/false));
     RETURN_IF_ERROR(CheckNotSelf(address, options->listen_address, dns.get()));
     names.push_back(address.name);
     options->endpoints.push_back(
@@ -57,8 +57,8 @@ Status ServeGateway(GatewayFlags* flags, const ProxyProcess& process,
   }
   ASSIGN_OR_RETURN(options->listen_address,
                    ProxyListenAddress(options->listen_address));
-  ASSIGN_OR_RETURN(const std::unique_ptr<TcpGateway> gateway,
-                   TcpGateway::Start(*options));
+  ASSIGN_OR_RETURN(const std::unique_ptr<proxy::TcpGateway> gateway,
+                   proxy::TcpGateway::Start(*options));
   logger->Info(
       "ready to proxy client requests",
       {{"address", options->listen_address}, {"endpoints", JoinCommas(names)}});
@@ -86,4 +86,4 @@ void DefineGateway(ProxyCommand* start) {
   };
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

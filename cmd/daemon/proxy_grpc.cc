@@ -10,18 +10,18 @@
 #include "base/memory.h"
 #include "base/posix/cpu_quota.h"
 #include "base/strings.h"
+#include "client/http2_connector.h"
+#include "client/login.h"
 #include "cmd/daemon/flags/logger.h"
 #include "cmd/daemon/flags/tls_flags.h"
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
 #include "cmd/daemon/readiness.h"
-#include "rpc/client/http2_connector.h"
-#include "rpc/client/login.h"
+#include "proxy/grpc_proxy.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
-#include "rpc/proxy/grpc_proxy.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 // Calls that have not ended this long after the signal are cut off.
@@ -36,7 +36,7 @@ struct GrpcProxyFlags {
   void AddIgnored();
 
   line::Flags& set;
-  GrpcProxyOptions options;
+  proxy::GrpcProxyOptions options;
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
   std::string sync_user;
   DiscoveryFlags discovery;
@@ -63,7 +63,7 @@ GrpcProxyFlags::GrpcProxyFlags(line::Flags* flags) : set(*flags) {
 }
 
 void GrpcProxyFlags::AddServing() {
-  GrpcServerOptions* const grpc = &options.grpc;
+  rpc::GrpcServerOptions* const grpc = &options.grpc;
   set.Group("Clients");
   set.Add("listen-addr", &options.listen_address, "Where to listen.");
   set.Add("advertise-client-url", &options.advertise.address,
@@ -168,7 +168,8 @@ Status CheckFlags(const GrpcProxyFlags& flags) {
   const std::string& cert = flags.options.cluster.tls.cert_file;
   if (cert.empty()) return Status::Ok();
   // Members would take that name for the user of every client of the proxy.
-  ASSIGN_OR_RETURN(const std::string name, ReadCommonName(Env::Posix(), cert));
+  ASSIGN_OR_RETURN(const std::string name,
+                   rpc::ReadCommonName(Env::Posix(), cert));
   if (name.empty()) return Status::Ok();
   return InvalidArgumentError("cert has non empty Common Name (" + name +
                               "): " + cert);
@@ -181,7 +182,7 @@ Status CompleteCluster(GrpcProxyFlags* flags, Logger* logger) {
                    ProxyEndpoints(flags->discovery, cluster->tls.ca_file,
                                   flags->endpoints, logger));
   cluster->endpoints.clear();
-  for (const FoundEndpoint& endpoint : found) {
+  for (const proxy::FoundEndpoint& endpoint : found) {
     cluster->endpoints.push_back(endpoint.url);
   }
   cluster->user = flags->sync_user;
@@ -217,7 +218,7 @@ StatusOr<std::vector<ListenUrl>> ListenUrls(const GrpcProxyFlags& flags) {
 
 Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
                       Logger* logger) {
-  GrpcProxyOptions* const options = &flags->options;
+  proxy::GrpcProxyOptions* const options = &flags->options;
   options->logger = logger;
   std::array<char, 256> host = {};
   gethostname(host.data(), host.size() - 1);
@@ -233,15 +234,16 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
   RETURN_IF_ERROR(CompleteTls(flags->shared_tls, &flags->tls));
   ASSIGN_OR_RETURN(const std::vector<ListenUrl> urls, ListenUrls(*flags));
   const auto clock = NewThreadedLoop("clock");
-  ASSIGN_OR_RETURN(const std::unique_ptr<TlsContext> tls,
+  ASSIGN_OR_RETURN(const std::unique_ptr<rpc::TlsContext> tls,
                    OpenTls(flags->tls, flags->shared_tls, urls,
                            JoinPath(flags->data_dir, "fixtures/proxy"),
                            Env::Posix(), clock->WallNow(), logger));
-  ASSIGN_OR_RETURN(const std::unique_ptr<TlsContext> member_tls,
-                   TlsContext::Make(client::ToTlsOptions(options->cluster.tls),
-                                    Env::Posix(), logger));
-  const CertificateMonitor certificates(clock.get(),
-                                        {tls.get(), member_tls.get()}, logger);
+  ASSIGN_OR_RETURN(
+      const std::unique_ptr<rpc::TlsContext> member_tls,
+      rpc::TlsContext::Make(client::ToTlsOptions(options->cluster.tls),
+                            Env::Posix(), logger));
+  const rpc::CertificateMonitor certificates(
+      clock.get(), {tls.get(), member_tls.get()}, logger);
   options->cluster_tls = member_tls.get();
   options->listen_address = urls[0].address;
   options->tls = urls[0].tls ? tls.get() : nullptr;
@@ -249,8 +251,8 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
     options->metrics.push_back(
         {.address = urls[1].address, .tls = urls[1].tls ? tls.get() : nullptr});
   }
-  ASSIGN_OR_RETURN(const std::unique_ptr<GrpcProxy> proxy,
-                   GrpcProxy::Start(*options));
+  ASSIGN_OR_RETURN(const std::unique_ptr<proxy::GrpcProxy> proxy,
+                   proxy::GrpcProxy::Start(*options));
   logger->Info("started gRPC proxy",
                {{"address", options->listen_address},
                 {"endpoints", JoinCommas(options->cluster.endpoints)}});
@@ -271,4 +273,4 @@ void DefineGrpcProxy(ProxyCommand* start) {
   };
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

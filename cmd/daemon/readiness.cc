@@ -11,7 +11,7 @@
 
 #include "base/mutex.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 constexpr Duration kLookEvery = std::chrono::milliseconds(20);
@@ -21,7 +21,7 @@ constexpr Duration kLookEvery = std::chrono::milliseconds(20);
 struct Readiness::State : std::enable_shared_from_this<State> {
   bool IsReady() const {
     if (node->replication().leader == MemberId()) return false;
-    const Membership membership = node->membership();
+    const snapshot::Membership membership = node->membership();
     const auto self = membership.members.find(node->member_id());
     return self != membership.members.end() &&
            self->second.client_urls == client_urls;
@@ -33,7 +33,7 @@ struct Readiness::State : std::enable_shared_from_this<State> {
     loop->After(kLookEvery, [self = shared_from_this()] { self->Look(); });
   }
 
-  const Node* node = nullptr;
+  const server::Node* node = nullptr;
   std::vector<std::string> client_urls = {};
   Loop* loop = nullptr;
   std::function<void()> ready;
@@ -42,8 +42,9 @@ struct Readiness::State : std::enable_shared_from_this<State> {
   bool stopped GUARDED_BY(mutex) = false;
 };
 
-Readiness::Readiness(const Node* node, std::vector<std::string> client_urls,
-                     Loop* loop, std::function<void()> ready)
+Readiness::Readiness(const server::Node* node,
+                     std::vector<std::string> client_urls, Loop* loop,
+                     std::function<void()> ready)
     : state_(std::make_shared<State>()) {
   state_->node = node;
   state_->client_urls = std::move(client_urls);
@@ -80,4 +81,4 @@ Status NotifyReady(const std::string& socket) {
   return status;
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

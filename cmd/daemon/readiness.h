@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::daemon {
 
 // Waits until a member that listens can serve all calls: it knows a leader, and
 // the cluster knows where clients find it.
@@ -18,8 +18,8 @@ class Readiness {
  public:
   // `ready` is called once, on `loop`. `node`, `loop` and whatever `ready` uses
   // must outlive this object.
-  Readiness(const Node* node, std::vector<std::string> client_urls, Loop* loop,
-            std::function<void()> ready);
+  Readiness(const server::Node* node, std::vector<std::string> client_urls,
+            Loop* loop, std::function<void()> ready);
   // `ready` is not called after this returns. Must not run on the loop.
   ~Readiness();
 
@@ -33,6 +33,6 @@ class Readiness {
 // of NOTIFY_SOCKET; does nothing if it is empty.
 Status NotifyReady(const std::string& socket);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_READINESS_H_

@@ -20,7 +20,7 @@
 #include "rpc/services.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 // Calls that have not ended this long after the signal are cut off.
@@ -40,7 +40,7 @@ void LogStart(const StratadOptions& options, Logger* logger) {
 }
 
 // Runs before the data directory is opened, so a bad TLS file changes nothing.
-StatusOr<std::unique_ptr<TlsContext>> OpenClientTls(
+StatusOr<std::unique_ptr<rpc::TlsContext>> OpenClientTls(
     const StratadOptions& options, int64_t wall_now, Logger* logger) {
   std::vector<ListenUrl> urls = options.client_urls;
   urls.insert(urls.end(), options.client_http_urls.begin(),
@@ -53,8 +53,8 @@ StatusOr<std::unique_ptr<TlsContext>> OpenClientTls(
 }
 
 // Starts serving the other members, if there are any.
-Status ServePeers(const StratadOptions& options, PeerPort* peers, Node* node,
-                  Loop* hasher) {
+Status ServePeers(const StratadOptions& options, PeerPort* peers,
+                  server::Node* node, Loop* hasher) {
   if (peers == nullptr) return Status::Ok();
   if (options.initial_corrupt_check) {
     RETURN_IF_ERROR(peers->CheckHashes(node));
@@ -63,8 +63,9 @@ Status ServePeers(const StratadOptions& options, PeerPort* peers, Node* node,
 }
 
 // Implements --bootstrap-defrag-threshold-megabytes, in the background.
-void ShrinkAtStart(const StratadOptions& options, Node* node, Logger* logger) {
-  const BackendSizes sizes = node->store()->Sizes();
+void ShrinkAtStart(const StratadOptions& options, server::Node* node,
+                   Logger* logger) {
+  const engine::BackendSizes sizes = node->store()->Sizes();
   const uint64_t least = options.defrag_at_start_megabytes << 20;
   if (least == 0) return;
   const bool skip = sizes.file_bytes < sizes.in_use_bytes + least;
@@ -78,7 +79,7 @@ void ShrinkAtStart(const StratadOptions& options, Node* node, Logger* logger) {
   });
 }
 
-void TellReady(const std::string& notify_socket, const Node& node,
+void TellReady(const std::string& notify_socket, const server::Node& node,
                Logger* logger) {
   logger->Info("published local member to cluster through raft",
                {{"local-member-id", HexId(node.member_id().value())},
@@ -95,7 +96,7 @@ std::unique_ptr<Loop> NewCompactor(BackendKind backend) {
 }
 
 // Password hashing is slow by design, so it may use every idle core.
-std::vector<std::unique_ptr<Loop>> AddLoginThreads(NodeWorld* world) {
+std::vector<std::unique_ptr<Loop>> AddLoginThreads(server::NodeWorld* world) {
   std::vector<std::unique_ptr<Loop>> threads(
       static_cast<size_t>(UsableCores()));
   for (std::unique_ptr<Loop>& thread : threads) {
@@ -107,7 +108,7 @@ std::vector<std::unique_ptr<Loop>> AddLoginThreads(NodeWorld* world) {
 
 // Long reads get half of the cores that the process may use, so that they
 // cannot exhaust its CPU quota. `loops` has one worker already.
-std::vector<std::unique_ptr<Loop>> AddWorkerThreads(ServiceLoops* loops) {
+std::vector<std::unique_ptr<Loop>> AddWorkerThreads(rpc::ServiceLoops* loops) {
   std::vector<std::unique_ptr<Loop>> threads;
   for (int more = UsableCores() / 2 - 1; more > 0; --more) {
     threads.push_back(NewThreadedLoop("worker", ThreadPriority::kLow));
@@ -117,16 +118,16 @@ std::vector<std::unique_ptr<Loop>> AddWorkerThreads(ServiceLoops* loops) {
 }
 
 // Serves an open node.
-Status ServeNode(const StratadOptions& options, ServiceLoops loops,
-                 PeerPort* peers, ClientPorts::Parts parts, Listeners listeners,
-                 const std::function<void()>& wait) {
+Status ServeNode(const StratadOptions& options, rpc::ServiceLoops loops,
+                 PeerPort* peers, ClientPorts::Parts parts,
+                 rpc::Listeners listeners, const std::function<void()>& wait) {
   const auto workers = AddWorkerThreads(&loops);
-  Services services(parts.node, loops, options.kv,
-                    {.max_request_bytes = options.grpc.max_request_bytes},
-                    parts.logger);
+  rpc::Services services(parts.node, loops, options.kv,
+                         {.max_request_bytes = options.grpc.max_request_bytes},
+                         parts.logger);
   parts.services = &services;
   if (peers != nullptr) parts.peers = [peers] { return peers->Stats(); };
-  const CertificateMonitor certificates(
+  const rpc::CertificateMonitor certificates(
       parts.worker, {parts.tls, peers == nullptr ? nullptr : peers->tls()},
       parts.logger);
   parts.certificates = &certificates;
@@ -151,12 +152,13 @@ Status Serve(const StratadOptions& options, Logger* logger,
              const std::function<void(const Status&)>& on_fatal) {
   LogStart(options, logger);
   // Bind the ports first, so that a failure here leaves nothing behind.
-  ASSIGN_OR_RETURN(Listeners listeners, ClientPorts::Listen(options, logger));
+  ASSIGN_OR_RETURN(rpc::Listeners listeners,
+                   ClientPorts::Listen(options, logger));
   if (options.serve_peers) RETURN_IF_ERROR(PeerPort::CheckFree(options));
   CombiningLoop loop("node"), watch_feeder("watch-feeder");
-  ASSIGN_OR_RETURN(const std::unique_ptr<TlsContext> tls,
+  ASSIGN_OR_RETURN(const std::unique_ptr<rpc::TlsContext> tls,
                    OpenClientTls(options, loop.WallNow(), logger));
-  NodeOptions node_options = options.node;
+  server::NodeOptions node_options = options.node;
   std::unique_ptr<PeerPort> peers;
   if (options.serve_peers) {
     ASSIGN_OR_RETURN(
@@ -164,24 +166,23 @@ Status Serve(const StratadOptions& options, Logger* logger,
   }
   const auto flusher = NewThreadedLoop("flusher");
   const auto background = NewThreadedLoop("background");
-  // Runs long reads, so that they do not delay short reads and writes.
+  // Long reads and hashes delay neither each other nor short calls.
   auto worker = NewThreadedLoop("worker", ThreadPriority::kLow);
-  // Hashes the whole store, so that long reads do not wait for a hash.
   auto hasher = NewThreadedLoop("hasher", ThreadPriority::kLow);
   const auto compactor = NewCompactor(options.node.backend);
-  NodeWorld world = {.env = Env::Posix(),
-                     .loop = &loop,
-                     .flusher = flusher.get(),
-                     .background = background.get(),
-                     .compactor = compactor.get(),
-                     .helper = hasher.get(),
-                     .watch_feeder = &watch_feeder,
-                     .logger = logger,
-                     .on_fatal = on_fatal};
+  server::NodeWorld world = {.env = Env::Posix(),
+                             .loop = &loop,
+                             .flusher = flusher.get(),
+                             .background = background.get(),
+                             .compactor = compactor.get(),
+                             .helper = hasher.get(),
+                             .watch_feeder = &watch_feeder,
+                             .logger = logger,
+                             .on_fatal = on_fatal};
   std::vector<std::unique_ptr<Loop>> logins = AddLoginThreads(&world);
   if (peers != nullptr) peers->AddTo(&world);
-  ASSIGN_OR_RETURN(const std::unique_ptr<Node> node,
-                   Node::Open(node_options, world));
+  ASSIGN_OR_RETURN(const std::unique_ptr<server::Node> node,
+                   server::Node::Open(node_options, world));
   ShrinkAtStart(options, node.get(), logger);
   auto copier = NewThreadedLoop("copier", ThreadPriority::kLow);
   auto claims = NewThreadedLoop("claims");
@@ -216,4 +217,4 @@ Status Serve(const StratadOptions& options, Logger* logger,
   return served.ok() ? stopped : served;
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "cmd/daemon/flags/command_line.h"
 
-namespace strata {
+namespace strata::daemon {
 
 // Opens the directory and serves until `wait` returns, then lets requests in
 // flight finish and closes. `wait` is called once all ports listen. `pause`
@@ -19,6 +19,6 @@ Status Serve(const StratadOptions& options, Logger* logger,
              const std::function<void()>& wait,
              const std::function<void(const Status&)>& on_fatal);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_SERVE_H_

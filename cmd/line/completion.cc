@@ -27,7 +27,7 @@ std::string FlagNames(const Command& command) {
   std::vector<std::string> names;
   for (const Flag* flag : command.AllFlags())
     names.push_back("--" + flag->name);
-  return Joined(names, " ");
+  return text::Joined(names, " ");
 }
 
 // All commands ("'lease grant'") but help, behind which the names of the others
@@ -54,7 +54,8 @@ std::string ValueCases(const Command& root) {
       if (flag.words.empty()) {
         others += (others.empty() ? "" : "|") + typed;
       } else {
-        cases += "    " + typed + ") found=" + Quote(Joined(flag.words, " ")) +
+        cases += "    " + typed +
+                 ") found=" + Quote(text::Joined(flag.words, " ")) +
                  "; return ;;\n";
       }
     }
@@ -69,8 +70,8 @@ std::string ValueCases(const Command& root) {
 std::string WordsFunction(const Command& root) {
   std::string words;
   Walk(root, [&](const Command& command) {
-    words += "    " + Quote(command.path()) +
-             ")\n      names=" + Quote(Joined(command.SubcommandNames(), " ")) +
+    words += "    " + Quote(command.path()) + ")\n      names=" +
+             Quote(text::Joined(command.SubcommandNames(), " ")) +
              "\n      flags=" + Quote(FlagNames(command)) + " ;;\n";
   });
   return "__" + root.name() +
@@ -80,7 +81,7 @@ std::string WordsFunction(const Command& root) {
          "    next=\"${place:+$place }$word\"\n"
          "    case \"$next\" in\n"
          "      " +
-         Joined(Paths(root), "|") +
+         text::Joined(Paths(root), "|") +
          ") place=$next ;;\n"
          "    esac\n"
          "  done\n"
@@ -153,7 +154,7 @@ std::string FishCompletion(const Command& root) {
                     "    for word in (commandline -opc)[2..-1]\n"
                     "        set -l next (string trim -- \"$place $word\")\n"
                     "        contains -- \"$next\" " +
-                    Joined(Paths(root), " ") +
+                    text::Joined(Paths(root), " ") +
                     "\n"
                     "        and set place $next\n"
                     "    end\n"
@@ -176,7 +177,7 @@ std::string FishCompletion(const Command& root) {
       out += "complete -c " + name + (is_root ? "" : when) + " -l " + flag.name;
       if (flag.letter != 0) out += std::string(" -s ") + flag.letter;
       if (!flag.words.empty())
-        out += " -x -a " + Quote(Joined(flag.words, " "));
+        out += " -x -a " + Quote(text::Joined(flag.words, " "));
       if (flag.words.empty() && !flag.is_switch()) out += " -r";
       out += " -d " + Quote(flag.help) + "\n";
     }
@@ -188,7 +189,7 @@ std::string PowerShellCompletion(const Command& root) {
   std::string table;
   Walk(root, [&table](const Command& command) {
     table += "    " + Quote(command.path()) + " = " +
-             Quote(Joined(command.SubcommandNames(), " ")) + ", " +
+             Quote(text::Joined(command.SubcommandNames(), " ")) + ", " +
              Quote(FlagNames(command)) + "\n";
   });
   return "Register-ArgumentCompleter -Native -CommandName " + root.name() +

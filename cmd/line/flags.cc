@@ -37,10 +37,10 @@ Status Flag::SetAsPflag(const std::string& value) {
                        status.message() == "value out of range");
   }
   if (kind != Kind::kDuration) return status;
-  return InvalidArgumentError(ParseDuration(value + "s").ok()
-                                  ? "time: missing unit in duration " +
-                                        Quoted(value)
-                                  : "time: invalid duration " + Quoted(value));
+  return InvalidArgumentError(
+      ParseDuration(value + "s").ok()
+          ? "time: missing unit in duration " + text::Quoted(value)
+          : "time: invalid duration " + text::Quoted(value));
 }
 
 std::string Flag::Normalized(const std::string& value) const {
@@ -128,7 +128,7 @@ Flag* Flags::Add(const std::string& name, std::vector<std::string>* target,
   // The first value replaces the default; later ones are appended.
   const auto set = [target, first = true](const std::string& value) mutable {
     if (std::exchange(first, false)) target->clear();
-    for (const std::string& part : ParseList(value)) {
+    for (const std::string& part : text::ParseList(value)) {
       // pflag reads a list as CSV, where a field may be quoted.
       const bool quoted =
           part.size() > 1 && part.front() == '"' && part.back() == '"';
@@ -170,7 +170,7 @@ Flag* WithByteUnits(Flag* number) {
   number->kind = Kind::kSize;
   number->set = [set = number->set](const std::string& value) {
     if (ParseSigned(value).ok() || ParseUnsigned(value).ok()) return set(value);
-    ASSIGN_OR_RETURN(const uint64_t bytes, ParseByteSize(value));
+    ASSIGN_OR_RETURN(const uint64_t bytes, text::ParseByteSize(value));
     return set(std::to_string(bytes));
   };
   return number;

@@ -137,7 +137,7 @@ std::string Help(const Command& command) {
     sections.Add(root ? below->group() : "Commands", below->name(),
                  below->commands().empty()
                      ? below->about()
-                     : Joined(below->SubcommandNames(), ", "));
+                     : text::Joined(below->SubcommandNames(), ", "));
   }
   return Wrapped(command.about(), 0) + "\n\nUsage: " + usage + "\n" +
          sections.Text() +

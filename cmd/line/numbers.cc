@@ -9,7 +9,7 @@
 
 #include "cmd/text/strings.h"
 
-namespace strata {
+namespace strata::line {
 namespace {
 
 struct Unit {
@@ -163,8 +163,8 @@ StatusOr<uint64_t> ParseUint(const std::string& text, int base) {
 Status NumberError(const std::string& function, const std::string& text,
                    bool out_of_range) {
   return InvalidArgumentError(
-      "strconv." + function + ": parsing " + Quoted(text) + ": " +
+      "strconv." + function + ": parsing " + text::Quoted(text) + ": " +
       (out_of_range ? "value out of range" : "invalid syntax"));
 }
 
-}  // namespace strata
+}  // namespace strata::line

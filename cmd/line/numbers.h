@@ -9,7 +9,7 @@
 #include "base/status.h"
 
 // Booleans, numbers and durations in Go's notation.
-namespace strata {
+namespace strata::line {
 
 // Values of flags. Errors are those of Go's flag package: "parse error" or
 // "value out of range".
@@ -33,6 +33,6 @@ StatusOr<uint64_t> ParseUint(const std::string& text, int base);
 Status NumberError(const std::string& function, const std::string& text,
                    bool out_of_range);
 
-}  // namespace strata
+}  // namespace strata::line
 
 #endif  // STRATA_CMD_LINE_NUMBERS_H_

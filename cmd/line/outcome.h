@@ -6,7 +6,7 @@
 
 #include "base/status.h"
 
-namespace strata {
+namespace strata::line {
 
 // What etcdctl's exit statuses say. Scripts go by them.
 enum class Exit {
@@ -49,6 +49,6 @@ class Outcome {
   int exit_code_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::line
 
 #endif  // STRATA_CMD_LINE_OUTCOME_H_

@@ -23,7 +23,7 @@ std::string Suggestions(const std::string& word,
   for (const std::string& name : names) {
     if (name.starts_with(lower)) found += "\t" + dashes + name + "\n";
   }
-  const std::string nearest = Nearest(lower, names);
+  const std::string nearest = text::Nearest(lower, names);
   if (found.empty() && !nearest.empty()) found = "\t" + dashes + nearest + "\n";
   return found.empty() ? "" : "\n\nDid you mean this?\n" + found;
 }
@@ -111,9 +111,9 @@ class Parser {
 
   Status UnknownCommand(const std::string& word) const {
     const auto names = line_.command->SubcommandNames();
-    return InvalidArgumentError("unknown command " + Quoted(word) + " for " +
-                                Quoted(FullName(*line_.command)) +
-                                Suggestions(word, names, ""));
+    return InvalidArgumentError(
+        "unknown command " + text::Quoted(word) + " for " +
+        text::Quoted(FullName(*line_.command)) + Suggestions(word, names, ""));
   }
 
   std::string FlagSuggestions(const std::string& name) const {
@@ -206,7 +206,8 @@ class Parser {
   Status Set(Flag* flag, const std::string& value,
              const std::string& what) const {
     return flag->SetAsPflag(Respelled(dialect(), *flag, value))
-        .WithContext("invalid argument " + Quoted(value) + " for " + what);
+        .WithContext("invalid argument " + text::Quoted(value) + " for " +
+                     what);
   }
 
   Status SetPositionals() {
@@ -215,7 +216,8 @@ class Parser {
          ++i) {
       const std::string& word = line_.arguments[i];
       if (i == positionals.size()) {
-        return InvalidArgumentError("unexpected argument " + Quoted(word));
+        return InvalidArgumentError("unexpected argument " +
+                                    text::Quoted(word));
       }
       RETURN_IF_ERROR(Set(&positionals[i], word, positionals[i].name));
     }
@@ -236,7 +238,7 @@ Status CheckRequired(const Command& command) {
   std::string missing;
   for (const Flag* flag : command.AllFlags()) {
     if (!flag->required || flag->given) continue;
-    missing += (missing.empty() ? "" : ", ") + Quoted(flag->name);
+    missing += (missing.empty() ? "" : ", ") + text::Quoted(flag->name);
   }
   if (missing.empty()) return Status::Ok();
   return InvalidArgumentError("required flag(s) " + missing + " not set");

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-namespace strata {
+namespace strata::text {
 namespace {
 
 std::optional<uint64_t> BytesPerUnit(std::string_view text) {
@@ -60,4 +60,4 @@ StatusOr<uint64_t> ParseByteSize(std::string_view text) {
   return bytes + part;
 }
 
-}  // namespace strata
+}  // namespace strata::text

@@ -6,7 +6,7 @@
 
 #include "base/status.h"
 
-namespace strata {
+namespace strata::text {
 
 // Parses a decimal number of bytes with an optional unit: "4096", "8GB",
 // "8 GiB", "512M", "1.5Gi". As in Kubernetes and in etcdctl's output, K, M, G,
@@ -15,6 +15,6 @@ namespace strata {
 // The result fits into an int64_t. Fails with InvalidArgument.
 StatusOr<uint64_t> ParseByteSize(std::string_view text);
 
-}  // namespace strata
+}  // namespace strata::text
 
 #endif  // STRATA_CMD_TEXT_BYTE_SIZE_H_

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-namespace strata {
+namespace strata::text {
 namespace {
 
 std::string Size(std::string_view text) {
@@ -42,4 +42,4 @@ TEST(ByteSizeTest, Errors) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::text

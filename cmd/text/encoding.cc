@@ -1,6 +1,6 @@
 #include "cmd/text/encoding.h"
 
-namespace strata {
+namespace strata::text {
 namespace {
 
 constexpr uint32_t kReplacement = 0xfffd;
@@ -101,4 +101,4 @@ std::string_view HiddenMistake(std::string_view line) {
   return "";
 }
 
-}  // namespace strata
+}  // namespace strata::text

@@ -6,7 +6,7 @@
 #include <string_view>
 
 // Text as editors and Windows save it.
-namespace strata {
+namespace strata::text {
 
 inline constexpr std::string_view kUtf8ByteOrderMark = "\xef\xbb\xbf";
 
@@ -25,6 +25,6 @@ void AppendUtf8(uint32_t code, std::string* out);
 // of a sentence: "has a no-break space ...". Empty if there is none.
 std::string_view HiddenMistake(std::string_view line);
 
-}  // namespace strata
+}  // namespace strata::text
 
 #endif  // STRATA_CMD_TEXT_ENCODING_H_

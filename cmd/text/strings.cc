@@ -5,7 +5,7 @@
 #include <numeric>
 #include <utility>
 
-namespace strata {
+namespace strata::text {
 namespace {
 
 // Levenshtein's distance.
@@ -101,4 +101,4 @@ std::optional<bool> YamlBoolean(std::string_view scalar) {
   return std::nullopt;
 }
 
-}  // namespace strata
+}  // namespace strata::text

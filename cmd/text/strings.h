@@ -8,7 +8,7 @@
 
 #include "base/strings.h"
 
-namespace strata {
+namespace strata::text {
 
 // Replaces each byte that is not part of a UTF-8 character with U+FFFD, as Go
 // does.
@@ -39,6 +39,6 @@ std::string DidYouMean(std::string_view name,
 // YAML 1.1's booleans, in any case: true, yes, y, on and their opposites.
 std::optional<bool> YamlBoolean(std::string_view scalar);
 
-}  // namespace strata
+}  // namespace strata::text
 
 #endif  // STRATA_CMD_TEXT_STRINGS_H_

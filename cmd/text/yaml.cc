@@ -14,7 +14,7 @@
 #include "cmd/text/encoding.h"
 #include "cmd/text/strings.h"
 
-namespace strata {
+namespace strata::text {
 namespace {
 
 using Kind = YamlNode::Kind;
@@ -258,4 +258,4 @@ StatusOr<YamlFile> ParseYaml(std::string_view bytes) {
   return file;
 }
 
-}  // namespace strata
+}  // namespace strata::text

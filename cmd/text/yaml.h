@@ -10,7 +10,7 @@
 
 // Reads the YAML and JSON files that users write: stratad's configuration and
 // stratactl's contexts.
-namespace strata {
+namespace strata::text {
 
 // A value, with aliases and merge keys ("<<") resolved.
 struct YamlNode {
@@ -50,6 +50,6 @@ struct YamlFile {
 // malformed input and for aliases that expand beyond reason.
 StatusOr<YamlFile> ParseYaml(std::string_view bytes);
 
-}  // namespace strata
+}  // namespace strata::text
 
 #endif  // STRATA_CMD_TEXT_YAML_H_

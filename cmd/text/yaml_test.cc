@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace strata {
+namespace strata::text {
 namespace {
 
 // "key=value " for each entry at the top level, or the error.
@@ -56,4 +56,4 @@ TEST(YamlTest, WarnsOfIgnoredDocuments) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::text

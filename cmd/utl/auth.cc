@@ -9,7 +9,7 @@
 #include "cmd/utl/reading/output.h"
 #include "cmd/utl/reading/target.h"
 #include "engine/backend.h"
-#include "rpc/proto/auth.pb.h"
+#include "proto/auth.pb.h"
 
 namespace strata::utl {
 namespace {
@@ -30,17 +30,17 @@ struct AuthTables {
 };
 
 template <typename Message>
-void ReadTable(Table table, DbReader* reader,
+void ReadTable(engine::Table table, DbReader* reader,
                std::map<std::string, Message>* messages) {
-  reader->ForEach(TableName(table), [&](const Record& record) {
+  reader->ForEach(engine::TableName(table), [&](const Record& record) {
     Message message;
     if (message.ParseFromArray(record.value.data(),
                                static_cast<int>(record.value.size()))) {
       (*messages)[std::string(record.key)] = std::move(message);
     } else {
-      reader->faults()->Add(DataLossError(std::string(TableName(table)) + ": " +
-                                          Printable(record.key) +
-                                          " cannot be read"));
+      reader->faults()->Add(
+          DataLossError(std::string(engine::TableName(table)) + ": " +
+                        Printable(record.key) + " cannot be read"));
     }
     return true;
   });
@@ -50,12 +50,14 @@ StatusOr<AuthTables> ReadTables(const Context& context, const Target& target) {
   ASSIGN_OR_RETURN(const std::string path, DatabasePath(context.env, target));
   ASSIGN_OR_RETURN(const auto reader, DbReader::Open(context, path));
   AuthTables tables;
-  reader->ForEach(TableName(Table::kAuth), [&](const Record& record) {
-    if (record.key == "authEnabled") tables.enabled = record.value == "\1";
-    return true;
-  });
-  ReadTable(Table::kAuthUsers, reader.get(), &tables.users);
-  ReadTable(Table::kAuthRoles, reader.get(), &tables.roles);
+  reader->ForEach(engine::TableName(engine::Table::kAuth),
+                  [&](const Record& record) {
+                    if (record.key == "authEnabled")
+                      tables.enabled = record.value == "\1";
+                    return true;
+                  });
+  ReadTable(engine::Table::kAuthUsers, reader.get(), &tables.users);
+  ReadTable(engine::Table::kAuthRoles, reader.get(), &tables.roles);
   RETURN_IF_ERROR(reader->Finish());
   return tables;
 }

@@ -24,25 +24,27 @@ struct AdviceArguments {
 };
 
 // What can be read of the tree that a meta names.
-void ReadState(const btree::Inspection& file, int slot, StateFacts* state) {
-  const btree::Tree tree = file.TreeOf(slot);
+void ReadState(const engine::btree::Inspection& file, int slot,
+               StateFacts* state) {
+  const engine::btree::Tree tree = file.TreeOf(slot);
   state->transaction = tree.meta.tx;
-  const auto look = [&](const btree::Checker::Visit& visit) {
+  const auto look = [&](const engine::btree::Checker::Visit& visit) {
     if (!visit.page.is_leaf() || visit.bucket.size() != 1) return;
-    btree::Item item;
+    engine::btree::Item item;
     for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
       ++state->records;
-      ChangeId id;
+      engine::ChangeId id;
       bool tombstone = false;
-      if (visit.bucket[0] == TableName(Table::kKey) &&
-          ParseRevisionKey(item.key, &id, &tombstone)) {
+      if (visit.bucket[0] == engine::TableName(engine::Table::kKey) &&
+          engine::ParseRevisionKey(item.key, &id, &tombstone)) {
         state->revision = std::max(state->revision, id.main);
-      } else if (visit.bucket[0] == TableName(Table::kMeta) &&
-                 item.key == meta::kConsistentIndex &&
+      } else if (visit.bucket[0] == engine::TableName(engine::Table::kMeta) &&
+                 item.key == engine::meta::kConsistentIndex &&
                  item.value.size() == sizeof(uint64_t)) {
         state->applied = LogIndex(LoadBig64(item.value.data()));
-      } else if (visit.bucket[0] == TableName(Table::kMembers)) {
-        auto member = DecodeMemberJson(item.value);
+      } else if (visit.bucket[0] ==
+                 engine::TableName(engine::Table::kMembers)) {
+        auto member = snapshot::DecodeMemberJson(item.value);
         if (member.ok()) state->members.push_back(std::move(*member));
       }
     }
@@ -51,14 +53,15 @@ void ReadState(const btree::Inspection& file, int slot, StateFacts* state) {
     if (state->faults++ == 0) state->first_fault = fault.message();
     return true;
   };
-  btree::MapPages(tree, report, look);
+  engine::btree::MapPages(tree, report, look);
 }
 
 Status ReadDb(const Context& context, const std::string& path, DbFacts* db) {
   db->path = path;
   db->exists = context.env->Exists(path);
   if (!db->exists) return Status::Ok();
-  ASSIGN_OR_RETURN(const auto file, btree::Inspection::Open(context.env, path));
+  ASSIGN_OR_RETURN(const auto file,
+                   engine::btree::Inspection::Open(context.env, path));
   for (const Status& fault : file->faults()) {
     db->file_faults.push_back(fault.message());
   }
@@ -73,15 +76,16 @@ Status ReadDb(const Context& context, const std::string& path, DbFacts* db) {
 }
 
 // The newest .snap file that is whole; all of them are listed.
-RaftSnapshot ReadSnapFiles(const Context& context, const std::string& directory,
-                           Facts* facts) {
-  RaftSnapshot newest;
+snapshot::RaftSnapshot ReadSnapFiles(const Context& context,
+                                     const std::string& directory,
+                                     Facts* facts) {
+  snapshot::RaftSnapshot newest;
   const auto names = context.env->List(directory);
   if (!names.ok()) return newest;
   for (const std::string& name : *names) {
     if (!name.ends_with(".snap")) continue;
     const std::string path = JoinPath(directory, name);
-    auto snapshot = ReadSnapFile(context.env, path);
+    auto snapshot = snapshot::ReadSnapFile(context.env, path);
     if (!snapshot.ok()) {
       facts->bad_snap_files.push_back(path);
       continue;
@@ -94,29 +98,29 @@ RaftSnapshot ReadSnapFiles(const Context& context, const std::string& directory,
 
 // The members, as the newest .snap file and the log after it say. If there is a
 // gap between the two, or damage in the log, the db file knows better.
-std::vector<MemberRecord> ReadMembers(const RaftSnapshot& snapshot,
-                                      const LogReport& log,
-                                      const Facts& facts) {
+std::vector<snapshot::MemberRecord> ReadMembers(
+    const snapshot::RaftSnapshot& snapshot, const LogReport& log,
+    const Facts& facts) {
   const DbFacts& db = facts.db;
   if (!facts.log.GoesOnFrom(snapshot.index) && db.newest >= 0 &&
       !db.states[db.newest].members.empty()) {
     return db.states[db.newest].members;
   }
-  Membership start;
+  snapshot::Membership start;
   if (snapshot.index != LogIndex()) {
-    auto decoded = DecodeV2Store(snapshot.data);
+    auto decoded = snapshot::DecodeV2Store(snapshot.data);
     if (decoded.ok()) start = std::move(*decoded);
   }
-  Cluster cluster(start, snapshot.conf_state);
+  server::Cluster cluster(start, snapshot.conf_state);
   // An intact log also has the members' names, which are ordinary entries.
   for (const raft::Entry& entry :
        log.whole() ? log.entries : log.membership_changes) {
     if (entry.index <= snapshot.index) continue;
-    const auto command = DecodeCommand(entry);
+    const auto command = server::DecodeCommand(entry);
     // What cannot be read tells nothing of members.
     if (command.ok()) cluster.Apply(*command, nullptr).IgnoreError();
   }
-  std::vector<MemberRecord> members;
+  std::vector<snapshot::MemberRecord> members;
   for (const auto& [id, member] : cluster.membership().members) {
     members.push_back(member);
   }
@@ -167,14 +171,15 @@ Status ReadDirectory(const Context& context, const std::string& data_dir,
                      const std::string& wal_dir, Facts* facts) {
   facts->has_data_dir = true;
   facts->log.directory = wal_dir.empty() ? WalIn(data_dir) : wal_dir;
-  const RaftSnapshot snapshot = ReadSnapFiles(context, SnapIn(data_dir), facts);
+  const snapshot::RaftSnapshot snapshot =
+      ReadSnapFiles(context, SnapIn(data_dir), facts);
   {
     ASSIGN_OR_RETURN(const LogReport log, ReadLog(context, facts));
     facts->self = ReadSelf(log.metadata);
     facts->others = ReadMembers(snapshot, log, *facts);
   }
   const bool alone = facts->self == MemberId() && facts->others.size() == 1;
-  std::erase_if(facts->others, [&](const MemberRecord& member) {
+  std::erase_if(facts->others, [&](const snapshot::MemberRecord& member) {
     return alone || member.id == facts->self;
   });
   if (!facts->db.whole() || !facts->log.exists) return Status::Ok();
@@ -309,7 +314,8 @@ Status GiveAdvice(const Context& context, const AdviceArguments& options) {
   const auto path = DatabasePath(context.env, options.target);
   Facts facts;
   if (path.status().code() == Code::kFailedPrecondition) {
-    facts.db.path = BackendPath(SnapIn(data_dir), BackendKind::kLevelDb);
+    facts.db.path =
+        engine::BackendPath(SnapIn(data_dir), BackendKind::kLevelDb);
     facts.db.exists = true;
     facts.db.is_leveldb = true;
   } else {

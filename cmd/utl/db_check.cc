@@ -23,10 +23,11 @@ class Check {
 
  private:
   bool Add(const Status& fault);
-  void LookAt(const btree::PageSource& source,
-              const btree::Checker::Visit& visit);
-  void LookAtChange(const btree::PageSource& source, btree::PageId page,
-                    int element, const btree::Item& item);
+  void LookAt(const engine::btree::PageSource& source,
+              const engine::btree::Checker::Visit& visit);
+  void LookAtChange(const engine::btree::PageSource& source,
+                    engine::btree::PageId page, int element,
+                    const engine::btree::Item& item);
 
   const std::string path_;
   std::vector<std::string> faults_;
@@ -45,12 +46,13 @@ bool Check::Add(const Status& fault) {
 }
 
 // Beyond the form of a page: what its records mean.
-void Check::LookAt(const btree::PageSource& source,
-                   const btree::Checker::Visit& visit) {
+void Check::LookAt(const engine::btree::PageSource& source,
+                   const engine::btree::Checker::Visit& visit) {
   if (!visit.page.is_leaf()) return;
   const bool changes =
-      visit.bucket.size() == 1 && visit.bucket[0] == TableName(Table::kKey);
-  btree::Item item;
+      visit.bucket.size() == 1 &&
+      visit.bucket[0] == engine::TableName(engine::Table::kKey);
+  engine::btree::Item item;
   for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
     if (item.flags != 0) continue;
     ++records_;
@@ -58,20 +60,21 @@ void Check::LookAt(const btree::PageSource& source,
   }
 }
 
-void Check::LookAtChange(const btree::PageSource& source, btree::PageId page,
-                         int element, const btree::Item& item) {
+void Check::LookAtChange(const engine::btree::PageSource& source,
+                         engine::btree::PageId page, int element,
+                         const engine::btree::Item& item) {
   const auto fault = [&](const std::string& what) {
     Add(source.Damaged(page,
                        "element " + std::to_string(element) + ": " + what));
   };
-  ChangeId id;
+  engine::ChangeId id;
   bool tombstone = false;
-  if (!ParseRevisionKey(item.key, &id, &tombstone)) {
+  if (!engine::ParseRevisionKey(item.key, &id, &tombstone)) {
     fault("key " + Printable(item.key) + " is no revision");
     return;
   }
   revision_ = std::max(revision_, id.main.value());
-  const StatusOr<KeyValue> kv = DecodeKeyValue(item.value);
+  const StatusOr<KeyValue> kv = engine::DecodeKeyValue(item.value);
   if (!kv.ok()) {
     fault("the value is no KeyValue");
   } else if (!tombstone && kv->mod_revision != id.main) {
@@ -87,16 +90,16 @@ void Check::LookAtChange(const btree::PageSource& source, btree::PageId page,
 
 Status Check::Run(const Context& context) {
   ASSIGN_OR_RETURN(const auto file,
-                   btree::Inspection::Open(context.env, path_));
+                   engine::btree::Inspection::Open(context.env, path_));
   for (const Status& fault : file->faults()) Add(fault);
   const int newest = file->metas().Newest();
   if (newest < 0) return Status::Ok();
-  const btree::Tree tree = file->TreeOf(newest);
+  const engine::btree::Tree tree = file->TreeOf(newest);
   transaction_ = tree.meta.tx;
   Progress progress(context, "checking", "pages", tree.meta.high_water);
-  const btree::PageMap map = btree::MapPages(
+  const engine::btree::PageMap map = engine::btree::MapPages(
       tree, [this](const Status& fault) { return Add(fault); },
-      [&](const btree::Checker::Visit& visit) {
+      [&](const engine::btree::Checker::Visit& visit) {
         progress.Add(1);
         LookAt(tree.source, visit);
       });

@@ -14,7 +14,7 @@ struct ConvertArguments {
 };
 
 Status Convert(const Context& context, const ConvertArguments& options) {
-  ConvertOptions convert;
+  engine::ConvertOptions convert;
   convert.to.kind =
       options.to == "btree" ? BackendKind::kBtree : BackendKind::kLevelDb;
   convert.to.btree.initial_mmap_bytes = 0;  // nothing grows for long here
@@ -23,10 +23,10 @@ Status Convert(const Context& context, const ConvertArguments& options) {
   convert.progress = [&](std::string_view phase, uint64_t rows) {
     shown.Say(std::string(phase) + ": " + std::to_string(rows) + " rows");
   };
-  ASSIGN_OR_RETURN(const ConvertResult result,
-                   ConvertBackend(context.env, SnapIn(options.data_dir),
-                                  convert, Logger::Null()));
-  PrintFields(context, {{"from", BackendName(result.from)},
+  ASSIGN_OR_RETURN(const engine::ConvertResult result,
+                   engine::ConvertBackend(context.env, SnapIn(options.data_dir),
+                                          convert, Logger::Null()));
+  PrintFields(context, {{"from", engine::BackendName(result.from)},
                         {"to", options.to},
                         {"rows", result.rows},
                         {"old_bytes", result.old_bytes},

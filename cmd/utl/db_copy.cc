@@ -20,19 +20,19 @@ struct Sizes {
 };
 
 bool IsTable(const std::string& bucket) {
-  for (int i = 0; i < kTableCount; ++i) {
-    if (bucket == TableName(static_cast<Table>(i))) return true;
+  for (int i = 0; i < engine::kTableCount; ++i) {
+    if (bucket == engine::TableName(static_cast<engine::Table>(i))) return true;
   }
   return false;
 }
 
 // That the newest state of the file is whole, and that a copy of its tables is
 // a copy of all there is. Metas may be damaged, if one is left.
-Status CheckCopyable(const btree::Inspection& file) {
+Status CheckCopyable(const engine::btree::Inspection& file) {
   const int newest = file.metas().Newest();
   if (newest < 0) return file.faults().front();
   Status first;
-  const btree::PageMap map = btree::MapPages(
+  const engine::btree::PageMap map = engine::btree::MapPages(
       file.TreeOf(newest),
       [&](const Status& fault) {
         first = fault;
@@ -49,7 +49,7 @@ Status CheckCopyable(const btree::Inspection& file) {
   return Status::Ok();
 }
 
-Status WriteImageTo(File* file, Backend* from, uint32_t page_size,
+Status WriteImageTo(File* file, engine::Backend* from, uint32_t page_size,
                     uint64_t* bytes) {
   ASSIGN_OR_RETURN(const auto view, from->NewView());
   RETURN_IF_ERROR(file->Resize(0));
@@ -59,7 +59,7 @@ Status WriteImageTo(File* file, Backend* from, uint32_t page_size,
     *bytes += piece.size();
     return Status::Ok();
   };
-  RETURN_IF_ERROR(btree::WriteImage(view.get(), page_size, sink));
+  RETURN_IF_ERROR(engine::btree::WriteImage(view.get(), page_size, sink));
   return file->Sync();
 }
 
@@ -75,7 +75,8 @@ StatusOr<Sizes> Copy(Env* env, const std::string& from, bool accept_one_meta,
   options.initial_mmap_bytes = 0;
   options.accept_one_meta = accept_one_meta;
   {
-    ASSIGN_OR_RETURN(const auto file, btree::Inspection::Open(env, from));
+    ASSIGN_OR_RETURN(const auto file,
+                     engine::btree::Inspection::Open(env, from));
     if (!accept_one_meta && !file->faults().empty()) {
       return file->faults().front();
     }
@@ -86,7 +87,8 @@ StatusOr<Sizes> Copy(Env* env, const std::string& from, bool accept_one_meta,
   ASSIGN_OR_RETURN(const auto file, env->Open(to, mode));
   RETURN_IF_ERROR(file->Lock());
   // Fails if another run has renamed `file` to `from` since it was opened.
-  const auto backend = OpenBtreeBackend(env, from, options, Logger::Null());
+  const auto backend =
+      engine::OpenBtreeBackend(env, from, options, Logger::Null());
   const Status written = !backend.ok()
                              ? backend.status()
                              : WriteImageTo(file.get(), backend->get(),

@@ -17,10 +17,11 @@ struct DumpArguments {
 
 // A change of the key table, its parts apart.
 Json ChangeJson(std::string_view key, std::string_view value) {
-  ChangeId id;
+  engine::ChangeId id;
   bool tombstone = false;
-  const StatusOr<KeyValue> kv = DecodeKeyValue(value);
-  if (!ParseRevisionKey(key, &id, &tombstone) || !kv.ok()) return nullptr;
+  const StatusOr<KeyValue> kv = engine::DecodeKeyValue(value);
+  if (!engine::ParseRevisionKey(key, &id, &tombstone) || !kv.ok())
+    return nullptr;
   Json json = {{"revision", id.main.value()},
                {"sub", id.sub},
                {"tombstone", tombstone},
@@ -37,7 +38,7 @@ Json RecordJson(const std::string& bucket, const Record& record, bool secrets) {
   Json json = {{"bucket", bucket},
                {"page", record.page.value()},
                {"element", record.element}};
-  const Json change = bucket == TableName(Table::kKey)
+  const Json change = bucket == engine::TableName(engine::Table::kKey)
                           ? ChangeJson(record.key, record.value)
                           : Json();
   if (!change.is_null()) {
@@ -45,7 +46,7 @@ Json RecordJson(const std::string& bucket, const Record& record, bool secrets) {
     return json;
   }
   json["key"] = EncodeBase64(record.key);
-  if (secrets || bucket != TableName(Table::kAuthUsers)) {
+  if (secrets || bucket != engine::TableName(engine::Table::kAuthUsers)) {
     json["value"] = EncodeBase64(record.value);
   }
   json["meaning"] = DescribeKey(bucket, record.key) + ": " +

@@ -7,8 +7,8 @@
 namespace strata::utl {
 namespace {
 
-using btree::PageRole;
-using btree::PageUse;
+using engine::btree::PageRole;
+using engine::btree::PageUse;
 
 struct PageArguments {
   Target target;
@@ -24,7 +24,7 @@ struct Whole {
   std::string role;
 };
 
-std::string RoleText(const btree::PageMap& map, uint64_t asked,
+std::string RoleText(const engine::btree::PageMap& map, uint64_t asked,
                      uint64_t first) {
   const PageUse& use = map.pages[first];
   std::string text = PageRoleName(use.role);
@@ -40,7 +40,7 @@ std::string RoleText(const btree::PageMap& map, uint64_t asked,
       text +=
           bucket.empty() ? " of the bucket of buckets" : " of bucket " + bucket;
     }
-    if (use.parent != btree::PageId()) {
+    if (use.parent != engine::btree::PageId()) {
       text += ", below page " + std::to_string(use.parent.value());
     }
   }
@@ -48,39 +48,39 @@ std::string RoleText(const btree::PageMap& map, uint64_t asked,
 }
 
 // What the header says, where no tree can: so many pages, if they are there.
-uint64_t PagesByHeader(const btree::Inspection& file, uint64_t page) {
-  const auto header =
-      btree::Load<btree::PageHeader>(file.data() + page * file.page_size());
+uint64_t PagesByHeader(const engine::btree::Inspection& file, uint64_t page) {
+  const auto header = engine::btree::Load<engine::btree::PageHeader>(
+      file.data() + page * file.page_size());
   const uint64_t wanted = uint64_t{header.overflow} + 1;
   return wanted <= file.pages() - page ? wanted : 1;
 }
 
 // The bucket whose form the first key of a page that is in no tree has.
-std::string GuessBucket(const btree::Inspection& file, uint64_t page) {
+std::string GuessBucket(const engine::btree::Inspection& file, uint64_t page) {
   const std::string_view bytes(file.data() + page * file.page_size(),
                                file.page_size());
-  btree::Page parsed;
+  engine::btree::Page parsed;
   const char* reason = nullptr;
   std::string_view key;
-  ChangeId id;
+  engine::ChangeId id;
   bool tombstone = false;
-  const bool revision = btree::Page::Parse(bytes, &parsed, &reason) &&
+  const bool revision = engine::btree::Page::Parse(bytes, &parsed, &reason) &&
                         parsed.count() > 0 && parsed.Key(0, &key) &&
-                        ParseRevisionKey(key, &id, &tombstone);
-  return revision ? std::string(TableName(Table::kKey)) : "";
+                        engine::ParseRevisionKey(key, &id, &tombstone);
+  return revision ? std::string(engine::TableName(engine::Table::kKey)) : "";
 }
 
-Whole FindWhole(const Context& context, const btree::Inspection& file,
+Whole FindWhole(const Context& context, const engine::btree::Inspection& file,
                 uint64_t page, FaultLog* faults) {
   const int newest = file.metas().Newest();
   if (newest < 0) {
     return {page, 1, GuessBucket(file, page), "unknown: no meta is sound"};
   }
-  const btree::Tree tree = file.TreeOf(newest);
+  const engine::btree::Tree tree = file.TreeOf(newest);
   if (page >= tree.meta.high_water) {
     return {page, 1, "", "above the high water mark: never used"};
   }
-  const btree::PageMap map = MapTree(context, tree, faults, nullptr);
+  const engine::btree::PageMap map = MapTree(context, tree, faults, nullptr);
   Whole whole;
   const PageUse& use = map.pages[page];
   whole.first = use.role == PageRole::kOverflow ? use.parent.value() : page;
@@ -98,7 +98,7 @@ Whole FindWhole(const Context& context, const btree::Inspection& file,
   return whole;
 }
 
-void PrintRanges(const Context& context, const btree::Inspection& file,
+void PrintRanges(const Context& context, const engine::btree::Inspection& file,
                  const std::vector<ByteRange>& ranges, bool hex) {
   const bool dump = hex && context.format == Format::kSimple;
   Rows rows(context,

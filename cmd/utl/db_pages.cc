@@ -6,14 +6,14 @@
 namespace strata::utl {
 namespace {
 
-using btree::PageRole;
-using btree::PageUse;
+using engine::btree::PageRole;
+using engine::btree::PageUse;
 
 bool InTree(PageRole role) {
   return role == PageRole::kBranch || role == PageRole::kLeaf;
 }
 
-void AddRow(uint64_t id, const PageUse& use, const btree::PageMap& map,
+void AddRow(uint64_t id, const PageUse& use, const engine::btree::PageMap& map,
             uint32_t page_size, Rows* rows) {
   std::vector<Json> row = {
       id, PageRoleName(use.role), nullptr, nullptr, nullptr, nullptr, nullptr};
@@ -25,7 +25,7 @@ void AddRow(uint64_t id, const PageUse& use, const btree::PageMap& map,
     const uint64_t bytes = (uint64_t{use.overflow} + 1) * page_size;
     row[4] = use.used_bytes * 100 / bytes;
   }
-  if (use.parent != btree::PageId()) row[5] = use.parent.value();
+  if (use.parent != engine::btree::PageId()) row[5] = use.parent.value();
   if (InTree(use.role) || use.role == PageRole::kOverflow) {
     row[6] =
         map.buckets[use.bucket].empty() ? "(root)" : map.buckets[use.bucket];
@@ -36,8 +36,9 @@ void AddRow(uint64_t id, const PageUse& use, const btree::PageMap& map,
 Status ListPages(const Context& context, const Target& target) {
   ASSIGN_OR_RETURN(const std::string path, DatabasePath(context.env, target));
   ASSIGN_OR_RETURN(const auto reader, DbReader::Open(context, path));
-  const btree::Tree& tree = reader->tree();
-  const btree::PageMap map = MapTree(context, tree, reader->faults(), nullptr);
+  const engine::btree::Tree& tree = reader->tree();
+  const engine::btree::PageMap map =
+      MapTree(context, tree, reader->faults(), nullptr);
   Rows rows(context, {{"page", 8},
                       {"kind", 9},
                       {"count", 6},

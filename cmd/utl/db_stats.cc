@@ -11,8 +11,8 @@
 namespace strata::utl {
 namespace {
 
-using btree::PageRole;
-using btree::PageUse;
+using engine::btree::PageRole;
+using engine::btree::PageUse;
 
 constexpr size_t kFillClasses = 10;
 
@@ -39,8 +39,8 @@ class Stats {
  public:
   explicit Stats(size_t top) : top_(top) {}
 
-  void Visit(const btree::Checker::Visit& visit);
-  void Take(const btree::Tree& tree, const btree::PageMap& map);
+  void Visit(const engine::btree::Checker::Visit& visit);
+  void Take(const engine::btree::Tree& tree, const engine::btree::PageMap& map);
   void PrintFile(const Context& context, const DbReader& reader) const;
   void PrintBuckets(const Context& context) const;
   void PrintLargest(const Context& context) const;
@@ -69,7 +69,7 @@ void Stats::Keep(BucketStats* bucket, Large large) const {
   if (all.size() > top_) all.pop_back();
 }
 
-void Stats::Visit(const btree::Checker::Visit& visit) {
+void Stats::Visit(const engine::btree::Checker::Visit& visit) {
   if (visit.bucket.empty()) return;
   std::string name;
   for (const std::string_view part : visit.bucket) {
@@ -77,7 +77,7 @@ void Stats::Visit(const btree::Checker::Visit& visit) {
   }
   BucketStats& bucket = buckets_[name];
   if (!visit.page.is_leaf()) return;
-  btree::Item item;
+  engine::btree::Item item;
   for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
     if (item.flags != 0) continue;
     ++bucket.records;
@@ -89,7 +89,8 @@ void Stats::Visit(const btree::Checker::Visit& visit) {
   }
 }
 
-void Stats::Take(const btree::Tree& tree, const btree::PageMap& map) {
+void Stats::Take(const engine::btree::Tree& tree,
+                 const engine::btree::PageMap& map) {
   page_size_ = tree.meta.page_size;
   pages_ = map.pages.size();
   for (const PageUse& use : map.pages) {
@@ -123,7 +124,7 @@ Json Stats::FileFields(const DbReader& reader) const {
           {"size_bytes", pages_ * page_size_},
           {"in_use_bytes", in_use * page_size_},
           {"live_bytes", used_bytes_},
-          {"freelist", reader.tree().meta.freelist == btree::kNoFreelist
+          {"freelist", reader.tree().meta.freelist == engine::btree::kNoFreelist
                            ? "not stored"
                            : "stored"}};
 }
@@ -198,9 +199,9 @@ Status ShowStats(const Context& context, const StatsArguments& options) {
                    DatabasePath(context.env, options.target));
   ASSIGN_OR_RETURN(const auto reader, DbReader::Open(context, path));
   Stats stats(options.only_buckets ? 0 : options.top);
-  const btree::PageMap map =
-      MapTree(context, reader->tree(), reader->faults(),
-              [&](const btree::Checker::Visit& visit) { stats.Visit(visit); });
+  const engine::btree::PageMap map = MapTree(
+      context, reader->tree(), reader->faults(),
+      [&](const engine::btree::Checker::Visit& visit) { stats.Visit(visit); });
   stats.Take(reader->tree(), map);
   if (options.only_buckets) {
     stats.PrintBuckets(context);

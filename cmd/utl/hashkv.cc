@@ -12,13 +12,13 @@ struct HashArguments {
   std::string level;
 };
 
-Outcome ShowHash(const Context& context, const HashArguments& options) {
+line::Outcome ShowHash(const Context& context, const HashArguments& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    DatabasePath(context.env, options.target));
   ASSIGN_OR_RETURN(const auto offline,
                    OfflineStore::Open(context, path, options.level,
                                       OfflineStore::Use::kRead));
-  ASSIGN_OR_RETURN(const HashKvResult result,
+  ASSIGN_OR_RETURN(const engine::HashKvResult result,
                    offline->store()->HashKv(Revision(options.revision)));
   return PrintSummary(context,
                       {{"hash", "Hash", "hash", result.hash},

@@ -33,9 +33,9 @@ struct SchemaVersion {
   static std::optional<SchemaVersion> Parse(const std::string& text) {
     if (std::ranges::count(text, '.') < 2) return std::nullopt;
     const size_t dot = text.find('.');
-    const auto first = ParseUint(text.substr(0, dot), 10);
-    const auto second =
-        ParseUint(text.substr(dot + 1, text.find('.', dot + 1) - dot - 1), 10);
+    const auto first = line::ParseUint(text.substr(0, dot), 10);
+    const auto second = line::ParseUint(
+        text.substr(dot + 1, text.find('.', dot + 1) - dot - 1), 10);
     if (!first.ok() || !second.ok()) return std::nullopt;
     return SchemaVersion{*first, *second};
   }
@@ -63,7 +63,7 @@ StatusOr<SchemaVersion> ParseTarget(const std::string& text) {
   }
   const size_t dot = text.find('.');
   for (const std::string& part : {text.substr(0, dot), text.substr(dot + 1)}) {
-    RETURN_IF_ERROR(ParseInt(part, 10).status().WithContext(
+    RETURN_IF_ERROR(line::ParseInt(part, 10).status().WithContext(
         "failed to parse target version"));
   }
   const auto target =
@@ -77,14 +77,15 @@ StatusOr<SchemaVersion> ParseTarget(const std::string& text) {
 
 // From 3.6 on the version is stored. 3.5 is recognized by the term that it
 // stores.
-StatusOr<SchemaVersion> DetectVersion(Backend* backend) {
+StatusOr<SchemaVersion> DetectVersion(engine::Backend* backend) {
   ASSIGN_OR_RETURN(const auto view, backend->NewView());
-  ASSIGN_OR_RETURN(const auto stored,
-                   view->Get(Table::kMeta, meta::kStorageVersion));
+  ASSIGN_OR_RETURN(const auto stored, view->Get(engine::Table::kMeta,
+                                                engine::meta::kStorageVersion));
   const auto version = SchemaVersion::Parse(std::string(stored.value_or("")));
   if (version) return *version;
-  ASSIGN_OR_RETURN(const auto term, view->Get(Table::kMeta, meta::kTerm));
-  if (term && *term != meta::EncodeNumber(0)) return kOldestVersion;
+  ASSIGN_OR_RETURN(const auto term,
+                   view->Get(engine::Table::kMeta, engine::meta::kTerm));
+  if (term && *term != engine::meta::EncodeNumber(0)) return kOldestVersion;
   return FailedPreconditionError(
       "cannot detect storage schema version: missing term information; run "
       "the member at version 3.5 or later first");
@@ -104,7 +105,7 @@ StatusOr<SchemaVersion> VersionOfLog(const Context& context,
   SchemaVersion needed = kOldestVersion;
   for (const raft::Entry& entry : log.entries) {
     if (entry.index <= snapshot) continue;
-    ASSIGN_OR_RETURN(const auto decoded, DecodeCommand(entry));
+    ASSIGN_OR_RETURN(const auto decoded, server::DecodeCommand(entry));
     const auto* request =
         std::get_if<etcdserverpb::InternalRaftRequest>(&decoded);
     if (request == nullptr || !request->has_downgrade_version_test()) continue;
@@ -140,18 +141,18 @@ Status CheckMigration(SchemaVersion current, SchemaVersion target,
   return Status::Ok();
 }
 
-StatusOr<std::unique_ptr<Backend>> OpenExisting(Env* env,
-                                                const std::string& data_dir) {
-  ASSIGN_OR_RETURN(const auto kind, FindBackend(env, SnapIn(data_dir)));
+StatusOr<std::unique_ptr<engine::Backend>> OpenExisting(
+    Env* env, const std::string& data_dir) {
+  ASSIGN_OR_RETURN(const auto kind, engine::FindBackend(env, SnapIn(data_dir)));
   if (!kind) return NotFoundError(DatabaseIn(data_dir) + ": no such file");
-  BackendOptions options = {.kind = *kind};
+  engine::BackendOptions options = {.kind = *kind};
   options.btree.initial_mmap_bytes = 0;
-  return OpenBackend(env, SnapIn(data_dir), options, Logger::Null());
+  return engine::OpenBackend(env, SnapIn(data_dir), options, Logger::Null());
 }
 
-Outcome Migrate(const Context& context, const MigrateArguments& options) {
+line::Outcome Migrate(const Context& context, const MigrateArguments& options) {
   const StatusOr<SchemaVersion> target = ParseTarget(options.target);
-  if (!target.ok()) return {target.status(), Exit::kBadArguments};
+  if (!target.ok()) return {target.status(), line::Exit::kBadArguments};
   ASSIGN_OR_RETURN(const auto backend,
                    OpenExisting(context.env, options.data_dir));
   ASSIGN_OR_RETURN(const SchemaVersion current, DetectVersion(backend.get()));
@@ -164,12 +165,13 @@ Outcome Migrate(const Context& context, const MigrateArguments& options) {
                    VersionOfLog(context, WalIn(options.data_dir)));
   const Status allowed = CheckMigration(current, *target, log);
   if (!options.force) RETURN_IF_ERROR(allowed);
-  Batch batch;
+  engine::Batch batch;
   const bool stored = !(*target < kFirstStoredVersion);
   if (stored) {
-    batch.Put(Table::kMeta, meta::kStorageVersion, target->Full());
+    batch.Put(engine::Table::kMeta, engine::meta::kStorageVersion,
+              target->Full());
   } else {
-    batch.Erase(Table::kMeta, meta::kStorageVersion);
+    batch.Erase(engine::Table::kMeta, engine::meta::kStorageVersion);
   }
   RETURN_IF_ERROR(backend->Write(batch));
   RETURN_IF_ERROR(backend->Sync());

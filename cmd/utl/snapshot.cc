@@ -20,7 +20,7 @@ constexpr uint64_t kSectorBytes = 512;
 // Sums up the buckets of the first level as the walk meets them.
 class Summer {
  public:
-  void Add(const btree::Checker::Visit& visit) {
+  void Add(const engine::btree::Checker::Visit& visit) {
     if (visit.bucket.size() != 1) return;
     if (!any_ || bucket_ != visit.bucket[0]) {
       any_ = true;
@@ -28,7 +28,7 @@ class Summer {
       status_.hash = crc32c::Extend(status_.hash, bucket_);
     }
     if (!visit.page.is_leaf()) return;
-    btree::Item item;
+    engine::btree::Item item;
     for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
       status_.hash = crc32c::Extend(status_.hash, item.key);
       // Of a bucket inside, only the name counts.
@@ -36,9 +36,9 @@ class Summer {
         status_.hash = crc32c::Extend(status_.hash, item.value);
       }
       ++status_.records;
-      if (bucket_ == TableName(Table::kKey)) AddChange(item);
-      if (bucket_ == TableName(Table::kMeta) &&
-          item.key == meta::kStorageVersion) {
+      if (bucket_ == engine::TableName(engine::Table::kKey)) AddChange(item);
+      if (bucket_ == engine::TableName(engine::Table::kMeta) &&
+          item.key == engine::meta::kStorageVersion) {
         status_.version = Printable(item.value);
       }
     }
@@ -49,11 +49,11 @@ class Summer {
   const Status& fault() const { return fault_; }
 
  private:
-  void AddChange(const btree::Item& item) {
-    ChangeId id;
+  void AddChange(const engine::btree::Item& item) {
+    engine::ChangeId id;
     bool tombstone = false;
-    const StatusOr<KeyValue> kv = DecodeKeyValue(item.value);
-    if (!ParseRevisionKey(item.key, &id, &tombstone) || !kv.ok()) {
+    const StatusOr<KeyValue> kv = engine::DecodeKeyValue(item.value);
+    if (!engine::ParseRevisionKey(item.key, &id, &tombstone) || !kv.ok()) {
       if (!fault_.ok()) return;
       fault_ = DataLossError("cannot decode the key table's record " +
                              Printable(item.key));
@@ -76,13 +76,13 @@ class Summer {
 };
 
 Status ReadChecksum(Env* env, const std::string& path, uint64_t file_bytes) {
-  if (file_bytes % kSectorBytes != kSha256Bytes) return Status::Ok();
-  return VerifyDbSnapshotFile(env, path).status();
+  if (file_bytes % kSectorBytes != snapshot::kSha256Bytes) return Status::Ok();
+  return snapshot::VerifyDbSnapshotFile(env, path).status();
 }
 
-Outcome ShowStatus(const Context& context, const std::string& release) {
+line::Outcome ShowStatus(const Context& context, const std::string& release) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "snapshot status requires exactly one argument");
   }
   ASSIGN_OR_RETURN(const SnapshotStatus status,
@@ -104,20 +104,21 @@ Outcome ShowStatus(const Context& context, const std::string& release) {
 
 StatusOr<SnapshotStatus> ReadSnapshotStatus(const Context& context,
                                             const std::string& path) {
-  ASSIGN_OR_RETURN(const auto file, btree::Inspection::Open(context.env, path));
+  ASSIGN_OR_RETURN(const auto file,
+                   engine::btree::Inspection::Open(context.env, path));
   std::vector<Status> faults = file->faults();
   if (const int newest = file->metas().Newest(); newest >= 0) {
     RETURN_IF_ERROR(ReadChecksum(context.env, path, file->file_bytes()));
-    const btree::Tree tree = file->TreeOf(newest);
+    const engine::btree::Tree tree = file->TreeOf(newest);
     Progress progress(context, "reading", "pages", tree.meta.high_water);
     Summer summer;
-    btree::MapPages(
+    engine::btree::MapPages(
         tree,
         [&](const Status& fault) {
           faults.push_back(fault);
           return true;
         },
-        [&](const btree::Checker::Visit& visit) {
+        [&](const engine::btree::Checker::Visit& visit) {
           progress.Add(1);
           summer.Add(visit);
         });

@@ -7,19 +7,19 @@
 namespace strata::utl {
 namespace {
 
-Outcome Restore(const Context& context, RestoreArguments options) {
+line::Outcome Restore(const Context& context, RestoreArguments options) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "snapshot restore requires exactly one argument");
   }
   if ((options.restore.bump_revision > 0) != options.restore.mark_compacted) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "--mark-compacted required if --revision-bump > 0");
   }
   options.restore.snapshot = context.arguments[0];
   ASSIGN_OR_RETURN(
-      const RestoredMember made,
-      RestoreSnapshot(context.env, options.restore, Logger::Null()));
+      const server::RestoredMember made,
+      server::RestoreSnapshot(context.env, options.restore, Logger::Null()));
   PrintFields(context, {{"data_dir", made.data_dir},
                         {"name", options.restore.name},
                         {"member_id", HexId(made.member.value())},
@@ -43,7 +43,7 @@ constexpr char kNotes[] =
 }  // namespace
 
 void AddRestoreFlags(RestoreArguments* options, line::Flags* flags) {
-  RestoreOptions* const restore = &options->restore;
+  server::RestoreOptions* const restore = &options->restore;
   flags->Add("data-dir", &restore->data_dir,
              "The new directory; <name>.etcd if not given");
   flags->Add("wal-dir", &restore->wal_dir,

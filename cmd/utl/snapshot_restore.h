@@ -10,7 +10,7 @@
 namespace strata::utl {
 
 struct RestoreArguments {
-  RestoreOptions restore = {
+  server::RestoreOptions restore = {
       .initial_cluster = "default=http://localhost:2380",
       .initial_advertise_peer_urls = {"http://localhost:2380"}};
   uint64_t initial_mmap_bytes = 0;  // unused

@@ -11,7 +11,7 @@
 #include "cmd/line/parse.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/reading/output.h"
-#include "strata_version.h"
+#include "strata/version.h"
 
 namespace strata::utl {
 namespace {
@@ -79,11 +79,11 @@ Format ParseFormat(const std::string& name) {
 // Runs `command` again while another process holds a file lock that it needs,
 // for up to `timeout`; 0 is no limit. Commands take their locks before they
 // print or change anything.
-Outcome RunWhenUnlocked(const Command& command, const Context& context,
-                        Duration timeout) {
+line::Outcome RunWhenUnlocked(const Command& command, const Context& context,
+                              Duration timeout) {
   const auto start = std::chrono::steady_clock::now();
   for (bool first = true;; first = false) {
-    Outcome outcome = command.run(context);
+    line::Outcome outcome = command.run(context);
     const Status& status = outcome.status();
     if (status.code() != Code::kUnavailable ||
         status.message().find(": held by ") == std::string::npos) {
@@ -100,7 +100,7 @@ Outcome RunWhenUnlocked(const Command& command, const Context& context,
   }
 }
 
-Outcome Dispatch(const std::vector<std::string>& words, Context context) {
+line::Outcome Dispatch(const std::vector<std::string>& words, Context context) {
   Command root("stratautl <command> [options]", kAbout);
   root.notes = kFooter;
   root.dialect = line::Dialect::kCli11;

@@ -63,17 +63,17 @@ TEST_F(UtlTest, Users) { Transcript("auth.txt"); }
 // Every byte of a page that is in use is explained, once; what is called unused
 // is zeros.
 TEST_F(UtlTest, EveryByteHasAMeaning) {
-  const auto file = btree::Inspection::Open(&env_, kDb);
+  const auto file = engine::btree::Inspection::Open(&env_, kDb);
   ASSERT_TRUE(file.ok()) << file.status();
-  const btree::PageMap map =
-      btree::MapPages((*file)->TreeOf((*file)->metas().Newest()),
-                      [](const Status& fault) { return fault.ok(); }, nullptr);
+  const engine::btree::PageMap map = engine::btree::MapPages(
+      (*file)->TreeOf((*file)->metas().Newest()),
+      [](const Status& fault) { return fault.ok(); }, nullptr);
   const uint64_t page_size = (*file)->page_size();
   int explained = 0;
   for (uint64_t page = 0; page < map.pages.size(); ++page) {
-    const btree::PageUse& use = map.pages[page];
-    if (use.role == btree::PageRole::kFree ||
-        use.role == btree::PageRole::kOverflow) {
+    const engine::btree::PageUse& use = map.pages[page];
+    if (use.role == engine::btree::PageRole::kFree ||
+        use.role == engine::btree::PageRole::kOverflow) {
       continue;
     }
     const uint64_t begin = page * page_size;

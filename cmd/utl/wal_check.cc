@@ -20,7 +20,8 @@ StatusOr<LogIndex> AppliedBeside(const Context& context,
     return LogIndex();
   }
   RETURN_IF_ERROR(reader.status());
-  return LogIndex((*reader)->MetaNumber(meta::kConsistentIndex).value_or(0));
+  return LogIndex(
+      (*reader)->MetaNumber(engine::meta::kConsistentIndex).value_or(0));
 }
 
 Json ToJson(const std::string& directory, const LogReport& report) {

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "engine/backends/mem_backend.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // Bytes of rows copied in one batch.
@@ -229,4 +229,4 @@ StatusOr<ConvertResult> ConvertBackend(Env* env, const std::string& snap,
   return Conversion(env, snap, options, logger).Run();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

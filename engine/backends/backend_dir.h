@@ -13,15 +13,9 @@
 #include "engine/backend.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/backends/leveldb_backend.h"
+#include "strata/storage_options.h"
 
-namespace strata {
-
-// Where a member's `snap` directory keeps the tables:
-//
-//   kBtree    snap/db        etcd's file
-//   kLevelDb  snap/leveldb/  a directory that only Strata knows
-//   kMem      nothing
-enum class BackendKind { kBtree, kLevelDb, kMem };
+namespace strata::engine {
 
 std::string_view BackendName(BackendKind kind);  // "btree", "leveldb", "mem"
 std::string BackendPath(const std::string& snap, BackendKind kind);
@@ -85,6 +79,18 @@ StatusOr<ConvertResult> ConvertBackend(Env* env, const std::string& snap,
                                        const ConvertOptions& options,
                                        Logger* logger);
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::BackendName;
+using engine::BackendOptions;
+using engine::BackendPath;
+using engine::ConvertBackend;
+using engine::ConvertOptions;
+using engine::ConvertResult;
+using engine::FindBackend;
+using engine::OpenBackend;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_BACKENDS_BACKEND_DIR_H_

@@ -7,7 +7,7 @@
 
 #include "base/testing/fake_env.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr char kSnap[] = "member/snap";
@@ -178,4 +178,4 @@ TEST_P(BackendDirTest, EveryPointOfACrash) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -2,7 +2,7 @@
 
 #include "engine/btree/database.h"
 
-namespace strata {
+namespace strata::engine {
 
 StatusOr<std::unique_ptr<Backend>> OpenBtreeBackend(Env* env,
                                                     const std::string& path,
@@ -11,4 +11,4 @@ StatusOr<std::unique_ptr<Backend>> OpenBtreeBackend(Env* env,
   return btree::OpenDatabase(env, path, options, logger);
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -7,9 +7,9 @@
 #include "base/env.h"
 #include "base/logger.h"
 #include "engine/backend.h"
-#include "engine/btree_options.h"
+#include "strata/storage_options.h"
 
-namespace strata {
+namespace strata::engine {
 
 // A copy-on-write B+tree in one memory-mapped file in bbolt's format (etcd's
 // member/snap/db), readable and writable by etcd and bbolt. Format and commit
@@ -28,6 +28,11 @@ StatusOr<std::unique_ptr<Backend>> OpenBtreeBackend(Env* env,
                                                     const BtreeOptions& options,
                                                     Logger* logger);
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::OpenBtreeBackend;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_BACKENDS_BTREE_BACKEND_H_

@@ -2,7 +2,7 @@
 
 #include "engine/testing/backend_suite.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // A directory of its own, removed at the end.
@@ -52,4 +52,4 @@ INSTANTIATE_TEST_SUITE_P(
     [](const auto& info) { return info.param.name; });
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -25,7 +25,7 @@
 #include "engine/btree/page/checksum.h"
 #include "engine/btree/testing/file_testing.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr char kEtcd[] = "/usr/bin/etcd";
@@ -440,4 +440,4 @@ TEST_F(EtcdFileTest, ChecksumsComeAndGo) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -19,7 +19,7 @@
 #include "engine/backends/leveldb_env.h"
 #include "engine/btree/image.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr uint32_t kSnapshotPageSize = 4096;
@@ -564,4 +564,4 @@ bool LeveldbExists(Env* env, const std::string& directory) {
                      [](const std::string& name) { return name != "LOCK"; });
 }
 
-}  // namespace strata
+}  // namespace strata::engine

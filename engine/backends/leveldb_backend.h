@@ -9,24 +9,9 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "engine/backend.h"
+#include "strata/storage_options.h"
 
-namespace strata {
-
-struct LeveldbOptions {
-  // Bytes buffered in memory before they become a table file. Opening reads at
-  // most about twice this much of the log.
-  uint64_t write_buffer_bytes = 16 << 20;
-  // Decompressed blocks kept in memory.
-  uint64_t block_cache_bytes = 8 << 20;
-  // Snappy. Blocks that it would not shorten by an eighth stay as they are.
-  bool compress = true;
-  // The loop that merges table files. It must be running and outlive the
-  // backend, and the backend must not be destroyed on it. If null, Write() does
-  // pending merges before it returns, so that a simulator sees one thread.
-  Loop* compactor = nullptr;
-  // Off: nothing survives a power loss. For tests and throw-away data.
-  bool fsync = true;
-};
+namespace strata::engine {
 
 // A LevelDB in a directory of its own, for comparison and for work that mostly
 // writes. No other program can use it as a member's data: etcd neither reads it
@@ -73,6 +58,12 @@ StatusOr<std::unique_ptr<Backend>> OpenLeveldbBackend(
 // Whether `directory` has a LevelDB, whole or damaged.
 bool LeveldbExists(Env* env, const std::string& directory);
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::LeveldbExists;
+using engine::OpenLeveldbBackend;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_BACKENDS_LEVELDB_BACKEND_H_

@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "engine/testing/backend_suite.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // A directory of its own, removed at the end.
@@ -77,4 +77,4 @@ TEST(LeveldbViewTest, AForkIsTheSameState) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -17,7 +17,7 @@
 #include "engine/backends/leveldb_backend.h"
 #include "tests/plants/planted.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr char kPath[] = "d/leveldb";
@@ -476,4 +476,4 @@ TEST(LeveldbDamageTest, AMissingFileIsNamed) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr std::string_view kCurrent = "CURRENT";
@@ -544,4 +544,4 @@ uint64_t LeveldbEnv::NowMicros() { return 0; }
 // it when there are too many files.
 void LeveldbEnv::SleepForMicroseconds(int) {}
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -19,7 +19,7 @@
 #include "engine/backends/leveldb_backend.h"
 #include "engine/backends/leveldb_log.h"
 
-namespace strata {
+namespace strata::engine {
 
 leveldb::Status ToLeveldb(const Status& status);
 // Corruption becomes DataLoss. LevelDB's text, with any file name, is kept.
@@ -145,6 +145,6 @@ class LeveldbEnv : public leveldb::Env {
   std::deque<std::pair<void (*)(void*), void*>> due_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_BACKENDS_LEVELDB_ENV_H_

@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr uint64_t kBlockBytes = 32 << 10;
@@ -148,4 +148,4 @@ std::optional<uint64_t> LogNumberOfManifestEdit(std::string_view record) {
   return found;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

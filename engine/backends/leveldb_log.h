@@ -9,7 +9,7 @@
 #include "base/env.h"
 #include "base/status.h"
 
-namespace strata {
+namespace strata::engine {
 
 // LevelDB's record format, used by its logs and its manifest:
 //
@@ -50,6 +50,6 @@ std::optional<uint64_t> LogNumberOfManifestEdit(std::string_view record);
 // Masks a CRC the way LevelDB does before storing it.
 uint32_t LeveldbMaskedCrc(uint32_t crc);
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_BACKENDS_LEVELDB_LOG_H_

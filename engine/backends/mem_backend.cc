@@ -6,7 +6,7 @@
 #include "base/mutex.h"
 #include "engine/btree/image.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr uint32_t kSnapshotPageSize = 4096;
@@ -138,4 +138,4 @@ std::unique_ptr<Backend> NewMemBackend() {
   return std::make_unique<MemBackend>();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

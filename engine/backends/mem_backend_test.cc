@@ -2,7 +2,7 @@
 
 #include "engine/testing/backend_suite.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 class MemHome : public BackendHome {
@@ -18,4 +18,4 @@ INSTANTIATE_TEST_SUITE_P(Mem, BackendSuite,
                              }}));
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 Checker::Checker(const PageSource& source, const Meta& meta, CheckDepth depth,
                  Report report)
@@ -255,4 +255,4 @@ bool Checker::Fault(const Status& fault) {
   return false;
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -12,7 +12,7 @@
 #include "engine/btree/free/freelist.h"
 #include "engine/btree/page/meta.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // How much of a file a walk looks at.
 enum class CheckDepth {
@@ -108,6 +108,6 @@ class Checker {
   int leaf_depth_ = -1;  // of the tree being walked, once a leaf was met
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_CHECKER_H_

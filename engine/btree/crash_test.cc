@@ -18,7 +18,7 @@
 #include "engine/btree/testing/file_testing.h"
 #include "tests/plants/planted.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr char kPath[] = "d/db";
@@ -521,4 +521,4 @@ TEST_F(FailingDiskTest, ASecondOpenIsTurnedAway) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -6,7 +6,7 @@
 #include "base/memory.h"
 #include "engine/btree/page/descent.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 // The item on a leaf, if it has the key.
@@ -237,4 +237,4 @@ void Cursor::Fail(Status status) {
   valid_ = false;
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -9,7 +9,7 @@
 #include "engine/backend.h"
 #include "engine/btree/page/page.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // A bucket as an element of its parent's leaf says it: a tree, or one leaf page
 // inline, or missing. Borrowed, as Page is.
@@ -90,6 +90,6 @@ class Cursor : public View::Iterator {
   Status status_;
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_CURSOR_H_

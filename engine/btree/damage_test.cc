@@ -14,7 +14,7 @@
 #include "engine/btree/cursor.h"
 #include "engine/btree/database.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr char kPath[] = "d/db";
@@ -278,4 +278,4 @@ TEST_P(DamageTest, NoDatabaseAtAll) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

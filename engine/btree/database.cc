@@ -16,7 +16,7 @@
 #include "engine/btree/state.h"
 #include "engine/btree/transaction.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 // Pieces of a snapshot.
@@ -601,4 +601,4 @@ StatusOr<std::unique_ptr<Backend>> OpenDatabase(Env* env,
   return backend;
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -8,9 +8,9 @@
 #include "base/logger.h"
 #include "engine/backend.h"
 #include "engine/btree/page_file.h"
-#include "engine/btree_options.h"
+#include "strata/storage_options.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // When the free pages of a file are found that stores no list of them. These
 // values are for everyone; tests have others.
@@ -31,6 +31,6 @@ StatusOr<std::unique_ptr<Backend>> OpenDatabase(
     Env* env, const std::string& path, const BtreeOptions& options,
     Logger* logger, const SearchOptions& search = {});
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_DATABASE_H_

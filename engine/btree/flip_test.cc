@@ -15,7 +15,7 @@
 #include "engine/btree/testing/file_testing.h"
 #include "tests/plants/planted.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr char kPath[] = "d/db";
@@ -191,4 +191,4 @@ TEST_P(FlipTest, WithoutCheckingManyAreNotFound) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -5,7 +5,7 @@
 #include "engine/btree/checker.h"
 #include "engine/btree/cursor.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 // A file may be damaged all over.
@@ -177,4 +177,4 @@ void FreeSearch::TellFaults(
   for (; told_ < faults_.size(); ++told_) report(faults_[told_].message());
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -12,7 +12,7 @@
 #include "engine/btree/page/meta.h"
 #include "engine/btree/page/page.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // Finds the free pages of a state that has the mark, some at a time, while
 // commits go on. The branches name all pages in use but for those that follow a
@@ -87,6 +87,6 @@ class FreeSearch {
   bool done_ = false;
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_FREE_SEARCH_H_

@@ -6,7 +6,7 @@
 
 #include "engine/btree/transaction.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr uint64_t kFirstFreelist = 2;
@@ -102,4 +102,4 @@ Status WriteImage(const View* view, uint32_t page_size,
   return WriteZeros(tx.meta().high_water * page_size - at, sink);
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

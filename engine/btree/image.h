@@ -6,7 +6,7 @@
 #include "engine/backend.h"
 #include "engine/btree/page/meta.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // The four pages of a file without buckets, as bbolt makes it: two metas, an
 // empty freelist, an empty leaf as the bucket of buckets.
@@ -18,6 +18,6 @@ std::string EmptyImage(uint32_t page_size);
 Status WriteImage(const View* view, uint32_t page_size,
                   const Backend::Sink& sink);
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_IMAGE_H_

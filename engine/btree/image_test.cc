@@ -9,7 +9,7 @@
 #include "engine/backends/mem_backend.h"
 #include "engine/btree/checker.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 std::string ImageOf(Backend* backend) {
@@ -101,4 +101,4 @@ TEST(ImageTest, LargeImagesAreSound) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr uint32_t kUsualPageSize = 4096;
@@ -284,4 +284,4 @@ PageMap MapPages(const Tree& tree, const Checker::Report& report,
   return std::move(mapper.map());
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

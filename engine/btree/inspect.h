@@ -12,7 +12,7 @@
 #include "engine/btree/page/page.h"
 
 // For tools that look at a file: what is damaged is told, not refused.
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // What one meta names, as far as it is in the file.
 struct Tree {
@@ -100,6 +100,6 @@ PageMap MapPages(const Tree& tree, const Checker::Report& report,
 // The bytes of `page` that mean something.
 uint64_t UsedBytes(const Page& page);
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_INSPECT_H_

@@ -5,7 +5,7 @@
 #include "base/testing/fake_env.h"
 #include "engine/backends/btree_backend.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr char kPath[] = "db";
@@ -168,4 +168,4 @@ TEST_P(InspectTest, AFileInUseIsRefused) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -5,7 +5,7 @@
 #include "engine/btree/page/checksum.h"
 #include "engine/btree/page/node.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 // Leaves looked at in one step: with pages of 4 KiB, 16 MiB are read in.
@@ -195,4 +195,4 @@ Status LeafPass::Touch(const Path& path, const Item& leaf, Step* step) const {
   return Status::Ok();
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

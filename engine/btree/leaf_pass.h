@@ -10,7 +10,7 @@
 #include "engine/btree/cursor.h"
 #include "engine/btree/page/page.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // Leaves to be written anew: by bucket, for each a key that belongs to it,
 // ascending.
@@ -77,6 +77,6 @@ class LeafPass {
   bool done_ = false;
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_LEAF_PASS_H_

@@ -9,7 +9,7 @@
 #include "base/memory.h"
 #include "engine/btree/image.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 // The file grows by an eighth and a bit, but by no more than this: what was cut
@@ -220,4 +220,4 @@ Status PageFile::Sync() {
   return Final(file_->Sync());
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -11,9 +11,9 @@
 #include "base/env.h"
 #include "engine/btree/page/meta.h"
 #include "engine/btree/transaction.h"
-#include "engine/btree_options.h"
+#include "strata/storage_options.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // The file: its lock, its length, its mapping, and the order in which a commit
 // reaches it. Used by one thread; mappings given out live on by themselves.
@@ -80,6 +80,6 @@ class PageFile {
   std::string together_;  // what one write takes; its memory is kept
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_PAGE_FILE_H_

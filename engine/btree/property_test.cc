@@ -16,7 +16,7 @@
 #include "engine/btree/database.h"
 #include "engine/btree/free/free_runs.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 // --- The tree: a database behaves as a map. ---
@@ -201,4 +201,4 @@ RC_GTEST_PROP(FreeRunsProperty, GiveAndTakeWhatASetWould,
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <bit>
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 void Scrubber::Start(PageId high_water, const std::vector<PageRun>& free) {
   SetUsed({PageId(kFirst), high_water.value() - kFirst}, true);
@@ -94,4 +94,4 @@ uint64_t Scrubber::NextUsed(uint64_t id, uint64_t end) const {
   return end;
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

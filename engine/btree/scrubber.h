@@ -10,7 +10,7 @@
 #include "engine/btree/page/page.h"
 #include "engine/btree/transaction.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // Checks the pages that the current state uses, from the file's front to its
 // end and again, some at a time while commits go on; and knows whether all of
@@ -56,6 +56,6 @@ class Scrubber {
   bool all_checked_ = false;
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_SCRUBBER_H_

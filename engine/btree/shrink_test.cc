@@ -14,7 +14,7 @@
 #include "engine/btree/database.h"
 #include "tests/plants/planted.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr uint64_t kStepBytes = 256 << 10;
@@ -278,4 +278,4 @@ TEST_P(ShrinkTest, AFullDiskIsWaitedOut) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

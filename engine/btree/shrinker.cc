@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 // After that many commits nothing that was freed before them waits for a meta.
@@ -59,4 +59,4 @@ Shrinker::Step Shrinker::Settle(const File& file) {
   return step;
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

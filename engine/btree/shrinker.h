@@ -5,7 +5,7 @@
 
 #include "engine/btree/leaf_pass.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // Decides what each step of a shrinking does. All pages are in units of pages.
 //
@@ -51,6 +51,6 @@ class Shrinker {
   uint64_t before_ = 0;  // the file's pages before the last round
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_SHRINKER_H_

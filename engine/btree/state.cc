@@ -1,6 +1,6 @@
 #include "engine/btree/state.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 StatusOr<std::optional<std::string_view>> FindValue(const PageSource& source,
@@ -48,4 +48,4 @@ std::unique_ptr<View::Iterator> StateView::NewIterator(Table table) const {
                                   &state_->table(table));
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -10,7 +10,7 @@
 #include "engine/btree/cursor.h"
 #include "engine/btree/page/meta.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // The file after one commit: immutable but for the count of views that pin it.
 // While it is pinned its pages are not written again. Thread-safe.
@@ -82,6 +82,6 @@ class StateView : public View {
   State* const state_;
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_STATE_H_

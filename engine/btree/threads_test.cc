@@ -14,7 +14,7 @@
 #include "engine/backends/mem_backend.h"
 #include "engine/btree/database.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr int kKeys = 200;
@@ -198,4 +198,4 @@ TEST(ThreadsTest, ShrinkingUnderReaders) {
 TEST(ThreadsTest, Mem) { RunThreads(NewMemBackend().get(), 50); }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

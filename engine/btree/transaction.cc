@@ -5,7 +5,7 @@
 
 #include "engine/btree/page/checksum.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 void SortChanges(std::vector<Change>* changes) {
   auto before = [](const Change& a, const Change& b) {
@@ -222,4 +222,4 @@ Status Transaction::WriteFreelist() {
   return Status::Ok();
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -14,7 +14,7 @@
 #include "engine/btree/page/page_buffers.h"
 #include "engine/btree/tree.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // Pages to write, one behind the other, with their checksum.
 struct DirtyRun {
@@ -106,6 +106,6 @@ class Transaction : private NodeSink {
   std::vector<std::unique_ptr<std::pair<std::string, std::string>>> buckets_;
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_TRANSACTION_H_

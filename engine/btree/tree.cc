@@ -7,7 +7,7 @@
 #include "base/memory.h"
 #include "engine/btree/page/checksum.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 // A node that lost items joins its neighbour below this share of a page. With
@@ -344,4 +344,4 @@ std::vector<Piece> TreeMerge::Pieces(const Node& node) const {
   return Split(node, source_->page_size(), middle ? kMiddleFill : fill_);
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

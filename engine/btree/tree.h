@@ -9,7 +9,7 @@
 #include "engine/btree/page/node.h"
 #include "engine/btree/page/page_buffers.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // What becomes of one key. The bytes are borrowed.
 struct Change {
@@ -116,6 +116,6 @@ class TreeMerge {
   const double fill_;
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_TREE_H_

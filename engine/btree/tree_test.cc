@@ -16,7 +16,7 @@
 #include "engine/btree/page/checksum.h"
 #include "engine/btree/transaction.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr uint32_t kPageSize = 1024;
@@ -410,4 +410,4 @@ TEST(SplitTest, BranchesKeepTwoChildren) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -10,7 +10,7 @@
 #include "engine/btree/database.h"
 #include "tests/plants/planted.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr int kKeys = 100;
@@ -119,4 +119,4 @@ TEST_P(ViewsTest, APlantedMistakeIsFound) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 
-namespace strata {
+namespace strata::engine {
 
 // An array that only grows and whose elements never move, in blocks of doubling
 // size. One thread appends; any thread reads what was appended before it saw
@@ -66,6 +66,6 @@ class AppendArray {
   std::array<std::atomic<T*>, kBlocks> blocks_{};
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_INDEX_APPEND_ARRAY_H_

@@ -5,7 +5,7 @@
 
 #include "base/crc32c.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // Bytes per read; few enough to stay in the CPU cache.
@@ -68,4 +68,4 @@ StatusOr<uint32_t> FileChecksum::Finish() {
   return checksum;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

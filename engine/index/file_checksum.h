@@ -11,7 +11,7 @@
 #include "base/loop.h"
 #include "base/status.h"
 
-namespace strata {
+namespace strata::engine {
 
 // The CRC-32C of a file's first bytes. A helper thread begins at once, and the
 // owner joins in when it needs the result. The bytes are read, not mapped: a
@@ -38,6 +38,6 @@ class FileChecksum {
   std::future<void> helped_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_INDEX_FILE_CHECKSUM_H_

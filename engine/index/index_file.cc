@@ -11,7 +11,7 @@
 #include "base/crc32c.h"
 #include "engine/index/file_checksum.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 static_assert(std::endian::native == std::endian::little);
@@ -262,4 +262,4 @@ Status IndexFileWriter::Finish() {
   return file_->Sync();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -15,7 +15,7 @@
 #include "base/types.h"
 #include "engine/index/packed_leaf.h"
 
-namespace strata {
+namespace strata::engine {
 
 class FileChecksum;  // engine/index/file_checksum.h
 
@@ -187,6 +187,6 @@ class IndexFileWriter {
   bool notes_begun_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_INDEX_INDEX_FILE_H_

@@ -14,7 +14,7 @@
 #include "base/testing/fake_env.h"
 #include "engine/index/key_index.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using Files = std::vector<std::shared_ptr<const IndexFile>>;
@@ -440,4 +440,4 @@ TEST(IndexFileTest, TwoThreadsFindDamageInEitherHalf) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

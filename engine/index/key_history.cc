@@ -10,7 +10,7 @@
 #include "base/crc32c.h"
 #include "base/memory.h"
 
-namespace strata {
+namespace strata::engine {
 
 namespace {
 
@@ -410,4 +410,4 @@ void KeyHistory::Check() const {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::engine

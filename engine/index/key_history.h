@@ -11,7 +11,7 @@
 #include "base/types.h"
 #include "engine/key_value.h"
 
-namespace strata {
+namespace strata::engine {
 
 // A change that a compaction took out of the index; it can be erased from the
 // key table.
@@ -203,6 +203,6 @@ class KeyHistory {
 };
 static_assert(sizeof(KeyHistory) == 24 && alignof(KeyHistory) == 4);
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_INDEX_KEY_HISTORY_H_

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "engine/index/key_index_nodes.h"
 
-namespace strata {
+namespace strata::engine {
 
 namespace {
 
@@ -517,4 +517,4 @@ uint64_t KeyIndex::CheckLeaf(const Leaf& leaf) const {
   return std::popcount(live);
 }
 
-}  // namespace strata
+}  // namespace strata::engine

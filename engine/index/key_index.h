@@ -16,7 +16,7 @@
 #include "engine/index/key_record.h"
 #include "engine/requests.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Maps keys to histories, in key order: a B+tree whose inner nodes count the
 // keys below them that exist after their last change, so that CountLive costs
@@ -253,6 +253,6 @@ class KeyIndex {
   };
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_INDEX_KEY_INDEX_H_

@@ -2,7 +2,7 @@
 
 #include "engine/index/key_index_nodes.h"
 
-namespace strata {
+namespace strata::engine {
 
 KeyIndex::Cursor KeyIndex::LowerBound(std::string_view key, ReadAt at) const {
   Cursor cursor(this, at);
@@ -74,4 +74,4 @@ void KeyIndex::Cursor::Prev() {
   MoveTo(before, before == nullptr ? 0 : before->size() - 1);
 }
 
-}  // namespace strata
+}  // namespace strata::engine

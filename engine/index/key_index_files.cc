@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "engine/index/key_index_nodes.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // A leaf's array of patches grows by this many slots at a time.
@@ -306,4 +306,4 @@ StatusOr<bool> KeyIndex::Has(std::string_view key, ChangeId id) {
   return true;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -10,7 +10,7 @@
 #include "engine/index/key_slots.h"
 
 // The nodes of a KeyIndex. Internal to its implementation.
-namespace strata {
+namespace strata::engine {
 
 // The height says whether a node is a leaf.
 struct KeyIndex::Node {};
@@ -201,6 +201,6 @@ inline size_t KeyIndex::Leaf::Find(std::string_view key,
                                  : PackedLeaf::kNowhere;
 }
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_INDEX_KEY_INDEX_NODES_H_

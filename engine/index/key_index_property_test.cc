@@ -13,7 +13,7 @@
 #include "base/testing/fake_env.h"
 #include "engine/index/key_index.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 struct Life {
@@ -184,4 +184,4 @@ RC_GTEST_PROP(KeyIndexProperty, KnowsWhatAListOfAllChangesKnows,
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -9,7 +9,7 @@
 #include "base/random.h"
 #include "base/testing/transcript.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 ChangeId At(int64_t main, uint32_t sub = 0) { return {Revision(main), sub}; }
@@ -272,4 +272,4 @@ TEST(KeyIndexTest, RestoresWhatACompactionLeft) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

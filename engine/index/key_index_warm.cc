@@ -8,7 +8,7 @@
 #include "base/memory.h"
 #include "engine/index/key_index_nodes.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // A short history's block, which follows its record in a file.
@@ -100,4 +100,4 @@ void KeyIndex::Warm(std::span<const std::string_view> keys) const {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 
-namespace strata {
+namespace strata::engine {
 
 KeyRecord* KeyRecord::New(std::string_view key) {
   void* memory = ::operator new(sizeof(KeyRecord) + key.size());
@@ -58,4 +58,4 @@ bool KeyRecord::Verify(uint32_t seed, const char* end) const {
   return checksum == crc32c::Extend(seed, bytes);
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -6,7 +6,7 @@
 
 #include "engine/index/key_history.h"
 
-namespace strata {
+namespace strata::engine {
 
 // A key and its history, in one block of memory: the key's bytes lie behind the
 // object. In a file (packed_leaf.h) a checksum precedes it:
@@ -51,6 +51,6 @@ class KeyRecord {
 };
 static_assert(sizeof(KeyRecord) == 28);
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_INDEX_KEY_RECORD_H_

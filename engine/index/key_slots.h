@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 
-namespace strata {
+namespace strata::engine {
 
 // The 8 bytes of a key that follow the first `common`, padded with zeros, as
 // a number. Two keys with different heads sort as their heads do.
@@ -257,6 +257,6 @@ class KeySlots {
   T* items_[kCapacity];
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_INDEX_KEY_SLOTS_H_

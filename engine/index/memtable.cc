@@ -3,7 +3,7 @@
 #include "base/crc32c.h"
 #include "engine/meta.h"
 
-namespace strata {
+namespace strata::engine {
 
 Memtable::~Memtable() = default;
 
@@ -169,4 +169,4 @@ StatusOr<std::vector<std::pair<std::string, std::string>>> ReadState::Records(
                                                           records.end());
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -17,9 +17,9 @@
 #include "engine/index/append_array.h"
 #include "engine/index/key_history.h"
 #include "engine/key_value.h"
-#include "engine/level.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Recent changes, not yet in the backend, in the order they were made: those of
 // the key table (each change at its revision, none twice), and changes to the
@@ -185,6 +185,6 @@ struct ReadState {
   uint64_t memtable_bytes() const;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_INDEX_MEMTABLE_H_

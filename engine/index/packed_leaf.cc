@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // A head and a place.
@@ -56,4 +56,4 @@ void PackedLeaf::Append(std::span<const KeyRecord* const> records,
   leaf->checksum_ = leaf->Checksum(ChecksumSeed(file_id, offset), size);
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -10,7 +10,7 @@
 #include "engine/index/key_record.h"
 #include "engine/index/key_slots.h"
 
-namespace strata {
+namespace strata::engine {
 
 // The start value of the checksum of what is stored at `offset` in an index
 // file. It rejects bytes that belong to another place or another file.
@@ -97,6 +97,6 @@ class PackedLeaf {
 };
 static_assert(sizeof(PackedLeaf) == 16);
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_INDEX_PACKED_LEAF_H_

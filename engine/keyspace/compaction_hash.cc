@@ -4,7 +4,7 @@
 
 #include "base/crc32c.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // Limits of one step, which is short if the changes are in memory.
@@ -58,4 +58,4 @@ uint32_t CompactionHash::hash() const {
   return crc32c::Combine(old_.crc, new_.crc, new_.bytes);
 }
 
-}  // namespace strata
+}  // namespace strata::engine

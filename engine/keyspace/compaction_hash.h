@@ -9,7 +9,7 @@
 #include "engine/backend.h"
 #include "engine/key_value.h"
 
-namespace strata {
+namespace strata::engine {
 
 // The hash that a compaction records, as in etcd. It covers all changes since
 // the previous compaction, and the older changes that survive this one. It is
@@ -45,6 +45,6 @@ class CompactionHash {
   Part new_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_KEYSPACE_COMPACTION_HASH_H_

@@ -6,7 +6,7 @@
 
 #include "base/status.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Where the users of a keyspace take DataLoss. This class recovers from
 // nothing; a store overrides it (engine/store/damage_handler.h).
@@ -64,6 +64,6 @@ class DamageRecovery {
   std::atomic<uint64_t> rebuilds_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_KEYSPACE_DAMAGE_RECOVERY_H_

@@ -10,7 +10,7 @@
 #include "engine/errors.h"
 #include "engine/meta.h"
 
-namespace strata {
+namespace strata::engine {
 
 // etcd's hash over the key table, byte for byte: the table's name, then key and
 // value of each change up to the revision. At or before the last compaction,
@@ -203,4 +203,4 @@ StatusOr<uint32_t> HashTables(const View& view, Level level) {
   return hash;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

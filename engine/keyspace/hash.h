@@ -7,12 +7,12 @@
 #include "base/status.h"
 #include "engine/backend.h"
 #include "engine/keyspace/keyspace.h"
-#include "engine/level.h"
 #include "engine/requests.h"
+#include "strata/level.h"
 
 // etcd's hashes of the store, byte for byte, used to compare members. Any
 // thread. They are slow, but hold the lock for only a chunk of keys at a time.
-namespace strata {
+namespace strata::engine {
 
 // Hashes the key table up to `revision` (0: the current one). At the revision
 // of a recent compaction, returns the hash that the compaction recorded.
@@ -26,6 +26,6 @@ void KeepCompactionHash(Keyspace* keyspace, const CompactionHash& hash);
 // Hashes all tables, except the records of how far the log was applied.
 StatusOr<uint32_t> HashTables(const View& view, Level level);
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_KEYSPACE_HASH_H_

@@ -6,7 +6,7 @@
 #include "base/mutex.h"
 #include "base/types.h"
 
-namespace strata {
+namespace strata::engine {
 
 // The readers for which a compaction must wait. A compaction refuses new reads
 // immediately, but removes nothing from the index or the backend while a read
@@ -49,6 +49,6 @@ class HistoryPins {
   std::map<Revision, int> readers_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_KEYSPACE_HISTORY_PINS_H_

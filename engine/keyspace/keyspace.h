@@ -16,7 +16,7 @@
 #include "engine/keyspace/history_pins.h"
 #include "engine/keyspace/rw_lock.h"
 
-namespace strata {
+namespace strata::engine {
 
 // What readers see of the store: which keys there are and were, and where their
 // values lie. The functions beside it (range.h, read_changes.h, hash.h) read
@@ -72,6 +72,6 @@ struct Keyspace {
   alignas(64) mutable std::atomic<uint64_t> ranges{0};
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_KEYSPACE_KEYSPACE_H_

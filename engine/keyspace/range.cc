@@ -12,7 +12,7 @@
 #include "engine/key_value.h"
 #include "engine/keyspace/selection.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using Copies = std::deque<std::string>;
@@ -196,4 +196,4 @@ StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
   return keys;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -16,7 +16,7 @@
 #include "engine/keyspace/selection.h"
 #include "engine/requests.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Answers a range as etcd does. Any thread; never waits for the disk's writes.
 // `current` is what counts as the newest revision: readers pass nullopt; the
@@ -90,6 +90,6 @@ StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
                                                  const KeyRange& range,
                                                  Arena* copies);
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_KEYSPACE_RANGE_H_

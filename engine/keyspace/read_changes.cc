@@ -11,7 +11,7 @@
 
 // What is not in the backend yet is in the memtables, which are in
 // the order of revisions anyway.
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // How much a reader of changes has got.
@@ -142,4 +142,4 @@ StatusOr<std::vector<KeyChange>> ReadKeyChanges(const Keyspace& keyspace,
   return changes;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

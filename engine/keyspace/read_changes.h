@@ -13,7 +13,7 @@
 // Reading the store by revision, for watchers. Any thread. The contracts are
 // those of Store's ReadChanges, ReadBefore and KeyChanges
 // (engine/store/store.h).
-namespace strata {
+namespace strata::engine {
 
 StatusOr<ChangeList> ReadChanges(const Keyspace& keyspace,
                                  const ChangeRequest& request);
@@ -26,6 +26,6 @@ StatusOr<std::vector<KeyChange>> ReadKeyChanges(const Keyspace& keyspace,
                                                 std::string_view key,
                                                 Revision at, size_t max);
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_KEYSPACE_READ_CHANGES_H_

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/thread_annotations.h"
 
-namespace strata {
+namespace strata::engine {
 
 // A reader-writer lock in which a waiting writer goes before later readers:
 // std::shared_mutex would let a stream of readers keep a writer out for ever.
@@ -67,6 +67,6 @@ class SCOPED_CAPABILITY ReaderLock {
   RwLock* const lock_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_KEYSPACE_RW_LOCK_H_

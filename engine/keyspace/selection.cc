@@ -6,7 +6,7 @@
 #include "base/limits.h"
 #include "engine/errors.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // A change to the index is published almost at once, unless it is part of a
@@ -213,4 +213,4 @@ std::vector<KeyState> Selection::TakeKeys(uint64_t* matches) {
   return sorted_.has_value() ? sorted_->Take() : std::exchange(found_, {});
 }
 
-}  // namespace strata
+}  // namespace strata::engine

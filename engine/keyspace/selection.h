@@ -12,7 +12,7 @@
 #include "engine/keyspace/sorted_keys.h"
 #include "engine/requests.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Whether the request's filters let the key pass.
 bool Passes(const RangeRequest& request, const KeyState& key);
@@ -106,6 +106,6 @@ class Selection {
   std::string resume_;                   // the last key looked at
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_KEYSPACE_SELECTION_H_

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 
-namespace strata {
+namespace strata::engine {
 
 SortedKeys::SortedKeys(SortTarget target, SortOrder order, int64_t limit,
                        const ReadState* state)
@@ -75,4 +75,4 @@ std::vector<KeyState> SortedKeys::Take() {
   return keys;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -11,7 +11,7 @@
 #include "engine/index/memtable.h"
 #include "engine/requests.h"
 
-namespace strata {
+namespace strata::engine {
 
 // The keys of a range in an order that is not that of their names: by version,
 // creation, last change or value. With a limit of k it never keeps more than k:
@@ -50,6 +50,6 @@ class SortedKeys {
   std::vector<Row> rows_;  // a heap once there are limit_
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_KEYSPACE_SORTED_KEYS_H_

@@ -11,7 +11,7 @@
 #include "engine/meta.h"
 #include "engine/store/lease_table.h"
 
-namespace strata {
+namespace strata::engine {
 
 AppliedState::AppliedState(Worker* worker, Backend* backend,
                            const StoreOptions& options,
@@ -240,4 +240,4 @@ Status AppliedState::CheckpointLease(LeaseId id, int64_t remaining_seconds,
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -20,7 +20,7 @@
 #include "engine/work/memtable_flusher.h"
 #include "engine/work/worker.h"
 
-namespace strata {
+namespace strata::engine {
 
 // What log entries have made of the store so far, in memory, and the operations
 // that change it: keyspace, leases and memtable, which it owns. Readers and
@@ -111,6 +111,6 @@ class AppliedState {
   DamageHandler damage_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_APPLIED_STATE_H_

@@ -11,7 +11,7 @@
 #include "engine/keyspace/range.h"
 #include "engine/store/transaction.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // The state of an empty store, and what becomes of it; no work is done.
@@ -134,4 +134,4 @@ TEST(TransactionTest, WhatIsRefusedChangesNothing) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

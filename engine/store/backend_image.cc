@@ -3,7 +3,7 @@
 #include "base/bytes.h"
 #include "engine/meta.h"
 
-namespace strata {
+namespace strata::engine {
 
 Status WriteImageOf(Backend* backend, const View& view,
                     const DamageRecovery* damage, const Backend::Sink& sink) {
@@ -40,4 +40,4 @@ StatusOr<std::vector<std::pair<std::string, std::string>>> BackendImage::List(
   return rows;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

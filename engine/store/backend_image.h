@@ -9,7 +9,7 @@
 #include "engine/keyspace/damage_recovery.h"
 #include "engine/store/store.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Backend::WriteSnapshot, which also reports damage to `damage`.
 Status WriteImageOf(Backend* backend, const View& view,
@@ -44,6 +44,6 @@ class BackendImage final : public StoreImage {
   const LogIndex applied_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_BACKEND_IMAGE_H_

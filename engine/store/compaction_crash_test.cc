@@ -13,7 +13,7 @@
 // A compaction that loses power at each operation of the disk in turn, in each
 // of its steps, with another one asked for while it works. Whatever was left,
 // the next start reads the same and ends it.
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr int kKeys = 25;
@@ -160,4 +160,4 @@ TEST(CompactionCrashTest, GoesOnFromEachStep) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -2,7 +2,7 @@
 
 #include <compare>
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 std::strong_ordering Order(const Compare& compare, const KeyValue& kv) {
@@ -38,4 +38,4 @@ bool HoldsFor(const Compare& compare, const KeyValue& kv) {
   return true;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -3,13 +3,13 @@
 
 #include "engine/requests.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Whether a compare of a transaction holds for one key-value. Enum values out
 // of range are treated as in etcd: an unknown target compares as equal, an
 // unknown result holds.
 bool HoldsFor(const Compare& compare, const KeyValue& kv);
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_COMPARE_H_

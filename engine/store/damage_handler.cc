@@ -9,7 +9,7 @@
 #include "engine/store/index_builder.h"
 #include "engine/store/lease_table.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // A disk that damages every new index file must not cause an endless loop.
@@ -179,4 +179,4 @@ Status DamageHandler::Rebuild() {
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

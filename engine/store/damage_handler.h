@@ -15,7 +15,7 @@
 #include "engine/store_options.h"
 #include "engine/work/worker.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Decides what follows from DataLoss in an open store. Damage in the backend is
 // reported to the store's owner (StoreOptions::on_damage). A damaged index is
@@ -62,6 +62,6 @@ class DamageHandler final : public DamageRecovery {
   std::optional<Restored> restored_ GUARDED_BY(mutex_);  // for rebuilt_
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_DAMAGE_HANDLER_H_

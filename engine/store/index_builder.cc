@@ -8,7 +8,7 @@
 
 #include "engine/store/sorted_runs.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // Keys that are in memory at a time: a whole number of full leaves.
@@ -116,4 +116,4 @@ StatusOr<IndexFileRecord> BuildIndexFile(const View& view,
   return record;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

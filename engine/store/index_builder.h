@@ -15,7 +15,7 @@
 #include "engine/store_options.h"
 
 // Making a key index from the rows of the key table.
-namespace strata {
+namespace strata::engine {
 
 // Adds a row to the index, or to `orphans` if it is a tombstone to which no
 // entry can lead. REQUIRES: the key's earlier rows were added
@@ -41,6 +41,6 @@ StatusOr<IndexFileRecord> BuildIndexFile(const View& view,
                                          LeaseTable* leases,
                                          const TellProgress& tell);
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_INDEX_BUILDER_H_

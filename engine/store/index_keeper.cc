@@ -6,7 +6,7 @@
 #include "base/random.h"
 #include "engine/meta.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // Bytes of the index packed under one hold of the lock, while writes wait.
@@ -273,4 +273,4 @@ void IndexKeeper::RemoveAllBut(const std::optional<IndexFileRecord>& kept) {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -19,7 +19,7 @@
 #include "engine/work/memtable_flusher.h"
 #include "engine/work/worker.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Writes the key index to a file from time to time, so that a start takes it
 // from there and reads only the changes since. Unchanged parts of the index are
@@ -121,6 +121,6 @@ class IndexKeeper {
   std::shared_ptr<const IndexFile> file_ GUARDED_BY(kWork);
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_INDEX_KEEPER_H_

@@ -22,7 +22,7 @@
 #include "engine/testing/store_testing.h"
 #include "tests/plants/planted.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using std::chrono::milliseconds;
@@ -408,4 +408,4 @@ TEST_F(IndexFilesTest, AKeysChangesAreThoseThatCanBeRead) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

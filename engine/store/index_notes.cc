@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr size_t kRecordBytes = 16;
@@ -101,4 +101,4 @@ StatusOr<IndexNotes> DecodeNotes(std::string_view notes) {
   return DataLossError("the notes of an index file are cut off");
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -14,7 +14,7 @@
 #include "engine/store/lease_table.h"
 
 // What goes with a key index into its file, and how the backend names the file.
-namespace strata {
+namespace strata::engine {
 
 // The record meta::kIndexFile. It is written once the backend has everything in
 // the file, so a backend with this record is in that state or in one derived
@@ -46,6 +46,6 @@ struct IndexNotes {
 // Returns DataLoss if the notes are truncated.
 StatusOr<IndexNotes> DecodeNotes(std::string_view notes);
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_INDEX_NOTES_H_

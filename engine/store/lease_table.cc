@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "base/wire.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 enum LeaseField : uint32_t { kId = 1, kTtl = 2, kRemainingTtl = 3 };
@@ -113,4 +113,4 @@ size_t LeaseTable::size() const {
   return leases_.size();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

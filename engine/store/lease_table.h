@@ -13,7 +13,7 @@
 #include "base/status.h"
 #include "base/types.h"
 
-namespace strata {
+namespace strata::engine {
 
 // A lease as the log has it: how long it lasts, not when it ends (that is the
 // leader's affair: server/state/lessor.h). In the lease table under its id, 8
@@ -66,6 +66,6 @@ class LeaseTable {
   std::unordered_map<std::string_view, Lease*> holders_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_LEASE_TABLE_H_

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 TEST(LeaseRecord, IsEtcdsEncoding) {
@@ -45,4 +45,4 @@ TEST(LeaseTable, AKeyHangsOnOneLeaseAtMost) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -15,7 +15,7 @@
 #include "engine/store/store_impl.h"
 #include "engine/testing/index_bed.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using std::chrono::milliseconds;
@@ -477,4 +477,4 @@ TEST(UnsyncedMetaTest, ItsPredecessorsPagesAreNotReusedEarly) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

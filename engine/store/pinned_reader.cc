@@ -7,7 +7,7 @@
 #include "engine/key_value.h"
 #include "engine/store/compare.h"
 
-namespace strata {
+namespace strata::engine {
 
 StatusOr<bool> CompareScan::Step(size_t* work) {
   // Small chunks, because the values of a chunk are read without a pause.
@@ -78,4 +78,4 @@ void PinnedReader::CountRanges(uint64_t ranges) const {
   keyspace_.ranges.fetch_add(ranges, std::memory_order_relaxed);
 }
 
-}  // namespace strata
+}  // namespace strata::engine

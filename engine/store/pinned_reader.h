@@ -12,7 +12,7 @@
 #include "engine/keyspace/selection.h"
 #include "engine/requests.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Evaluates one compare of a transaction in steps, with memory that does not
 // grow with its range. Used by one thread at a time. The keyspace and the
@@ -80,6 +80,6 @@ class PinnedReader {
   Revision revision_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_PINNED_READER_H_

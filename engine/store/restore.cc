@@ -16,7 +16,7 @@
 #include "engine/store/lease_table.h"
 #include "engine/store/restore_batch.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr size_t kRestoreRows = RestoreBatch::kUsualRows;
@@ -265,4 +265,4 @@ StatusOr<Restored> Restore(const View& view, uint64_t stored_bytes,
   return restored;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

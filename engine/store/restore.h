@@ -14,7 +14,7 @@
 #include "engine/store/lease_table.h"
 #include "engine/store_options.h"
 
-namespace strata {
+namespace strata::engine {
 
 // What else the backend says when a store is opened.
 struct Restored {
@@ -50,6 +50,6 @@ StatusOr<Restored> Restore(const View& view, uint64_t stored_bytes,
                            LeaseTable* leases, Logger* logger,
                            NamedIndexFile named = NamedIndexFile::kUse);
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_RESTORE_H_

@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // Groups up to this size are sorted by comparing whole keys.
@@ -111,4 +111,4 @@ size_t RestoreBatch::CommonBytes(std::span<const Item> items,
   return common;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -14,7 +14,7 @@
 #include "engine/backend.h"
 #include "engine/key_value.h"
 
-namespace strata {
+namespace strata::engine {
 
 // A stretch of the key table on its way into the index at open: read in
 // revision order, handed on in key order. Building the index in key order is
@@ -84,6 +84,6 @@ class RestoreBatch {
   std::vector<Item> order_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_RESTORE_BATCH_H_

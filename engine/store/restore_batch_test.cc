@@ -12,7 +12,7 @@
 #include "engine/backends/mem_backend.h"
 #include "engine/store/sorted_runs.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 struct Change {
@@ -153,4 +153,4 @@ TEST(RestoreBatchTest, OneKeyStaysInRevisionOrder) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -7,7 +7,7 @@
 
 #include "base/crc32c.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // A row in a block; its key follows. Only this process reads it.
@@ -131,4 +131,4 @@ Status SortedRuns::Merge(const std::function<Status(const Row&)>& visit) const {
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

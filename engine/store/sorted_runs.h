@@ -13,7 +13,7 @@
 #include "base/status.h"
 #include "engine/store/restore_batch.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Sorts more rows by key than memory holds: a merge sort in a scratch file.
 // Each batch becomes a run of blocks, and the merge keeps one block of each run
@@ -49,6 +49,6 @@ class SortedRuns {
   std::string bytes_;  // of the run being added; reused
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_SORTED_RUNS_H_

@@ -11,7 +11,7 @@
 #include "engine/store/store_impl.h"
 #include "engine/store/transaction.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // etcd's histogram buckets.
@@ -104,14 +104,15 @@ std::shared_ptr<PinnedReader> StoreImpl::Pin() const {
 StatusOr<ChangeList> StoreImpl::ReadChanges(
     const ChangeRequest& request) const {
   return damage()->Run(
-      [&] { return strata::ReadChanges(keyspace(), request); });
+      [&] { return strata::engine::ReadChanges(keyspace(), request); });
 }
 
 StatusOr<std::optional<std::string>> StoreImpl::ReadBefore(std::string_view key,
                                                            Revision revision,
                                                            bool held) const {
-  return damage()->Run(
-      [&] { return strata::ReadBefore(keyspace(), key, revision, held); });
+  return damage()->Run([&] {
+    return strata::engine::ReadBefore(keyspace(), key, revision, held);
+  });
 }
 
 std::vector<KeyChange> StoreImpl::KeyChanges(std::string_view key, Revision at,
@@ -130,7 +131,7 @@ StatusOr<HashKvResult> StoreImpl::HashKv(Revision revision) const {
 }
 
 std::vector<HashKvResult> StoreImpl::CompactionHashes() const {
-  return strata::CompactionHashes(keyspace());
+  return strata::engine::CompactionHashes(keyspace());
 }
 
 StatusOr<HashResult> StoreImpl::Hash() {
@@ -249,4 +250,4 @@ void StoreImpl::Abandon() {
   shrinker_.Close();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -17,7 +17,7 @@
 #include "engine/store_options.h"
 #include "engine/store_stats.h"
 
-namespace strata {
+namespace strata::engine {
 
 class LeaseTable;    // engine/store/lease_table.h
 struct LeaseRecord;  // engine/store/lease_table.h
@@ -179,6 +179,12 @@ class Store {
   virtual void Abandon() = 0;
 };
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::Store;
+using engine::StoreImage;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_STORE_STORE_H_

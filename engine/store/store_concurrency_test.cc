@@ -12,7 +12,7 @@
 // Readers on threads of their own while one thread writes, the flusher moves
 // runs into the backend and compactions follow closely behind. Run it with
 // --config=tsan too.
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr int kKeys = 3000;  // more than one chunk of a range
@@ -204,4 +204,4 @@ TEST(StoreConcurrencyTest, OverBtree) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -21,7 +21,7 @@
 #include "engine/work/shrink_scheduler.h"
 #include "engine/work/worker.h"
 
-namespace strata {
+namespace strata::engine {
 
 // The Store, put together. Three kinds of thread meet here:
 //
@@ -142,6 +142,6 @@ class StoreImpl final : public Store {
   Histogram snapshot_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_STORE_IMPL_H_

@@ -18,15 +18,15 @@ namespace {
 
 // A backend that outlives the store that writes it, as a disk does, and whose
 // disk is full now and then.
-class Lent : public Backend {
+class Lent : public engine::Backend {
  public:
-  explicit Lent(std::shared_ptr<Backend> backend)
+  explicit Lent(std::shared_ptr<engine::Backend> backend)
       : backend_(std::move(backend)) {}
 
-  StatusOr<std::shared_ptr<const View>> NewView() override {
+  StatusOr<std::shared_ptr<const engine::View>> NewView() override {
     return backend_->NewView();
   }
-  Status Write(const Batch& batch) override {
+  Status Write(const engine::Batch& batch) override {
     if (++writes_ % 5 == 0) return ResourceExhaustedError("no space left");
     return backend_->Write(batch);
   }
@@ -34,34 +34,36 @@ class Lent : public Backend {
   Status Check(const std::function<void(const std::string&)>& report) override {
     return backend_->Check(report);
   }
-  Status WriteSnapshot(const View& view, const Sink& sink) override {
+  Status WriteSnapshot(const engine::View& view, const Sink& sink) override {
     return backend_->WriteSnapshot(view, sink);
   }
-  BackendSizes Sizes() const override { return backend_->Sizes(); }
+  engine::BackendSizes Sizes() const override { return backend_->Sizes(); }
 
  private:
-  const std::shared_ptr<Backend> backend_;
+  const std::shared_ptr<engine::Backend> backend_;
   int writes_ = 0;
 };
 
-using MakeBackend = std::function<std::shared_ptr<Backend>(bool first)>;
+using MakeBackend = std::function<std::shared_ptr<engine::Backend>(bool first)>;
 
-std::shared_ptr<Backend> OpenBtree(const std::string& directory, bool first) {
+std::shared_ptr<engine::Backend> OpenBtree(const std::string& directory,
+                                           bool first) {
   if (first) {
     CHECK_OK(Env::Posix()->RemoveAll(directory));
     CHECK_OK(Env::Posix()->MakeDirs(directory));
   }
   BtreeOptions options;
   options.fsync = false;
-  auto backend = OpenBtreeBackend(Env::Posix(), directory + "/db", options,
-                                  Logger::Null());
+  auto backend = engine::OpenBtreeBackend(Env::Posix(), directory + "/db",
+                                          options, Logger::Null());
   CHECK_OK(backend.status());
   return std::move(*backend);
 }
 
-std::shared_ptr<Backend> OpenLeveldb(const std::string& directory, bool first) {
+std::shared_ptr<engine::Backend> OpenLeveldb(const std::string& directory,
+                                             bool first) {
   if (first) CHECK_OK(Env::Posix()->RemoveAll(directory));
-  auto backend = OpenLeveldbBackend(
+  auto backend = engine::OpenLeveldbBackend(
       Env::Posix(), directory, {.write_buffer_bytes = 64 << 10, .fsync = false},
       Logger::Null());
   CHECK_OK(backend.status());
@@ -131,7 +133,7 @@ class Pair {
       ASSERT_EQ(Range(all), model_.Range(all, false)) << "at " << at;
     }
     CheckHash();
-    static_cast<StoreImpl*>(store_.get())->Check();
+    static_cast<engine::StoreImpl*>(store_.get())->Check();
   }
 
   void Crash() {
@@ -161,15 +163,15 @@ class Pair {
  private:
   void Open() {
     flusher_ = NewThreadedLoop("flusher");
-    StoreOptions options;
+    engine::StoreOptions options;
     options.level = level_;
     options.flusher = flusher_.get();
     options.batch_interval = std::chrono::milliseconds(random_.Between(1, 5));
     options.batch_changes = random_.Between(1, 60);
     options.compaction_batch = random_.Between(1, 20);
     options.compaction_stage = random_.Between(1, 40);
-    auto store =
-        Store::Open(std::make_unique<Lent>(disk_), options, Logger::Null());
+    auto store = engine::Store::Open(std::make_unique<Lent>(disk_), options,
+                                     Logger::Null());
     CHECK_OK(store.status());
     store_ = std::move(*store);
   }
@@ -302,7 +304,7 @@ class Pair {
   std::string ApplyToStore(const Entry& entry) {
     if (entry.lines[0].starts_with("grant")) {
       const LeaseId lease(std::stoll(entry.lines[0].substr(6)));
-      const LeaseRecord record{.id = lease, .ttl_seconds = 100};
+      const engine::LeaseRecord record{.id = lease, .ttl_seconds = 100};
       return store_->GrantLease(record).ok() ? "ok" : "refused";
     }
     if (entry.lines[0].starts_with("compact")) {
@@ -343,9 +345,9 @@ class Pair {
   Random random_;
   const Level level_;
   const MakeBackend make_backend_;
-  std::shared_ptr<Backend> disk_;
+  std::shared_ptr<engine::Backend> disk_;
   std::unique_ptr<Loop> flusher_;
-  std::unique_ptr<Store> store_;
+  std::unique_ptr<engine::Store> store_;
   StoreModel model_;
   std::vector<Entry> log_;
 };
@@ -367,7 +369,7 @@ Level LevelOf(uint64_t seed) {
 
 TEST(StoreModelTest, AgreesOverMem) {
   for (uint64_t seed = 1; seed <= 8; ++seed) {
-    const std::shared_ptr<Backend> memory = NewMemBackend();
+    const std::shared_ptr<engine::Backend> memory = engine::NewMemBackend();
     RunSeed(seed, 1500, LevelOf(seed), [memory](bool) { return memory; });
     if (HasFailure()) return;
   }

@@ -14,7 +14,7 @@
 #include "engine/backends/mem_backend.h"
 #include "engine/store/store.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using std::chrono::hours;
@@ -179,4 +179,4 @@ TEST_F(StoreScrubTest, ABackendWithoutChecksums) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -12,7 +12,7 @@
 #include "engine/backends/btree_backend.h"
 #include "engine/store/store.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using std::chrono::milliseconds;
@@ -209,4 +209,4 @@ TEST_F(StoreShrinkTest, ClosedMeanwhile) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

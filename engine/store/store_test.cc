@@ -14,7 +14,7 @@
 #include "engine/store/lease_table.h"
 #include "engine/testing/store_testing.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 std::unique_ptr<Store> OpenStore(Loop* flusher, Level level) {
@@ -443,4 +443,4 @@ TEST(StoreSnapshotTest, HasTheTailToo) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

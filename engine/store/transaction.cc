@@ -13,7 +13,7 @@
 #include "engine/store/compare.h"
 #include "engine/store/pinned_reader.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 bool ReadOnly(const std::vector<Op>& ops) {
@@ -185,4 +185,4 @@ StatusOr<OpResult> Transaction::ApplyOp(const Op& op) {
   return OpResult(std::make_unique<TxnResult>(std::move(result)));
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -8,7 +8,7 @@
 #include "engine/requests.h"
 #include "engine/store/applied_state.h"
 
-namespace strata {
+namespace strata::engine {
 
 // A transaction in three steps, as etcd takes them: which branch each (nested)
 // transaction takes is decided by the state before it; then all that could fail
@@ -49,6 +49,6 @@ class Transaction {
   size_t at_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_STORE_TRANSACTION_H_

@@ -11,7 +11,7 @@
 #include "base/random.h"
 #include "engine/backends/btree_backend.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using Rows = std::map<std::string, std::string, std::less<>>;
@@ -467,4 +467,4 @@ TEST_P(BackendSuite, RandomAgainstAModel) {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::engine

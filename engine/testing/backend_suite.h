@@ -10,7 +10,7 @@
 
 #include "engine/backend.h"
 
-namespace strata {
+namespace strata::engine {
 
 // A place that a backend lives in, made afresh for each test.
 class BackendHome {
@@ -45,6 +45,6 @@ class BackendSuite : public testing::TestWithParam<BackendSetup> {
   std::unique_ptr<Backend> backend_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_TESTING_BACKEND_SUITE_H_

@@ -16,13 +16,14 @@ namespace strata::testing {
 class DiskBed {
  public:
   // The bed sets options.flusher itself.
-  DiskBed(Env* env, StoreOptions options)
+  DiskBed(Env* env, engine::StoreOptions options)
       : flusher_(world_.NewLoop("flusher")) {
     auto backend = OpenDatabase(env);
     if (!backend.ok()) return;
     options.flusher = flusher_.get();
     options.on_fatal = [](const Status&) {};
-    auto store = Store::Open(std::move(*backend), options, Logger::Null());
+    auto store =
+        engine::Store::Open(std::move(*backend), options, Logger::Null());
     if (!store.ok()) return;
     store_ = std::move(*store);
     index_ = store_->flushed().value();
@@ -33,22 +34,22 @@ class DiskBed {
   }
 
   // Opens the store's backend, so a test can inspect it while no bed is open.
-  static StatusOr<std::unique_ptr<Backend>> OpenDatabase(Env* env) {
+  static StatusOr<std::unique_ptr<engine::Backend>> OpenDatabase(Env* env) {
     BtreeOptions btree;
     btree.page_size = 1024;
     btree.initial_mmap_bytes = 1 << 20;
-    return OpenBtreeBackend(env, "db", btree, Logger::Null());
+    return engine::OpenBtreeBackend(env, "db", btree, Logger::Null());
   }
 
   bool open() const { return store_ != nullptr; }
-  Store* store() { return store_.get(); }
+  engine::Store* store() { return store_.get(); }
   void EndEntry() { store_->EndEntry(LogIndex(++index_), Term(1)); }
   void Work(Duration duration) { world_.RunFor(duration); }
 
  private:
   SimWorld world_;
   const std::unique_ptr<SimLoop> flusher_;
-  std::unique_ptr<Store> store_;
+  std::unique_ptr<engine::Store> store_;
   uint64_t index_ = 0;
 };
 

@@ -19,8 +19,8 @@ namespace strata::testing::index_bed {
 inline constexpr char kDirectory[] = "index";
 inline constexpr std::string_view kAll("\0", 1);
 
-inline StoreOptions MakeOptions(Env* env, bool index_files) {
-  StoreOptions options;
+inline engine::StoreOptions MakeOptions(Env* env, bool index_files) {
+  engine::StoreOptions options;
   options.compaction_batch = 2;
   options.compaction_stage = 100;
   if (!index_files) return options;
@@ -34,8 +34,8 @@ inline StoreOptions MakeOptions(Env* env, bool index_files) {
 }
 
 // A missing index is made on the disk.
-inline StoreOptions ShortOfMemory(Env* env) {
-  StoreOptions options = MakeOptions(env, true);
+inline engine::StoreOptions ShortOfMemory(Env* env) {
+  engine::StoreOptions options = MakeOptions(env, true);
   options.index_file.resident_bytes = 0;
   return options;
 }
@@ -44,7 +44,7 @@ class Bed : public testing::DiskBed {
  public:
   Bed(Env* env, bool index_files)
       : DiskBed(env, MakeOptions(env, index_files)) {}
-  Bed(Env* env, const StoreOptions& options) : DiskBed(env, options) {}
+  Bed(Env* env, const engine::StoreOptions& options) : DiskBed(env, options) {}
 
   // Puts, deletes and leases; nothing fails of itself.
   void Change(Random* random, int changes) {
@@ -78,7 +78,7 @@ class Bed : public testing::DiskBed {
 };
 
 // All that can be read: each revision, the keys of each lease, the hash.
-inline std::string Reads(const Store& store) {
+inline std::string Reads(const engine::Store& store) {
   std::string text;
   const int64_t from = std::max<int64_t>(1, store.compact_revision().value());
   for (int64_t at = from; at <= store.revision().value(); ++at) {
@@ -87,9 +87,9 @@ inline std::string Reads(const Store& store) {
     CHECK_OK(result);
     text += std::to_string(at) + ": " + testing::ToString(*result) + "\n";
   }
-  std::vector<LeaseRecord> leases = store.leases().List();
-  std::ranges::sort(leases, {}, &LeaseRecord::id);
-  for (const LeaseRecord& lease : leases) {
+  std::vector<engine::LeaseRecord> leases = store.leases().List();
+  std::ranges::sort(leases, {}, &engine::LeaseRecord::id);
+  for (const engine::LeaseRecord& lease : leases) {
     text += "lease " + std::to_string(lease.id.value());
     for (const std::string& key : store.leases().Keys(lease.id)) {
       text += " " + key;
@@ -108,7 +108,7 @@ inline std::string Rows(Env* env) {
   const auto view = (*backend)->NewView();
   CHECK_OK(view);
   std::string text;
-  const auto row = (*view)->NewIterator(Table::kKey);
+  const auto row = (*view)->NewIterator(engine::Table::kKey);
   for (row->SeekToFirst(); row->Valid(); row->Next()) {
     text += ToHex(row->key()) + "\n";
   }

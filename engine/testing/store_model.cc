@@ -79,7 +79,7 @@ void StoreModel::Record(const std::string& key, const Pair* pair) {
   log_.push_back({{Revision(revision_ + 1), changes_++},
                   pair == nullptr,
                   key,
-                  EncodeKeyValue(kv)});
+                  engine::EncodeKeyValue(kv)});
 }
 
 void StoreModel::End() {
@@ -159,7 +159,7 @@ uint32_t StoreModel::Hash(int64_t at, int64_t compacted,
         (!kept.contains(place) || last[place] != change.id.sub)) {
       continue;
     }
-    const RevisionKey key(change.id, change.tombstone);
+    const engine::RevisionKey key(change.id, change.tombstone);
     hash = crc32c::Extend(crc32c::Extend(hash, key.view()), change.encoded);
   }
   return hash;

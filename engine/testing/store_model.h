@@ -51,7 +51,7 @@ class StoreModel {
 
  private:
   struct Change {
-    ChangeId id;
+    engine::ChangeId id;
     bool tombstone;
     std::string key;
     std::string encoded;

@@ -11,12 +11,13 @@ namespace strata::testing {
 
 namespace {
 
-Table TableNamed(const std::string& name) {
-  for (int i = 0; i < kTableCount; ++i) {
-    if (TableName(static_cast<Table>(i)) == name) return static_cast<Table>(i);
+engine::Table TableNamed(const std::string& name) {
+  for (int i = 0; i < engine::kTableCount; ++i) {
+    if (engine::TableName(static_cast<engine::Table>(i)) == name)
+      return static_cast<engine::Table>(i);
   }
   CHECK(false) << "no table " << name;
-  return Table::kMeta;
+  return engine::Table::kMeta;
 }
 
 SortTarget TargetNamed(const std::string& name) {
@@ -70,7 +71,7 @@ std::string Answer(const StatusOr<T>& result) {
 
 std::string WithPrev(std::string text, const RangeResult& prev) {
   for (const std::string_view bytes : prev.kvs) {
-    text += "\n  was " + ToString(*DecodeKeyValue(bytes));
+    text += "\n  was " + ToString(*engine::DecodeKeyValue(bytes));
   }
   return text;
 }
@@ -93,7 +94,7 @@ std::string ToString(const RangeResult& result) {
                      " count=" + std::to_string(result.count);
   if (result.more) text += " more";
   for (const std::string_view bytes : result.kvs) {
-    text += "\n  " + ToString(*DecodeKeyValue(bytes));
+    text += "\n  " + ToString(*engine::DecodeKeyValue(bytes));
   }
   return text;
 }
@@ -200,11 +201,11 @@ std::string StoreScript::Lease(const TranscriptCommand& command) {
 }
 
 std::string StoreScript::Leases() const {
-  std::vector<LeaseRecord> leases = store_->leases().List();
+  std::vector<engine::LeaseRecord> leases = store_->leases().List();
   std::sort(leases.begin(), leases.end(),
             [](const auto& a, const auto& b) { return a.id < b.id; });
   std::string text;
-  for (const LeaseRecord& lease : leases) {
+  for (const engine::LeaseRecord& lease : leases) {
     text += (text.empty() ? "" : "\n") + std::to_string(lease.id.value()) +
             " ttl=" + std::to_string(lease.ttl_seconds);
     if (lease.remaining_seconds != 0) {
@@ -265,7 +266,7 @@ std::string StoreScript::Hash(const TranscriptCommand& command) {
 }
 
 std::string StoreScript::Record(const TranscriptCommand& command) {
-  const Table table = TableNamed(command.args.at(0));
+  const engine::Table table = TableNamed(command.args.at(0));
   const std::string& key = command.args.at(1);
   if (command.args.size() > 2 && command.args[2] == "put") {
     store_->PutRecord(table, key, command.args.at(3));
@@ -282,7 +283,7 @@ std::string StoreScript::Record(const TranscriptCommand& command) {
   return text;
 }
 
-void FlushAndWait(Store* store) {
+void FlushAndWait(engine::Store* store) {
   std::promise<Status> done;
   store->Flush([&done](Status status) { done.set_value(status); });
   CHECK_OK(done.get_future().get());

@@ -40,10 +40,10 @@ std::string ToString(const TxnResult& result, int depth = 0);
 //   end
 class StoreScript {
  public:
-  explicit StoreScript(Store* store) : store_(store) {}
+  explicit StoreScript(engine::Store* store) : store_(store) {}
 
   std::string Run(const TranscriptCommand& command);
-  void set_store(Store* store) { store_ = store; }
+  void set_store(engine::Store* store) { store_ = store; }
 
  private:
   // A transaction that is still being parsed.
@@ -62,7 +62,7 @@ class StoreScript {
   std::string Lease(const TranscriptCommand& command);
   std::string Leases() const;
 
-  Store* store_;
+  engine::Store* store_;
   uint64_t entry_ = 1;
   std::vector<Draft> drafts_;               // the innermost last
   std::deque<TranscriptCommand> commands_;  // what the drafts borrow from
@@ -74,7 +74,7 @@ PutRequest ToPut(const TranscriptCommand& command);
 DeleteRangeRequest ToDelete(const TranscriptCommand& command);
 
 // Flushes the memtable to the backend and waits until that is done.
-void FlushAndWait(Store* store);
+void FlushAndWait(engine::Store* store);
 
 }  // namespace strata::testing
 

@@ -22,18 +22,19 @@ inline constexpr Duration kProgressInterval = std::chrono::minutes(10);
 class WatchWorld {
  public:
   explicit WatchWorld(uint64_t max_large_bytes = UINT64_MAX) {
-    StoreOptions options;
+    engine::StoreOptions options;
     options.flusher = flusher_.get();
-    auto backend = NewMemBackend();
+    auto backend = engine::NewMemBackend();
     backend_ = backend.get();
-    auto store = Store::Open(std::move(backend), options, Logger::Null());
+    auto store =
+        engine::Store::Open(std::move(backend), options, Logger::Null());
     CHECK_OK(store);
     store_ = std::move(*store);
     script_ = std::make_unique<StoreScript>(store_.get());
-    hub_ = std::make_unique<WatchHubImpl>(
+    hub_ = std::make_unique<engine::WatchHubImpl>(
         store_.get(), feeder_.get(),
-        WatchHubOptions{.progress_interval = kProgressInterval}, Logger::Null(),
-        max_large_bytes);
+        engine::WatchHubOptions{.progress_interval = kProgressInterval},
+        Logger::Null(), max_large_bytes);
   }
   ~WatchWorld() {
     streams_.clear();
@@ -66,13 +67,14 @@ class WatchWorld {
   }
   // Behind the store's back.
   void Damage(int64_t revision) {
-    Batch batch;
-    batch.Put(Table::kKey, RevisionKey({Revision(revision), 0}, false).view(),
+    engine::Batch batch;
+    batch.Put(engine::Table::kKey,
+              engine::RevisionKey({Revision(revision), 0}, false).view(),
               "\xff");
     CHECK_OK(backend_->Write(batch));
   }
 
-  WatchStream* stream(const std::string& name) {
+  engine::WatchStream* stream(const std::string& name) {
     auto& stream = streams_[name];
     if (stream == nullptr) {
       stream = hub_->NewStream([this, name] { ++ready_[name]; });
@@ -81,14 +83,14 @@ class WatchWorld {
   }
   void Close(const std::string& name) { streams_.erase(name); }
   int ready(const std::string& name) { return ready_[name]; }
-  WatchHubImpl* hub() { return hub_.get(); }
-  Store* store() { return store_.get(); }
+  engine::WatchHubImpl* hub() { return hub_.get(); }
+  engine::Store* store() { return store_.get(); }
   StoreScript* script() { return script_.get(); }
 
   // All there is to say until nothing is left. Who finds that it has fallen
   // behind is fed only then, so it is asked twice.
-  std::vector<WatchResponse> TakeAll(const std::string& name) {
-    std::vector<WatchResponse> taken;
+  std::vector<engine::WatchResponse> TakeAll(const std::string& name) {
+    std::vector<engine::WatchResponse> taken;
     for (int quiet = 0; quiet < 2; ++quiet) {
       Feed();
       while (auto response = stream(name)->Next()) {
@@ -103,11 +105,11 @@ class WatchWorld {
   SimWorld sim_;
   std::unique_ptr<SimLoop> flusher_ = sim_.NewLoop("flusher");
   std::unique_ptr<SimLoop> feeder_ = sim_.NewLoop("feeder");
-  Backend* backend_ = nullptr;  // the store's
-  std::unique_ptr<Store> store_;
+  engine::Backend* backend_ = nullptr;  // the store's
+  std::unique_ptr<engine::Store> store_;
   std::unique_ptr<StoreScript> script_;
-  std::unique_ptr<WatchHubImpl> hub_;
-  std::map<std::string, std::unique_ptr<WatchStream>> streams_;
+  std::unique_ptr<engine::WatchHubImpl> hub_;
+  std::map<std::string, std::unique_ptr<engine::WatchStream>> streams_;
   std::map<std::string, int> ready_;
   uint64_t entry_ = 0;
 };

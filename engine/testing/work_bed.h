@@ -16,12 +16,12 @@
 namespace strata::testing {
 
 // An in-memory backend whose results and failures the test sets.
-class ScriptedBackend : public Backend {
+class ScriptedBackend : public engine::Backend {
  public:
-  StatusOr<std::shared_ptr<const View>> NewView() override {
+  StatusOr<std::shared_ptr<const engine::View>> NewView() override {
     return memory_->NewView();
   }
-  Status Write(const Batch& batch) override {
+  Status Write(const engine::Batch& batch) override {
     ++writes;
     largest = std::max(largest, batch.changes().size());
     return refusal.ok() ? memory_->Write(batch) : refusal;
@@ -30,18 +30,19 @@ class ScriptedBackend : public Backend {
   Status Check(const std::function<void(const std::string&)>& report) override {
     return memory_->Check(report);
   }
-  Status WriteSnapshot(const View& view, const Sink& sink) override {
+  Status WriteSnapshot(const engine::View& view, const Sink& sink) override {
     return memory_->WriteSnapshot(view, sink);
   }
-  StatusOr<ScrubProgress> ScrubStep(
+  StatusOr<engine::ScrubProgress> ScrubStep(
       uint64_t max_bytes,
       const std::function<void(const std::string&)>& report) override {
     for (const std::string& fault : faults) report(fault);
     scrubbed += max_bytes;
     const bool finished = scrubbed % file_bytes == 0;
-    return ScrubProgress{.checked_bytes = max_bytes, .finished = finished};
+    return engine::ScrubProgress{.checked_bytes = max_bytes,
+                                 .finished = finished};
   }
-  BackendSizes Sizes() const override { return sizes; }
+  engine::BackendSizes Sizes() const override { return sizes; }
   StatusOr<ShrinkProgress> ShrinkStep(uint64_t) override {
     ++shrink_steps;
     return shrink;
@@ -52,7 +53,7 @@ class ScriptedBackend : public Backend {
   size_t Rows() const {
     const auto view = memory_->NewView();
     CHECK_OK(view);
-    const auto at = (*view)->NewIterator(Table::kKey);
+    const auto at = (*view)->NewIterator(engine::Table::kKey);
     size_t rows = 0;
     for (at->SeekToFirst(); at->Valid(); at->Next()) ++rows;
     return rows;
@@ -61,7 +62,7 @@ class ScriptedBackend : public Backend {
   Status refusal;  // unless OK, every Write and Sync fails with it
   int writes = 0;
   size_t largest = 0;  // most changes in one write
-  BackendSizes sizes;
+  engine::BackendSizes sizes;
   ShrinkProgress shrink;
   int shrink_steps = 0;
   std::vector<OldView> old_views;
@@ -70,12 +71,12 @@ class ScriptedBackend : public Backend {
   uint64_t scrubbed = 0;
 
  private:
-  const std::unique_ptr<Backend> memory_ = NewMemBackend();
+  const std::unique_ptr<engine::Backend> memory_ = engine::NewMemBackend();
 };
 
 class WorkBed {
  public:
-  explicit WorkBed(StoreOptions options = {})
+  explicit WorkBed(engine::StoreOptions options = {})
       : worker(loop.get()),
         flusher(
             &worker, &backend, &keyspace,
@@ -97,11 +98,11 @@ class WorkBed {
 
   // Applies the put as a log entry of its own.
   void Put(std::string_view key, std::string_view value) {
-    Memtable* const memtable = flusher.BeginEntry();
-    const ChangeId id{keyspace.revision() + 1, 0};
-    KeyState state;
+    engine::Memtable* const memtable = flusher.BeginEntry();
+    const engine::ChangeId id{keyspace.revision() + 1, 0};
+    engine::KeyState state;
     {
-      const WriterLock lock(&keyspace.lock);
+      const engine::WriterLock lock(&keyspace.lock);
       state = *keyspace.index.Put(key, id);
     }
     const KeyValue kv{.key = key,
@@ -109,8 +110,8 @@ class WorkBed {
                       .mod_revision = id.main,
                       .version = state.version,
                       .value = value};
-    EncodeKeyValue(kv,
-                   memtable->Append(id, KeyValueSize(kv), /*tombstone=*/false));
+    engine::EncodeKeyValue(kv, memtable->Append(id, engine::KeyValueSize(kv),
+                                                /*tombstone=*/false));
     keyspace.newest = id.main.value();
     flusher.EndEntry(LogIndex(++entries), Term(1));
   }
@@ -118,12 +119,12 @@ class WorkBed {
   SimWorld world;
   std::unique_ptr<SimLoop> loop = world.NewLoop("worker");
   ScriptedBackend backend;
-  Keyspace keyspace;
+  engine::Keyspace keyspace;
   std::function<void()> after_run;
   std::optional<Status> fatal;
   uint64_t entries = 0;
-  Worker worker;
-  MemtableFlusher flusher;
+  engine::Worker worker;
+  engine::MemtableFlusher flusher;
 };
 
 }  // namespace strata::testing

@@ -6,7 +6,7 @@
 #include "base/wire.h"
 #include "engine/store/store.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 enum Field : uint32_t { kType = 1, kKv = 2 };
@@ -57,4 +57,4 @@ Status WatchEvent::FindPrev(const Store& store) const {
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

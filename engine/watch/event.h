@@ -9,7 +9,7 @@
 #include "base/types.h"
 #include "engine/changes.h"
 
-namespace strata {
+namespace strata::engine {
 
 class Store;
 
@@ -66,6 +66,11 @@ class WatchEvent {
   mutable Status prev_status_;
 };
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::WatchEvent;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_WATCH_EVENT_H_

@@ -9,7 +9,7 @@
 
 // Feeds new changes to synced watchers, and past changes to watchers that are
 // behind. Both are read a bounded number at a time, without the mutex.
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr Revision kNoEnd(INT64_MAX);
@@ -493,4 +493,4 @@ void WatchHubImpl::MarkProgress(Stream* stream) {
   Finish(&fed);
 }
 
-}  // namespace strata
+}  // namespace strata::engine

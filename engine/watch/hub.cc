@@ -7,7 +7,7 @@
 #include "engine/errors.h"
 #include "engine/watch/hub_impl.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // Lists the events of the response's runs, unless there are more than `most`.
@@ -410,4 +410,4 @@ void WatchHubImpl::Check() const {
   CHECK_EQ(behind, behind_.size());
 }
 
-}  // namespace strata
+}  // namespace strata::engine

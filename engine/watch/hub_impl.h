@@ -18,7 +18,7 @@
 #include "engine/watch/watcher.h"
 #include "engine/watch/window.h"
 
-namespace strata {
+namespace strata::engine {
 
 // The WatchHub. Only the feeder feeds events. Any thread may create or cancel
 // watchers and take responses, under mutex_, which is never held while waiting
@@ -188,6 +188,6 @@ class WatchHubImpl final : public WatchHub {
   std::vector<Watcher*> takers_ GUARDED_BY(mutex_);  // of one change; reused
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WATCH_HUB_IMPL_H_

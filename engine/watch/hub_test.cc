@@ -17,7 +17,7 @@
 #include "engine/testing/watch_world.h"
 #include "engine/watch/hub_impl.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using World = testing::WatchWorld;
@@ -620,4 +620,4 @@ TEST(WatchHubTest, ManyThreads) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 
-namespace strata {
+namespace strata::engine {
 
 InterestIndex::InterestIndex(uint64_t random_seed) : random_(random_seed) {}
 
@@ -172,4 +172,4 @@ void InterestIndex::Check() const {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -11,7 +11,7 @@
 #include "base/random.h"
 #include "engine/requests.h"
 
-namespace strata {
+namespace strata::engine {
 
 struct Watcher;
 
@@ -116,6 +116,6 @@ class InterestIndex {
   Random random_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WATCH_INTEREST_H_

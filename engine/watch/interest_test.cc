@@ -10,7 +10,7 @@
 #include "base/random.h"
 #include "engine/watch/hub_impl.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 std::string RandomKey(Random* random) {
@@ -84,4 +84,4 @@ TEST(InterestTest, FindsWhatAListFinds) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "engine/watch/watcher.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr size_t kBlockEvents = 16;
@@ -178,4 +178,4 @@ void LargeRevision::BuildBlock(size_t block, const Store& store) {
   events_->built[block] = wanted;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

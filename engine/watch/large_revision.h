@@ -19,7 +19,7 @@
 // lease, so its changes are in key order, in a few segments. A watcher's share
 // of a segment is then one run, found by binary search. Delivery costs
 // O(changes + watchers) in time and memory, not their product.
-namespace strata {
+namespace strata::engine {
 
 // The events of one large revision, built only where a watcher needs them.
 // Changed by the feeder only; a built event may be read by any thread.
@@ -107,6 +107,6 @@ class LargeRevision {
   std::vector<size_t> missing_;  // blocks that are not built as wanted
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WATCH_LARGE_REVISION_H_

@@ -8,7 +8,7 @@
 
 #include "engine/testing/watch_world.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using testing::WatchWorld;
@@ -134,4 +134,4 @@ TEST(LargeRevisionTest, PreviousValuesThatDoNotFitCancelOnlyTheirWatchers) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

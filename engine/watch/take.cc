@@ -7,7 +7,7 @@
 
 // A stream's next response: first the outcomes of its requests, then events,
 // then progress.
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // An emptied watcher keeps its memory for so many events: most get one at a
@@ -205,4 +205,4 @@ std::optional<WatchResponse> WatchHubImpl::TakeProgress(Stream* stream) {
   return WatchResponse{.id = kNoWatchId, .revision = fed_};
 }
 
-}  // namespace strata
+}  // namespace strata::engine

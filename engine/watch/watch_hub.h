@@ -36,24 +36,7 @@
 //                stream and after any restart, goes on without a gap
 //   bookmarkable a progress response of revision r says that all up to r came
 // tests/watch/checker.h names what breaks them.
-namespace strata {
-
-// The id by which a client names one of the watchers on its stream.
-using WatchId = TaggedInt<struct WatchIdTag, int64_t>;
-// Stands for all watchers of a stream, or for none.
-inline constexpr WatchId kNoWatchId(-1);
-
-struct WatchRequest {
-  KeyRange range{};  // see WatchedRange
-  // The first revision whose events are wanted, past or future; 0: from now on.
-  Revision start{};
-  WatchId id{};  // 0: the smallest one not given out yet
-  bool prev_kv = false;
-  bool progress_notify = false;  // be told of the revision when nothing happens
-  bool no_put = false;           // leave out such events
-  bool no_delete = false;
-  bool fragment = false;  // for the caller, which encodes the responses
-};
+namespace strata::engine {
 
 // "\0", which replaces an empty key; as a range end it means no upper bound.
 inline constexpr std::string_view kSmallestKey("\0", 1);
@@ -199,6 +182,22 @@ class WatchHub {
   virtual WatchCounters counters() const = 0;
 };
 
+}  // namespace strata::engine
+
+// The names under which strata.h offers these to existing programs.
+namespace strata {
+using engine::DropEvents;
+using engine::EventList;
+using engine::EventRun;
+using engine::kSmallestKey;
+using engine::SharedResponse;
+using engine::WatchCounters;
+using engine::WatchedRange;
+using engine::WatchHub;
+using engine::WatchHubOptions;
+using engine::WatchOutlet;
+using engine::WatchResponse;
+using engine::WatchStream;
 }  // namespace strata
 
 #endif  // STRATA_ENGINE_WATCH_WATCH_HUB_H_

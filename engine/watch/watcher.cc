@@ -4,7 +4,7 @@
 
 #include "base/limits.h"
 
-namespace strata {
+namespace strata::engine {
 
 void ReadyList::PushBack(Watcher* watcher) {
   watcher->ready_before = last_;
@@ -50,4 +50,4 @@ std::vector<Watcher*> BehindList::Choose(Revision from, Revision end) const {
   return chosen;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -17,7 +17,7 @@
 
 // The state of watchers and their streams. The hub owns it, and uses it with
 // the hub's mutex held.
-namespace strata {
+namespace strata::engine {
 
 class Stream;
 
@@ -114,6 +114,6 @@ class Stream : public std::enable_shared_from_this<Stream> {
   std::optional<Loop::TimerId> progress_timer;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WATCH_WATCHER_H_

@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "engine/watch/event.h"
 
-namespace strata {
+namespace strata::engine {
 
 struct LargeDelivery;  // engine/watch/large_revision.h
 
@@ -111,6 +111,6 @@ class EventWindow {
   size_t bytes_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WATCH_WINDOW_H_

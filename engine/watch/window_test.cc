@@ -8,7 +8,7 @@
 
 #include "engine/key_value.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 std::shared_ptr<const WatchEvent> Event(int64_t revision,
@@ -86,4 +86,4 @@ TEST(EventWindowTest, ALargeStepStaysUntilAWindowOfOthersHasCome) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

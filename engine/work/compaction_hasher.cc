@@ -4,7 +4,7 @@
 
 #include "base/limits.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Old changes are hashed after the compaction, or before it if it is going to
 // leave nothing.
@@ -62,4 +62,4 @@ StatusOr<bool> CompactionHasher::FindLeft(const Keyspace& keyspace) {
   return true;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

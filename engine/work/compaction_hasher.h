@@ -7,7 +7,7 @@
 #include "base/logger.h"
 #include "engine/keyspace/keyspace.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Makes the hash of a compaction (CompactionHash) in steps beside it, each of
 // them short:
@@ -41,6 +41,6 @@ class CompactionHasher {
   std::string resume_;  // where FindLeft goes on
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WORK_COMPACTION_HASHER_H_

@@ -7,7 +7,7 @@
 #include "engine/keyspace/hash.h"
 #include "engine/meta.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // Keys of the index compacted in one step, under the exclusive lock. Without a
@@ -279,4 +279,4 @@ void Compactor::Count(StoreStats* stats) const {
   stats->compaction_pause_ms = pause_ms_.Read();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -23,7 +23,7 @@
 #include "engine/work/shrink_scheduler.h"
 #include "engine/work/worker.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Frees what compactions have made unreadable, in bounded steps. The watermark,
 // which refuses reads, is set by the caller, and reaches the backend with the
@@ -165,6 +165,6 @@ class Compactor {
   Histogram pause_ms_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WORK_COMPACTOR_H_

@@ -7,7 +7,7 @@
 
 #include "engine/testing/work_bed.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using std::chrono::seconds;
@@ -129,4 +129,4 @@ TEST_F(CompactorTest, WaitsUntilTheWatermarkIsInTheBackend) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -10,7 +10,7 @@
 
 #include "engine/index/key_history.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Changes that the index has forgotten, on their way out of the key table. They
 // come in the order of their keys and leave in that of their revisions.
@@ -53,6 +53,6 @@ class EraseQueue {
   uint64_t size_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WORK_ERASE_QUEUE_H_

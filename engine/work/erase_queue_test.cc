@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 TEST(EraseQueueTest, GivesAllInOrderAndABucketAtMost) {
@@ -28,4 +28,4 @@ TEST(EraseQueueTest, GivesAllInOrderAndABucketAtMost) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

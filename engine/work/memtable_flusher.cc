@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr Duration kFirstRetry = std::chrono::milliseconds(50);
@@ -305,4 +305,4 @@ void MemtableFlusher::Count(StoreStats* stats) const {
   stats->commit_write = commit_write_.Read();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -18,7 +18,7 @@
 #include "engine/store_stats.h"
 #include "engine/work/worker.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Owns the memtables, which hold the changes that the backend does not have
 // yet, and writes them to the backend:
@@ -150,6 +150,6 @@ class MemtableFlusher {
   Histogram commit_write_;
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WORK_MEMTABLE_FLUSHER_H_

@@ -7,7 +7,7 @@
 
 #include "engine/testing/work_bed.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using std::chrono::milliseconds;
@@ -33,7 +33,7 @@ TEST(MemtableFlusherTest, WritesAfterAWhileOrWhenARunIsFull) {
 TEST(MemtableFlusherTest, NoRunEndsWithinAnEntry) {
   testing::WorkBed bed;
   bed.Put("a", "1");
-  strata::Memtable* const memtable = bed.flusher.BeginEntry();
+  strata::engine::Memtable* const memtable = bed.flusher.BeginEntry();
   memtable->PutRecord(Table::kMembers, "half", "");
   std::optional<Status> flushed;
   bed.flusher.Flush([&](const Status& status) { flushed = status; });
@@ -101,4 +101,4 @@ TEST(MemtableFlusherTest, AViewOfAllAndClose) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

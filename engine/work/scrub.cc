@@ -4,7 +4,7 @@
 #include <chrono>
 #include <string>
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 constexpr uint64_t kStepsPerSecond = 10;
@@ -61,4 +61,4 @@ ScrubStats Scrub::stats() const {
           .faults = faults_.load(std::memory_order_relaxed)};
 }
 
-}  // namespace strata
+}  // namespace strata::engine

@@ -11,7 +11,7 @@
 #include "engine/scrub.h"
 #include "engine/work/worker.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Has the backend check its checksums at a steady pace, pass after pass. The
 // reading is split into about ten steps a second, so that no step holds up a
@@ -53,6 +53,6 @@ class Scrub {
   std::atomic<uint64_t> faults_{0};
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WORK_SCRUB_H_

@@ -4,7 +4,7 @@
 
 #include "engine/testing/work_bed.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using std::chrono::seconds;
@@ -63,4 +63,4 @@ TEST(ScrubTest, CountsAllFaultsAndLogsAHundredOfAPass) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

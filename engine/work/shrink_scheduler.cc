@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 // After this long without progress, a request ends and names the reader that is
@@ -224,4 +224,4 @@ void ShrinkScheduler::Count(StoreStats* stats) const {
   stats->readers = readers_.size();
 }
 
-}  // namespace strata
+}  // namespace strata::engine

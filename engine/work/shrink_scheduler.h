@@ -18,7 +18,7 @@
 #include "engine/work/memtable_flusher.h"
 #include "engine/work/worker.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Makes the backend's file shorter, a step at a time: on request, or unasked
 // when much of it is free. Requests share the steps. And it watches the readers
@@ -96,6 +96,6 @@ class ShrinkScheduler {
   Histogram durations_;                     // of requests
 };
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WORK_SHRINK_SCHEDULER_H_

@@ -6,7 +6,7 @@
 
 #include "engine/testing/work_bed.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using std::chrono::seconds;
@@ -111,4 +111,4 @@ TEST_F(ShrinkSchedulerTest, AClosedOneSaysSo) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace strata {
+namespace strata::engine {
 
 void Worker::CallAfter(Callback callback) {
   shared_->mutex.AssertHeld();
@@ -37,4 +37,4 @@ bool WorkScope::stopped() const {
   return shared_->stopped;
 }
 
-}  // namespace strata
+}  // namespace strata::engine

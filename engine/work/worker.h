@@ -9,7 +9,7 @@
 #include "base/mutex.h"
 #include "base/thread_annotations.h"
 
-namespace strata {
+namespace strata::engine {
 
 // Held by whoever does background work of a store, for clang to check:
 //
@@ -100,6 +100,6 @@ void Worker::Post(Object* object, void (Object::*step)(), Duration delay) {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_WORK_WORKER_H_

@@ -7,7 +7,7 @@
 
 #include "base/testing/sim_loop.h"
 
-namespace strata {
+namespace strata::engine {
 namespace {
 
 using std::chrono::milliseconds;
@@ -70,4 +70,4 @@ TEST(WorkerTest, ACallbackMayDestroyIt) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::engine

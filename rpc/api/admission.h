@@ -8,7 +8,7 @@
 #include "base/loop.h"
 #include "base/status.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // The metadata of a call that the server uses, independent of the transport.
 struct CallMetadata {
@@ -28,6 +28,6 @@ inline std::string_view WithoutBearer(std::string_view token) {
 // call, on any thread.
 using Admission = std::function<Status(const CallMetadata&)>;
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_ADMISSION_H_

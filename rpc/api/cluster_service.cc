@@ -2,10 +2,11 @@
 
 #include "rpc/api/header.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
-void FillMember(const MemberRecord& member, etcdserverpb::Member* out) {
+void FillMember(const snapshot::MemberRecord& member,
+                etcdserverpb::Member* out) {
   out->set_id(member.id.value());
   out->set_name(member.name);
   for (const std::string& url : member.peer_urls) out->add_peerurls(url);
@@ -15,14 +16,15 @@ void FillMember(const MemberRecord& member, etcdserverpb::Member* out) {
 }
 
 // No key is involved: etcd leaves the revision out.
-void FillClusterHeader(Node* node, etcdserverpb::ResponseHeader* out) {
+void FillClusterHeader(server::Node* node, etcdserverpb::ResponseHeader* out) {
   ResponseHeader header = CurrentHeader(node);
   header.revision = Revision(0);
   FillHeader(header, out);
 }
 
 template <typename Response>
-std::string MembersAnswer(Node* node, const Membership& membership) {
+std::string MembersAnswer(server::Node* node,
+                          const snapshot::Membership& membership) {
   Response response;
   FillClusterHeader(node, response.mutable_header());
   for (const auto& [id, member] : membership.members) {
@@ -32,8 +34,9 @@ std::string MembersAnswer(Node* node, const Membership& membership) {
 }
 
 template <typename Response>
-Node::MembersReply AnswerWith(Node* node, Reply reply) {
-  return [node, reply = std::move(reply)](const StatusOr<Membership>& members) {
+server::Node::MembersReply AnswerWith(server::Node* node, Reply reply) {
+  return [node, reply = std::move(reply)](
+             const StatusOr<snapshot::Membership>& members) {
     if (!members.ok()) return reply(members.status());
     reply(MembersAnswer<Response>(node, *members));
   };
@@ -61,8 +64,8 @@ void ClusterService::MemberAdd(etcdserverpb::MemberAddRequest* request,
                                Reply reply) {
   node_->AddMember(
       UrlsOf(*request), request->islearner(),
-      [node = node_,
-       reply = std::move(reply)](const StatusOr<MemberRecord>& added) {
+      [node = node_, reply = std::move(reply)](
+          const StatusOr<snapshot::MemberRecord>& added) {
         if (!added.ok()) return reply(added.status());
         etcdserverpb::MemberAddResponse response;
         FillClusterHeader(node, response.mutable_header());
@@ -88,10 +91,10 @@ void ClusterService::MemberUpdate(etcdserverpb::MemberUpdateRequest* request,
       AnswerWith<etcdserverpb::MemberUpdateResponse>(node_, std::move(reply)));
 }
 
-void ClusterService::MemberPromote(const Credentials& credentials,
+void ClusterService::MemberPromote(const server::Credentials& credentials,
                                    etcdserverpb::MemberPromoteRequest* request,
                                    Reply reply) {
-  Promotion promotion = {.id = MemberId(request->id())};
+  server::Promotion promotion = {.id = MemberId(request->id())};
   // While auth is off the credentials have not been checked.
   if (node_->auth()->store().enabled()) {
     promotion.token = credentials.token;
@@ -102,7 +105,7 @@ void ClusterService::MemberPromote(const Credentials& credentials,
                                 node_, std::move(reply)));
 }
 
-void ClusterService::MemberList(const Credentials& credentials,
+void ClusterService::MemberList(const server::Credentials& credentials,
                                 etcdserverpb::MemberListRequest* request,
                                 Reply reply) {
   if (!request->linearizable()) return AnswerMemberList(reply);
@@ -121,4 +124,4 @@ void ClusterService::AnswerMemberList(const Reply& reply) const {
                                                         node_->membership()));
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -5,9 +5,9 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // Every field of these messages is below 16, so that a tag is one byte.
@@ -241,4 +241,4 @@ std::string EncodeHeaderResponse(const ResponseHeader& header) {
   return message;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -9,7 +9,7 @@
 // The store's results as serialized messages of the API. Written straight from
 // the result, whose key-values are already encoded: a value is copied once,
 // from where the store has it into the answer.
-namespace strata {
+namespace strata::rpc {
 
 // etcd's ResponseHeader.
 struct ResponseHeader {
@@ -36,6 +36,6 @@ std::string EncodeTxnResponse(ResponseHeader header, const TxnResult& result);
 // Encodes a response that has only a header, such as CompactionResponse.
 std::string EncodeHeaderResponse(const ResponseHeader& header);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_ENCODE_H_

@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include "proto/rpc.pb.h"
 #include "rpc/api/encode_watch.h"
-#include "rpc/proto/rpc.pb.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr ResponseHeader kHeader = {
@@ -120,15 +120,16 @@ TEST(EncodeTest, HeaderAlone) {
 // and each gets what it would alone.
 TEST(EncodeTest, WatchersOfTheSameEvents) {
   const auto event = [](const std::string& key, int64_t revision) {
-    const std::string kv = EncodeKeyValue({.key = key,
-                                           .create_revision = Revision(2),
-                                           .mod_revision = Revision(revision),
-                                           .value = "v"});
-    return std::make_shared<const WatchEvent>(
-        Change{.id = {Revision(revision), 0}, .kv = kv}, /*live=*/true);
+    const std::string kv =
+        engine::EncodeKeyValue({.key = key,
+                                .create_revision = Revision(2),
+                                .mod_revision = Revision(revision),
+                                .value = "v"});
+    return std::make_shared<const engine::WatchEvent>(
+        engine::Change{.id = {Revision(revision), 0}, .kv = kv}, /*live=*/true);
   };
   const auto first = event("a", 130), second = event("b", 131);
-  const std::vector<SharedResponse> responses = {
+  const std::vector<engine::SharedResponse> responses = {
       {{.id = WatchId(0), .revision = kRevision, .events = {first}},
        {WatchId(7), WatchId(300)}},
       {{.id = WatchId(5), .revision = kRevision, .created = true}},
@@ -136,9 +137,9 @@ TEST(EncodeTest, WatchersOfTheSameEvents) {
        {WatchId(0)}}};
   WatchBatch batch(kHeader, responses.size());
   std::vector<std::string> expected;
-  for (const SharedResponse& shared : responses) {
+  for (const engine::SharedResponse& shared : responses) {
     EXPECT_TRUE(batch.Add(shared, /*max_bytes=*/10'000));
-    WatchResponse response = shared.response;
+    engine::WatchResponse response = shared.response;
     ResponseHeader header = kHeader;
     header.revision = response.revision;
     std::vector<WatchId> ids = shared.also_for;
@@ -158,17 +159,18 @@ TEST(EncodeTest, WatchersOfTheSameEvents) {
 }
 
 TEST(EncodeTest, ALargeResponseGoesAlone) {
-  const std::string kv = EncodeKeyValue({.key = "k",
-                                         .create_revision = Revision(2),
-                                         .mod_revision = Revision(2),
-                                         .value = std::string(10'000, 'x')});
-  const WatchResponse response = {
-      .events = {std::make_shared<const WatchEvent>(
-          Change{.id = {Revision(2), 0}, .kv = kv}, /*live=*/true)}};
+  const std::string kv =
+      engine::EncodeKeyValue({.key = "k",
+                              .create_revision = Revision(2),
+                              .mod_revision = Revision(2),
+                              .value = std::string(10'000, 'x')});
+  const engine::WatchResponse response = {
+      .events = {std::make_shared<const engine::WatchEvent>(
+          engine::Change{.id = {Revision(2), 0}, .kv = kv}, /*live=*/true)}};
   WatchBatch batch(kHeader, 1);
   EXPECT_FALSE(batch.Add({response}, /*max_bytes=*/1'000'000));
   EXPECT_TRUE(batch.empty());
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

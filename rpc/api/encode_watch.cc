@@ -8,13 +8,13 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "base/wire.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using Proto = etcdserverpb::WatchResponse;
-using EventPtr = std::shared_ptr<const WatchEvent>;
+using EventPtr = std::shared_ptr<const engine::WatchEvent>;
 
 // Larger pieces of an event are referenced, not copied.
 constexpr size_t kCopiedBytes = 1024;
@@ -30,7 +30,7 @@ constexpr size_t kFragmentMarkBytes = 2;
 // The size of a bytes field with a one-byte tag.
 size_t BytesFieldSize(size_t size) { return 1 + VarintSize(size) + size; }
 
-size_t EventSize(const WatchEvent& event, bool prev_kv) {
+size_t EventSize(const engine::WatchEvent& event, bool prev_kv) {
   size_t size = event.encoded().size();
   if (prev_kv && !event.prev_kv().empty()) {
     size += BytesFieldSize(event.prev_kv().size());
@@ -70,7 +70,7 @@ void AppendId(WatchId id, std::string* out) {
 }
 
 // Appends whether the watcher was created or cancelled, and why.
-void AppendFate(const WatchResponse& response, std::string* out) {
+void AppendFate(const engine::WatchResponse& response, std::string* out) {
   AppendField(Proto::kCreatedFieldNumber, response.created ? 1 : 0, out);
   AppendField(Proto::kCanceledFieldNumber, response.canceled ? 1 : 0, out);
   AppendField(Proto::kCompactRevisionFieldNumber,
@@ -83,7 +83,7 @@ void AppendFate(const WatchResponse& response, std::string* out) {
 
 // Encodes all but the events and the fragment flag.
 std::string EncodeFront(const ResponseHeader& header,
-                        const WatchResponse& response) {
+                        const engine::WatchResponse& response) {
   std::string out;
   out.reserve(kFrontBytes);
   AppendHeader(header, &out);
@@ -97,7 +97,8 @@ void AppendLength(int field, size_t size, std::string* out) {
   AppendVarint64(out, size);
 }
 
-void AppendEvent(const WatchEvent& event, bool prev_kv, std::string* out) {
+void AppendEvent(const engine::WatchEvent& event, bool prev_kv,
+                 std::string* out) {
   AppendLength(Proto::kEventsFieldNumber, EventSize(event, prev_kv), out);
   out->append(event.encoded());
   if (!prev_kv || event.prev_kv().empty()) return;
@@ -141,8 +142,8 @@ class Builder {
 
 }  // namespace
 
-bool WatchBatch::Add(const SharedResponse& shared, uint64_t max_bytes) {
-  const WatchResponse& response = shared.response;
+bool WatchBatch::Add(const engine::SharedResponse& shared, uint64_t max_bytes) {
+  const engine::WatchResponse& response = shared.response;
   if (!response.runs.empty()) return false;
   size_t size = kFrontBytes;
   for (const EventPtr& event : response.events) {
@@ -177,14 +178,14 @@ bool WatchBatch::Add(const SharedResponse& shared, uint64_t max_bytes) {
 }
 
 WatchEncoder::WatchEncoder(const ResponseHeader& header,
-                           const WatchResponse& response, uint64_t max_bytes,
-                           size_t part_bytes)
+                           const engine::WatchResponse& response,
+                           uint64_t max_bytes, size_t part_bytes)
     : response_(response),
       max_bytes_(max_bytes),
       part_bytes_(part_bytes),
       front_(EncodeFront(header, response)) {
   if (!response.events.empty()) runs_.emplace_back(response.events);
-  for (const EventRun& run : response.runs) {
+  for (const engine::EventRun& run : response.runs) {
     runs_.emplace_back(run.list->data() + run.begin, run.end - run.begin);
   }
 }
@@ -246,7 +247,7 @@ StreamMessage WatchEncoder::Next() {
   return message;
 }
 
-bool IsLargeWatchResponse(const WatchResponse& response) {
+bool IsLargeWatchResponse(const engine::WatchResponse& response) {
   if (response.events.size() < 2) return !response.runs.empty();
   size_t bytes = 0;
   for (const EventPtr& event : response.events) {
@@ -255,13 +256,13 @@ bool IsLargeWatchResponse(const WatchResponse& response) {
   return bytes > kLargeBytes;
 }
 
-std::vector<StreamMessage> EncodeWatchResponse(ResponseHeader header,
-                                               const WatchResponse& response,
-                                               uint64_t max_bytes) {
+std::vector<StreamMessage> EncodeWatchResponse(
+    ResponseHeader header, const engine::WatchResponse& response,
+    uint64_t max_bytes) {
   std::vector<StreamMessage> messages;
   WatchEncoder encoder(header, response, max_bytes, /*part_bytes=*/SIZE_MAX);
   while (!encoder.done()) messages.push_back(encoder.Next());
   return messages;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -12,7 +12,7 @@
 #include "rpc/api/encode.h"
 #include "rpc/api/stream.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Encodes a response as one message, or as fragments. Every fragment but the
 // last says that more follow, and a fragment with several events is smaller
@@ -23,8 +23,9 @@ namespace strata {
 class WatchEncoder {
  public:
   // Borrows `response`.
-  WatchEncoder(const ResponseHeader& header, const WatchResponse& response,
-               uint64_t max_bytes, size_t part_bytes);
+  WatchEncoder(const ResponseHeader& header,
+               const engine::WatchResponse& response, uint64_t max_bytes,
+               size_t part_bytes);
 
   // The next message or part. REQUIRES: !done()
   StreamMessage Next();
@@ -38,7 +39,7 @@ class WatchEncoder {
     bool operator==(const Position&) const = default;
   };
 
-  const std::shared_ptr<const WatchEvent>& At(Position at) const {
+  const std::shared_ptr<const engine::WatchEvent>& At(Position at) const {
     return runs_[at.run][at.event];
   }
   void Advance(Position* at) const;
@@ -49,11 +50,11 @@ class WatchEncoder {
   // events.
   std::string BeginMessage();
 
-  const WatchResponse& response_;
+  const engine::WatchResponse& response_;
   const uint64_t max_bytes_;
   const size_t part_bytes_;
   const std::string front_;
-  std::vector<std::span<const std::shared_ptr<const WatchEvent>>> runs_;
+  std::vector<std::span<const std::shared_ptr<const engine::WatchEvent>>> runs_;
   bool begun_ = false;
   Position next_;
   Position message_end_;
@@ -61,12 +62,12 @@ class WatchEncoder {
 };
 
 // Whether the response is worth sending in parts.
-bool IsLargeWatchResponse(const WatchResponse& response);
+bool IsLargeWatchResponse(const engine::WatchResponse& response);
 
 // All that a WatchEncoder gives, as whole messages.
-std::vector<StreamMessage> EncodeWatchResponse(ResponseHeader header,
-                                               const WatchResponse& response,
-                                               uint64_t max_bytes);
+std::vector<StreamMessage> EncodeWatchResponse(
+    ResponseHeader header, const engine::WatchResponse& response,
+    uint64_t max_bytes);
 
 // Batches the small responses of one stream. A shared response is encoded once,
 // and copied for each further watcher.
@@ -78,7 +79,7 @@ class WatchBatch {
 
   // Adds a message for each watcher if the response is small. Otherwise returns
   // false and changes nothing; use EncodeWatchResponse then.
-  bool Add(const SharedResponse& shared, uint64_t max_bytes);
+  bool Add(const engine::SharedResponse& shared, uint64_t max_bytes);
 
   bool empty() const { return batch_.empty(); }
   StreamBatch Take() { return std::move(batch_); }
@@ -89,6 +90,6 @@ class WatchBatch {
   StreamBatch batch_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_ENCODE_WATCH_H_

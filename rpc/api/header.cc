@@ -1,8 +1,8 @@
 #include "rpc/api/header.h"
 
-namespace strata {
+namespace strata::rpc {
 
-ResponseHeader CurrentHeader(Node* node) {
+ResponseHeader CurrentHeader(server::Node* node) {
   return {.cluster_id = node->cluster_id(),
           .member_id = node->member_id(),
           .revision = node->store()->revision(),
@@ -17,4 +17,4 @@ void FillHeader(const ResponseHeader& header,
   out->set_raft_term(header.term.value());
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

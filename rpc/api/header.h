@@ -1,17 +1,17 @@
 #ifndef STRATA_RPC_API_HEADER_H_
 #define STRATA_RPC_API_HEADER_H_
 
+#include "proto/rpc.pb.h"
 #include "rpc/api/encode.h"
-#include "rpc/proto/rpc.pb.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Returns a response header with the store's current revision.
-ResponseHeader CurrentHeader(Node* node);
+ResponseHeader CurrentHeader(server::Node* node);
 void FillHeader(const ResponseHeader& header,
                 etcdserverpb::ResponseHeader* out);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_HEADER_H_

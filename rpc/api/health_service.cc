@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using grpc::health::v1::HealthCheckResponse;
@@ -38,8 +38,8 @@ class HealthWatch : public StreamHandler {
 
 }  // namespace
 
-bool HasJoined(const Node& node) {
-  const Membership membership = node.membership();
+bool HasJoined(const server::Node& node) {
+  const snapshot::Membership membership = node.membership();
   const auto self = membership.members.find(node.member_id());
   return self != membership.members.end() &&
          !(self->second.name.empty() && self->second.client_urls.empty());
@@ -64,4 +64,4 @@ StreamMethod HealthWatchMethod() {
           }};
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

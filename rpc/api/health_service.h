@@ -1,33 +1,33 @@
 #ifndef STRATA_RPC_API_HEALTH_SERVICE_H_
 #define STRATA_RPC_API_HEALTH_SERVICE_H_
 
+#include "proto/health.pb.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
-#include "rpc/proto/health.pb.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // False for a new member of a cluster until the member list has its name. Until
 // then its store may be empty. Copies the membership.
-bool HasJoined(const Node& node);
+bool HasJoined(const server::Node& node);
 
 // A member that can respond at all reports SERVING, even without a quorum. One
 // that is joining reports NOT_SERVING until the member list has its name.
 class HealthService {
  public:
-  explicit HealthService(const Node* node) : node_(node) {}
+  explicit HealthService(const server::Node* node) : node_(node) {}
 
   void Check(grpc::health::v1::HealthCheckRequest* request, Reply reply);
 
  private:
-  const Node* const node_;
+  const server::Node* const node_;
 };
 
 // Health.Watch sends a service's status at once and on every change. It reports
 // SERVING for as long as the member responds, so no second message follows.
 StreamMethod HealthWatchMethod();
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_HEALTH_SERVICE_H_

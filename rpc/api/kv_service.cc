@@ -16,7 +16,7 @@
 #include "server/stats/describe_request.h"
 #include "server/stats/request_times.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -54,9 +54,10 @@ bool HasReads(const etcdserverpb::TxnRequest& txn) {
          std::ranges::any_of(txn.failure(), reads);
 }
 
-StatusOr<Access> AccessToRead(Node* node, const Credentials& credentials,
-                              const etcdserverpb::RangeRequest& request) {
-  ASSIGN_OR_RETURN(Access access, node->auth()->AccessOf(credentials));
+StatusOr<server::Access> AccessToRead(
+    server::Node* node, const server::Credentials& credentials,
+    const etcdserverpb::RangeRequest& request) {
+  ASSIGN_OR_RETURN(server::Access access, node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(
       access.CheckRead({.key = request.key(), .end = request.range_end()}));
   return access;
@@ -64,19 +65,19 @@ StatusOr<Access> AccessToRead(Node* node, const Credentials& credentials,
 
 // A range whose caller has been checked, and when it began.
 struct BegunRange {
-  Access access = {};
+  server::Access access = {};
   Time began = {};
 };
 
 // `result` is null if the range has failed with `status`.
-void FinishRange(Node* node, const etcdserverpb::RangeRequest& request,
+void FinishRange(server::Node* node, const etcdserverpb::RangeRequest& request,
                  const BegunRange& range, const Status& status,
                  const RangeResult* result, const Reply& reply) {
   const Duration took = node->slow_log()->Now() - range.began;
   node->request_times()->AddRange(status.ok(), took);
   if (node->slow_log()->IsSlow(took)) {
     node->slow_log()->ApplyTook(took, "read-only range ", status,
-                                [&] { return DescribeRange(request); });
+                                [&] { return server::DescribeRange(request); });
   }
   if (!status.ok()) return reply(status);
   Status allowed = node->auth()->CheckUnchanged(range.access);
@@ -85,34 +86,35 @@ void FinishRange(Node* node, const etcdserverpb::RangeRequest& request,
 }
 
 // Whether the response to a get of one key is paid for without waiting.
-bool ReserveForGet(const RangeResult& result, CallBudget* budget) {
+bool ReserveForGet(const RangeResult& result, server::CallBudget* budget) {
   if (budget == nullptr || result.kvs.empty()) return true;
   const uint64_t cost = budget->CostOf(result.kvs.front().size(), /*keys=*/1);
-  return cost <= CallBudget::kFreeBytes ||
+  return cost <= server::CallBudget::kFreeBytes ||
          (budget->WithinShare() && budget->Reserve(cost).ok());
 }
 
-void AnswerRange(Node* node, ReadPool* pool, const Credentials& credentials,
+void AnswerRange(server::Node* node, server::ReadPool* pool,
+                 const server::Credentials& credentials,
                  const etcdserverpb::RangeRequest* request,
                  const Reply& reply) {
-  StatusOr<Access> access = AccessToRead(node, credentials, *request);
+  StatusOr<server::Access> access = AccessToRead(node, credentials, *request);
   if (!access.ok()) return reply(access.status());
   BegunRange begun = {std::move(*access), node->slow_log()->Now()};
   if (request->range_end().empty()) {
-    const auto result = node->store()->Range(FromProto(*request));
+    const auto result = node->store()->Range(server::FromProto(*request));
     if (!result.ok() || ReserveForGet(*result, credentials.budget)) {
       return FinishRange(node, *request, begun, result.status(),
                          result.ok() ? &*result : nullptr, reply);
     }
   }
   const auto range = std::make_shared<BegunRange>(std::move(begun));
-  ReadOrRefuse(
+  server::ReadOrRefuse(
       pool, credentials.budget,
-      [node, request, range]() -> StatusOr<std::unique_ptr<TxnReads>> {
+      [node, request, range]() -> StatusOr<std::unique_ptr<server::TxnReads>> {
         range->began = node->slow_log()->Now();
-        return std::make_unique<TxnReads>(*node->store(),
-                                          AsTxn(FromProto(*request)),
-                                          TxnReads::Purpose::kRange);
+        return std::make_unique<server::TxnReads>(
+            *node->store(), server::AsTxn(server::FromProto(*request)),
+            server::TxnReads::Purpose::kRange);
       },
       [node, request, range, reply](const StatusOr<TxnResult>& txn) {
         FinishRange(
@@ -122,18 +124,20 @@ void AnswerRange(Node* node, ReadPool* pool, const Credentials& credentials,
       });
 }
 
-void AnswerReadTxn(Node* node, ReadPool* pool, const Credentials& credentials,
+void AnswerReadTxn(server::Node* node, server::ReadPool* pool,
+                   const server::Credentials& credentials,
                    const etcdserverpb::TxnRequest* request,
                    const Reply& reply) {
-  StatusOr<Access> access = node->auth()->AccessOf(credentials);
+  StatusOr<server::Access> access = node->auth()->AccessOf(credentials);
   if (!access.ok()) return reply(access.status());
   Status allowed = access->Check(*request, node->store()->leases());
   if (!allowed.ok()) return reply(std::move(allowed));
-  ReadOrRefuse(
+  server::ReadOrRefuse(
       pool, credentials.budget,
-      [node, request]() -> StatusOr<std::unique_ptr<TxnReads>> {
-        return std::make_unique<TxnReads>(*node->store(), FromProto(*request),
-                                          TxnReads::Purpose::kReadOnly);
+      [node, request]() -> StatusOr<std::unique_ptr<server::TxnReads>> {
+        return std::make_unique<server::TxnReads>(
+            *node->store(), server::FromProto(*request),
+            server::TxnReads::Purpose::kReadOnly);
       },
       [node, checked = std::move(*access),
        reply](const StatusOr<TxnResult>& result) {
@@ -155,9 +159,9 @@ void KvService::Read(bool serializable, Answer answer, Reply reply) {
   });
 }
 
-void KvService::Range(const Credentials& credentials,
+void KvService::Range(const server::Credentials& credentials,
                       etcdserverpb::RangeRequest* request, Reply reply) {
-  if (Status status = CheckRange(*request); !status.ok()) {
+  if (Status status = server::CheckRange(*request); !status.ok()) {
     return reply(std::move(status));
   }
   const auto answer = [this, credentials, request](const Reply& send) {
@@ -166,9 +170,9 @@ void KvService::Range(const Credentials& credentials,
   Read(request->serializable(), answer, std::move(reply));
 }
 
-void KvService::Put(const Credentials& credentials,
+void KvService::Put(const server::Credentials& credentials,
                     etcdserverpb::PutRequest* request, Reply reply) {
-  if (Status status = CheckPut(*request); !status.ok()) {
+  if (Status status = server::CheckPut(*request); !status.ok()) {
     return reply(std::move(status));
   }
   InternalRaftRequest* raft = NewRaftRequest(request);
@@ -180,10 +184,10 @@ void KvService::Put(const Credentials& credentials,
                      std::move(reply));
 }
 
-void KvService::DeleteRange(const Credentials& credentials,
+void KvService::DeleteRange(const server::Credentials& credentials,
                             etcdserverpb::DeleteRangeRequest* request,
                             Reply reply) {
-  if (Status status = CheckDeleteRange(*request); !status.ok()) {
+  if (Status status = server::CheckDeleteRange(*request); !status.ok()) {
     return reply(std::move(status));
   }
   InternalRaftRequest* raft = NewRaftRequest(request);
@@ -195,9 +199,10 @@ void KvService::DeleteRange(const Credentials& credentials,
                              EncodeDeleteRangeResponse, std::move(reply));
 }
 
-void KvService::Txn(const Credentials& credentials,
+void KvService::Txn(const server::Credentials& credentials,
                     etcdserverpb::TxnRequest* request, Reply reply) {
-  if (Status status = CheckTxn(*request, options_.max_txn_ops); !status.ok()) {
+  if (Status status = server::CheckTxn(*request, options_.max_txn_ops);
+      !status.ok()) {
     return reply(std::move(status));
   }
   if (!IsReadOnly(*request)) {
@@ -226,15 +231,15 @@ void KvService::Compact(etcdserverpb::CompactionRequest* request, Reply reply) {
   raft->unsafe_arena_set_allocated_compaction(request);
   const bool physical = request->physical();
   const Revision revision(request->revision());
-  node_->Propose(
-      raft, [node = node_, physical, revision,
-             reply = std::move(reply)](const StatusOr<ApplyResult>& result) {
-        if (!result.ok()) return reply(result.status());
-        const auto answer = [node, reply] {
-          reply(EncodeHeaderResponse(CurrentHeader(node)));
-        };
-        physical ? node->WaitCompacted(revision, answer) : answer();
-      });
+  node_->Propose(raft,
+                 [node = node_, physical, revision, reply = std::move(reply)](
+                     const StatusOr<server::ApplyResult>& result) {
+                   if (!result.ok()) return reply(result.status());
+                   const auto answer = [node, reply] {
+                     reply(EncodeHeaderResponse(CurrentHeader(node)));
+                   };
+                   physical ? node->WaitCompacted(revision, answer) : answer();
+                 });
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

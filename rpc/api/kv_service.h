@@ -6,12 +6,12 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "proto/rpc.pb.h"
 #include "rpc/api/unary.h"
-#include "rpc/proto/rpc.pb.h"
 #include "server/load/read_pool.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 struct KvOptions {
   uint32_t max_txn_ops = limits::kMaxTxnOps;
@@ -26,17 +26,18 @@ struct KvOptions {
 // Credentials::budget before it is built, and before its write is proposed.
 class KvService {
  public:
-  KvService(Node* node, std::shared_ptr<ReadPool> pool, KvOptions options)
+  KvService(server::Node* node, std::shared_ptr<server::ReadPool> pool,
+            KvOptions options)
       : node_(node), pool_(std::move(pool)), options_(options) {}
 
-  void Range(const Credentials& credentials,
+  void Range(const server::Credentials& credentials,
              etcdserverpb::RangeRequest* request, Reply reply);
-  void Put(const Credentials& credentials, etcdserverpb::PutRequest* request,
-           Reply reply);
-  void DeleteRange(const Credentials& credentials,
+  void Put(const server::Credentials& credentials,
+           etcdserverpb::PutRequest* request, Reply reply);
+  void DeleteRange(const server::Credentials& credentials,
                    etcdserverpb::DeleteRangeRequest* request, Reply reply);
-  void Txn(const Credentials& credentials, etcdserverpb::TxnRequest* request,
-           Reply reply);
+  void Txn(const server::Credentials& credentials,
+           etcdserverpb::TxnRequest* request, Reply reply);
   void Compact(etcdserverpb::CompactionRequest* request, Reply reply);
 
  private:
@@ -44,11 +45,11 @@ class KvService {
   template <typename Answer>
   void Read(bool serializable, Answer answer, Reply reply);
 
-  Node* const node_;
-  const std::shared_ptr<ReadPool> pool_;
+  server::Node* const node_;
+  const std::shared_ptr<server::ReadPool> pool_;
   const KvOptions options_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_KV_SERVICE_H_

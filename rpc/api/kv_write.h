@@ -3,12 +3,12 @@
 
 #include <memory>
 
+#include "proto/raft_internal.pb.h"
 #include "rpc/api/unary.h"
-#include "rpc/proto/raft_internal.pb.h"
 #include "server/load/read_pool.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Serves a put, delete or transaction whose response can contain key-values.
 //
@@ -18,10 +18,10 @@ namespace strata {
 // loop unless they are short, and no error means "not applied".
 //
 // `request` lives until `reply` is called. Any thread.
-void WriteWithReads(Node* node, std::shared_ptr<ReadPool> pool,
-                    const Credentials& credentials,
+void WriteWithReads(server::Node* node, std::shared_ptr<server::ReadPool> pool,
+                    const server::Credentials& credentials,
                     etcdserverpb::InternalRaftRequest* request, Reply reply);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_KV_WRITE_H_

@@ -13,7 +13,7 @@
 #include "rpc/api/propose.h"
 #include "server/load/budget.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // The memory of one key or lease in a response that is built as a message.
@@ -21,9 +21,9 @@ constexpr uint64_t kListedBytes = 64;
 
 // Reserves for a list of `items` that have `bytes` together. The list is copied
 // twice before it is serialized.
-Status ReserveForList(const Credentials& credentials, uint64_t items,
+Status ReserveForList(const server::Credentials& credentials, uint64_t items,
                       uint64_t bytes) {
-  CallBudget* const budget = credentials.budget;
+  server::CallBudget* const budget = credentials.budget;
   if (budget == nullptr) return Status::Ok();
   return budget->Reserve(items * kListedBytes + 2 * bytes +
                          budget->CostOf(bytes, items));
@@ -33,13 +33,14 @@ Status ReserveForList(const Credentials& credentials, uint64_t items,
 // leader, as its grant may not be applied here yet. The keys are returned only
 // if the caller may read them all.
 StatusOr<std::string> AnswerTimeToLive(
-    Node* node, const Credentials& credentials, LeaseId id,
-    const StatusOr<LeaseDescription>& lease) {
+    server::Node* node, const server::Credentials& credentials, LeaseId id,
+    const StatusOr<server::LeaseDescription>& lease) {
   if (!lease.ok() && lease.status().code() != Code::kNotFound) {
     return lease.status();
   }
   if (lease.ok() && !lease->keys.empty()) {
-    ASSIGN_OR_RETURN(const Access access, node->auth()->AccessOf(credentials));
+    ASSIGN_OR_RETURN(const server::Access access,
+                     node->auth()->AccessOf(credentials));
     const bool is_root = access.CheckRoot().ok();  // however old its token
     uint64_t bytes = 0;
     for (const std::string& key : lease->keys) {
@@ -62,7 +63,7 @@ StatusOr<std::string> AnswerTimeToLive(
 class KeepAlive : public StreamHandler,
                   public std::enable_shared_from_this<KeepAlive> {
  public:
-  KeepAlive(Node* node, std::shared_ptr<StreamSink> sink)
+  KeepAlive(server::Node* node, std::shared_ptr<StreamSink> sink)
       : node_(node), sink_(std::move(sink)) {}
 
   // The next request is read only after this one is answered, so responses stay
@@ -107,7 +108,7 @@ class KeepAlive : public StreamHandler,
 
   // Renewing a lease requires permission to write its keys.
   Status CheckRenewal(LeaseId id) const {
-    ASSIGN_OR_RETURN(const Access access,
+    ASSIGN_OR_RETURN(const server::Access access,
                      node_->auth()->AccessOf(sink_->credentials()));
     RETURN_IF_ERROR(access.CheckUser());
     return access.CheckLeaseWrite(node_->store()->leases(), id);
@@ -135,7 +136,7 @@ class KeepAlive : public StreamHandler,
     sink_->ReadMore();
   }
 
-  Node* const node_;
+  server::Node* const node_;
   const std::shared_ptr<StreamSink> sink_;
   Mutex mutex_;
   State state_ GUARDED_BY(mutex_) = State::kAnswered;
@@ -145,15 +146,15 @@ class KeepAlive : public StreamHandler,
 
 }  // namespace
 
-void LeaseService::LeaseGrant(const Credentials& credentials,
+void LeaseService::LeaseGrant(const server::Credentials& credentials,
                               etcdserverpb::LeaseGrantRequest* request,
                               Reply reply) {
   if (request->id() == 0) request->set_id(node_->NewLeaseId().value());
   auto* const proposal = NewRaftRequest(request);
   proposal->unsafe_arena_set_allocated_lease_grant(request);
-  Propose<LeaseGrantResult>(
+  Propose<server::LeaseGrantResult>(
       node_, credentials, proposal,
-      [](const ResponseHeader& header, const LeaseGrantResult& result) {
+      [](const ResponseHeader& header, const server::LeaseGrantResult& result) {
         etcdserverpb::LeaseGrantResponse response;
         FillHeader(header, response.mutable_header());
         response.set_id(result.id.value());
@@ -163,7 +164,7 @@ void LeaseService::LeaseGrant(const Credentials& credentials,
       std::move(reply));
 }
 
-void LeaseService::LeaseRevoke(const Credentials& credentials,
+void LeaseService::LeaseRevoke(const server::Credentials& credentials,
                                etcdserverpb::LeaseRevokeRequest* request,
                                Reply reply) {
   auto* const proposal = NewRaftRequest(request);
@@ -177,7 +178,7 @@ void LeaseService::LeaseRevoke(const Credentials& credentials,
 }
 
 void LeaseService::LeaseTimeToLive(
-    const Credentials& credentials,
+    const server::Credentials& credentials,
     etcdserverpb::LeaseTimeToLiveRequest* request, Reply reply) {
   const LeaseId id(request->id());
   if (request->keys()) {
@@ -188,21 +189,21 @@ void LeaseService::LeaseTimeToLive(
   }
   node_->DescribeLease(
       id, request->keys(),
-      [node = node_, credentials, id,
-       reply = std::move(reply)](const StatusOr<LeaseDescription>& lease) {
+      [node = node_, credentials, id, reply = std::move(reply)](
+          const StatusOr<server::LeaseDescription>& lease) {
         reply(AnswerTimeToLive(node, credentials, id, lease));
       });
 }
 
 void LeaseService::LeaseLeases(
-    const Credentials& credentials,
+    const server::Credentials& credentials,
     // It owns its reply. NOLINTNEXTLINE(performance-unnecessary-value-param)
     etcdserverpb::LeaseLeasesRequest*, Reply reply) {
   reply(ListFor(credentials));
 }
 
 StatusOr<std::string> LeaseService::ListFor(
-    const Credentials& credentials) const {
+    const server::Credentials& credentials) const {
   const uint64_t leases = node_->store()->leases().size();
   RETURN_IF_ERROR(
       ReserveForList(credentials, leases, leases * sizeof(LeaseId)));
@@ -214,10 +215,11 @@ StatusOr<std::string> LeaseService::ListFor(
   return response.SerializeAsString();
 }
 
-StatusOr<std::vector<LeaseId>> ListLeases(Node* node,
-                                          const Credentials& credentials) {
+StatusOr<std::vector<LeaseId>> ListLeases(
+    server::Node* node, const server::Credentials& credentials) {
   const uint64_t changes = node->auth()->store().changes();
-  ASSIGN_OR_RETURN(const Access access, node->auth()->AccessOf(credentials));
+  ASSIGN_OR_RETURN(const server::Access access,
+                   node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(access.CheckUser());
   std::vector<LeaseId> ids = node->Leases();
   for (const LeaseId id : ids) {
@@ -229,11 +231,11 @@ StatusOr<std::vector<LeaseId>> ListLeases(Node* node,
   return ids;
 }
 
-StreamMethod LeaseKeepAliveMethod(Node* node) {
+StreamMethod LeaseKeepAliveMethod(server::Node* node) {
   return {"/etcdserverpb.Lease/LeaseKeepAlive",
           [node](std::shared_ptr<StreamSink> sink) {
             return std::make_shared<KeepAlive>(node, std::move(sink));
           }};
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

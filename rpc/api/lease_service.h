@@ -4,44 +4,44 @@
 #include <string>
 #include <vector>
 
+#include "proto/rpc.pb.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
-#include "rpc/proto/rpc.pb.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // All of Lease but its KeepAlive, which is a stream: see below. Thread-safe.
 class LeaseService {
  public:
-  explicit LeaseService(Node* node) : node_(node) {}
+  explicit LeaseService(server::Node* node) : node_(node) {}
 
-  void LeaseGrant(const Credentials& credentials,
+  void LeaseGrant(const server::Credentials& credentials,
                   etcdserverpb::LeaseGrantRequest* request, Reply reply);
-  void LeaseRevoke(const Credentials& credentials,
+  void LeaseRevoke(const server::Credentials& credentials,
                    etcdserverpb::LeaseRevokeRequest* request, Reply reply);
-  void LeaseTimeToLive(const Credentials& credentials,
+  void LeaseTimeToLive(const server::Credentials& credentials,
                        etcdserverpb::LeaseTimeToLiveRequest* request,
                        Reply reply);
-  void LeaseLeases(const Credentials& credentials,
+  void LeaseLeases(const server::Credentials& credentials,
                    etcdserverpb::LeaseLeasesRequest* request, Reply reply);
 
  private:
-  StatusOr<std::string> ListFor(const Credentials& credentials) const;
+  StatusOr<std::string> ListFor(const server::Credentials& credentials) const;
 
-  Node* const node_;
+  server::Node* const node_;
 };
 
 // Returns Node::Leases(), or fails unless the caller may read all keys of all
 // leases.
-StatusOr<std::vector<LeaseId>> ListLeases(Node* node,
-                                          const Credentials& credentials);
+StatusOr<std::vector<LeaseId>> ListLeases(
+    server::Node* node, const server::Credentials& credentials);
 
 // Lease.LeaseKeepAlive: each request renews a lease and is answered, in order,
 // with the new TTL. A TTL of 0 means that the lease and its keys are gone.
 // `node` outlives the method.
-StreamMethod LeaseKeepAliveMethod(Node* node);
+StreamMethod LeaseKeepAliveMethod(server::Node* node);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_LEASE_SERVICE_H_

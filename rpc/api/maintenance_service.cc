@@ -7,17 +7,18 @@
 #include "rpc/api/propose.h"
 #include "server/state/alarms.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
-void FillAlarm(const AlarmRecord& alarm, etcdserverpb::AlarmMember* out) {
+void FillAlarm(const server::AlarmRecord& alarm,
+               etcdserverpb::AlarmMember* out) {
   out->set_memberid(alarm.member.value());
   out->set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.type));
 }
 
 // Formats an alarm as etcd does: zero fields are omitted, and a space follows
 // each field.
-std::string AlarmText(const AlarmRecord& alarm) {
+std::string AlarmText(const server::AlarmRecord& alarm) {
   std::string text;
   if (alarm.member != MemberId(0)) {
     text += "memberID:" + std::to_string(alarm.member.value()) + " ";
@@ -31,12 +32,12 @@ std::string AlarmText(const AlarmRecord& alarm) {
 }
 
 std::string AlarmAnswer(Level level, const ResponseHeader& header,
-                        const AlarmResult& result) {
+                        const server::AlarmResult& result) {
   etcdserverpb::AlarmResponse response;
   if (level.AnswersAlarmHeader()) {
     FillHeader(header, response.mutable_header());
   }
-  for (const AlarmRecord& alarm : result.alarms) {
+  for (const server::AlarmRecord& alarm : result.alarms) {
     FillAlarm(alarm, response.add_alarms());
   }
   return response.SerializeAsString();
@@ -46,8 +47,8 @@ std::string AlarmAnswer(Level level, const ResponseHeader& header,
 
 // A handler owns its reply. NOLINTNEXTLINE(performance-unnecessary-value-param)
 void MaintenanceService::Status(etcdserverpb::StatusRequest*, Reply reply) {
-  const ReplicatorStatus replication = node_->replication();
-  const BackendSizes sizes = node_->store()->Sizes();
+  const server::ReplicatorStatus replication = node_->replication();
+  const engine::BackendSizes sizes = node_->store()->Sizes();
   etcdserverpb::StatusResponse response;
   FillHeader(CurrentHeader(node_), response.mutable_header());
   response.set_version(node_->level().ServerVersion());
@@ -61,7 +62,7 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest*, Reply reply) {
   if (replication.leader == MemberId(0)) {
     response.add_errors("etcdserver: no leader");
   }
-  for (const AlarmRecord& alarm : node_->alarms()) {
+  for (const server::AlarmRecord& alarm : node_->alarms()) {
     response.add_errors(AlarmText(alarm));
   }
   if (node_->level().StoresStorageVersion()) {
@@ -75,7 +76,7 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest*, Reply reply) {
 }
 
 // Every user may ask for the alarms; "root" alone may change them.
-void MaintenanceService::Alarm(const Credentials& credentials,
+void MaintenanceService::Alarm(const server::Credentials& credentials,
                                etcdserverpb::AlarmRequest* request,
                                Reply reply) {
   const bool asks = request->action() == etcdserverpb::AlarmRequest::GET;
@@ -84,15 +85,15 @@ void MaintenanceService::Alarm(const Credentials& credentials,
   if (!allowed.ok()) return reply(std::move(allowed));
   const Level level = node_->level();
   if (request->action() == etcdserverpb::AlarmRequest::ACTIVATE &&
-      !CanBeRaised({MemberId(request->memberid()), request->alarm()},
-                   node_->membership().cluster_version)) {
+      !server::CanBeRaised({MemberId(request->memberid()), request->alarm()},
+                           node_->membership().cluster_version)) {
     return reply(AlarmAnswer(level, CurrentHeader(node_), {}));
   }
   auto* const proposal = NewRaftRequest(request);
   proposal->unsafe_arena_set_allocated_alarm(request);
-  Propose<AlarmResult>(
+  Propose<server::AlarmResult>(
       node_, credentials, proposal,
-      [level](const ResponseHeader& header, const AlarmResult& result) {
+      [level](const ResponseHeader& header, const server::AlarmResult& result) {
         return AlarmAnswer(level, header, result);
       },
       std::move(reply));
@@ -101,7 +102,7 @@ void MaintenanceService::Alarm(const Credentials& credentials,
 // A handler owns its reply. NOLINTNEXTLINE(performance-unnecessary-value-param)
 void MaintenanceService::Hash(etcdserverpb::HashRequest*, Reply reply) {
   hasher_->Post([node = node_, reply = std::move(reply)] {
-    const StatusOr<HashResult> result = node->store()->Hash();
+    const StatusOr<engine::HashResult> result = node->store()->Hash();
     if (!result.ok()) return reply(result.status());
     etcdserverpb::HashResponse response;
     ResponseHeader header = CurrentHeader(node);
@@ -116,7 +117,8 @@ void MaintenanceService::HashKV(etcdserverpb::HashKVRequest* request,
                                 Reply reply) {
   const Revision revision(request->revision());
   hasher_->Post([node = node_, revision, reply = std::move(reply)] {
-    const StatusOr<HashKvResult> result = node->store()->HashKv(revision);
+    const StatusOr<engine::HashKvResult> result =
+        node->store()->HashKv(revision);
     if (!result.ok()) return reply(result.status());
     etcdserverpb::HashKVResponse response;
     ResponseHeader header = CurrentHeader(node);
@@ -179,4 +181,4 @@ void MaintenanceService::Downgrade(etcdserverpb::DowngradeRequest* request,
   }
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

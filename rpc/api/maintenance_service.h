@@ -3,11 +3,11 @@
 
 #include "base/logger.h"
 #include "base/loop.h"
+#include "proto/rpc.pb.h"
 #include "rpc/api/unary.h"
-#include "rpc/proto/rpc.pb.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // All of Maintenance but its Snapshot, which is a stream. Thread-safe.
 //
@@ -15,24 +15,24 @@ namespace strata {
 // revision.
 class MaintenanceService {
  public:
-  MaintenanceService(Node* node, Loop* hasher, Logger* logger)
+  MaintenanceService(server::Node* node, Loop* hasher, Logger* logger)
       : node_(node), hasher_(hasher), logger_(logger) {}
 
   void Status(etcdserverpb::StatusRequest* request, Reply reply);
   void Hash(etcdserverpb::HashRequest* request, Reply reply);
   void HashKV(etcdserverpb::HashKVRequest* request, Reply reply);
-  void Alarm(const Credentials& credentials,
+  void Alarm(const server::Credentials& credentials,
              etcdserverpb::AlarmRequest* request, Reply reply);
   void Defragment(etcdserverpb::DefragmentRequest* request, Reply reply);
   void Downgrade(etcdserverpb::DowngradeRequest* request, Reply reply);
   void MoveLeader(etcdserverpb::MoveLeaderRequest* request, Reply reply);
 
  private:
-  Node* const node_;
+  server::Node* const node_;
   Loop* const hasher_;
   Logger* const logger_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_MAINTENANCE_SERVICE_H_

@@ -8,12 +8,12 @@
 #include <variant>
 
 #include "base/check.h"
+#include "proto/raft_internal.pb.h"
 #include "rpc/api/header.h"
 #include "rpc/api/unary.h"
-#include "rpc/proto/raft_internal.pb.h"
 
 // How a handler sends a request through the log.
-namespace strata {
+namespace strata::rpc {
 
 // Creates the proposal that carries `request` through the log. Both share an
 // arena, so nothing is copied.
@@ -25,9 +25,10 @@ etcdserverpb::InternalRaftRequest* NewRaftRequest(Request* request) {
 }
 
 // Proposes `request` on behalf of the user of `credentials`.
-inline void ProposeAs(const Credentials& credentials, Node* node,
-                      etcdserverpb::InternalRaftRequest* request,
-                      std::function<void(StatusOr<ApplyResult>)> reply) {
+inline void ProposeAs(
+    const server::Credentials& credentials, server::Node* node,
+    etcdserverpb::InternalRaftRequest* request,
+    std::function<void(StatusOr<server::ApplyResult>)> reply) {
   Status named = node->auth()->NameCaller(credentials, request);
   if (!named.ok()) return reply(std::move(named));
   node->Propose(request, std::move(reply));
@@ -35,17 +36,17 @@ inline void ProposeAs(const Credentials& credentials, Node* node,
 
 // Like ProposeAs, but replies with `encode(header, result)`.
 template <typename Result, typename Encode>
-void Propose(Node* node, const Credentials& credentials,
+void Propose(server::Node* node, const server::Credentials& credentials,
              etcdserverpb::InternalRaftRequest* request, Encode encode,
              Reply reply) {
-  ProposeAs(
-      credentials, node, request,
-      [node, encode, reply = std::move(reply)](StatusOr<ApplyResult> result) {
-        if (!result.ok()) return reply(result.status());
-        reply(encode(CurrentHeader(node), std::get<Result>(*result)));
-      });
+  ProposeAs(credentials, node, request,
+            [node, encode,
+             reply = std::move(reply)](StatusOr<server::ApplyResult> result) {
+              if (!result.ok()) return reply(result.status());
+              reply(encode(CurrentHeader(node), std::get<Result>(*result)));
+            });
 }
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_PROPOSE_H_

@@ -16,7 +16,7 @@
 #include "server/state/convert.h"
 #include "server/state/validate.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // Limits of one piece; a single key-value may be larger. etcd's pieces are
@@ -26,7 +26,8 @@ constexpr uint64_t kPieceBytes = 256 << 10;
 // The work of one turn on the pool (see RangeScan): a whole piece, usually.
 constexpr size_t kTurnWork = 3 * kPieceKeys;
 // Half a piece, because a turn also takes the key-value that exceeds its work.
-constexpr size_t kCuttingWork = kPieceBytes / 2 / RangeScan::kBytesPerWork;
+constexpr size_t kCuttingWork =
+    kPieceBytes / 2 / engine::RangeScan::kBytesPerWork;
 constexpr Duration kCompactionCheckInterval = std::chrono::milliseconds(100);
 
 bool InKeyOrder(const etcdserverpb::RangeRequest& request) {
@@ -37,8 +38,8 @@ bool InKeyOrder(const etcdserverpb::RangeRequest& request) {
 class RangeStream : public StreamHandler,
                     public std::enable_shared_from_this<RangeStream> {
  public:
-  RangeStream(Node* node, std::shared_ptr<ReadPool> pool, Loop* timer,
-              std::shared_ptr<StreamSink> sink)
+  RangeStream(server::Node* node, std::shared_ptr<server::ReadPool> pool,
+              Loop* timer, std::shared_ptr<StreamSink> sink)
       : node_(node),
         pool_(std::move(pool)),
         timer_(timer),
@@ -73,7 +74,7 @@ class RangeStream : public StreamHandler,
           "grpc: error unmarshalling request: not a "
           "etcdserverpb.RangeRequest");
     }
-    RETURN_IF_ERROR(CheckRange(request_));
+    RETURN_IF_ERROR(server::CheckRange(request_));
     listing_ = !InKeyOrder(request_);
     if (!listing_ ||
         request_.sort_order() == etcdserverpb::RangeRequest::NONE) {
@@ -103,7 +104,7 @@ class RangeStream : public StreamHandler,
     pool_->Add(budget_ == nullptr ? nullptr : budget_->account(),
                [self = shared_from_this()] {
                  self->TakeTurn();
-                 return ReadPool::Next::kDone;
+                 return server::ReadPool::Next::kDone;
                });
   }
 
@@ -180,7 +181,7 @@ class RangeStream : public StreamHandler,
   void BeginScan() {
     RangeRequest request = NextPiece();
     if (first_read_ && DelaysCompaction()) {
-      std::shared_ptr<PinnedReader> later = node_->store()->Pin();
+      std::shared_ptr<engine::PinnedReader> later = node_->store()->Pin();
       listing_ = later->compacted() > request.revision;
       if (!listing_) reader_ = std::move(later);
     }
@@ -204,7 +205,8 @@ class RangeStream : public StreamHandler,
     const bool limit_reached =
         request_.limit() > 0 && taken_ == request_.limit();
     if (piece.more && !limit_reached) {
-      ASSIGN_OR_RETURN(const KeyValue last, DecodeKeyValue(piece.kvs.back()));
+      ASSIGN_OR_RETURN(const KeyValue last,
+                       engine::DecodeKeyValue(piece.kvs.back()));
       if (!listing_) from_.assign(last.key).push_back('\0');
       sink_->Write(StreamMessage(EncodeRangePiece(piece, nullptr)));
       return true;
@@ -217,14 +219,14 @@ class RangeStream : public StreamHandler,
   }
 
   Status CheckAccess() const {
-    ASSIGN_OR_RETURN(const Access access,
+    ASSIGN_OR_RETURN(const server::Access access,
                      node_->auth()->AccessOf(sink_->credentials()));
     return access.CheckRead(
         {.key = request_.key(), .end = request_.range_end()});
   }
 
   RangeRequest NextPiece() const {
-    RangeRequest piece = FromProto(request_);
+    RangeRequest piece = server::FromProto(request_);
     piece.max_bytes = kPieceBytes;
     piece.limit = request_.limit() > 0
                       ? std::min(request_.limit() - taken_, kPieceKeys)
@@ -236,17 +238,18 @@ class RangeStream : public StreamHandler,
     return piece;
   }
 
-  Node* const node_;
-  const std::shared_ptr<ReadPool> pool_;
+  server::Node* const node_;
+  const std::shared_ptr<server::ReadPool> pool_;
   Loop* const timer_;
   const std::shared_ptr<StreamSink> sink_;
-  CallBudget* const budget_;  // lives as long as the sink; may be null
+  server::CallBudget* const budget_;  // lives as long as the sink; may be null
   etcdserverpb::RangeRequest request_;  // constant once parsed
 
   // Used by the turn while reading_ is set, otherwise under the mutex.
-  std::shared_ptr<PinnedReader> reader_;  // null once the rest is listed
-  std::unique_ptr<RangeScan> scan_;       // of a piece, or of the whole rest
-  bool listing_ = false;                  // it is of the whole rest
+  std::shared_ptr<engine::PinnedReader>
+      reader_;                               // null once the rest is listed
+  std::unique_ptr<engine::RangeScan> scan_;  // of a piece, or of the whole rest
+  bool listing_ = false;                     // it is of the whole rest
   bool first_read_ = false;
   Revision first_revision_;  // the store's revision at the first piece
   int64_t count_ = 0;
@@ -262,7 +265,8 @@ class RangeStream : public StreamHandler,
 
 }  // namespace
 
-StreamMethod RangeStreamMethod(Node* node, std::shared_ptr<ReadPool> pool,
+StreamMethod RangeStreamMethod(server::Node* node,
+                               std::shared_ptr<server::ReadPool> pool,
                                Loop* timer) {
   return {
       "/etcdserverpb.KV/RangeStream",
@@ -272,4 +276,4 @@ StreamMethod RangeStreamMethod(Node* node, std::shared_ptr<ReadPool> pool,
       }};
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

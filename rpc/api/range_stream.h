@@ -8,7 +8,7 @@
 #include "server/load/read_pool.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // KV.RangeStream, as in etcd 3.7: sends a range in pieces, all at the revision
 // of the first. Each is read on `pool` once the client has taken the earlier
@@ -23,9 +23,10 @@ namespace strata {
 // A compaction does not end the stream. If one passes its revision, the stream
 // lists its remaining keys, within the call's budget, so that the compaction
 // need not wait for the client. `timer` looks for that while the client pauses.
-StreamMethod RangeStreamMethod(Node* node, std::shared_ptr<ReadPool> pool,
+StreamMethod RangeStreamMethod(server::Node* node,
+                               std::shared_ptr<server::ReadPool> pool,
                                Loop* timer);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_RANGE_STREAM_H_

@@ -15,18 +15,20 @@
 #include "rpc/testing/member_testing.h"
 #include "server/load/budget.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // Has room for some messages, and for more after MakeRoom.
 class SlowSink : public StreamSink {
  public:
   explicit SlowSink(int room, uint64_t budget_bytes = 0)
-      : budget_(std::make_shared<ConnectionBudget>(
-            std::make_shared<Budget>(budget_bytes))),
+      : budget_(std::make_shared<server::ConnectionBudget>(
+            std::make_shared<server::Budget>(budget_bytes))),
         room_(room) {}
 
-  Credentials credentials() const override { return {.budget = &budget_}; }
+  server::Credentials credentials() const override {
+    return {.budget = &budget_};
+  }
 
   bool Writable() const override {
     const std::lock_guard lock(mutex_);
@@ -82,7 +84,7 @@ class SlowSink : public StreamSink {
   }
 
  private:
-  mutable CallBudget budget_;
+  mutable server::CallBudget budget_;
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   // Guarded by mutex_:
@@ -131,8 +133,8 @@ class RangeStreamTest : public testing::Test {
   }
 
   TestMember member_{Level::V3_6()};
-  const std::shared_ptr<ReadPool> pool_ =
-      std::make_shared<ReadPool>(std::vector<Loop*>{member_.worker()});
+  const std::shared_ptr<server::ReadPool> pool_ =
+      std::make_shared<server::ReadPool>(std::vector<Loop*>{member_.worker()});
 };
 
 TEST_F(RangeStreamTest, PiecesMergedAreTheAnswerOfRange) {
@@ -243,4 +245,4 @@ TEST_F(RangeStreamTest, GoneMeanwhile) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -9,7 +9,7 @@
 #include "rpc/api/header.h"
 #include "snapshot/db_snapshot.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // etcd's blob size, which tools that show progress expect.
@@ -19,7 +19,8 @@ constexpr auto kPatience = std::chrono::minutes(1);
 class SnapshotStream : public StreamHandler,
                        public std::enable_shared_from_this<SnapshotStream> {
  public:
-  SnapshotStream(Node* node, Loop* copier, std::shared_ptr<StreamSink> sink)
+  SnapshotStream(server::Node* node, Loop* copier,
+                 std::shared_ptr<StreamSink> sink)
       : node_(node), copier_(copier), sink_(std::move(sink)) {}
 
   bool OnMessage(std::string_view) override {
@@ -45,13 +46,13 @@ class SnapshotStream : public StreamHandler,
   void Copy() {
     expected_bytes_ = node_->store()->Sizes().file_bytes;
     // etcdctl 3.6 and later prints the storage version.
-    const auto storage =
-        node_->store()->Get(Table::kMeta, meta::kStorageVersion);
+    const auto storage = node_->store()->Get(engine::Table::kMeta,
+                                             engine::meta::kStorageVersion);
     if (storage.ok() && *storage) storage_version_ = **storage;
-    const auto database = [this](const ByteSink& sink) {
+    const auto database = [this](const snapshot::ByteSink& sink) {
       return node_->store()->WriteSnapshot(sink);
     };
-    Status status = StreamDbSnapshot(
+    Status status = snapshot::StreamDbSnapshot(
         database, [this](std::string_view piece) { return Send(piece); });
     sink_->Finish(status);
   }
@@ -89,7 +90,7 @@ class SnapshotStream : public StreamHandler,
     return Status::Ok();
   }
 
-  Node* const node_;
+  server::Node* const node_;
   Loop* const copier_;
   const std::shared_ptr<StreamSink> sink_;
   // Bound to copier_.
@@ -104,7 +105,7 @@ class SnapshotStream : public StreamHandler,
 
 }  // namespace
 
-StreamMethod SnapshotMethod(Node* node, Loop* copier) {
+StreamMethod SnapshotMethod(server::Node* node, Loop* copier) {
   return {"/etcdserverpb.Maintenance/Snapshot",
           [node, copier](std::shared_ptr<StreamSink> sink) {
             return std::make_shared<SnapshotStream>(node, copier,
@@ -112,4 +113,4 @@ StreamMethod SnapshotMethod(Node* node, Loop* copier) {
           }};
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -5,15 +5,15 @@
 #include "rpc/api/stream.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Maintenance.Snapshot, for `etcdctl snapshot save`: sends the store as a bbolt
 // file in pieces, then its SHA-256. Writes continue meanwhile. The store is
 // read on `copier`, which waits for the client, so snapshots run one at a time.
 // The call fails if the client reads nothing for a minute. `node` and `copier`
 // outlive the method.
-StreamMethod SnapshotMethod(Node* node, Loop* copier);
+StreamMethod SnapshotMethod(server::Node* node, Loop* copier);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_SNAPSHOT_STREAM_H_

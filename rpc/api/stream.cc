@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 class RefusedCall : public StreamHandler {
@@ -48,4 +48,4 @@ std::shared_ptr<StreamHandler> RefuseCall(const Status& refusal,
   return std::make_shared<RefusedCall>();
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -31,7 +31,7 @@
 //   StreamMethod{"/echo.Echo/Echo", [](std::shared_ptr<StreamSink> sink) {
 //     return std::make_shared<Echo>(std::move(sink));
 //   }};
-namespace strata {
+namespace strata::rpc {
 
 // A message to be sent, in pieces: bytes of its own, and bytes that it shares
 // with others, so that a large value is not copied for each of its readers.
@@ -116,7 +116,7 @@ class StreamSink {
   virtual ~StreamSink() = default;
 
   // The caller's credentials. Their data lives as long as the sink.
-  virtual Credentials credentials() const { return {}; }
+  virtual server::Credentials credentials() const { return {}; }
   // The call's metadata. Its data also lives as long as the sink.
   virtual CallMetadata metadata() const { return {.is_stream = true}; }
 
@@ -173,6 +173,6 @@ struct StreamMethod {
       open;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_STREAM_H_

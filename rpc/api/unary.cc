@@ -1,8 +1,8 @@
 #include "rpc/api/unary.h"
 
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
-namespace strata {
+namespace strata::rpc {
 
 Status UnknownMethodError(std::string_view path) {
   const std::string_view name = path.substr(path.starts_with('/') ? 1 : 0);
@@ -25,4 +25,4 @@ Status UnknownMethodError(std::string_view path) {
                             service_name);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

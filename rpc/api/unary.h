@@ -14,7 +14,7 @@
 
 // A method of the API without a transport: bytes in, bytes out. What serves it
 // (gRPC, the JSON gateway, the simulator) decides where the bytes come from.
-namespace strata {
+namespace strata::rpc {
 
 // Receives the serialized response or an error. Called exactly once, on any
 // thread, possibly before the method returns. The request and its arena may be
@@ -25,8 +25,9 @@ struct UnaryMethod {
   std::string path = {};  // "/etcdserverpb.KV/Range"
   // Thread-safe. `request` is borrowed during the call, `arena` and what the
   // credentials refer to until `reply`.
-  std::function<void(const Credentials& credentials, std::string_view request,
-                     google::protobuf::Arena* arena, Reply reply)>
+  std::function<void(const server::Credentials& credentials,
+                     std::string_view request, google::protobuf::Arena* arena,
+                     Reply reply)>
       call = {};
   // Whether the call runs mostly on the node's loop, which logs and syncs.
   bool through_log = false;
@@ -37,9 +38,10 @@ struct UnaryMethod {
 // with Internal, as on a Go server.
 template <typename Request, typename Serve>
 UnaryMethod MakeUnaryOf(const std::string& path, Serve serve) {
-  auto call = [serve = std::move(serve)](
-                  const Credentials& credentials, std::string_view bytes,
-                  google::protobuf::Arena* arena, Reply reply) {
+  auto call = [serve = std::move(serve)](const server::Credentials& credentials,
+                                         std::string_view bytes,
+                                         google::protobuf::Arena* arena,
+                                         Reply reply) {
     auto* request = google::protobuf::Arena::CreateMessage<Request>(arena);
     if (!request->ParseFromArray(bytes.data(),
                                  static_cast<int>(bytes.size()))) {
@@ -56,11 +58,11 @@ UnaryMethod MakeUnaryOf(const std::string& path, Serve serve) {
 // caller's credentials.
 template <typename Request, typename Service>
 UnaryMethod MakeUnary(const std::string& path, Service* service,
-                      void (Service::*method)(const Credentials&, Request*,
-                                              Reply)) {
+                      void (Service::*method)(const server::Credentials&,
+                                              Request*, Reply)) {
   return MakeUnaryOf<Request>(
-      path, [service, method](const Credentials& credentials, Request* request,
-                              Reply reply) {
+      path, [service, method](const server::Credentials& credentials,
+                              Request* request, Reply reply) {
         (service->*method)(credentials, request, std::move(reply));
       });
 }
@@ -68,8 +70,8 @@ template <typename Request, typename Service>
 UnaryMethod MakeUnary(const std::string& path, Service* service,
                       void (Service::*method)(Request*, Reply)) {
   return MakeUnaryOf<Request>(
-      path,
-      [service, method](const Credentials&, Request* request, Reply reply) {
+      path, [service, method](const server::Credentials&, Request* request,
+                              Reply reply) {
         (service->*method)(request, std::move(reply));
       });
 }
@@ -78,6 +80,6 @@ UnaryMethod MakeUnary(const std::string& path, Service* service,
 // server's text if etcd lacks the method too.
 Status UnknownMethodError(std::string_view path);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_UNARY_H_

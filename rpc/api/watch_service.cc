@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "proto/rpc.pb.h"
 #include "rpc/api/encode_watch.h"
 #include "rpc/api/header.h"
-#include "rpc/proto/rpc.pb.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using etcdserverpb::WatchCreateRequest;
@@ -98,7 +98,7 @@ class WatchService::Handler : public StreamHandler,
   void OnReadsDone() override {}
 
   void OnDone() override {
-    std::unique_ptr<WatchStream> stream;
+    std::unique_ptr<engine::WatchStream> stream;
     const MutexLock lock(&mutex_);
     stream = std::move(stream_);
     encoder_.reset();
@@ -154,7 +154,7 @@ class WatchService::Handler : public StreamHandler,
     if (request.start >= Revision(0)) {
       const auto access = node()->auth()->AccessOf(sink_->credentials());
       const Status allowed =
-          access.ok() ? access->CheckRead(WatchedRange(request.range))
+          access.ok() ? access->CheckRead(engine::WatchedRange(request.range))
                       : access.status();
       if (!allowed.ok()) return stream_->Refuse(GoText(allowed));
       user_ = access->caller().user;
@@ -165,17 +165,17 @@ class WatchService::Handler : public StreamHandler,
   // If users or roles have changed, cancels the watchers of keys that the
   // client may no longer read, and returns their ids.
   std::vector<WatchId> CheckAgain() REQUIRES(mutex_) {
-    const AuthStore& store = node()->auth()->store();
+    const server::AuthStore& store = node()->auth()->store();
     const uint64_t changes = store.changes();
     if (std::exchange(checked_at_, changes) == changes) return {};
-    Caller caller{.user = user_};
+    server::Caller caller{.user = user_};
     if (user_.empty()) {  // no user was required when the watchers began
       auto known = node()->auth()->Identify(sink_->credentials());
       if (known.ok()) caller = *std::move(known);
     }
     // Check the user's current permissions, however old the token is.
     if (!caller.user.empty()) caller.revision = UINT64_MAX;
-    const Access access = store.AccessOf(caller);
+    const server::Access access = store.AccessOf(caller);
     return stream_->CancelFor([&access](const KeyRange& range) {
       const Status allowed = access.CheckRead(range);
       return allowed.ok() ? std::string() : GoText(allowed);
@@ -205,12 +205,13 @@ class WatchService::Handler : public StreamHandler,
 
   // Takes the next responses; returns false if no more are ready. Drops the
   // events of watchers that lost read permission meanwhile.
-  bool NextAllowed(std::vector<SharedResponse>* responses) REQUIRES(mutex_) {
+  bool NextAllowed(std::vector<engine::SharedResponse>* responses)
+      REQUIRES(mutex_) {
     CheckAgain();
     const bool more = stream_->NextAll(responses);
     const std::vector<WatchId> ended = CheckAgain();
     if (ended.empty()) return more;
-    DropEvents(ended, responses);
+    engine::DropEvents(ended, responses);
     return true;  // the cancellations remain to be sent
   }
 
@@ -221,9 +222,9 @@ class WatchService::Handler : public StreamHandler,
     const bool more = NextAllowed(&responses_);
     if (responses_.empty()) return more;
     WatchBatch batch(CurrentHeader(node()), responses_.size());
-    for (SharedResponse& shared : responses_) {
+    for (engine::SharedResponse& shared : responses_) {
       if (unsent_.empty() && batch.Add(shared, max_bytes())) continue;
-      const WatchResponse& first =
+      const engine::WatchResponse& first =
           unsent_.emplace_back(std::move(shared.response));
       for (const WatchId id : shared.also_for) {
         unsent_.emplace_back(first).id = id;
@@ -234,7 +235,7 @@ class WatchService::Handler : public StreamHandler,
     return more;
   }
 
-  ResponseHeader HeaderOf(const WatchResponse& response) const {
+  ResponseHeader HeaderOf(const engine::WatchResponse& response) const {
     ResponseHeader header = CurrentHeader(node());
     header.revision = response.revision;
     return header;
@@ -243,19 +244,19 @@ class WatchService::Handler : public StreamHandler,
   uint64_t max_bytes() const {
     return service_->options_.max_request_bytes + limits::kGrpcOverheadBytes;
   }
-  Node* node() const { return service_->node_; }
+  server::Node* node() const { return service_->node_; }
 
   WatchService* const service_;
   const std::shared_ptr<StreamSink> sink_;
 
   Mutex mutex_;
   // Null once the call is over.
-  std::unique_ptr<WatchStream> stream_ GUARDED_BY(mutex_);
+  std::unique_ptr<engine::WatchStream> stream_ GUARDED_BY(mutex_);
   std::string user_ GUARDED_BY(mutex_);         // empty: no user
   uint64_t checked_at_ GUARDED_BY(mutex_) = 0;  // auth's changes() last seen
-  std::vector<SharedResponse> responses_ GUARDED_BY(mutex_);  // reused
+  std::vector<engine::SharedResponse> responses_ GUARDED_BY(mutex_);  // reused
   // A response that is not small, and those after it.
-  std::deque<WatchResponse> unsent_ GUARDED_BY(mutex_);
+  std::deque<engine::WatchResponse> unsent_ GUARDED_BY(mutex_);
   // Of the first of them, while it is sent in steps.
   std::optional<WatchEncoder> encoder_ GUARDED_BY(mutex_);
   bool step_queued_ GUARDED_BY(mutex_) = false;
@@ -270,4 +271,4 @@ StreamMethod WatchService::Watch() {
           }};
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -9,7 +9,7 @@
 #include "rpc/api/stream.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 struct WatchServiceOptions {
   // Larger responses are fragmented for watchers that accept fragments.
@@ -23,7 +23,7 @@ struct WatchServiceOptions {
 // otherwise only a position in the store's changes.
 class WatchService {
  public:
-  WatchService(Node* node, WatchServiceOptions options)
+  WatchService(server::Node* node, WatchServiceOptions options)
       : node_(node), options_(options) {}
 
   // The service outlives its streams.
@@ -32,10 +32,10 @@ class WatchService {
  private:
   class Handler;
 
-  Node* const node_;
+  server::Node* const node_;
   const WatchServiceOptions options_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_API_WATCH_SERVICE_H_

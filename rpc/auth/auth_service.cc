@@ -8,32 +8,32 @@
 #include "rpc/auth/login.h"
 #include "server/auth/logins.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
 
 // What an answer says beside its header.
 template <typename Response>
-void Fill(const AuthResult&, Response*) {}
-void Fill(const AuthResult& result,
+void Fill(const server::AuthResult&, Response*) {}
+void Fill(const server::AuthResult& result,
           etcdserverpb::AuthStatusResponse* response) {
   response->set_enabled(result.enabled);
   response->set_authrevision(result.revision);
 }
-void Fill(const AuthResult& result,
+void Fill(const server::AuthResult& result,
           etcdserverpb::AuthUserGetResponse* response) {
   for (const std::string& name : result.names) response->add_roles(name);
 }
-void Fill(const AuthResult& result,
+void Fill(const server::AuthResult& result,
           etcdserverpb::AuthUserListResponse* response) {
   for (const std::string& name : result.names) response->add_users(name);
 }
-void Fill(const AuthResult& result,
+void Fill(const server::AuthResult& result,
           etcdserverpb::AuthRoleListResponse* response) {
   for (const std::string& name : result.names) response->add_roles(name);
 }
-void Fill(const AuthResult& result,
+void Fill(const server::AuthResult& result,
           etcdserverpb::AuthRoleGetResponse* response) {
   for (const authpb::Permission& each : result.permissions) {
     *response->add_perm() = each;
@@ -42,14 +42,14 @@ void Fill(const AuthResult& result,
 
 // Sends the request, which `set` puts into the entry, through the log.
 template <typename Response, typename Request>
-void ProposeAuth(Node* node, const Credentials& credentials,
+void ProposeAuth(server::Node* node, const server::Credentials& credentials,
                  void (InternalRaftRequest::*set)(Request*), Request* request,
                  Reply reply) {
   InternalRaftRequest* const proposal = NewRaftRequest(request);
   (proposal->*set)(request);
-  Propose<AuthResult>(
+  Propose<server::AuthResult>(
       node, credentials, proposal,
-      [](const ResponseHeader& header, const AuthResult& result) {
+      [](const ResponseHeader& header, const server::AuthResult& result) {
         Response response;
         FillHeader(header, response.mutable_header());
         Fill(result, &response);
@@ -59,11 +59,12 @@ void ProposeAuth(Node* node, const Credentials& credentials,
 }
 
 template <typename Response, typename Request>
-UnaryMethod MakeLogged(Node* node, const std::string& name,
+UnaryMethod MakeLogged(server::Node* node, const std::string& name,
                        void (InternalRaftRequest::*set)(Request*)) {
   return MakeUnaryOf<Request>(
-      "/etcdserverpb.Auth/" + name, [node, set](const Credentials& credentials,
-                                                Request* request, Reply reply) {
+      "/etcdserverpb.Auth/" + name,
+      [node, set](const server::Credentials& credentials, Request* request,
+                  Reply reply) {
         ProposeAuth<Response>(node, credentials, set, request,
                               std::move(reply));
       });
@@ -78,7 +79,7 @@ Status CheckNewName(const std::string& name) {
 
 // At a level at which members hash passwords themselves, others need the
 // password: the log has both then, and ours take the hash.
-bool OthersHash(const Node& node) {
+bool OthersHash(const server::Node& node) {
   return node.level().LogsPasswords() && node.membership().members.size() > 1;
 }
 
@@ -153,7 +154,7 @@ void AuthService::HashPasswordOf(Request* request, Next next, Reply reply) {
 }
 
 // Who may not add users does not have passwords hashed either.
-void AuthService::UserAdd(const Credentials& credentials,
+void AuthService::UserAdd(const server::Credentials& credentials,
                           etcdserverpb::AuthUserAddRequest* request,
                           Reply reply) {
   Status allowed = node_->auth()->CheckRoot(credentials);
@@ -178,7 +179,7 @@ void AuthService::UserAdd(const Credentials& credentials,
 }
 
 void AuthService::UserChangePassword(
-    const Credentials& credentials,
+    const server::Credentials& credentials,
     etcdserverpb::AuthUserChangePasswordRequest* request, Reply reply) {
   Status allowed = node_->auth()->CheckRoot(credentials);
   if (!allowed.ok()) return reply(std::move(allowed));
@@ -193,7 +194,7 @@ void AuthService::UserChangePassword(
   HashPasswordOf(request, propose, std::move(reply));
 }
 
-void AuthService::RoleAdd(const Credentials& credentials,
+void AuthService::RoleAdd(const server::Credentials& credentials,
                           etcdserverpb::AuthRoleAddRequest* request,
                           Reply reply) {
   Status named = CheckNewName(request->name());
@@ -209,4 +210,4 @@ void AuthService::RoleAdd(const Credentials& credentials,
       std::move(reply));
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

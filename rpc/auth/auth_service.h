@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "base/loop.h"
+#include "proto/rpc.pb.h"
 #include "rpc/api/unary.h"
-#include "rpc/proto/rpc.pb.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Users, roles, and logins. Thread-safe.
 //
@@ -22,17 +22,17 @@ class AuthService {
   static constexpr size_t kMaxRoles = 10'000;
 
   // `loop`: see Login.
-  AuthService(Node* node, Loop* loop) : node_(node), loop_(loop) {}
+  AuthService(server::Node* node, Loop* loop) : node_(node), loop_(loop) {}
 
   std::vector<UnaryMethod> Methods();
 
   void Authenticate(etcdserverpb::AuthenticateRequest* request, Reply reply);
-  void UserAdd(const Credentials& credentials,
+  void UserAdd(const server::Credentials& credentials,
                etcdserverpb::AuthUserAddRequest* request, Reply reply);
-  void UserChangePassword(const Credentials& credentials,
+  void UserChangePassword(const server::Credentials& credentials,
                           etcdserverpb::AuthUserChangePasswordRequest* request,
                           Reply reply);
-  void RoleAdd(const Credentials& credentials,
+  void RoleAdd(const server::Credentials& credentials,
                etcdserverpb::AuthRoleAddRequest* request, Reply reply);
 
  private:
@@ -41,10 +41,10 @@ class AuthService {
   template <typename Request, typename Next>
   void HashPasswordOf(Request* request, Next next, Reply reply);
 
-  Node* const node_;
+  server::Node* const node_;
   Loop* const loop_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_AUTH_AUTH_SERVICE_H_

@@ -11,19 +11,19 @@
 #include "base/mutex.h"
 #include "rpc/api/health_service.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // Decides whether a call must wait until this member has caught up.
 class CatchUp {
  public:
   // Probes and operators may look at a member while it joins.
-  CatchUp(Node* node, std::string_view path)
+  CatchUp(server::Node* node, std::string_view path)
       : node_(node),
         joined_(std::make_shared<std::atomic<bool>>(
             path.starts_with("/grpc.health.") || path.ends_with("/Status"))) {}
 
-  bool Needed(const Credentials& credentials) const {
+  bool Needed(const server::Credentials& credentials) const {
     if (!*joined_) {
       if (!HasJoined(*node_)) return true;
       *joined_ = true;
@@ -33,7 +33,7 @@ class CatchUp {
   }
 
  private:
-  Node* node_;
+  server::Node* node_;
   std::shared_ptr<std::atomic<bool>> joined_;
 };
 
@@ -125,11 +125,12 @@ class WaitingHandler : public StreamHandler,
 
 }  // namespace
 
-void AwaitToken(Node* node, UnaryMethod* method) {
+void AwaitToken(server::Node* node, UnaryMethod* method) {
   method->call = [node, catch_up = CatchUp(node, method->path),
                   call = std::move(method->call)](
-                     const Credentials& credentials, std::string_view request,
-                     google::protobuf::Arena* arena, Reply reply) {
+                     const server::Credentials& credentials,
+                     std::string_view request, google::protobuf::Arena* arena,
+                     Reply reply) {
     if (!catch_up.Needed(credentials)) {
       return call(credentials, request, arena, std::move(reply));
     }
@@ -141,13 +142,13 @@ void AwaitToken(Node* node, UnaryMethod* method) {
   };
 }
 
-void AwaitToken(Node* node, const Credentials& credentials,
+void AwaitToken(server::Node* node, const server::Credentials& credentials,
                 std::function<void(const Status&)> done) {
   if (!CatchUp(node, "").Needed(credentials)) return done(Status::Ok());
   node->ReadIndex(std::move(done));
 }
 
-void AwaitToken(Node* node, StreamMethod* method) {
+void AwaitToken(server::Node* node, StreamMethod* method) {
   method->open =
       [node, catch_up = CatchUp(node, method->path),
        begin = std::move(method->open)](const std::shared_ptr<StreamSink>& sink)
@@ -159,4 +160,4 @@ void AwaitToken(Node* node, StreamMethod* method) {
   };
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -7,20 +7,20 @@
 #include "rpc/api/unary.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // A client may log in at one member and go on at another, which has not applied
 // the login yet. From then on a call of `method` with such a token waits until
 // this member has. On a member that is still joining, which knows no keys,
 // users or members yet, every call waits but Status and health checks. `node`
 // outlives the method.
-void AwaitToken(Node* node, UnaryMethod* method);
-void AwaitToken(Node* node, StreamMethod* method);
+void AwaitToken(server::Node* node, UnaryMethod* method);
+void AwaitToken(server::Node* node, StreamMethod* method);
 // The same wait for a caller that is not a method. Calls `done` once, on any
 // thread, possibly before it returns.
-void AwaitToken(Node* node, const Credentials& credentials,
+void AwaitToken(server::Node* node, const server::Credentials& credentials,
                 std::function<void(const Status&)> done);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_AUTH_AWAIT_TOKEN_H_

@@ -10,7 +10,7 @@
 #include "rpc/auth/await_token.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // A learner serves next to nothing, as clients take it for a member. Of Range
@@ -21,17 +21,18 @@ bool LearnersServe(std::string_view path) {
          path == "/etcdserverpb.Maintenance/Snapshot";
 }
 
-void RefuseAsLearner(const Node* node, UnaryMethod* method) {
+void RefuseAsLearner(const server::Node* node, UnaryMethod* method) {
   if (LearnersServe(method->path)) return;
   method->call = [node, call = std::move(method->call)](
-                     const Credentials& credentials, std::string_view request,
-                     google::protobuf::Arena* arena, Reply reply) {
+                     const server::Credentials& credentials,
+                     std::string_view request, google::protobuf::Arena* arena,
+                     Reply reply) {
     if (node->is_learner()) return reply(errors::NotSupportedForLearner());
     call(credentials, request, arena, std::move(reply));
   };
 }
 
-void RefuseAsLearner(const Node* node, StreamMethod* method) {
+void RefuseAsLearner(const server::Node* node, StreamMethod* method) {
   if (LearnersServe(method->path)) return;
   method->open = [node, begin = std::move(method->open)](
                      const std::shared_ptr<StreamSink>& sink) {
@@ -135,7 +136,7 @@ Status LegacyError(const Status& refusal) {
 
 class CallerCheck {
  public:
-  CallerCheck(Node* node, const std::string& path)
+  CallerCheck(server::Node* node, const std::string& path)
       : node_(node),
         path_(path),
         rule_(RuleOf(path, node->level())),
@@ -146,7 +147,7 @@ class CallerCheck {
   }
 
   // REQUIRES: needed()
-  Status Run(const Credentials& credentials) const {
+  Status Run(const server::Credentials& credentials) const {
     if (rule_ == Rule::kNobody) {
       return Status(Code::kPermissionDenied,
                     "etcdserver: permission denied: the server has no access "
@@ -160,25 +161,26 @@ class CallerCheck {
   }
 
  private:
-  Node* node_;
+  server::Node* node_;
   std::string path_;
   Rule rule_;
   bool legacy_errors_;
 };
 
-void RequireAuth(Node* node, UnaryMethod* method) {
+void RequireAuth(server::Node* node, UnaryMethod* method) {
   const CallerCheck check(node, method->path);
   if (!check.needed()) return;
   method->call = [check, call = std::move(method->call)](
-                     const Credentials& credentials, std::string_view request,
-                     google::protobuf::Arena* arena, Reply reply) {
+                     const server::Credentials& credentials,
+                     std::string_view request, google::protobuf::Arena* arena,
+                     Reply reply) {
     Status allowed = check.Run(credentials);
     if (!allowed.ok()) return reply(std::move(allowed));
     call(credentials, request, arena, std::move(reply));
   };
 }
 
-void RequireAuth(Node* node, StreamMethod* method) {
+void RequireAuth(server::Node* node, StreamMethod* method) {
   const CallerCheck check(node, method->path);
   if (!check.needed()) return;
   method->open = [check, begin = std::move(method->open)](
@@ -191,7 +193,7 @@ void RequireAuth(Node* node, StreamMethod* method) {
 
 // The last wrapper runs first.
 template <typename Method>
-void GuardEach(Node* node, std::vector<Method>* methods) {
+void GuardEach(server::Node* node, std::vector<Method>* methods) {
   for (Method& method : *methods) {
     RequireAuth(node, &method);
     AwaitToken(node, &method);
@@ -201,12 +203,12 @@ void GuardEach(Node* node, std::vector<Method>* methods) {
 
 }  // namespace
 
-void Guard(Node* node, std::vector<UnaryMethod>* methods) {
+void Guard(server::Node* node, std::vector<UnaryMethod>* methods) {
   GuardEach(node, methods);
 }
 
-void Guard(Node* node, std::vector<StreamMethod>* methods) {
+void Guard(server::Node* node, std::vector<StreamMethod>* methods) {
   GuardEach(node, methods);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -7,16 +7,16 @@
 #include "rpc/api/unary.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Wraps each method in the checks that precede its handler, in this order: a
 // learner refuses most methods, a token that is ahead of this member is awaited
 // (await_token.h), and the caller must satisfy the method's rule in guard.cc.
 // A method without a rule refuses every call, even while auth is off.
 // `node` outlives the methods.
-void Guard(Node* node, std::vector<UnaryMethod>* methods);
-void Guard(Node* node, std::vector<StreamMethod>* methods);
+void Guard(server::Node* node, std::vector<UnaryMethod>* methods);
+void Guard(server::Node* node, std::vector<StreamMethod>* methods);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_AUTH_GUARD_H_

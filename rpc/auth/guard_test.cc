@@ -15,7 +15,7 @@
 
 #include "rpc/testing/member_testing.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 namespace protobuf = google::protobuf;
@@ -109,7 +109,7 @@ class FirstEventSink : public StreamSink {
  public:
   explicit FirstEventSink(std::string user) : user_(std::move(user)) {}
 
-  Credentials credentials() const override {
+  server::Credentials credentials() const override {
     return {.certificate_name = user_};
   }
   bool Writable() const override { return true; }
@@ -238,4 +238,4 @@ TEST(GuardTest, AMethodWithoutARuleIsRefused) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -6,9 +6,9 @@
 #include "rpc/api/header.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::rpc {
 
-void Login::Start(Node* node, Loop* loop,
+void Login::Start(server::Node* node, Loop* loop,
                   const etcdserverpb::AuthenticateRequest& request,
                   Reply reply) {
   auto login = std::make_shared<Login>(node, loop, request.name(),
@@ -20,8 +20,8 @@ void Login::Start(Node* node, Loop* loop,
   });
 }
 
-Login::Login(Node* node, Loop* loop, std::string name, std::string password,
-             Reply reply)
+Login::Login(server::Node* node, Loop* loop, std::string name,
+             std::string password, Reply reply)
     : node_(node),
       loop_(loop),
       name_(std::move(name)),
@@ -49,13 +49,13 @@ void Login::Checked(const StatusOr<bool>& right) {
   authenticate->set_name(name_);
   authenticate->set_simple_token(node_->auth()->tokens()->NewSecret());
   node_->Propose(&request_, [self = shared_from_this()](
-                                const StatusOr<ApplyResult>& result) {
+                                const StatusOr<server::ApplyResult>& result) {
     if (!result.ok()) return self->reply_(result.status());
-    self->Logged(std::get<AuthResult>(*result));
+    self->Logged(std::get<server::AuthResult>(*result));
   });
 }
 
-void Login::Logged(const AuthResult& result) {
+void Login::Logged(const server::AuthResult& result) {
   if (result.revision != checked_at_) return Check();
   const StatusOr<std::string> token = node_->auth()->tokens()->Tell(
       request_.authenticate().simple_token(), result.entry,
@@ -67,4 +67,4 @@ void Login::Logged(const AuthResult& result) {
   reply_(response.SerializeAsString());
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

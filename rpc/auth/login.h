@@ -7,12 +7,12 @@
 
 #include "base/loop.h"
 #include "base/status.h"
+#include "proto/raft_internal.pb.h"
 #include "rpc/api/unary.h"
-#include "rpc/proto/raft_internal.pb.h"
 #include "server/auth/auth_result.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // One call of Authenticate. The password is checked here, and never logged;
 // what goes through the log is the user's name and a new secret, so that all
@@ -22,18 +22,18 @@ class Login : public std::enable_shared_from_this<Login> {
  public:
   // `loop` carries on with what the threads that check passwords have found:
   // those yield to all others, who must not wait for them.
-  static void Start(Node* node, Loop* loop,
+  static void Start(server::Node* node, Loop* loop,
                     const etcdserverpb::AuthenticateRequest& request,
                     Reply reply);
-  Login(Node* node, Loop* loop, std::string name, std::string password,
+  Login(server::Node* node, Loop* loop, std::string name, std::string password,
         Reply reply);
 
  private:
   void Check();
   void Checked(const StatusOr<bool>& right);
-  void Logged(const AuthResult& result);
+  void Logged(const server::AuthResult& result);
 
-  Node* const node_;
+  server::Node* const node_;
   Loop* const loop_;
   const std::string name_;
   const std::string password_;
@@ -42,6 +42,6 @@ class Login : public std::enable_shared_from_this<Login> {
   etcdserverpb::InternalRaftRequest request_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_AUTH_LOGIN_H_

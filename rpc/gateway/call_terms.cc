@@ -4,7 +4,7 @@
 
 #include "rpc/grpc/head.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr Duration kShortestCall = std::chrono::microseconds(50);
@@ -36,4 +36,4 @@ StatusOr<CallTerms> ReadCallTerms(const HttpRequest& request) {
   return terms;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -10,7 +10,7 @@
 #include "rpc/http/handler.h"
 #include "server/auth/credentials.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // What a request's headers ask of its call: "Grpc-Timeout", and of the metadata
 // in "Grpc-Metadata-..." what has a meaning here.
@@ -21,7 +21,7 @@ struct CallTerms {
   std::optional<Duration> timeout = {};
 
   // No certificate says who calls here: the one there may be is a proxy's.
-  Credentials credentials() const { return {.token = token}; }
+  server::Credentials credentials() const { return {.token = token}; }
   // Less than any call takes.
   bool expired() const;
   CallMetadata Metadata(bool is_stream) const {
@@ -35,6 +35,6 @@ struct CallTerms {
 // InvalidArgument, in the words of etcd's gateway, for what is no timeout.
 StatusOr<CallTerms> ReadCallTerms(const HttpRequest& request);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GATEWAY_CALL_TERMS_H_

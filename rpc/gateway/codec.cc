@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "rpc/gateway/json_message.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // A larger response is converted without being parsed, which would take several
@@ -57,4 +57,4 @@ StatusOr<std::string> Codec::Encode(std::string_view response) const {
   return WriteJson(*message);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -8,9 +8,9 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "engine/level.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // The messages of one method, between JSON and bytes. A value.
 class Codec {
@@ -36,6 +36,6 @@ class Codec {
   bool server_streams_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GATEWAY_CODEC_H_

@@ -5,7 +5,7 @@
 #include "rpc/gateway/json_message.h"
 #include "rpc/http/text.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 std::string CodeText(Code code) {
@@ -126,4 +126,4 @@ HttpResponse NoSuchMethod(Level level) {
   return GatewayError(UnimplementedError("Method Not Allowed"), level);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -2,11 +2,11 @@
 #define STRATA_RPC_GATEWAY_CODES_H_
 
 #include "base/status.h"
-#include "engine/level.h"
 #include "rpc/http/handler.h"
+#include "strata/level.h"
 
 // Errors as the JSON gateway of an etcd of some level answers them.
-namespace strata {
+namespace strata::rpc {
 
 // 404 for NotFound, and so on.
 int HttpStatusOf(Code code);
@@ -21,6 +21,6 @@ std::string StreamError(const Status& status, Level level);
 HttpResponse NoSuchPath(Level level);
 HttpResponse NoSuchMethod(Level level);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GATEWAY_CODES_H_

@@ -17,7 +17,7 @@
 #include "rpc/http/text.h"
 #include "server/load/budget.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr std::string_view kRoot = "/v3/";
@@ -27,7 +27,7 @@ constexpr uint64_t kMaxStreamBodyBytes = uint64_t{1} << 40;
 
 // A response exists as a message, as text in a buffer that has grown, and in
 // the transport's output. Field names and quotes add to each key-value.
-constexpr ResponseCost kJsonCost = {.per_byte = 4, .per_key = 256};
+constexpr server::ResponseCost kJsonCost = {.per_byte = 4, .per_key = 256};
 
 // A request is so much longer in JSON: base64 of the bytes, names, quotes.
 uint64_t MaxBodyBytes(const GatewayOptions& options) {
@@ -61,7 +61,7 @@ class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
   class Call;
   // Null if it is answered already.
   std::shared_ptr<Call> Serve(const HttpRequest& head, const std::string& body,
-                              std::shared_ptr<CallBudget> budget,
+                              std::shared_ptr<server::CallBudget> budget,
                               const HttpReply& reply) const;
   HttpResponse Answer(const StatusOr<std::string>& answer) const;
 
@@ -78,7 +78,8 @@ class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
 class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
  public:
   Call(std::shared_ptr<const UnaryPlace> place, CallTerms terms,
-       std::string request, std::shared_ptr<CallBudget> budget, HttpReply reply)
+       std::string request, std::shared_ptr<server::CallBudget> budget,
+       HttpReply reply)
       : place_(std::move(place)),
         terms_(std::move(terms)),
         request_(std::move(request)),
@@ -115,7 +116,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
       const Status refused = admit(terms_.Metadata(/*is_stream=*/false));
       if (!refused.ok()) return Done(refused);
     }
-    Credentials credentials = terms_.credentials();
+    server::Credentials credentials = terms_.credentials();
     credentials.budget = budget_.get();
     place_->method_.call(
         credentials, request_, &arena_,
@@ -144,7 +145,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   const CallTerms terms_;
   const std::string request_;
   // Shared with the exchange, which lasts until the response is sent.
-  const std::shared_ptr<CallBudget> budget_;
+  const std::shared_ptr<server::CallBudget> budget_;
   const HttpReply reply_;
   google::protobuf::Arena arena_;  // the request's, until it is answered
   std::atomic<bool> answered_ = false;
@@ -154,7 +155,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
 
 std::shared_ptr<UnaryPlace::Call> UnaryPlace::Serve(
     const HttpRequest& head, const std::string& body,
-    std::shared_ptr<CallBudget> budget, const HttpReply& reply) const {
+    std::shared_ptr<server::CallBudget> budget, const HttpReply& reply) const {
   StatusOr<CallTerms> terms = ReadCallTerms(head);
   StatusOr<std::string> request = terms.ok() ? Read(body) : terms.status();
   if (request.ok() && terms->expired()) request = DeadlineExceeded();
@@ -177,13 +178,14 @@ class UnaryExchange : public HttpHandler {
       : place_(std::move(place)),
         request_(std::move(request)),
         sink_(std::move(sink)),
-        budget_(std::make_shared<CallBudget>(request_.account, kJsonCost)) {}
+        budget_(std::make_shared<server::CallBudget>(request_.account,
+                                                     kJsonCost)) {}
 
   bool OnBody(std::string_view bytes) override {
     if (!refused_.ok()) return true;
     refused_ = budget_->Reserve(body_.size() + bytes.size()).ok()
                    ? Status::Ok()
-                   : OutOfMemoryError();
+                   : server::OutOfMemoryError();
     if (refused_.ok()) {
       body_.append(bytes);
     } else {
@@ -208,7 +210,7 @@ class UnaryExchange : public HttpHandler {
   const std::shared_ptr<const UnaryPlace> place_;
   const HttpRequest request_;
   const std::shared_ptr<HttpSink> sink_;
-  const std::shared_ptr<CallBudget> budget_;
+  const std::shared_ptr<server::CallBudget> budget_;
   Status refused_;  // the body does not fit into the budget
   std::string body_;
   std::shared_ptr<UnaryPlace::Call> call_;
@@ -327,4 +329,4 @@ std::vector<HttpRoute> GatewayRoutes(const GatewayOptions& options,
   return routes;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -6,14 +6,14 @@
 
 #include "base/limits.h"
 #include "base/loop.h"
-#include "engine/level.h"
 #include "rpc/api/admission.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 #include "rpc/gateway/leader_streams.h"
 #include "rpc/http/handler.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::rpc {
 
 struct GatewayOptions {
   Level level = Level::V3_5();
@@ -37,6 +37,6 @@ std::vector<HttpRoute> GatewayRoutes(const GatewayOptions& options,
                                      const std::vector<UnaryMethod>& methods,
                                      const std::vector<StreamMethod>& streams);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GATEWAY_GATEWAY_H_

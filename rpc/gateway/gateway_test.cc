@@ -9,7 +9,7 @@
 #include "rpc/gateway/paths.h"
 #include "rpc/testing/member_testing.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // What etcd 3.4.23 said to the same requests, but for the header's ids.
@@ -39,7 +39,7 @@ class GatewayTest : public testing::Test {
   }
 
   std::string WithoutIds(std::string body) {
-    const Node* const node = member_->node();
+    const server::Node* const node = member_->node();
     const std::string ids = R"("cluster_id":")" +
                             std::to_string(node->cluster_id().value()) +
                             R"(","member_id":")" +
@@ -402,4 +402,4 @@ TEST_F(GatewayTest, LockAndElection) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -17,7 +17,7 @@
 
 #include "base/base64.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using google::protobuf::EnumDescriptor;
@@ -407,4 +407,4 @@ std::string QuoteJson(std::string_view text) {
   return quoted;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -10,7 +10,7 @@
 #include "rpc/gateway/json_value.h"
 
 // Messages of the API as JSON, as etcd's gateway reads and writes them.
-namespace strata {
+namespace strata::rpc {
 
 // Whose rules, and words, a request is read by.
 struct JsonRules {
@@ -36,6 +36,6 @@ StatusOr<std::string> WriteJson(const google::protobuf::Descriptor& type,
 // `text` as a JSON string, in quotes; <, > and & are escaped, as Go does.
 std::string QuoteJson(std::string_view text);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GATEWAY_JSON_MESSAGE_H_

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr size_t kCachedPartBytes = 8 << 20;
@@ -46,4 +46,4 @@ StatusOr<std::string> JsonParts::EncodeCached(const Codec& codec,
   return text;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

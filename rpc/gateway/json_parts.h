@@ -11,7 +11,7 @@
 #include "rpc/api/stream.h"
 #include "rpc/gateway/codec.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Converts the parts of a large message (StreamMessage::Part) to pieces of
 // text that together are the message's JSON. Watchers of the same keys send the
@@ -34,6 +34,6 @@ class JsonParts {
   size_t bytes_ GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GATEWAY_JSON_PARTS_H_

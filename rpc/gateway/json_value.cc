@@ -6,7 +6,7 @@
 
 #include "base/utf8.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using Kind = JsonValue::Kind;
@@ -374,4 +374,4 @@ size_t JsonSplitter::LiteralEnd() const {
   return end;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

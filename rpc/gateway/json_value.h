@@ -9,7 +9,7 @@
 
 #include "base/status.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // A JSON value that still knows how it was written. A value, but for `raw`.
 struct JsonValue {
@@ -65,6 +65,6 @@ class JsonSplitter {
   bool escaped_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GATEWAY_JSON_VALUE_H_

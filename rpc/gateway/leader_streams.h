@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "rpc/api/stream.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Streams whose clients asked for a leader, to be ended when there is none any
 // more. Thread-safe.
@@ -35,6 +35,6 @@ class LeaderStreams {
   std::vector<std::weak_ptr<StreamSink>> streams_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GATEWAY_LEADER_STREAMS_H_

@@ -1,6 +1,6 @@
 #include "rpc/gateway/paths.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 struct Place {
@@ -74,4 +74,4 @@ std::vector<std::string> GatewayPaths(std::string_view method) {
   return paths;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

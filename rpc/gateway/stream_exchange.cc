@@ -10,7 +10,7 @@
 #include "rpc/gateway/codes.h"
 #include "rpc/gateway/json_value.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 std::vector<HttpRequest::Header> JsonHeaders() {
@@ -55,7 +55,9 @@ class LineSink : public StreamSink {
         sink_(std::move(sink)),
         exchange_(std::move(exchange)) {}
 
-  Credentials credentials() const override { return terms_.credentials(); }
+  server::Credentials credentials() const override {
+    return terms_.credentials();
+  }
   CallMetadata metadata() const override {
     return terms_.Metadata(/*is_stream=*/true);
   }
@@ -404,4 +406,4 @@ std::shared_ptr<HttpHandler> NewStreamExchange(
   return exchange;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -5,7 +5,6 @@
 #include <memory>
 
 #include "base/loop.h"
-#include "engine/level.h"
 #include "rpc/api/stream.h"
 #include "rpc/gateway/call_terms.h"
 #include "rpc/gateway/codec.h"
@@ -13,8 +12,9 @@
 #include "rpc/gateway/leader_streams.h"
 #include "rpc/gateway/turnstile.h"
 #include "rpc/http/handler.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // What the exchanges of one streaming method have in common; outlives them.
 struct StreamPlace {
@@ -36,6 +36,6 @@ std::shared_ptr<HttpHandler> NewStreamExchange(
     std::shared_ptr<const StreamPlace> place, const HttpRequest& request,
     std::shared_ptr<HttpSink> sink);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GATEWAY_STREAM_EXCHANGE_H_

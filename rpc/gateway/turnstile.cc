@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace strata {
+namespace strata::rpc {
 
 Turnstile::Ticket Turnstile::Enter(std::function<bool()> enter) {
   {
@@ -36,4 +36,4 @@ void Turnstile::GiveUp(Ticket ticket) {
   gone = waiting_.extract(ticket);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

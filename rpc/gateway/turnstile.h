@@ -8,7 +8,7 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Lets so many in at a time; the others wait, the first one first. Thread-safe.
 class Turnstile {
@@ -34,6 +34,6 @@ class Turnstile {
   std::map<Ticket, std::function<bool()>> waiting_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GATEWAY_TURNSTILE_H_

@@ -2,7 +2,7 @@
 
 #include "rpc/grpc/connection.h"
 
-namespace strata {
+namespace strata::rpc {
 
 GrpcCall::GrpcCall(std::shared_ptr<GrpcConnection> connection, int32_t stream,
                    CallHead head, uint64_t max_message_bytes)
@@ -18,4 +18,4 @@ GrpcCall::GrpcCall(std::shared_ptr<GrpcConnection> connection, int32_t stream)
       budget_(connection_->account()),
       http2_(stream, /*max_message_bytes=*/0, /*gzip=*/false, Framing::kNone) {}
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -13,7 +13,7 @@
 #include "rpc/grpc/out_queue.h"
 #include "server/load/budget.h"
 
-namespace strata {
+namespace strata::rpc {
 
 class GrpcConnection;
 struct GrpcMethod;
@@ -54,7 +54,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
 
   const CallHead& head() const { return head_; }
   GrpcConnection* connection() const { return connection_.get(); }
-  CallBudget* budget() const { return &budget_; }
+  server::CallBudget* budget() const { return &budget_; }
 
  protected:
   // For a plain HTTP exchange, whose messages are pieces of bodies.
@@ -93,7 +93,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
 
   const std::shared_ptr<GrpcConnection> connection_;
   const CallHead head_;
-  mutable CallBudget budget_;
+  mutable server::CallBudget budget_;
   Http2 http2_;
 };
 
@@ -104,6 +104,6 @@ struct CallEvent {
   std::string bytes = {};
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_CALL_H_

@@ -16,7 +16,7 @@
 #include "rpc/grpc/unary_call.h"
 #include "rpc/grpc/worker.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // Flow-control windows: bytes a client may send ahead of what we have consumed.
@@ -148,7 +148,7 @@ GrpcConnection::GrpcConnection(GrpcWorker* worker, GrpcShared* shared,
                                GrpcSocket socket, Time now)
     : worker_(worker),
       shared_(shared),
-      account_(std::make_shared<ConnectionBudget>(shared->budget)),
+      account_(std::make_shared<server::ConnectionBudget>(shared->budget)),
       begun_(now),
       info_(std::move(socket.info)),
       http_(socket.http),
@@ -247,7 +247,8 @@ bool GrpcConnection::Stalled(Time now) {
 bool GrpcConnection::Tick(Time now, Time* again) {
   const Hold hold(this);
   if (Stalled(now) || !KeepAlive(now, again)) return false;
-  if (!calls_.empty()) *again = std::min(*again, now + StallGuard::kInterval);
+  if (!calls_.empty())
+    *again = std::min(*again, now + server::StallGuard::kInterval);
   return true;
 }
 
@@ -376,7 +377,7 @@ void GrpcConnection::Begin(std::shared_ptr<GrpcCall> begun, size_t head_bytes) {
   calls_.push_back(std::move(begun));
   nghttp2_session_set_stream_user_data(session_, call->http2_.id, call);
   if (!Charge(call, kCallBytes + head_bytes))
-    return Refuse(call, OutOfMemoryError());
+    return Refuse(call, server::OutOfMemoryError());
   if (call->is_stream()) Add(call, GrpcCall::Event::kOpened);
 }
 
@@ -399,7 +400,8 @@ void GrpcConnection::ReceivedData(int32_t stream, std::string_view bytes) {
   if (http2.refused) return GiveWindow(call);
   // A second message of a unary call is dropped.
   if (!call->is_stream() && http2.untaken > 0) return GiveWindow(call);
-  if (!Charge(call, bytes.size())) return Refuse(call, OutOfMemoryError());
+  if (!Charge(call, bytes.size()))
+    return Refuse(call, server::OutOfMemoryError());
   if (!http2.is_grpc()) {
     ++http2.untaken;
     return Add(call, GrpcCall::Event::kMessage, std::string(bytes));
@@ -410,7 +412,7 @@ void GrpcConnection::ReceivedData(int32_t stream, std::string_view bytes) {
   if (grown < 0) Uncharge(call, static_cast<uint64_t>(-grown));
   if (grown > 0 && !Charge(call, static_cast<uint64_t>(grown))) {
     messages_.clear();
-    status = OutOfMemoryError();
+    status = server::OutOfMemoryError();
   }
   for (std::string& message : messages_) {
     if (!call->is_stream() && http2.untaken > 0) break;
@@ -596,4 +598,4 @@ void GrpcConnection::Add(GrpcCall* call, GrpcCall::Event event,
   events_.push_back({call->shared_from_this(), event, std::move(bytes)});
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -20,7 +20,7 @@
 #include "rpc/grpc/rate_guard.h"
 #include "rpc/grpc/shared.h"
 
-namespace strata {
+namespace strata::rpc {
 
 class GrpcWorker;
 
@@ -109,7 +109,9 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   // Resets the stream, so that the client knows the response is incomplete.
   void Reset(GrpcCall* call);
   const ConnectionInfo& info() const { return info_; }
-  const std::shared_ptr<ConnectionBudget>& account() const { return account_; }
+  const std::shared_ptr<server::ConnectionBudget>& account() const {
+    return account_;
+  }
   // Whether the call's stream is closed.
   bool IsOver(const GrpcCall* call) const;
   // Releases the call's budget once its handler has been told of the end.
@@ -189,7 +191,8 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
 
   GrpcWorker* const worker_;
   GrpcShared* const shared_;
-  const std::shared_ptr<ConnectionBudget> account_;  // shared with the calls
+  const std::shared_ptr<server::ConnectionBudget>
+      account_;  // shared with the calls
   const Time begun_;
   const ConnectionInfo info_;
   const HttpSite* const http_;  // none: gRPC alone
@@ -210,7 +213,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   bool paced_ GUARDED_BY(mutex_) = false;    // an upload waits for window
   size_t last_flush_bytes_ GUARDED_BY(mutex_) = 0;
   PingGuard ping_guard_ GUARDED_BY(mutex_);
-  StallGuard stall_guard_ GUARDED_BY(mutex_);
+  server::StallGuard stall_guard_ GUARDED_BY(mutex_);
   RateGuard settings_guard_ GUARDED_BY(mutex_);
   Time now_ GUARDED_BY(mutex_);          // of the last read
   Time pinged_ GUARDED_BY(mutex_) = {};  // by us, if `awaits_pong_`
@@ -226,6 +229,6 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   std::vector<std::string> messages_ GUARDED_BY(mutex_);  // reused
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_CONNECTION_H_

@@ -8,7 +8,7 @@
 #include "rpc/grpc/worker.h"
 
 // Only for connection.cc and connection_send.cc.
-namespace strata {
+namespace strata::rpc {
 
 // Holds the connection's mutex. After unlocking, posts to the worker the events
 // that arose meanwhile.
@@ -32,6 +32,6 @@ class SCOPED_CAPABILITY GrpcConnection::Hold {
   GrpcConnection* const connection_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_CONNECTION_HOLD_H_

@@ -10,7 +10,7 @@
 #include "rpc/grpc/worker.h"
 
 // What goes out on a connection.
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // Bytes gathered for one write to the socket.
@@ -192,7 +192,8 @@ void GrpcConnection::SubmitReset(GrpcCall* call) {
 void GrpcConnection::SubmitMessage(GrpcCall* call, StreamMessage message) {
   const size_t size = call->http2_.out.SizeOf(message);
   if (!call->http2_.prepaid && !Charge(call, size)) {
-    if (call->http2_.responding) return SubmitEnd(call, OutOfMemoryError());
+    if (call->http2_.responding)
+      return SubmitEnd(call, server::OutOfMemoryError());
     // The first message may be the outcome of a write: Lock, or a proxied call.
     if (!account_->Overdraw(size))
       return SubmitEnd(call, ResponseDroppedError());
@@ -267,7 +268,7 @@ void GrpcConnection::SendLater(GrpcCall* call, StreamBatch batch) {
   const Hold hold(this);
   if (!Open(call)) return;
   const size_t size = batch.size() + batch.messages() * StreamBatch::kHeadBytes;
-  if (!Charge(call, size)) return SubmitEnd(call, OutOfMemoryError());
+  if (!Charge(call, size)) return SubmitEnd(call, server::OutOfMemoryError());
   call->http2_.out.PushAll(std::move(batch));
   SubmitData(call);
 }
@@ -389,4 +390,4 @@ size_t GrpcConnection::WriteOut() {
   return sent.bytes;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -10,7 +10,7 @@
 #include "rpc/api/admission.h"
 #include "server/load/budget.h"
 
-namespace strata {
+namespace strata::rpc {
 
 struct GrpcServerOptions {
   uint64_t max_request_bytes = limits::kMaxRequestBytes;
@@ -25,7 +25,7 @@ struct GrpcServerOptions {
   // responses. Calls beyond it are refused. 0: no bound.
   uint64_t memory_bytes = 0;
   // If set, it replaces `memory_bytes`, and other servers may share it.
-  std::shared_ptr<Budget> budget = nullptr;
+  std::shared_ptr<server::Budget> budget = nullptr;
   // A connection is closed if its client reads none of its waiting responses
   // for this long, or sooner if memory is short (StallGuard).
   Duration stall_timeout = std::chrono::seconds(60);
@@ -45,6 +45,6 @@ struct GrpcServerOptions {
   Admission admit = {};
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_GRPC_OPTIONS_H_

@@ -9,7 +9,7 @@
 #include "rpc/grpc/shared.h"
 #include "rpc/grpc/worker.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 class GrpcServerImpl : public GrpcServer {
@@ -72,4 +72,4 @@ StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
   return server;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -14,7 +14,7 @@
 #include "rpc/net/node_loops.h"
 #include "rpc/net/socket.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Serves gRPC methods, and plain HTTP/2 beside them, on the connections it is
 // given. Unknown methods return Unimplemented. Thread-safe.
@@ -43,6 +43,6 @@ class GrpcServer {
   virtual void Shutdown(Duration grace) = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_GRPC_SERVER_H_

@@ -22,7 +22,7 @@
 
 #include "rpc/testing/listening_testing.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr uint64_t kMaxRequestBytes = 1000;
@@ -86,7 +86,7 @@ class GrpcServerTest : public testing::Test {
     return {.path = "/test.Test/" + name,
             .call =
                 [this, work = std::move(work)](
-                    const Credentials&, std::string_view request,
+                    const server::Credentials&, std::string_view request,
                     google::protobuf::Arena*, Reply reply) {
                   loop_.Post([=, text = std::string(request)] {
                     work(text);
@@ -105,10 +105,10 @@ class GrpcServerTest : public testing::Test {
 };
 
 UnaryMethod Echo() {
-  return {"/test.Test/Echo", [](const Credentials&, std::string_view request,
-                                google::protobuf::Arena*, Reply reply) {
-            reply("echo " + std::string(request));
-          }};
+  return {"/test.Test/Echo",
+          [](const server::Credentials&, std::string_view request,
+             google::protobuf::Arena*,
+             Reply reply) { reply("echo " + std::string(request)); }};
 }
 
 TEST_F(GrpcServerTest, AnswersAndErrors) {
@@ -127,8 +127,9 @@ TEST_F(GrpcServerTest, AnswersAndErrors) {
 
 // Both kinds of slices: copied, and handed over.
 TEST_F(GrpcServerTest, LargeAnswers) {
-  Start({{"/test.Test/Grow", [](const Credentials&, std::string_view request,
-                                google::protobuf::Arena*, Reply reply) {
+  Start({{"/test.Test/Grow",
+          [](const server::Credentials&, std::string_view request,
+             google::protobuf::Arena*, Reply reply) {
             reply(std::string(std::stoul(std::string(request)), 'x'));
           }}});
   for (size_t size : {4096, 4097, 3'000'000}) {
@@ -153,8 +154,9 @@ TEST_F(GrpcServerTest, MessagesThatAreTooLarge) {
 
 TEST_F(GrpcServerTest, ManyCallsAtOnceAnsweredFromElsewhere) {
   const auto loop = NewThreadedLoop("replies");
-  Start({{"/test.Test/Later", [&](const Credentials&, std::string_view request,
-                                  google::protobuf::Arena*, Reply reply) {
+  Start({{"/test.Test/Later",
+          [&](const server::Credentials&, std::string_view request,
+              google::protobuf::Arena*, Reply reply) {
             loop->Post([answer = std::string(request), reply] {
               reply("later " + answer);
             });
@@ -260,8 +262,8 @@ TEST_F(GrpcServerTest, ACallThatIsAloneNeedsNoOtherThread) {
       ThroughLog("Put", [&](auto&) { worked = std::this_thread::get_id(); });
   Start({{.path = put.path,
           .call =
-              [&](const Credentials& credentials, auto request, auto arena,
-                  Reply reply) {
+              [&](const server::Credentials& credentials, auto request,
+                  auto arena, Reply reply) {
                 took = std::this_thread::get_id();
                 put.call(credentials, request, arena, std::move(reply));
               },
@@ -287,8 +289,8 @@ TEST_F(GrpcServerTest, CallsThatComeTogetherNeedNoOtherThread) {
   });
   Start({{.path = put.path,
           .call =
-              [&](const Credentials& credentials, auto request, auto arena,
-                  Reply reply) {
+              [&](const server::Credentials& credentials, auto request,
+                  auto arena, Reply reply) {
                 {
                   const std::lock_guard lock(mutex);
                   took[std::string(request)] = std::this_thread::get_id();
@@ -400,4 +402,4 @@ TEST_F(GrpcServerTest, AllKindsOfCallsAtOnce) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

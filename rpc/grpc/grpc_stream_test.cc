@@ -20,7 +20,7 @@
 #include "rpc/grpc/grpc_server.h"
 #include "rpc/testing/listening_testing.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr uint64_t kMaxRequestBytes = 1000;
@@ -327,4 +327,4 @@ TEST_F(GrpcStreamTest, MoreStreamsThanAConnectionMayHaveWait) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

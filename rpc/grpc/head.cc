@@ -11,7 +11,7 @@
 #include "rpc/api/unary.h"
 #include "rpc/grpc/shared.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr std::string_view kContentType = "application/grpc";
@@ -215,4 +215,4 @@ std::string PercentEncoded(std::string_view message) {
   return encoded;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

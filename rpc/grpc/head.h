@@ -9,7 +9,7 @@
 #include "rpc/grpc/call.h"
 #include "rpc/http/handler.h"
 
-namespace strata {
+namespace strata::rpc {
 
 struct GrpcShared;
 
@@ -84,6 +84,6 @@ std::optional<Duration> ParseAnyTimeout(std::string_view text);
 // printable ASCII, and '%', as %XX.
 std::string PercentEncoded(std::string_view message);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_HEAD_H_

@@ -10,7 +10,7 @@
 
 #include "rpc/grpc/shared.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using namespace std::chrono_literals;
@@ -145,4 +145,4 @@ TEST(HeadTest, PercentEncoded) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -9,7 +9,7 @@
 #include "rpc/grpc/worker.h"
 #include "rpc/http/text.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 std::string InSmallLetters(std::string_view name) {
@@ -187,4 +187,4 @@ void HttpCall::ReadMore() {
   site_->thread->Post([self = Self()] { self->Handle(Event::kReadMore, {}); });
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

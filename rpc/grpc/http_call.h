@@ -13,7 +13,7 @@
 #include "rpc/http/handler.h"
 #include "rpc/http/server.h"
 
-namespace strata {
+namespace strata::rpc {
 
 class GrpcWorker;
 
@@ -74,6 +74,6 @@ class HttpCall : public GrpcCall, public HttpSink {
   bool reads_done_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_HTTP_CALL_H_

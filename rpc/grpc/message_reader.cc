@@ -5,7 +5,7 @@
 
 #include "rpc/http/gzip.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 Status TooLargeError(uint64_t size, uint64_t max) {
@@ -83,4 +83,4 @@ Status MessageReader::Add(std::string_view bytes,
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

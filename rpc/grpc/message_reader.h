@@ -8,7 +8,7 @@
 
 #include "base/status.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Bytes in front of each message of gRPC: a flag, 1 if it is compressed, and
 // its length, big-endian. gRPC's "HTTP2 protocol", Length-Prefixed-Message.
@@ -46,6 +46,6 @@ class MessageReader {
   std::string partial_;  // the incomplete message, with its prefix
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_MESSAGE_READER_H_

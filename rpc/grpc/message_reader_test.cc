@@ -8,7 +8,7 @@
 
 #include "rpc/http/gzip.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using std::string_literals::operator""s;
@@ -106,4 +106,4 @@ TEST(MessageReaderTest, CompressedBeyondWhatIsAllowed) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 std::string_view BytesOf(const StreamMessage::Piece& piece) {
@@ -87,4 +87,4 @@ void OutQueue::Clear() {
   offset_ = 0;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

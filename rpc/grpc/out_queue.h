@@ -9,7 +9,7 @@
 #include "rpc/api/stream.h"
 #include "rpc/grpc/message_reader.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // What is in front of each message of a call.
 enum class Framing {
@@ -71,6 +71,6 @@ class OutQueue {
   size_t offset_ = 0;  // within that head or piece
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_OUT_QUEUE_H_

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using std::string_literals::operator""s;
@@ -104,4 +104,4 @@ TEST(OutQueueTest, GoesOnAfterItWasCleared) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -5,7 +5,7 @@
 
 #include "base/loop.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Detects clients that ping too often, by the rules of a Go gRPC server
 // (keepalive.EnforcementPolicy): the third early ping is one too many. Sending
@@ -41,6 +41,6 @@ class PingGuard {
   int strikes_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_PING_GUARD_H_

@@ -4,7 +4,7 @@
 
 #include <chrono>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using std::chrono::hours;
@@ -47,4 +47,4 @@ TEST(PingGuardTest, EarlierOnesAreForgivenThen) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

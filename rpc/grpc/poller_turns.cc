@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // After a call has waited for a log that it does not need, calls for the log
@@ -77,4 +77,4 @@ void PollerTurns::CheckOnPoller(uint64_t carried) {
   BeginTurn(turn);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -9,7 +9,7 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Which of a worker's two threads is its poller.
 //
@@ -87,6 +87,6 @@ class PollerTurns {
   std::atomic<bool> several_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_POLLER_TURNS_H_

@@ -7,7 +7,7 @@
 
 #include "base/testing/sim_loop.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 TEST(PollerTurnsTest, APollerThatComesBackKeepsItsTurn) {
@@ -44,4 +44,4 @@ TEST(PollerTurnsTest, TheStandbyTakesOverFromOneThatWaitsForTheDisk) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -7,7 +7,7 @@
 
 #include "base/loop.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Lets `burst` through at once, and one more for each `interval` that passes.
 // A value; for one thread.
@@ -34,6 +34,6 @@ class RateGuard {
   Time earned_until_ = {};
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_RATE_GUARD_H_

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using namespace std::chrono_literals;
@@ -25,4 +25,4 @@ TEST(RateGuardTest, ABurstThenARate) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -7,7 +7,7 @@
 #include "rpc/grpc/call.h"
 #include "rpc/grpc/connection.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // One for the thread that waits for the disk, one for that awaiting the client.
@@ -31,7 +31,7 @@ GrpcShared::GrpcShared(const GrpcServerOptions& given,
     : options(given),
       budget(given.budget != nullptr
                  ? given.budget
-                 : std::make_shared<Budget>(given.memory_bytes)),
+                 : std::make_shared<server::Budget>(given.memory_bytes)),
       max_message_bytes(given.max_request_bytes + limits::kGrpcOverheadBytes),
       max_unsent_bytes(MaxUnsentBytes(budget->limit())),
       loops(node_loops),
@@ -61,12 +61,13 @@ Status GrpcShared::Admit(const CallHead& head, bool is_stream) const {
   return options.admit(MetadataOf(head, is_stream));
 }
 
-Credentials GrpcShared::CredentialsOf(const GrpcCall& call) const {
-  Credentials credentials{.token = call.head().token, .budget = call.budget()};
+server::Credentials GrpcShared::CredentialsOf(const GrpcCall& call) const {
+  server::Credentials credentials{.token = call.head().token,
+                                  .budget = call.budget()};
   if (options.certificates_name_users) {
     credentials.certificate_name = call.connection()->info().certificate_name;
   }
   return credentials;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -20,7 +20,7 @@
 #include "rpc/net/socket.h"
 #include "server/load/budget.h"
 
-namespace strata {
+namespace strata::rpc {
 
 struct CallHead;
 class GrpcCall;
@@ -50,10 +50,10 @@ struct GrpcShared {
   static CallMetadata MetadataOf(const CallHead& head, bool is_stream);
   Status Admit(const CallHead& head, bool is_stream) const;
   // The caller's credentials. The result points into `call`.
-  Credentials CredentialsOf(const GrpcCall& call) const;
+  server::Credentials CredentialsOf(const GrpcCall& call) const;
 
   const GrpcServerOptions options;
-  const std::shared_ptr<Budget> budget;
+  const std::shared_ptr<server::Budget> budget;
   // Larger messages are refused with a Go server's error text.
   const uint64_t max_message_bytes;
   // A connection's unary calls are served only while its unsent responses, plus
@@ -65,6 +65,6 @@ struct GrpcShared {
   IdlePoll idle_poll;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_SHARED_H_

@@ -14,12 +14,12 @@
 
 #include "base/loop/combining_loop.h"
 #include "base/testing/fake_env.h"
+#include "proto/rpc.pb.h"
 #include "rpc/grpc/grpc_server.h"
-#include "rpc/proto/rpc.pb.h"
 #include "rpc/services.h"
 #include "rpc/testing/listening_testing.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // Lets nobody through while it is closed.
@@ -72,21 +72,21 @@ class StalledDiskTest : public testing::Test {
         gate_.Pass();
       }
     });
-    NodeOptions options;
+    server::NodeOptions options;
     options.data_dir = "data";
     options.initial_advertise_peer_urls = {"http://localhost:2380"};
     options.advertise_client_urls = {"http://localhost:2379"};
     options.btree.initial_mmap_bytes = 1 << 20;
     options.wal_segment_bytes = 1 << 20;
-    auto node = Node::Open(options, {.env = &env_,
-                                     .loop = &loop_,
-                                     .flusher = flusher_.get(),
-                                     // No zeros written ahead, whose syncs are
-                                     // not meant.
-                                     .background = nullptr,
-                                     .watch_feeder = worker_.get(),
-                                     .logger = Logger::Null(),
-                                     .on_fatal = nullptr});
+    auto node = server::Node::Open(options, {.env = &env_,
+                                             .loop = &loop_,
+                                             .flusher = flusher_.get(),
+                                             // No zeros written ahead, whose
+                                             // syncs are not meant.
+                                             .background = nullptr,
+                                             .watch_feeder = worker_.get(),
+                                             .logger = Logger::Null(),
+                                             .on_fatal = nullptr});
     ASSERT_TRUE(node.ok()) << node.status();
     node_ = std::move(*node);
     services_ =
@@ -150,7 +150,7 @@ class StalledDiskTest : public testing::Test {
   CombiningLoop loop_{"node"};
   std::unique_ptr<Loop> flusher_ = NewThreadedLoop("flusher");
   std::unique_ptr<Loop> worker_ = NewThreadedLoop("worker");
-  std::unique_ptr<Node> node_;
+  std::unique_ptr<server::Node> node_;
   std::unique_ptr<Services> services_;
   ListeningForTest listening_;
   std::unique_ptr<GrpcServer> server_;
@@ -182,4 +182,4 @@ TEST_F(StalledDiskTest, ReadsGoOnAndNothingIsAcknowledged) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -7,7 +7,7 @@
 #include "rpc/grpc/worker.h"
 #include "rpc/http/gzip.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 std::string Joined(const StreamMessage& message) {
@@ -81,7 +81,7 @@ void GrpcStreamCall::Deliver() {
   if (!paused_ && std::exchange(reads_done_, false)) handler_->OnReadsDone();
 }
 
-Credentials GrpcStreamCall::credentials() const {
+server::Credentials GrpcStreamCall::credentials() const {
   return worker_->shared()->CredentialsOf(*this);
 }
 
@@ -114,4 +114,4 @@ void GrpcStreamCall::Finish(const Status& status) {
   connection()->End(this, status);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

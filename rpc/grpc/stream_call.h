@@ -11,7 +11,7 @@
 #include "rpc/api/stream.h"
 #include "rpc/grpc/call.h"
 
-namespace strata {
+namespace strata::rpc {
 
 class GrpcWorker;
 
@@ -26,7 +26,7 @@ class GrpcStreamCall : public GrpcCall, public StreamSink {
   void Happened(Event event, std::string bytes) override;
   bool is_stream() const override { return true; }
 
-  Credentials credentials() const override;
+  server::Credentials credentials() const override;
   CallMetadata metadata() const override;
   bool Writable() const override;
   bool TakesParts() const override { return true; }
@@ -53,6 +53,6 @@ class GrpcStreamCall : public GrpcCall, public StreamSink {
   bool reads_done_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_STREAM_CALL_H_

@@ -7,7 +7,7 @@
 #include "rpc/grpc/worker.h"
 #include "rpc/http/gzip.h"
 
-namespace strata {
+namespace strata::rpc {
 
 GrpcUnaryCall::GrpcUnaryCall(GrpcWorker* worker,
                              std::shared_ptr<GrpcConnection> connection,
@@ -63,4 +63,4 @@ void GrpcUnaryCall::Send() {
   worker_->CountSent();
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -12,7 +12,7 @@
 #include "base/status.h"
 #include "rpc/grpc/call.h"
 
-namespace strata {
+namespace strata::rpc {
 
 class GrpcWorker;
 
@@ -48,6 +48,6 @@ class GrpcUnaryCall : public GrpcCall {
   google::protobuf::Arena arena_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_UNARY_CALL_H_

@@ -15,7 +15,7 @@
 #include "base/limits.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // With more calls than this being served, the poller batches the responses.
@@ -190,7 +190,7 @@ void GrpcWorker::ReadNext() {
   if (connection->poll.jammed && !connection->poll.ending) return;
   const Time now = clock_->Now();
   // The client may begin a call, and then not read the response.
-  next_tick_ = std::min(next_tick_, now + StallGuard::kInterval);
+  next_tick_ = std::min(next_tick_, now + server::StallGuard::kInterval);
   using Outcome = GrpcConnection::ReadOutcome;
   const Outcome outcome =
       connection->poll.jammed
@@ -381,4 +381,4 @@ void GrpcWorker::ServeForLog() {
   turns_.Carry([&] { shared_->loops.Carry(serve, applied); }, several);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -23,7 +23,7 @@
 #include "rpc/grpc/shared.h"
 #include "rpc/grpc/unary_call.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // The connections of some clients, and their calls. One thread polls them;
 // everything here is bound to that thread unless noted otherwise.
@@ -175,6 +175,6 @@ class GrpcWorker {
   std::atomic<bool> awake_ = false;  // the poller will look at its mail
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_GRPC_WORKER_H_

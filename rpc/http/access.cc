@@ -7,7 +7,7 @@
 
 #include "rpc/http/text.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using Headers = std::vector<HttpRequest::Header>;
@@ -152,4 +152,4 @@ std::vector<HttpRoute> WithAccess(HttpAccess access,
   return routes;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -7,7 +7,7 @@
 
 #include "rpc/http/handler.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Who may ask from a browser. Empty, or with "*" in it: all.
 struct HttpAccess {
@@ -27,6 +27,6 @@ std::vector<HttpRoute> WithAccess(HttpAccess access,
                                   std::vector<HttpRoute> routes,
                                   const std::string& no_cors_path = "");
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_ACCESS_H_

@@ -17,7 +17,7 @@
 #include "rpc/http/connection_pool.h"
 #include "rpc/net/dialer.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 namespace asio = boost::asio;
@@ -442,4 +442,4 @@ StatusOr<HttpResponse> FetchAndWait(HttpClient* client, FetchRequest request) {
   return answer->get_future().get();
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

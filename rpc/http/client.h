@@ -11,7 +11,7 @@
 #include "base/status.h"
 #include "rpc/http/handler.h"
 
-namespace strata {
+namespace strata::rpc {
 
 class TlsContext;
 
@@ -98,6 +98,6 @@ void FetchFromAny(HttpClient* client, std::vector<std::string> urls,
 // FetchWhole, waited for.
 StatusOr<HttpResponse> FetchAndWait(HttpClient* client, FetchRequest request);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_CLIENT_H_

@@ -22,7 +22,7 @@
 #include "rpc/net/tls.h"
 #include "rpc/net/tls_session.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // A server of which the test decides when each step happens.
@@ -203,4 +203,4 @@ TEST_F(PoolTest, ABurstWaitsForABoundedNumberOfConnections) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

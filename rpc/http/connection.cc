@@ -5,7 +5,7 @@
 
 #include "rpc/http/text.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // How long, and how much, is read after the last response, so that the client
@@ -34,8 +34,8 @@ void OutputCharge::Drained() {
 
 bool OutputCharge::Stalled(Duration timeout) {
   // The guard's first check comes one interval after the last progress.
-  waited_ += StallGuard::kInterval;
-  return guard_.MustClose(waited_, timeout - StallGuard::kInterval,
+  waited_ += server::StallGuard::kInterval;
+  return guard_.MustClose(waited_, timeout - server::StallGuard::kInterval,
                           account_ == nullptr ? nullptr : &account_->budget());
 }
 
@@ -313,8 +313,8 @@ void HttpConnection::Flush() {
     const ByteStream::Result sent = stream_->Write(rest);
     if (sent.outcome == ByteStream::Outcome::kWait) {
       awaiting_write_ = true;
-      write_deadline_.Set(
-          std::min(shared_->options.write_timeout, StallGuard::kInterval));
+      write_deadline_.Set(std::min(shared_->options.write_timeout,
+                                   server::StallGuard::kInterval));
       return stream_->AwaitWrite([weak = weak_from_this()] {
         const auto self = weak.lock();
         if (self == nullptr) return;
@@ -357,7 +357,7 @@ void HttpConnection::Linger() {
 
 void HttpConnection::OnWriteDeadline() {
   if (output_.Stalled(shared_->options.write_timeout)) return Close();
-  write_deadline_.Set(StallGuard::kInterval);
+  write_deadline_.Set(server::StallGuard::kInterval);
 }
 
 void HttpConnection::OnReadDeadline() {
@@ -368,4 +368,4 @@ void HttpConnection::OnReadDeadline() {
   Close();
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

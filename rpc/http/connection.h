@@ -18,7 +18,7 @@
 #include "rpc/net/io_thread.h"
 #include "server/load/budget.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // What the connections of one server share. Outlives them.
 struct HttpShared {
@@ -32,13 +32,15 @@ struct HttpShared {
 class OutputCharge {
  public:
   // `budget` may be null.
-  explicit OutputCharge(const std::shared_ptr<Budget>& budget)
+  explicit OutputCharge(const std::shared_ptr<server::Budget>& budget)
       : account_(budget == nullptr
                      ? nullptr
-                     : std::make_shared<ConnectionBudget>(budget)),
+                     : std::make_shared<server::ConnectionBudget>(budget)),
         charge_(account_) {}
 
-  const std::shared_ptr<ConnectionBudget>& account() const { return account_; }
+  const std::shared_ptr<server::ConnectionBudget>& account() const {
+    return account_;
+  }
   // Charges for all of `out`. Returns false if it does not fit.
   bool Queued(const std::deque<std::string>& out);
   void Sent(uint64_t bytes) { guard_.Sent(bytes); }
@@ -47,9 +49,9 @@ class OutputCharge {
   bool Stalled(Duration timeout);
 
  private:
-  const std::shared_ptr<ConnectionBudget> account_;
-  CallBudget charge_;
-  StallGuard guard_;
+  const std::shared_ptr<server::ConnectionBudget> account_;
+  server::CallBudget charge_;
+  server::StallGuard guard_;
   Time waited_ = {};  // the sum of those intervals
 };
 
@@ -142,6 +144,6 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   Deadline write_deadline_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_CONNECTION_H_

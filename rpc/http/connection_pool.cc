@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // After a burst of requests, all connections but one are closed this much
@@ -59,4 +59,4 @@ void ConnectionPool::CloseSurplus() {
   if (!idle_.empty()) idle_.erase(idle_.begin(), idle_.end() - 1);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -10,7 +10,7 @@
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/io_thread.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // A connection that the HTTP client uses for one request after another.
 class ClientConnection {
@@ -57,6 +57,6 @@ class ConnectionPool {
   Deadline expiry_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_CONNECTION_POOL_H_

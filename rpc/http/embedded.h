@@ -4,7 +4,7 @@
 #include <span>
 #include <string_view>
 
-namespace strata {
+namespace strata::rpc {
 
 // A file that is part of the program: tools/build/embed.bzl makes them.
 struct EmbeddedFile {
@@ -13,6 +13,6 @@ struct EmbeddedFile {
   std::string_view bytes;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_EMBEDDED_H_

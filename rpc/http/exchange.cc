@@ -2,7 +2,7 @@
 
 #include "rpc/http/text.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // Small pieces are sent together.
@@ -158,4 +158,4 @@ void HttpExchange::Wake() {
   thread_->Post(wake_);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -15,7 +15,7 @@
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/io_thread.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // A handler's way out: makes bytes of what it says, on the handler's thread,
 // and has the connection take them on its own. A small piece of a begun
@@ -89,6 +89,6 @@ class HttpExchange : public HttpSink {
   Output output_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_EXCHANGE_H_

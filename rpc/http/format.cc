@@ -7,7 +7,7 @@
 
 #include "rpc/http/text.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr std::string_view kLineEnd = "\r\n";
@@ -100,4 +100,4 @@ std::string FormatChunk(std::string_view bytes) {
   return out.append(kLineEnd).append(bytes).append(kLineEnd);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -7,7 +7,7 @@
 
 #include "rpc/http/handler.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // What of a request its response depends on.
 struct ResponseForm {
@@ -33,6 +33,6 @@ inline constexpr std::string_view kLastChunk = "0\r\n\r\n";
 // "Not Found" of 404.
 std::string_view ReasonOf(int status);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_FORMAT_H_

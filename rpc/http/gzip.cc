@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr int kGzipFormat = 16;  // added to the bits of the window
@@ -115,4 +115,4 @@ uint32_t GzipClaimedSize(std::string_view bytes) {
   return size;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -8,7 +8,7 @@
 #include "base/status.h"
 
 // gzip (RFC 1952), as HTTP and gRPC compress with it.
-namespace strata {
+namespace strata::rpc {
 
 std::string GzipCompress(std::string_view bytes);
 
@@ -22,6 +22,6 @@ StatusOr<std::string> GzipDecompress(std::string_view bytes,
 // is no gzip.
 uint32_t GzipClaimedSize(std::string_view bytes);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_GZIP_H_

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 std::string Patterned(size_t size) {
@@ -56,4 +56,4 @@ TEST(GzipTest, WhatIsNone) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 bool EqualsInAnyCase(std::string_view a, std::string_view b) {
@@ -75,4 +75,4 @@ const HttpRoute* FindRoute(const std::vector<HttpRoute>& routes,
   return best;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -12,9 +12,11 @@
 // An HTTP exchange without a transport: what rpc/api/stream.h is for calls of
 // gRPC. The JSON gateway, the plain paths (/health, /metrics) and the paths for
 // other members are handlers; what carries them knows sockets and TLS.
-namespace strata {
-
+namespace strata::server {
 class ConnectionBudget;  // server/load/budget.h
+}  // namespace strata::server
+
+namespace strata::rpc {
 
 // The head of a request. A value.
 struct HttpRequest {
@@ -32,7 +34,7 @@ struct HttpRequest {
   // The common name of the client's verified certificate; empty: none.
   std::string certificate_name = {};
   // The memory account of the connection; null if there is no budget.
-  std::shared_ptr<ConnectionBudget> account = nullptr;
+  std::shared_ptr<server::ConnectionBudget> account = nullptr;
 };
 
 struct HttpResponse {
@@ -110,6 +112,6 @@ HttpRoute WholeBodyRoute(
 const HttpRoute* FindRoute(const std::vector<HttpRoute>& routes,
                            std::string_view path);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_HANDLER_H_

@@ -5,7 +5,7 @@
 #include <limits>
 #include <utility>
 
-namespace strata {
+namespace strata::rpc {
 
 namespace http = boost::beast::http;
 
@@ -104,4 +104,4 @@ size_t RequestParser::on_chunk_body_impl(uint64_t, View body, Error& error) {
 
 void RequestParser::on_finish_impl(Error&) {}
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -8,7 +8,7 @@
 
 #include "rpc/http/handler.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // One request, from bytes as they come. Used by one thread. Knows Beast: only
 // for the .cc files of this folder.
@@ -75,6 +75,6 @@ class RequestParser : private boost::beast::http::basic_parser<true> {
   bool head_seen_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_REQUEST_PARSER_H_

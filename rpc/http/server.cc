@@ -6,7 +6,7 @@
 
 #include "rpc/http/connection.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 class HttpServerImpl : public HttpServer {
@@ -97,4 +97,4 @@ std::unique_ptr<HttpServer> HttpServer::New(IoThread* thread,
   return std::make_unique<HttpServerImpl>(thread, std::move(routes), options);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

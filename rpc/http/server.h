@@ -15,7 +15,7 @@
 #include "rpc/net/listener.h"
 #include "server/load/budget.h"
 
-namespace strata {
+namespace strata::rpc {
 
 struct HttpServerOptions {
   // Request line and headers together; more is 431.
@@ -33,7 +33,7 @@ struct HttpServerOptions {
   // What waits to be sent on a connection before Writable() is false.
   uint64_t write_buffer_bytes = 1 << 20;
   // What unsent output is charged to; null: nothing.
-  std::shared_ptr<Budget> budget = nullptr;
+  std::shared_ptr<server::Budget> budget = nullptr;
 };
 
 // What is served, for whoever else carries exchanges: HTTP/2.
@@ -74,6 +74,6 @@ class HttpServer {
   virtual void Shutdown(Duration grace) = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_SERVER_H_

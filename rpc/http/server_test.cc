@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using namespace std::chrono_literals;
@@ -626,4 +626,4 @@ TEST_F(HttpServerTest, TooManyConnections) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

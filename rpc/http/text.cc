@@ -7,7 +7,7 @@
 #include <ctime>
 #include <utility>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // Of "%41+b": "A b". What is not two hexadecimal digits stays as it is.
@@ -181,4 +181,4 @@ std::string CleanPath(std::string_view path) {
   return ends || clean.empty() ? clean + "/" : clean;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

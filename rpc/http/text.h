@@ -12,7 +12,7 @@
 
 // The small change of HTTP: paths, queries, dates, and the answers a Go server
 // gives in plain text.
-namespace strata {
+namespace strata::rpc {
 
 // Splits "/a%20b?c=d", or "http://host/a?c=d", into path and query; false if it
 // is neither.
@@ -49,6 +49,6 @@ HttpRoute GetRoute(
     std::string path,
     std::function<void(const HttpRequest&, const HttpReply&)> serve);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_HTTP_TEXT_H_

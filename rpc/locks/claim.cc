@@ -10,7 +10,7 @@
 #include "rpc/api/propose.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -50,13 +50,13 @@ Claim::Claim(const ClaimWorld& world, Request request, Done done)
       reader_(world.hub, world.loop) {}
 
 void Claim::Propose(std::shared_ptr<InternalRaftRequest> request,
-                    std::function<void(ApplyResult)> next) {
+                    std::function<void(server::ApplyResult)> next) {
   InternalRaftRequest* const borrowed = request.get();
   ProposeAs(request_.credentials.view(), world_.node, borrowed,
             [self = shared_from_this(), request = std::move(request),
-             next = std::move(next)](StatusOr<ApplyResult> result) {
-              auto answer =
-                  std::make_shared<StatusOr<ApplyResult>>(std::move(result));
+             next = std::move(next)](StatusOr<server::ApplyResult> result) {
+              auto answer = std::make_shared<StatusOr<server::ApplyResult>>(
+                  std::move(result));
               self->world_.loop->Post([self, answer, next] {
                 if (!answer->ok()) return self->End(answer->status());
                 next(std::move(**answer));
@@ -68,8 +68,8 @@ void Claim::GrantLease() {
   auto request = std::make_shared<InternalRaftRequest>();
   request->mutable_lease_grant()->set_id(world_.node->NewLeaseId().value());
   request->mutable_lease_grant()->set_ttl(kGrantedSeconds);
-  Propose(std::move(request), [this](const ApplyResult& result) {
-    lease_ = std::get<LeaseGrantResult>(result).id;
+  Propose(std::move(request), [this](const server::ApplyResult& result) {
+    lease_ = std::get<server::LeaseGrantResult>(result).id;
     Enter();
   });
 }
@@ -81,7 +81,7 @@ void Claim::Enter() {
   AddCreateCompare(key_, Revision(0), txn);
   AddPut(txn);
   txn->add_failure()->mutable_request_range()->set_key(key_);
-  Propose(std::move(request), [this](const ApplyResult& result) {
+  Propose(std::move(request), [this](const server::ApplyResult& result) {
     Entered(std::get<TxnResult>(result));
   });
 }
@@ -100,7 +100,7 @@ void Claim::Entered(const TxnResult& result) {
   made_key_ = result.succeeded;
   if (!result.succeeded) {
     const auto& range = std::get<RangeResult>(result.responses.front());
-    const auto kv = DecodeKeyValue(range.kvs.front());
+    const auto kv = engine::DecodeKeyValue(range.kvs.front());
     if (!kv.ok()) return End(kv.status());
     created_ = kv->create_revision;
     if (done_ != nullptr && request_.value.has_value() &&
@@ -119,7 +119,7 @@ void Claim::Proclaim() {
   etcdserverpb::TxnRequest* const txn = request->mutable_txn();
   AddCreateCompare(key_, created_, txn);
   AddPut(txn);
-  Propose(std::move(request), [this](const ApplyResult& result) {
+  Propose(std::move(request), [this](const server::ApplyResult& result) {
     if (!std::get<TxnResult>(result).succeeded) return End(request_.lost);
     Look();
   });
@@ -137,7 +137,7 @@ void Claim::Look() {
 Status Claim::CheckMayRead() const {
   const std::string prefix = request_.name + "/";
   const std::string end = PathPrefixEnd(prefix);
-  ASSIGN_OR_RETURN(const Access access,
+  ASSIGN_OR_RETURN(const server::Access access,
                    world_.node->auth()->AccessOf(request_.credentials.view()));
   return access.CheckRead({.key = prefix, .end = end});
 }
@@ -157,12 +157,12 @@ void Claim::LookNow() {
                                    .max_create_revision = created_ - 1});
   if (!before.ok()) return End(before.status());
   if (before->kvs.empty()) return CheckOwnKey();
-  const auto kv = DecodeKeyValue(before->kvs.front());
+  const auto kv = engine::DecodeKeyValue(before->kvs.front());
   if (!kv.ok()) return End(kv.status());
   waited_ = true;
   reader_.Start(
       {.range = {kv->key, {}}, .start = before->revision + 1, .no_put = true},
-      [this](const WatchEvent*, Revision) {
+      [this](const engine::WatchEvent*, Revision) {
         reader_.Stop();
         Look();
       });
@@ -172,7 +172,7 @@ void Claim::CheckOwnKey() {
   const auto own = world_.node->store()->Range({.range = {key_, {}}});
   if (!own.ok()) return End(own.status());
   if (own->kvs.empty()) return End(request_.lost);
-  const auto kv = DecodeKeyValue(own->kvs.front());
+  const auto kv = engine::DecodeKeyValue(own->kvs.front());
   if (!kv.ok()) return End(kv.status());
   if (kv->create_revision != created_) return End(request_.lost);
   Held held{
@@ -213,17 +213,18 @@ void Claim::TakeBack() {
   txn->add_success()->mutable_request_delete_range()->set_key(key_);
   world_.node->auth()->NameRoot(request.get());
   InternalRaftRequest* const borrowed = request.get();
-  world_.node->Propose(borrowed, [self = shared_from_this(), request](
-                                     const StatusOr<ApplyResult>& result) {
-    // The caller has been told that it holds nothing, so the key must go.
-    if (result.status() == errors::TooManyRequests()) {
-      self->world_.loop->After(kRetryPause, [self] { self->TakeBack(); });
-      return;
-    }
-    // Retry if users or roles changed while the proposal was in flight.
-    if (result.status() != errors::AuthOldRevision()) return;
-    self->world_.loop->Post([self] { self->TakeBack(); });
-  });
+  world_.node->Propose(
+      borrowed, [self = shared_from_this(),
+                 request](const StatusOr<server::ApplyResult>& result) {
+        // The caller has been told that it holds nothing, so the key must go.
+        if (result.status() == errors::TooManyRequests()) {
+          self->world_.loop->After(kRetryPause, [self] { self->TakeBack(); });
+          return;
+        }
+        // Retry if users or roles changed while the proposal was in flight.
+        if (result.status() != errors::AuthOldRevision()) return;
+        self->world_.loop->Post([self] { self->TakeBack(); });
+      });
 }
 
 Reply AsOwnClient(Reply reply) {
@@ -233,4 +234,4 @@ Reply AsOwnClient(Reply reply) {
   };
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

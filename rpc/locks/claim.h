@@ -13,7 +13,7 @@
 #include "rpc/locks/event_reader.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Adds the condition that `key` was created at revision `created` or, if that
 // is 0, that `key` does not exist.
@@ -22,8 +22,8 @@ void AddCreateCompare(const std::string& key, Revision created,
 
 // The dependencies of a claim. All of them outlive the claim.
 struct ClaimWorld {
-  Node* node = nullptr;
-  WatchHub* hub = nullptr;
+  server::Node* node = nullptr;
+  engine::WatchHub* hub = nullptr;
   Loop* loop = nullptr;  // runs the claim's steps
 };
 
@@ -44,7 +44,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
     // key unchanged.
     std::optional<std::string> value;
     Status lost;  // the error if the key is deleted during the wait
-    KeptCredentials credentials = {};  // the caller's
+    server::KeptCredentials credentials = {};  // the caller's
   };
   struct Held {
     std::string key;
@@ -84,7 +84,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
 
   // Proposes, and goes on with `next` on the loop, or ends with the error.
   void Propose(std::shared_ptr<etcdserverpb::InternalRaftRequest> request,
-               std::function<void(ApplyResult)> next);
+               std::function<void(server::ApplyResult)> next);
 
   const ClaimWorld world_;
   const Request request_;
@@ -102,6 +102,6 @@ class Claim : public std::enable_shared_from_this<Claim> {
 // etcd, whose locks and elections use an internal client.
 Reply AsOwnClient(Reply reply);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_LOCKS_CLAIM_H_

@@ -12,7 +12,7 @@
 #include "engine/key_value.h"
 #include "rpc/testing/member_testing.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -34,9 +34,10 @@ class ClaimTest : public testing::Test {
   void Propose(InternalRaftRequest request) {
     member_.node()->auth()->NameRoot(&request);
     std::promise<Status> done;
-    member_.node()->Propose(&request, [&](const StatusOr<ApplyResult>& result) {
-      done.set_value(result.status());
-    });
+    member_.node()->Propose(&request,
+                            [&](const StatusOr<server::ApplyResult>& result) {
+                              done.set_value(result.status());
+                            });
     ASSERT_EQ(done.get_future().get(), Status::Ok());
   }
   void Delete(const std::string& key) {
@@ -82,7 +83,7 @@ class ClaimTest : public testing::Test {
          .lease = LeaseId(lease),
          .value = std::move(value),
          .lost = Status(Code::kUnknown, "lost"),
-         .credentials = KeptCredentials({.certificate_name = user})},
+         .credentials = server::KeptCredentials({.certificate_name = user})},
         [held](StatusOr<Claim::Held> outcome) {
           held->set_value(std::move(outcome));
         }));
@@ -107,7 +108,7 @@ class ClaimTest : public testing::Test {
   std::string ValueOf(const std::string& key) {
     const auto found = member_.node()->store()->Range({.range = {key, {}}});
     if (!found.ok() || found->kvs.empty()) return "(none)";
-    return std::string(DecodeKeyValue(found->kvs.front())->value);
+    return std::string(engine::DecodeKeyValue(found->kvs.front())->value);
   }
 
   TestMember member_{Level::V3_5()};
@@ -164,4 +165,4 @@ TEST_F(ClaimTest, ACampaignThatFailsLeavesTheKeyOfAnEarlierOne) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -9,7 +9,7 @@
 #include "rpc/locks/long_call.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using v3electionpb::CampaignRequest;
@@ -40,10 +40,12 @@ std::string EncodeLeader(const ResponseHeader& header, std::string_view kv) {
 }
 
 // Returns the first candidate, if the caller may read all candidates' keys.
-StatusOr<RangeResult> FindLeader(Node* node, const Credentials& credentials,
+StatusOr<RangeResult> FindLeader(server::Node* node,
+                                 const server::Credentials& credentials,
                                  const std::string& prefix) {
   const std::string end = PathPrefixEnd(prefix);
-  ASSIGN_OR_RETURN(const Access access, node->auth()->AccessOf(credentials));
+  ASSIGN_OR_RETURN(const server::Access access,
+                   node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(access.CheckRead({.key = prefix, .end = end}));
   ASSIGN_OR_RETURN(RangeResult first,
                    node->store()->Range(FirstOf(prefix, end)));
@@ -117,7 +119,7 @@ class Observer : public StreamHandler,
     if (first->kvs.empty()) {
       return Await({prefix_, end}, first->revision + 1);
     }
-    const auto kv = DecodeKeyValue(first->kvs.front());
+    const auto kv = engine::DecodeKeyValue(first->kvs.front());
     if (!kv.ok()) return sink_->Finish(kv.status());
     if (!Tell(first->revision, first->kvs.front())) return;
     Await({kv->key, {}}, first->revision + 1);
@@ -127,7 +129,7 @@ class Observer : public StreamHandler,
   void Await(const KeyRange& range, Revision start) {
     const bool anyone = !range.single();
     reader_.Start({.range = range, .start = start, .no_delete = anyone},
-                  [this, anyone](const WatchEvent* event, Revision) {
+                  [this, anyone](const engine::WatchEvent* event, Revision) {
                     // With auth on, Look() rechecks the caller's permission.
                     if (event == nullptr || event->is_delete() || anyone ||
                         world_.node->auth()->store().enabled()) {
@@ -168,7 +170,7 @@ std::vector<UnaryMethod> ElectionService::Methods() {
 }
 
 std::vector<StreamMethod> ElectionService::Streams() {
-  auto campaign = [this](const Credentials& credentials,
+  auto campaign = [this](const server::Credentials& credentials,
                          const CampaignRequest& request,
                          Reply reply) -> std::function<void()> {
     auto claim = Claim::Start(
@@ -177,7 +179,7 @@ std::vector<StreamMethod> ElectionService::Streams() {
          .lease = LeaseId(request.lease()),
          .value = request.value(),
          .lost = Status(Code::kUnknown, "election: session is expired"),
-         .credentials = KeptCredentials(credentials)},
+         .credentials = server::KeptCredentials(credentials)},
         [name = request.name(),
          reply = std::move(reply)](const StatusOr<Claim::Held>& held) {
           if (!held.ok()) return reply(held.status());
@@ -200,7 +202,7 @@ std::vector<StreamMethod> ElectionService::Streams() {
            }}};
 }
 
-void ElectionService::Leader(const Credentials& credentials,
+void ElectionService::Leader(const server::Credentials& credentials,
                              LeaderRequest* request, Reply reply) {
   reply = AsOwnClient(std::move(reply));
   const std::string prefix = PrefixOf(*request);
@@ -217,7 +219,7 @@ void ElectionService::Leader(const Credentials& credentials,
   });
 }
 
-void ElectionService::Proclaim(const Credentials& credentials,
+void ElectionService::Proclaim(const server::Credentials& credentials,
                                v3electionpb::ProclaimRequest* request,
                                Reply reply) {
   reply = AsOwnClient(std::move(reply));
@@ -232,16 +234,16 @@ void ElectionService::Proclaim(const Credentials& credentials,
   grant->mutable_lease_grant()->set_id(world_.node->NewLeaseId().value());
   grant->mutable_lease_grant()->set_ttl(Claim::kGrantedSeconds);
   ProposeAs(credentials, world_.node, grant,
-            [this, credentials, request,
-             reply = std::move(reply)](const StatusOr<ApplyResult>& result) {
+            [this, credentials, request, reply = std::move(reply)](
+                const StatusOr<server::ApplyResult>& result) {
               if (!result.ok()) return reply(result.status());
               request->mutable_leader()->set_lease(
-                  std::get<LeaseGrantResult>(*result).id.value());
+                  std::get<server::LeaseGrantResult>(*result).id.value());
               Put(credentials, request, reply);
             });
 }
 
-void ElectionService::Put(const Credentials& credentials,
+void ElectionService::Put(const server::Credentials& credentials,
                           v3electionpb::ProclaimRequest* request, Reply reply) {
   auto* const proposal = NewLeaderTxn(request);
   auto* const put =
@@ -250,8 +252,8 @@ void ElectionService::Put(const Credentials& credentials,
   put->set_value(request->value());
   put->set_lease(request->leader().lease());
   ProposeAs(credentials, world_.node, proposal,
-            [node = world_.node,
-             reply = std::move(reply)](const StatusOr<ApplyResult>& result) {
+            [node = world_.node, reply = std::move(reply)](
+                const StatusOr<server::ApplyResult>& result) {
               if (!result.ok()) return reply(result.status());
               const auto& txn = std::get<TxnResult>(*result);
               if (!txn.succeeded) {
@@ -264,7 +266,7 @@ void ElectionService::Put(const Credentials& credentials,
 }
 
 // Succeeds without effect if the caller is no longer the leader.
-void ElectionService::Resign(const Credentials& credentials,
+void ElectionService::Resign(const server::Credentials& credentials,
                              v3electionpb::ResignRequest* request,
                              Reply reply) {
   reply = AsOwnClient(std::move(reply));
@@ -283,4 +285,4 @@ void ElectionService::Resign(const Credentials& credentials,
       std::move(reply));
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -3,12 +3,12 @@
 
 #include <vector>
 
+#include "proto/election.pb.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 #include "rpc/locks/claim.h"
-#include "rpc/proto/election.pb.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // v3electionpb.Election: the first candidate for a name leads for as long as
 // its lease lasts.
@@ -19,21 +19,21 @@ class ElectionService {
   std::vector<UnaryMethod> Methods();
   std::vector<StreamMethod> Streams();
 
-  void Proclaim(const Credentials& credentials,
+  void Proclaim(const server::Credentials& credentials,
                 v3electionpb::ProclaimRequest* request, Reply reply);
-  void Leader(const Credentials& credentials,
+  void Leader(const server::Credentials& credentials,
               v3electionpb::LeaderRequest* request, Reply reply);
-  void Resign(const Credentials& credentials,
+  void Resign(const server::Credentials& credentials,
               v3electionpb::ResignRequest* request, Reply reply);
 
  private:
   // The rest of Proclaim.
-  void Put(const Credentials& credentials,
+  void Put(const server::Credentials& credentials,
            v3electionpb::ProclaimRequest* request, Reply reply);
 
   const ClaimWorld world_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_LOCKS_ELECTION_SERVICE_H_

@@ -2,13 +2,13 @@
 
 #include <utility>
 
-namespace strata {
+namespace strata::rpc {
 
 // The state that the hub's callback holds weakly. Bound to the loop.
 struct EventReader::Session {
   void ReadSome() {
     while (stream != nullptr) {
-      const std::optional<WatchResponse> response = stream->Next();
+      const std::optional<engine::WatchResponse> response = stream->Next();
       if (!response.has_value()) return;
       if (response->canceled) {
         stream.reset();
@@ -21,11 +21,12 @@ struct EventReader::Session {
     }
   }
 
-  std::unique_ptr<WatchStream> stream;
+  std::unique_ptr<engine::WatchStream> stream;
   Read read;
 };
 
-EventReader::EventReader(WatchHub* hub, Loop* loop) : hub_(hub), loop_(loop) {}
+EventReader::EventReader(engine::WatchHub* hub, Loop* loop)
+    : hub_(hub), loop_(loop) {}
 
 EventReader::~EventReader() { Stop(); }
 
@@ -50,4 +51,4 @@ void EventReader::Stop() {
   session_.reset();
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -7,16 +7,17 @@
 #include "base/loop.h"
 #include "engine/watch/watch_hub.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // One watcher, read on a loop: for services that wait for keys to change.
 // Bound to the loop.
 class EventReader {
  public:
   // `event` is null if the watcher was cancelled by a compaction.
-  using Read = std::function<void(const WatchEvent* event, Revision revision)>;
+  using Read =
+      std::function<void(const engine::WatchEvent* event, Revision revision)>;
 
-  EventReader(WatchHub* hub, Loop* loop);
+  EventReader(engine::WatchHub* hub, Loop* loop);
   ~EventReader();
   EventReader(const EventReader&) = delete;
   EventReader& operator=(const EventReader&) = delete;
@@ -29,11 +30,11 @@ class EventReader {
  private:
   struct Session;
 
-  WatchHub* const hub_;
+  engine::WatchHub* const hub_;
   Loop* const loop_;
   std::shared_ptr<Session> session_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_LOCKS_EVENT_READER_H_

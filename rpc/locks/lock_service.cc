@@ -6,7 +6,7 @@
 #include "rpc/locks/long_call.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::rpc {
 
 std::vector<UnaryMethod> LockService::Methods() {
   return {MakeUnary("/v3lockpb.Lock/Unlock", this, &LockService::Unlock)};
@@ -16,7 +16,7 @@ std::vector<StreamMethod> LockService::Streams() {
   using v3lockpb::LockRequest;
   return {MakeLongCall<LockRequest>(
       "/v3lockpb.Lock/Lock",
-      [this](const Credentials& credentials, const LockRequest& request,
+      [this](const server::Credentials& credentials, const LockRequest& request,
              Reply reply) -> std::function<void()> {
         auto claim = Claim::Start(
             world_,
@@ -24,7 +24,7 @@ std::vector<StreamMethod> LockService::Streams() {
              .lease = LeaseId(request.lease()),
              .value = std::nullopt,
              .lost = Status(Code::kUnknown, "mutex: session is expired"),
-             .credentials = KeptCredentials(credentials)},
+             .credentials = server::KeptCredentials(credentials)},
             [reply = std::move(reply)](const StatusOr<Claim::Held>& held) {
               if (!held.ok()) return reply(held.status());
               v3lockpb::LockResponse response;
@@ -36,7 +36,7 @@ std::vector<StreamMethod> LockService::Streams() {
       })};
 }
 
-void LockService::Unlock(const Credentials& credentials,
+void LockService::Unlock(const server::Credentials& credentials,
                          v3lockpb::UnlockRequest* request, Reply reply) {
   reply = AsOwnClient(std::move(reply));
   if (request->key().empty()) return reply(errors::EmptyKey());
@@ -51,4 +51,4 @@ void LockService::Unlock(const Credentials& credentials,
       std::move(reply));
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

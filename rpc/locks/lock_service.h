@@ -4,12 +4,12 @@
 #include <memory>
 #include <vector>
 
+#include "proto/lock.pb.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 #include "rpc/locks/claim.h"
-#include "rpc/proto/lock.pb.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // v3lockpb.Lock: locks held by leases. A client that disconnects while waiting
 // loses its place in the queue. Thread-safe.
@@ -20,13 +20,13 @@ class LockService {
   std::vector<UnaryMethod> Methods();
   std::vector<StreamMethod> Streams();
 
-  void Unlock(const Credentials& credentials, v3lockpb::UnlockRequest* request,
-              Reply reply);
+  void Unlock(const server::Credentials& credentials,
+              v3lockpb::UnlockRequest* request, Reply reply);
 
  private:
   const ClaimWorld world_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_LOCKS_LOCK_SERVICE_H_

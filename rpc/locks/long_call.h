@@ -10,14 +10,15 @@
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Begins a call; `credentials` are borrowed until it ends. The returned
 // function is called when the call ends, even without a response, since the
 // client may have gone.
 template <typename Request>
-using LongCall = std::function<std::function<void()>(
-    const Credentials& credentials, const Request& request, Reply reply)>;
+using LongCall =
+    std::function<std::function<void()>(const server::Credentials& credentials,
+                                        const Request& request, Reply reply)>;
 
 // Handles a call with one request and one response that may take long.
 template <typename Request>
@@ -62,6 +63,6 @@ StreamMethod MakeLongCall(std::string path, LongCall<Request> call) {
           }};
 }
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_LOCKS_LONG_CALL_H_

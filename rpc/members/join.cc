@@ -9,7 +9,7 @@
 #include "rpc/peer/identity.h"
 #include "server/state/cluster.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 constexpr Duration kJoinTimeout = std::chrono::seconds(10);
@@ -33,7 +33,7 @@ StatusOr<HttpResponse> Get(HttpClient* client, const std::string& url,
 
 std::vector<std::string> OthersUrls(const JoinRequest& request) {
   std::vector<std::string> urls;
-  for (const MemberRecord& member : request.initial_cluster) {
+  for (const snapshot::MemberRecord& member : request.initial_cluster) {
     if (member.name == request.name) continue;
     urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
   }
@@ -41,12 +41,13 @@ std::vector<std::string> OthersUrls(const JoinRequest& request) {
   return urls;
 }
 
-StatusOr<ExistingCluster> FetchMembers(HttpClient* client,
-                                       const std::string& url,
-                                       Duration timeout) {
+StatusOr<server::ExistingCluster> FetchMembers(HttpClient* client,
+                                               const std::string& url,
+                                               Duration timeout) {
   ASSIGN_OR_RETURN(const HttpResponse response,
                    Get(client, url, "/members", timeout));
-  ASSIGN_OR_RETURN(Membership membership, DecodeMembersJson(response.body));
+  ASSIGN_OR_RETURN(snapshot::Membership membership,
+                   DecodeMembersJson(response.body));
   const HttpRequest head = {.method = "",
                             .path = "",
                             .query = "",
@@ -58,7 +59,7 @@ StatusOr<ExistingCluster> FetchMembers(HttpClient* client,
     return UnavailableError(
         "failed to get raft cluster member(s) from the given URLs");
   }
-  ExistingCluster found;
+  server::ExistingCluster found;
   found.id = ClusterId(*cluster);
   for (auto& [member_id, member] : membership.members) {
     found.members.push_back(std::move(member));
@@ -66,9 +67,10 @@ StatusOr<ExistingCluster> FetchMembers(HttpClient* client,
   return found;
 }
 
-StatusOr<ExistingCluster> FetchCluster(HttpClient* client,
-                                       const JoinRequest& request,
-                                       Duration timeout, Logger* logger) {
+StatusOr<server::ExistingCluster> FetchCluster(HttpClient* client,
+                                               const JoinRequest& request,
+                                               Duration timeout,
+                                               Logger* logger) {
   for (const std::string& url : OthersUrls(request)) {
     auto found = FetchMembers(client, url, timeout);
     if (found.ok()) return found;
@@ -81,8 +83,8 @@ StatusOr<ExistingCluster> FetchCluster(HttpClient* client,
 }
 
 // Finds the member at `urls`. Resolves host names only if none matches exactly.
-std::vector<MemberRecord>::const_iterator FindByUrls(
-    const std::vector<MemberRecord>& members,
+std::vector<snapshot::MemberRecord>::const_iterator FindByUrls(
+    const std::vector<snapshot::MemberRecord>& members,
     const std::vector<std::string>& urls, Names* names) {
   const auto exact = std::ranges::find_if(members, [&](const auto& member) {
     return std::ranges::is_permutation(member.peer_urls, urls);
@@ -95,12 +97,12 @@ std::vector<MemberRecord>::const_iterator FindByUrls(
 
 // Matches the members of --initial-cluster to `cluster`, and sets its `self`.
 Status Match(const JoinRequest& request, Names* names,
-             ExistingCluster* cluster) {
+             server::ExistingCluster* cluster) {
   if (request.initial_cluster.size() != cluster->members.size()) {
     return FailedPreconditionError(
         "error validating peerURLs: member count is unequal");
   }
-  for (const MemberRecord& wanted : request.initial_cluster) {
+  for (const snapshot::MemberRecord& wanted : request.initial_cluster) {
     const auto found = FindByUrls(cluster->members, wanted.peer_urls, names);
     if (found == cluster->members.end()) {
       return FailedPreconditionError(
@@ -124,7 +126,7 @@ StatusOr<Versions> FetchVersions(HttpClient* client, const std::string& url,
 // The level that suits a member that reports `versions`: the cluster's or,
 // until all members have started and the cluster has one, the member's own.
 StatusOr<Level> LevelFor(const Versions& versions) {
-  if (!versions.cluster.empty() && versions.cluster != kLeastVersion) {
+  if (!versions.cluster.empty() && versions.cluster != server::kLeastVersion) {
     return Level::OfClusterVersion(versions.cluster);
   }
   StatusOr<Level> level = Level::OfClusterVersion(versions.server);
@@ -134,12 +136,13 @@ StatusOr<Level> LevelFor(const Versions& versions) {
 }
 
 // Returns the lowest cluster version that the other members report.
-StatusOr<Level> FindLevel(HttpClient* client, const ExistingCluster& cluster,
+StatusOr<Level> FindLevel(HttpClient* client,
+                          const server::ExistingCluster& cluster,
                           Logger* logger) {
   const Status incompatible =
       FailedPreconditionError("incompatible with current running cluster");
   std::optional<Level> level;
-  for (const MemberRecord& member : cluster.members) {
+  for (const snapshot::MemberRecord& member : cluster.members) {
     if (member.id == cluster.self) continue;
     for (const std::string& url : member.peer_urls) {
       const auto versions = FetchVersions(client, url, kJoinTimeout);
@@ -205,12 +208,12 @@ void Probe(HttpClient* client, std::vector<std::string> urls,
 
 Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request) {
   const auto self = std::ranges::find(request.initial_cluster, request.name,
-                                      &MemberRecord::name);
+                                      &snapshot::MemberRecord::name);
   if (self == request.initial_cluster.end()) return Status::Ok();
   const auto cluster =
       FetchCluster(client, request, kStartTimeout, Logger::Null());
   if (!cluster.ok()) return Status::Ok();
-  for (const MemberRecord& member : cluster->members) {
+  for (const snapshot::MemberRecord& member : cluster->members) {
     if (member.id == self->id && !member.client_urls.empty()) {
       return FailedPreconditionError("member " + HexId(self->id.value()) +
                                      " has already been bootstrapped");
@@ -219,4 +222,4 @@ Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request) {
   return Status::Ok();
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

@@ -8,23 +8,24 @@
 
 #include "base/logger.h"
 #include "base/status.h"
-#include "engine/level.h"
 #include "rpc/http/client.h"
 #include "rpc/members/names.h"
 #include "server/node/node.h"
+#include "strata/level.h"
 
 // How a new member finds its cluster, and how a cluster probes a new member.
 // The errors are etcd's.
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 struct JoinRequest {
-  std::string name = {};                           // of this member
-  std::vector<MemberRecord> initial_cluster = {};  // includes this member
-  std::optional<Level> level = {};                 // the required level, if any
+  std::string name = {};  // of this member
+  std::vector<snapshot::MemberRecord> initial_cluster =
+      {};                           // includes this member
+  std::optional<Level> level = {};  // the required level, if any
 };
 
 struct JoinedCluster {
-  ExistingCluster cluster = {};
+  server::ExistingCluster cluster = {};
   Level level = Level::V3_5();  // the cluster's; the new member adopts it
 };
 
@@ -51,6 +52,6 @@ std::optional<Level> FoundingLevel(HttpClient* client,
 void Probe(HttpClient* client, std::vector<std::string> urls,
            std::function<void(const Status&)> done);
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_MEMBERS_JOIN_H_

@@ -7,13 +7,13 @@
 
 #include "base/bytes.h"
 #include "base/wire.h"
+#include "proto/rpc.pb.h"
 #include "rpc/members/join.h"
 #include "rpc/members/member_routes.h"
 #include "rpc/members/members_json.h"
-#include "rpc/proto/rpc.pb.h"
 #include "server/errors.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 // As long as etcd's server waits before it gives up on a request.
@@ -24,7 +24,7 @@ constexpr size_t kMaxLeaderResponseBytes = 100 << 20;
 
 using Answer = std::function<void(StatusOr<HttpResponse>)>;
 
-class HttpLeaderClient : public LeaderClient {
+class HttpLeaderClient : public server::LeaderClient {
  public:
   explicit HttpLeaderClient(PeerTransport* transport) : transport_(transport) {}
 
@@ -32,17 +32,20 @@ class HttpLeaderClient : public LeaderClient {
                   std::function<void(StatusOr<int64_t>)> reply) override;
   void DescribeLease(
       MemberId leader, LeaseId id, bool with_keys, Duration timeout,
-      std::function<void(StatusOr<LeaseDescription>)> reply) override;
-  void PromoteMember(MemberId leader, const Promotion& promotion,
-                     std::function<void(StatusOr<Membership>)> reply) override;
-  void HashKv(MemberId member, Revision revision,
-              std::function<void(StatusOr<MemberHash>)> reply) override {
+      std::function<void(StatusOr<server::LeaseDescription>)> reply) override;
+  void PromoteMember(
+      MemberId leader, const server::Promotion& promotion,
+      std::function<void(StatusOr<snapshot::Membership>)> reply) override;
+  void HashKv(
+      MemberId member, Revision revision,
+      std::function<void(StatusOr<server::MemberHash>)> reply) override {
     const auto self = transport_->Self();
     AskHashKv(transport_->client(), self ? self->cluster : ClusterId(),
               transport_->UrlsOf(member), revision, std::move(reply));
   }
-  void Release(MemberId member,
-               std::function<void(StatusOr<MemberRelease>)> reply) override;
+  void Release(
+      MemberId member,
+      std::function<void(StatusOr<server::MemberRelease>)> reply) override;
   void LookAt(const std::vector<std::string>& urls,
               std::function<void(const Status&)> reply) override {
     Probe(transport_->client(), urls, std::move(reply));
@@ -99,7 +102,7 @@ void HttpLeaderClient::RenewLease(
 
 void HttpLeaderClient::DescribeLease(
     MemberId leader, LeaseId id, bool with_keys, Duration timeout,
-    std::function<void(StatusOr<LeaseDescription>)> reply) {
+    std::function<void(StatusOr<server::LeaseDescription>)> reply) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(id.value());
   request.set_keys(with_keys);
@@ -117,7 +120,7 @@ void HttpLeaderClient::DescribeLease(
            if (field.number == kTimeToLiveField &&
                answer.ParseFromArray(field.bytes.data(),
                                      static_cast<int>(field.bytes.size()))) {
-             return reply(LeaseDescription{
+             return reply(server::LeaseDescription{
                  .left_seconds = answer.ttl(),
                  .ttl_seconds = answer.grantedttl(),
                  .keys = {answer.keys().begin(), answer.keys().end()}});
@@ -155,8 +158,8 @@ bool LacksPath(const HttpResponse& response) {
 }
 
 void HttpLeaderClient::PromoteMember(
-    MemberId leader, const Promotion& promotion,
-    std::function<void(StatusOr<Membership>)> reply) {
+    MemberId leader, const server::Promotion& promotion,
+    std::function<void(StatusOr<snapshot::Membership>)> reply) {
   const bool check_only = promotion.check_only;
   Post(
       leader,
@@ -180,7 +183,7 @@ void HttpLeaderClient::PromoteMember(
 constexpr std::string_view kRevisionRefused = "mvcc: required revision ";
 
 // Bodies are Go's JSON of the messages of Maintenance.HashKV.
-StatusOr<MemberHash> DecodeHash(const HttpResponse& response) {
+StatusOr<server::MemberHash> DecodeHash(const HttpResponse& response) {
   if (response.status != 200) {
     std::string text = response.body;
     while (text.ends_with('\n')) text.pop_back();
@@ -196,7 +199,7 @@ StatusOr<MemberHash> DecodeHash(const HttpResponse& response) {
     return at != object.end() && at->is_number_integer() ? at->get<int64_t>()
                                                          : int64_t{0};
   };
-  MemberHash hash;
+  server::MemberHash hash;
   hash.hash = static_cast<uint32_t>(number(json, "hash"));
   hash.compact_revision = Revision(number(json, "compact_revision"));
   if (const auto header = json.find("header");
@@ -207,7 +210,8 @@ StatusOr<MemberHash> DecodeHash(const HttpResponse& response) {
 }
 
 void HttpLeaderClient::Release(
-    MemberId member, std::function<void(StatusOr<MemberRelease>)> reply) {
+    MemberId member,
+    std::function<void(StatusOr<server::MemberRelease>)> reply) {
   std::vector<std::string> urls = transport_->UrlsOf(member);
   FetchRequest request;
   request.path = "/version";
@@ -218,7 +222,7 @@ void HttpLeaderClient::Release(
         if (!response.ok()) return reply(response.status());
         const auto versions = DecodeVersionsJson(response->body);
         if (!versions.ok()) return reply(versions.status());
-        reply(MemberRelease{
+        reply(server::MemberRelease{
             .version = versions->server,
             .knows_new_voters =
                 std::ranges::count(response->headers, KnowsNewVoters()) > 0,
@@ -230,7 +234,7 @@ void HttpLeaderClient::Release(
 
 void AskHashKv(HttpClient* client, ClusterId cluster,
                std::vector<std::string> urls, Revision revision,
-               std::function<void(StatusOr<MemberHash>)> reply) {
+               std::function<void(StatusOr<server::MemberHash>)> reply) {
   FetchRequest request;
   request.path = "/members/hashkv";
   request.headers = {{"Content-Type", "application/json"},
@@ -244,17 +248,19 @@ void AskHashKv(HttpClient* client, ClusterId cluster,
                });
 }
 
-Status CheckInitialHashes(Node* node, HttpClient* client, Logger* logger) {
-  ASSIGN_OR_RETURN(const HashKvResult own, node->store()->HashKv(Revision()));
+Status CheckInitialHashes(server::Node* node, HttpClient* client,
+                          Logger* logger) {
+  ASSIGN_OR_RETURN(const engine::HashKvResult own,
+                   node->store()->HashKv(Revision()));
   size_t checked = 0;
   for (const auto& [id, member] : node->membership().members) {
     if (id == node->member_id()) continue;
-    std::promise<StatusOr<MemberHash>> answer;
+    std::promise<StatusOr<server::MemberHash>> answer;
     AskHashKv(client, node->cluster_id(), member.peer_urls, own.hash_revision,
-              [&answer](StatusOr<MemberHash> hash) {
+              [&answer](StatusOr<server::MemberHash> hash) {
                 answer.set_value(std::move(hash));
               });
-    const StatusOr<MemberHash> hash = answer.get_future().get();
+    const StatusOr<server::MemberHash> hash = answer.get_future().get();
     const Status comparable =
         hash.ok() && hash->compact_revision != own.compact_revision
             ? FailedPreconditionError("it is compacted to another revision")
@@ -276,8 +282,9 @@ Status CheckInitialHashes(Node* node, HttpClient* client, Logger* logger) {
   return Status::Ok();
 }
 
-std::unique_ptr<LeaderClient> NewLeaderClient(PeerTransport* transport) {
+std::unique_ptr<server::LeaderClient> NewLeaderClient(
+    PeerTransport* transport) {
   return std::make_unique<HttpLeaderClient>(transport);
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

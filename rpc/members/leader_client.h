@@ -6,7 +6,7 @@
 #include "rpc/peer/transport.h"
 #include "server/node/node.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // Fetches the HashKV of a member of `cluster` from its peer port, trying `urls`
 // in order. Fails with OutOfRange for a future or compacted revision, and with
@@ -14,16 +14,17 @@ namespace strata::peer {
 // client's thread.
 void AskHashKv(HttpClient* client, ClusterId cluster,
                std::vector<std::string> urls, Revision revision,
-               std::function<void(StatusOr<MemberHash>)> reply);
+               std::function<void(StatusOr<server::MemberHash>)> reply);
 
 // Before this member takes part, compares its HashKV with all members that
 // respond. A mismatch is FailedPrecondition, with etcd's text. Blocks.
-Status CheckInitialHashes(Node* node, HttpClient* client, Logger* logger);
+Status CheckInitialHashes(server::Node* node, HttpClient* client,
+                          Logger* logger);
 
 // Returns a client for the leader's peer port (member_routes.h, or etcd's).
 // `transport` supplies the URLs and outlives the client. Thread-safe.
-std::unique_ptr<LeaderClient> NewLeaderClient(PeerTransport* transport);
+std::unique_ptr<server::LeaderClient> NewLeaderClient(PeerTransport* transport);
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_MEMBERS_LEADER_CLIENT_H_

@@ -6,12 +6,12 @@
 
 #include "base/bytes.h"
 #include "base/wire.h"
+#include "proto/rpc.pb.h"
 #include "rpc/api/admission.h"
 #include "rpc/members/members_json.h"
-#include "rpc/proto/rpc.pb.h"
 #include "server/errors.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 constexpr uint64_t kMaxBodyBytes = 64 << 10;
@@ -23,7 +23,7 @@ HttpResponse Text(int status, std::string_view text) {
           .body = std::string(text) + "\n"};
 }
 
-HttpResponse WithCluster(const Node& node, HttpResponse response) {
+HttpResponse WithCluster(const server::Node& node, HttpResponse response) {
   response.headers.emplace_back("X-Etcd-Cluster-ID",
                                 HexId(node.cluster_id().value()));
   return response;
@@ -57,7 +57,7 @@ HttpResponse PromoteRefusal(const Status& status) {
 
 // The sender takes this member for the leader. A follower must not forward the
 // request, which could then circulate forever.
-bool Leads(const Node& node) {
+bool Leads(const server::Node& node) {
   return node.replication().leader == node.member_id();
 }
 
@@ -71,18 +71,19 @@ HttpResponse AuthRefusal(const Status& status) {
               status.message());
 }
 
-void RunPromotion(Node* node, const Promotion& promotion,
+void RunPromotion(server::Node* node, const server::Promotion& promotion,
                   const HttpReply& reply) {
   if (!Leads(*node)) return reply(PromoteRefusal(errors::NotLeader()));
-  node->Promote(promotion, [reply](const StatusOr<Membership>& members) {
-    reply(members.ok() ? Json(EncodeMembersJson(*members))
-                       : PromoteRefusal(members.status()));
-  });
+  node->Promote(promotion,
+                [reply](const StatusOr<snapshot::Membership>& members) {
+                  reply(members.ok() ? Json(EncodeMembersJson(*members))
+                                     : PromoteRefusal(members.status()));
+                });
 }
 
 // The follower may have applied a login or a grant before this member, so a
 // token is refused only after catching up.
-void PromoteForRoot(Node* node, const Promotion& promotion,
+void PromoteForRoot(server::Node* node, const server::Promotion& promotion,
                     const HttpReply& reply) {
   const Status allowed = node->auth()->CheckRoot({.token = promotion.token});
   if (allowed.ok()) return RunPromotion(node, promotion, reply);
@@ -95,8 +96,8 @@ void PromoteForRoot(Node* node, const Promotion& promotion,
   });
 }
 
-void Promote(Node* node, std::string_view prefix, const HttpRequest& request,
-             const HttpReply& send) {
+void Promote(server::Node* node, std::string_view prefix,
+             const HttpRequest& request, const HttpReply& send) {
   if (request.method != "POST") return send(MethodNotAllowed("POST"));
   const HttpReply reply = [node, send](HttpResponse response) {
     send(WithCluster(*node, std::move(response)));
@@ -113,14 +114,14 @@ void Promote(Node* node, std::string_view prefix, const HttpRequest& request,
   if (prefix == kCheckPromotionPath) {
     return RunPromotion(node, {.id = MemberId(id), .check_only = true}, reply);
   }
-  Promotion promotion = {.id = MemberId(id)};
+  server::Promotion promotion = {.id = MemberId(id)};
   if (const std::string* const token = request.Find("Authorization")) {
     promotion.token = WithoutBearer(*token);
   }
   PromoteForRoot(node, promotion, reply);
 }
 
-HttpRoute PromoteRoute(Node* node, std::string_view prefix) {
+HttpRoute PromoteRoute(server::Node* node, std::string_view prefix) {
   return WholeBodyRoute(
       std::string(prefix), kMaxBodyBytes,
       [node, prefix](const HttpRequest& request, const std::string&,
@@ -138,8 +139,8 @@ HttpResponse LeaseRefusal(const Status& status) {
   return Text(400, status.message());
 }
 
-void RenewLease(Node* node, const HttpRequest& request, std::string_view body,
-                const HttpReply& reply) {
+void RenewLease(server::Node* node, const HttpRequest& request,
+                std::string_view body, const HttpReply& reply) {
   etcdserverpb::LeaseKeepAliveRequest message;
   if (request.method != "POST") return reply(MethodNotAllowed("POST"));
   if (!message.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
@@ -170,7 +171,8 @@ bool ParseTimeToLive(std::string_view body,
   return found && reader.ok();
 }
 
-HttpResponse TimeToLiveAnswer(int64_t id, const LeaseDescription& lease) {
+HttpResponse TimeToLiveAnswer(int64_t id,
+                              const server::LeaseDescription& lease) {
   etcdserverpb::LeaseTimeToLiveResponse response;
   response.mutable_header();
   response.set_id(id);
@@ -182,7 +184,7 @@ HttpResponse TimeToLiveAnswer(int64_t id, const LeaseDescription& lease) {
   return Protobuf(std::move(wrapped));
 }
 
-void LeaseTimeToLive(Node* node, const HttpRequest& request,
+void LeaseTimeToLive(server::Node* node, const HttpRequest& request,
                      std::string_view body, const HttpReply& reply) {
   etcdserverpb::LeaseTimeToLiveRequest message;
   if (request.method != "POST") return reply(MethodNotAllowed("POST"));
@@ -191,15 +193,17 @@ void LeaseTimeToLive(Node* node, const HttpRequest& request,
   }
   if (!Leads(*node)) return reply(LeaseRefusal(errors::NotLeader()));
   const int64_t id = message.id();
-  node->DescribeLease(LeaseId(id), message.keys(),
-                      [id, reply](const StatusOr<LeaseDescription>& lease) {
-                        reply(lease.ok() ? TimeToLiveAnswer(id, *lease)
-                                         : LeaseRefusal(lease.status()));
-                      });
+  node->DescribeLease(
+      LeaseId(id), message.keys(),
+      [id, reply](const StatusOr<server::LeaseDescription>& lease) {
+        reply(lease.ok() ? TimeToLiveAnswer(id, *lease)
+                         : LeaseRefusal(lease.status()));
+      });
 }
 
 // Encodes `result` as Go encodes a HashKVResponse in JSON.
-std::string EncodeHash(const Node& node, const HashKvResult& result) {
+std::string EncodeHash(const server::Node& node,
+                       const engine::HashKvResult& result) {
   std::string json =
       R"({"header":{"cluster_id":)" +
       std::to_string(node.cluster_id().value()) + R"(,"member_id":)" +
@@ -215,7 +219,7 @@ std::string EncodeHash(const Node& node, const HashKvResult& result) {
   return json + "}";
 }
 
-void HashKv(Node* node, Loop* worker, const HttpRequest& request,
+void HashKv(server::Node* node, Loop* worker, const HttpRequest& request,
             std::string_view body, const HttpReply& reply) {
   if (request.method != "GET") return reply(MethodNotAllowed("GET"));
   // Members before 3.4.28 and 3.5.10 do not send their cluster's id.
@@ -232,7 +236,8 @@ void HashKv(Node* node, Loop* worker, const HttpRequest& request,
   }
   const Revision revision(wanted != json.end() ? wanted->get<int64_t>() : 0);
   worker->Post([node, revision, reply] {
-    const StatusOr<HashKvResult> result = node->store()->HashKv(revision);
+    const StatusOr<engine::HashKvResult> result =
+        node->store()->HashKv(revision);
     if (result.ok()) {
       return reply(WithCluster(*node, Json(EncodeHash(*node, *result))));
     }
@@ -254,7 +259,7 @@ HttpRoute GetRoute(std::string path, std::function<HttpResponse()> get) {
 }
 
 // etcd 3.4 does not have this path. The read is linearizable.
-void DowngradeEnabled(Node* node, const HttpRequest& request,
+void DowngradeEnabled(server::Node* node, const HttpRequest& request,
                       const HttpReply& reply) {
   if (node->level() < Level::V3_5()) {
     return reply(Text(404, "404 page not found"));
@@ -274,7 +279,7 @@ void DowngradeEnabled(Node* node, const HttpRequest& request,
 
 }  // namespace
 
-std::vector<HttpRoute> MemberRoutes(Node* node, Loop* worker) {
+std::vector<HttpRoute> MemberRoutes(server::Node* node, Loop* worker) {
   return {
       WholeBodyRoute("/downgrade/enabled", kMaxBodyBytes,
                      [node](const HttpRequest& request, const std::string&,
@@ -314,4 +319,4 @@ std::vector<HttpRoute> MemberRoutes(Node* node, Loop* worker) {
                      })};
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

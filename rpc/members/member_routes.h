@@ -7,7 +7,7 @@
 #include "rpc/http/handler.h"
 #include "server/node/node.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // The field that wraps a LeaseTimeToLiveRequest or its response in etcd's
 // messages between members.
@@ -25,8 +25,8 @@ inline constexpr std::string_view kCheckPromotionPath =
 // /downgrade/enabled, /leases and /leases/internal.
 // `node` outlives them, as does the worker, where hashes are computed.
 // Thread-safe.
-std::vector<HttpRoute> MemberRoutes(Node* node, Loop* worker);
+std::vector<HttpRoute> MemberRoutes(server::Node* node, Loop* worker);
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_MEMBERS_MEMBER_ROUTES_H_

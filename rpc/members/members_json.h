@@ -8,12 +8,12 @@
 #include "rpc/http/handler.h"
 #include "snapshot/snap_file.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // The body of /members: a JSON list of the members. The rest of Membership is
 // omitted.
-std::string EncodeMembersJson(const Membership& membership);
-StatusOr<Membership> DecodeMembersJson(std::string_view json);
+std::string EncodeMembersJson(const snapshot::Membership& membership);
+StatusOr<snapshot::Membership> DecodeMembersJson(std::string_view json);
 
 // What /version answers: {"etcdserver":"3.5.0","etcdcluster":"3.5.0"}; a
 // cluster version that is not known yet is "not_decided".
@@ -29,6 +29,6 @@ inline HttpRequest::Header KnowsNewVoters() {
 std::string EncodeVersionsJson(const Versions& versions);
 StatusOr<Versions> DecodeVersionsJson(std::string_view json);
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_MEMBERS_MEMBERS_JSON_H_

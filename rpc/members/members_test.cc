@@ -11,7 +11,7 @@
 #include "rpc/members/members_json.h"
 #include "rpc/peer/transport.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 // As a member of etcd 3.4.23 answered.
@@ -221,7 +221,7 @@ TEST_F(JoinTest, AMemberIsAskedAtEachOfItsUrls) {
   const auto transport = PeerTransport::New(Logger::Null());
   transport->Identify({.member = MemberId(2), .cluster = ClusterId(0xc1)});
   transport->SetPeer(MemberId(1), {"http://127.0.0.1:9", url_});
-  std::promise<StatusOr<MemberRelease>> version;
+  std::promise<StatusOr<server::MemberRelease>> version;
   NewLeaderClient(transport.get())->Release(MemberId(1), [&](auto said) {
     version.set_value(std::move(said));
   });
@@ -232,4 +232,4 @@ TEST_F(JoinTest, AMemberIsAskedAtEachOfItsUrls) {
 }
 
 }  // namespace
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

@@ -6,7 +6,7 @@
 #include "rpc/net/address.h"
 #include "rpc/net/endpoint.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 constexpr Duration kBetweenTries = std::chrono::seconds(1);
@@ -14,7 +14,7 @@ constexpr Duration kBetweenTries = std::chrono::seconds(1);
 }  // namespace
 
 std::string Names::AskSystem(const std::string& host) {
-  const auto found = strata::Resolve(host, "");
+  const auto found = strata::rpc::Resolve(host, "");
   return found.ok() ? PreferIpv4(*found).Host() : "";
 }
 
@@ -49,4 +49,4 @@ std::string Names::Resolve(const std::string& url) {
          JoinHostPort(address, std::to_string(endpoint->port));
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

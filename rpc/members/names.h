@@ -9,7 +9,7 @@
 
 #include "base/loop.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // Compares URLs as etcd does when a member starts: a URL with a host's name
 // equals one with that host's address. Used by one thread.
@@ -40,6 +40,6 @@ class Names {
   std::map<std::string, std::string> addresses_;  // by host
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_MEMBERS_NAMES_H_

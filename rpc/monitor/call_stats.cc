@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "rpc/monitor/sent_status.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 void Count(std::atomic<uint64_t>* count, uint64_t by = 1) {
@@ -53,7 +53,7 @@ HistogramValue ValueOf(std::span<const double> bounds,
 // Wraps the reply of a unary call to record its outcome.
 struct Watched {
   CallStats* stats;
-  SlowLog* slow_log;
+  server::SlowLog* slow_log;
   Level level;
   Time began;
   uint64_t request_bytes;
@@ -76,7 +76,7 @@ struct Watched {
 // Counts a stream's sent messages and its end, by the handler or the client.
 class CountingSink : public StreamSink {
  public:
-  CountingSink(CallStats* stats, const SlowLog* clock, Level level,
+  CountingSink(CallStats* stats, const server::SlowLog* clock, Level level,
                std::shared_ptr<StreamSink> sink)
       : stats_(stats),
         clock_(clock),
@@ -84,7 +84,9 @@ class CountingSink : public StreamSink {
         began_(clock->Now()),
         sink_(std::move(sink)) {}
 
-  Credentials credentials() const override { return sink_->credentials(); }
+  server::Credentials credentials() const override {
+    return sink_->credentials();
+  }
   CallMetadata metadata() const override { return sink_->metadata(); }
   bool Writable() const override { return sink_->Writable(); }
   bool TakesParts() const override { return sink_->TakesParts(); }
@@ -112,7 +114,7 @@ class CountingSink : public StreamSink {
 
  private:
   CallStats* const stats_;
-  const SlowLog* const clock_;
+  const server::SlowLog* const clock_;
   const Level level_;
   const Time began_;
   const std::shared_ptr<StreamSink> sink_;
@@ -203,8 +205,9 @@ std::vector<UnaryMethod> CallObserver::Observe(
   for (UnaryMethod& method : methods) {
     CallStats* const stats = Add(method.path);
     method.call = [this, stats, call = std::move(method.call)](
-                      const Credentials& credentials, std::string_view request,
-                      google::protobuf::Arena* arena, Reply reply) {
+                      const server::Credentials& credentials,
+                      std::string_view request, google::protobuf::Arena* arena,
+                      Reply reply) {
       Count(&stats->started);
       Count(&stats->received_bytes, request.size());
       call(credentials, request, arena,
@@ -233,4 +236,4 @@ std::vector<StreamMethod> CallObserver::Observe(
   return streams;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -12,12 +12,12 @@
 #include "base/histogram.h"
 #include "base/logger.h"
 #include "base/loop.h"
-#include "engine/level.h"
 #include "rpc/api/stream.h"
 #include "rpc/api/unary.h"
 #include "server/stats/slow_log.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // The counters of one method, named after Go's gRPC metrics. Thread-safe.
 struct CallStats {
@@ -83,11 +83,11 @@ class CallObserver {
  private:
   CallStats* Add(std::string_view path);
 
-  SlowLog slow_log_;
+  server::SlowLog slow_log_;
   const Level level_;
   std::vector<std::unique_ptr<CallStats>> stats_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_MONITOR_CALL_STATS_H_

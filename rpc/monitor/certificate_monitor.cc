@@ -7,7 +7,7 @@
 
 #include "base/mutex.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr Duration kCheckInterval = std::chrono::seconds(5);
@@ -82,4 +82,4 @@ std::set<x509::Expiry> CertificateMonitor::Expiries() const {
   return state_->Expiries();
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -10,7 +10,7 @@
 #include "rpc/net/tls.h"
 #include "rpc/x509/identity.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Logs a warning once a day for each certificate in use, our own or a trusted
 // CA, that expires within three weeks, and again as soon as it has expired.
@@ -35,6 +35,6 @@ class CertificateMonitor {
   const std::shared_ptr<State> state_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_MONITOR_CERTIFICATE_MONITOR_H_

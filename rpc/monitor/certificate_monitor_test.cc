@@ -13,7 +13,7 @@
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 class ExpiryLog : public Logger {
@@ -75,4 +75,4 @@ TEST_F(CertificateMonitorTest, WarnsAgainOnExpiry) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -2,7 +2,7 @@
 
 #include "base/utf8.h"
 
-namespace strata {
+namespace strata::rpc {
 
 size_t ClientRequests::Find(std::string_view version) const {
   const size_t size = size_.load(std::memory_order_acquire);
@@ -48,4 +48,4 @@ std::vector<ClientRequests::Count> ClientRequests::Read() const {
   return counts;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

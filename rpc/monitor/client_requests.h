@@ -11,7 +11,7 @@
 #include "base/mutex.h"
 #include "base/status.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Counts calls by the version that clients send in the metadata
 // "client-api-version". Thread-safe; takes no lock for a version seen before.
@@ -50,6 +50,6 @@ class ClientRequests {
   Mutex mutex_;                  // held to add a version
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_MONITOR_CLIENT_REQUESTS_H_

@@ -5,7 +5,7 @@
 #include <string>
 #include <thread>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 uint64_t CallsOf(const ClientRequests& requests, const std::string& version,
@@ -70,4 +70,4 @@ TEST(ClientRequestsTest, ManyThreadsAtOnce) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

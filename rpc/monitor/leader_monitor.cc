@@ -4,7 +4,7 @@
 
 #include "base/mutex.h"
 
-namespace strata {
+namespace strata::rpc {
 
 struct LeaderMonitor::State : std::enable_shared_from_this<State> {
   void Start() {
@@ -44,4 +44,4 @@ LeaderMonitor::~LeaderMonitor() {
   state_->stopped = true;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

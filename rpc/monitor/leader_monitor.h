@@ -6,7 +6,7 @@
 
 #include "base/loop.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Checks for a leader once per election timeout and reports three misses in a
 // row, as etcd does before it ends the streams that require a leader.
@@ -27,6 +27,6 @@ class LeaderMonitor {
   const std::shared_ptr<State> state_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_MONITOR_LEADER_MONITOR_H_

@@ -6,7 +6,7 @@
 
 #include "base/testing/sim_loop.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using std::chrono::milliseconds;
@@ -45,4 +45,4 @@ TEST(LeaderMonitorTest, TellsOnceAfterThreeTimeouts) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

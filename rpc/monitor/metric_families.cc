@@ -5,7 +5,7 @@
 #include <cmath>
 #include <limits>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr double kInfinity = std::numeric_limits<double>::infinity();
@@ -77,4 +77,4 @@ void Families::AddHistogram(const HistogramValue& value, Labels labels) {
   Line("_count", labels, static_cast<double>(count));
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -8,7 +8,7 @@
 
 #include "base/histogram.h"
 
-namespace strata {
+namespace strata::rpc {
 
 enum class MetricType { kCounter, kGauge, kHistogram };
 
@@ -67,6 +67,6 @@ class Families {
   std::string text_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_MONITOR_METRIC_FAMILIES_H_

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 TEST(MetricFamiliesTest, WritesPrometheusText) {
@@ -42,4 +42,4 @@ TEST(MetricFamiliesTest, BucketsAddUp) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -10,20 +10,20 @@
 #include "base/bytes.h"
 #include "base/posix/process_stats.h"
 #include "base/status.h"
+#include "proto/rpc.pb.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/monitor/metric_families.h"
 #include "rpc/monitor/peer_metrics.h"
-#include "rpc/proto/rpc.pb.h"
 #include "server/stats/request_times.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using Labels = Families::Labels;
 
-void AddMember(Node* node, Families* out) {
-  const ReplicatorStatus raft = node->replication();
-  const Membership membership = node->membership();
+void AddMember(server::Node* node, Families* out) {
+  const server::ReplicatorStatus raft = node->replication();
+  const snapshot::Membership membership = node->membership();
   const auto self = membership.members.find(node->member_id());
   const std::string& version = membership.cluster_version;
   out->Fact("etcd_cluster_version",
@@ -53,7 +53,7 @@ void AddMember(Node* node, Families* out) {
              node->auth()->store().revision());
   out->Family("etcd_debugging_server_alarms", "Alarms that are raised.",
               MetricType::kGauge);
-  for (const AlarmRecord& alarm : node->alarms()) {
+  for (const server::AlarmRecord& alarm : node->alarms()) {
     const auto type = static_cast<etcdserverpb::AlarmType>(alarm.type);
     out->Sample(1, {{"alarm_type", etcdserverpb::AlarmType_Name(type)},
                     {"server_id", HexId(alarm.member.value())}});
@@ -61,7 +61,7 @@ void AddMember(Node* node, Families* out) {
 }
 
 // Metrics that stay 0 unless the cluster has several members.
-void AddCluster(const NodeStats& stats, Families* out) {
+void AddCluster(const server::NodeStats& stats, Families* out) {
   out->Counter("etcd_server_heartbeat_send_failures_total",
                "Heartbeats that this member, as the leader, sent too late.",
                stats.late_heartbeats);
@@ -88,7 +88,7 @@ void AddCluster(const NodeStats& stats, Families* out) {
                  stats.received_sync);
 }
 
-void AddRequests(const NodeStats& stats, Families* out) {
+void AddRequests(const server::NodeStats& stats, Families* out) {
   out->Gauge("etcd_server_proposals_pending", "Proposals not yet answered.",
              stats.proposals_pending);
   out->Counter("etcd_server_proposals_failed_total",
@@ -110,12 +110,12 @@ void AddRequests(const NodeStats& stats, Families* out) {
                  "Leases by their time to live, in seconds.", stats.lease_ttl);
 }
 
-void AddTimes(const RequestTimes& times, Families* out) {
+void AddTimes(const server::RequestTimes& times, Families* out) {
   const auto truth = [](bool ok) { return ok ? "true" : "false"; };
   out->Family("etcd_server_apply_duration_seconds",
               "Requests from the log, made in the store.",
               MetricType::kHistogram);
-  for (const RequestTimes::Value& value : times.Applied()) {
+  for (const server::RequestTimes::Value& value : times.Applied()) {
     out->AddHistogram(value.took, {{"op", std::string(value.kind)},
                                    {"success", truth(value.ok)},
                                    {"version", "v3"}});
@@ -128,7 +128,7 @@ void AddTimes(const RequestTimes& times, Families* out) {
 }
 
 // Durations as clients see them. Reads bypass the log and are timed separately.
-void AddDurations(const RequestTimes& times, const CallObserver* calls,
+void AddDurations(const server::RequestTimes& times, const CallObserver* calls,
                   Families* out) {
   out->Family("etcd_server_request_duration_seconds",
               "Requests, until their answers are known.",
@@ -138,7 +138,7 @@ void AddDurations(const RequestTimes& times, const CallObserver* calls,
     out->AddHistogram(took, {{"success", ok ? "true" : "false"},
                              {"type", std::string(type)}});
   };
-  for (const RequestTimes::Value& value : times.Proposed()) {
+  for (const server::RequestTimes::Value& value : times.Proposed()) {
     add(value.kind, value.ok, value.took);
   }
   for (const bool ok : {false, true}) {
@@ -149,7 +149,8 @@ void AddDurations(const RequestTimes& times, const CallObserver* calls,
   }
 }
 
-void AddKeys(const StoreStats& store, Node* node, Families* out) {
+void AddKeys(const engine::StoreStats& store, server::Node* node,
+             Families* out) {
   const std::pair<const char*, uint64_t> counts[] = {
       {"range_total", store.ranges},
       {"put_total", store.puts},
@@ -190,8 +191,9 @@ void AddKeys(const StoreStats& store, Node* node, Families* out) {
                  store.hash_revision);
 }
 
-void AddDisk(const NodeStats& stats, Node* node, Families* out) {
-  const BackendSizes sizes = node->store()->Sizes();
+void AddDisk(const server::NodeStats& stats, server::Node* node,
+             Families* out) {
+  const engine::BackendSizes sizes = node->store()->Sizes();
   out->Histogram("etcd_disk_wal_fsync_duration_seconds",
                  "A batch of entries, written to the log and synced.",
                  stats.log_sync);
@@ -227,7 +229,7 @@ void AddDisk(const NodeStats& stats, Node* node, Families* out) {
              stats.store.readers);
 }
 
-void AddWatches(const WatchCounters& watches, Families* out) {
+void AddWatches(const engine::WatchCounters& watches, Families* out) {
   out->Gauge("etcd_debugging_mvcc_watch_stream_total", "Open watch streams.",
              watches.watch_stream_total);
   out->Gauge("etcd_debugging_mvcc_watcher_total", "Watchers.",
@@ -328,8 +330,9 @@ void AddFeatures(const std::vector<FeatureGate>& features, Families* out) {
   }
 }
 
-void AddOurOwn(const NodeStats& stats, Node* node, Families* out) {
-  const ScrubStats scrub = node->store()->scrub_stats();
+void AddOurOwn(const server::NodeStats& stats, server::Node* node,
+               Families* out) {
+  const engine::ScrubStats scrub = node->store()->scrub_stats();
   out->Gauge("strata_tail_bytes", "Changes that the backend has not yet.",
              node->store()->memtable_bytes());
   out->Gauge("strata_flushed_index",
@@ -427,7 +430,7 @@ void AddProcess(Families* out) {
 
 std::string MetricsText(const MetricsSources& sources) {
   Families families;
-  const NodeStats stats = sources.node->stats();
+  const server::NodeStats stats = sources.node->stats();
   AddMember(sources.node, &families);
   AddCluster(stats, &families);
   AddRequests(stats, &families);
@@ -457,4 +460,4 @@ std::string MetricsText(const MetricsSources& sources) {
   return families.Text();
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -12,7 +12,7 @@
 #include "rpc/peer/stats.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 class CertificateMonitor;
 
@@ -25,7 +25,7 @@ struct FeatureGate {
 
 // Where the metrics are read from. All sources outlive their use.
 struct MetricsSources {
-  Node* node = nullptr;
+  server::Node* node = nullptr;
   const CallObserver* calls = nullptr;
   const ClientRequests* client_requests = nullptr;  // null: omitted
   std::function<HealthCounts()> health = nullptr;   // null: omitted
@@ -47,6 +47,6 @@ std::string MetricsText(const MetricsSources& sources);
 void AddCalls(const CallObserver& calls, Families* out);
 void AddProcess(Families* out);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_MONITOR_METRICS_H_

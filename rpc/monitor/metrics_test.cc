@@ -9,7 +9,7 @@
 #include "base/testing/sim_loop.h"
 #include "rpc/testing/member_testing.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // Keeps what was logged.
@@ -198,7 +198,7 @@ TEST(CallStatsTest, HandlingTimes) {
   Status answer;
   const auto methods = calls.Observe(std::vector<UnaryMethod>{
       {.path = "/etcdserverpb.KV/Put",
-       .call = [&](const Credentials&, std::string_view,
+       .call = [&](const server::Credentials&, std::string_view,
                    google::protobuf::Arena*, const Reply& reply) {
          world.RunFor(takes);
          if (!answer.ok()) return reply(answer);
@@ -285,4 +285,4 @@ TEST_F(MetricsTest, StreamsThatCannotBeUnderstood) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using Labels = Families::Labels;
@@ -101,4 +101,4 @@ void AddPeers(const std::vector<PeerStats>& peers, MemberId self,
   AddSnapshots(peers, "From", "receive", &PeerStats::snapshots_received, out);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -8,12 +8,12 @@
 #include <set>
 #include <string_view>
 
+#include "proto/rpc.pb.h"
 #include "rpc/api/header.h"
 #include "rpc/http/gzip.h"
 #include "rpc/http/text.h"
-#include "rpc/proto/rpc.pb.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -35,9 +35,10 @@ bool TakesGzip(const HttpRequest& request) {
 }
 
 // Returns /health's reason for the first alarm that is not excluded, if any.
-std::optional<std::string> AlarmReason(const std::vector<AlarmRecord>& alarms,
-                                       const std::set<std::string>& excluded) {
-  for (const AlarmRecord& alarm : alarms) {
+std::optional<std::string> AlarmReason(
+    const std::vector<server::AlarmRecord>& alarms,
+    const std::set<std::string>& excluded) {
+  for (const server::AlarmRecord& alarm : alarms) {
     const auto type = static_cast<etcdserverpb::AlarmType>(alarm.type);
     const std::string name = etcdserverpb::AlarmType_Name(type);
     if (excluded.contains(name)) continue;
@@ -108,7 +109,7 @@ std::vector<HttpRoute> PlainHttp::MetricsRoutes() {
     };
   };
   const Check no_corruption = [this](const auto& done) {
-    for (const AlarmRecord& alarm : options_.node->alarms()) {
+    for (const server::AlarmRecord& alarm : options_.node->alarms()) {
       if (alarm.type == etcdserverpb::CORRUPT) {
         return done(DataLossError("alarm activated: CORRUPT"));
       }
@@ -116,7 +117,7 @@ std::vector<HttpRoute> PlainHttp::MetricsRoutes() {
     done(Status::Ok());
   };
   const Check no_learner = [this](const auto& done) {
-    const Membership membership = options_.node->membership();
+    const snapshot::Membership membership = options_.node->membership();
     const auto self = membership.members.find(options_.node->member_id());
     const bool learns =
         self != membership.members.end() && self->second.is_learner;
@@ -298,7 +299,7 @@ std::string PlainHttp::VersionText() const {
 }
 
 std::string PlainHttp::DebugVars() const {
-  const ReplicatorStatus raft = options_.node->replication();
+  const server::ReplicatorStatus raft = options_.node->replication();
   const std::string self = HexId(options_.node->member_id().value());
   const bool leads = raft.leader == options_.node->member_id();
   const Json status = {{"id", self},
@@ -323,4 +324,4 @@ void PlainHttp::Count(const std::string& type, const std::string& name,
   ++(ok ? check.succeeded : check.failed);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

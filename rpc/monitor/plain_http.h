@@ -15,10 +15,10 @@
 #include "rpc/http/handler.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::rpc {
 
 struct PlainHttpOptions {
-  Node* node = nullptr;
+  server::Node* node = nullptr;
   Loop* loop = nullptr;  // times the checks
   Logger* logger = Logger::Null();
   // The text of /metrics, in Prometheus' format; null: there is no such path.
@@ -85,6 +85,6 @@ class PlainHttp {
   HealthCounts counts_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_MONITOR_PLAIN_HTTP_H_

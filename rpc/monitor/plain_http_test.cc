@@ -9,7 +9,7 @@
 #include "rpc/http/gzip.h"
 #include "rpc/testing/member_testing.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 class PlainHttpTest : public testing::Test {
@@ -193,4 +193,4 @@ TEST_F(PlainHttpTest, PathsThatAreNotClean) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

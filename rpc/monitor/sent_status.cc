@@ -4,7 +4,7 @@
 
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 Status WithCode(Code code, const Status& status) {
@@ -36,4 +36,4 @@ Status AsSent(Status status, Level level) {
                   status);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

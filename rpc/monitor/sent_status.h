@@ -2,15 +2,15 @@
 #define STRATA_RPC_MONITOR_SENT_STATUS_H_
 
 #include "base/status.h"
-#include "engine/level.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Returns an error as etcd's server sends it. etcd's own clients match on the
 // text and give some errors a different code than the wire has. server/errors.h
 // has the codes that those clients see; all other clients see these.
 Status AsSent(Status status, Level level);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_MONITOR_SENT_STATUS_H_

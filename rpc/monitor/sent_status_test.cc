@@ -5,7 +5,7 @@
 #include "engine/errors.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 TEST(SentStatusTest, SomeAreUnknownOnTheWire) {
@@ -37,4 +37,4 @@ TEST(SentStatusTest, TheRestIsSentAsItIs) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -14,7 +14,7 @@
 #include "base/env.h"
 #include "base/strings.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // To Go, "a.test" and "a.test." are one name in /etc/hosts; to libc they are
@@ -135,4 +135,4 @@ void SetConnectionOptions(int fd) {
   SetSocketOption(fd, IPPROTO_TCP, TCP_KEEPINTVL, kKeepAliveSeconds);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

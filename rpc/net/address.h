@@ -9,7 +9,7 @@
 
 #include "base/status.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // The address of a socket of any family. A value.
 struct SocketAddress {
@@ -54,6 +54,6 @@ void SetSocketOption(int fd, int level, int option, int value);
 // Turns off Nagle's algorithm, and lets the kernel detect a vanished peer.
 void SetConnectionOptions(int fd);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_ADDRESS_H_

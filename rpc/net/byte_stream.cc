@@ -11,7 +11,7 @@
 #include <system_error>
 #include <utility>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using Outcome = ByteStream::Outcome;
@@ -135,4 +135,4 @@ std::unique_ptr<PlainStream> NewPlainStream(IoThread* thread, int fd) {
   return std::make_unique<SocketStream>(thread, fd);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

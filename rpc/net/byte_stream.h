@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "rpc/net/io_thread.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Identifies the peer of a connection. A value.
 struct ConnectionInfo {
@@ -80,6 +80,6 @@ ByteStream::Result WriteSocket(int fd, std::string_view bytes);
 // Go's text for such an errno ("connection reset by peer"); "EOF" for 0.
 std::string SocketErrorText(int error);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_BYTE_STREAM_H_

@@ -18,7 +18,7 @@
 #include "rpc/net/address.h"
 #include "rpc/net/tls_stream.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr Duration kFallbackDelay = std::chrono::milliseconds(300);
@@ -237,4 +237,4 @@ std::unique_ptr<Dialer> Dialer::Start(IoThread* thread,
   return dialer;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -11,7 +11,7 @@
 #include "rpc/net/io_thread.h"
 #include "rpc/net/tls.h"
 
-namespace strata {
+namespace strata::rpc {
 
 struct DialOptions {
   // For the lookup, the connection and the TLS handshake together.
@@ -45,6 +45,6 @@ class Dialer {
   virtual bool refused() const = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_DIALER_H_

@@ -5,7 +5,7 @@
 #include "base/strings.h"
 #include "rpc/net/address.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr uint16_t kDefaultPort = 2379;
@@ -80,4 +80,4 @@ StatusOr<Endpoint> ParseEndpoint(std::string_view given, bool tls) {
   return endpoint;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Where a server listens. A value.
 struct Endpoint {
@@ -26,6 +26,6 @@ struct Endpoint {
 // those without a scheme, and to "unix:".
 StatusOr<Endpoint> ParseEndpoint(std::string_view given, bool tls);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_ENDPOINT_H_

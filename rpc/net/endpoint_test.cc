@@ -6,7 +6,7 @@
 
 #include "rpc/net/address.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // "https host port authority", or why not.
@@ -69,4 +69,4 @@ TEST(EndpointTest, SaysWhatIsWrong) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

@@ -6,7 +6,7 @@
 #include "base/loop/timer_queue.h"
 #include "base/mutex.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // One Deadline serves all timers. It is set for the earliest and left alone
@@ -77,4 +77,4 @@ std::unique_ptr<Loop> NewIoLoop(IoThread* thread) {
   return std::make_unique<IoLoop>(thread);
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

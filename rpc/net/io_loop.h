@@ -6,13 +6,13 @@
 #include "base/loop.h"
 #include "rpc/net/io_thread.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Adapts an IoThread to a Loop, for code that runs on any loop and has sockets
 // on this thread. `thread` outlives the loop. REQUIRES: destroyed on the
 // thread, or after all functions given to the loop have been dropped.
 std::unique_ptr<Loop> NewIoLoop(IoThread* thread);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_IO_LOOP_H_

@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/loop/timer_queue.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 namespace asio = boost::asio;
@@ -119,4 +119,4 @@ void Deadline::Set(Duration from_now) {
 
 void Deadline::Clear() { timer_->due = Time::max(); }
 
-}  // namespace strata
+}  // namespace strata::rpc

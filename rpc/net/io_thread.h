@@ -11,7 +11,7 @@ namespace boost::asio {
 class io_context;
 }
 
-namespace strata {
+namespace strata::rpc {
 
 // A thread that waits for sockets. What is bound to it (byte streams,
 // listeners, connections) is used on it alone. SIGPIPE is blocked on it.
@@ -63,6 +63,6 @@ class Deadline {
   const std::shared_ptr<Timer> timer_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_IO_THREAD_H_

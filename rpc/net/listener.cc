@@ -17,7 +17,7 @@
 #include "rpc/net/address.h"
 #include "rpc/net/rare_log.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr std::string_view kUnix = "unix:";
@@ -224,4 +224,4 @@ StatusOr<Listeners> OpenListeners(const std::vector<std::string>& addresses,
   return listeners;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

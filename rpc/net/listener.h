@@ -11,7 +11,7 @@
 #include "base/status.h"
 #include "rpc/net/io_thread.h"
 
-namespace strata {
+namespace strata::rpc {
 
 struct ListenOptions {
   Env* env = nullptr;  // removes a dead server's unix socket file
@@ -56,6 +56,6 @@ using Listeners = std::vector<std::unique_ptr<Listener>>;
 StatusOr<Listeners> OpenListeners(const std::vector<std::string>& addresses,
                                   const ListenOptions& options);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_LISTENER_H_

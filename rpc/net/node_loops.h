@@ -5,7 +5,7 @@
 
 #include "base/loop/combining_loop.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // The loops of a node. A thread that brings the node work runs them itself, so
 // that no other thread has to wake. They outlive every object they are passed
@@ -43,6 +43,6 @@ struct NodeLoops {
   }
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_NODE_LOOPS_H_

@@ -6,7 +6,7 @@
 
 #include "base/loop.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Rate-limits a log message that clients can cause at will. Used by one thread.
 class RareLog {
@@ -30,6 +30,6 @@ class RareLog {
   uint64_t left_out_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_RARE_LOG_H_

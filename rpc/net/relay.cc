@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // Pieces moved before other work on the thread gets a turn.
@@ -77,4 +77,4 @@ void Relay::Done() {
   done();
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

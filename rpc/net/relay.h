@@ -9,7 +9,7 @@
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/io_thread.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // Copies bytes between two streams, both ways, until both have ended or one has
 // failed. A slow receiver stops reads from the other stream: at most
@@ -46,6 +46,6 @@ class Relay {
   Way back_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_RELAY_H_

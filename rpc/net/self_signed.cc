@@ -11,7 +11,7 @@
 #include "rpc/x509/openssl.h"
 #include "rpc/x509/pem.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr int kSerialBits = 127;  // positive
@@ -130,4 +130,4 @@ Status UseSelfSigned(Env* env, const std::string& directory,
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

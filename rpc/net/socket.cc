@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-namespace strata {
+namespace strata::rpc {
 
 Socket::Socket(int fd, std::unique_ptr<TlsSession> tls, std::string first_bytes)
     : fd_(fd), tls_(std::move(tls)), first_bytes_(std::move(first_bytes)) {}
@@ -48,4 +48,4 @@ void Socket::Close() {
   close(std::exchange(fd_, -1));
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -8,7 +8,7 @@
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/tls_session.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // An established connection, plain or TLS, for an owner that polls it by
 // itself. Nothing blocks. One thread may read while another writes.
@@ -41,6 +41,6 @@ class Socket {
   std::string first_bytes_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_SOCKET_H_

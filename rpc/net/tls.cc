@@ -11,7 +11,7 @@
 #include "rpc/x509/openssl.h"
 #include "rpc/x509/pem.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr uint64_t kMaxFileBytes = 16 << 20;
@@ -448,4 +448,4 @@ StatusOr<std::shared_ptr<const TlsConfig>> TlsContext::Current() {
   return wrong;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -17,7 +17,7 @@
 struct ssl_ctx_st;
 struct x509_store_ctx_st;
 
-namespace strata {
+namespace strata::rpc {
 
 enum class TlsVersion { kUnset, k12, k13 };
 
@@ -180,6 +180,6 @@ Status UseSelfSigned(Env* env, const std::string& directory,
                      const std::vector<std::string>& hosts, uint64_t years,
                      int64_t wall_now, Logger* logger, TlsOptions* options);
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_TLS_H_

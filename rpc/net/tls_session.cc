@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "rpc/x509/openssl.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using Outcome = ByteStream::Outcome;
@@ -318,4 +318,4 @@ void TlsSession::Detach() {
   dead_ = true;
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -13,7 +13,7 @@
 
 struct ssl_st;
 
-namespace strata {
+namespace strata::rpc {
 
 // One end of TLS on a socket that it borrows. It never blocks and waits for
 // nothing, so one thread may shake hands and others serve the connection.
@@ -81,6 +81,6 @@ class TlsSession {
   Need need_ GUARDED_BY(mutex_) = Need::kReadable;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_TLS_SESSION_H_

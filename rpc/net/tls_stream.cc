@@ -5,7 +5,7 @@
 
 #include "rpc/net/tls_session.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 // A TlsSession, plus a PlainStream that waits for its socket.
@@ -96,4 +96,4 @@ std::unique_ptr<TlsStream> TlsStream::Client(
       std::make_unique<TlsSession>(fd, std::move(config), protocols, host));
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

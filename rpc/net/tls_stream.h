@@ -12,7 +12,7 @@
 #include "rpc/net/tls.h"
 #include "rpc/x509/identity.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // A connection with TLS. Bound to an IoThread.
 class TlsStream : public ByteStream {
@@ -41,6 +41,6 @@ class TlsStream : public ByteStream {
   virtual std::unique_ptr<Socket> Release(std::string first_bytes) = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_NET_TLS_STREAM_H_

@@ -14,7 +14,7 @@
 #include "rpc/net/relay.h"
 #include "rpc/net/tls_stream.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 using namespace std::chrono_literals;
@@ -331,4 +331,4 @@ TEST_F(TlsTest, SelfSignedOnesAreKept) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::rpc

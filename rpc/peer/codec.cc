@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 constexpr size_t kNumberBytes = 8;
@@ -181,4 +181,4 @@ Status AppendDecoder::Decode(std::string_view bytes,
   return Status::Ok();
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

@@ -11,7 +11,7 @@
 
 // The frames of the two kinds of streams between members, as format.md has
 // them. Values, no I/O; each belongs to one connection.
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // A frame that says it is longer is taken for damage.
 inline constexpr uint64_t kMaxFrameBytes = 128 << 20;
@@ -101,6 +101,6 @@ class AppendDecoder : public Decoder {
   FrameBuffer buffer_;
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_CODEC_H_

@@ -10,7 +10,7 @@
 
 #include "base/bytes.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 // What members of etcd sent: testdata/capture.py. Those of 3.4.23 are in
@@ -268,4 +268,4 @@ TEST(CodecTest, DamageIsRefused) {
 }
 
 }  // namespace
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

@@ -6,21 +6,21 @@
 #include <string>
 #include <vector>
 
+#include "proto/raft_internal.pb.h"
 #include "rpc/peer/testing/transport_testing.h"
-#include "rpc/proto/raft_internal.pb.h"
 #include "server/directory/opening.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 // The entries of a new member at `level`, and a put.
 raft::Message FirstEntries(Level level, raft::MessageType type) {
-  NodeOptions member;
+  server::NodeOptions member;
   member.name = "a";
   member.advertise_client_urls = {"http://a:1", "http://a:2"};
   std::vector<etcdserverpb::InternalRaftRequest> requests = {
-      SelfAttributesRequest(level, MemberId(0xab), member),
-      ClusterVersionRequest(level, "3.5.0"),
+      server::SelfAttributesRequest(level, MemberId(0xab), member),
+      server::ClusterVersionRequest(level, "3.5.0"),
       {}};
   requests.back().mutable_put()->set_key("k");
   raft::Message message = Append(1, 2, 0);
@@ -98,4 +98,4 @@ TEST_F(EntryFormTest, EntriesAreWithheldUntilTheReleaseIsKnown) {
 }
 
 }  // namespace
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

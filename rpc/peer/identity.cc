@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/strings.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 constexpr std::string_view kClusterHeader = "X-Etcd-Cluster-ID";
@@ -115,4 +115,4 @@ std::optional<Sender> SenderOf(const HttpRequest& request) {
   return Sender{MemberId(*id), SplitCommas(*urls)};
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

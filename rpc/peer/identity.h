@@ -10,7 +10,7 @@
 #include "rpc/http/handler.h"
 
 // Who a member says it is, in headers, and whom it talks to: format.md. Values.
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 struct PeerIdentity {
   MemberId member = {};
@@ -52,6 +52,6 @@ struct Sender {
 };
 std::optional<Sender> SenderOf(const HttpRequest& request);
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_IDENTITY_H_

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 HttpRequest Request(std::vector<HttpRequest::Header> headers) {
@@ -48,4 +48,4 @@ TEST(IdentityTest, Values) {
 }
 
 }  // namespace
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

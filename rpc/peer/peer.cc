@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 #include "rpc/peer/codec.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 // What waits for a member that does not read. Appends are bounded by what raft
@@ -97,7 +97,7 @@ std::shared_ptr<StreamReader> Peer::MakeReader(bool appends) {
                              counters_] { ++counters->received_failures; },
       .release =
           [form = form_](std::string_view server_version) {
-            *form = EntryFormFor(server_version);
+            *form = server::EntryFormFor(server_version);
           },
       .gone =
           [gone = options_.gone, counters = counters_,
@@ -109,14 +109,14 @@ std::shared_ptr<StreamReader> Peer::MakeReader(bool appends) {
 }
 
 void Peer::SetRelease(std::string_view server_version) {
-  *form_ = EntryFormFor(server_version);
+  *form_ = server::EntryFormFor(server_version);
 }
 
 void Peer::Send(const raft::Message& message) {
-  const EntryForm form = *form_;
-  if (!NeedsConversion(message, form)) {
+  const server::EntryForm form = *form_;
+  if (!server::NeedsConversion(message, form)) {
     if (Enqueue(message)) return;
-  } else if (const auto converted = ConvertEntries(message, form)) {
+  } else if (const auto converted = server::ConvertEntries(message, form)) {
     if (Enqueue(*converted)) return;
   }
   ++counters_->sent_failures;
@@ -135,7 +135,7 @@ bool Peer::Enqueue(const raft::Message& message) {
   return outcome == StreamWriter::Outcome::kTaken;
 }
 
-void Peer::SendSnapshot(OutgoingSnapshot snapshot) {
+void Peer::SendSnapshot(server::OutgoingSnapshot snapshot) {
   snapshots_.Send(std::move(snapshot),
                   messages_in_ != nullptr && messages_in_->reads_zstd());
 }
@@ -217,4 +217,4 @@ void Peer::Stop() {
   snapshots_.Stop();
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

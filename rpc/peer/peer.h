@@ -22,7 +22,7 @@
 #include "server/options.h"
 #include "server/replication/transport.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // All that connects us with one other member. Thread-safe.
 class Peer {
@@ -36,7 +36,7 @@ class Peer {
     HttpClient* client = nullptr;
     HttpClient* append_client = nullptr;  // for the stream of appends
     HttpClient* snapshot_client = nullptr;
-    SnapshotSendOptions snapshots = {};
+    server::SnapshotSendOptions snapshots = {};
     Logger* logger = nullptr;
     std::function<PeerIdentity()> self = {};
     // On the thread of the stream's client. `appends`: of which stream.
@@ -57,7 +57,7 @@ class Peer {
 
   // For the next Flush.
   void Send(const raft::Message& message);
-  void SendSnapshot(OutgoingSnapshot snapshot);
+  void SendSnapshot(server::OutgoingSnapshot snapshot);
   void Flush();
   // Lets go of all connections; sends and hands on nothing more. Blocks while
   // a snapshot is cut off.
@@ -91,8 +91,9 @@ class Peer {
   const std::shared_ptr<Urls> urls_;
   const std::shared_ptr<PeerCounters> counters_;
   // Shared with the readers, which may outlive this object.
-  const std::shared_ptr<std::atomic<EntryForm>> form_ =
-      std::make_shared<std::atomic<EntryForm>>(EntryForm::kUnknown);
+  const std::shared_ptr<std::atomic<server::EntryForm>> form_ =
+      std::make_shared<std::atomic<server::EntryForm>>(
+          server::EntryForm::kUnknown);
   const std::shared_ptr<StreamWriter> messages_out_;
   const std::shared_ptr<StreamWriter> appends_out_;
   const std::shared_ptr<Pipeline> pipeline_;
@@ -105,6 +106,6 @@ class Peer {
   int ticks_ = 0;                          // used by Tick alone
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_PEER_H_

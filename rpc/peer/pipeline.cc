@@ -4,7 +4,7 @@
 
 #include "rpc/peer/codec.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 // As etcd's.
@@ -67,4 +67,4 @@ void Pipeline::Stop() {
   queue_.clear();
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

@@ -12,7 +12,7 @@
 #include "rpc/http/client.h"
 #include "rpc/peer/urls.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // Messages to a member that has no stream to us (yet): a POST each, a few at a
 // time. They may overtake each other. Thread-safe.
@@ -44,6 +44,6 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
   bool stopped_ GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_PIPELINE_H_

@@ -7,7 +7,7 @@
 #include "rpc/peer/codec.h"
 #include "rpc/peer/snapshot_receiver.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 constexpr std::string_view kStreams = "/raft/stream/";
@@ -61,7 +61,9 @@ void RecordRelease(const HttpRequest& request, Peer* peer) {
 
 bool RaftRoutes::IsRemoved(MemberId member) const {
   return gate_->With(
-      [member](Receiver* receiver) { return receiver->IsRemoved(member); },
+      [member](server::Receiver* receiver) {
+        return receiver->IsRemoved(member);
+      },
       false);
 }
 
@@ -257,4 +259,4 @@ std::vector<HttpRoute> RaftRoutes::Routes() {
                  const HttpReply& reply) { reply(Probe(request)); })};
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

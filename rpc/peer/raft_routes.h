@@ -17,7 +17,7 @@
 #include "rpc/peer/receiver_gate.h"
 #include "rpc/peer/snapshot_receiver.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // What other members ask of us below /raft. Thread-safe.
 class RaftRoutes {
@@ -73,6 +73,6 @@ class RaftRoutes {
   std::map<std::string_view, RareLog> warnings_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_RAFT_ROUTES_H_

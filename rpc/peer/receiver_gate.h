@@ -7,13 +7,13 @@
 #include "base/mutex.h"
 #include "server/replication/transport.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // The way to the receiver, which can be shut: then no call is running or will
 // come. Thread-safe; not from within a call to the receiver.
 class ReceiverGate {
  public:
-  void Open(Receiver* receiver) {
+  void Open(server::Receiver* receiver) {
     const SharedMutex::Exclusive lock(&mutex_);
     receiver_ = receiver;
   }
@@ -37,9 +37,9 @@ class ReceiverGate {
 
  private:
   mutable SharedMutex mutex_;
-  Receiver* receiver_ GUARDED_BY(mutex_) = nullptr;
+  server::Receiver* receiver_ GUARDED_BY(mutex_) = nullptr;
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_RECEIVER_GATE_H_

@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "rpc/peer/codec.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 // What is read ahead of the disk.
@@ -173,10 +173,10 @@ Status SnapshotReceiver::TakeHead() {
                          {"index", message.snapshot->metadata.index.value()}});
   ASSIGN_OR_RETURN(snapshot_,
                    options_.gate->With(
-                       [&](Receiver* receiver) {
+                       [&](server::Receiver* receiver) {
                          return receiver->ReceiveSnapshot(std::move(message));
                        },
-                       StatusOr<std::unique_ptr<IncomingSnapshot>>(
+                       StatusOr<std::unique_ptr<server::IncomingSnapshot>>(
                            UnavailableError("stopping"))));
   return Status::Ok();
 }
@@ -201,7 +201,7 @@ Status SnapshotReceiver::Take(std::string_view bytes) {
     if (whole_) return FailedPreconditionError("it is whole already");
     bytes_ += bytes.size();
     return options_.gate->With(
-        [&](Receiver*) { return snapshot_->Write(bytes); },
+        [&](server::Receiver*) { return snapshot_->Write(bytes); },
         UnavailableError("stopping"));
   }
   head_ += bytes;
@@ -230,9 +230,9 @@ void SnapshotReceiver::End() {
 
 Status SnapshotReceiver::Finish() {
   if (whole_) return Status::Ok();
-  RETURN_IF_ERROR(
-      options_.gate->With([&](Receiver*) { return snapshot_->Finish(); },
-                          UnavailableError("stopping")));
+  RETURN_IF_ERROR(options_.gate->With(
+      [&](server::Receiver*) { return snapshot_->Finish(); },
+      UnavailableError("stopping")));
   options_.logger->Info("received and saved database snapshot",
                         {{"remote-snapshot-sender-id", HexId(from_.value())}});
   snapshot_.reset();
@@ -264,4 +264,4 @@ void SnapshotReceiver::Refuse(const Status& why) {
           : "failed to decode raft message (" + why.message() + ")"));
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

@@ -15,7 +15,7 @@
 #include "rpc/peer/stats.h"
 #include "rpc/peer/zstd_stream.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 class SnapshotReceiver;
 
@@ -27,8 +27,9 @@ class BrokenSnapshots : public std::enable_shared_from_this<BrokenSnapshots> {
  public:
   struct Broken {
     MemberId from = {};
-    std::string name = {};                            // the sender's for it
-    std::unique_ptr<IncomingSnapshot> snapshot = {};  // null: it was whole
+    std::string name = {};  // the sender's for it
+    std::unique_ptr<server::IncomingSnapshot> snapshot =
+        {};              // null: it was whole
     uint64_t bytes = 0;  // of the database that it has
   };
   explicit BrokenSnapshots(Loop* disk) : disk_(disk) {}
@@ -132,10 +133,10 @@ class SnapshotReceiver : public HttpHandler,
   MemberId from_;
   std::shared_ptr<PeerCounters> counters_;  // null: not counted
   Time began_ = {};
-  std::unique_ptr<IncomingSnapshot> snapshot_;
+  std::unique_ptr<server::IncomingSnapshot> snapshot_;
   uint64_t bytes_ = 0;  // of the database, with those before the offset
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_SNAPSHOT_RECEIVER_H_

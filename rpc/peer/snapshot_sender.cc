@@ -9,7 +9,7 @@
 #include "rpc/peer/codec.h"
 #include "rpc/peer/zstd_stream.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 // The receiver makes all of it durable before it answers.
@@ -47,7 +47,7 @@ class Pace {
   Time due_;  // of what was let through
 };
 
-bool IsLate(const OutgoingSnapshot& snapshot, uint64_t sent_bytes) {
+bool IsLate(const server::OutgoingSnapshot& snapshot, uint64_t sent_bytes) {
   const double due = snapshot.due();
   return due >= 1 || static_cast<double>(sent_bytes) <
                          due * static_cast<double>(snapshot.database_bytes);
@@ -56,7 +56,7 @@ bool IsLate(const OutgoingSnapshot& snapshot, uint64_t sent_bytes) {
 // Passes on what comes after the first `offset` bytes.
 class Rest {
  public:
-  Rest(uint64_t offset, OutgoingSnapshot::Sink sink)
+  Rest(uint64_t offset, server::OutgoingSnapshot::Sink sink)
       : skip_(offset), sink_(std::move(sink)) {}
 
   Status Write(std::string_view bytes) {
@@ -68,12 +68,12 @@ class Rest {
 
  private:
   uint64_t skip_;
-  const OutgoingSnapshot::Sink sink_;
+  const server::OutgoingSnapshot::Sink sink_;
 };
 
 // The message, then the database from `offset` on.
-Status WriteBody(const OutgoingSnapshot& snapshot, uint64_t offset,
-                 const OutgoingSnapshot::Sink& sink) {
+Status WriteBody(const server::OutgoingSnapshot& snapshot, uint64_t offset,
+                 const server::OutgoingSnapshot::Sink& sink) {
   std::string head;
   MessageEncoder().Encode(snapshot.message, &head);
   RETURN_IF_ERROR(sink(head));
@@ -82,9 +82,10 @@ Status WriteBody(const OutgoingSnapshot& snapshot, uint64_t offset,
       [&rest](std::string_view bytes) { return rest.Write(bytes); });
 }
 
-Status WriteCompressed(const OutgoingSnapshot& snapshot, uint64_t offset,
-                       const OutgoingSnapshot::Sink& sink,
-                       const OutgoingSnapshot::Sink& pace) {
+Status WriteCompressed(const server::OutgoingSnapshot& snapshot,
+                       uint64_t offset,
+                       const server::OutgoingSnapshot::Sink& sink,
+                       const server::OutgoingSnapshot::Sink& pace) {
   ZstdWriter writer(sink);
   RETURN_IF_ERROR(WriteBody(snapshot, offset, [&](std::string_view bytes) {
     RETURN_IF_ERROR(pace(bytes));
@@ -95,12 +96,12 @@ Status WriteCompressed(const OutgoingSnapshot& snapshot, uint64_t offset,
 
 }  // namespace
 
-void SnapshotSender::Send(OutgoingSnapshot snapshot, bool ours) {
+void SnapshotSender::Send(server::OutgoingSnapshot snapshot, bool ours) {
   const MutexLock lock(&mutex_);
   if (stopped_) return snapshot.done(false);
   if (thread_ == nullptr)
     thread_ = NewThreadedLoop("snapshot-out", ThreadPriority::kLow);
-  auto shared = std::make_shared<OutgoingSnapshot>(std::move(snapshot));
+  auto shared = std::make_shared<server::OutgoingSnapshot>(std::move(snapshot));
   thread_->Post([this, shared, ours] {
     const std::string to = HexId(shared->message.to.value());
     SnapshotCounters* const counters = &options_.counters->snapshots_sent;
@@ -161,7 +162,8 @@ std::optional<uint64_t> SnapshotSender::AskProgress(const std::string& name) {
   return bytes;
 }
 
-Status SnapshotSender::SendAll(const OutgoingSnapshot& snapshot, bool ours) {
+Status SnapshotSender::SendAll(const server::OutgoingSnapshot& snapshot,
+                               bool ours) {
   // Who has just been added may need a snapshot before it has given us a
   // stream, which would have said it.
   ours = ours || AskProgress("none").has_value();
@@ -188,8 +190,8 @@ Status SnapshotSender::SendAll(const OutgoingSnapshot& snapshot, bool ours) {
 }
 
 SnapshotSender::Outcome SnapshotSender::SendFrom(
-    const OutgoingSnapshot& snapshot, bool ours, const std::string& name,
-    uint64_t offset) {
+    const server::OutgoingSnapshot& snapshot, bool ours,
+    const std::string& name, uint64_t offset) {
   const bool compress = ours && options_.compress;
   FetchRequest request;
   request.url = options_.urls->Pick();
@@ -258,4 +260,4 @@ void SnapshotSender::Stop() {
   }
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

@@ -14,7 +14,7 @@
 #include "rpc/peer/urls.h"
 #include "server/replication/transport.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // Snapshots to one member, one after another: a POST whose body is read from
 // the store while it is sent, on a thread and a connection of its own.
@@ -37,7 +37,7 @@ class SnapshotSender {
   // `snapshot.done` is called from the thread. `ours`: the other end is known
   // to be a member of ours, which reads zstd and lets us go on after a break;
   // else it is asked.
-  void Send(OutgoingSnapshot snapshot, bool ours);
+  void Send(server::OutgoingSnapshot snapshot, bool ours);
   // Cuts what is on its way; every `done` has been called. Blocks.
   void Stop();
 
@@ -47,8 +47,8 @@ class SnapshotSender {
     Status status = {};
     bool broken = false;
   };
-  Status SendAll(const OutgoingSnapshot& snapshot, bool ours);
-  Outcome SendFrom(const OutgoingSnapshot& snapshot, bool ours,
+  Status SendAll(const server::OutgoingSnapshot& snapshot, bool ours);
+  Outcome SendFrom(const server::OutgoingSnapshot& snapshot, bool ours,
                    const std::string& name, uint64_t offset);
   std::optional<uint64_t> AskProgress(const std::string& name);
   void Wait(Duration delay);
@@ -63,6 +63,6 @@ class SnapshotSender {
   std::unique_ptr<Loop> thread_ GUARDED_BY(mutex_);  // made when needed
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_SNAPSHOT_SENDER_H_

@@ -7,7 +7,7 @@
 #include "rpc/peer/testing/transport_testing.h"
 
 // Snapshots on their way from one member to another.
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 using std::chrono::milliseconds;
@@ -17,7 +17,8 @@ class SnapshotsTest : public TransportTest {
   void SendOverBreaks(const std::function<void()>& cut);
 };
 
-OutgoingSnapshot Snapshot(size_t bytes, std::function<void(bool)> done) {
+server::OutgoingSnapshot Snapshot(size_t bytes,
+                                  std::function<void(bool)> done) {
   raft::Message message = {.type = raft::MessageType::kSnapshot,
                            .to = MemberId(2),
                            .from = MemberId(1),
@@ -25,21 +26,22 @@ OutgoingSnapshot Snapshot(size_t bytes, std::function<void(bool)> done) {
                            .snapshot = raft::Snapshot{}};
   message.snapshot->metadata.index = LogIndex(77);
   message.snapshot->metadata.term = Term(3);
-  OutgoingSnapshot snapshot;
+  server::OutgoingSnapshot snapshot;
   snapshot.message = message;
   snapshot.database_bytes = bytes;
-  snapshot.write_database = [bytes](const OutgoingSnapshot::Sink& sink) {
-    for (size_t at = 0; at < bytes; at += 50000) {
-      RETURN_IF_ERROR(sink(std::string(std::min(bytes - at, size_t{50000}),
-                                       static_cast<char>('a' + at % 23))));
-    }
-    return Status::Ok();
-  };
+  snapshot.write_database =
+      [bytes](const server::OutgoingSnapshot::Sink& sink) {
+        for (size_t at = 0; at < bytes; at += 50000) {
+          RETURN_IF_ERROR(sink(std::string(std::min(bytes - at, size_t{50000}),
+                                           static_cast<char>('a' + at % 23))));
+        }
+        return Status::Ok();
+      };
   snapshot.done = std::move(done);
   return snapshot;
 }
 
-std::string DatabaseOf(const OutgoingSnapshot& snapshot) {
+std::string DatabaseOf(const server::OutgoingSnapshot& snapshot) {
   std::string database;
   const Status status = snapshot.write_database([&](std::string_view bytes) {
     database += bytes;
@@ -79,16 +81,16 @@ void SnapshotsTest::SendOverBreaks(const std::function<void()>& cut) {
   Connect();
   constexpr size_t kBytes = 40'000'000;
   size_t cuts = 0;  // guarded by the inbox's mutex
-  OutgoingSnapshot snapshot = Snapshot(kBytes, Told());
-  snapshot.write_database =
-      [&, write = snapshot.write_database](const OutgoingSnapshot::Sink& sink) {
-        size_t at = 0;
-        return write([&](std::string_view bytes) {
-          one_.inbox.Await([&] { return at < (cuts + 2) * kBytes / 4; });
-          at += bytes.size();
-          return sink(bytes);
-        });
-      };
+  server::OutgoingSnapshot snapshot = Snapshot(kBytes, Told());
+  snapshot.write_database = [&, write = snapshot.write_database](
+                                const server::OutgoingSnapshot::Sink& sink) {
+    size_t at = 0;
+    return write([&](std::string_view bytes) {
+      one_.inbox.Await([&] { return at < (cuts + 2) * kBytes / 4; });
+      at += bytes.size();
+      return sink(bytes);
+    });
+  };
   one_.transport->SendSnapshot(std::move(snapshot));
   for (size_t at = 1; at <= 2; ++at) {
     ASSERT_TRUE(two_.inbox.Await(
@@ -149,7 +151,7 @@ TEST_F(SnapshotsTest, SnapshotsAreSentNoFasterThanAllowed) {
 TEST_F(SnapshotsTest, ASnapshotInAHurryIsSentAsFastAsItGoes) {
   Member three(3, 0xc, {}, {}, {.bytes_per_second = 10'000});
   three.transport->SetPeer(MemberId(2), {two_.url()});
-  OutgoingSnapshot snapshot = Snapshot(36'000'000, Told());
+  server::OutgoingSnapshot snapshot = Snapshot(36'000'000, Told());
   snapshot.due = [] { return 1.0; };
   three.transport->SendSnapshot(std::move(snapshot));
   EXPECT_TRUE(one_.inbox.Await([&] { return sent_ == 1; }));
@@ -159,7 +161,7 @@ TEST_F(SnapshotsTest, ASnapshotInAHurryIsSentAsFastAsItGoes) {
 TEST_F(SnapshotsTest, OnlyWhatIsDueIsSentFasterThanAllowed) {
   Member three(3, 0xc, {}, {}, {.bytes_per_second = 200'000});
   three.transport->SetPeer(MemberId(2), {two_.url()});
-  OutgoingSnapshot snapshot = Snapshot(20'000'000, Told());
+  server::OutgoingSnapshot snapshot = Snapshot(20'000'000, Told());
   snapshot.due = [] { return 0.99; };
   const auto begin = std::chrono::steady_clock::now();
   three.transport->SendSnapshot(std::move(snapshot));
@@ -182,9 +184,9 @@ TEST_F(SnapshotsTest, ASlowDiskRestsBetweenWrites) {
 TEST_F(SnapshotsTest, AConnectionMayEndWhileTheDiskRests) {
   Connect();
   two_.inbox.write_takes = milliseconds(3);
-  OutgoingSnapshot snapshot = Snapshot(0, Told());
+  server::OutgoingSnapshot snapshot = Snapshot(0, Told());
   // It does not end by itself; and more than is taken at once, compressed too.
-  snapshot.write_database = [](const OutgoingSnapshot::Sink& sink) {
+  snapshot.write_database = [](const server::OutgoingSnapshot::Sink& sink) {
     Random random(1);
     std::string bytes(24 << 20, 0);
     for (size_t at = 0; at < bytes.size(); at += sizeof(uint64_t)) {
@@ -211,15 +213,15 @@ TEST_F(SnapshotsTest, FailedSnapshotsAreTold) {
   ASSERT_TRUE(one_.inbox.Await([&] { return failed_ == 1; }));
   two_.inbox.disk_is_full = false;
   // The store cannot be read to its end: the receiver must not take it.
-  OutgoingSnapshot broken = Snapshot(10, Told());
-  broken.write_database = [](const OutgoingSnapshot::Sink& sink) {
+  server::OutgoingSnapshot broken = Snapshot(10, Told());
+  broken.write_database = [](const server::OutgoingSnapshot::Sink& sink) {
     RETURN_IF_ERROR(sink("half"));
     return DataLossError("page 7");
   };
   one_.transport->SendSnapshot(std::move(broken));
   ASSERT_TRUE(one_.inbox.Await([&] { return failed_ == 2; }));
   EXPECT_TRUE(two_.inbox.messages.empty());
-  OutgoingSnapshot unknown = Snapshot(10, Told());
+  server::OutgoingSnapshot unknown = Snapshot(10, Told());
   unknown.message.to = MemberId(9);
   one_.transport->SendSnapshot(std::move(unknown));
   EXPECT_EQ(failed_, 3);
@@ -235,4 +237,4 @@ TEST_F(SnapshotsTest, AStopCutsASnapshot) {
 }
 
 }  // namespace
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

@@ -10,7 +10,7 @@
 #include "base/loop.h"
 #include "base/types.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // Snapshots to a member, or from it.
 struct SnapshotStats {
@@ -111,6 +111,6 @@ class PeerCounters {
   std::atomic<int64_t> last_round_trip_ = 0;
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_STATS_H_

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 using std::chrono::milliseconds;
@@ -142,4 +142,4 @@ void StreamReader::Stop() {
   if (const auto fetch = std::exchange(fetch_, nullptr)) fetch->Cancel();
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

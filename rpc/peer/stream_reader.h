@@ -14,7 +14,7 @@
 #include "rpc/peer/codec.h"
 #include "rpc/peer/urls.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // Our end of a stream that another member writes for us: dials it, hands on
 // what comes, and dials again when it ends. Bound to the client's thread.
@@ -78,6 +78,6 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   std::string last_logged_;  // an error is logged once in a row
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_STREAM_READER_H_

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 // A block of frames is written at once and closed when it reaches this.
@@ -121,4 +121,4 @@ void StreamWriter::Close() {
   if (sink != nullptr) sink->Abort();
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

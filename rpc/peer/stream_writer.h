@@ -13,7 +13,7 @@
 #include "rpc/http/handler.h"
 #include "rpc/peer/codec.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // Our end of a stream that another member has dialled, to hear from us: writes
 // messages into the answer of its request. It dials again when that ends, and
@@ -68,6 +68,6 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   bool idle_ GUARDED_BY(mutex_) = false;  // since the last KeepAlive
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_STREAM_WRITER_H_

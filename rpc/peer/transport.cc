@@ -12,7 +12,7 @@
 #include "rpc/peer/raft_routes.h"
 #include "rpc/peer/receiver_gate.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 // Those who ask and are no members, as far as we know.
@@ -21,7 +21,8 @@ constexpr size_t kMaxStrangers = 16;
 class HttpTransport : public PeerTransport, private RaftRoutes::Host {
  public:
   HttpTransport(Logger* logger, TlsContext* tls,
-                const SnapshotSendOptions& snapshots, const NodeLoops& loops)
+                const server::SnapshotSendOptions& snapshots,
+                const NodeLoops& loops)
       : logger_(logger),
         snapshots_(snapshots),
         loops_(loops),
@@ -33,7 +34,7 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
         routes_(this, &gate_, disk_.get(), logger) {}
   ~HttpTransport() override { Stop(); }
 
-  void Start(Receiver* receiver) override {
+  void Start(server::Receiver* receiver) override {
     gate_.Open(receiver);
     client_->After(Peer::kTickPeriod, [this] { Tick(); });
   }
@@ -41,7 +42,7 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
   void Identify(const PeerIdentity& self) override;
   std::optional<PeerIdentity> Self() const override;
   void Send(std::vector<raft::Message> messages) override;
-  void SendSnapshot(OutgoingSnapshot snapshot) override;
+  void SendSnapshot(server::OutgoingSnapshot snapshot) override;
   void SetPeer(MemberId member, std::vector<std::string> urls) override;
   void RemovePeer(MemberId member) override;
   bool Active(MemberId member) const override {
@@ -74,7 +75,7 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
   void Tick();
 
   Logger* const logger_;
-  const SnapshotSendOptions snapshots_;
+  const server::SnapshotSendOptions snapshots_;
   const NodeLoops loops_;
   ReceiverGate gate_;
   const std::unique_ptr<HttpClient> client_;
@@ -118,18 +119,20 @@ std::shared_ptr<Peer> HttpTransport::MakePeer(MemberId member,
           },
       .lost =
           [this, member] {
-            gate_.With([member](Receiver* receiver) {
+            gate_.With([member](server::Receiver* receiver) {
               receiver->Unreachable(member);
             });
           },
       .gone =
           [this, member] {
-            gate_.With(
-                [member](Receiver* receiver) { receiver->Gone(member); });
+            gate_.With([member](server::Receiver* receiver) {
+              receiver->Gone(member);
+            });
           },
       .removed =
           [this] {
-            gate_.With([](Receiver* receiver) { receiver->RemovedHere(); });
+            gate_.With(
+                [](server::Receiver* receiver) { receiver->RemovedHere(); });
           }});
 }
 
@@ -167,7 +170,7 @@ void HttpTransport::Deliver(std::vector<raft::Message> messages) {
   const auto self = Self();
   if (!self.has_value()) return;
   std::vector<MemberId> dropped;
-  gate_.With([&](Receiver* receiver) {
+  gate_.With([&](server::Receiver* receiver) {
     for (raft::Message& message : messages) {
       // A snapshot without its database is of no use.
       if (message.to != self->member || receiver->IsRemoved(message.from) ||
@@ -207,7 +210,7 @@ void HttpTransport::Send(std::vector<raft::Message> messages) {
   for (const auto& peer : touched) peer->Flush();
 }
 
-void HttpTransport::SendSnapshot(OutgoingSnapshot snapshot) {
+void HttpTransport::SendSnapshot(server::OutgoingSnapshot snapshot) {
   const auto peer = FindPeer(snapshot.message.to);
   if (peer == nullptr) return snapshot.done(false);
   peer->SendSnapshot(std::move(snapshot));
@@ -283,9 +286,9 @@ void HttpTransport::Stop() {
 }  // namespace
 
 std::unique_ptr<PeerTransport> PeerTransport::New(
-    Logger* logger, TlsContext* tls, const SnapshotSendOptions& snapshots,
-    const NodeLoops& loops) {
+    Logger* logger, TlsContext* tls,
+    const server::SnapshotSendOptions& snapshots, const NodeLoops& loops) {
   return std::make_unique<HttpTransport>(logger, tls, snapshots, loops);
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

@@ -14,19 +14,20 @@
 #include "server/options.h"
 #include "server/replication/transport.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // The transport between real members: etcd's peer protocol (format.md) over
 // HTTP/1.1. It dials; what others ask of it comes through Routes(), which the
 // peer port has to serve.
-class PeerTransport : public Transport {
+class PeerTransport : public server::Transport {
  public:
   // `tls` is for members with https URLs, and outlives the transport; null:
   // there are none. The readers of streams run `loops` with what they bring:
   // all of them the node's, those of appends the log's too.
   static std::unique_ptr<PeerTransport> New(
       Logger* logger, TlsContext* tls = nullptr,
-      const SnapshotSendOptions& snapshots = {}, const NodeLoops& loops = {});
+      const server::SnapshotSendOptions& snapshots = {},
+      const NodeLoops& loops = {});
 
   // Who we are. Before that nothing is sent, and requests are answered with
   // 503. Any thread, once.
@@ -47,6 +48,6 @@ class PeerTransport : public Transport {
   virtual HttpClient* client() = 0;
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_TRANSPORT_H_

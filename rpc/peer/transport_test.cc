@@ -9,7 +9,7 @@
 #include "base/loop/combining_loop.h"
 #include "rpc/peer/testing/transport_testing.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 using std::chrono::milliseconds;
@@ -213,4 +213,4 @@ TEST(RefusalTest, AnotherClusterIsNotListenedTo) {
 }
 
 }  // namespace
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

@@ -7,7 +7,7 @@
 
 #include "base/mutex.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // Where a member is to be found: one URL is used until it fails, then the next.
 // Thread-safe.
@@ -34,6 +34,6 @@ class Urls {
   size_t next_ GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_URLS_H_

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 // The fastest: a leader has better things to do, and links are fast.
@@ -70,4 +70,4 @@ Status ZstdReader::Write(std::string_view bytes) {
   return Status::Ok();
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

@@ -11,7 +11,7 @@
 struct ZSTD_CCtx_s;
 struct ZSTD_DCtx_s;
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // A stream of zstd (RFC 8878), piece by piece. Used by one thread.
 class ZstdWriter {
@@ -56,6 +56,6 @@ class ZstdReader {
   bool whole_ = false;
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_ZSTD_STREAM_H_

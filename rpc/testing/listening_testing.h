@@ -8,7 +8,7 @@
 
 #include "rpc/front.h"
 
-namespace strata {
+namespace strata::rpc {
 
 // A port for a gRPC server of a test.
 class ListeningForTest {
@@ -34,6 +34,6 @@ class ListeningForTest {
   std::unique_ptr<Front> front_;
 };
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_TESTING_LISTENING_TESTING_H_

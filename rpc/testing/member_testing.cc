@@ -10,14 +10,14 @@
 
 #include "base/env.h"
 
-namespace strata {
+namespace strata::rpc {
 namespace {
 
 constexpr auto kPatience = std::chrono::seconds(10);
 
-NodeOptions OptionsFor(Level level) {
+server::NodeOptions OptionsFor(Level level) {
   const auto* info = testing::UnitTest::GetInstance()->current_test_info();
-  NodeOptions options;
+  server::NodeOptions options;
   options.data_dir = JoinPath(testing::TempDir(),
                               std::string(info->name()) + level.ToString());
   options.level = level;
@@ -31,7 +31,8 @@ NodeOptions OptionsFor(Level level) {
 }  // namespace
 
 TestMember::TestMember(Level level) {
-  auto node = Node::Open(OptionsFor(level), {.env = Env::Posix(),
+  auto node =
+      server::Node::Open(OptionsFor(level), {.env = Env::Posix(),
                                              .loop = loop_.get(),
                                              .flusher = flusher_.get(),
                                              .background = background_.get(),
@@ -148,4 +149,4 @@ TestAnswer Ask(const std::vector<HttpRoute>& routes, const std::string& method,
   return exchange.Wait();
 }
 
-}  // namespace strata
+}  // namespace strata::rpc

@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "base/loop.h"
-#include "engine/level.h"
 #include "rpc/http/handler.h"
 #include "rpc/services.h"
 #include "server/node/node.h"
+#include "strata/level.h"
 
 // For tests: a member with its services, and HTTP without a server.
-namespace strata {
+namespace strata::rpc {
 
 // A member on a fresh directory of its own, kept in memory but for its log.
 class TestMember {
@@ -20,7 +20,7 @@ class TestMember {
   explicit TestMember(Level level);
   ~TestMember();  // stops it
 
-  Node* node() { return node_.get(); }
+  server::Node* node() { return node_.get(); }
   Services* services() { return services_.get(); }
   Loop* worker() { return worker_.get(); }
   Loop* hasher() { return hasher_.get(); }
@@ -30,7 +30,7 @@ class TestMember {
   std::unique_ptr<Loop> flusher_ = NewThreadedLoop("flusher");
   std::unique_ptr<Loop> background_ = NewThreadedLoop("background");
   std::unique_ptr<Loop> worker_ = NewThreadedLoop("worker");
-  std::unique_ptr<Node> node_;
+  std::unique_ptr<server::Node> node_;
   std::unique_ptr<Loop> claims_ = NewThreadedLoop("claims");
   std::unique_ptr<Loop> hasher_ = NewThreadedLoop("hasher");
   std::unique_ptr<Services> services_;
@@ -73,6 +73,6 @@ TestAnswer Ask(const std::vector<HttpRoute>& routes, const std::string& method,
                const std::string& target, const std::string& body = "",
                std::vector<HttpRequest::Header> headers = {});
 
-}  // namespace strata
+}  // namespace strata::rpc
 
 #endif  // STRATA_RPC_TESTING_MEMBER_TESTING_H_

@@ -12,7 +12,7 @@
 #include "rpc/x509/identity.h"
 #include "rpc/x509/name_constraints.h"
 
-namespace strata::x509 {
+namespace strata::rpc::x509 {
 namespace {
 
 // Go's limits.
@@ -354,4 +354,4 @@ Status CheckKeyType(const X509* certificate) {
       "ECDSA (P-256, P-384, P-521) or Ed25519");
 }
 
-}  // namespace strata::x509
+}  // namespace strata::rpc::x509

@@ -11,7 +11,7 @@
 // first issuer of a name instead of trying each, and treats a certificate that
 // is named like its issuer as self-signed. OpenSSL still decodes, and checks
 // signatures, times and policies.
-namespace strata::x509 {
+namespace strata::rpc::x509 {
 
 // The extended key usage that a chain must allow.
 enum class Purpose { kServer, kClient };
@@ -31,6 +31,6 @@ Verdict VerifyChain(X509_STORE_CTX* context, Purpose purpose);
 // OK for RSA of at least 1024 bits, ECDSA on NIST curves, and Ed25519.
 Status CheckKeyType(const X509* certificate);
 
-}  // namespace strata::x509
+}  // namespace strata::rpc::x509
 
 #endif  // STRATA_RPC_X509_CHAIN_H_

@@ -10,7 +10,7 @@
 #include "base/strings.h"
 #include "rpc/x509/openssl.h"
 
-namespace strata::x509 {
+namespace strata::rpc::x509 {
 namespace {
 
 // Bounds the text that a peer's certificate adds to a message.
@@ -190,4 +190,4 @@ Expiry ExpiryOf(const x509_st* certificate, const std::string& file) {
           .time = TimeText(end)};
 }
 
-}  // namespace strata::x509
+}  // namespace strata::rpc::x509

@@ -11,7 +11,7 @@
 
 struct x509_st;
 
-namespace strata::x509 {
+namespace strata::rpc::x509 {
 
 // The names in a certificate. A value.
 struct Identity {
@@ -55,6 +55,6 @@ struct Expiry {
 
 Expiry ExpiryOf(const x509_st* certificate, const std::string& file);
 
-}  // namespace strata::x509
+}  // namespace strata::rpc::x509
 
 #endif  // STRATA_RPC_X509_IDENTITY_H_

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace strata::x509 {
+namespace strata::rpc::x509 {
 namespace {
 
 TEST(IdentityTest, AnAddressHasOneSpelling) {
@@ -35,4 +35,4 @@ TEST(IdentityTest, NamesInMessagesAreShortAndPrintable) {
 }
 
 }  // namespace
-}  // namespace strata::x509
+}  // namespace strata::rpc::x509

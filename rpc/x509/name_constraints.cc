@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "rpc/x509/identity.h"
 
-namespace strata::x509 {
+namespace strata::rpc::x509 {
 namespace {
 
 // Names times constraints, for one pair of certificates.
@@ -152,4 +152,4 @@ std::string ConstraintViolation(const X509* authority,
   return "";
 }
 
-}  // namespace strata::x509
+}  // namespace strata::rpc::x509

@@ -7,7 +7,7 @@
 
 // Name constraints as Go applies them: to the DNS, IP, email and URI SANs only.
 // OpenSSL's check also covers the subject, and matches URIs differently.
-namespace strata::x509 {
+namespace strata::rpc::x509 {
 
 // Whether `authority` constrains a kind of name other than those four.
 bool HasUnsupportedConstraint(const X509* authority);
@@ -16,6 +16,6 @@ bool HasUnsupportedConstraint(const X509* authority);
 // is below it in a chain; empty if it may.
 std::string ConstraintViolation(const X509* authority, const X509* certificate);
 
-}  // namespace strata::x509
+}  // namespace strata::rpc::x509
 
 #endif  // STRATA_RPC_X509_NAME_CONSTRAINTS_H_

@@ -15,7 +15,7 @@
 
 // Owning pointers and small conversions for OpenSSL's objects. Not for headers
 // outside this folder.
-namespace strata::x509 {
+namespace strata::rpc::x509 {
 
 template <auto kFree>
 struct OpensslFree {
@@ -75,6 +75,6 @@ inline std::string OpensslError() {
   return reason == nullptr ? "unknown error" : reason;
 }
 
-}  // namespace strata::x509
+}  // namespace strata::rpc::x509
 
 #endif  // STRATA_RPC_X509_OPENSSL_H_

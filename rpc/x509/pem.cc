@@ -7,7 +7,7 @@
 #include "rpc/x509/chain.h"
 #include "rpc/x509/identity.h"
 
-namespace strata::x509 {
+namespace strata::rpc::x509 {
 namespace {
 
 constexpr std::string_view kDashes = "-----";
@@ -210,4 +210,4 @@ StatusOr<OwnedCrl> ReadCrl(const PemFile& file) {
                                    : WhyMissing(file.content, blocks, "crl")));
 }
 
-}  // namespace strata::x509
+}  // namespace strata::rpc::x509

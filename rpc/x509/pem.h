@@ -12,7 +12,7 @@
 // lines, any line length and CRLF are fine, and damaged blocks are skipped.
 // Unlike Go, it also reads a block after a byte order mark or directly after
 // another's END line. Errors name the file and the cause, after Go's text.
-namespace strata::x509 {
+namespace strata::rpc::x509 {
 
 // A file's path, for messages, and its content. Both are borrowed.
 struct PemFile {
@@ -37,6 +37,6 @@ StatusOr<KeyPair> ReadKeyPair(const PemFile& certificate, const PemFile& key);
 // Reads a certificate revocation list, which may also be in DER.
 StatusOr<OwnedCrl> ReadCrl(const PemFile& file);
 
-}  // namespace strata::x509
+}  // namespace strata::rpc::x509
 
 #endif  // STRATA_RPC_X509_PEM_H_

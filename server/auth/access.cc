@@ -4,7 +4,7 @@
 
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -65,7 +65,8 @@ bool Access::HasRole(const std::string& role) const {
          std::ranges::find(account_->roles, role) != account_->roles.end();
 }
 
-Status Access::CheckLeaseWrite(const LeaseTable& leases, LeaseId id) const {
+Status Access::CheckLeaseWrite(const engine::LeaseTable& leases,
+                               LeaseId id) const {
   if (id == LeaseId(0) || CheckRoot().ok() || CheckWrite(kAllKeys).ok()) {
     return Status::Ok();
   }
@@ -75,7 +76,8 @@ Status Access::CheckLeaseWrite(const LeaseTable& leases, LeaseId id) const {
   return Status::Ok();
 }
 
-Status Access::CheckLeaseRead(const LeaseTable& leases, LeaseId id) const {
+Status Access::CheckLeaseRead(const engine::LeaseTable& leases,
+                              LeaseId id) const {
   if (CheckRoot().ok() || CheckRead(kAllKeys).ok()) return Status::Ok();
   for (const std::string& key : leases.Keys(id)) {
     RETURN_IF_ERROR(CheckRead({.key = key}));
@@ -86,7 +88,7 @@ Status Access::CheckLeaseRead(const LeaseTable& leases, LeaseId id) const {
 // Who may not write all keys of a lease could otherwise put one on it, and so
 // have it deleted with them.
 Status Access::Check(const etcdserverpb::PutRequest& put,
-                     const LeaseTable& leases) const {
+                     const engine::LeaseTable& leases) const {
   RETURN_IF_ERROR(CheckWrite({.key = put.key()}));
   RETURN_IF_ERROR(CheckLeaseWrite(leases, LeaseId(put.lease())));
   return put.prev_kv() ? CheckRead({.key = put.key()}) : Status::Ok();
@@ -99,7 +101,7 @@ Status Access::Check(const etcdserverpb::DeleteRangeRequest& erase) const {
 
 Status Access::CheckAll(const google::protobuf::RepeatedPtrField<
                             etcdserverpb::RequestOp>& operations,
-                        const LeaseTable& leases) const {
+                        const engine::LeaseTable& leases) const {
   for (const etcdserverpb::RequestOp& operation : operations) {
     if (operation.has_request_range()) {
       RETURN_IF_ERROR(CheckRead(RangeOf(operation.request_range())));
@@ -117,7 +119,7 @@ Status Access::CheckAll(const google::protobuf::RepeatedPtrField<
 // Both branches, whichever will be taken: else a caller would learn by the
 // refusal what a compare has found.
 Status Access::Check(const etcdserverpb::TxnRequest& txn,
-                     const LeaseTable& leases) const {
+                     const engine::LeaseTable& leases) const {
   if (!limited_) return Status::Ok();
   for (const etcdserverpb::Compare& compare : txn.compare()) {
     RETURN_IF_ERROR(CheckRead(RangeOf(compare)));
@@ -127,7 +129,7 @@ Status Access::Check(const etcdserverpb::TxnRequest& txn,
 }
 
 Status Access::Check(const InternalRaftRequest& request,
-                     const LeaseTable& leases) const {
+                     const engine::LeaseTable& leases) const {
   if (!limited_) return Status::Ok();
   if (request.has_put()) return Check(request.put(), leases);
   if (request.has_txn()) return Check(request.txn(), leases);
@@ -147,4 +149,4 @@ Status Access::Check(const InternalRaftRequest& request,
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -9,11 +9,11 @@
 #include "base/status.h"
 #include "engine/requests.h"
 #include "engine/store/lease_table.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/auth/key_permissions.h"
 #include "server/auth/tokens.h"
 
-namespace strata {
+namespace strata::server {
 
 // A user, and what the user's roles add up to. Made when one of them changes.
 struct Account {
@@ -51,21 +51,21 @@ class Access {
 
   // All that a request touches; those of a lease are keys too.
   Status Check(const etcdserverpb::InternalRaftRequest& request,
-               const LeaseTable& leases) const;
+               const engine::LeaseTable& leases) const;
   Status Check(const etcdserverpb::TxnRequest& txn,
-               const LeaseTable& leases) const;
+               const engine::LeaseTable& leases) const;
   // All keys of the lease, which may be gone. As in etcd, root passes even if
   // users or roles have changed since its token was issued.
-  Status CheckLeaseRead(const LeaseTable& leases, LeaseId id) const;
-  Status CheckLeaseWrite(const LeaseTable& leases, LeaseId id) const;
+  Status CheckLeaseRead(const engine::LeaseTable& leases, LeaseId id) const;
+  Status CheckLeaseWrite(const engine::LeaseTable& leases, LeaseId id) const;
 
  private:
   Status Check(const etcdserverpb::PutRequest& put,
-               const LeaseTable& leases) const;
+               const engine::LeaseTable& leases) const;
   Status Check(const etcdserverpb::DeleteRangeRequest& erase) const;
   Status CheckAll(const google::protobuf::RepeatedPtrField<
                       etcdserverpb::RequestOp>& operations,
-                  const LeaseTable& leases) const;
+                  const engine::LeaseTable& leases) const;
   bool HasRole(const std::string& role) const;
 
   bool limited_ = false;
@@ -74,6 +74,6 @@ class Access {
   Status refused_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_ACCESS_H_

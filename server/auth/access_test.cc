@@ -6,7 +6,7 @@
 
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -24,7 +24,7 @@ Access Limited() {
 }
 
 TEST(AccessTest, APutNeedsItsKeyAndAllOfItsLease) {
-  LeaseTable leases;
+  engine::LeaseTable leases;
   leases.Grant({.id = LeaseId(1), .ttl_seconds = 10});
   leases.Grant({.id = LeaseId(2), .ttl_seconds = 10});
   leases.Attach("c1", LeaseId(1));
@@ -48,7 +48,7 @@ TEST(AccessTest, APutNeedsItsKeyAndAllOfItsLease) {
 // Decided when the entry is applied, so a different result would leave the
 // lease's keys on some members of a mixed cluster.
 TEST(AccessTest, RootRevokesALeaseWithAnOldToken) {
-  LeaseTable leases;
+  engine::LeaseTable leases;
   leases.Grant({.id = LeaseId(1), .ttl_seconds = 10});
   leases.Attach("k", LeaseId(1));
   InternalRaftRequest request;
@@ -62,7 +62,7 @@ TEST(AccessTest, RootRevokesALeaseWithAnOldToken) {
 }
 
 TEST(AccessTest, WhoIsToldWhatWasBeforeHasToReadIt) {
-  const LeaseTable leases;
+  const engine::LeaseTable leases;
   InternalRaftRequest request;
   request.mutable_delete_range()->set_key("c");
   request.mutable_delete_range()->set_range_end("d");
@@ -79,7 +79,7 @@ TEST(AccessTest, WhoIsToldWhatWasBeforeHasToReadIt) {
 
 // The branch that is not taken counts too, and so do transactions in it.
 TEST(AccessTest, ATransactionNeedsAllOfItsBranches) {
-  const LeaseTable leases;
+  const engine::LeaseTable leases;
   const auto check = [&](const auto& fill) {
     InternalRaftRequest request;
     request.mutable_txn()->add_compare()->set_key("a");
@@ -103,7 +103,7 @@ TEST(AccessTest, ATransactionNeedsAllOfItsBranches) {
 }
 
 TEST(AccessTest, UsersSeeThemselves) {
-  const LeaseTable leases;
+  const engine::LeaseTable leases;
   InternalRaftRequest request;
   request.mutable_auth_user_get()->set_name("ann");
   EXPECT_EQ(Limited().Check(request, leases), Status::Ok());
@@ -121,4 +121,4 @@ TEST(AccessTest, UsersSeeThemselves) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -8,7 +8,7 @@
 #include "server/auth/simple_tokens.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // Whose requests the member's own are, as etcd's.
@@ -113,4 +113,4 @@ void Auth::NameRoot(etcdserverpb::InternalRaftRequest* request) const {
        request);
 }
 
-}  // namespace strata
+}  // namespace strata::server

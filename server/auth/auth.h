@@ -6,16 +6,16 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "engine/level.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/auth/access.h"
 #include "server/auth/auth_store.h"
 #include "server/auth/credentials.h"
 #include "server/auth/logins.h"
 #include "server/auth/tokens.h"
 #include "server/options.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::server {
 
 // Who may do what, as the services of a member ask it. Thread-safe.
 class Auth {
@@ -68,6 +68,6 @@ class Auth {
   const std::shared_ptr<Logins> logins_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_AUTH_H_

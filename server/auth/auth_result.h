@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/types.h"
-#include "rpc/proto/auth.pb.h"
+#include "proto/auth.pb.h"
 
-namespace strata {
+namespace strata::server {
 
 // What an entry about users and roles answers; each kind has its part of it.
 struct AuthResult {
@@ -20,6 +20,6 @@ struct AuthResult {
   std::vector<authpb::Permission> permissions = {};  // a role's
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_AUTH_RESULT_H_

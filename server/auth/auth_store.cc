@@ -13,7 +13,7 @@
 #include "server/auth/password.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -27,7 +27,7 @@ constexpr std::string_view kEnabledKey = "authEnabled";
 constexpr std::string_view kRevisionKey = "authRevision";
 
 template <typename Record>
-Status ReadRecords(const Store& store, Table table,
+Status ReadRecords(const engine::Store& store, engine::Table table,
                    std::map<std::string, Record>* records) {
   records->clear();
   ASSIGN_OR_RETURN(const auto read, store.List(table));
@@ -43,7 +43,7 @@ Status ReadRecords(const Store& store, Table table,
 
 // A table takes no longer one, and members of etcd end where one is logged.
 Status CheckName(const std::string& name) {
-  return name.size() <= kMaxBackendKeyBytes
+  return name.size() <= engine::kMaxBackendKeyBytes
              ? Status::Ok()
              : InvalidArgumentError("etcdserver: a name is too long");
 }
@@ -73,11 +73,13 @@ bool Removes(const std::string& role, authpb::User* user) {
 
 }  // namespace
 
-Status AuthStore::Restore(const Store& store) {
-  RETURN_IF_ERROR(ReadRecords(store, Table::kAuthUsers, &users_));
-  RETURN_IF_ERROR(ReadRecords(store, Table::kAuthRoles, &roles_));
-  ASSIGN_OR_RETURN(const auto enabled, store.Get(Table::kAuth, kEnabledKey));
-  ASSIGN_OR_RETURN(const auto revision, store.Get(Table::kAuth, kRevisionKey));
+Status AuthStore::Restore(const engine::Store& store) {
+  RETURN_IF_ERROR(ReadRecords(store, engine::Table::kAuthUsers, &users_));
+  RETURN_IF_ERROR(ReadRecords(store, engine::Table::kAuthRoles, &roles_));
+  ASSIGN_OR_RETURN(const auto enabled,
+                   store.Get(engine::Table::kAuth, kEnabledKey));
+  ASSIGN_OR_RETURN(const auto revision,
+                   store.Get(engine::Table::kAuth, kRevisionKey));
   {
     const MutexLock lock(&mutex_);
     accounts_.clear();
@@ -144,7 +146,7 @@ bool AuthStore::Takes(const InternalRaftRequest& request) {
 }
 
 StatusOr<AuthResult> AuthStore::Apply(const InternalRaftRequest& request,
-                                      LogIndex index, Store* store) {
+                                      LogIndex index, engine::Store* store) {
   AuthResult result{.entry = index};
   ASSIGN_OR_RETURN(const bool answered, Answer(request, &result));
   if (!answered) RETURN_IF_ERROR(Dispatch(request, store));
@@ -173,7 +175,8 @@ StatusOr<bool> AuthStore::Answer(const InternalRaftRequest& request,
   return true;
 }
 
-Status AuthStore::Dispatch(const InternalRaftRequest& request, Store* store) {
+Status AuthStore::Dispatch(const InternalRaftRequest& request,
+                           engine::Store* store) {
   if (request.has_auth_enable()) return Enable(store);
   if (request.has_auth_user_add()) {
     return AddUser(request.auth_user_add(), store);
@@ -208,21 +211,22 @@ Status AuthStore::Dispatch(const InternalRaftRequest& request, Store* store) {
   return Status::Ok();
 }
 
-Status AuthStore::Enable(Store* store) {
+Status AuthStore::Enable(engine::Store* store) {
   if (enabled()) return Status::Ok();
   const auto root = Find(std::string(kRoot));
   if (root == nullptr) return errors::RootUserNotExist();
   if (!root->is_root) return errors::RootRoleNotExist();
-  store->PutRecord(Table::kAuth, kEnabledKey, "\1");
+  store->PutRecord(engine::Table::kAuth, kEnabledKey, "\1");
   enabled_ = true;
   ++changes_;
   logger_->Info("enabled authentication");
   return Status::Ok();
 }
 
-void AuthStore::Disable(Store* store) {
+void AuthStore::Disable(engine::Store* store) {
   if (!enabled()) return;
-  store->PutRecord(Table::kAuth, kEnabledKey, std::string_view("\0", 1));
+  store->PutRecord(engine::Table::kAuth, kEnabledKey,
+                   std::string_view("\0", 1));
   enabled_ = false;
   tokens_->ForgetAll();
   Commit(store);
@@ -230,7 +234,7 @@ void AuthStore::Disable(Store* store) {
 }
 
 Status AuthStore::AddUser(const etcdserverpb::AuthUserAddRequest& request,
-                          Store* store) {
+                          engine::Store* store) {
   if (request.name().empty()) return errors::UserEmpty();
   RETURN_IF_ERROR(CheckName(request.name()));
   if (users_.contains(request.name())) return errors::UserExists();
@@ -270,10 +274,10 @@ StatusOr<std::string> AuthStore::HashToKeep(const std::string& password,
   return *std::move(hash);
 }
 
-Status AuthStore::DeleteUser(const std::string& name, Store* store) {
+Status AuthStore::DeleteUser(const std::string& name, engine::Store* store) {
   if (enabled() && name == kRoot) return errors::InvalidAuthManagement();
   if (users_.erase(name) == 0) return errors::UserNotFound();
-  store->EraseRecord(Table::kAuthUsers, name);
+  store->EraseRecord(engine::Table::kAuthUsers, name);
   Refresh(name);
   tokens_->Forget(name);
   Commit(store);
@@ -282,7 +286,8 @@ Status AuthStore::DeleteUser(const std::string& name, Store* store) {
 }
 
 Status AuthStore::ChangePassword(
-    const etcdserverpb::AuthUserChangePasswordRequest& request, Store* store) {
+    const etcdserverpb::AuthUserChangePasswordRequest& request,
+    engine::Store* store) {
   const auto found = users_.find(request.name());
   if (found == users_.end()) return errors::UserNotFound();
   authpb::User user = found->second;
@@ -299,7 +304,7 @@ Status AuthStore::ChangePassword(
 }
 
 Status AuthStore::GrantRole(const std::string& name, const std::string& role,
-                            Store* store) {
+                            engine::Store* store) {
   const auto found = users_.find(name);
   if (found == users_.end()) return errors::UserNotFound();
   if (role != kRoot && !roles_.contains(role)) return errors::RoleNotFound();
@@ -317,7 +322,7 @@ Status AuthStore::GrantRole(const std::string& name, const std::string& role,
 }
 
 Status AuthStore::RevokeRole(const std::string& name, const std::string& role,
-                             Store* store) {
+                             engine::Store* store) {
   if (enabled() && name == kRoot && role == kRoot) {
     return errors::InvalidAuthManagement();
   }
@@ -332,7 +337,7 @@ Status AuthStore::RevokeRole(const std::string& name, const std::string& role,
   return Status::Ok();
 }
 
-Status AuthStore::AddRole(const std::string& name, Store* store) {
+Status AuthStore::AddRole(const std::string& name, engine::Store* store) {
   if (name.empty()) return errors::RoleEmpty();
   RETURN_IF_ERROR(CheckName(name));
   if (roles_.contains(name)) return errors::RoleExists();
@@ -344,10 +349,10 @@ Status AuthStore::AddRole(const std::string& name, Store* store) {
   return Status::Ok();
 }
 
-Status AuthStore::DeleteRole(const std::string& name, Store* store) {
+Status AuthStore::DeleteRole(const std::string& name, engine::Store* store) {
   if (enabled() && name == kRoot) return errors::InvalidAuthManagement();
   if (roles_.erase(name) == 0) return errors::RoleNotFound();
-  store->EraseRecord(Table::kAuthRoles, name);
+  store->EraseRecord(engine::Table::kAuthRoles, name);
   std::vector<authpb::User> changed;
   for (const auto& [user_name, user] : users_) {
     authpb::User without = user;
@@ -360,7 +365,8 @@ Status AuthStore::DeleteRole(const std::string& name, Store* store) {
 }
 
 Status AuthStore::GrantPermission(
-    const etcdserverpb::AuthRoleGrantPermissionRequest& request, Store* store) {
+    const etcdserverpb::AuthRoleGrantPermissionRequest& request,
+    engine::Store* store) {
   if (!request.has_perm()) return errors::PermissionNotGiven();
   const authpb::Permission& permission = request.perm();
   if (!IsValid(PermittedRange(permission)))
@@ -390,7 +396,7 @@ Status AuthStore::GrantPermission(
 
 Status AuthStore::RevokePermission(
     const etcdserverpb::AuthRoleRevokePermissionRequest& request,
-    Store* store) {
+    engine::Store* store) {
   const auto found = roles_.find(request.role());
   if (found == roles_.end()) return errors::RoleNotFound();
   authpb::Role role = found->second;
@@ -445,23 +451,25 @@ Status AuthStore::TellRole(const std::string& name, AuthResult* result) const {
 
 // --- records ---
 
-void AuthStore::PutUser(const authpb::User& user, Store* store) {
-  store->PutRecord(Table::kAuthUsers, user.name(), user.SerializeAsString());
+void AuthStore::PutUser(const authpb::User& user, engine::Store* store) {
+  store->PutRecord(engine::Table::kAuthUsers, user.name(),
+                   user.SerializeAsString());
   users_[user.name()] = user;
   Refresh(user.name());
 }
 
-void AuthStore::PutRole(const authpb::Role& role, Store* store) {
-  store->PutRecord(Table::kAuthRoles, role.name(), role.SerializeAsString());
+void AuthStore::PutRole(const authpb::Role& role, engine::Store* store) {
+  store->PutRecord(engine::Table::kAuthRoles, role.name(),
+                   role.SerializeAsString());
   roles_[role.name()] = role;
   RefreshThoseOf(role.name());
 }
 
-void AuthStore::Commit(Store* store) {
+void AuthStore::Commit(engine::Store* store) {
   const uint64_t revision = revision_ + 1;
   std::string bytes;
   AppendBig64(&bytes, revision);
-  store->PutRecord(Table::kAuth, kRevisionKey, bytes);
+  store->PutRecord(engine::Table::kAuth, kRevisionKey, bytes);
   revision_.store(revision, std::memory_order_release);
   role_count_ = roles_.size();
   ++changes_;
@@ -512,4 +520,4 @@ void AuthStore::RefreshThoseOf(const std::string& role) {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::server

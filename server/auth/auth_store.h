@@ -11,15 +11,15 @@
 #include "base/logger.h"
 #include "base/mutex.h"
 #include "base/status.h"
-#include "engine/level.h"
 #include "engine/store/store.h"
-#include "rpc/proto/auth.pb.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/auth.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/auth/access.h"
 #include "server/auth/auth_result.h"
 #include "server/auth/tokens.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::server {
 
 // Users, roles and what they may do: part of the replicated state, kept in the
 // store's auth tables as etcd keeps them. Changed by the apply thread; read by
@@ -43,13 +43,13 @@ class AuthStore {
 
   // What the store holds: before any other call, and when its content has been
   // replaced.
-  Status Restore(const Store& store);
+  Status Restore(const engine::Store& store);
 
   // Whether the entry is one about users and roles, which Apply takes.
   static bool Takes(const etcdserverpb::InternalRaftRequest& request);
   // REQUIRES: Takes(request), and its caller may ask it
   StatusOr<AuthResult> Apply(const etcdserverpb::InternalRaftRequest& request,
-                             LogIndex index, Store* store);
+                             LogIndex index, engine::Store* store);
 
   // --- Any thread ---
 
@@ -72,26 +72,28 @@ class AuthStore {
   StatusOr<Password> PasswordOf(const std::string& user) const;
 
  private:
-  Status Enable(Store* store);
-  void Disable(Store* store);
-  Status AddUser(const etcdserverpb::AuthUserAddRequest& request, Store* store);
-  Status DeleteUser(const std::string& name, Store* store);
+  Status Enable(engine::Store* store);
+  void Disable(engine::Store* store);
+  Status AddUser(const etcdserverpb::AuthUserAddRequest& request,
+                 engine::Store* store);
+  Status DeleteUser(const std::string& name, engine::Store* store);
   Status ChangePassword(
-      const etcdserverpb::AuthUserChangePasswordRequest& request, Store* store);
+      const etcdserverpb::AuthUserChangePasswordRequest& request,
+      engine::Store* store);
   Status GrantRole(const std::string& name, const std::string& role,
-                   Store* store);
+                   engine::Store* store);
   Status RevokeRole(const std::string& name, const std::string& role,
-                    Store* store);
-  Status AddRole(const std::string& name, Store* store);
-  Status DeleteRole(const std::string& name, Store* store);
+                    engine::Store* store);
+  Status AddRole(const std::string& name, engine::Store* store);
+  Status DeleteRole(const std::string& name, engine::Store* store);
   Status GrantPermission(
       const etcdserverpb::AuthRoleGrantPermissionRequest& request,
-      Store* store);
+      engine::Store* store);
   Status RevokePermission(
       const etcdserverpb::AuthRoleRevokePermissionRequest& request,
-      Store* store);
+      engine::Store* store);
   Status Dispatch(const etcdserverpb::InternalRaftRequest& request,
-                  Store* store);
+                  engine::Store* store);
   // What only asks.
   Status Login(const etcdserverpb::InternalAuthenticateRequest& request) const;
   Status TellUser(const std::string& name, AuthResult* result) const;
@@ -101,10 +103,10 @@ class AuthStore {
 
   StatusOr<std::string> HashToKeep(const std::string& password,
                                    const std::string& hashed) const;
-  void PutUser(const authpb::User& user, Store* store);
-  void PutRole(const authpb::Role& role, Store* store);
+  void PutUser(const authpb::User& user, engine::Store* store);
+  void PutRole(const authpb::Role& role, engine::Store* store);
   // The change has its revision.
-  void Commit(Store* store);
+  void Commit(engine::Store* store);
   // Makes the account of a user anew, or those of all who have the role.
   void Refresh(const std::string& user);
   void RefreshThoseOf(const std::string& role);
@@ -131,6 +133,6 @@ class AuthStore {
       GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_AUTH_STORE_H_

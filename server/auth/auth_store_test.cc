@@ -11,7 +11,7 @@
 #include "server/auth/simple_tokens.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -20,9 +20,11 @@ using std::string_view_literals::operator""sv;
 class AuthStoreTest : public testing::Test {
  protected:
   AuthStoreTest() {
-    StoreOptions options;
+    engine::StoreOptions options;
     options.flusher = flusher_.get();
-    store_ = Store::Open(NewMemBackend(), options, Logger::Null()).value();
+    store_ =
+        engine::Store::Open(engine::NewMemBackend(), options, Logger::Null())
+            .value();
     EXPECT_EQ(auth_.Restore(*store_), Status::Ok());
   }
 
@@ -80,7 +82,7 @@ class AuthStoreTest : public testing::Test {
   SimpleTokens tokens_{
       Level::V3_5(), std::chrono::minutes(5), clock_.get(),
       [](std::span<char> bytes) { std::ranges::fill(bytes, 'a'); }};
-  std::unique_ptr<Store> store_;
+  std::unique_ptr<engine::Store> store_;
   AuthStore auth_{Level::V3_5(), kMinBcryptCost, &tokens_, Logger::Null()};
   uint64_t index_ = 0;
 };
@@ -213,4 +215,4 @@ TEST_F(AuthStoreTest, ALoginIsForgottenWithItsUser) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace strata {
+namespace strata::server {
 
 class CallBudget;  // server/load/budget.h
 
@@ -32,6 +32,6 @@ struct KeptCredentials {
   std::string certificate_name;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_CREDENTIALS_H_

@@ -9,7 +9,7 @@
 
 #include "base/status.h"
 
-namespace strata {
+namespace strata::server {
 
 // Signs and checks by one of the methods that JSON Web Tokens name: HS, RS, PS
 // and ES with 256, 384 or 512, and EdDSA. Thread-safe.
@@ -56,6 +56,6 @@ class JwtKey {
   bool may_sign_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_JWT_KEY_H_

@@ -8,7 +8,7 @@
 
 #include "base/base64.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using Json = nlohmann::json;
@@ -186,4 +186,4 @@ StatusOr<std::string> JwtTokens::Tell(std::string_view, LogIndex,
   return text + "." + EncodeBase64Url(signature);
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -14,7 +14,7 @@
 #include "server/auth/tokens.h"
 #include "server/options.h"
 
-namespace strata {
+namespace strata::server {
 
 // JSON Web Tokens: whoever has the key knows them, without having been told.
 // They name the user and auth's revision, so a user has to log in again after
@@ -72,6 +72,6 @@ class JwtTokens final : public Tokens {
   std::unordered_map<std::string, Seen> seen_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_JWT_TOKENS_H_

@@ -11,7 +11,7 @@
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using std::chrono::seconds;
@@ -161,4 +161,4 @@ TEST_F(JwtTokensTest, AnotherMethodIsNobodys) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-namespace strata {
+namespace strata::server {
 
 void KeyPermissions::Grant(const KeyRange& range) {
   if (range.key.empty()) return;
@@ -51,4 +51,4 @@ bool KeyPermissions::Covers(const KeyRange& range) const {
   return !range.open_ended() && range.end <= found->end;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -6,7 +6,7 @@
 
 #include "engine/requests.h"
 
-namespace strata {
+namespace strata::server {
 
 // The keys that a user may read, or write: all ranges that the user's roles
 // grant, merged once, so that a check is one search. A value.
@@ -41,6 +41,6 @@ class KeyPermissions {
   std::vector<Interval> merged_;   // in order, with gaps between them
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_KEY_PERMISSIONS_H_

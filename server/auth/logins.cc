@@ -7,7 +7,7 @@
 
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // A hash of the same cost that is nobody's: 53 letters that no password gives,
@@ -143,4 +143,4 @@ void Logins::Remember(const Digest& digest) {
   known_since_.pop_front();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -16,7 +16,7 @@
 #include "base/status.h"
 #include "server/auth/password.h"
 
-namespace strata {
+namespace strata::server {
 
 // Fills the bytes with what nobody can guess.
 using SecretSource = std::function<void(std::span<char>)>;
@@ -98,6 +98,6 @@ class Logins : public std::enable_shared_from_this<Logins> {
   std::deque<Digest> known_since_ GUARDED_BY(mutex_);  // the oldest first
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_LOGINS_H_

@@ -12,7 +12,7 @@
 #include "base/testing/sim_loop.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 class LoginsTest : public testing::Test {
@@ -174,4 +174,4 @@ TEST_F(LoginsTest, RefusesWhenTooManyWait) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

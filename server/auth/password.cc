@@ -5,7 +5,7 @@
 
 #include <memory>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr size_t kPrefixBytes = 4;  // "$2a$"
@@ -64,4 +64,4 @@ bool IsPassword(std::string_view password, std::string_view hash) {
              0;
 }
 
-}  // namespace strata
+}  // namespace strata::server

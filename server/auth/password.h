@@ -10,7 +10,7 @@
 
 // Passwords as etcd keeps them: bcrypt's hashes, "$2a$10$...". Each function
 // takes long on purpose, twice as long with each step of the cost.
-namespace strata {
+namespace strata::server {
 
 inline constexpr int kMinBcryptCost = 4;
 inline constexpr int kMaxBcryptCost = 31;
@@ -29,6 +29,6 @@ StatusOr<std::string> HashPassword(std::string_view password, int cost,
 // False too if `hash` is none of bcrypt's.
 bool IsPassword(std::string_view password, std::string_view hash);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_PASSWORD_H_

@@ -5,7 +5,7 @@
 #include <iterator>
 #include <utility>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr std::string_view kLetters =
@@ -108,4 +108,4 @@ void SimpleTokens::DropOld(size_t keep) {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -9,11 +9,11 @@
 
 #include "base/loop.h"
 #include "base/mutex.h"
-#include "engine/level.h"
 #include "server/auth/logins.h"
 #include "server/auth/tokens.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::server {
 
 // etcd's simple tokens: sixteen random letters, a dot, and a number that says
 // from which log entry they come. Members keep them in memory, each for as long
@@ -60,6 +60,6 @@ class SimpleTokens final : public Tokens {
       GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_SIMPLE_TOKENS_H_

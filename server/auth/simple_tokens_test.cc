@@ -7,7 +7,7 @@
 
 #include "base/testing/sim_loop.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using std::chrono::seconds;
@@ -65,4 +65,4 @@ TEST_F(SimpleTokensTest, ForgetsOneUserOrAll) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "base/types.h"
 
-namespace strata {
+namespace strata::server {
 
 // Who asks for something, as far as this member knows.
 struct Caller {
@@ -45,6 +45,6 @@ class Tokens {
   virtual void ForgetAll() = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_AUTH_TOKENS_H_

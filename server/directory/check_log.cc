@@ -11,7 +11,7 @@
 #include "server/state/command.h"
 #include "server/state/removed.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // Members agree on the least version while some of them have never started.
@@ -44,7 +44,7 @@ StatusOr<Level> LevelOf(const std::string& version, std::optional<Level> wanted,
 // here.
 Status CheckMembers(const NodeWorld& world, const Cluster& cluster,
                     bool undecided_change, DataDir* dir) {
-  const Membership membership = cluster.membership();
+  const snapshot::Membership membership = cluster.membership();
   dir->alone = cluster.IsAlone(dir->member) && !undecided_change;
   if (membership.members.empty() || dir->alone) return Status::Ok();
   if (world.transport == nullptr) {
@@ -98,7 +98,7 @@ StatusOr<std::string> CheckEntries(const NodeOptions& options,
       if (!undecided_change) undecided.push_back(std::move(command));
     }
   }
-  const Membership members = cluster.membership();
+  const snapshot::Membership members = cluster.membership();
   const bool one = cluster.IsAlone(dir->member);
   if (options.force_new_cluster && !members.members.empty()) {
     // A sole member has committed everything in its log.
@@ -126,7 +126,7 @@ StatusOr<std::string> VersionInDatabase(const DataDir& dir) {
   if (dir.backend == nullptr) return std::string();
   ASSIGN_OR_RETURN(const auto view, dir.backend->NewView());
   return StoredClusterVersion(
-      [&](Table table) { return ListTable(*view, table); });
+      [&](engine::Table table) { return ListTable(*view, table); });
 }
 
 // The level of a restored directory, whose log has no cluster version yet: that
@@ -177,4 +177,4 @@ Status CheckLog(const NodeOptions& options, const NodeWorld& world,
   return CheckEntries(options, world, log, dir, departure).status();
 }
 
-}  // namespace strata
+}  // namespace strata::server

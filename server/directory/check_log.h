@@ -11,7 +11,7 @@
 #include "server/options.h"
 #include "wal/wal.h"
 
-namespace strata {
+namespace strata::server {
 
 // How a member leaves its cluster (--force-new-cluster): `entries` replace
 // everything in the log after index `last`.
@@ -30,6 +30,6 @@ Status CheckLog(const NodeOptions& options, const NodeWorld& world,
                 const WalContent& log, DataDir* dir,
                 std::optional<Departure>* departure);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_DIRECTORY_CHECK_LOG_H_

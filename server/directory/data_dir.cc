@@ -15,7 +15,7 @@
 #include "server/directory/stored_cluster.h"
 #include "server/replication/incoming_snapshot.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // etcd's keys in the backend.
@@ -27,8 +27,9 @@ WalOptions MakeWalOptions(const NodeOptions& options, const NodeWorld& world) {
           .fsync = options.fsync};
 }
 
-Status ReadApplied(const View& view, LogIndex* applied) {
-  ASSIGN_OR_RETURN(auto value, view.Get(Table::kMeta, kConsistentIndexKey));
+Status ReadApplied(const engine::View& view, LogIndex* applied) {
+  ASSIGN_OR_RETURN(auto value,
+                   view.Get(engine::Table::kMeta, kConsistentIndexKey));
   if (!value) return Status::Ok();
   if (value->size() != sizeof(uint64_t)) {
     return DataLossError("meta: consistent_index has " +
@@ -44,12 +45,12 @@ Status OpenDatabase(const NodeOptions& options, const NodeWorld& world,
   ASSIGN_OR_RETURN(const auto view, dir->backend->NewView());
   // Treat an undecodable ConfState as missing: the log has it too.
   ASSIGN_OR_RETURN(const auto counted,
-                   view->Get(Table::kMeta, meta::kConfState));
-  const auto state = DecodeConfStateJson(counted.value_or(""));
+                   view->Get(engine::Table::kMeta, engine::meta::kConfState));
+  const auto state = snapshot::DecodeConfStateJson(counted.value_or(""));
   dir->stored_conf_state = state.ok() ? std::optional(*state) : std::nullopt;
   // The index file is verified while the log is read.
   dir->index_opener =
-      Store::BeginOpen(*view, world.env, paths.index, world.helper);
+      engine::Store::BeginOpen(*view, world.env, paths.index, world.helper);
   return ReadApplied(*view, &dir->applied);
 }
 
@@ -81,8 +82,9 @@ Status CatchUpDatabase(const NodeOptions& options, const NodeWorld& world,
 }
 
 // The log is to be read from this raft snapshot on.
-Status StartAt(const RaftSnapshot& snapshot, DataDir* dir) {
-  ASSIGN_OR_RETURN(dir->snapshot_membership, DecodeV2Store(snapshot.data));
+Status StartAt(const snapshot::RaftSnapshot& snapshot, DataDir* dir) {
+  ASSIGN_OR_RETURN(dir->snapshot_membership,
+                   snapshot::DecodeV2Store(snapshot.data));
   dir->snapshot_conf_state = snapshot.conf_state;
   dir->snapshot_index = snapshot.index;
   dir->snapshot_term = snapshot.term;
@@ -92,7 +94,7 @@ Status StartAt(const RaftSnapshot& snapshot, DataDir* dir) {
 // The newest raft snapshot that the log knows of and that is not damaged.
 Status LoadSnapshot(const NodeOptions& options, const NodeWorld& world,
                     const DataPaths& paths, DataDir* dir,
-                    std::vector<DamagedSnapFile>* damaged) {
+                    std::vector<snapshot::DamagedSnapFile>* damaged) {
   if (!world.env->Exists(paths.snap)) return Status::Ok();
   using Records = StatusOr<std::vector<WalSnapshot>>;
   std::optional<Records> records;
@@ -108,15 +110,17 @@ Status LoadSnapshot(const NodeOptions& options, const NodeWorld& world,
     if (!records) records = Wal::ReadSnapshots(world.env, paths.wal);
     return has(*records);
   };
-  ASSIGN_OR_RETURN(const auto snapshot,
-                   LoadNewestSnapFile(world.env, paths.snap, known, damaged));
+  ASSIGN_OR_RETURN(
+      const auto snapshot,
+      snapshot::LoadNewestSnapFile(world.env, paths.snap, known, damaged));
   if (records) RETURN_IF_ERROR(records->status());
   if (!snapshot) return Status::Ok();
   RETURN_IF_ERROR(StartAt(*snapshot, dir));
   return CatchUpDatabase(options, world, paths, snapshot->index, dir);
 }
 
-Status WriteFirstLog(std::vector<MemberRecord> members, DataDir* dir) {
+Status WriteFirstLog(std::vector<snapshot::MemberRecord> members,
+                     DataDir* dir) {
   FirstLog log = MakeFirstLog(std::move(members));
   dir->entries = std::move(log.entries);
   dir->hard_state = log.hard_state;
@@ -126,8 +130,8 @@ Status WriteFirstLog(std::vector<MemberRecord> members, DataDir* dir) {
 
 // A new cluster, as the flags describe it.
 struct Flags {
-  MemberRecord self;
-  std::vector<MemberRecord> members;
+  snapshot::MemberRecord self;
+  std::vector<snapshot::MemberRecord> members;
   ClusterId cluster;
 };
 
@@ -177,16 +181,18 @@ StatusOr<Flags> ReadFlags(const NodeOptions& options, const NodeWorld& world) {
                               " members, and there is no way to the others");
   }
   std::vector<MemberId> ids;
-  for (const MemberRecord& member : flags.members) ids.push_back(member.id);
+  for (const snapshot::MemberRecord& member : flags.members)
+    ids.push_back(member.id);
   flags.cluster = MakeClusterId(std::move(ids));
   return flags;
 }
 
 Status CreateLog(const NodeOptions& options, const NodeWorld& world,
                  const DataPaths& paths) {
-  ASSIGN_OR_RETURN(const auto there, FindBackend(world.env, paths.snap));
+  ASSIGN_OR_RETURN(const auto there,
+                   engine::FindBackend(world.env, paths.snap));
   if (there.has_value()) {
-    return DataLossError(BackendPath(paths.snap, *there) +
+    return DataLossError(engine::BackendPath(paths.snap, *there) +
                          " is there, but there is no log in " + paths.wal);
   }
   std::string metadata;
@@ -210,11 +216,11 @@ Status CreateLog(const NodeOptions& options, const NodeWorld& world,
 Status OpenAtNewestSnapshot(const NodeWorld& world, const DataPaths& paths,
                             const WalOptions& wal, DataDir* dir,
                             WalContent* content) {
-  std::vector<DamagedSnapFile> damaged;
-  const auto newest = LoadNewestSnapFile(
+  std::vector<snapshot::DamagedSnapFile> damaged;
+  const auto newest = snapshot::LoadNewestSnapFile(
       world.env, paths.snap, [](Term, LogIndex) { return true; }, &damaged);
   if (!newest.ok() || !*newest || !damaged.empty()) return Status::Ok();
-  const RaftSnapshot& snapshot = **newest;
+  const snapshot::RaftSnapshot& snapshot = **newest;
   if (dir->applied < snapshot.index) return Status::Ok();
   bool known = false;
   WalOptions trial = wal;
@@ -234,7 +240,7 @@ Status OpenAtNewestSnapshot(const NodeWorld& world, const DataPaths& paths,
 Status OpenAtKnownSnapshot(const NodeOptions& options, const NodeWorld& world,
                            const DataPaths& paths, const WalOptions& wal,
                            DataDir* dir, WalContent* content) {
-  std::vector<DamagedSnapFile> damaged;
+  std::vector<snapshot::DamagedSnapFile> damaged;
   RETURN_IF_ERROR(LoadSnapshot(options, world, paths, dir, &damaged));
   auto log =
       Wal::Open(world.env, paths.wal, {dir->snapshot_index, dir->snapshot_term},
@@ -245,7 +251,7 @@ Status OpenAtKnownSnapshot(const NodeOptions& options, const NodeWorld& world,
                          "; without it: " + log.status().message());
   }
   ASSIGN_OR_RETURN(dir->wal, std::move(log));
-  return SetAside(world.env, damaged, world.logger);
+  return snapshot::SetAside(world.env, damaged, world.logger);
 }
 
 Status OpenAtSnapFile(const NodeOptions& options, const NodeWorld& world,
@@ -270,8 +276,8 @@ std::optional<WalSnapshot> RecordWithoutFile(Env* env, const DataPaths& paths) {
   const WalSnapshot newest =
       std::ranges::max(*records, {}, &WalSnapshot::index);
   if (newest.index == LogIndex()) return std::nullopt;
-  std::vector<DamagedSnapFile> damaged;
-  const auto file = LoadNewestSnapFile(
+  std::vector<snapshot::DamagedSnapFile> damaged;
+  const auto file = snapshot::LoadNewestSnapFile(
       env, paths.snap,
       [&](Term term, LogIndex index) {
         return term == newest.term && index == newest.index;
@@ -284,10 +290,10 @@ std::optional<WalSnapshot> RecordWithoutFile(Env* env, const DataPaths& paths) {
 
 // Makes a raft snapshot from the database's tables. They are as of the last
 // applied entry, so the snapshot is too. `log` begins after `record`.
-StatusOr<RaftSnapshot> SnapshotOfTables(const WalSnapshot& record,
-                                        const WalContent& log,
-                                        const DataDir& dir) {
-  RaftSnapshot snapshot{.index = dir.applied, .term = record.term};
+StatusOr<snapshot::RaftSnapshot> SnapshotOfTables(const WalSnapshot& record,
+                                                  const WalContent& log,
+                                                  const DataDir& dir) {
+  snapshot::RaftSnapshot snapshot{.index = dir.applied, .term = record.term};
   // Prefer the record: etcdutl's restore leaves the configuration of the old
   // cluster in the database.
   std::optional<raft::ConfState> counted = record.conf_state;
@@ -299,7 +305,8 @@ StatusOr<RaftSnapshot> SnapshotOfTables(const WalSnapshot& record,
   if (!counted) counted = dir.stored_conf_state;
   if (!counted) return DataLossError("the database does not say who votes");
   ASSIGN_OR_RETURN(const auto view, dir.backend->NewView());
-  ASSIGN_OR_RETURN(Membership membership, StoredMembership([&](Table table) {
+  ASSIGN_OR_RETURN(snapshot::Membership membership,
+                   StoredMembership([&](engine::Table table) {
                      return ListTable(*view, table);
                    }));
   RETURN_IF_ERROR(CheckMembersMatch(membership, *counted));
@@ -307,18 +314,18 @@ StatusOr<RaftSnapshot> SnapshotOfTables(const WalSnapshot& record,
   // The version in the database is then the backup's, which CheckLog handles.
   if (snapshot.term == Term(1)) membership.cluster_version.clear();
   snapshot.conf_state = *std::move(counted);
-  snapshot.data = EncodeV2Store(membership, snapshot.index);
+  snapshot.data = snapshot::EncodeV2Store(membership, snapshot.index);
   return snapshot;
 }
 
 // Writes the `.snap` file and the log's record that the next start, and etcd up
 // to 3.6, start from.
-Status SaveStart(const RaftSnapshot& snapshot, const NodeWorld& world,
+Status SaveStart(const snapshot::RaftSnapshot& snapshot, const NodeWorld& world,
                  const DataPaths& paths, DataDir* dir, WalContent* content) {
   std::erase_if(content->entries, [&](const raft::Entry& entry) {
     return entry.index <= snapshot.index;
   });
-  RETURN_IF_ERROR(WriteSnapFile(world.env, paths.snap, snapshot));
+  RETURN_IF_ERROR(snapshot::WriteSnapFile(world.env, paths.snap, snapshot));
   raft::HardState& state = content->hard_state;
   state.commit = std::max(state.commit, snapshot.index);
   dir->wal->AppendHardState(state);
@@ -337,10 +344,10 @@ Status OpenAtTables(const NodeOptions& options, const NodeWorld& world,
                     DataDir* dir, WalContent* content) {
   const DataPaths paths(options);
   RETURN_IF_ERROR(CatchUpDatabase(options, world, paths, record.index, dir));
-  RaftSnapshot snapshot;
+  snapshot::RaftSnapshot snapshot;
   WalOptions from_tables = wal;
   from_tables.accept = [&](const WalContent& log) -> Status {
-    StatusOr<RaftSnapshot> made = SnapshotOfTables(record, log, *dir);
+    StatusOr<snapshot::RaftSnapshot> made = SnapshotOfTables(record, log, *dir);
     if (!made.ok()) {
       return made.status().WithContext(paths.snap +
                                        " has no .snap file for entry " +
@@ -419,24 +426,24 @@ Status OpenLog(const NodeOptions& options, const NodeWorld& world,
 
 }  // namespace
 
-StatusOr<std::unique_ptr<Backend>> OpenTables(const NodeOptions& options,
-                                              const NodeWorld& world,
-                                              const DataPaths& paths) {
-  BackendOptions backend{.kind = options.backend,
-                         .btree = options.btree,
-                         .leveldb = options.leveldb};
+StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
+    const NodeOptions& options, const NodeWorld& world,
+    const DataPaths& paths) {
+  engine::BackendOptions backend{.kind = options.backend,
+                                 .btree = options.btree,
+                                 .leveldb = options.leveldb};
   backend.btree.fsync = backend.leveldb.fsync = options.fsync;
   backend.leveldb.compactor = world.compactor;
-  return OpenBackend(world.env, paths.snap, backend, world.logger);
+  return engine::OpenBackend(world.env, paths.snap, backend, world.logger);
 }
 
 DataPaths::DataPaths(const NodeOptions& options)
     : member(JoinPath(options.data_dir, "member")),
       wal(options.wal_dir.empty() ? JoinPath(member, "wal") : options.wal_dir),
       snap(JoinPath(member, "snap")),
-      database(BackendPath(snap, options.backend == BackendKind::kMem
-                                     ? BackendKind::kBtree
-                                     : options.backend)),
+      database(engine::BackendPath(snap, options.backend == BackendKind::kMem
+                                             ? BackendKind::kBtree
+                                             : options.backend)),
       index(JoinPath(member, "index")) {}
 
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
@@ -447,7 +454,8 @@ StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
   }
   DataDir dir;
   // A missing database is created last, after all checks have passed.
-  ASSIGN_OR_RETURN(const auto there, FindBackend(world.env, paths.snap));
+  ASSIGN_OR_RETURN(const auto there,
+                   engine::FindBackend(world.env, paths.snap));
   if (there.has_value()) {
     RETURN_IF_ERROR(OpenDatabase(options, world, paths, &dir));
   }
@@ -459,4 +467,4 @@ StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
   return dir;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -12,7 +12,7 @@
 #include "snapshot/snap_file.h"
 #include "wal/wal.h"
 
-namespace strata {
+namespace strata::server {
 
 // Where things are in a data directory, as etcd lays it out.
 struct DataPaths {
@@ -30,8 +30,8 @@ struct DataDir {
   MemberId member;
   ClusterId cluster;
   Level level = Level::V3_5();
-  std::unique_ptr<Backend> backend;
-  std::shared_ptr<IndexFileOpener> index_opener;  // may be null
+  std::unique_ptr<engine::Backend> backend;
+  std::shared_ptr<engine::IndexFileOpener> index_opener;  // may be null
   std::unique_ptr<Wal> wal;
   LogIndex applied;                                  // the backend's index
   std::optional<raft::ConfState> stored_conf_state;  // as stored in the backend
@@ -41,16 +41,15 @@ struct DataDir {
   std::vector<raft::Entry> entries;  // those after the newest raft snapshot
   LogIndex snapshot_index;           // of that snapshot; 0 if there is none
   Term snapshot_term;
-  Membership snapshot_membership;  // as of that snapshot
+  snapshot::Membership snapshot_membership;  // as of that snapshot
   raft::ConfState snapshot_conf_state;
   // A cluster of one: every entry in its log is committed.
   bool alone = true;
 };
 
 // Opens the tables in the directory, creating them if there are none.
-StatusOr<std::unique_ptr<Backend>> OpenTables(const NodeOptions& options,
-                                              const NodeWorld& world,
-                                              const DataPaths& paths);
+StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
+    const NodeOptions& options, const NodeWorld& world, const DataPaths& paths);
 
 // Opens or creates the directory and takes the locks. Anything this version
 // cannot honour (other members without a transport, entries it cannot apply, a
@@ -66,6 +65,6 @@ StatusOr<std::unique_ptr<Backend>> OpenTables(const NodeOptions& options,
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
                               const NodeWorld& world);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_DIRECTORY_DATA_DIR_H_

@@ -19,7 +19,7 @@
 #include "server/replication/transport.h"
 #include "server/testing/sim_node.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using std::chrono::seconds;
@@ -70,12 +70,12 @@ class DataDirTest : public testing::Test {
                  .status());
     node_.options().data_dir = "restored";
   }
-  void ChangeDatabase(const Batch& batch) {
+  void ChangeDatabase(const engine::Batch& batch) {
     BtreeOptions options;
     options.initial_mmap_bytes = 1 << 20;
-    const auto backend =
-        OpenBtreeBackend(&env_, paths().database, options, Logger::Null())
-            .value();
+    const auto backend = engine::OpenBtreeBackend(&env_, paths().database,
+                                                  options, Logger::Null())
+                             .value();
     CHECK_OK(backend->Write(batch));
     CHECK_OK(backend->Sync());
   }
@@ -87,15 +87,15 @@ class DataDirTest : public testing::Test {
     }
   }
   // The snapshot that etcd up to 3.6 would start from.
-  RaftSnapshot NewestSnapFile() {
+  snapshot::RaftSnapshot NewestSnapFile() {
     const auto records = Wal::ReadSnapshots(&env_, paths().wal).value();
     const auto logged = [&](Term, LogIndex index) {
       return std::ranges::count(records, index, &WalSnapshot::index) > 0;
     };
-    std::vector<DamagedSnapFile> damaged;
-    return LoadNewestSnapFile(&env_, paths().snap, logged, &damaged)
+    std::vector<snapshot::DamagedSnapFile> damaged;
+    return snapshot::LoadNewestSnapFile(&env_, paths().snap, logged, &damaged)
         .value()
-        .value_or(RaftSnapshot());
+        .value_or(snapshot::RaftSnapshot());
   }
   // Starts the member and expects its level and cluster version.
   void ExpectStartsAt(Level level) {
@@ -134,7 +134,9 @@ TEST_F(DataDirTest, ARestoredMemberWithPeersKeepsTheVersionWithoutALeader) {
   node_.set_transport(&transport_);
   ExpectStartsAt(Level::V3_7());
   ExpectStartsAt(Level::V3_7());
-  EXPECT_EQ(node_->store()->Get(Table::kMeta, meta::kStorageVersion).value(),
+  EXPECT_EQ(node_->store()
+                ->Get(engine::Table::kMeta, engine::meta::kStorageVersion)
+                .value(),
             "3.7.0");
 }
 
@@ -151,8 +153,8 @@ TEST_F(DataDirTest, TheFlagOverridesTheLevelOfABackup) {
 
 TEST_F(DataDirTest, ABackupOfALaterReleaseNeedsTheFlag) {
   Fill(Level::V3_7(), 1);
-  Batch later;
-  later.Put(Table::kCluster, "clusterVersion", "3.8.0");
+  engine::Batch later;
+  later.Put(engine::Table::kCluster, "clusterVersion", "3.8.0");
   ChangeDatabase(later);
   Restore();
   EXPECT_NE(node_.Open().message().find("choose a level with --etcd-level"),
@@ -166,11 +168,11 @@ TEST_F(DataDirTest, ABackupOfALaterReleaseNeedsTheFlag) {
 TEST_F(DataDirTest, ARestoredDirectoryWithoutASnapFileStartsAtItsRecord) {
   Fill(Level::V3_7(), 1);
   Restore();
-  const RaftSnapshot written = NewestSnapFile();
+  const snapshot::RaftSnapshot written = NewestSnapFile();
   RemoveSnapFiles();
-  Batch stale;  // as etcdutl leaves it
-  stale.Put(Table::kMeta, meta::kConfState,
-            EncodeConfStateJson({.voters = {MemberId(7)}}));
+  engine::Batch stale;  // as etcdutl leaves it
+  stale.Put(engine::Table::kMeta, engine::meta::kConfState,
+            snapshot::EncodeConfStateJson({.voters = {MemberId(7)}}));
   ChangeDatabase(stale);
   ExpectStartsAt(Level::V3_7());
   EXPECT_EQ(NewestSnapFile(), written);
@@ -189,9 +191,9 @@ class PurgedLogTest : public DataDirTest {
 
 TEST_F(PurgedLogTest, WithoutSnapFilesTheMembersComeFromTheDatabase) {
   ExpectStartsAt(Level::V3_7());
-  const Membership membership = node_->membership();
+  const snapshot::Membership membership = node_->membership();
   ASSERT_EQ(membership.members.size(), 1U);
-  EXPECT_EQ(DecodeV2Store(NewestSnapFile().data).value(), membership);
+  EXPECT_EQ(snapshot::DecodeV2Store(NewestSnapFile().data).value(), membership);
   ASSERT_TRUE(node_.Put("after", "1").ok());
   ExpectStartsAt(Level::V3_7());
   EXPECT_TRUE(node_.Get("k349").has_value());
@@ -199,14 +201,15 @@ TEST_F(PurgedLogTest, WithoutSnapFilesTheMembersComeFromTheDatabase) {
 }
 
 TEST_F(PurgedLogTest, AWrongMembersTableDoesNotReplaceASnapFile) {
-  Batch wrong;
-  wrong.Put(Table::kMembers, "7", EncodeMemberJson({.id = MemberId(7)}));
+  engine::Batch wrong;
+  wrong.Put(engine::Table::kMembers, "7",
+            snapshot::EncodeMemberJson({.id = MemberId(7)}));
   ChangeDatabase(wrong);
   const Status opened = node_.Open();
   EXPECT_EQ(opened.code(), Code::kDataLoss);
   EXPECT_NE(opened.message().find("disagree on member 7"), std::string::npos)
       << opened;
-  EXPECT_EQ(NewestSnapFile(), RaftSnapshot());
+  EXPECT_EQ(NewestSnapFile(), snapshot::RaftSnapshot());
 }
 
 // Member 2 joins, and is sent the database in "data" as etcd 3.8 sends it.
@@ -214,10 +217,10 @@ class SnapshotWithoutDataTest : public DataDirTest {
  protected:
   void SetUp() override {
     Fill(Level::V3_7(), 3);
-    const MemberRecord joiner = {.id = MemberId(2),
-                                 .peer_urls = {"http://localhost:2390"}};
-    Batch added;
-    added.Put(Table::kMembers, "2", EncodeMemberJson(joiner));
+    const snapshot::MemberRecord joiner = {
+        .id = MemberId(2), .peer_urls = {"http://localhost:2390"}};
+    engine::Batch added;
+    added.Put(engine::Table::kMembers, "2", snapshot::EncodeMemberJson(joiner));
     CHECK_OK(node_.Open());
     node_.RunFor(seconds(1));
     membership_ = node_->membership();
@@ -249,14 +252,15 @@ class SnapshotWithoutDataTest : public DataDirTest {
     ASSERT_EQ(node_.fatal(), Status::Ok());
     EXPECT_EQ(node_->membership(), membership_);
     EXPECT_TRUE(node_.Get("k2").has_value());
-    EXPECT_EQ(DecodeV2Store(NewestSnapFile().data).value(), membership_);
+    EXPECT_EQ(snapshot::DecodeV2Store(NewestSnapFile().data).value(),
+              membership_);
   }
 
   raft::Message message_ = {.type = raft::MessageType::kSnapshot,
                             .to = MemberId(2),
                             .term = Term(3),
                             .snapshot = raft::Snapshot{}};
-  Membership membership_;
+  snapshot::Membership membership_;
   std::string database_;
 };
 
@@ -269,10 +273,10 @@ TEST_F(SnapshotWithoutDataTest, ItsMembersComeFromItsDatabase) {
 TEST_F(SnapshotWithoutDataTest, AnInterruptedInstallIsCompletedAtTheStart) {
   node_.Kill();
   const LogIndex index = metadata().index;
-  CHECK_OK(WriteSnapFile(&env_, paths().snap,
-                         {.index = index,
-                          .term = metadata().term,
-                          .conf_state = metadata().conf_state}));
+  CHECK_OK(snapshot::WriteSnapFile(&env_, paths().snap,
+                                   {.index = index,
+                                    .term = metadata().term,
+                                    .conf_state = metadata().conf_state}));
   CHECK_OK(
       env_.Rename(paths().database, IncomingDatabasePath(paths().snap, index)));
   ExpectStartsAt(Level::V3_7());
@@ -280,4 +284,4 @@ TEST_F(SnapshotWithoutDataTest, AnInterruptedInstallIsCompletedAtTheStart) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

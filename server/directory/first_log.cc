@@ -7,7 +7,7 @@
 #include "base/wire.h"
 #include "server/state/cluster.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // etcdserverpb.Metadata.
@@ -45,24 +45,24 @@ StatusOr<LogOwner> DecodeLogOwner(std::string_view bytes) {
   return owner;
 }
 
-FirstLog MakeFirstLog(std::vector<MemberRecord> members) {
-  std::ranges::sort(members, {}, &MemberRecord::id);
+FirstLog MakeFirstLog(std::vector<snapshot::MemberRecord> members) {
+  std::ranges::sort(members, {}, &snapshot::MemberRecord::id);
   FirstLog log;
   LogIndex index(0);
-  for (const MemberRecord& member : members) {
-    log.entries.push_back(MakeEntry({.type = raft::ConfChangeType::kAddNode,
-                                     .node = member.id,
-                                     .context = EncodeMemberJson(member)},
-                                    ++index, Term(1)));
+  for (const snapshot::MemberRecord& member : members) {
+    log.entries.push_back(
+        MakeEntry({.type = raft::ConfChangeType::kAddNode,
+                   .node = member.id,
+                   .context = snapshot::EncodeMemberJson(member)},
+                  ++index, Term(1)));
   }
   log.hard_state = {.term = Term(1), .vote = MemberId(), .commit = index};
   return log;
 }
 
-StatusOr<std::vector<raft::Entry>> RemoveOthers(const Membership& membership,
-                                                const raft::ConfState& counted,
-                                                MemberId self, LogIndex last,
-                                                Term term) {
+StatusOr<std::vector<raft::Entry>> RemoveOthers(
+    const snapshot::Membership& membership, const raft::ConfState& counted,
+    MemberId self, LogIndex last, Term term) {
   const auto here = membership.members.find(self);
   if (here == membership.members.end()) {
     return FailedPreconditionError(
@@ -75,12 +75,13 @@ StatusOr<std::vector<raft::Entry>> RemoveOthers(const Membership& membership,
   if (std::ranges::count(counted.learners, self) > 0) {
     if (!here->second.is_learner) {
       // An update cleared is_learner, which promotion requires. Set it again.
-      MemberRecord marked = here->second;
+      snapshot::MemberRecord marked = here->second;
       marked.is_learner = marked.becomes_voter = true;
-      entries.push_back(MakeEntry({.type = raft::ConfChangeType::kUpdateNode,
-                                   .node = self,
-                                   .context = EncodeMemberJson(marked)},
-                                  ++last, term));
+      entries.push_back(
+          MakeEntry({.type = raft::ConfChangeType::kUpdateNode,
+                     .node = self,
+                     .context = snapshot::EncodeMemberJson(marked)},
+                    ++last, term));
     }
     entries.push_back(MakeEntry({.type = raft::ConfChangeType::kAddNode,
                                  .node = self,
@@ -95,4 +96,4 @@ StatusOr<std::vector<raft::Entry>> RemoveOthers(const Membership& membership,
   return entries;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -10,7 +10,7 @@
 #include "raft/types.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::server {
 
 // Pure functions that build, in etcd's format, the start of a log and the
 // entries that turn one member into a cluster of its own.
@@ -30,16 +30,15 @@ struct FirstLog {
   std::vector<raft::Entry> entries = {};
   raft::HardState hard_state = {};
 };
-FirstLog MakeFirstLog(std::vector<MemberRecord> members);
+FirstLog MakeFirstLog(std::vector<snapshot::MemberRecord> members);
 
 // Returns the entries that make `self` the only member and a voter. They follow
 // `last`, in `term`. `counted` is raft's configuration. FailedPrecondition if
 // `self` has been removed.
-StatusOr<std::vector<raft::Entry>> RemoveOthers(const Membership& membership,
-                                                const raft::ConfState& counted,
-                                                MemberId self, LogIndex last,
-                                                Term term);
+StatusOr<std::vector<raft::Entry>> RemoveOthers(
+    const snapshot::Membership& membership, const raft::ConfState& counted,
+    MemberId self, LogIndex last, Term term);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_DIRECTORY_FIRST_LOG_H_

@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/strings.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 uint64_t Sha1Prefix(std::string_view bytes) {
@@ -50,7 +50,7 @@ ClusterId MakeClusterId(std::vector<MemberId> members) {
   return ClusterId(Sha1Prefix(bytes));
 }
 
-StatusOr<std::vector<MemberRecord>> ParseInitialCluster(
+StatusOr<std::vector<snapshot::MemberRecord>> ParseInitialCluster(
     std::string_view text, std::string_view cluster_token) {
   std::map<std::string, std::vector<std::string>> urls;
   while (!text.empty()) {
@@ -59,14 +59,14 @@ StatusOr<std::vector<MemberRecord>> ParseInitialCluster(
     text.remove_prefix(comma == std::string_view::npos ? text.size()
                                                        : comma + 1);
   }
-  std::vector<MemberRecord> members;
+  std::vector<snapshot::MemberRecord> members;
   for (auto& [name, peer_urls] : urls) {
     std::sort(peer_urls.begin(), peer_urls.end());
-    MemberRecord member;
+    snapshot::MemberRecord member;
     member.id = MakeMemberId(peer_urls, cluster_token);
     member.name = name;
     member.peer_urls = std::move(peer_urls);
-    for (const MemberRecord& other : members) {
+    for (const snapshot::MemberRecord& other : members) {
       if (other.id == member.id) {
         return InvalidArgumentError("initial-cluster: members " + other.name +
                                     " and " + name + " have the same URLs");
@@ -77,11 +77,11 @@ StatusOr<std::vector<MemberRecord>> ParseInitialCluster(
   return members;
 }
 
-StatusOr<MemberRecord> FindLocalMember(
-    const std::vector<MemberRecord>& members, std::string_view name,
+StatusOr<snapshot::MemberRecord> FindLocalMember(
+    const std::vector<snapshot::MemberRecord>& members, std::string_view name,
     std::vector<std::string> advertise_peer_urls) {
   std::sort(advertise_peer_urls.begin(), advertise_peer_urls.end());
-  for (const MemberRecord& member : members) {
+  for (const snapshot::MemberRecord& member : members) {
     if (member.name != name) continue;
     if (member.peer_urls == advertise_peer_urls) return member;
     return InvalidArgumentError("--initial-cluster has " + member.name + "=" +
@@ -94,4 +94,4 @@ StatusOr<MemberRecord> FindLocalMember(
                               "\" in the initial cluster configuration");
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -9,7 +9,7 @@
 #include "base/types.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::server {
 
 // Ids as etcd makes them for a cluster that is started from its flags, so that
 // the same flags give the same ids. Pure functions.
@@ -25,15 +25,15 @@ ClusterId MakeClusterId(std::vector<MemberId> members);
 // Reads --initial-cluster ("a=http://h:2380,b=http://i:2380"; a name may appear
 // more than once, with one URL each) into members with their ids, sorted by
 // name. InvalidArgument says what is wrong with it.
-StatusOr<std::vector<MemberRecord>> ParseInitialCluster(
+StatusOr<std::vector<snapshot::MemberRecord>> ParseInitialCluster(
     std::string_view text, std::string_view cluster_token);
 
 // Finds the member called `name` and checks that its URLs are those it
 // advertises. Errors use etcd's wording.
-StatusOr<MemberRecord> FindLocalMember(
-    const std::vector<MemberRecord>& members, std::string_view name,
+StatusOr<snapshot::MemberRecord> FindLocalMember(
+    const std::vector<snapshot::MemberRecord>& members, std::string_view name,
     std::vector<std::string> advertise_peer_urls);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_DIRECTORY_IDENTITY_H_

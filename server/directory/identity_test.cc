@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // What etcd prints for a member started without any flag.
@@ -51,4 +51,4 @@ TEST(Identity, FindsTheLocalMember) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

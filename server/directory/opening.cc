@@ -5,9 +5,9 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 
-namespace strata {
+namespace strata::server {
 
 etcdserverpb::InternalRaftRequest SelfAttributesRequest(
     const Level& level, MemberId self, const NodeOptions& options) {
@@ -16,8 +16,8 @@ etcdserverpb::InternalRaftRequest SelfAttributesRequest(
     request.mutable_v2()->set_method("PUT");
     request.mutable_v2()->set_path("/0/members/" + HexId(self.value()) +
                                    "/attributes");
-    request.mutable_v2()->set_val(
-        EncodeAttributesJson(options.name, options.advertise_client_urls));
+    request.mutable_v2()->set_val(snapshot::EncodeAttributesJson(
+        options.name, options.advertise_client_urls));
     return request;
   }
   auto* set = request.mutable_cluster_member_attr_set();
@@ -43,7 +43,7 @@ etcdserverpb::InternalRaftRequest ClusterVersionRequest(
 }
 
 Opening::Opening(const NodeOptions& options, const DataDir& dir,
-                 const Membership& membership, IdGenerator* ids)
+                 const snapshot::Membership& membership, IdGenerator* ids)
     : last_term_(dir.last_term >= dir.hard_state.term ? dir.last_term : Term()),
       term_(std::max(dir.hard_state.term, dir.last_term) + 1),
       hard_state_{.term = term_, .vote = dir.member, .commit = dir.last_index},
@@ -93,4 +93,4 @@ Status Opening::WriteTo(Wal* wal, Logger* logger) {
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -6,14 +6,14 @@
 
 #include "base/logger.h"
 #include "base/status.h"
+#include "proto/raft_internal.pb.h"
 #include "raft/types.h"
-#include "rpc/proto/raft_internal.pb.h"
 #include "server/directory/data_dir.h"
 #include "server/options.h"
 #include "server/replication/id_generator.h"
 #include "wal/wal.h"
 
-namespace strata {
+namespace strata::server {
 
 // The requests by which a member publishes its name and client URLs, and a
 // leader the cluster version, in the format of `level`. The id is left unset.
@@ -28,7 +28,7 @@ etcdserverpb::InternalRaftRequest ClusterVersionRequest(
 class Opening {
  public:
   Opening(const NodeOptions& options, const DataDir& dir,
-          const Membership& membership, IdGenerator* ids);
+          const snapshot::Membership& membership, IdGenerator* ids);
 
   Term term() const { return term_; }
   const std::vector<raft::Entry>& entries() const { return entries_; }
@@ -48,6 +48,6 @@ class Opening {
   std::vector<raft::Entry> entries_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_DIRECTORY_OPENING_H_

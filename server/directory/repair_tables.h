@@ -8,7 +8,7 @@
 #include "raft/types.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::server {
 
 // Makes the tables of `store` agree with the log on the members, the removed
 // members, raft's configuration and the storage version. Returns how many
@@ -18,9 +18,10 @@ namespace strata {
 // promoted learners as learners, and a directory restored by etcdctl 3.4 still
 // lists the members of the backed-up cluster. Etcd 3.6 and later read their
 // members from these tables.
-StatusOr<size_t> RepairTables(const Membership& membership,
-                              const raft::ConfState& counted, Store* store);
+StatusOr<size_t> RepairTables(const snapshot::Membership& membership,
+                              const raft::ConfState& counted,
+                              engine::Store* store);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_DIRECTORY_REPAIR_TABLES_H_

@@ -15,7 +15,7 @@
 #include "snapshot/snap_file.h"
 #include "wal/wal.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // A file of whole sectors and 32 bytes more ends in its SHA-256.
@@ -27,8 +27,8 @@ constexpr std::string_view kConfState = "confState";
 
 // The cluster that is made, and which of its members this is.
 struct NewMember {
-  MemberRecord self = {};
-  std::vector<MemberRecord> members = {};
+  snapshot::MemberRecord self = {};
+  std::vector<snapshot::MemberRecord> members = {};
   ClusterId cluster = {};
 };
 
@@ -45,7 +45,8 @@ StatusOr<NewMember> Describe(const RestoreOptions& options) {
                    FindLocalMember(made.members, options.name,
                                    options.initial_advertise_peer_urls));
   std::vector<MemberId> ids;
-  for (const MemberRecord& member : made.members) ids.push_back(member.id);
+  for (const snapshot::MemberRecord& member : made.members)
+    ids.push_back(member.id);
   made.cluster = MakeClusterId(std::move(ids));
   return made;
 }
@@ -87,15 +88,15 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
   ASSIGN_OR_RETURN(const std::unique_ptr<File> from,
                    env->Open(options.snapshot, OpenMode::kReadOnly));
   ASSIGN_OR_RETURN(const uint64_t size, from->Size());
-  const bool has_hash = size % kSectorBytes == kSha256Bytes;
+  const bool has_hash = size % kSectorBytes == snapshot::kSha256Bytes;
   if (!has_hash && !options.skip_hash_check) {
     return InvalidArgumentError(
         "snapshot missing hash but --skip-hash-check=false");
   }
-  const uint64_t bytes = has_hash ? size - kSha256Bytes : size;
+  const uint64_t bytes = has_hash ? size - snapshot::kSha256Bytes : size;
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    env->Open(to, OpenMode::kCreateNew));
-  Sha256 checksum;
+  snapshot::Sha256 checksum;
   std::string piece;
   for (uint64_t at = 0; at < bytes; at += piece.size()) {
     piece.resize(std::min(kPieceBytes, bytes - at));
@@ -104,8 +105,9 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
     RETURN_IF_ERROR(file->WriteAt(at, piece));
   }
   if (has_hash && !options.skip_hash_check) {
-    std::string expected(kSha256Bytes, '\0');
-    RETURN_IF_ERROR(from->ReadAt(bytes, kSha256Bytes, expected.data()));
+    std::string expected(snapshot::kSha256Bytes, '\0');
+    RETURN_IF_ERROR(
+        from->ReadAt(bytes, snapshot::kSha256Bytes, expected.data()));
     if (const std::string found = checksum.Finish(); found != expected) {
       return DataLossError("expected sha256 " + ByteList(expected) + ", got " +
                            ByteList(found));
@@ -116,21 +118,22 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
 
 // The newest revision of the key table; 0 if there is none. The table is in the
 // order of revisions, so this is a binary search.
-StatusOr<Revision> NewestRevision(const View& view) {
-  const auto keys = view.NewIterator(Table::kKey);
+StatusOr<Revision> NewestRevision(const engine::View& view) {
+  const auto keys = view.NewIterator(engine::Table::kKey);
   uint64_t low = 0;  // a revision >= low exists, unless the table is empty
   uint64_t high = uint64_t{1} << 63;
   while (high - low > 1) {
     const uint64_t middle = low + (high - low) / 2;
-    const ChangeId id{.main = Revision(static_cast<int64_t>(middle))};
-    keys->Seek(RevisionKey(id, /*tombstone=*/false).view());
+    const engine::ChangeId id{.main = Revision(static_cast<int64_t>(middle))};
+    keys->Seek(engine::RevisionKey(id, /*tombstone=*/false).view());
     RETURN_IF_ERROR(keys->status());
     (keys->Valid() ? low : high) = middle;
   }
   return Revision(static_cast<int64_t>(low));
 }
 
-Status EraseAll(const View& view, Table table, Batch* batch) {
+Status EraseAll(const engine::View& view, engine::Table table,
+                engine::Batch* batch) {
   const auto rows = view.NewIterator(table);
   for (rows->SeekToFirst(); rows->Valid(); rows->Next()) {
     batch->Erase(table, rows->key());
@@ -140,13 +143,13 @@ Status EraseAll(const View& view, Table table, Batch* batch) {
 
 // Like etcdutl, writes a change without a key at the bumped revision. That sets
 // the store's revision, and all earlier revisions are compacted.
-void Bump(Revision newest, Batch* batch) {
-  const RevisionKey key({.main = newest}, /*tombstone=*/false);
-  batch->Put(Table::kKey, key.view(), "");
-  batch->Put(Table::kMeta, meta::kScheduledCompact, key.view());
+void BumpRevision(Revision newest, engine::Batch* batch) {
+  const engine::RevisionKey key({.main = newest}, /*tombstone=*/false);
+  batch->Put(engine::Table::kKey, key.view(), "");
+  batch->Put(engine::Table::kMeta, engine::meta::kScheduledCompact, key.view());
 }
 
-Status CheckPages(Backend* backend, const std::string& path) {
+Status CheckPages(engine::Backend* backend, const std::string& path) {
   Status first;
   RETURN_IF_ERROR(backend->Check([&](const std::string& fault) {
     if (first.ok()) first = DataLossError(path + ": " + fault);
@@ -161,15 +164,15 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
   BtreeOptions btree;
   btree.initial_mmap_bytes = 0;
   ASSIGN_OR_RETURN(const auto backend,
-                   OpenBtreeBackend(env, path, btree, logger));
+                   engine::OpenBtreeBackend(env, path, btree, logger));
   RETURN_IF_ERROR(CheckPages(backend.get(), path));
-  Batch batch;
+  engine::Batch batch;
   Revision newest;
   {
     ASSIGN_OR_RETURN(const auto view, backend->NewView());
     ASSIGN_OR_RETURN(newest, NewestRevision(*view));
-    RETURN_IF_ERROR(EraseAll(*view, Table::kMembers, &batch));
-    RETURN_IF_ERROR(EraseAll(*view, Table::kMembersRemoved, &batch));
+    RETURN_IF_ERROR(EraseAll(*view, engine::Table::kMembers, &batch));
+    RETURN_IF_ERROR(EraseAll(*view, engine::Table::kMembersRemoved, &batch));
   }
   if (options.bump_revision >=
       static_cast<uint64_t>(INT64_MAX - newest.value())) {
@@ -179,17 +182,17 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
   if (options.bump_revision > 0) {
     newest =
         Revision(newest.value() + static_cast<int64_t>(options.bump_revision));
-    Bump(newest, &batch);
+    BumpRevision(newest, &batch);
   }
-  for (const MemberRecord& member : made.members) {
-    batch.Put(Table::kMembers, HexId(member.id.value()),
-              EncodeMemberJson(member));
+  for (const snapshot::MemberRecord& member : made.members) {
+    batch.Put(engine::Table::kMembers, HexId(member.id.value()),
+              snapshot::EncodeMemberJson(member));
   }
-  batch.Put(Table::kMeta, meta::kConsistentIndex,
-            meta::EncodeNumber(log.hard_state.commit.value()));
-  batch.Put(Table::kMeta, meta::kTerm,
-            meta::EncodeNumber(log.hard_state.term.value()));
-  batch.Erase(Table::kMeta, kConfState);
+  batch.Put(engine::Table::kMeta, engine::meta::kConsistentIndex,
+            engine::meta::EncodeNumber(log.hard_state.commit.value()));
+  batch.Put(engine::Table::kMeta, engine::meta::kTerm,
+            engine::meta::EncodeNumber(log.hard_state.term.value()));
+  batch.Erase(engine::Table::kMeta, kConfState);
   RETURN_IF_ERROR(backend->Write(batch));
   RETURN_IF_ERROR(backend->Sync());
   return newest;
@@ -198,16 +201,16 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
 Status WriteLog(Env* env, const DataPaths& paths, const NewMember& made,
                 const FirstLog& log, Logger* logger) {
   const raft::Entry& last = log.entries.back();
-  RaftSnapshot snapshot{.index = last.index, .term = last.term};
-  Membership membership;
-  for (const MemberRecord& member : made.members) {
+  snapshot::RaftSnapshot snapshot{.index = last.index, .term = last.term};
+  snapshot::Membership membership;
+  for (const snapshot::MemberRecord& member : made.members) {
     membership.members[member.id] = member;
   }
   for (const auto& [id, member] : membership.members) {
     snapshot.conf_state.voters.push_back(id);
   }
-  snapshot.data = EncodeV2Store(membership, last.index);
-  RETURN_IF_ERROR(WriteSnapFile(env, paths.snap, snapshot));
+  snapshot.data = snapshot::EncodeV2Store(membership, last.index);
+  RETURN_IF_ERROR(snapshot::WriteSnapFile(env, paths.snap, snapshot));
   const std::string owner =
       EncodeLogOwner({.member = made.self.id, .cluster = made.cluster});
   ASSIGN_OR_RETURN(const auto wal,
@@ -259,4 +262,4 @@ StatusOr<RestoredMember> RestoreSnapshot(Env* env,
                         .revision = *newest};
 }
 
-}  // namespace strata
+}  // namespace strata::server

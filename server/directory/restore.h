@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "base/types.h"
 
-namespace strata {
+namespace strata::server {
 
 // The arguments of `etcdutl snapshot restore`.
 struct RestoreOptions {
@@ -50,6 +50,6 @@ StatusOr<RestoredMember> RestoreSnapshot(Env* env,
                                          const RestoreOptions& options,
                                          Logger* logger);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_DIRECTORY_RESTORE_H_

@@ -7,7 +7,7 @@
 #include "server/directory/data_dir.h"
 #include "server/replication/incoming_snapshot.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // Delay before retrying a failed snapshot that the cluster requested.
@@ -16,7 +16,7 @@ constexpr Duration kRetryPause = std::chrono::seconds(5);
 }  // namespace
 
 Snapshotter::Snapshotter(const NodeOptions& options, const NodeWorld& world,
-                         Level level, Store* store, Cluster* cluster,
+                         Level level, engine::Store* store, Cluster* cluster,
                          Replicator* replicator, LogIndex last,
                          NodeCounters* counters)
     : directory_(DataPaths(options).snap),
@@ -92,13 +92,13 @@ void Snapshotter::Take(Point point) {
 
 Status Snapshotter::WriteFile(const Point& point) {
   const Time began = world_.loop->Now();
-  const RaftSnapshot snapshot = {
+  const snapshot::RaftSnapshot snapshot = {
       .index = point.index,
       .term = point.term,
       .conf_state = point.conf_state,
-      .data = EncodeV2Store(point.membership, point.index)};
+      .data = snapshot::EncodeV2Store(point.membership, point.index)};
   const Time encoded = world_.loop->Now();
-  RETURN_IF_ERROR(WriteSnapFile(world_.env, directory_, snapshot));
+  RETURN_IF_ERROR(snapshot::WriteSnapFile(world_.env, directory_, snapshot));
   const Time written = world_.loop->Now();
   counters_->snap_encode.AddSeconds(encoded - began);
   counters_->snap_write.AddSeconds(written - encoded);
@@ -114,7 +114,8 @@ void Snapshotter::Record(const std::shared_ptr<const Point>& point) {
   if (level_.StoresConfState()) record.conf_state = point->conf_state;
   replicator_->SnapshotTaken(record, release, [this, point](Status status) {
     if (status.ok()) {
-      status = RemoveOldSnapFiles(world_.env, directory_, max_snapshots_);
+      status =
+          snapshot::RemoveOldSnapFiles(world_.env, directory_, max_snapshots_);
     }
     Recorded(*point, status);
   });
@@ -158,4 +159,4 @@ void Snapshotter::Stop() {
   while (busy_) idle_.Wait(&mutex_);
 }
 
-}  // namespace strata
+}  // namespace strata::server

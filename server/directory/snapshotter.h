@@ -11,7 +11,7 @@
 #include "server/state/cluster.h"
 #include "server/stats/node_stats.h"
 
-namespace strata {
+namespace strata::server {
 
 // Takes a raft snapshot after a set number of entries or log bytes: flushes the
 // store, writes a `.snap` file with the cluster's members, records it in the
@@ -25,7 +25,7 @@ class Snapshotter {
   // The pointees outlive the snapshotter; `last` is the newest snapshot's
   // index.
   Snapshotter(const NodeOptions& options, const NodeWorld& world, Level level,
-              Store* store, Cluster* cluster, Replicator* replicator,
+              engine::Store* store, Cluster* cluster, Replicator* replicator,
               LogIndex last, NodeCounters* counters);
 
   // Reports the last applied entry. Bound to the node's loop.
@@ -49,7 +49,7 @@ class Snapshotter {
   struct Point {
     LogIndex index;
     Term term;
-    Membership membership;
+    snapshot::Membership membership;
     raft::ConfState conf_state;
     uint64_t wanted = 0;     // snapshots_wanted() at this point
     bool hides_log = false;  // the log up to here must not be sent
@@ -76,7 +76,7 @@ class Snapshotter {
   const uint64_t max_snapshots_;
   const Level level_;
   const NodeWorld world_;
-  Store* const store_;
+  engine::Store* const store_;
   Cluster* const cluster_;
   Replicator* const replicator_;
   NodeCounters* const counters_;
@@ -95,6 +95,6 @@ class Snapshotter {
   bool stopped_ GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_DIRECTORY_SNAPSHOTTER_H_

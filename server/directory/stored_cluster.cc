@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr std::string_view kClusterVersionKey = "clusterVersion";
@@ -23,7 +23,7 @@ StatusOr<MemberId> ParseId(const std::string& hex) {
 
 }  // namespace
 
-StatusOr<TableRows> ListTable(const View& view, Table table) {
+StatusOr<TableRows> ListTable(const engine::View& view, engine::Table table) {
   TableRows rows;
   const auto row = view.NewIterator(table);
   for (row->SeekToFirst(); row->Valid(); row->Next()) {
@@ -33,15 +33,17 @@ StatusOr<TableRows> ListTable(const View& view, Table table) {
   return rows;
 }
 
-StatusOr<Membership> StoredMembership(const TableLister& list) {
-  Membership membership;
-  ASSIGN_OR_RETURN(const TableRows members, list(Table::kMembers));
+StatusOr<snapshot::Membership> StoredMembership(const TableLister& list) {
+  snapshot::Membership membership;
+  ASSIGN_OR_RETURN(const TableRows members, list(engine::Table::kMembers));
   for (const auto& [key, json] : members) {
-    ASSIGN_OR_RETURN(MemberRecord member, DecodeMemberJson(json));
+    ASSIGN_OR_RETURN(snapshot::MemberRecord member,
+                     snapshot::DecodeMemberJson(json));
     ASSIGN_OR_RETURN(member.id, ParseId(key));
     membership.members.emplace(member.id, std::move(member));
   }
-  ASSIGN_OR_RETURN(const TableRows removed, list(Table::kMembersRemoved));
+  ASSIGN_OR_RETURN(const TableRows removed,
+                   list(engine::Table::kMembersRemoved));
   for (const auto& [key, mark] : removed) {
     ASSIGN_OR_RETURN(const MemberId id, ParseId(key));
     membership.removed.push_back(id);
@@ -51,14 +53,14 @@ StatusOr<Membership> StoredMembership(const TableLister& list) {
 }
 
 StatusOr<std::string> StoredClusterVersion(const TableLister& list) {
-  ASSIGN_OR_RETURN(const TableRows cluster, list(Table::kCluster));
+  ASSIGN_OR_RETURN(const TableRows cluster, list(engine::Table::kCluster));
   for (const auto& [key, value] : cluster) {
     if (key == kClusterVersionKey) return value;
   }
   return std::string();
 }
 
-Status CheckMembersMatch(const Membership& membership,
+Status CheckMembersMatch(const snapshot::Membership& membership,
                          const raft::ConfState& conf_state) {
   std::set<MemberId> counted(conf_state.voters.begin(),
                              conf_state.voters.end());
@@ -76,4 +78,4 @@ Status CheckMembersMatch(const Membership& membership,
                        HexId(counted.begin()->value()));
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -12,25 +12,25 @@
 #include "snapshot/snap_file.h"
 
 // Reads what a database says of its cluster, as of its last applied entry.
-namespace strata {
+namespace strata::server {
 
 using TableRows = std::vector<std::pair<std::string, std::string>>;
 // Returns all rows of a small table.
-using TableLister = std::function<StatusOr<TableRows>(Table)>;
+using TableLister = std::function<StatusOr<TableRows>(engine::Table)>;
 
-StatusOr<TableRows> ListTable(const View& view, Table table);
+StatusOr<TableRows> ListTable(const engine::View& view, engine::Table table);
 
 // The members, the removed members and the cluster version.
-StatusOr<Membership> StoredMembership(const TableLister& list);
+StatusOr<snapshot::Membership> StoredMembership(const TableLister& list);
 
 // The cluster version; empty if the database has none.
 StatusOr<std::string> StoredClusterVersion(const TableLister& list);
 
 // DataLoss unless `membership` has exactly the members of `conf_state`, and
 // marks no voter as a learner. etcd 3.4 and 3.5 can leave such tables behind.
-Status CheckMembersMatch(const Membership& membership,
+Status CheckMembersMatch(const snapshot::Membership& membership,
                          const raft::ConfState& conf_state);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_DIRECTORY_STORED_CLUSTER_H_

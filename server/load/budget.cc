@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr auto kRelaxed = std::memory_order_relaxed;
@@ -124,4 +124,4 @@ bool StallGuard::MustClose(Time now, Duration timeout, const Budget* budget) {
   return now - since_ >= timeout;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -13,7 +13,7 @@
 // The memory that clients make a member hold (--grpc-memory-bytes): one Budget
 // for all transports, a ConnectionBudget for each connection, and a CallBudget
 // for each call. All are thread-safe.
-namespace strata {
+namespace strata::server {
 
 // The refusal for a request that would fit if other calls held less.
 Status OutOfMemoryError();
@@ -157,6 +157,6 @@ class StallGuard {
   uint64_t sent_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_LOAD_BUDGET_H_

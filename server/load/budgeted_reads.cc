@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // The work (see RangeScan) that a thread does between other calls: about 250
@@ -135,4 +135,4 @@ Status AppliedWithoutResponse(const Status& cause) {
                     why + "); do not send it again");
 }
 
-}  // namespace strata
+}  // namespace strata::server

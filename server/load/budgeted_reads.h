@@ -16,7 +16,7 @@
 // `done` is called once, unless the pool is stopped. If it gets a result, the
 // memory for the response is reserved. `call` is used until then; null means
 // that there is no budget.
-namespace strata {
+namespace strata::server {
 
 using BeginReads = std::function<StatusOr<std::unique_ptr<TxnReads>>()>;
 using ReadsDone = std::function<void(StatusOr<TxnResult>)>;
@@ -36,6 +36,6 @@ void ReadAfterApply(ReadPool* pool, CallBudget* call,
 // Unknown, which no client retries; says that the write was applied.
 Status AppliedWithoutResponse(const Status& cause);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_LOAD_BUDGETED_READS_H_

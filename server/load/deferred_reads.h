@@ -9,15 +9,17 @@
 // Applying a write does only what changes the store or decides the outcome.
 // Its ranges and previous key-values are read by the member whose client waits
 // for them: single keys while it applies, the others afterwards (TxnReads).
-namespace strata {
-
+namespace strata::engine {
 class PinnedReader;  // engine/store/pinned_reader.h
+}  // namespace strata::engine
+
+namespace strata::server {
 
 // The result of a transaction or delete, without its deferred reads.
 struct DeferredResult {
   TxnResult result;
   // Taken just before the write; shared because results pass through callbacks.
-  std::shared_ptr<const PinnedReader> reader;
+  std::shared_ptr<const engine::PinnedReader> reader;
 };
 
 // Whether a write's read of `range` is left until after it is applied.
@@ -46,6 +48,6 @@ inline TxnResult AsTxnResult(OpResult response) {
   return result;
 }
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_LOAD_DEFERRED_READS_H_

@@ -11,7 +11,7 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 
-namespace strata {
+namespace strata::server {
 
 // Runs long reads in slices on a set of loops. Connections take turns, one
 // slice each. The jobs of one connection run one after the other, so a
@@ -59,6 +59,6 @@ class ReadPool : public std::enable_shared_from_this<ReadPool> {
   bool stopped_ GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_LOAD_READ_POOL_H_

@@ -9,7 +9,7 @@
 
 #include "base/testing/sim_loop.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 class ReadPoolTest : public testing::Test {
@@ -66,4 +66,4 @@ TEST_F(ReadPoolTest, StopDropsJobs) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

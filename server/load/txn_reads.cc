@@ -7,7 +7,7 @@
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // Upper bounds of what the encoding adds to an operation, to a key-value, and
@@ -27,7 +27,8 @@ bool Covers(const KeyRange& outer, const KeyRange& inner) {
 
 }  // namespace
 
-TxnReads::TxnReads(const Store& store, TxnRequest request, Purpose purpose)
+TxnReads::TxnReads(const engine::Store& store, TxnRequest request,
+                   Purpose purpose)
     : request_(std::move(request)),
       purpose_(purpose),
       store_(&store),
@@ -133,8 +134,8 @@ void TxnReads::PlanRead(const RangeRequest& request, RangeResult* result) {
   // revision below the compacted one (-1 if there was none).
   if (purpose_ != Purpose::kRange && request.revision != Revision(0) &&
       range_error_.ok()) {
-    range_error_ = CheckRevision(request.revision, reader_->revision(),
-                                 reader_->compacted());
+    range_error_ = engine::CheckRevision(request.revision, reader_->revision(),
+                                         reader_->compacted());
   }
   if (purpose_ == Purpose::kPreview && request.revision <= Revision(0)) {
     PreviewRead(request);
@@ -171,7 +172,7 @@ void TxnReads::PreviewRead(const RangeRequest& request) {
   }
 }
 
-std::unique_ptr<RangeScan> TxnReads::Begin(const Read& read) const {
+std::unique_ptr<engine::RangeScan> TxnReads::Begin(const Read& read) const {
   if (purpose_ == Purpose::kRange) {
     return reader_->Scan(read.request, std::nullopt);
   }
@@ -210,4 +211,4 @@ TxnResult TxnReads::Take() {
   return std::move(result_);
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -15,7 +15,7 @@
 #include "engine/store/store.h"
 #include "server/load/deferred_reads.h"
 
-namespace strata {
+namespace strata::server {
 
 // The reads that make up the response of a transaction: its ranges and
 // previous key-values. They run in steps, and report the size of the response
@@ -34,7 +34,7 @@ class TxnReads {
     kPreview,
   };
 
-  TxnReads(const Store& store, TxnRequest request, Purpose purpose);
+  TxnReads(const engine::Store& store, TxnRequest request, Purpose purpose);
   // Completes the result of `request`, which has been applied. Each read sees
   // the store as it was at its place in the transaction.
   TxnReads(TxnRequest request, DeferredResult applied);
@@ -71,17 +71,17 @@ class TxnReads {
   void PlanRead(const RangeRequest& request, RangeResult* result);
   void PreviewPut(const PutRequest& put);
   void PreviewRead(const RangeRequest& request);
-  std::unique_ptr<RangeScan> Begin(const Read& read) const;
+  std::unique_ptr<engine::RangeScan> Begin(const Read& read) const;
   void Finish(const Read& read);
 
   const TxnRequest request_;
-  const std::optional<Purpose> purpose_;  // empty: it has been applied
-  const Store* const store_ = nullptr;    // unless it has been applied
-  std::shared_ptr<const PinnedReader> reader_;
+  const std::optional<Purpose> purpose_;        // empty: it has been applied
+  const engine::Store* const store_ = nullptr;  // unless it has been applied
+  std::shared_ptr<const engine::PinnedReader> reader_;
   TxnResult result_;
 
   std::deque<Branching> branching_;
-  std::unique_ptr<CompareScan> compare_;
+  std::unique_ptr<engine::CompareScan> compare_;
 
   bool planned_ = false;
   // The first error of a put and of a range; etcd reports the former first.
@@ -94,13 +94,13 @@ class TxnReads {
 
   std::vector<Read> reads_;
   size_t next_read_ = 0;
-  std::unique_ptr<RangeScan> scan_;
+  std::unique_ptr<engine::RangeScan> scan_;
   // Totals without scan_.
   uint64_t bytes_ = 0;
   uint64_t keys_ = 0;
   uint64_t memory_bytes_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_LOAD_TXN_READS_H_

@@ -22,7 +22,7 @@
 #include "engine/errors.h"
 #include "server/load/budgeted_reads.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr KeyRange kAll = {"k", "l"};
@@ -31,14 +31,15 @@ constexpr KeyRange kAll = {"k", "l"};
 class TestStore {
  public:
   explicit TestStore(Loop* flusher) {
-    StoreOptions options;
+    engine::StoreOptions options;
     options.flusher = flusher;
-    auto opened = Store::Open(NewMemBackend(), options, Logger::Null());
+    auto opened =
+        engine::Store::Open(engine::NewMemBackend(), options, Logger::Null());
     CHECK_OK(opened);
     store_ = std::move(*opened);
   }
-  Store* operator->() { return store_.get(); }
-  Store& operator*() { return *store_; }
+  engine::Store* operator->() { return store_.get(); }
+  engine::Store& operator*() { return *store_; }
 
   StatusOr<TxnResult> Txn(const TxnRequest& txn) {
     StatusOr<TxnResult> result = store_->Txn(txn);
@@ -65,7 +66,7 @@ class TestStore {
   }
 
  private:
-  std::unique_ptr<Store> store_;
+  std::unique_ptr<engine::Store> store_;
   LogIndex index_;
 };
 
@@ -331,4 +332,4 @@ TEST_F(TxnReadsTest, AWriteThatOutgrewItsAdmissionSaysThatItWasApplied) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

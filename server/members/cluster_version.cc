@@ -11,7 +11,7 @@
 #include "server/directory/opening.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // A new cluster has no version until all members have answered. The leader asks
@@ -187,4 +187,4 @@ void ClusterVersion::ProposeDowngrade(const Downgrade& downgrade,
   consensus_->ProposeOwn(request, Term(), std::move(done));
 }
 
-}  // namespace strata
+}  // namespace strata::server

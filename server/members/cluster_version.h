@@ -10,7 +10,7 @@
 #include "server/members/member_context.h"
 #include "server/members/releases.h"
 
-namespace strata {
+namespace strata::server {
 
 // Keeps the cluster's version at what all members can do: the lowest of their
 // releases. The leader looks at the releases every `downgrade_check_period` and
@@ -60,6 +60,6 @@ class ClusterVersion {
   bool warned_below_cluster_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_CLUSTER_VERSION_H_

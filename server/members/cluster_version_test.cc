@@ -7,7 +7,7 @@
 
 #include "server/testing/fake_member.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using std::chrono::seconds;
@@ -91,4 +91,4 @@ TEST_F(ClusterVersionTest, NothingIsDecidedWhileAMemberIsSilent) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -7,10 +7,10 @@
 
 #include "base/status.h"
 #include "base/types.h"
+#include "proto/raft_internal.pb.h"
 #include "raft/types.h"
-#include "rpc/proto/raft_internal.pb.h"
 
-namespace strata {
+namespace strata::server {
 
 // The interface through which the parts of a member use raft, or the local log
 // if the member is alone. Tests use server/testing/fake_member.h.
@@ -53,6 +53,6 @@ class Consensus {
   virtual std::optional<Term> TermAt(LogIndex index) const = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_CONSENSUS_H_

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <variant>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr Duration kNoticeInterval = std::chrono::seconds(5);
@@ -104,4 +104,4 @@ void DamageAlarms::Applied(const etcdserverpb::InternalRaftRequest& request,
   }
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -12,10 +12,10 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "base/types.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/state/apply_result.h"
 
-namespace strata {
+namespace strata::server {
 
 // Which members have found damage in their own database. Each is listed with a
 // CORRUPT alarm, and avoids leadership.
@@ -67,6 +67,6 @@ class DamageAlarms {
   std::map<MemberId, Time> notices_ GUARDED_BY(mutex_);  // of the others
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_DAMAGE_ALARMS_H_

@@ -7,14 +7,14 @@
 #include <variant>
 
 #include "base/wire.h"
-#include "engine/level.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/directory/opening.h"
 #include "server/options.h"
 #include "server/state/command.h"
 #include "snapshot/snap_file.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -48,7 +48,8 @@ std::optional<std::string> AsTyped(const etcdserverpb::Request& v2) {
   if (put->kind == V2Put::Kind::kClusterVersion) {
     typed = ClusterVersionRequest(Level::V3_6(), put->value);
   } else {
-    const StatusOr<MemberRecord> attributes = DecodeMemberJson(put->value);
+    const StatusOr<snapshot::MemberRecord> attributes =
+        snapshot::DecodeMemberJson(put->value);
     if (!attributes.ok()) return std::nullopt;
     NodeOptions member;
     member.name = attributes->name;
@@ -120,4 +121,4 @@ std::optional<raft::Message> ConvertEntries(raft::Message message,
   return message;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -12,7 +12,7 @@
 // that has not started yet, so the sender of an entry converts it for each
 // receiver. Both forms have the same effect and carry the same request id.
 // Pure functions.
-namespace strata {
+namespace strata::server {
 
 // etcd 3.5 and 3.6 read both. Each gets the form that it writes itself, because
 // as the leader it forwards entries unchanged, to 3.4 or to 3.7.
@@ -34,6 +34,6 @@ bool NeedsConversion(const raft::Message& message, EntryForm form);
 std::optional<raft::Message> ConvertEntries(raft::Message message,
                                             EntryForm form);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_ENTRY_FORM_H_

@@ -9,7 +9,7 @@
 
 // Logs changes of the cluster with etcd's messages and field names. Scripts
 // wait for these lines, so their wording is an interface. Any thread.
-namespace strata {
+namespace strata::server {
 
 // `before` and `now` are leaders, or 0 for none. Logs nothing if they are
 // equal.
@@ -21,6 +21,6 @@ void LogVersionChange(const MemberContext& member, const std::string& before);
 void LogMemberChange(const MemberContext& member,
                      const raft::ConfChange& change);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_EVENT_LOG_H_

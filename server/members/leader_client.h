@@ -12,7 +12,7 @@
 #include "server/state/corruption_checker.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::server {
 
 // What a member says of its program.
 struct MemberRelease {
@@ -53,7 +53,7 @@ class LeaderClient {
   // `check_only` fails with Unimplemented if the leader's release lacks it.
   virtual void PromoteMember(
       MemberId leader, const Promotion& promotion,
-      std::function<void(StatusOr<Membership>)> reply) = 0;
+      std::function<void(StatusOr<snapshot::Membership>)> reply) = 0;
   // Asks any member for the hash of its keys. OutOfRange: the member does not
   // have that revision, not yet or not any more.
   virtual void HashKv(MemberId member, Revision revision,
@@ -67,6 +67,6 @@ class LeaderClient {
                       std::function<void(const Status&)> reply) = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_LEADER_CLIENT_H_

@@ -13,7 +13,7 @@
 #include "server/state/cluster.h"
 #include "server/state/new_voter.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // A learner may be promoted when it has this much of the leader's log.
@@ -41,7 +41,8 @@ void MemberChanges::AddMember(const std::vector<std::string>& peer_urls,
   if (status.ok() && !AreUrls(peer_urls)) status = errors::BadMemberUrls();
   if (status.ok() && !is_learner) status = quorum_.CheckAdd();
   if (!status.ok()) return reply(status);
-  MemberRecord record{.peer_urls = peer_urls, .is_learner = is_learner};
+  snapshot::MemberRecord record{.peer_urls = peer_urls,
+                                .is_learner = is_learner};
   std::sort(record.peer_urls.begin(), record.peer_urls.end());
   record.id = NewMemberId(record.peer_urls);
   AskWhetherAllAreOurs([this, record, reply = std::move(reply)](bool ours) {
@@ -54,7 +55,7 @@ void MemberChanges::AddMember(const std::vector<std::string>& peer_urls,
 // good: it gets that of a later second.
 MemberId MemberChanges::NewMemberId(
     const std::vector<std::string>& peer_urls) const {
-  const Membership known = member_->cluster.membership();
+  const snapshot::Membership known = member_->cluster.membership();
   int64_t second = member_->world.loop->WallNow() / 1'000'000'000;
   for (;; ++second) {
     const MemberId id = MakeMemberId(peer_urls, std::to_string(second));
@@ -78,8 +79,8 @@ void MemberChanges::AskWhetherAllAreOurs(std::function<void(bool)> done) {
   });
 }
 
-void MemberChanges::ProposeMember(MemberRecord record, bool among_ours,
-                                  const AddReply& reply) {
+void MemberChanges::ProposeMember(snapshot::MemberRecord record,
+                                  bool among_ours, const AddReply& reply) {
   if (among_ours && !record.is_learner) {
     record.is_learner = record.becomes_voter = true;
   }
@@ -103,7 +104,7 @@ void MemberChanges::ProposeMember(MemberRecord record, bool among_ours,
 
 // A voter counts for the quorum as soon as it is added. Most are started only
 // after that, so a voter that does not answer is logged and not refused.
-void MemberChanges::LookAtNewVoter(const MemberRecord& record,
+void MemberChanges::LookAtNewVoter(const snapshot::MemberRecord& record,
                                    std::function<void()> done) {
   LeaderClient* const client = member_->world.leader_client;
   if (client == nullptr) return done();
@@ -139,7 +140,7 @@ void MemberChanges::UpdateMember(MemberId id,
                                  MembersReply reply) {
   Status status = member_->CheckTransport();
   if (status.ok() && !AreUrls(peer_urls)) status = errors::BadMemberUrls();
-  MemberRecord record{.id = id, .peer_urls = peer_urls};
+  snapshot::MemberRecord record{.id = id, .peer_urls = peer_urls};
   std::sort(record.peer_urls.begin(), record.peer_urls.end());
   if (const auto known = member_->cluster.Find(id)) {
     record.is_learner = known->is_learner;
@@ -147,7 +148,7 @@ void MemberChanges::UpdateMember(MemberId id,
   }
   raft::ConfChange change{.type = raft::ConfChangeType::kUpdateNode,
                           .node = id,
-                          .context = EncodeMemberJson(record)};
+                          .context = snapshot::EncodeMemberJson(record)};
   if (status.ok()) status = member_->cluster.Check(change);
   if (!status.ok()) return reply(status);
   Propose(std::move(change), std::move(reply));
@@ -173,8 +174,8 @@ void MemberChanges::PromoteMember(const Promotion& promotion,
   if (leader != member_->self) {
     return ForwardPromotion(leader, promotion, std::move(reply));
   }
-  reply = [this,
-           reply = std::move(reply)](const StatusOr<Membership>& members) {
+  reply = [this, reply = std::move(reply)](
+              const StatusOr<snapshot::Membership>& members) {
     CountRefusedPromotion(members.status());
     reply(members);
   };
@@ -200,7 +201,7 @@ void MemberChanges::ForwardPromotion(MemberId leader,
   client->PromoteMember(
       leader, {.id = promotion.id, .check_only = true},
       [this, client, leader, id = promotion.id,
-       reply = std::move(reply)](const StatusOr<Membership>& ready) {
+       reply = std::move(reply)](const StatusOr<snapshot::Membership>& ready) {
         if (ready.ok()) return ProposePromotion(id, reply);
         if (ready.status().code() != Code::kUnimplemented) return reply(ready);
         client->PromoteMember(leader, {.id = id}, reply);
@@ -224,14 +225,15 @@ void MemberChanges::ProposePromotion(MemberId id, const MembersReply& reply) {
   Propose({.type = raft::ConfChangeType::kAddNode,
            .node = id,
            .context = EncodePromotion(id)},
-          [this, reply](const StatusOr<Membership>& members) {
+          [this, reply](const StatusOr<snapshot::Membership>& members) {
             if (members.ok()) ++member_->counters.promotions;
             reply(members);
           });
 }
 
 Status MemberChanges::CheckPromotion(MemberId id) const {
-  const std::optional<MemberRecord> record = member_->cluster.Find(id);
+  const std::optional<snapshot::MemberRecord> record =
+      member_->cluster.Find(id);
   if (!record) return errors::MemberNotFound();
   if (!record->is_learner) return errors::NotLearner();
   const std::optional<LogIndex> match = consensus_->MatchOf(id);
@@ -249,11 +251,12 @@ void MemberChanges::MoveLeader(MemberId to,
     return done(errors::BadLeaderTransferee());
   }
   if (consensus_->leader() != member_->self) return done(errors::NotLeader());
-  const std::optional<MemberRecord> record = member_->cluster.Find(to);
+  const std::optional<snapshot::MemberRecord> record =
+      member_->cluster.Find(to);
   if (!record || record->is_learner) {
     return done(errors::BadLeaderTransferee());
   }
   consensus_->HandOverTo(to, std::move(done));
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -13,15 +13,15 @@
 #include "server/members/quorum_check.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::server {
 
 // Changes of the cluster's members that clients ask for, refused by etcd's
 // rules and in its words. Node's methods of the same names say what each does.
 // Any thread, but for PromoteAsLeader.
 class MemberChanges {
  public:
-  using AddReply = std::function<void(StatusOr<MemberRecord>)>;
-  using MembersReply = std::function<void(StatusOr<Membership>)>;
+  using AddReply = std::function<void(StatusOr<snapshot::MemberRecord>)>;
+  using MembersReply = std::function<void(StatusOr<snapshot::Membership>)>;
 
   // Both outlive this object.
   MemberChanges(MemberContext* member, Consensus* consensus)
@@ -42,9 +42,10 @@ class MemberChanges {
  private:
   MemberId NewMemberId(const std::vector<std::string>& peer_urls) const;
   void AskWhetherAllAreOurs(std::function<void(bool)> done);
-  void ProposeMember(MemberRecord record, bool among_ours,
+  void ProposeMember(snapshot::MemberRecord record, bool among_ours,
                      const AddReply& reply);
-  void LookAtNewVoter(const MemberRecord& record, std::function<void()> done);
+  void LookAtNewVoter(const snapshot::MemberRecord& record,
+                      std::function<void()> done);
   // Proposes the change and answers with the members after it.
   void Propose(raft::ConfChange change, MembersReply reply);
   void ForwardPromotion(MemberId leader, const Promotion& promotion,
@@ -58,6 +59,6 @@ class MemberChanges {
   const QuorumCheck quorum_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_MEMBER_CHANGES_H_

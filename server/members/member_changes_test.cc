@@ -12,15 +12,16 @@
 #include "server/state/removed.h"
 #include "server/testing/fake_member.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using std::chrono::seconds;
 
 class MemberChangesTest : public testing::Test {
  protected:
-  StatusOr<MemberRecord> Add(const std::string& url, bool is_learner = false) {
-    std::optional<StatusOr<MemberRecord>> answer;
+  StatusOr<snapshot::MemberRecord> Add(const std::string& url,
+                                       bool is_learner = false) {
+    std::optional<StatusOr<snapshot::MemberRecord>> answer;
     changes_.AddMember({url}, is_learner,
                        [&answer](auto added) { answer = std::move(added); });
     member_.sim.RunFor(seconds(1));
@@ -35,10 +36,10 @@ class MemberChangesTest : public testing::Test {
         [&](const auto& done) { changes_.PromoteMember({.id = id}, done); });
   }
   // The learner `id` has started, is up and has `match` of a log of 10,000.
-  void StartLearner(const MemberRecord& learner, uint64_t match) {
-    MemberRecord started = learner;
+  void StartLearner(const snapshot::MemberRecord& learner, uint64_t match) {
+    snapshot::MemberRecord started = learner;
     started.name = "new";
-    Membership membership = member_.context->cluster.membership();
+    snapshot::Membership membership = member_.context->cluster.membership();
     membership.members[learner.id] = started;
     raft::ConfState counted = member_.context->cluster.conf_state();
     member_.context->cluster.Replace(membership, counted);
@@ -58,7 +59,7 @@ class MemberChangesTest : public testing::Test {
 
   Status Wait(const std::function<void(MemberChanges::MembersReply)>& ask) {
     Status answer = UnavailableError("no answer");
-    ask([&answer](const StatusOr<Membership>& members) {
+    ask([&answer](const StatusOr<snapshot::Membership>& members) {
       answer = members.status();
     });
     member_.sim.RunFor(seconds(1));
@@ -188,7 +189,7 @@ TEST(MemberContextTest, WhoJoinsAsALearnerIsOneBeforeItsFirstSnapshot) {
   EXPECT_TRUE(joining.context->IsLearner());
 
   // What the snapshot says counts from then on.
-  Membership membership = cluster->membership();
+  snapshot::Membership membership = cluster->membership();
   membership.members[self] = {.id = self};
   cluster->Replace(membership, cluster->conf_state());
   EXPECT_FALSE(joining.context->IsLearner());
@@ -199,4 +200,4 @@ TEST(MemberContextTest, WhoJoinsAsALearnerIsOneBeforeItsFirstSnapshot) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

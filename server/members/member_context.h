@@ -8,7 +8,6 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "engine/level.h"
 #include "server/directory/data_dir.h"
 #include "server/members/damage_alarms.h"
 #include "server/members/timers.h"
@@ -16,8 +15,9 @@
 #include "server/replication/replicator.h"
 #include "server/state/cluster.h"
 #include "server/stats/node_stats.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::server {
 
 class DiskSpace;  // server/space/disk_space.h
 
@@ -91,11 +91,12 @@ struct MemberContext {
   static bool JoinsAsLearner(const NodeOptions& options, MemberId self) {
     if (!options.join.has_value()) return false;
     const auto& members = options.join->members;
-    const auto found = std::ranges::find(members, self, &MemberRecord::id);
+    const auto found =
+        std::ranges::find(members, self, &snapshot::MemberRecord::id);
     return found != members.end() && found->is_learner && !found->becomes_voter;
   }
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_MEMBER_CONTEXT_H_

@@ -8,7 +8,7 @@
 #include "server/members/leader_client.h"
 #include "server/replication/transport.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // A new voter has caught up if it lacks at most this many entries, which a
@@ -24,7 +24,7 @@ constexpr Duration kNextWarning = std::chrono::seconds(30);
 
 void NewVoters::Watch(Term term) {
   if (member_->ReignTerm() != term) return;
-  const Membership membership = member_->cluster.membership();
+  const snapshot::Membership membership = member_->cluster.membership();
   std::erase_if(next_warnings_, [&](const auto& warning) {
     return !membership.members.contains(warning.first);
   });
@@ -37,7 +37,7 @@ void NewVoters::Watch(Term term) {
 
 // A learner that has not started or is silent stays a learner. So does one
 // whose promotion is refused, because another change is not applied yet.
-void NewVoters::LookAt(const MemberRecord& learner) {
+void NewVoters::LookAt(const snapshot::MemberRecord& learner) {
   if (!learner.becomes_voter && !member_->options.auto_promote_learners) return;
   if (learner.name.empty() || !member_->world.transport->Active(learner.id)) {
     if (learner.becomes_voter) WarnOfSilence(learner);
@@ -45,8 +45,8 @@ void NewVoters::LookAt(const MemberRecord& learner) {
   }
   if (learner.becomes_voter && !HasCaughtUp(learner.id)) return;
   changes_->PromoteAsLeader(
-      learner.id, [logger = member_->world.logger,
-                   id = learner.id](const StatusOr<Membership>& promoted) {
+      learner.id, [logger = member_->world.logger, id = learner.id](
+                      const StatusOr<snapshot::Membership>& promoted) {
         if (!promoted.ok()) return;
         logger->Info("promoted a learner", {{"member-id", HexId(id.value())}});
       });
@@ -58,7 +58,7 @@ bool NewVoters::HasCaughtUp(MemberId id) const {
 }
 
 // The client that added the member believes it votes, but its URL may be wrong.
-void NewVoters::WarnOfSilence(const MemberRecord& learner) {
+void NewVoters::WarnOfSilence(const snapshot::MemberRecord& learner) {
   const Time now = member_->world.loop->Now();
   Time& next =
       next_warnings_.try_emplace(learner.id, now + kFirstWarning).first->second;
@@ -76,4 +76,4 @@ void NewVoters::WarnOfSilence(const MemberRecord& learner) {
   });
 }
 
-}  // namespace strata
+}  // namespace strata::server

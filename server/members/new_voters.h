@@ -10,7 +10,7 @@
 #include "server/members/member_context.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::server {
 
 // Gives new voters their vote as soon as they have caught up
 // (server/state/new_voter.h); and learners too, with `auto_promote_learners`.
@@ -26,9 +26,9 @@ class NewVoters {
   void Watch(Term term);
 
  private:
-  void LookAt(const MemberRecord& learner);
+  void LookAt(const snapshot::MemberRecord& learner);
   bool HasCaughtUp(MemberId id) const;
-  void WarnOfSilence(const MemberRecord& learner);
+  void WarnOfSilence(const snapshot::MemberRecord& learner);
 
   MemberContext* const member_;
   Consensus* const consensus_;
@@ -37,6 +37,6 @@ class NewVoters {
   std::map<MemberId, Time> next_warnings_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_NEW_VOTERS_H_

@@ -7,11 +7,11 @@
 #include "server/replication/transport.h"
 #include "server/state/removed.h"
 
-namespace strata {
+namespace strata::server {
 
 void Peers::Start() {
   if (member_->options.join) {
-    for (const MemberRecord& other : member_->options.join->members) {
+    for (const snapshot::MemberRecord& other : member_->options.join->members) {
       if (other.id != member_->self) {
         member_->world.transport->SetPeer(other.id, other.peer_urls);
       }
@@ -20,7 +20,7 @@ void Peers::Start() {
   Replace(member_->cluster.membership());
 }
 
-void Peers::Replace(const Membership& membership) {
+void Peers::Replace(const snapshot::Membership& membership) {
   Transport* const transport = member_->world.transport;
   for (const auto& [id, other] : membership.members) {
     if (id != member_->self) transport->SetPeer(id, other.peer_urls);
@@ -31,7 +31,7 @@ void Peers::Replace(const Membership& membership) {
 void Peers::Apply(const raft::ConfChange& change) {
   LogMemberChange(*member_, change);
   Transport* const transport = member_->world.transport;
-  const std::optional<MemberRecord> changed =
+  const std::optional<snapshot::MemberRecord> changed =
       member_->cluster.Find(change.node);
   if (change.node == member_->self) {
     if (!changed) RemoveSelf();
@@ -53,4 +53,4 @@ void Peers::RemoveSelf() {
       [member = member_] { member->Fail(MemberRemovedError()); });
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -5,7 +5,7 @@
 #include "server/members/member_context.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::server {
 
 // Tells the transport who the other members are, as the applied log says it;
 // and stops a member that finds itself removed. Bound to the member's loop, but
@@ -18,7 +18,7 @@ class Peers {
   // Called when a member that uses raft starts, before its log is applied.
   void Start();
   // A snapshot has brought another membership.
-  void Replace(const Membership& membership);
+  void Replace(const snapshot::Membership& membership);
   // A change of members has been applied.
   void Apply(const raft::ConfChange& change);
   // This member has been removed from the cluster. It goes on for two election
@@ -31,6 +31,6 @@ class Peers {
   bool removed_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_PEERS_H_

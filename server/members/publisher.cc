@@ -10,7 +10,7 @@
 #include "server/directory/opening.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr Duration kPublishPoll = std::chrono::milliseconds(10);
@@ -27,7 +27,8 @@ bool IsRefusal(const Status& status) {
 }  // namespace
 
 bool Publisher::IsPublished() const {
-  const std::optional<MemberRecord> self = member_->cluster.Find(member_->self);
+  const std::optional<snapshot::MemberRecord> self =
+      member_->cluster.Find(member_->self);
   return self && self->name == member_->options.name &&
          self->client_urls == member_->options.advertise_client_urls;
 }
@@ -102,4 +103,4 @@ void Publisher::ExpireRequests() {
   for (const Request& request : expired) request(errors::TimedOut());
 }
 
-}  // namespace strata
+}  // namespace strata::server

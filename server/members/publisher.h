@@ -11,7 +11,7 @@
 #include "server/members/consensus.h"
 #include "server/members/member_context.h"
 
-namespace strata {
+namespace strata::server {
 
 // Publishes this member's name and client URLs through the log, and holds back
 // writes and linearizable reads until then. So a script that waits for a new
@@ -59,6 +59,6 @@ class Publisher {
   std::deque<Held> held_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_PUBLISHER_H_

@@ -10,7 +10,7 @@
 #include "server/errors.h"
 #include "server/testing/fake_member.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 class PublisherTest : public testing::Test {
@@ -72,4 +72,4 @@ TEST_F(PublisherTest, ARefusalReleasesRequestsAndIsRetried) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

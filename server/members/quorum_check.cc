@@ -5,15 +5,15 @@
 #include "server/errors.h"
 #include "server/replication/transport.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 size_t Quorum(size_t voters) { return voters / 2 + 1; }
 
 // Returns the records of the voters in `counted`.
-std::vector<const MemberRecord*> Voters(const Membership& membership,
-                                        const raft::ConfState& counted) {
-  std::vector<const MemberRecord*> voters;
+std::vector<const snapshot::MemberRecord*> Voters(
+    const snapshot::Membership& membership, const raft::ConfState& counted) {
+  std::vector<const snapshot::MemberRecord*> voters;
   for (const MemberId id : counted.voters) {
     const auto member = membership.members.find(id);
     if (member != membership.members.end()) voters.push_back(&member->second);
@@ -21,18 +21,19 @@ std::vector<const MemberRecord*> Voters(const Membership& membership,
   return voters;
 }
 
-size_t CountStarted(const std::vector<const MemberRecord*>& members) {
-  return static_cast<size_t>(std::ranges::count_if(
-      members,
-      [](const MemberRecord* member) { return !member->name.empty(); }));
+size_t CountStarted(const std::vector<const snapshot::MemberRecord*>& members) {
+  return static_cast<size_t>(
+      std::ranges::count_if(members, [](const snapshot::MemberRecord* member) {
+        return !member->name.empty();
+      }));
 }
 
 }  // namespace
 
 size_t QuorumCheck::CountUp(
-    const std::vector<const MemberRecord*>& members) const {
-  return static_cast<size_t>(
-      std::ranges::count_if(members, [this](const MemberRecord* member) {
+    const std::vector<const snapshot::MemberRecord*>& members) const {
+  return static_cast<size_t>(std::ranges::count_if(
+      members, [this](const snapshot::MemberRecord* member) {
         return member->id == member_->self ||
                member_->world.transport->Active(member->id);
       }));
@@ -43,7 +44,7 @@ size_t QuorumCheck::CountUp(
 // marked becomes_voter counts as a voter here, as it would in etcd.
 Status QuorumCheck::CheckAdd() const {
   if (!member_->options.strict_reconfig_check) return Status::Ok();
-  const Membership membership = member_->cluster.membership();
+  const snapshot::Membership membership = member_->cluster.membership();
   raft::ConfState awaited = member_->cluster.conf_state();
   for (const auto& [id, member] : membership.members) {
     if (member.becomes_voter) awaited.voters.push_back(id);
@@ -64,11 +65,11 @@ Status QuorumCheck::CheckAdd() const {
 // The voters that stay must have a quorum that has started, and one that is up.
 Status QuorumCheck::CheckRemove(MemberId id) const {
   if (!member_->options.strict_reconfig_check) return Status::Ok();
-  const Membership membership = member_->cluster.membership();
+  const snapshot::Membership membership = member_->cluster.membership();
   const raft::ConfState counted = member_->cluster.conf_state();
   if (std::ranges::count(counted.voters, id) == 0) return Status::Ok();
   const auto voters = Voters(membership, counted);
-  std::vector<const MemberRecord*> rest = voters;
+  std::vector<const snapshot::MemberRecord*> rest = voters;
   std::erase_if(rest, [id](const auto* member) { return member->id == id; });
   if (rest.empty() || CountStarted(rest) < Quorum(rest.size())) {
     return errors::NotEnoughStarted();
@@ -86,7 +87,7 @@ Status QuorumCheck::CheckRemove(MemberId id) const {
 // the cluster would count on the vote of a learner that has gone silent.
 Status QuorumCheck::CheckPromote(MemberId id) const {
   if (!member_->options.strict_reconfig_check) return Status::Ok();
-  const Membership membership = member_->cluster.membership();
+  const snapshot::Membership membership = member_->cluster.membership();
   const auto voters = Voters(membership, member_->cluster.conf_state());
   const size_t started = CountStarted(voters) + 1;  // with the learner itself
   const size_t quorum = Quorum(voters.size() + 1);
@@ -96,4 +97,4 @@ Status QuorumCheck::CheckPromote(MemberId id) const {
   return up < quorum ? errors::LearnerNotReady() : Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -9,7 +9,7 @@
 #include "server/members/member_context.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::server {
 
 // Refuses a change of members that could cost the cluster its quorum, as etcd's
 // --strict-reconfig-check does. A member has started if the cluster knows its
@@ -28,11 +28,12 @@ class QuorumCheck {
   Status CheckPromote(MemberId id) const;
 
  private:
-  size_t CountUp(const std::vector<const MemberRecord*>& members) const;
+  size_t CountUp(
+      const std::vector<const snapshot::MemberRecord*>& members) const;
 
   const MemberContext* const member_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_QUORUM_CHECK_H_

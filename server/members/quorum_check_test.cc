@@ -4,7 +4,7 @@
 
 #include "server/testing/fake_member.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 TEST(QuorumCheckTest, AFourthVoterIsAddedOnlyWhileAllAreUp) {
@@ -58,4 +58,4 @@ TEST(QuorumCheckTest, NothingIsCheckedIfNotAskedFor) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

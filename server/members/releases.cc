@@ -7,7 +7,7 @@
 
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 
 std::optional<Release> ParseRelease(std::string_view text) {
   Release release = {};
@@ -53,4 +53,4 @@ void AskReleases(MemberContext* member,
   }
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -13,7 +13,7 @@
 #include "server/members/leader_client.h"
 #include "server/members/member_context.h"
 
-namespace strata {
+namespace strata::server {
 
 // A release of etcd: its major and minor number.
 using Release = std::array<int, 2>;
@@ -32,6 +32,6 @@ using Releases = std::map<MemberId, StatusOr<MemberRelease>>;
 void AskReleases(MemberContext* member,
                  const std::function<void(const Releases&)>& done);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_RELEASES_H_

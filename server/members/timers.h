@@ -8,7 +8,7 @@
 
 #include "base/loop.h"
 
-namespace strata {
+namespace strata::server {
 
 // The timers of a member. After Stop() none of them fires any more, so what
 // they call may then be destroyed. Bound to the member's loop.
@@ -41,6 +41,6 @@ class Timers {
   bool stopped_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_MEMBERS_TIMERS_H_

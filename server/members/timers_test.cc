@@ -7,7 +7,7 @@
 
 #include "base/testing/sim_loop.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using std::chrono::seconds;
@@ -33,4 +33,4 @@ TEST(TimersTest, NoneFiresAfterStop) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

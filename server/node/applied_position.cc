@@ -7,7 +7,7 @@
 #include "server/directory/repair_tables.h"
 #include "server/state/command.h"
 
-namespace strata {
+namespace strata::server {
 
 Status AppliedPosition::Replay(const DataDir& dir, Applier* applier) {
   Cluster& cluster = member_->cluster;
@@ -78,4 +78,4 @@ void AppliedPosition::MendNowOrFail() {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::server

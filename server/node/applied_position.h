@@ -10,7 +10,7 @@
 #include "server/members/member_context.h"
 #include "server/state/applier.h"
 
-namespace strata {
+namespace strata::server {
 
 // Tracks the last applied log entry, repairs the database's tables to match it,
 // and notifies the snapshotter. Bound to the member's loop, or to the thread
@@ -18,7 +18,7 @@ namespace strata {
 class AppliedPosition {
  public:
   // Both outlive this object.
-  AppliedPosition(MemberContext* member, Store* store)
+  AppliedPosition(MemberContext* member, engine::Store* store)
       : member_(member), store_(store) {}
 
   // From now on `snapshotter` hears of what is applied.
@@ -67,13 +67,13 @@ class AppliedPosition {
   void MendNowOrFail();
 
   MemberContext* const member_;
-  Store* const store_;
+  engine::Store* const store_;
   Snapshotter* snapshotter_ = nullptr;
   LogIndex index_;
   Term term_;
   bool tables_mended_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_APPLIED_POSITION_H_

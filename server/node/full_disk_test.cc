@@ -11,7 +11,7 @@
 #include "server/testing/sim_node.h"
 
 // A single member whose disk fills up.
-namespace strata {
+namespace strata::server {
 namespace {
 
 // A disk under a quota: it reports more free space than it grants.
@@ -236,4 +236,4 @@ TEST_F(FullDiskTest, WithPlentyOfSpaceThereIsNoReserveFile) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

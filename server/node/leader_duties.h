@@ -9,7 +9,7 @@
 #include "server/members/new_voters.h"
 #include "server/state/lessor.h"
 
-namespace strata {
+namespace strata::server {
 
 // Begins and ends what a member does only while it leads: it keeps the clock of
 // the leases, looks after the cluster's version, and gives new voters their
@@ -20,8 +20,8 @@ namespace strata {
 class LeaderDuties {
  public:
   // All outlive this object.
-  LeaderDuties(MemberContext* member, const Store* store, Lessor* lessor,
-               ClusterVersion* version, NewVoters* new_voters)
+  LeaderDuties(MemberContext* member, const engine::Store* store,
+               Lessor* lessor, ClusterVersion* version, NewVoters* new_voters)
       : member_(member),
         store_(store),
         lessor_(lessor),
@@ -44,7 +44,7 @@ class LeaderDuties {
   void End();
 
   MemberContext* const member_;
-  const Store* const store_;
+  const engine::Store* const store_;
   Lessor* const lessor_;
   ClusterVersion* const version_;
   NewVoters* const new_voters_;
@@ -55,6 +55,6 @@ class LeaderDuties {
   bool keeps_leases_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_LEADER_DUTIES_H_

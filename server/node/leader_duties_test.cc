@@ -7,7 +7,7 @@
 
 #include "server/testing/fake_member.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 class LeaderDutiesTest : public testing::Test {
@@ -54,4 +54,4 @@ TEST_F(LeaderDutiesTest, TheyEndWithAnotherLeader) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

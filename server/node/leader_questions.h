@@ -14,7 +14,7 @@
 #include "server/members/consensus.h"
 #include "server/members/member_context.h"
 
-namespace strata {
+namespace strata::server {
 
 // Asks the leader for what only the leader knows. While there is no leader, or
 // the member asked no longer leads, retries for as long as etcd lets a request
@@ -112,6 +112,6 @@ class LeaderQuestions {
   Consensus* const consensus_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_LEADER_QUESTIONS_H_

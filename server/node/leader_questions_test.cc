@@ -7,7 +7,7 @@
 
 #include "server/testing/fake_member.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using std::chrono::seconds;
@@ -77,4 +77,4 @@ TEST_F(LeaderQuestionsTest, AMemberThatStopsAnswers) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

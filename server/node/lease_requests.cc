@@ -9,7 +9,7 @@
 #include "engine/store/lease_table.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 
 void LeaseRequests::RenewLease(LeaseId id, RenewReply reply) {
   if (consensus_->alone()) return lessor_->Renew(id, std::move(reply));
@@ -74,7 +74,7 @@ void LeaseRequests::DescribeAsLeader(LeaseId id, bool with_keys,
     if (!read.ok()) return reply(read);
     const StatusOr<Duration> left = LeaseTimeLeft(id);
     if (!left.ok()) return reply(left.status());
-    const std::optional<LeaseRecord> lease = store_->leases().Find(id);
+    const std::optional<engine::LeaseRecord> lease = store_->leases().Find(id);
     if (!lease.has_value()) return reply(errors::LeaseNotFound());
     reply(LeaseDescription{
         .left_seconds =
@@ -88,10 +88,10 @@ void LeaseRequests::DescribeAsLeader(LeaseId id, bool with_keys,
 std::vector<LeaseId> LeaseRequests::Leases() const {
   if (lessor_->leading()) return lessor_->List();
   std::vector<LeaseId> ids;
-  for (const LeaseRecord& lease : store_->leases().List()) {
+  for (const engine::LeaseRecord& lease : store_->leases().List()) {
     ids.push_back(lease.id);
   }
   return ids;
 }
 
-}  // namespace strata
+}  // namespace strata::server

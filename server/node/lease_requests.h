@@ -15,7 +15,7 @@
 #include "server/node/leader_questions.h"
 #include "server/state/lessor.h"
 
-namespace strata {
+namespace strata::server {
 
 // Serves the lease requests that bypass the log. Only the leader knows how much
 // time a lease has left, so other members ask the leader.
@@ -24,7 +24,7 @@ class LeaseRequests {
  public:
   // All outlive this object.
   LeaseRequests(MemberContext* member, Consensus* consensus, Lessor* lessor,
-                const Store* store)
+                const engine::Store* store)
       : member_(member),
         consensus_(consensus),
         lessor_(lessor),
@@ -48,10 +48,10 @@ class LeaseRequests {
   MemberContext* const member_;
   Consensus* const consensus_;
   Lessor* const lessor_;
-  const Store* const store_;
+  const engine::Store* const store_;
   LeaderQuestions questions_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_LEASE_REQUESTS_H_

@@ -15,7 +15,7 @@
 #include "server/state/written_keys.h"
 #include "server/stats/describe_request.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 std::vector<SlowLog::Step> StepsOf(const Proposal& proposal, Time applying,
@@ -88,7 +88,7 @@ void MemberMachine::Apply(std::span<const CommittedEntry> entries) {
   apply_began_ = loop_->Now();
   room_ = quota_.Left(store_->memtable_bytes());
   while (!entries.empty()) {
-    const size_t count = std::min(entries.size(), Store::kPrefetchKeys);
+    const size_t count = std::min(entries.size(), engine::Store::kPrefetchKeys);
     ApplyGroup(entries.first(count));
     entries = entries.subspan(count);
   }
@@ -294,4 +294,4 @@ void MemberMachine::MakeSnapshot(
   snapshot_maker_.Make(std::move(message), std::move(done));
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -12,7 +12,7 @@
 #include "base/types.h"
 #include "engine/store/store.h"
 #include "engine/watch/watch_hub.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/members/cluster_version.h"
 #include "server/members/member_context.h"
 #include "server/members/new_voters.h"
@@ -29,7 +29,7 @@
 #include "server/state/command.h"
 #include "server/stats/slow_log.h"
 
-namespace strata {
+namespace strata::server {
 
 // The state machine: applies entries to the store, responds to their proposers,
 // changes the membership, and installs snapshots.
@@ -39,7 +39,7 @@ class MemberMachine final : public ReplicatedMachine {
   // The parts that the machine changes or notifies; all outlive it.
   struct Parts {
     const MemberStore* store = nullptr;
-    WatchHub* watch_hub = nullptr;
+    engine::WatchHub* watch_hub = nullptr;
     Alarms* alarms = nullptr;
     Lessor* lessor = nullptr;
     AuthStore* auth = nullptr;
@@ -116,8 +116,8 @@ class MemberMachine final : public ReplicatedMachine {
   // Constant after construction.
   MemberContext* const member_;
   Loop* const loop_;
-  Store* const store_;
-  WatchHub* const watch_hub_;
+  engine::Store* const store_;
+  engine::WatchHub* const watch_hub_;
   const AuthStore* const auth_;
   Proposals* const proposals_;
   Peers* const peers_;
@@ -138,6 +138,6 @@ class MemberMachine final : public ReplicatedMachine {
   uint64_t room_ = 0;          // left in the quota for the batch being applied
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_MEMBER_MACHINE_H_

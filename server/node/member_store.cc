@@ -6,12 +6,12 @@
 #include "server/replication/log_before_store.h"
 #include "server/space/disk_space.h"
 
-namespace strata {
+namespace strata::server {
 
 namespace {
 
-IndexFileOptions IndexFilesOf(const MemberContext& member) {
-  IndexFileOptions files = member.options.index_file;
+engine::IndexFileOptions IndexFilesOf(const MemberContext& member) {
+  engine::IndexFileOptions files = member.options.index_file;
   const bool any =
       files.changes > 0 && member.options.backend != BackendKind::kMem;
   files.env = any ? member.world.env : nullptr;
@@ -22,8 +22,8 @@ IndexFileOptions IndexFilesOf(const MemberContext& member) {
 
 }  // namespace
 
-StoreOptions MakeStoreOptions(MemberContext* member) {
-  StoreOptions options;
+engine::StoreOptions MakeStoreOptions(MemberContext* member) {
+  engine::StoreOptions options;
   options.level = member->level;
   options.batch_interval = member->options.batch_interval;
   options.batch_changes = member->options.batch_changes;
@@ -49,11 +49,12 @@ StoreOptions MakeStoreOptions(MemberContext* member) {
 
 StatusOr<MemberStore> OpenMemberStore(MemberContext* member, DataDir* dir) {
   MemberStore opened;
-  StoreOptions options = MakeStoreOptions(member);
+  engine::StoreOptions options = MakeStoreOptions(member);
   const auto opener = std::move(dir->index_opener);
   options.index_opener = opener.get();
-  ASSIGN_OR_RETURN(opened.store, Store::Open(std::move(dir->backend), options,
-                                             member->world.logger));
+  ASSIGN_OR_RETURN(opened.store,
+                   engine::Store::Open(std::move(dir->backend), options,
+                                       member->world.logger));
   if (dir->alone && member->world.transport == nullptr) return opened;
   auto replaceable =
       std::make_unique<ReplaceableStore>(std::move(opened.store));
@@ -62,4 +63,4 @@ StatusOr<MemberStore> OpenMemberStore(MemberContext* member, DataDir* dir) {
   return opened;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -9,15 +9,15 @@
 #include "server/members/member_context.h"
 #include "server/node/replaceable_store.h"
 
-namespace strata {
+namespace strata::server {
 
 // How a member opens a store, at its start and when a snapshot has come.
 // `member` outlives the store.
-StoreOptions MakeStoreOptions(MemberContext* member);
+engine::StoreOptions MakeStoreOptions(MemberContext* member);
 
 // The store of a member.
 struct MemberStore {
-  std::unique_ptr<Store> store;
+  std::unique_ptr<engine::Store> store;
   // The same store, if the member is one of several or may become one; else
   // null.
   ReplaceableStore* replaceable = nullptr;
@@ -26,6 +26,6 @@ struct MemberStore {
 // Opens the store on the backend of `dir`, which it takes.
 StatusOr<MemberStore> OpenMemberStore(MemberContext* member, DataDir* dir);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_MEMBER_STORE_H_

@@ -17,7 +17,7 @@
 #include "server/node/node_impl.h"
 #include "server/state/convert.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // Extra time that every lease gets when its clock restarts, because its client
@@ -33,10 +33,11 @@ Lessor::Checkpoint MakeCheckpointer(const NodeOptions& options,
   };
 }
 
-std::unique_ptr<WatchHub> MakeWatchHub(const MemberContext& member,
-                                       Store* store, uint64_t random_seed) {
+std::unique_ptr<engine::WatchHub> MakeWatchHub(const MemberContext& member,
+                                               engine::Store* store,
+                                               uint64_t random_seed) {
   const NodeWorld& world = member.world;
-  return WatchHub::New(
+  return engine::WatchHub::New(
       store,
       world.watch_feeder != nullptr ? world.watch_feeder : world.background,
       {.progress_interval = member.options.watch_progress_interval,
@@ -337,4 +338,4 @@ Status NodeImpl::Stop() {
   return store_.store->Close();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -9,7 +9,6 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "engine/level.h"
 #include "engine/store/store.h"
 #include "engine/watch/watch_hub.h"
 #include "server/auth/auth.h"
@@ -21,8 +20,9 @@
 #include "server/stats/node_stats.h"
 #include "server/stats/slow_log.h"
 #include "snapshot/snap_file.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::server {
 
 class RequestTimes;  // server/stats/request_times.h
 
@@ -91,13 +91,13 @@ class Node {
   // --- the cluster's members; any thread ---
   // Refusals are etcd's. Unimplemented without a transport.
 
-  using MembersReply = std::function<void(StatusOr<Membership>)>;
+  using MembersReply = std::function<void(StatusOr<snapshot::Membership>)>;
   // Adds a member at these URLs. As in etcd, its id is derived from the URLs
   // and the time. If all members run strata, a voter has no vote until it has
   // caught up: see new_voter.h.
-  virtual void AddMember(const std::vector<std::string>& peer_urls,
-                         bool is_learner,
-                         std::function<void(StatusOr<MemberRecord>)> reply) = 0;
+  virtual void AddMember(
+      const std::vector<std::string>& peer_urls, bool is_learner,
+      std::function<void(StatusOr<snapshot::MemberRecord>)> reply) = 0;
   virtual void RemoveMember(MemberId id, MembersReply reply) = 0;
   virtual void UpdateMember(MemberId id,
                             const std::vector<std::string>& peer_urls,
@@ -134,17 +134,17 @@ class Node {
   // that the others are no quorum; OK if there is none. Any thread.
   virtual Status CheckDiskSpace() const = 0;
 
-  virtual Auth* auth() = 0;    // users and roles
-  virtual Store* store() = 0;  // reads only
+  virtual Auth* auth() = 0;            // users and roles
+  virtual engine::Store* store() = 0;  // reads only
   // Notified of every applied change. Its streams must end before the node.
-  virtual WatchHub* watch_hub() = 0;
+  virtual engine::WatchHub* watch_hub() = 0;
   virtual MemberId member_id() const = 0;
   // False for a learner that becomes a voter by itself.
   virtual bool is_learner() const = 0;
   virtual ClusterId cluster_id() const = 0;
   virtual Level level() const = 0;
-  virtual ReplicatorStatus replication() const = 0;  // term, leader, indexes
-  virtual Membership membership() const = 0;         // a copy
+  virtual ReplicatorStatus replication() const = 0;     // term, leader, indexes
+  virtual snapshot::Membership membership() const = 0;  // a copy
   // The last applied entry, and raft's configuration at that entry. Bound to
   // the node's loop.
   virtual raft::SnapshotMetadata Applied() const = 0;
@@ -162,6 +162,6 @@ class Node {
   virtual Status Stop() = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_NODE_H_

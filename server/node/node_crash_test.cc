@@ -9,7 +9,7 @@
 #include "base/testing/fake_env.h"
 #include "server/testing/sim_node.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr size_t kMaskedThings = 3;     // every subset of these
@@ -144,4 +144,4 @@ TEST(NodeCrash, FindsAnAcknowledgementBeforeTheSync) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -28,7 +28,7 @@
 #include "server/state/compaction_waiters.h"
 #include "server/state/lessor.h"
 
-namespace strata {
+namespace strata::server {
 
 // The Node: owns the parts of a member, opens and stops them, and passes each
 // call on to the part that answers it. The parts do the work and have the
@@ -84,8 +84,9 @@ class NodeImpl final : public Node {
   std::vector<LeaseId> Leases() const override {
     return lease_requests_.Leases();
   }
-  void AddMember(const std::vector<std::string>& peer_urls, bool is_learner,
-                 std::function<void(StatusOr<MemberRecord>)> reply) override {
+  void AddMember(
+      const std::vector<std::string>& peer_urls, bool is_learner,
+      std::function<void(StatusOr<snapshot::MemberRecord>)> reply) override {
     changes_.AddMember(peer_urls, is_learner, std::move(reply));
   }
   void RemoveMember(MemberId id, MembersReply reply) override {
@@ -121,14 +122,14 @@ class NodeImpl final : public Node {
     return member_->space->gate()->Check();
   }
   Auth* auth() override { return auth_.get(); }
-  Store* store() override { return store_.store.get(); }
-  WatchHub* watch_hub() override { return watch_hub_.get(); }
+  engine::Store* store() override { return store_.store.get(); }
+  engine::WatchHub* watch_hub() override { return watch_hub_.get(); }
   MemberId member_id() const override { return member_->self; }
   bool is_learner() const override { return member_->IsLearner(); }
   ClusterId cluster_id() const override { return member_->cluster_id; }
   Level level() const override { return member_->level; }
   ReplicatorStatus replication() const override;
-  Membership membership() const override {
+  snapshot::Membership membership() const override {
     return member_->cluster.membership();
   }
   raft::SnapshotMetadata Applied() const override { return machine_.Applied(); }
@@ -152,7 +153,7 @@ class NodeImpl final : public Node {
   CompactionWaiters compactions_;
   const MemberStore store_;
   Proposals proposals_;
-  const std::unique_ptr<WatchHub> watch_hub_;
+  const std::unique_ptr<engine::WatchHub> watch_hub_;
   OwnRequests own_requests_;
   Publisher publisher_;
   Lessor lessor_;
@@ -166,6 +167,6 @@ class NodeImpl final : public Node {
   Replicators replicators_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_NODE_IMPL_H_

@@ -15,7 +15,7 @@
 #include "server/testing/sim_node.h"
 #include "wal/wal.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -43,14 +43,14 @@ class NodeTest : public testing::Test {
     }
   }
   // A directory of a stopped node, its backend changed by `change`.
-  void ChangeBackend(const std::function<void(Batch*)>& change) {
+  void ChangeBackend(const std::function<void(engine::Batch*)>& change) {
     node_.Kill();
     BtreeOptions options;
     options.initial_mmap_bytes = 1 << 20;
-    auto backend =
-        OpenBtreeBackend(&env_, "data/member/snap/db", options, Logger::Null());
+    auto backend = engine::OpenBtreeBackend(&env_, "data/member/snap/db",
+                                            options, Logger::Null());
     ASSERT_TRUE(backend.ok()) << backend.status();
-    Batch batch;
+    engine::Batch batch;
     change(&batch);
     ASSERT_TRUE((*backend)->Write(batch).ok());
     ASSERT_TRUE((*backend)->Sync().ok());
@@ -88,7 +88,7 @@ TEST_F(NodeTest, ANewMemberHasEtcdsIdsAndTerm) {
   EXPECT_EQ(node_->replication().term, Term(2));
   EXPECT_EQ(node_->replication().leader, node_->member_id());
   EXPECT_EQ(node_->store()->revision(), Revision(1));
-  const Membership membership = node_->membership();
+  const snapshot::Membership membership = node_->membership();
   ASSERT_EQ(membership.members.size(), 1u);
   EXPECT_EQ(membership.members.begin()->second.name, "default");
   EXPECT_EQ(membership.cluster_version, "3.5.0");
@@ -248,8 +248,8 @@ TEST_F(NodeTest, ServesNobodyWhereAuthIsEnabled) {
   ASSERT_TRUE(node_.Open().ok());
   Fill(3);
   node_.RunFor(std::chrono::seconds(1));
-  ChangeBackend([](Batch* batch) {
-    batch->Put(Table::kAuth, "authEnabled", std::string(1, '\1'));
+  ChangeBackend([](engine::Batch* batch) {
+    batch->Put(engine::Table::kAuth, "authEnabled", std::string(1, '\1'));
   });
   ASSERT_TRUE(node_.Open().ok());
   EXPECT_EQ(node_.Put("k", "v").status(), errors::UserEmpty());
@@ -324,15 +324,16 @@ TEST_F(NodeTest, KeepsTheLevelOfTheDirectory) {
 // As etcd's members do, the older ones when their cluster's version changes.
 TEST_F(NodeTest, WritesTheStorageVersionFrom36On) {
   const auto written = [this] {
-    return *node_->store()->Get(Table::kMeta, "storageVersion");
+    return *node_->store()->Get(engine::Table::kMeta, "storageVersion");
   };
   ASSERT_TRUE(node_.Open().ok());
   EXPECT_EQ(written(), std::nullopt);
   node_.options().level = Level::V3_6();
   ASSERT_TRUE(node_.Open().ok());
   EXPECT_EQ(written(), "3.6.0");
-  ChangeBackend([](Batch* batch) {
-    batch->Erase(Table::kMeta, "storageVersion");  // earlier versions of ours
+  ChangeBackend([](engine::Batch* batch) {
+    batch->Erase(engine::Table::kMeta,
+                 "storageVersion");  // earlier versions of ours
   });
   ASSERT_TRUE(node_.Open().ok());
   EXPECT_EQ(written(), "3.6.0");
@@ -558,4 +559,4 @@ TEST_F(NodeAlarmTest, TheQuotaRaisesTheAlarm) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -5,7 +5,7 @@
 
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 
 void OwnRequests::RevokeLease(LeaseId id, std::function<void(Status)> done) {
   const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
@@ -45,4 +45,4 @@ void OwnRequests::RaiseCorrupt(MemberId member) {
   consensus_->ProposeOwn(request, Term(), [](const Status&) {});
 }
 
-}  // namespace strata
+}  // namespace strata::server

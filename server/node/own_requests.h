@@ -11,7 +11,7 @@
 #include "server/state/alarms.h"
 #include "server/state/lessor.h"
 
-namespace strata {
+namespace strata::server {
 
 // The requests that a member makes without a client: it ends leases, records
 // what is left of them, compacts, and reports damage. Any thread.
@@ -41,6 +41,6 @@ class OwnRequests {
   const Auth* const auth_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_OWN_REQUESTS_H_

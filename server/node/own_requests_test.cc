@@ -7,7 +7,7 @@
 
 #include "server/testing/fake_member.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 class OwnRequestsTest : public testing::Test {
@@ -45,4 +45,4 @@ TEST_F(OwnRequestsTest, TheLeaderCompacts) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -7,10 +7,10 @@
 #include "server/space/space_cost.h"
 #include "server/state/quota.h"
 
-namespace strata {
+namespace strata::server {
 
 Proposals::Proposals(MemberContext* member, const Alarms* alarms,
-                     const Store* store, Grow grow)
+                     const engine::Store* store, Grow grow)
     : member_(member),
       loop_(member->world.loop),
       alarms_(alarms),
@@ -158,4 +158,4 @@ void Proposals::ProposeChange(raft::ConfChange change,
   replicator_->Propose(std::move(proposal));
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -12,7 +12,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/store/store.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/members/consensus.h"
 #include "server/members/member_context.h"
 #include "server/node/quota_room.h"
@@ -23,7 +23,7 @@
 #include "server/state/alarms.h"
 #include "server/state/apply_result.h"
 
-namespace strata {
+namespace strata::server {
 
 // Every request enters the log through this class, which assigns its id and
 // passes it to the replicator. A request is refused if it is too large, if it
@@ -39,8 +39,8 @@ class Proposals final : public Consensus {
   using Grow = std::function<void(std::function<void(const Status&)> done)>;
 
   // All outlive this object.
-  Proposals(MemberContext* member, const Alarms* alarms, const Store* store,
-            Grow grow);
+  Proposals(MemberContext* member, const Alarms* alarms,
+            const engine::Store* store, Grow grow);
 
   // Must be called before any other method except ids().
   void Start(Replicator* replicator) { replicator_ = replicator; }
@@ -91,7 +91,7 @@ class Proposals final : public Consensus {
   MemberContext* const member_;
   Loop* const loop_;
   const Alarms* const alarms_;
-  const Store* const store_;
+  const engine::Store* const store_;
   SpaceGate* const space_;  // null: disk space is not watched
   const Grow grow_;
   const QuotaRoom quota_;
@@ -104,6 +104,6 @@ class Proposals final : public Consensus {
   std::atomic<RaftReplicator*> raft_{nullptr};
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_PROPOSALS_H_

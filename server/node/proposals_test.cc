@@ -10,7 +10,7 @@
 
 #include "server/testing/fake_member.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -154,4 +154,4 @@ TEST_F(SmallQuotaTest, WhatHasNoRoomRaisesTheAlarm) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -7,7 +7,7 @@
 #include "engine/store/store.h"
 #include "server/state/quota.h"
 
-namespace strata {
+namespace strata::server {
 
 // A member's quota, and the room left in it. A small value type, tied to one
 // store; any thread.
@@ -15,7 +15,7 @@ class QuotaRoom {
  public:
   // `quota_backend_bytes` is the option of that name. `store` outlives this
   // object.
-  QuotaRoom(int64_t quota_backend_bytes, const Store* store)
+  QuotaRoom(int64_t quota_backend_bytes, const engine::Store* store)
       : bytes_(quota_backend_bytes != 0 ? quota_backend_bytes
                                         : kDefaultQuotaBytes),
         store_(store) {}
@@ -28,7 +28,7 @@ class QuotaRoom {
   // `memtable_bytes` is what the store's memtable_bytes() has just said.
   uint64_t Left(uint64_t memtable_bytes) const {
     if (bytes_ < 0) return UINT64_MAX;
-    const BackendSizes sizes = store_->Sizes();
+    const engine::BackendSizes sizes = store_->Sizes();
     const uint64_t live =
         sizes.in_use_bytes - sizes.pending_bytes + memtable_bytes;
     return static_cast<uint64_t>(bytes_) - std::min<uint64_t>(bytes_, live);
@@ -36,9 +36,9 @@ class QuotaRoom {
 
  private:
   const int64_t bytes_;
-  const Store* const store_;
+  const engine::Store* const store_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_QUOTA_ROOM_H_

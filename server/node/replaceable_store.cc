@@ -5,25 +5,25 @@
 #include "engine/store/lease_table.h"
 #include "engine/store/pinned_reader.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // Pins a read result and its store. The store must outlive the pin, so it is
 // declared first.
 struct Hold {
-  std::shared_ptr<Store> store;
+  std::shared_ptr<engine::Store> store;
   std::shared_ptr<const void> pin;
 };
 
-void KeepStore(const std::shared_ptr<Store>& store,
+void KeepStore(const std::shared_ptr<engine::Store>& store,
                std::shared_ptr<const void>* pin) {
   if (*pin == nullptr) return;
   *pin = std::make_shared<const Hold>(Hold{store, std::move(*pin)});
 }
 
-void KeepStore(const std::shared_ptr<Store>& store, TxnResult* result) {
+void KeepStore(const std::shared_ptr<engine::Store>& store, TxnResult* result) {
   struct Visitor {
-    const std::shared_ptr<Store>& store;
+    const std::shared_ptr<engine::Store>& store;
     void operator()(RangeResult& range) const { KeepStore(store, &range.pin); }
     void operator()(PutResult& put) const { KeepStore(store, &put.prev.pin); }
     void operator()(DeleteRangeResult& deleted) const {
@@ -38,12 +38,12 @@ void KeepStore(const std::shared_ptr<Store>& store, TxnResult* result) {
 
 }  // namespace
 
-std::shared_ptr<Store> ReplaceableStore::get() const {
+std::shared_ptr<engine::Store> ReplaceableStore::get() const {
   const MutexLock lock(&mutex_);
   return store_;
 }
 
-void ReplaceableStore::Replace(std::unique_ptr<Store> next) {
+void ReplaceableStore::Replace(std::unique_ptr<engine::Store> next) {
   const MutexLock lock(&mutex_);
   next->HoldChanges(held_from_);
   gone_before_ = next->compact_revision();
@@ -52,7 +52,7 @@ void ReplaceableStore::Replace(std::unique_ptr<Store> next) {
 }
 
 void ReplaceableStore::DropOld() {
-  std::shared_ptr<Store> old;  // destroyed after the mutex is free
+  std::shared_ptr<engine::Store> old;  // destroyed after the mutex is free
   const MutexLock lock(&mutex_);
   old.swap(old_);
 }
@@ -76,26 +76,27 @@ StatusOr<RangeResult> ReplaceableStore::Range(
   return result;
 }
 
-std::shared_ptr<PinnedReader> ReplaceableStore::Pin() const {
+std::shared_ptr<engine::PinnedReader> ReplaceableStore::Pin() const {
   auto store = get();
   auto reader = store->Pin();
   reader->KeepAlive(std::move(store));
   return reader;
 }
 
-StatusOr<HashKvResult> ReplaceableStore::HashKv(Revision revision) const {
+StatusOr<engine::HashKvResult> ReplaceableStore::HashKv(
+    Revision revision) const {
   return get()->HashKv(revision);
 }
 
 StatusOr<std::optional<std::string>> ReplaceableStore::Get(
-    Table table, std::string_view key) const {
+    engine::Table table, std::string_view key) const {
   return get()->Get(table, key);
 }
 
-StatusOr<ChangeList> ReplaceableStore::ReadChanges(
-    const ChangeRequest& request) const {
+StatusOr<engine::ChangeList> ReplaceableStore::ReadChanges(
+    const engine::ChangeRequest& request) const {
   const auto store = get();
-  ChangeRequest changed = request;
+  engine::ChangeRequest changed = request;
   changed.held = Held(request.held, request.from);
   auto list = store->ReadChanges(changed);
   if (list.ok()) KeepStore(store, &list->pin);
@@ -108,7 +109,7 @@ StatusOr<std::optional<std::string>> ReplaceableStore::ReadBefore(
 }
 
 StatusOr<std::vector<std::pair<std::string, std::string>>>
-ReplaceableStore::List(Table table) const {
+ReplaceableStore::List(engine::Table table) const {
   return get()->List(table);
 }
 
@@ -136,7 +137,7 @@ Status ReplaceableStore::Compact(Revision revision,
   return current_->Compact(revision, std::move(done));
 }
 
-Status ReplaceableStore::GrantLease(const LeaseRecord& lease) {
+Status ReplaceableStore::GrantLease(const engine::LeaseRecord& lease) {
   return current_->GrantLease(lease);
 }
 
@@ -149,12 +150,12 @@ Status ReplaceableStore::CheckpointLease(LeaseId id,
   return current_->CheckpointLease(id, remaining_seconds);
 }
 
-void ReplaceableStore::PutRecord(Table table, std::string_view key,
+void ReplaceableStore::PutRecord(engine::Table table, std::string_view key,
                                  std::string_view value) {
   current_->PutRecord(table, key, value);
 }
 
-void ReplaceableStore::EraseRecord(Table table, std::string_view key) {
+void ReplaceableStore::EraseRecord(engine::Table table, std::string_view key) {
   current_->EraseRecord(table, key);
 }
 
@@ -166,25 +167,28 @@ void ReplaceableStore::Flush(std::function<void(Status)> done) {
   get()->Flush(std::move(done));
 }
 
-Status ReplaceableStore::WriteSnapshot(const Backend::Sink& sink) {
+Status ReplaceableStore::WriteSnapshot(const engine::Backend::Sink& sink) {
   return get()->WriteSnapshot(sink);
 }
 
 // The pointer owns a Hold, which has the image and its store.
-StatusOr<std::shared_ptr<const StoreImage>> ReplaceableStore::Image() const {
+StatusOr<std::shared_ptr<const engine::StoreImage>> ReplaceableStore::Image()
+    const {
   const auto store = get();
-  ASSIGN_OR_RETURN(const std::shared_ptr<const StoreImage> image,
+  ASSIGN_OR_RETURN(const std::shared_ptr<const engine::StoreImage> image,
                    store->Image());
   auto hold = std::make_shared<const Hold>(Hold{store, image});
-  return std::shared_ptr<const StoreImage>(std::move(hold), image.get());
+  return std::shared_ptr<const engine::StoreImage>(std::move(hold),
+                                                   image.get());
 }
 
 void ReplaceableStore::Shrink(ShrinkWatch progress, ShrinkDone done) {
   get()->Shrink(std::move(progress), std::move(done));
 }
 
-std::vector<OldReader> ReplaceableStore::OldReaders(Duration age) const {
+std::vector<engine::OldReader> ReplaceableStore::OldReaders(
+    Duration age) const {
   return get()->OldReaders(age);
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -10,7 +10,7 @@
 #include "base/thread_annotations.h"
 #include "engine/store/store.h"
 
-namespace strata {
+namespace strata::server {
 
 // A store whose whole content can be replaced by another member's snapshot
 // while calls go on: each call sees either the old content or the new. A read
@@ -18,9 +18,9 @@ namespace strata {
 //
 // Reads may come from any thread. Changes, Abandon and Replace are bound to the
 // apply thread.
-class ReplaceableStore final : public Store {
+class ReplaceableStore final : public engine::Store {
  public:
-  explicit ReplaceableStore(std::unique_ptr<Store> store)
+  explicit ReplaceableStore(std::unique_ptr<engine::Store> store)
       : current_(std::move(store)), store_(current_) {}
 
   // Ends the background work of the old content, and tells whoever waited for
@@ -28,13 +28,13 @@ class ReplaceableStore final : public Store {
   void Abandon() override { current_->Abandon(); }
   // Takes the new content. The old one stays in memory until nobody reads it
   // and DropOld() has been called.
-  void Replace(std::unique_ptr<Store> next);
+  void Replace(std::unique_ptr<engine::Store> next);
   void DropOld();
 
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
-  std::shared_ptr<PinnedReader> Pin() const override;
-  StatusOr<HashKvResult> HashKv(Revision revision) const override;
-  std::vector<HashKvResult> CompactionHashes() const override {
+  std::shared_ptr<engine::PinnedReader> Pin() const override;
+  StatusOr<engine::HashKvResult> HashKv(Revision revision) const override;
+  std::vector<engine::HashKvResult> CompactionHashes() const override {
     return get()->CompactionHashes();
   }
   Revision revision() const override { return get()->revision(); }
@@ -44,24 +44,27 @@ class ReplaceableStore final : public Store {
   LogIndex applied() const override { return get()->applied(); }
   LogIndex flushed() const override { return get()->flushed(); }
   uint64_t memtable_bytes() const override { return get()->memtable_bytes(); }
-  BackendSizes Sizes() const override { return get()->Sizes(); }
-  ScrubStats scrub_stats() const override { return get()->scrub_stats(); }
-  StoreStats stats() const override { return get()->stats(); }
-  StatusOr<HashResult> Hash() override { return get()->Hash(); }
-  StatusOr<std::optional<std::string>> Get(Table table,
+  engine::BackendSizes Sizes() const override { return get()->Sizes(); }
+  engine::ScrubStats scrub_stats() const override {
+    return get()->scrub_stats();
+  }
+  engine::StoreStats stats() const override { return get()->stats(); }
+  StatusOr<engine::HashResult> Hash() override { return get()->Hash(); }
+  StatusOr<std::optional<std::string>> Get(engine::Table table,
                                            std::string_view key) const override;
-  StatusOr<ChangeList> ReadChanges(const ChangeRequest& request) const override;
+  StatusOr<engine::ChangeList> ReadChanges(
+      const engine::ChangeRequest& request) const override;
   StatusOr<std::optional<std::string>> ReadBefore(std::string_view key,
                                                   Revision revision,
                                                   bool held) const override;
-  std::vector<KeyChange> KeyChanges(std::string_view key, Revision at,
-                                    size_t max) const override {
+  std::vector<engine::KeyChange> KeyChanges(std::string_view key, Revision at,
+                                            size_t max) const override {
     return get()->KeyChanges(key, at, max);
   }
   StatusOr<std::vector<std::pair<std::string, std::string>>> List(
-      Table table) const override;
+      engine::Table table) const override;
   // Do not keep the reference: it dangles once replaced content is dropped.
-  const LeaseTable& leases() const override { return get()->leases(); }
+  const engine::LeaseTable& leases() const override { return get()->leases(); }
   void HoldChanges(Revision from) override;
 
   void Prefetch(std::span<const std::string_view> keys) override {
@@ -72,37 +75,38 @@ class ReplaceableStore final : public Store {
       const DeleteRangeRequest& request) override;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
   Status Compact(Revision revision, std::function<void()> done) override;
-  Status GrantLease(const LeaseRecord& lease) override;
+  Status GrantLease(const engine::LeaseRecord& lease) override;
   StatusOr<Revision> RevokeLease(LeaseId id) override;
   Status CheckpointLease(LeaseId id, int64_t remaining_seconds) override;
-  void PutRecord(Table table, std::string_view key,
+  void PutRecord(engine::Table table, std::string_view key,
                  std::string_view value) override;
-  void EraseRecord(Table table, std::string_view key) override;
+  void EraseRecord(engine::Table table, std::string_view key) override;
   void EndEntry(LogIndex index, Term term) override;
 
   void Flush(std::function<void(Status)> done) override;
-  Status WriteSnapshot(const Backend::Sink& sink) override;
-  StatusOr<std::shared_ptr<const StoreImage>> Image() const override;
+  Status WriteSnapshot(const engine::Backend::Sink& sink) override;
+  StatusOr<std::shared_ptr<const engine::StoreImage>> Image() const override;
   void Shrink(ShrinkWatch progress, ShrinkDone done) override;
-  std::vector<OldReader> OldReaders(Duration age) const override;
+  std::vector<engine::OldReader> OldReaders(Duration age) const override;
   Status Close() override { return get()->Close(); }
 
  private:
-  std::shared_ptr<Store> get() const;
+  std::shared_ptr<engine::Store> get() const;
   // Whether a reader's hold (`held`) still covers the changes from `from` on.
   // Revisions that were compacted in the new content are gone for all readers.
   bool Held(bool held, Revision from) const;
 
   // Bound to the apply thread, which needs no lock for it.
-  std::shared_ptr<Store> current_;
+  std::shared_ptr<engine::Store> current_;
 
   mutable Mutex mutex_;
-  std::shared_ptr<Store> store_ GUARDED_BY(mutex_);  // current_, for the others
-  std::shared_ptr<Store> old_ GUARDED_BY(mutex_);
+  std::shared_ptr<engine::Store> store_
+      GUARDED_BY(mutex_);  // current_, for the others
+  std::shared_ptr<engine::Store> old_ GUARDED_BY(mutex_);
   Revision held_from_ GUARDED_BY(mutex_);
   Revision gone_before_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_REPLACEABLE_STORE_H_

@@ -6,13 +6,14 @@
 
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 
 Status Replicators::CheckBackend(const NodeOptions& options) {
   if (options.backend == BackendKind::kBtree) return Status::Ok();
   return UnimplementedError(
       "members of a cluster keep their data in a btree: --backend " +
-      std::string(BackendName(options.backend)) + " is for single members");
+      std::string(engine::BackendName(options.backend)) +
+      " is for single members");
 }
 
 void Replicators::Use(std::unique_ptr<Replicator> replicator) {
@@ -126,4 +127,4 @@ void Replicators::HandOver() {
   moved->get_future().wait_for(member_->options.election_timeout);
 }
 
-}  // namespace strata
+}  // namespace strata::server

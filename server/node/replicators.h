@@ -13,7 +13,7 @@
 #include "server/replication/raft_replicator.h"
 #include "wal/wal.h"
 
-namespace strata {
+namespace strata::server {
 
 // Owns the replicator: the local log if the member is alone, or else raft.
 // A member that is alone goes over to raft when another member is to be added.
@@ -70,6 +70,6 @@ class Replicators {
   std::unique_ptr<RaftReplicator> grown_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_REPLICATORS_H_

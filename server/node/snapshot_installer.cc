@@ -11,7 +11,7 @@
 #include "server/replication/incoming_snapshot.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // How long the replaced store stays alive for callers that hold only a
@@ -20,18 +20,19 @@ constexpr Duration kOldContentTime = std::chrono::seconds(10);
 
 // etcd 3.8 sends a snapshot without data: the members are only in its database.
 // Adds them to `snapshot` and to its file, which etcd up to 3.6 starts from.
-Status AddMembers(const MemberContext& member, const Store& store,
+Status AddMembers(const MemberContext& member, const engine::Store& store,
                   raft::Snapshot* snapshot) {
   ASSIGN_OR_RETURN(
-      const Membership membership,
-      StoredMembership([&](Table table) { return store.List(table); }));
+      const snapshot::Membership membership,
+      StoredMembership([&](engine::Table table) { return store.List(table); }));
   const raft::SnapshotMetadata& metadata = snapshot->metadata;
-  snapshot->data = EncodeV2Store(membership, metadata.index);
-  return WriteSnapFile(member.world.env, DataPaths(member.options).snap,
-                       {.index = metadata.index,
-                        .term = metadata.term,
-                        .conf_state = metadata.conf_state,
-                        .data = snapshot->data});
+  snapshot->data = snapshot::EncodeV2Store(membership, metadata.index);
+  return snapshot::WriteSnapFile(member.world.env,
+                                 DataPaths(member.options).snap,
+                                 {.index = metadata.index,
+                                  .term = metadata.term,
+                                  .conf_state = metadata.conf_state,
+                                  .data = snapshot->data});
 }
 
 }  // namespace
@@ -43,7 +44,7 @@ void SnapshotInstaller::Install(const raft::Snapshot& snapshot,
   state_.store->Abandon();
   member_->world.flusher->Post(
       [this, received = snapshot, done = std::move(done)]() mutable {
-        using Opened = StatusOr<std::unique_ptr<Store>>;
+        using Opened = StatusOr<std::unique_ptr<engine::Store>>;
         auto opened = std::make_shared<Opened>(Open(&received));
         member_->world.loop->Post([this, received, done, opened] {
           if (!opened->ok()) return done(opened->status());
@@ -52,7 +53,7 @@ void SnapshotInstaller::Install(const raft::Snapshot& snapshot,
       });
 }
 
-StatusOr<std::unique_ptr<Store>> SnapshotInstaller::Open(
+StatusOr<std::unique_ptr<engine::Store>> SnapshotInstaller::Open(
     raft::Snapshot* snapshot) {
   const LogIndex index = snapshot->metadata.index;
   const NodeWorld& world = member_->world;
@@ -62,8 +63,8 @@ StatusOr<std::unique_ptr<Store>> SnapshotInstaller::Open(
   RETURN_IF_ERROR(world.env->SyncDir(paths.snap));
   ASSIGN_OR_RETURN(auto backend, OpenTables(member_->options, world, paths));
   ASSIGN_OR_RETURN(
-      auto store,
-      Store::Open(std::move(backend), MakeStoreOptions(member_), world.logger));
+      auto store, engine::Store::Open(std::move(backend),
+                                      MakeStoreOptions(member_), world.logger));
   if (store->applied() < index) {
     return DataLossError(paths.database + " came with the snapshot of entry " +
                          std::to_string(index.value()) + ", but has entry " +
@@ -75,9 +76,10 @@ StatusOr<std::unique_ptr<Store>> SnapshotInstaller::Open(
   return store;
 }
 
-Status SnapshotInstaller::Adopt(std::unique_ptr<Store> store,
+Status SnapshotInstaller::Adopt(std::unique_ptr<engine::Store> store,
                                 const raft::Snapshot& snapshot) {
-  ASSIGN_OR_RETURN(const Membership membership, DecodeV2Store(snapshot.data));
+  ASSIGN_OR_RETURN(const snapshot::Membership membership,
+                   snapshot::DecodeV2Store(snapshot.data));
   member_->cluster.Replace(membership, snapshot.metadata.conf_state);
   state_.peers->Replace(membership);
   // Restore auth first, before anybody can read the keys that it protects.
@@ -97,4 +99,4 @@ Status SnapshotInstaller::Adopt(std::unique_ptr<Store> store,
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -17,7 +17,7 @@
 #include "server/state/alarms.h"
 #include "server/state/compaction_waiters.h"
 
-namespace strata {
+namespace strata::server {
 
 // Replaces the whole state of this member by that of a snapshot which another
 // member has sent. Bound to the member's loop.
@@ -34,7 +34,7 @@ class SnapshotInstaller {
     Alarms* alarms = nullptr;
     AuthStore* auth = nullptr;
     CompactionWaiters* compactions = nullptr;
-    WatchHub* watch_hub = nullptr;
+    engine::WatchHub* watch_hub = nullptr;
     Peers* peers = nullptr;
     AppliedPosition* applied = nullptr;
   };
@@ -48,13 +48,14 @@ class SnapshotInstaller {
 
  private:
   // On the flusher. Fills in the data of a snapshot that came without.
-  StatusOr<std::unique_ptr<Store>> Open(raft::Snapshot* snapshot);
-  Status Adopt(std::unique_ptr<Store> store, const raft::Snapshot& snapshot);
+  StatusOr<std::unique_ptr<engine::Store>> Open(raft::Snapshot* snapshot);
+  Status Adopt(std::unique_ptr<engine::Store> store,
+               const raft::Snapshot& snapshot);
 
   MemberContext* const member_;
   const State state_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_SNAPSHOT_INSTALLER_H_

@@ -8,14 +8,15 @@
 #include "server/directory/stored_cluster.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // Returns the raft configuration stored in `image`.
-StatusOr<raft::ConfState> ConfStateOf(const StoreImage& image) {
-  ASSIGN_OR_RETURN(const auto records, image.List(Table::kMeta));
+StatusOr<raft::ConfState> ConfStateOf(const engine::StoreImage& image) {
+  ASSIGN_OR_RETURN(const auto records, image.List(engine::Table::kMeta));
   for (const auto& [key, json] : records) {
-    if (key == meta::kConfState) return DecodeConfStateJson(json);
+    if (key == engine::meta::kConfState)
+      return snapshot::DecodeConfStateJson(json);
   }
   return InternalError("the database does not say who votes");
 }
@@ -26,9 +27,10 @@ void SnapshotMaker::Make(raft::Message message,
                          std::function<void(StatusOr<OutgoingSnapshot>)> done) {
   store_->Flush([this, message = std::move(message),
                  done = std::move(done)](const Status& flushed) {
-    auto image = flushed.ok()
-                     ? store_->Image()
-                     : StatusOr<std::shared_ptr<const StoreImage>>(flushed);
+    auto image =
+        flushed.ok()
+            ? store_->Image()
+            : StatusOr<std::shared_ptr<const engine::StoreImage>>(flushed);
     member_->world.loop->Post([this, message, image = std::move(image), done] {
       if (!image.ok()) return done(image.status());
       done(Complete(message, *image));
@@ -37,18 +39,19 @@ void SnapshotMaker::Make(raft::Message message,
 }
 
 StatusOr<OutgoingSnapshot> SnapshotMaker::Complete(
-    raft::Message message, std::shared_ptr<const StoreImage> image) {
+    raft::Message message, std::shared_ptr<const engine::StoreImage> image) {
   const LogIndex index = image->applied();
   const std::optional<Term> term = consensus_->TermAt(index);
   if (!term) return OutOfRangeError("the log has gone on meanwhile");
-  ASSIGN_OR_RETURN(
-      const Membership membership,
-      StoredMembership([&](Table table) { return image->List(table); }));
+  ASSIGN_OR_RETURN(const snapshot::Membership membership,
+                   StoredMembership([&](engine::Table table) {
+                     return image->List(table);
+                   }));
   raft::Snapshot& snapshot = *message.snapshot;
   snapshot.metadata.index = index;
   snapshot.metadata.term = *term;
   ASSIGN_OR_RETURN(snapshot.metadata.conf_state, ConfStateOf(*image));
-  snapshot.data = EncodeV2Store(membership, index);
+  snapshot.data = snapshot::EncodeV2Store(membership, index);
   OutgoingSnapshot outgoing;
   outgoing.message = std::move(message);
   outgoing.write_database =
@@ -59,4 +62,4 @@ StatusOr<OutgoingSnapshot> SnapshotMaker::Complete(
   return outgoing;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -11,7 +11,7 @@
 #include "server/members/member_context.h"
 #include "server/replication/transport.h"
 
-namespace strata {
+namespace strata::server {
 
 // Makes the snapshots that a member which is far behind gets from this one:
 // etcd's snapshot message, and the database of the same entry. Bound to the
@@ -19,7 +19,8 @@ namespace strata {
 class SnapshotMaker {
  public:
   // All outlive this object.
-  SnapshotMaker(MemberContext* member, Consensus* consensus, Store* store)
+  SnapshotMaker(MemberContext* member, Consensus* consensus,
+                engine::Store* store)
       : member_(member), consensus_(consensus), store_(store) {}
 
   // ReplicatedMachine::MakeSnapshot. What is sent is what the backend has after
@@ -29,14 +30,14 @@ class SnapshotMaker {
             std::function<void(StatusOr<OutgoingSnapshot>)> done);
 
  private:
-  StatusOr<OutgoingSnapshot> Complete(raft::Message message,
-                                      std::shared_ptr<const StoreImage> image);
+  StatusOr<OutgoingSnapshot> Complete(
+      raft::Message message, std::shared_ptr<const engine::StoreImage> image);
 
   MemberContext* const member_;
   Consensus* const consensus_;
-  Store* const store_;
+  engine::Store* const store_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_SNAPSHOT_MAKER_H_

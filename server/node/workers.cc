@@ -6,7 +6,7 @@
 #include "server/errors.h"
 #include "server/members/leader_client.h"
 
-namespace strata {
+namespace strata::server {
 
 void Workers::Start(LogIndex snapshot_index, AppliedPosition* applied) {
   const NodeOptions& options = member_->options;
@@ -62,4 +62,4 @@ void Workers::MakeChecker() {
                        MemberId wrong) { requests->RaiseCorrupt(wrong); }});
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -13,7 +13,7 @@
 #include "server/state/auto_compactor.h"
 #include "server/state/corruption_checker.h"
 
-namespace strata {
+namespace strata::server {
 
 // Owns the background workers: the snapshotter, the automatic compactor and,
 // with several members, the corruption checker. Each method is called once, by
@@ -21,7 +21,7 @@ namespace strata {
 class Workers {
  public:
   // All outlive this object.
-  Workers(MemberContext* member, Store* store, Proposals* proposals,
+  Workers(MemberContext* member, engine::Store* store, Proposals* proposals,
           OwnRequests* requests)
       : member_(member),
         store_(store),
@@ -51,7 +51,7 @@ class Workers {
 
  private:
   MemberContext* const member_;
-  Store* const store_;
+  engine::Store* const store_;
   Proposals* const proposals_;
   OwnRequests* const requests_;
 
@@ -60,6 +60,6 @@ class Workers {
   std::unique_ptr<CorruptionChecker> checker_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_NODE_WORKERS_H_

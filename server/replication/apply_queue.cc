@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace strata {
+namespace strata::server {
 
 ApplyQueue::ApplyQueue(const World& world, LogIndex applied, Events events)
     : world_(world), events_(std::move(events)), applied_(applied) {}
@@ -103,4 +103,4 @@ void ApplyQueue::Install(const raft::Snapshot& snapshot) {
   });
 }
 
-}  // namespace strata
+}  // namespace strata::server

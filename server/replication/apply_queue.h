@@ -15,7 +15,7 @@
 #include "server/replication/waiting_proposals.h"
 #include "server/stats/node_stats.h"
 
-namespace strata {
+namespace strata::server {
 
 // Queues committed entries and other members' snapshots, in log order, until
 // the state machine takes them. Applies them, tells raft, and matches entries
@@ -88,6 +88,6 @@ class ApplyQueue {
   std::vector<std::unique_ptr<Proposal>> batch_proposals_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_APPLY_QUEUE_H_

@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "base/testing/sim_loop.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/replication/raft_log.h"
 #include "server/testing/fake_replicated_machine.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr Term kTerm(1);
@@ -143,4 +143,4 @@ TEST_F(ApplyQueueTest, SoIsAChangeOfMembersThatDoesNotDecode) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

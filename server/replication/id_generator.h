@@ -6,7 +6,7 @@
 
 #include "base/types.h"
 
-namespace strata {
+namespace strata::server {
 
 // Request ids as etcd makes them: two bytes of the member id, five of the wall
 // clock in milliseconds, one of a counter. So ids repeat neither across
@@ -28,6 +28,6 @@ class IdGenerator {
   std::atomic<uint64_t> suffix_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_ID_GENERATOR_H_

@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // Sync after this many bytes. One large sync at the end would stall all other
@@ -135,4 +135,4 @@ Status RemoveOutrun(Env* env, const std::string& snap_directory,
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::server

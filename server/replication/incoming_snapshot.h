@@ -12,7 +12,7 @@
 #include "server/replication/transport.h"
 #include "server/stats/node_stats.h"
 
-namespace strata {
+namespace strata::server {
 
 // Where etcd keeps the database that came with a snapshot until the `.snap`
 // file of the same index is there too: member/snap/%016x.snap.db.
@@ -40,6 +40,6 @@ Status RemoveIncoming(Env* env, const std::string& snap_directory,
 Status RemoveOutrun(Env* env, const std::string& snap_directory,
                     LogIndex applied);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_INCOMING_SNAPSHOT_H_

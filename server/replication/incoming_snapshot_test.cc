@@ -10,7 +10,7 @@
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr LogIndex kIndex(7);
@@ -107,4 +107,4 @@ TEST_F(IncomingSnapshotTest, TheStartRemovesWhatWasNotInstalled) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

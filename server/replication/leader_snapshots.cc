@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 
-namespace strata {
+namespace strata::server {
 
 void LeaderSnapshots::Send(raft::Message message) {
   const MemberId to = message.to;
@@ -87,4 +87,4 @@ void LeaderSnapshots::Clear() {
   holds_.Clear();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -15,7 +15,7 @@
 #include "server/replication/raft_replicator_options.h"
 #include "server/replication/replicated_machine.h"
 
-namespace strata {
+namespace strata::server {
 
 // The snapshots that a leader sends to members for whom its log does not go
 // back far enough. Has each one made and sent, tells raft how it went, and says
@@ -77,6 +77,6 @@ class LeaderSnapshots {
   bool stopped_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LEADER_SNAPSHOTS_H_

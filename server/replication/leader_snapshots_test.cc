@@ -10,7 +10,7 @@
 #include "server/replication/raft_log.h"
 #include "server/testing/fake_replicated_machine.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using namespace std::chrono_literals;
@@ -138,4 +138,4 @@ TEST_F(LeaderSnapshotsTest, TheReceiverLeavesAllToTheLoop) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -6,10 +6,10 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/wire.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // The fields of raftpb.Entry; its data is written in place, without a copy of
@@ -282,4 +282,4 @@ void LocalReplicator::Stop() {
   stopped.get_future().wait();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -11,12 +11,12 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
-#include "server/durability.h"
 #include "server/replication/replicator.h"
 #include "server/stats/node_stats.h"
+#include "strata/storage_options.h"
 #include "wal/wal.h"
 
-namespace strata {
+namespace strata::server {
 
 // The position at which a log continues, as found by replaying it.
 struct LogPosition {
@@ -114,6 +114,6 @@ class LocalReplicator : public Replicator {
   bool stopped_ GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LOCAL_REPLICATOR_H_

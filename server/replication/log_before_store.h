@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "server/replication/replicator.h"
 
-namespace strata {
+namespace strata::server {
 
 // Keeps the store's files behind the log (StoreOptions::before_flush): after a
 // power loss, the log has everything they hold. `log` outlives the store and is
@@ -21,6 +21,6 @@ inline std::function<Status()> LogBeforeStore(
   };
 }
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LOG_BEFORE_STORE_H_

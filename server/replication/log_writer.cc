@@ -4,7 +4,7 @@
 #include <future>
 #include <utility>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr Duration kFullDiskRetry = std::chrono::milliseconds(500);
@@ -17,10 +17,10 @@ LogBatch::LogBatch(const raft::Output& output)
       hard_state(output.hard_state) {
   if (output.snapshot.has_value()) {
     const raft::SnapshotMetadata& metadata = output.snapshot->metadata;
-    snapshot = RaftSnapshot{.index = metadata.index,
-                            .term = metadata.term,
-                            .conf_state = metadata.conf_state,
-                            .data = output.snapshot->data};
+    snapshot = snapshot::RaftSnapshot{.index = metadata.index,
+                                      .term = metadata.term,
+                                      .conf_state = metadata.conf_state,
+                                      .data = output.snapshot->data};
   }
   records.reserve(output.entries.size());
   for (const raft::Entry& entry : output.entries) {
@@ -108,10 +108,10 @@ Status LogWriter::WriteAll() {
   return Status::Ok();
 }
 
-Status LogWriter::SaveSnapshot(const RaftSnapshot& snapshot) {
+Status LogWriter::SaveSnapshot(const snapshot::RaftSnapshot& snapshot) {
   const Time began = options_.log->Now();
   RETURN_IF_ERROR(
-      WriteSnapFile(options_.env, options_.snap_directory, snapshot));
+      snapshot::WriteSnapFile(options_.env, options_.snap_directory, snapshot));
   const Duration took = options_.log->Now() - began;
   options_.counters->snap_write.AddSeconds(took);
   options_.counters->snap_save.AddSeconds(took);
@@ -210,4 +210,4 @@ Status LogWriter::Stop() {
   return stopped.get_future().get();
 }
 
-}  // namespace strata
+}  // namespace strata::server

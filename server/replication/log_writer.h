@@ -18,7 +18,7 @@
 #include "snapshot/snap_file.h"
 #include "wal/wal.h"
 
-namespace strata {
+namespace strata::server {
 
 // The part of one raft output that must be written to disk.
 struct LogBatch {
@@ -34,7 +34,7 @@ struct LogBatch {
 
   raft::OutputSequence sequence = {};
   bool must_sync = false;
-  std::optional<RaftSnapshot> snapshot = {};
+  std::optional<snapshot::RaftSnapshot> snapshot = {};
   std::optional<raft::HardState> hard_state = {};
   std::vector<Record> records = {};
   std::string bytes = {};  // the entries, encoded
@@ -93,7 +93,7 @@ class LogWriter {
   Status WriteAll();
   void Append(const LogBatch& batch);
   void AppendState(LogIndex end);
-  Status SaveSnapshot(const RaftSnapshot& snapshot);
+  Status SaveSnapshot(const snapshot::RaftSnapshot& snapshot);
   void TryAgain(const Status& status);
   void SetBlocked(bool blocked);
   void Fail(const Status& status);
@@ -117,6 +117,6 @@ class LogWriter {
   std::optional<Time> waiting_since_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LOG_WRITER_H_

@@ -10,7 +10,7 @@
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr char kDirectory[] = "/data/wal";
@@ -143,4 +143,4 @@ TEST_F(LogWriterTest, ACommitGoesBeforeASnapshot) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

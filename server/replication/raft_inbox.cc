@@ -6,7 +6,7 @@
 #include "server/replication/incoming_snapshot.h"
 #include "server/space/disk_space.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr uint64_t kMaxMessageBytes = 64 << 20;
@@ -163,4 +163,4 @@ void RaftReceiver::RemovedHere() {
   inbox_->Run([this] { machine_->Removed(); });
 }
 
-}  // namespace strata
+}  // namespace strata::server

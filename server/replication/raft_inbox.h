@@ -20,7 +20,7 @@
 #include "server/replication/transport.h"
 #include "server/stats/node_stats.h"
 
-namespace strata {
+namespace strata::server {
 
 // Holds work from other threads for a RaftReplicator until the node's loop
 // takes it: clients' proposals and reads, the messages of other members, and
@@ -164,6 +164,6 @@ class RaftReceiver final : public Receiver {
   std::atomic<uint64_t> snapshots_come_{0};
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_RAFT_INBOX_H_

@@ -11,7 +11,7 @@
 #include "base/testing/sim_loop.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 class RaftInboxTest : public testing::Test {
@@ -169,4 +169,4 @@ TEST_F(RaftInboxTest, StoppedItRefusesClientsButRunsTasks) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 
-namespace strata {
+namespace strata::server {
 
 RaftLog::RaftLog(LogIndex before, Term term, std::vector<raft::Entry> entries,
                  uint64_t max_bytes, Newest newest)
@@ -82,4 +82,4 @@ Status RaftLog::Entries(LogIndex low, LogIndex high, uint64_t max_bytes,
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -8,7 +8,7 @@
 
 #include "raft/log_storage.h"
 
-namespace strata {
+namespace strata::server {
 
 // The newest part of a member's log, in memory: what raft reads when it brings
 // another member up to date. It has each output's entries from the moment they
@@ -55,6 +55,6 @@ class RaftLog final : public raft::LogStorage {
   uint64_t bytes_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_RAFT_LOG_H_

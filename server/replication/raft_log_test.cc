@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 raft::Entry MakeEntry(uint64_t index, uint64_t term, size_t bytes = 1) {
@@ -61,4 +61,4 @@ TEST(RaftLogTest, LetsGoOfOldEntriesOnlyWhenTheyAreApplied) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

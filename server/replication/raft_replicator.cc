@@ -8,11 +8,11 @@
 
 #include "base/bytes.h"
 #include "base/histogram.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/errors.h"
 #include "server/space/disk_space.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // How many times Drain() takes new work before it yields to other tasks on the
@@ -361,4 +361,4 @@ std::optional<LogIndex> RaftReplicator::MatchOf(MemberId member) const {
   return peer->progress.match();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -20,7 +20,7 @@
 #include "server/replication/replicator.h"
 #include "wal/wal.h"
 
-namespace strata {
+namespace strata::server {
 
 // One member of several: an entry is decided when a quorum has it on disk.
 //
@@ -131,6 +131,6 @@ class RaftReplicator : public Replicator {
   std::atomic<bool> listening_{false};
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_RAFT_REPLICATOR_H_

@@ -16,7 +16,7 @@
 #include "server/replication/transport.h"
 #include "server/stats/node_stats.h"
 
-namespace strata {
+namespace strata::server {
 
 class DiskSpace;  // server/space/disk_space.h
 
@@ -62,6 +62,6 @@ struct RaftReplicatorWorld {
   DiskSpace* space = nullptr;  // null: disk space is not watched
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_RAFT_REPLICATOR_OPTIONS_H_

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "base/limits.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/testing/raft_replicator_fixture.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using namespace std::chrono_literals;
@@ -384,4 +384,4 @@ TEST_F(RaftReplicatorTest, AFollowerWhoseStateIsStuckTakesNoMoreOfTheLog) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -7,7 +7,7 @@
 #include "base/loop/combining_loop.h"
 #include "server/space/disk_space.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // Applying this many entries takes about as long as waking another thread.
@@ -296,4 +296,4 @@ void RaftShell::StopLog() {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::server

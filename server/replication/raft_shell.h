@@ -24,7 +24,7 @@
 #include "server/replication/waiting_reads.h"
 #include "wal/wal.h"
 
-namespace strata {
+namespace strata::server {
 
 // Does what one raft::Raft says, by the rules of docs/raft.md ("How the shell
 // drives it"): sends its messages, writes its log, applies what it has decided
@@ -133,6 +133,6 @@ class RaftShell {
   Seen seen_;  // written on the loop
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_RAFT_SHELL_H_

@@ -5,7 +5,7 @@
 
 #include "server/testing/raft_replicator_fixture.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using namespace std::chrono_literals;
@@ -159,4 +159,4 @@ TEST_F(RaftReplicatorTest, OneThatFailedInAnOldReignEndsNoneOfThisOne) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

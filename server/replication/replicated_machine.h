@@ -13,7 +13,7 @@
 #include "server/replication/replicator.h"
 #include "server/replication/transport.h"
 
-namespace strata {
+namespace strata::server {
 
 // What a RaftReplicator drives, beyond entries. Bound to the node's loop.
 class ReplicatedMachine : public StateMachine {
@@ -53,6 +53,6 @@ class ReplicatedMachine : public StateMachine {
   virtual bool IsRemoved(MemberId member) const = 0;  // any thread
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_REPLICATED_MACHINE_H_

@@ -20,7 +20,7 @@ namespace etcdserverpb {
 class InternalRaftRequest;
 }
 
-namespace strata {
+namespace strata::server {
 
 // A change on its way through the log. Made by the proposer, owned by the
 // replicator until `reply` has been called, exactly once.
@@ -107,6 +107,6 @@ class Replicator {
   virtual void Stop() = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_REPLICATOR_H_

@@ -11,7 +11,7 @@
 #include "base/types.h"
 #include "raft/message.h"
 
-namespace strata {
+namespace strata::server {
 
 // The fourth seam: what carries messages to the other members. It may lose,
 // delay, reorder and repeat them; raft expects no more of it. But a proposal
@@ -89,6 +89,6 @@ class Transport {
   virtual bool Active(MemberId member) const = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_TRANSPORT_H_

@@ -3,10 +3,10 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/histogram.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // A v2 request is known by an id of its own, as in etcd.
@@ -104,4 +104,4 @@ void WaitingProposals::AnswerTo(const Proposal& proposal, bool decided,
   proposal.reply(std::move(result));
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -14,7 +14,7 @@
 #include "server/replication/replicator.h"
 #include "server/stats/node_stats.h"
 
-namespace strata {
+namespace strata::server {
 
 // The proposals that a raft member has accepted and not yet answered. Each is
 // known by the id of its request. The log's entry carries that id too, so the
@@ -98,6 +98,6 @@ class WaitingProposals {
   std::deque<Own> own_;  // in log order
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_WAITING_PROPOSALS_H_

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "base/testing/sim_loop.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using namespace std::chrono_literals;
@@ -136,4 +136,4 @@ TEST_F(WaitingProposalsTest, OneThatIsRefusedNeverWaits) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

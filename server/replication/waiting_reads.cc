@@ -6,7 +6,7 @@
 #include "base/limits.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 
 bool WaitingReads::full() const {
   return reads_.size() >= limits::kMaxPendingReads;
@@ -60,4 +60,4 @@ void WaitingReads::Answer(Reads::iterator read, const Status& status) {
   done(status);
 }
 
-}  // namespace strata
+}  // namespace strata::server

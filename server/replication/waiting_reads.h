@@ -10,7 +10,7 @@
 #include "raft/read_index.h"
 #include "server/stats/node_stats.h"
 
-namespace strata {
+namespace strata::server {
 
 // The linearizable reads that a raft member has accepted and not yet answered.
 // A read waits for two things, one after the other: raft finds the index at
@@ -62,6 +62,6 @@ class WaitingReads {
   std::multimap<LogIndex, raft::ReadId> safe_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_WAITING_READS_H_

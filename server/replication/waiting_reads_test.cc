@@ -10,7 +10,7 @@
 #include "base/limits.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using namespace std::chrono_literals;
@@ -99,4 +99,4 @@ TEST_F(WaitingReadsTest, AnAnswerMayBringTheNextRead) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

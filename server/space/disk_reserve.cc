@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr int64_t kLogOnlyUnits = 2;
@@ -122,4 +122,4 @@ void DiskReserve::Grow(int64_t bytes) {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::server

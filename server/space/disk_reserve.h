@@ -12,7 +12,7 @@
 #include "base/mutex.h"
 #include "wal/log_space.h"
 
-namespace strata {
+namespace strata::server {
 
 // Allocated disk space that is given up when a write finds the disk full, so
 // that no other program can take it before.
@@ -95,6 +95,6 @@ class DiskReserve final : public LogSpace {
   std::function<void()> remove_spare_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_SPACE_DISK_RESERVE_H_

@@ -9,7 +9,7 @@
 #include "engine/key_value.h"
 #include "server/space/reserve_env.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // A unit is 2 MB with the default log segment of 64 MB.
@@ -42,7 +42,7 @@ constexpr Duration kDistrustTime = std::chrono::minutes(10);
 
 int64_t Signed(uint64_t bytes) { return static_cast<int64_t>(bytes); }
 
-int64_t MeanKeyBytes(const Store& store) {
+int64_t MeanKeyBytes(const engine::Store& store) {
   const std::string_view all("\0", 1);
   const auto first = store.Range({.range = {.key = all, .end = all},
                                   .limit = kSampledKeys,
@@ -51,7 +51,7 @@ int64_t MeanKeyBytes(const Store& store) {
   if (!first.ok() || first->kvs.empty()) return 0;
   uint64_t bytes = 0;
   for (const std::string_view encoded : first->kvs) {
-    const StatusOr<KeyValue> kv = DecodeKeyValue(encoded);
+    const StatusOr<KeyValue> kv = engine::DecodeKeyValue(encoded);
     if (kv.ok()) bytes += kv->key.size();
   }
   return Signed(bytes / first->kvs.size());
@@ -91,7 +91,8 @@ DiskSpace::DiskSpace(const NodeOptions& options, const NodeWorld& world,
       gate_(std::make_shared<SpaceGate>(world.loop, options.name,
                                         [this] { Wake(); })) {}
 
-void DiskSpace::Start(Store* store, std::function<void()> take_snapshot) {
+void DiskSpace::Start(engine::Store* store,
+                      std::function<void()> take_snapshot) {
   {
     const MutexLock lock(&mutex_);
     take_snapshot_ = std::move(take_snapshot);
@@ -127,7 +128,7 @@ void DiskSpace::RefreshAfter(Duration delay,
 
 void DiskSpace::Refresh() {
   const MutexLock lock(&mutex_);
-  Store* const store = store_;
+  engine::Store* const store = store_;
   if (store == nullptr) return;
   // Read first: a request that ends later is then counted twice, not missed.
   const int64_t released = gate_->released();
@@ -196,7 +197,7 @@ int64_t DiskSpace::MeasureLow(int64_t needed, int64_t backlog) {
 }
 
 int64_t DiskSpace::NeededReserve(int64_t backlog) {
-  const BackendSizes sizes = store_.load()->Sizes();
+  const engine::BackendSizes sizes = store_.load()->Sizes();
   const int64_t live =
       Signed(sizes.in_use_bytes - sizes.pending_bytes) + backlog;
   const int64_t besides_tombstones =
@@ -213,7 +214,7 @@ int64_t DiskSpace::NeededReserve(int64_t backlog) {
 }
 
 int64_t DiskSpace::TombstoneBytes() {
-  const Store& store = *store_.load();
+  const engine::Store& store = *store_.load();
   const uint64_t keys = store.stats().keys;
   if (keys > sample_.keys + sample_.keys / 8 || keys < sample_.keys / 2) {
     sample_ = {.keys = keys, .mean_bytes = MeanKeyBytes(store)};
@@ -231,8 +232,8 @@ bool DiskSpace::ReleaseLog() {
 // Gives the free pages of the database back to the disk, so that a compaction
 // is enough to end the state "full". Returns whether a shrink is running.
 bool DiskSpace::Shrink() {
-  Store* const store = store_;
-  const BackendSizes sizes = store->Sizes();
+  engine::Store* const store = store_;
+  const engine::BackendSizes sizes = store->Sizes();
   const int64_t free =
       Signed(sizes.file_bytes - sizes.in_use_bytes + sizes.pending_bytes);
   unshrinkable_ = std::min(unshrinkable_, free);
@@ -282,9 +283,9 @@ std::optional<int64_t> DiskSpace::ScarceHeadroom() const {
 }
 
 std::optional<int64_t> DiskSpace::DatabaseBytes() const {
-  const Store* const store = store_;
+  const engine::Store* const store = store_;
   if (store == nullptr) return std::nullopt;
   return Signed(store->Sizes().file_bytes);
 }
 
-}  // namespace strata
+}  // namespace strata::server

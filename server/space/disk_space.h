@@ -17,7 +17,7 @@
 #include "server/space/disk_reserve.h"
 #include "server/space/space_gate.h"
 
-namespace strata {
+namespace strata::server {
 
 // Keeps a member from filling its disk so far that it cannot be freed. After
 // each flush, and periodically while space is low, it computes
@@ -54,7 +54,7 @@ class DiskSpace : public std::enable_shared_from_this<DiskSpace> {
   // Measures for the first time; until then the gate admits everything.
   // `take_snapshot` is called on the node's loop when a raft snapshot would
   // release some of the log. Both arguments are used until Stop().
-  void Start(Store* store, std::function<void()> take_snapshot);
+  void Start(engine::Store* store, std::function<void()> take_snapshot);
   // Measures again. To be called after each flush. May block on the disk.
   void Refresh();
   // Has the flusher measure again soon. Does not block.
@@ -103,7 +103,8 @@ class DiskSpace : public std::enable_shared_from_this<DiskSpace> {
   const std::unique_ptr<Env> env_;
   const std::shared_ptr<SpaceGate> gate_;
 
-  std::atomic<Store*> store_{nullptr};  // null before Start and after Stop
+  std::atomic<engine::Store*> store_{
+      nullptr};  // null before Start and after Stop
   std::atomic<bool> wake_posted_{false};
   std::atomic<bool> timer_posted_{false};
   std::atomic<bool> shrinking_{false};
@@ -117,6 +118,6 @@ class DiskSpace : public std::enable_shared_from_this<DiskSpace> {
   std::optional<Time> ample_since_ GUARDED_BY(mutex_);      // see MeasureLow
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_SPACE_DISK_SPACE_H_

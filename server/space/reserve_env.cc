@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // Repeats `attempt`, which needs up to `bytes`, while the reserve has space.
@@ -115,4 +115,4 @@ std::unique_ptr<Env> NewReserveEnv(Env* base, const std::string& directory,
   return std::make_unique<ReserveEnv>(base, directory, reserve);
 }
 
-}  // namespace strata
+}  // namespace strata::server

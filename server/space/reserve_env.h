@@ -7,7 +7,7 @@
 #include "base/env.h"
 #include "server/space/disk_reserve.h"
 
-namespace strata {
+namespace strata::server {
 
 // Returns an Env that forwards to `base`. If creating, writing or renaming a
 // file below `directory` finds the disk full, it takes space from `reserve` and
@@ -17,6 +17,6 @@ namespace strata {
 std::unique_ptr<Env> NewReserveEnv(Env* base, const std::string& directory,
                                    DiskReserve* reserve);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_SPACE_RESERVE_ENV_H_

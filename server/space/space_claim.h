@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <utility>
 
-namespace strata {
+namespace strata::server {
 
 // The disk space that a request in flight may still use (DiskSpace::TryClaim).
 // The destructor adds it to `*released`, which outlives the claim. Move-only.
@@ -29,6 +29,6 @@ class SpaceClaim {
   int64_t bytes_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_SPACE_SPACE_CLAIM_H_

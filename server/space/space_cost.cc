@@ -4,7 +4,7 @@
 
 #include "server/state/command.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // The headers of a record in the database and of its tombstone.
@@ -42,4 +42,4 @@ EntryEffect EffectOf(const raft::Entry& entry) {
           .compacts = request->has_compaction()};
 }
 
-}  // namespace strata
+}  // namespace strata::server

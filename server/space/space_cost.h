@@ -3,10 +3,10 @@
 
 #include <cstdint>
 
+#include "proto/raft_internal.pb.h"
 #include "raft/types.h"
-#include "rpc/proto/raft_internal.pb.h"
 
-namespace strata {
+namespace strata::server {
 
 // An upper estimate of the disk space that a request of `encoded_bytes` needs:
 // in the log, in the database, and for deleting its keys later. 0 for a request
@@ -26,6 +26,6 @@ constexpr int64_t CostOfBytes(uint64_t encoded_bytes) {
   return static_cast<int64_t>(encoded_bytes) * 5 / 2;
 }
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_SPACE_SPACE_COST_H_

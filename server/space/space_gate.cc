@@ -7,7 +7,7 @@
 #include "server/errors.h"
 #include "server/space/space_cost.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr Duration kPollInterval = std::chrono::milliseconds(10);
@@ -157,4 +157,4 @@ void SpaceGate::Stop() {
   for (const Waiter& waiter : waiters) waiter.done(errors::Stopped());
 }
 
-}  // namespace strata
+}  // namespace strata::server

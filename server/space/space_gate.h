@@ -14,7 +14,7 @@
 #include "base/status.h"
 #include "server/space/space_claim.h"
 
-namespace strata {
+namespace strata::server {
 
 // Admits requests that add data, before they are proposed, while this member's
 // disk and those of a quorum have headroom. When the measured headroom is used
@@ -114,6 +114,6 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
   int64_t waiting_cost_ GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_SPACE_SPACE_GATE_H_

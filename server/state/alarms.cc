@@ -3,11 +3,11 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "engine/level.h"
 #include "server/errors.h"
 #include "server/state/quota.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using etcdserverpb::AlarmRequest;
@@ -48,8 +48,8 @@ bool CanBeRaised(const AlarmRecord& alarm, std::string_view cluster_version) {
          alarm.type == etcdserverpb::CORRUPT;
 }
 
-Status Alarms::Restore(const Store& store) {
-  ASSIGN_OR_RETURN(const auto records, store.List(Table::kAlarm));
+Status Alarms::Restore(const engine::Store& store) {
+  ASSIGN_OR_RETURN(const auto records, store.List(engine::Table::kAlarm));
   const MutexLock lock(&mutex_);
   raised_.clear();
   for (const auto& [key, value] : records) {
@@ -64,7 +64,7 @@ Status Alarms::Restore(const Store& store) {
   return Status::Ok();
 }
 
-AlarmResult Alarms::Apply(const AlarmRequest& request, Store* store) {
+AlarmResult Alarms::Apply(const AlarmRequest& request, engine::Store* store) {
   const AlarmRecord alarm{MemberId(request.memberid()), request.alarm()};
   switch (request.action()) {
     case AlarmRequest::GET:
@@ -81,15 +81,15 @@ AlarmResult Alarms::Apply(const AlarmRequest& request, Store* store) {
   }
 }
 
-void Alarms::Raise(const AlarmRecord& alarm, Store* store) {
-  store->PutRecord(Table::kAlarm, RecordKey(alarm), "");
+void Alarms::Raise(const AlarmRecord& alarm, engine::Store* store) {
+  store->PutRecord(engine::Table::kAlarm, RecordKey(alarm), "");
   const MutexLock lock(&mutex_);
   raised_.insert(alarm);
   Count();
 }
 
-void Alarms::Clear(const AlarmRecord& alarm, Store* store) {
-  store->EraseRecord(Table::kAlarm, RecordKey(alarm));
+void Alarms::Clear(const AlarmRecord& alarm, engine::Store* store) {
+  store->EraseRecord(engine::Table::kAlarm, RecordKey(alarm));
   const MutexLock lock(&mutex_);
   raised_.erase(alarm);
   Count();
@@ -142,4 +142,4 @@ bool Alarms::IsRaised(const AlarmRecord& alarm) const {
   return raised_.contains(alarm);
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -10,11 +10,11 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/store/store.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/state/apply_result.h"
 #include "server/state/cluster.h"
 
-namespace strata {
+namespace strata::server {
 
 // Whether the alarm can be raised in a cluster of this version. If not, the
 // response is empty, and the alarm must not be proposed: it stops etcd members.
@@ -28,12 +28,13 @@ class Alarms {
  public:
   // Loads the alarms from the store. Call before any other method, and whenever
   // the store's content has been replaced.
-  Status Restore(const Store& store);
+  Status Restore(const engine::Store& store);
 
   // Lists, raises or clears alarms as requested, and returns the alarms
   // concerned. Raising an alarm again changes nothing; clearing one that is not
   // raised returns an empty result.
-  AlarmResult Apply(const etcdserverpb::AlarmRequest& request, Store* store);
+  AlarmResult Apply(const etcdserverpb::AlarmRequest& request,
+                    engine::Store* store);
 
   // Why a request cannot be applied now; OK if it can. NOSPACE refuses requests
   // that add data: a put, a transaction with a put, a lease grant. A put in a
@@ -52,8 +53,8 @@ class Alarms {
 
  private:
   std::vector<AlarmRecord> ListType(int type) const;  // 0: all
-  void Raise(const AlarmRecord& alarm, Store* store);
-  void Clear(const AlarmRecord& alarm, Store* store);
+  void Raise(const AlarmRecord& alarm, engine::Store* store);
+  void Clear(const AlarmRecord& alarm, engine::Store* store);
   // Recomputes no_space_ and corrupt_ from raised_.
   void Count() REQUIRES(mutex_);
   bool AnyOf(int type) const REQUIRES(mutex_);
@@ -65,6 +66,6 @@ class Alarms {
   std::atomic<bool> corrupt_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_ALARMS_H_

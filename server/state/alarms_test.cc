@@ -9,7 +9,7 @@
 #include "server/state/quota.h"
 #include "server/testing/fake_member.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr char kNestedPut[] =
@@ -22,7 +22,7 @@ etcdserverpb::InternalRaftRequest RaftRequest(const std::string& text) {
 }
 
 Cluster ClusterAt(const std::string& version) {
-  Membership membership;
+  snapshot::Membership membership;
   membership.cluster_version = version;
   return Cluster(membership, {});
 }
@@ -87,4 +87,4 @@ TEST_F(NoSpaceTest, APlainPutIsStillProposed) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

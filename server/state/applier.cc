@@ -6,7 +6,7 @@
 #include "server/state/command.h"
 #include "server/state/convert.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 template <typename Result>
@@ -109,7 +109,7 @@ StatusOr<ApplyResult> Applier::DeleteRange(DeleteRangeRequest request,
 
 StatusOr<ApplyResult> Applier::GrantLease(
     const etcdserverpb::LeaseGrantRequest& request) {
-  const LeaseRecord lease{
+  const engine::LeaseRecord lease{
       .id = LeaseId(request.id()),
       .ttl_seconds = lessor_->LastingSeconds(request.ttl())};
   RETURN_IF_ERROR(store_->GrantLease(lease));
@@ -134,8 +134,8 @@ StatusOr<ApplyResult> Applier::CheckpointLeases(
     const LeaseId id(lease.id());
     RETURN_IF_ERROR(store_->CheckpointLease(id, lease.remaining_ttl()));
     if (persist_lease_checkpoints_) {
-      store_->PutRecord(Table::kLease, LeaseRecordKey(id),
-                        EncodeLeaseRecord(*store_->leases().Find(id)));
+      store_->PutRecord(engine::Table::kLease, engine::LeaseRecordKey(id),
+                        engine::EncodeLeaseRecord(*store_->leases().Find(id)));
     }
     lessor_->Checkpointed(id, lease.remaining_ttl());
   }
@@ -157,4 +157,4 @@ Status Applier::Replay(const raft::Entry& entry) {
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -5,8 +5,8 @@
 
 #include "base/status.h"
 #include "engine/store/store.h"
+#include "proto/raft_internal.pb.h"
 #include "raft/types.h"
-#include "rpc/proto/raft_internal.pb.h"
 #include "server/auth/auth_store.h"
 #include "server/state/alarms.h"
 #include "server/state/apply_result.h"
@@ -14,11 +14,11 @@
 #include "server/state/lessor.h"
 #include "server/stats/node_stats.h"
 
-namespace strata {
+namespace strata::server {
 
 // The parts that entries change, which all outlive the applier, and its option.
 struct AppliedTo {
-  Store* store = nullptr;
+  engine::Store* store = nullptr;
   Cluster* cluster = nullptr;
   Alarms* alarms = nullptr;
   Lessor* lessor = nullptr;
@@ -78,7 +78,7 @@ class Applier {
   StatusOr<ApplyResult> CheckpointLeases(
       const etcdserverpb::LeaseCheckpointRequest& request);
 
-  Store* const store_;
+  engine::Store* const store_;
   Cluster* const cluster_;
   Alarms* const alarms_;
   Lessor* const lessor_;
@@ -89,6 +89,6 @@ class Applier {
   Status damage_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_APPLIER_H_

@@ -9,7 +9,7 @@
 #include "server/auth/auth_result.h"
 #include "server/load/deferred_reads.h"
 
-namespace strata {
+namespace strata::server {
 
 struct CompactResult {
   Revision revision;  // the store's current revision
@@ -39,6 +39,6 @@ using ApplyResult = std::variant<std::monostate, PutResult, DeleteRangeResult,
                                  TxnResult, CompactResult, LeaseGrantResult,
                                  AlarmResult, AuthResult, DeferredResult>;
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_APPLY_RESULT_H_

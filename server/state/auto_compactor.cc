@@ -6,7 +6,7 @@
 
 #include "engine/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr Duration kRevisionStep = std::chrono::minutes(5);
@@ -87,4 +87,4 @@ void AutoCompactor::Compact(Revision revision) {
   });
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -13,7 +13,7 @@
 #include "base/types.h"
 #include "server/options.h"
 
-namespace strata {
+namespace strata::server {
 
 // Compacts as etcd's automatic compaction does.
 //
@@ -65,6 +65,6 @@ class AutoCompactor {
   Revision last_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_AUTO_COMPACTOR_H_

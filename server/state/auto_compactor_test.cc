@@ -7,7 +7,7 @@
 
 #include "base/testing/sim_loop.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using std::chrono::hours;
@@ -85,4 +85,4 @@ TEST_F(AutoCompactorTest, TheLastRevisionsAreKept) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -4,13 +4,13 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "engine/level.h"
 #include "engine/meta.h"
 #include "server/errors.h"
 #include "server/state/new_voter.h"
 #include "snapshot/go_json.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr std::string_view kClusterVersionKey = "clusterVersion";
@@ -45,11 +45,13 @@ bool HasV2Requests(const std::string& version) {
   return level.ok() && level->ProposesV2Requests();
 }
 
-void SaveStorageVersion(const std::string& cluster_version, Store* store) {
+void SaveStorageVersion(const std::string& cluster_version,
+                        engine::Store* store) {
   if (const auto storage = StorageVersion(cluster_version)) {
-    store->PutRecord(Table::kMeta, meta::kStorageVersion, *storage);
+    store->PutRecord(engine::Table::kMeta, engine::meta::kStorageVersion,
+                     *storage);
   } else {
-    store->EraseRecord(Table::kMeta, meta::kStorageVersion);
+    store->EraseRecord(engine::Table::kMeta, engine::meta::kStorageVersion);
   }
 }
 
@@ -78,7 +80,7 @@ std::optional<std::string> StorageVersion(const std::string& cluster_version) {
   return level->ClusterVersion();
 }
 
-Status Cluster::Apply(const Command& command, Store* store) {
+Status Cluster::Apply(const Command& command, engine::Store* store) {
   if (const auto* change = std::get_if<raft::ConfChange>(&command)) {
     return ApplyConfChange(*change, store);
   }
@@ -91,7 +93,7 @@ Status Cluster::Apply(const Command& command, Store* store) {
 }
 
 Status Cluster::Apply(const etcdserverpb::InternalRaftRequest& request,
-                      Store* store) {
+                      engine::Store* store) {
   if (request.has_v2()) return ApplyV2(request.v2(), store);
   if (HasHashAlone(request) && HashesPasswords(membership().cluster_version)) {
     ++snapshots_wanted_;
@@ -116,14 +118,15 @@ Status Cluster::Apply(const etcdserverpb::InternalRaftRequest& request,
   return Status::Ok();
 }
 
-Status Cluster::ApplyV2(const etcdserverpb::Request& request, Store* store) {
+Status Cluster::ApplyV2(const etcdserverpb::Request& request,
+                        engine::Store* store) {
   ASSIGN_OR_RETURN(const V2Put put, ParseV2Put(request));
   if (put.kind == V2Put::Kind::kClusterVersion) {
     RETURN_IF_ERROR(CheckVersion(put.value));
     SetVersion(put.value, store);
     return Status::Ok();
   }
-  const auto attributes = DecodeMemberJson(put.value);
+  const auto attributes = snapshot::DecodeMemberJson(put.value);
   // This is not corruption: the proposer sent invalid attributes.
   if (!attributes.ok()) {
     return InvalidArgumentError(request.path() + ": " +
@@ -133,7 +136,8 @@ Status Cluster::ApplyV2(const etcdserverpb::Request& request, Store* store) {
                        store);
 }
 
-Status Cluster::ApplyConfChange(const raft::ConfChange& change, Store* store) {
+Status Cluster::ApplyConfChange(const raft::ConfChange& change,
+                                engine::Store* store) {
   const MutexLock lock(&mutex_);
   if (!CheckLocked(change).ok()) return Status::Ok();
   StatusOr<raft::Configuration> counted =
@@ -141,8 +145,8 @@ Status Cluster::ApplyConfChange(const raft::ConfChange& change, Store* store) {
   if (!counted.ok()) return Status::Ok();
   counted_ = *std::move(counted);
   if (store != nullptr) {
-    store->PutRecord(Table::kMeta, meta::kConfState,
-                     EncodeConfStateJson(counted_.ToConfState()));
+    store->PutRecord(engine::Table::kMeta, engine::meta::kConfState,
+                     snapshot::EncodeConfStateJson(counted_.ToConfState()));
   }
   if (change.type == raft::ConfChangeType::kRemoveNode) {
     membership_.members.erase(change.node);
@@ -152,20 +156,21 @@ Status Cluster::ApplyConfChange(const raft::ConfChange& change, Store* store) {
         std::upper_bound(removed.begin(), removed.end(), change.node),
         change.node);
     if (store != nullptr) {
-      store->EraseRecord(Table::kMembers, HexId(change.node.value()));
-      store->PutRecord(Table::kMembersRemoved, HexId(change.node.value()),
-                       kRemovedMark);
+      store->EraseRecord(engine::Table::kMembers, HexId(change.node.value()));
+      store->PutRecord(engine::Table::kMembersRemoved,
+                       HexId(change.node.value()), kRemovedMark);
     }
     return Status::Ok();
   }
   if (IsPromotion(change)) {
-    MemberRecord& member = membership_.members[change.node];
+    snapshot::MemberRecord& member = membership_.members[change.node];
     member.is_learner = false;
     member.becomes_voter = false;
     SaveMember(member, store);
     return Status::Ok();
   }
-  ASSIGN_OR_RETURN(MemberRecord member, DecodeMemberJson(change.context));
+  ASSIGN_OR_RETURN(snapshot::MemberRecord member,
+                   snapshot::DecodeMemberJson(change.context));
   member.id = change.node;
   // Raft takes the role from the type of the change, so the record does too.
   if (change.type == raft::ConfChangeType::kAddNode) member.is_learner = false;
@@ -183,7 +188,8 @@ Status Cluster::ApplyConfChange(const raft::ConfChange& change, Store* store) {
 
 // The update may have been proposed before the member was promoted, so the
 // learner mark is set only if raft still counts the member as a learner.
-void Cluster::Update(const MemberRecord& update, MemberRecord* member) const {
+void Cluster::Update(const snapshot::MemberRecord& update,
+                     snapshot::MemberRecord* member) const {
   member->peer_urls = update.peer_urls;
   const bool marks = update.is_learner && CountsAsLearner(member->id);
   // An update with `becomes_voter` comes from strata and restores a lost mark.
@@ -210,21 +216,22 @@ bool Cluster::UpdateReplacesMark() const {
 
 Status Cluster::SetAttributes(MemberId id, const std::string& name,
                               const std::vector<std::string>& client_urls,
-                              Store* store) {
+                              engine::Store* store) {
   const MutexLock lock(&mutex_);
   auto at = membership_.members.find(id);
   if (at == membership_.members.end()) return Status::Ok();  // removed since
   // Replace invalid UTF-8, to match what the tables and a snapshot would
   // return.
-  ASSIGN_OR_RETURN(MemberRecord kept,
-                   DecodeMemberJson(EncodeAttributesJson(name, client_urls)));
+  ASSIGN_OR_RETURN(snapshot::MemberRecord kept,
+                   snapshot::DecodeMemberJson(
+                       snapshot::EncodeAttributesJson(name, client_urls)));
   at->second.name = std::move(kept.name);
   at->second.client_urls = std::move(kept.client_urls);
   SaveMember(at->second, store);
   return Status::Ok();
 }
 
-void Cluster::SetVersion(const std::string& version, Store* store) {
+void Cluster::SetVersion(const std::string& version, engine::Store* store) {
   const MutexLock lock(&mutex_);
   if (downgrade_.enabled ||
       (HasV2Requests(membership_.cluster_version) && !HasV2Requests(version))) {
@@ -232,33 +239,36 @@ void Cluster::SetVersion(const std::string& version, Store* store) {
   }
   membership_.cluster_version = version;
   if (store != nullptr) {
-    store->PutRecord(Table::kCluster, kClusterVersionKey, version);
+    store->PutRecord(engine::Table::kCluster, kClusterVersionKey, version);
     SaveStorageVersion(version, store);
   }
 }
 
 // As etcd: {"target-version":"3.4.0","enabled":true}
-void Cluster::SetDowngrade(const Downgrade& downgrade, Store* store) {
+void Cluster::SetDowngrade(const Downgrade& downgrade, engine::Store* store) {
   ++snapshots_wanted_;
   if (store == nullptr) return;  // Restore has loaded the downgrade
   const MutexLock lock(&mutex_);
   downgrade_ = downgrade;
   if (!downgrade.enabled) downgrade_.target.clear();
-  const OrderedJson json = {{"target-version", downgrade_.target},
-                            {"enabled", downgrade_.enabled}};
-  store->PutRecord(Table::kCluster, kDowngradeKey, DumpLikeGo(json));
+  const snapshot::OrderedJson json = {{"target-version", downgrade_.target},
+                                      {"enabled", downgrade_.enabled}};
+  store->PutRecord(engine::Table::kCluster, kDowngradeKey,
+                   snapshot::DumpLikeGo(json));
 }
 
-Status Cluster::Restore(const Store& store) {
-  ASSIGN_OR_RETURN(const auto records, store.List(Table::kCluster));
+Status Cluster::Restore(const engine::Store& store) {
+  ASSIGN_OR_RETURN(const auto records, store.List(engine::Table::kCluster));
   const MutexLock lock(&mutex_);
   downgrade_ = {};
   for (const auto& [key, value] : records) {
     if (key != kDowngradeKey) continue;
-    const OrderedJson json =
-        OrderedJson::parse(value, nullptr, /*allow_exceptions=*/false);
-    const OrderedJson* const enabled = FindField(json, "enabled");
-    const OrderedJson* const target = FindField(json, "target-version");
+    const snapshot::OrderedJson json = snapshot::OrderedJson::parse(
+        value, nullptr, /*allow_exceptions=*/false);
+    const snapshot::OrderedJson* const enabled =
+        snapshot::FindField(json, "enabled");
+    const snapshot::OrderedJson* const target =
+        snapshot::FindField(json, "target-version");
     downgrade_.enabled =
         enabled != nullptr && enabled->is_boolean() && enabled->get<bool>();
     if (target != nullptr && target->is_string()) {
@@ -268,20 +278,22 @@ Status Cluster::Restore(const Store& store) {
   return Status::Ok();
 }
 
-void Cluster::SaveMember(const MemberRecord& member, Store* store) {
+void Cluster::SaveMember(const snapshot::MemberRecord& member,
+                         engine::Store* store) {
   if (store == nullptr) return;
-  store->PutRecord(Table::kMembers, HexId(member.id.value()),
-                   EncodeMemberJson(member));
+  store->PutRecord(engine::Table::kMembers, HexId(member.id.value()),
+                   snapshot::EncodeMemberJson(member));
 }
 
-void Cluster::Replace(Membership membership, const raft::ConfState& counted) {
+void Cluster::Replace(snapshot::Membership membership,
+                      const raft::ConfState& counted) {
   const MutexLock lock(&mutex_);
   counted_ = raft::Configuration::From(counted);
   membership_ = std::move(membership);
   std::sort(membership_.removed.begin(), membership_.removed.end());
 }
 
-std::optional<MemberRecord> Cluster::Find(MemberId id) const {
+std::optional<snapshot::MemberRecord> Cluster::Find(MemberId id) const {
   const MutexLock lock(&mutex_);
   const auto at = membership_.members.find(id);
   if (at == membership_.members.end()) return std::nullopt;
@@ -301,7 +313,7 @@ bool Cluster::IsRemoved(MemberId id) const {
   return std::find(removed.begin(), removed.end(), id) != removed.end();
 }
 
-Membership Cluster::membership() const {
+snapshot::Membership Cluster::membership() const {
   const MutexLock lock(&mutex_);
   return membership_;
 }
@@ -324,4 +336,4 @@ bool Cluster::IsAlone(MemberId self) const {
          membership_.members.contains(self);
 }
 
-}  // namespace strata
+}  // namespace strata::server

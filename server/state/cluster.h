@@ -16,7 +16,7 @@
 #include "server/state/command.h"
 #include "snapshot/snap_file.h"
 
-namespace strata {
+namespace strata::server {
 
 // The cluster's version while that of some member is not known.
 inline constexpr char kLeastVersion[] = "3.0.0";
@@ -52,7 +52,7 @@ class Cluster {
   Cluster() = default;
   // `counted` is raft's configuration at the same entry. All members must have
   // the same `max_learners`, or they disagree on a change.
-  Cluster(Membership start, const raft::ConfState& counted,
+  Cluster(snapshot::Membership start, const raft::ConfState& counted,
           size_t max_learners = kMaxLearners)
       : max_learners_(max_learners),
         membership_(std::move(start)),
@@ -61,9 +61,10 @@ class Cluster {
   // Applies what concerns the cluster; other commands change nothing, nor does
   // one that is refused. `store` gets the same change in its tables; null while
   // entries are replayed that the backend already has.
-  Status Apply(const Command& command, Store* store);
+  Status Apply(const Command& command, engine::Store* store);
   // Returns the reason if the request is refused; all members get the same one.
-  Status Apply(const etcdserverpb::InternalRaftRequest& request, Store* store);
+  Status Apply(const etcdserverpb::InternalRaftRequest& request,
+               engine::Store* store);
 
   // Sets the raft configuration stored in the database, for use while entries
   // that the database has are replayed. The log does not say whether a
@@ -77,11 +78,11 @@ class Cluster {
 
   // Loads the downgrade state, which a Membership lacks. Call before any other
   // method, and whenever the store's content has been replaced.
-  Status Restore(const Store& store);
+  Status Restore(const engine::Store& store);
   // A snapshot of another member has taken the place of everything.
-  void Replace(Membership membership, const raft::ConfState& counted);
+  void Replace(snapshot::Membership membership, const raft::ConfState& counted);
 
-  Membership membership() const;
+  snapshot::Membership membership() const;
   Downgrade downgrade() const;
   // Counts the applied entries that an etcd member must not read from the log:
   // the start and end of a downgrade and version changes during it, learners
@@ -89,7 +90,7 @@ class Cluster {
   // password hashes at versions whose members hash passwords themselves. A raft
   // snapshot after each such entry hides it.
   uint64_t snapshots_wanted() const { return snapshots_wanted_; }
-  std::optional<MemberRecord> Find(MemberId id) const;
+  std::optional<snapshot::MemberRecord> Find(MemberId id) const;
   bool IsRemoved(MemberId id) const;
   // False for a learner that becomes a voter by itself.
   bool IsLearner(MemberId id) const;
@@ -99,33 +100,33 @@ class Cluster {
   bool IsAlone(MemberId self) const;
 
  private:
-  Status ApplyConfChange(const raft::ConfChange& change, Store* store);
+  Status ApplyConfChange(const raft::ConfChange& change, engine::Store* store);
   Status CheckLocked(const raft::ConfChange& change) const REQUIRES(mutex_);
   Status CheckAdd(const raft::ConfChange& change) const REQUIRES(mutex_);
   // `with_new_voters` includes learners that become voters by themselves.
   size_t CountLearners(bool with_new_voters) const REQUIRES(mutex_);
-  Status CheckUrls(const MemberRecord& member) const REQUIRES(mutex_);
-  Status ApplyV2(const etcdserverpb::Request& request, Store* store);
-  void Update(const MemberRecord& update, MemberRecord* member) const
-      REQUIRES(mutex_);
+  Status CheckUrls(const snapshot::MemberRecord& member) const REQUIRES(mutex_);
+  Status ApplyV2(const etcdserverpb::Request& request, engine::Store* store);
+  void Update(const snapshot::MemberRecord& update,
+              snapshot::MemberRecord* member) const REQUIRES(mutex_);
   bool UpdateReplacesMark() const REQUIRES(mutex_);
   bool CountsAsLearner(MemberId id) const REQUIRES(mutex_);
   Status SetAttributes(MemberId id, const std::string& name,
                        const std::vector<std::string>& client_urls,
-                       Store* store);
-  void SetVersion(const std::string& version, Store* store);
-  void SetDowngrade(const Downgrade& downgrade, Store* store);
-  void SaveMember(const MemberRecord& member, Store* store);
+                       engine::Store* store);
+  void SetVersion(const std::string& version, engine::Store* store);
+  void SetDowngrade(const Downgrade& downgrade, engine::Store* store);
+  void SaveMember(const snapshot::MemberRecord& member, engine::Store* store);
 
   const size_t max_learners_ = kMaxLearners;
   mutable Mutex mutex_;
-  Membership membership_ GUARDED_BY(mutex_);
+  snapshot::Membership membership_ GUARDED_BY(mutex_);
   raft::Configuration counted_ GUARDED_BY(mutex_);
   std::optional<raft::ConfState> stored_ GUARDED_BY(mutex_);
   Downgrade downgrade_ GUARDED_BY(mutex_);
   std::atomic<uint64_t> snapshots_wanted_ = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_CLUSTER_H_

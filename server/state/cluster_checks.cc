@@ -7,20 +7,21 @@
 #include "snapshot/go_json.h"
 
 // Whether a change of members has any effect.
-namespace strata {
+namespace strata::server {
 
 // {"id":..,"peerURLs":null,"isPromote":true}
 std::string EncodePromotion(MemberId id) {
-  std::string json = EncodeMemberJson({.id = id});
+  std::string json = snapshot::EncodeMemberJson({.id = id});
   json.pop_back();
   return json + ",\"isPromote\":true}";
 }
 
 bool IsPromotion(const raft::ConfChange& change) {
   if (change.type != raft::ConfChangeType::kAddNode) return false;
-  const OrderedJson json =
-      OrderedJson::parse(change.context, nullptr, /*allow_exceptions=*/false);
-  const OrderedJson* const mark = FindField(json, "isPromote");
+  const snapshot::OrderedJson json = snapshot::OrderedJson::parse(
+      change.context, nullptr, /*allow_exceptions=*/false);
+  const snapshot::OrderedJson* const mark =
+      snapshot::FindField(json, "isPromote");
   return mark != nullptr && mark->is_boolean() && mark->get<bool>();
 }
 
@@ -48,7 +49,8 @@ Status Cluster::CheckLocked(const raft::ConfChange& change) const {
                  : errors::NotEnoughStarted();
     case raft::ConfChangeType::kUpdateNode: {
       if (!known) return errors::MemberNotFound();
-      ASSIGN_OR_RETURN(MemberRecord member, DecodeMemberJson(change.context));
+      ASSIGN_OR_RETURN(snapshot::MemberRecord member,
+                       snapshot::DecodeMemberJson(change.context));
       member.id = change.node;
       return CheckUrls(member);
     }
@@ -65,7 +67,8 @@ Status Cluster::CheckAdd(const raft::ConfChange& change) const {
     return at->second.is_learner || made ? Status::Ok() : errors::NotLearner();
   }
   if (at != membership_.members.end()) return errors::MemberExists();
-  ASSIGN_OR_RETURN(MemberRecord member, DecodeMemberJson(change.context));
+  ASSIGN_OR_RETURN(snapshot::MemberRecord member,
+                   snapshot::DecodeMemberJson(change.context));
   member.id = change.node;
   RETURN_IF_ERROR(CheckUrls(member));
   if (change.type != raft::ConfChangeType::kAddLearnerNode ||
@@ -86,7 +89,7 @@ size_t Cluster::CountLearners(bool with_new_voters) const {
   return learners;
 }
 
-Status Cluster::CheckUrls(const MemberRecord& member) const {
+Status Cluster::CheckUrls(const snapshot::MemberRecord& member) const {
   for (const auto& [id, other] : membership_.members) {
     if (id == member.id) continue;
     for (const std::string& url : member.peer_urls) {
@@ -99,4 +102,4 @@ Status Cluster::CheckUrls(const MemberRecord& member) const {
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::server

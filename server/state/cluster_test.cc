@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr MemberId kVoter(1);
@@ -30,7 +30,7 @@ class ClusterTest : public testing::Test {
     Apply(
         {.type = raft::ConfChangeType::kUpdateNode,
          .node = kOther,
-         .context = EncodeMemberJson(
+         .context = snapshot::EncodeMemberJson(
              {.id = kOther, .peer_urls = {"new"}, .is_learner = is_learner})});
   }
   void Promote() {
@@ -79,4 +79,4 @@ TEST_F(ClusterTest, AHashWithoutItsPasswordIsHiddenFromEtcd34) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

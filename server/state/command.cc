@@ -13,10 +13,10 @@
 #include "base/bytes.h"
 #include "base/utf8.h"
 #include "base/wire.h"
-#include "engine/level.h"
 #include "server/auth/auth_store.h"
+#include "strata/level.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -282,4 +282,4 @@ StatusOr<V2Put> ParseV2Put(const etcdserverpb::Request& request) {
                             ", cannot be applied: strata has no v2 API");
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -5,10 +5,10 @@
 #include <variant>
 
 #include "base/status.h"
+#include "proto/raft_internal.pb.h"
 #include "raft/types.h"
-#include "rpc/proto/raft_internal.pb.h"
 
-namespace strata {
+namespace strata::server {
 
 // What a log entry asks for. std::monostate: the empty entry of a new leader.
 using Command = std::variant<std::monostate, raft::ConfChange,
@@ -38,6 +38,6 @@ struct V2Put {
 // Unimplemented for those that would make one.
 StatusOr<V2Put> ParseV2Put(const etcdserverpb::Request& request);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_COMMAND_H_

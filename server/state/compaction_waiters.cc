@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace strata {
+namespace strata::server {
 
 void CompactionWaiters::Wait(Revision revision, std::function<void()> done) {
   {
@@ -28,4 +28,4 @@ void CompactionWaiters::Finished(Revision revision) {
   for (auto& [at, done] : ready) done();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -7,7 +7,7 @@
 #include "base/mutex.h"
 #include "base/types.h"
 
-namespace strata {
+namespace strata::server {
 
 // The callers that wait for a compaction to free its space. Thread-safe.
 class CompactionWaiters {
@@ -23,6 +23,6 @@ class CompactionWaiters {
   std::multimap<Revision, std::function<void()>> waiting_ GUARDED_BY(mutex_);
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_COMPACTION_WAITERS_H_

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // The enums have etcd's numbers.
@@ -96,16 +96,16 @@ struct OpToProto {
   etcdserverpb::RequestOp* op;
 
   void operator()(const RangeRequest& request) const {
-    ToProto(request, op->mutable_request_range());
+    server::ToProto(request, op->mutable_request_range());
   }
   void operator()(const PutRequest& request) const {
-    ToProto(request, op->mutable_request_put());
+    server::ToProto(request, op->mutable_request_put());
   }
   void operator()(const DeleteRangeRequest& request) const {
-    ToProto(request, op->mutable_request_delete_range());
+    server::ToProto(request, op->mutable_request_delete_range());
   }
   void operator()(const std::unique_ptr<TxnRequest>& request) const {
-    ToProto(*request, op->mutable_request_txn());
+    server::ToProto(*request, op->mutable_request_txn());
   }
 };
 
@@ -201,4 +201,4 @@ void ToProto(const TxnRequest& request, etcdserverpb::TxnRequest* message) {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -2,12 +2,12 @@
 #define STRATA_SERVER_STATE_CONVERT_H_
 
 #include "engine/requests.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
 // Between etcd's messages and the store's requests. What FromProto returns
 // borrows its bytes from the message. A number that is none of an enum's names
 // is passed on as it is: validation and the store say what etcd does with it.
-namespace strata {
+namespace strata::server {
 
 RangeRequest FromProto(const etcdserverpb::RangeRequest& request);
 PutRequest FromProto(const etcdserverpb::PutRequest& request);
@@ -20,6 +20,6 @@ void ToProto(const DeleteRangeRequest& request,
              etcdserverpb::DeleteRangeRequest* message);
 void ToProto(const TxnRequest& request, etcdserverpb::TxnRequest* message);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_CONVERT_H_

@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 
-namespace strata {
+namespace strata::server {
 
 class CorruptionChecker::State
     : public std::enable_shared_from_this<CorruptionChecker::State> {
@@ -45,18 +45,19 @@ class CorruptionChecker::State
           if (!self->stopped_) function();
         });
   }
-  void Hash(Revision revision, std::function<void(const HashKvResult&)> then);
+  void Hash(Revision revision,
+            std::function<void(const engine::HashKvResult&)> then);
   void AskOthers(Revision revision,
                  const std::function<void(const Answers&)>& then);
 
   void CheckByTime();
-  void Confirm(const HashKvResult& before, const Answers& answers);
-  void Compare(const HashKvResult& before, const HashKvResult& after,
-               const Answers& answers);
+  void Confirm(const engine::HashKvResult& before, const Answers& answers);
+  void Compare(const engine::HashKvResult& before,
+               const engine::HashKvResult& after, const Answers& answers);
   void CheckCompaction();
-  void CheckNewest(std::vector<HashKvResult> hashes);
+  void CheckNewest(std::vector<engine::HashKvResult> hashes);
   // Whether all others have answered for that compaction.
-  bool CompareCompaction(Revision compacted, const HashKvResult& own,
+  bool CompareCompaction(Revision compacted, const engine::HashKvResult& own,
                          const Answers& answers);
   void Raise(MemberId member, const std::string& why);
 
@@ -70,14 +71,16 @@ class CorruptionChecker::State
 };
 
 void CorruptionChecker::State::Hash(
-    Revision revision, std::function<void(const HashKvResult&)> then) {
-  world_.worker->Post([self = shared_from_this(), revision,
-                       then = std::move(then)] {
-    const StatusOr<HashKvResult> hash = self->world_.store->HashKv(revision);
-    if (hash.ok()) return self->OnLoop([then, hash = *hash] { then(hash); });
-    self->world_.logger->Warn("cannot compute the hash of the keys",
-                              {{"error", hash.status()}});
-  });
+    Revision revision, std::function<void(const engine::HashKvResult&)> then) {
+  world_.worker->Post(
+      [self = shared_from_this(), revision, then = std::move(then)] {
+        const StatusOr<engine::HashKvResult> hash =
+            self->world_.store->HashKv(revision);
+        if (hash.ok())
+          return self->OnLoop([then, hash = *hash] { then(hash); });
+        self->world_.logger->Warn("cannot compute the hash of the keys",
+                                  {{"error", hash.status()}});
+      });
 }
 
 void CorruptionChecker::State::AskOthers(
@@ -102,7 +105,7 @@ void CorruptionChecker::State::AskOthers(
 void CorruptionChecker::State::CheckByTime() {
   Later(options_.period, &State::CheckByTime);
   if (!world_.leads()) return;
-  Hash(Revision(), [this](const HashKvResult& before) {
+  Hash(Revision(), [this](const engine::HashKvResult& before) {
     AskOthers(before.current, [this, before](const Answers& answers) {
       Confirm(before, answers);
     });
@@ -110,7 +113,7 @@ void CorruptionChecker::State::CheckByTime() {
 }
 
 // Confirms that this member still leads and has all that the others had hashed.
-void CorruptionChecker::State::Confirm(const HashKvResult& before,
+void CorruptionChecker::State::Confirm(const engine::HashKvResult& before,
                                        const Answers& answers) {
   world_.read_index(
       [self = shared_from_this(), before, answers](const Status& status) {
@@ -123,8 +126,8 @@ void CorruptionChecker::State::Confirm(const HashKvResult& before,
       });
 }
 
-void CorruptionChecker::State::Compare(const HashKvResult& before,
-                                       const HashKvResult& after,
+void CorruptionChecker::State::Compare(const engine::HashKvResult& before,
+                                       const engine::HashKvResult& after,
                                        const Answers& answers) {
   if (!world_.leads()) return;
   if (before.current == after.current &&
@@ -165,7 +168,7 @@ void CorruptionChecker::State::CheckCompaction() {
   if (world_.hashes_compact_revision) {
     return CheckNewest(world_.store->CompactionHashes());
   }
-  Hash(Revision(), [this, compacted](const HashKvResult& own) {
+  Hash(Revision(), [this, compacted](const engine::HashKvResult& own) {
     AskOthers(own.hash_revision, [=, this](const Answers& answers) {
       if (CompareCompaction(compacted, own, answers)) {
         checked_compaction_ = compacted;
@@ -177,11 +180,12 @@ void CorruptionChecker::State::CheckCompaction() {
 
 // Checks the newest unchecked compaction. If a member does not have it, falls
 // back to the compaction before.
-void CorruptionChecker::State::CheckNewest(std::vector<HashKvResult> hashes) {
+void CorruptionChecker::State::CheckNewest(
+    std::vector<engine::HashKvResult> hashes) {
   if (hashes.empty() || hashes.back().hash_revision <= checked_compaction_) {
     return world_.logger->Info(kCompactionChecked);
   }
-  const HashKvResult own = hashes.back();
+  const engine::HashKvResult own = hashes.back();
   hashes.pop_back();
   AskOthers(own.hash_revision,
             [this, own, hashes = std::move(hashes)](const Answers& answers) {
@@ -194,9 +198,9 @@ void CorruptionChecker::State::CheckNewest(std::vector<HashKvResult> hashes) {
             });
 }
 
-bool CorruptionChecker::State::CompareCompaction(Revision compacted,
-                                                 const HashKvResult& own,
-                                                 const Answers& answers) {
+bool CorruptionChecker::State::CompareCompaction(
+    Revision compacted, const engine::HashKvResult& own,
+    const Answers& answers) {
   // Group the members by hash.
   std::map<uint32_t, std::vector<MemberId>> members = {
       {own.hash, {world_.self}}};
@@ -263,4 +267,4 @@ CorruptionChecker::~CorruptionChecker() = default;
 void CorruptionChecker::Start() { state_->Start(); }
 void CorruptionChecker::Stop() { state_->Stop(); }
 
-}  // namespace strata
+}  // namespace strata::server

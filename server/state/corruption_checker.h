@@ -13,7 +13,7 @@
 #include "engine/store/store.h"
 #include "server/options.h"
 
-namespace strata {
+namespace strata::server {
 
 // A member's hash of its keys, up to the requested revision.
 struct MemberHash {
@@ -36,7 +36,7 @@ class CorruptionChecker {
     MemberId self = {};
     Loop* loop = nullptr;
     Loop* worker = nullptr;  // where hashes are computed, which takes long
-    Store* store = nullptr;
+    engine::Store* store = nullptr;
     Logger* logger = nullptr;
     std::function<bool()> leads = {};
     std::function<std::vector<MemberId>()> others = {};
@@ -63,6 +63,6 @@ class CorruptionChecker {
   const std::shared_ptr<State> state_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_CORRUPTION_CHECKER_H_

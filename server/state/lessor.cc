@@ -8,7 +8,7 @@
 #include "engine/store/lease_table.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // Leases looked at in one step of the loop.
@@ -36,10 +36,11 @@ void Lessor::Stop() {
   anchor_->lessor = nullptr;
 }
 
-void Lessor::Promote(const std::vector<LeaseRecord>& leases, Duration extend) {
+void Lessor::Promote(const std::vector<engine::LeaseRecord>& leases,
+                     Duration extend) {
   const MutexLock lock(&mutex_);
   leading_ = true;
-  for (const LeaseRecord& lease : leases) Start(lease, extend);
+  for (const engine::LeaseRecord& lease : leases) Start(lease, extend);
   ScheduleWork();
 }
 
@@ -61,14 +62,14 @@ void Lessor::Demote() {
   for (const auto& reply : waiting) reply(errors::LeaderChanged());
 }
 
-void Lessor::Granted(const LeaseRecord& lease) {
+void Lessor::Granted(const engine::LeaseRecord& lease) {
   const MutexLock lock(&mutex_);
   if (!leading_) return;
   Start(lease, Duration::zero());
   ScheduleWork();
 }
 
-void Lessor::Start(const LeaseRecord& record, Duration extend) {
+void Lessor::Start(const engine::LeaseRecord& record, Duration extend) {
   Lease& lease = leases_[record.id];
   lease.id = record.id;
   lease.ttl_seconds = record.ttl_seconds;
@@ -240,4 +241,4 @@ void Lessor::EndRevoke(LeaseId id, const Status& status) {
   StartRevokes();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -19,7 +19,7 @@
 #include "base/types.h"
 #include "engine/store/lease_table.h"
 
-namespace strata {
+namespace strata::server {
 
 // Expires leases by the leader's clock. The log says which leases exist and
 // their TTLs (engine/store/lease_table.h); this class tracks their remaining
@@ -61,7 +61,7 @@ class Lessor {
   // Promote is called when this member becomes the leader. It starts the clock
   // of all `leases`, adding `extend` for the time in which nobody could renew
   // them. After Demote, this member expires no leases.
-  void Promote(const std::vector<LeaseRecord>& leases, Duration extend);
+  void Promote(const std::vector<engine::LeaseRecord>& leases, Duration extend);
   void Demote();
   // Stops revoking, and waits for work running on the loop; do not call it on
   // the loop. Everything that a revocation needs must live until Stop returns.
@@ -72,7 +72,7 @@ class Lessor {
     return std::max(asked_seconds, least_seconds_);
   }
   // The log has granted or revoked a lease. A revoked one may be unknown.
-  void Granted(const LeaseRecord& lease);
+  void Granted(const engine::LeaseRecord& lease);
   void Revoked(LeaseId id);
   // The log has recorded the lease's remaining time; 0 means its full TTL.
   void Checkpointed(LeaseId id, int64_t remaining_seconds);
@@ -112,7 +112,8 @@ class Lessor {
     Lessor* lessor GUARDED_BY(mutex);
   };
 
-  void Start(const LeaseRecord& lease, Duration extend) REQUIRES(mutex_);
+  void Start(const engine::LeaseRecord& lease, Duration extend)
+      REQUIRES(mutex_);
   void SetDue(Lease* lease, Duration left) REQUIRES(mutex_);
   void SetCheckpoint(Lease* lease, Duration after) REQUIRES(mutex_);
   void ClearCheckpoint(Lease* lease) REQUIRES(mutex_);
@@ -153,6 +154,6 @@ class Lessor {
   Loop::TimerId work_timer_ GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_LESSOR_H_

@@ -4,7 +4,7 @@
 #include "server/state/lessor.h"
 
 // Checkpoints, which record the remaining time of long leases in the log.
-namespace strata {
+namespace strata::server {
 namespace {
 
 // The most leases in one checkpoint entry, as in etcd.
@@ -97,4 +97,4 @@ void Lessor::EndCheckpoint(const LeftOf& leases, const Status& status) {
   ScheduleWork();
 }
 
-}  // namespace strata
+}  // namespace strata::server

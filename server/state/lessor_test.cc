@@ -8,7 +8,7 @@
 #include "base/testing/sim_loop.h"
 #include "engine/store/lease_table.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using std::chrono::milliseconds;
@@ -179,7 +179,7 @@ class LessorCheckpointTest : public ::testing::Test {
  protected:
   LessorCheckpointTest() { Promote({}); }
 
-  void Promote(const std::vector<LeaseRecord>& leases) {
+  void Promote(const std::vector<engine::LeaseRecord>& leases) {
     lessor_.Promote(leases, Duration::zero());
   }
   void Grant(int64_t id, int64_t ttl) {
@@ -308,4 +308,4 @@ TEST_F(LessorTest, TheLongestLeaseDoesNotOverflow) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -2,7 +2,7 @@
 
 #include "snapshot/go_json.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr char kField[] = "becomesVoter";
@@ -10,8 +10,9 @@ constexpr char kField[] = "becomesVoter";
 }  // namespace
 
 // {"id":..,"peerURLs":[..],"isLearner":true,"becomesVoter":false}
-std::string EncodeNewMember(const MemberRecord& member, bool among_ours) {
-  std::string json = EncodeMemberJson(member);
+std::string EncodeNewMember(const snapshot::MemberRecord& member,
+                            bool among_ours) {
+  std::string json = snapshot::EncodeMemberJson(member);
   if (!among_ours || member.becomes_voter) return json;
   json.pop_back();
   return json + ",\"" + kField + "\":false}";
@@ -19,10 +20,10 @@ std::string EncodeNewMember(const MemberRecord& member, bool among_ours) {
 
 bool IsAmongOurs(const raft::ConfChange& change) {
   if (change.type != raft::ConfChangeType::kAddLearnerNode) return false;
-  const OrderedJson json =
-      OrderedJson::parse(change.context, nullptr, /*allow_exceptions=*/false);
-  const OrderedJson* const field = FindField(json, kField);
+  const snapshot::OrderedJson json = snapshot::OrderedJson::parse(
+      change.context, nullptr, /*allow_exceptions=*/false);
+  const snapshot::OrderedJson* const field = snapshot::FindField(json, kField);
   return field != nullptr && field->is_boolean();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -21,13 +21,14 @@
 // rule. An etcd member that joins later must not read a change from the log
 // that goes beyond its own rule: it gets a raft snapshot instead
 // (Cluster::snapshots_wanted).
-namespace strata {
+namespace strata::server {
 
 // The context of a change that adds a member.
-std::string EncodeNewMember(const MemberRecord& member, bool among_ours);
+std::string EncodeNewMember(const snapshot::MemberRecord& member,
+                            bool among_ours);
 // Whether the proposer of the change knew that all members ran strata.
 bool IsAmongOurs(const raft::ConfChange& change);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_NEW_VOTER_H_

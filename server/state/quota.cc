@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // What a key-value and a lease take beside their bytes.
@@ -48,4 +48,4 @@ bool HasOnlyNestedPuts(const etcdserverpb::InternalRaftRequest& request) {
   return !HasPut(txn.success()) && !HasPut(txn.failure()) && TxnCost(txn) > 0;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -3,9 +3,9 @@
 
 #include <cstdint>
 
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 
-namespace strata {
+namespace strata::server {
 
 // etcd's default quota, used when --quota-backend-bytes is 0.
 inline constexpr int64_t kDefaultQuotaBytes = int64_t{2} << 30;
@@ -19,6 +19,6 @@ uint64_t QuotaCost(const etcdserverpb::InternalRaftRequest& request);
 // transactions. etcd before 3.5.33, 3.6.14 and 3.7.1 gives it no cost.
 bool HasOnlyNestedPuts(const etcdserverpb::InternalRaftRequest& request);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_QUOTA_H_

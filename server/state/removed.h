@@ -3,7 +3,7 @@
 
 #include "base/status.h"
 
-namespace strata {
+namespace strata::server {
 
 // The status with which a removed member stops, or refuses to open. Nothing is
 // wrong, and nothing is left to do.
@@ -15,6 +15,6 @@ inline bool IsMemberRemoved(const Status& status) {
   return status == MemberRemovedError();
 }
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_REMOVED_H_

@@ -10,7 +10,7 @@
 #include "engine/errors.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using Ops = google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>;
@@ -212,4 +212,4 @@ Status CheckTxn(const etcdserverpb::TxnRequest& request, int64_t max_ops) {
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -4,12 +4,12 @@
 #include <cstdint>
 
 #include "base/status.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
 // The checks that etcd makes before it proposes a request, in etcd's order and
 // with its errors. They depend only on the message. Later, the store checks
 // that a revision exists, and the node that the request is not too large.
-namespace strata {
+namespace strata::server {
 
 // An unknown sort order or target is refused at every level, as from etcd 3.5.x
 // on (3.4 ignores the one and crashes on the other).
@@ -33,6 +33,6 @@ Status CheckTxn(const etcdserverpb::TxnRequest& request, int64_t max_ops);
 // `max_ops`, which allows 127; deeper ones are "too many operations".
 inline constexpr int kMaxTxnDepth = 48;
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_VALIDATE_H_

@@ -1,6 +1,6 @@
 #include "server/state/written_keys.h"
 
-namespace strata {
+namespace strata::server {
 
 void AddWrittenKeys(const etcdserverpb::InternalRaftRequest& request,
                     std::vector<std::string_view>* keys) {
@@ -13,4 +13,4 @@ void AddWrittenKeys(const etcdserverpb::InternalRaftRequest& request,
   }
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -4,9 +4,9 @@
 #include <string_view>
 #include <vector>
 
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 
-namespace strata {
+namespace strata::server {
 
 // Appends the keys that a request probably writes, for Store::Prefetch: of a
 // range the first, and of a transaction those that it writes if it succeeds.
@@ -14,6 +14,6 @@ namespace strata {
 void AddWrittenKeys(const etcdserverpb::InternalRaftRequest& request,
                     std::vector<std::string_view>* keys);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATE_WRITTEN_KEYS_H_

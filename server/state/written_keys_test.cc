@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 TEST(WrittenKeysTest, PutsDeletesAndTheSuccessOfATransaction) {
@@ -21,4 +21,4 @@ TEST(WrittenKeysTest, PutsDeletesAndTheSuccessOfATransaction) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr size_t kMaxBytes = 1024;
@@ -104,4 +104,4 @@ std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request) {
   return text;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -3,16 +3,16 @@
 
 #include <string>
 
-#include "rpc/proto/raft_internal.pb.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/raft_internal.pb.h"
+#include "proto/rpc.pb.h"
 
-namespace strata {
+namespace strata::server {
 
 // Describes a request in one short log line, much as etcd prints it. Values are
 // shown only by their length.
 std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request);
 std::string DescribeRange(const etcdserverpb::RangeRequest& request);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATS_DESCRIBE_REQUEST_H_

@@ -11,11 +11,11 @@
 #include "engine/store_stats.h"
 #include "server/stats/request_times.h"
 
-namespace strata {
+namespace strata::server {
 
 // What a member has done since it was opened. A value; durations in seconds.
 struct NodeStats {
-  StoreStats store = {};
+  engine::StoreStats store = {};
 
   uint64_t log_bytes = 0;           // written
   HistogramValue log_sync = {};     // a batch, written and synced
@@ -91,6 +91,6 @@ struct NodeCounters {
   Histogram received_sync{kSyncBounds};
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATS_NODE_STATS_H_

@@ -4,9 +4,9 @@
 #include <iterator>
 #include <utility>
 
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -94,4 +94,4 @@ std::vector<RequestTimes::Value> RequestTimes::Read(
   return values;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -15,7 +15,7 @@ namespace etcdserverpb {
 class InternalRaftRequest;
 }
 
-namespace strata {
+namespace strata::server {
 
 // How long requests took, with etcd's names and bounds.
 class RequestTimes {
@@ -79,6 +79,6 @@ class RequestTimes {
                                          Histogram{kLongBounds}};
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATS_REQUEST_TIMES_H_

@@ -4,9 +4,9 @@
 
 #include <chrono>
 
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using std::chrono::microseconds;
@@ -63,4 +63,4 @@ TEST(RequestTimesTest, Ranges) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

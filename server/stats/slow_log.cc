@@ -5,7 +5,7 @@
 #include <cstdio>
 #include <utility>
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr int kLinesPerSecond = 10;
@@ -85,4 +85,4 @@ std::string GoDuration(Duration duration) {
   return digits + (whole ? "s" : "ms");
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -13,7 +13,7 @@
 #include "base/mutex.h"
 #include "base/status.h"
 
-namespace strata {
+namespace strata::server {
 
 // Logs slow requests in etcd's wording, rate-limited so that logging does not
 // make matters worse. Each line counts the lines suppressed before it.
@@ -68,6 +68,6 @@ class SlowLog {
 // As Go prints a duration: "1.5ms", "2.1s".
 std::string GoDuration(Duration duration);
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATS_SLOW_LOG_H_

@@ -7,7 +7,7 @@
 #include "base/testing/sim_loop.h"
 #include "server/stats/describe_request.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using std::chrono::milliseconds;
@@ -104,4 +104,4 @@ TEST(DescribeRequestTest, NeverTheValues) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -10,7 +10,7 @@
 #include "server/testing/apply_trial.h"
 
 // What the log says is done or refused, and no entry ends a member.
-namespace strata {
+namespace strata::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
@@ -123,4 +123,4 @@ TEST(ApplyTest, WhatALaterReleaseAsksIsNamed) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

@@ -20,9 +20,9 @@ constexpr auto kFlushed = std::chrono::seconds(1);  // simulated
 
 // An entry may be rejected only for using a feature that this version lacks.
 bool CanBeApplied(const raft::Entry& entry) {
-  Command command;
-  Status status = DecodeCommand(entry, &command);
-  if (status.ok()) status = CheckCommand(command, entry.index);
+  server::Command command;
+  Status status = server::DecodeCommand(entry, &command);
+  if (status.ok()) status = server::CheckCommand(command, entry.index);
   CHECK(status.ok() || status.code() == Code::kUnimplemented) << status;
   return status.ok();
 }
@@ -30,7 +30,7 @@ bool CanBeApplied(const raft::Entry& entry) {
 // A sole member resets the version at its next start, with an entry that the
 // other trial member's log does not have.
 bool SetsVersion(const raft::Entry& entry) {
-  const auto command = DecodeCommand(entry);
+  const auto command = server::DecodeCommand(entry);
   CHECK_OK(command);
   const auto* request =
       std::get_if<etcdserverpb::InternalRaftRequest>(&*command);
@@ -38,18 +38,18 @@ bool SetsVersion(const raft::Entry& entry) {
                                 request->v2().path() == "/0/version");
 }
 
-std::string TableText(const Store& store, Table table) {
+std::string TableText(const engine::Store& store, engine::Table table) {
   const auto rows = store.List(table);
   CHECK_OK(rows);
   std::string text;
   for (const auto& [key, value] : *rows) {
-    text += std::string(TableName(table)) + " " + Printable(key) + " = " +
-            Printable(value) + "\n";
+    text += std::string(engine::TableName(table)) + " " + Printable(key) +
+            " = " + Printable(value) + "\n";
   }
   return text;
 }
 
-std::string KeysText(const Store& store) {
+std::string KeysText(const engine::Store& store) {
   const auto all = store.Range({.range = {"", std::string_view("\0", 1)}});
   CHECK_OK(all);
   std::string text;
@@ -57,10 +57,10 @@ std::string KeysText(const Store& store) {
   return text;
 }
 
-std::string MembersText(const Membership& membership) {
+std::string MembersText(const snapshot::Membership& membership) {
   std::string text = "version " + membership.cluster_version + "\n";
   for (const auto& [id, member] : membership.members) {
-    text += HexId(id.value()) + " " + EncodeMemberJson(member) + "\n";
+    text += HexId(id.value()) + " " + snapshot::EncodeMemberJson(member) + "\n";
   }
   for (const MemberId id : membership.removed) {
     text += "removed " + HexId(id.value()) + "\n";
@@ -70,12 +70,12 @@ std::string MembersText(const Membership& membership) {
 
 }  // namespace
 
-class TrialMember::SilentTransport final : public Transport {
+class TrialMember::SilentTransport final : public server::Transport {
  public:
-  void Start(Receiver*) override {}
+  void Start(server::Receiver*) override {}
   void Stop() override {}
   void Send(std::vector<raft::Message>) override {}
-  void SendSnapshot(OutgoingSnapshot) override {}
+  void SendSnapshot(server::OutgoingSnapshot) override {}
   void SetPeer(MemberId, std::vector<std::string>) override {}
   void RemovePeer(MemberId) override {}
   bool Active(MemberId) const override { return false; }
@@ -83,7 +83,7 @@ class TrialMember::SilentTransport final : public Transport {
 
 TrialMember::TrialMember(Level level, bool of_two)
     : transport_(of_two ? std::make_unique<SilentTransport>() : nullptr) {
-  NodeOptions& options = node_.options();
+  server::NodeOptions& options = node_.options();
   options.level = level;
   options.btree.initial_mmap_bytes = 0;
   options.min_lease_ttl_seconds = 1'000'000;  // no lease expires in a trial
@@ -95,7 +95,7 @@ TrialMember::TrialMember(Level level, bool of_two)
   Log({{.type = raft::EntryType::kConfChange,
         .data = raft::EncodeConfChange(
             {.node = kSilentMember,
-             .context = EncodeMemberJson(
+             .context = snapshot::EncodeMemberJson(
                  {.id = kSilentMember, .peer_urls = {"http://s"}})})}});
 }
 
@@ -129,7 +129,7 @@ void TrialMember::Start() {
 }
 
 void TrialMember::Ask(const raft::Entry& entry) {
-  StatusOr<Command> command = DecodeCommand(entry);
+  StatusOr<server::Command> command = server::DecodeCommand(entry);
   CHECK_OK(command);
   auto* const request =
       std::get_if<etcdserverpb::InternalRaftRequest>(&*command);
@@ -151,7 +151,7 @@ void TrialMember::Flush() {
   node_.RunFor(kFlushed);
   while (const auto response = watch_->Next()) {
     for (const auto& event : response->events) {
-      CHECK_OK(DecodeKeyValue(event->kv()));
+      CHECK_OK(engine::DecodeKeyValue(event->kv()));
       CHECK_LE(event->key().size(), event->kv().size());
     }
   }
@@ -165,7 +165,7 @@ void TrialMember::Stop() {
 }
 
 std::string TrialMember::State() {
-  Store& store = *node_->store();
+  engine::Store& store = *node_->store();
   const auto hash = store.Hash();
   CHECK_OK(hash);
   CHECK_OK(node_->CheckMembers());
@@ -174,14 +174,15 @@ std::string TrialMember::State() {
                      std::to_string(store.compact_revision().value()) +
                      " hash " + std::to_string(hash->hash) + "\n" +
                      MembersText(node_->membership()) + KeysText(store);
-  const Downgrade downgrade = node_->downgrade();
+  const server::Downgrade downgrade = node_->downgrade();
   if (downgrade.enabled) text += "downgrade to " + downgrade.target + "\n";
-  for (const AlarmRecord& alarm : node_->alarms()) {
+  for (const server::AlarmRecord& alarm : node_->alarms()) {
     text += "alarm " + std::to_string(alarm.type) + " of " +
             HexId(alarm.member.value()) + "\n";
   }
-  for (const Table table : {Table::kLease, Table::kAlarm, Table::kCluster,
-                            Table::kMembers, Table::kMembersRemoved}) {
+  for (const engine::Table table :
+       {engine::Table::kLease, engine::Table::kAlarm, engine::Table::kCluster,
+        engine::Table::kMembers, engine::Table::kMembersRemoved}) {
     text += TableText(store, table);
   }
   return text;

@@ -47,8 +47,8 @@ class TrialMember {
 
   FakeEnv env_{{.file_bytes_max = 64 << 20}};
   const std::unique_ptr<SilentTransport> transport_;
-  SimNode node_{&env_};
-  std::unique_ptr<WatchStream> watch_;
+  server::SimNode node_{&env_};
+  std::unique_ptr<engine::WatchStream> watch_;
   LogIndex last_;
 };
 

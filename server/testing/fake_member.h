@@ -20,13 +20,13 @@
 #include "server/members/member_context.h"
 #include "server/replication/transport.h"
 
-namespace strata {
+namespace strata::server {
 
 // Commits each proposal at once, and records it.
 class FakeConsensus final : public Consensus {
  public:
   // Proposals are applied to the cluster of `member` and the tables of `store`.
-  FakeConsensus(MemberContext* member, Store* store)
+  FakeConsensus(MemberContext* member, engine::Store* store)
       : member_(member), store_(store) {}
 
   bool alone() const override { return is_alone; }
@@ -74,7 +74,7 @@ class FakeConsensus final : public Consensus {
 
  private:
   MemberContext* const member_;
-  Store* const store_;
+  engine::Store* const store_;
 };
 
 // Fakes requests to other members. A member missing from `releases` is down.
@@ -89,12 +89,13 @@ class FakeLeaderClient final : public LeaderClient {
       std::function<void(StatusOr<LeaseDescription>)> reply) override {
     reply(errors::TimedOut());
   }
-  void PromoteMember(MemberId leader, const Promotion& promotion,
-                     std::function<void(StatusOr<Membership>)> reply) override {
+  void PromoteMember(
+      MemberId leader, const Promotion& promotion,
+      std::function<void(StatusOr<snapshot::Membership>)> reply) override {
     asked_to_promote.emplace_back(leader, promotion);
     if (promotion.check_only && !promotion_check.ok())
       return reply(promotion_check);
-    reply(Membership());
+    reply(snapshot::Membership());
   }
   void HashKv(MemberId, Revision,
               std::function<void(StatusOr<MemberHash>)> reply) override {
@@ -164,9 +165,11 @@ class FakeMember {
         .logger = Logger::Null(),
         .on_fatal = [this](const Status& status) { fatal = status; }};
     context = std::make_unique<MemberContext>(options, world, dir);
-    StoreOptions store_options;
+    engine::StoreOptions store_options;
     store_options.flusher = flusher.get();
-    store = Store::Open(NewMemBackend(), store_options, Logger::Null()).value();
+    store = engine::Store::Open(engine::NewMemBackend(), store_options,
+                                Logger::Null())
+                .value();
     consensus = std::make_unique<FakeConsensus>(context.get(), store.get());
     consensus->leader_id = dir.member;
     context->reign = kTerm;
@@ -188,11 +191,11 @@ class FakeMember {
   FakePeers transport;
   FakeLeaderClient client;
   Status fatal;
-  std::unique_ptr<Store> store;
+  std::unique_ptr<engine::Store> store;
   std::unique_ptr<MemberContext> context;
   std::unique_ptr<FakeConsensus> consensus;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_TESTING_FAKE_MEMBER_H_

@@ -9,13 +9,13 @@
 #include <utility>
 #include <vector>
 
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/replication/replicated_machine.h"
 #include "server/replication/transport.h"
 
 // Fakes for testing one raft member of three, whose log and state begin after
 // kBefore.
-namespace strata {
+namespace strata::server {
 
 inline constexpr MemberId kSelf(1);
 inline constexpr MemberId kOthers[] = {MemberId(2), MemberId(3)};
@@ -103,6 +103,6 @@ class FakeMachine final : public ReplicatedMachine {
   bool removed = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_TESTING_FAKE_REPLICATED_MACHINE_H_

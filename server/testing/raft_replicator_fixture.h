@@ -13,11 +13,11 @@
 
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/replication/raft_replicator.h"
 #include "server/testing/fake_replicated_machine.h"
 
-namespace strata {
+namespace strata::server {
 
 // A member that becomes the leader of three; the test is the other two.
 class RaftReplicatorTest : public testing::Test {
@@ -302,6 +302,6 @@ class RaftReplicatorTest : public testing::Test {
   std::unique_ptr<RaftReplicator> replicator_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_TESTING_RAFT_REPLICATOR_FIXTURE_H_

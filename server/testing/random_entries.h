@@ -5,8 +5,8 @@
 #include <functional>
 #include <vector>
 
+#include "proto/raft_internal.pb.h"
 #include "raft/types.h"
-#include "rpc/proto/raft_internal.pb.h"
 
 // For tests: entries of every kind that a log can hold, whoever has written
 // them.

@@ -6,7 +6,7 @@
 #include "engine/key_value.h"
 #include "server/auth/password.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 constexpr auto kPatience = std::chrono::seconds(10);  // simulated
@@ -88,9 +88,9 @@ std::optional<std::string> SimNode::Get(std::string_view key,
   auto result = node_->store()->Range(request);
   CHECK_OK(result);
   if (result->kvs.empty()) return std::nullopt;
-  auto kv = DecodeKeyValue(result->kvs.front());
+  auto kv = engine::DecodeKeyValue(result->kvs.front());
   CHECK_OK(kv);
   return std::string(kv->value);
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -8,10 +8,10 @@
 
 #include "base/env.h"
 #include "base/testing/sim_loop.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::server {
 
 // A whole node in the caller's thread, on simulated loops and any Env: for
 // tests. Each request runs the loops until its response arrives.
@@ -50,6 +50,6 @@ class SimNode {
   std::unique_ptr<Node> node_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_TESTING_SIM_NODE_H_

@@ -254,7 +254,7 @@ class Layering(Planted):
                 ("engine/b_test.cc", '"gtest/gtest.h"'),
                 ("wal/a.cc", '"raft/types.h"'),
                 ("server/a.cc", '"engine/store/store.h"'),
-                ("strata.h", '"server/node/node.h"'),
+                ("embed/a.h", '"server/node/node.h"'),
                 ("rpc/a.cc", "<nghttp2/nghttp2.h>"),
                 ("bench/a.cc", "<grpcpp/grpcpp.h>"),
                 ("cmd/a.cc", '"rpc/server.h"'),
@@ -278,9 +278,9 @@ class Layering(Planted):
 
     def test_server_knows_messages_but_no_services(self):
         self.assertEqual(
-            self.found("server/a.cc", '"rpc/proto/rpc.pb.h"'), [])
+            self.found("server/a.cc", '"proto/rpc.pb.h"'), [])
         self.assert_found(
-            self.found("server/a.cc", '"rpc/proto/rpc.grpc.pb.h"'), "grpc.pb.h")
+            self.found("server/a.cc", '"proto/rpc.grpc.pb.h"'), "grpc.pb.h")
 
     def test_facade_does_not_know_rpc(self):
         self.assert_found(self.found("strata.cc", '"rpc/services.h"'), "rpc/services.h")
@@ -340,7 +340,7 @@ class Layering(Planted):
                     "//third_party/system:uring"):
             self.assert_found(
                 layering_check.link_problems("raft", good + [bad]), bad)
-        messages = ["//rpc/proto:messages_cc", "//third_party/system:protobuf"]
+        messages = ["//proto:messages_cc", "//third_party/system:protobuf"]
         self.assertEqual(layering_check.link_problems("server", messages), [])
         self.assertEqual(len(layering_check.link_problems("wal", messages)), 2)
 

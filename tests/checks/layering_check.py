@@ -15,17 +15,17 @@ _INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|<([^>]+)>)', re.MULTILINE
 
 # What may never be in the closure of a module's library, by its label.
 LINKS_NOT = {
-    "base": r"//(engine|raft|wal|snapshot|server|rpc|cmd|bench|tests)\b",
-    "engine": r"//(raft|wal|snapshot|server|rpc|cmd|bench|tests)\b",
+    "base": r"//(engine|raft|wal|snapshot|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b",
+    "engine": r"//(raft|wal|snapshot|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b",
     # Of base the values alone, of the system's libraries none: nothing that
     # could do I/O, read a clock, start a thread or make chance.
-    "raft": r"//(engine|wal|snapshot|server|rpc|cmd|bench|tests)\b|"
+    "raft": r"//(engine|wal|snapshot|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b|"
             r"//base:(core|base|.*(env|loop|timer|logger|seed).*)$|"
             r"//third_party/system:",
-    "wal": r"//(engine|snapshot|server|rpc|cmd|bench|tests)\b",
-    "snapshot": r"//(engine|wal|server|rpc|cmd|bench|tests)\b",
-    "server": r"//(rpc(?!/proto:)|cmd|bench|tests)\b",
-    "strata": r"//(rpc(?!/proto:)|cmd|bench|tests)\b",
+    "wal": r"//(engine|snapshot|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b",
+    "snapshot": r"//(engine|wal|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b",
+    "server": r"//(rpc|client|console|discovery|proxy|cmd|bench|tests)\b",
+    "strata": r"//(rpc|client|console|discovery|proxy|cmd|bench|tests)\b",
 }
 # The four modules and base know neither of these libraries; what is above them
 # and below rpc/ knows the messages.
@@ -81,12 +81,12 @@ def include_problem(name, quoted, angled):
         return f"{quoted} is for tests only"
     if angled or quoted.startswith(tuple(layers.LIBRARIES)):
         return library_problem(name, angled or quoted)
-    if quoted.startswith(layers.FOR_TESTS) and is_test_code(name):
+    if quoted.startswith((layers.FOR_TESTS, "strata.h")) and is_test_code(name):
         return None
     if folder not in layers.MAY_INCLUDE:
         return f"{folder}/ is not in tests/checks/layers.py"
     allowed = list(layers.MAY_INCLUDE[folder])
-    allowed.append(folder + "/" if folder else "strata.h")
+    allowed += [layers.PUBLIC] + ([folder + "/"] if folder else [])
     if not quoted.startswith(tuple(allowed)) or \
             (folder != "rpc" and quoted.endswith(layers.SERVICES)):
         return f"{folder}/ may include {' '.join(allowed)}, not {quoted}"

@@ -1,28 +1,35 @@
 """Which folder may know which: the arrows of docs/architecture.md."""
 
-ROOT = ""  # strata.h, the facade for embedding
+ROOT = ""  # the older public headers, such as strata.h
+PUBLIC = "strata/"  # include/strata/, which every folder may include
 
-MESSAGES = "rpc/proto/"
+MESSAGES = "proto/"
 SERVICES = ".grpc.pb.h"
 
-# What the files of a folder may include, beside their own folder's.
+_STORAGE = ["base/", "engine/", "raft/", "wal/", "snapshot/"]
+_NODE = _STORAGE + ["server/", MESSAGES]
+# What the files of a folder may include, apart from its own and the public headers.
 MAY_INCLUDE = {
+    "include": [],
     "base": [],
     "engine": ["base/"],
     "raft": ["base/"],
     "wal": ["base/", "raft/types.h"],
     "snapshot": ["base/", "raft/types.h"],
+    "api": ["base/", "engine/"],
+    "recipes": ["api/", "base/", "engine/", "strata.h", "strata_client.h"],
     # Commands in the log are messages of the API: messages, not services.
-    "server": ["base/", "engine/", "raft/", "wal/", "snapshot/", MESSAGES],
-    ROOT: ["strata_client.h", "strata_version.h", "call_gate.h", "db_options.h", "own_result.h", "txn_shape.h",
-           "watch_reader.h", "write_gate.h", "base/", "engine/", "raft/",
-           "wal/", "snapshot/", "server/", "rpc/client/", MESSAGES],
-    "rpc": ["base/", "engine/", "raft/", "wal/", "snapshot/", "server/"],
-    # They stand on what a store is to a program, near or far.
-    "recipes": ["strata.h", "strata_client.h", "base/", "engine/"],
+    "server": _NODE,
+    "embed": _NODE + ["api/"],
+    "rpc": _NODE,
+    "client": _NODE + ["api/", "rpc/"],
+    "console": _NODE + ["rpc/"],
+    "discovery": _NODE + ["rpc/", "client/"],
+    "proxy": _NODE + ["rpc/", "client/", "discovery/"],
+    ROOT: ["base/", "engine/", "server/durability.h", "rpc/client/options.h", "strata.h", "strata_version.h"],
 }
 # The folders inside a module, the lowest first: each may include those before
-# it, so there is no circle. Tests and folders named testing/ may see all.
+# it, so there is no cycle. Tests and folders named testing/ may include all.
 FOLDERS = {
     "base": ["base", "base/loop", "base/posix"],
     "engine": ["engine", "engine/btree/page", "engine/btree/free", "engine/btree",
@@ -31,15 +38,19 @@ FOLDERS = {
     "raft": ["raft"],
     "wal": ["wal"],
     "snapshot": ["snapshot"],
+    "api": ["api"],
+    "recipes": ["recipes"],
     "server": ["server", "server/stats", "server/auth", "server/load",
                "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/members", "server/node"],
-    "rpc": ["rpc/proto", "rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
-            "rpc/client", "rpc/client/store",
-            "rpc/gateway", "rpc/peer", "rpc/members", "rpc/bootstrap",
-            "rpc/monitor", "rpc/console", "rpc", "rpc/proxy/cluster", "rpc/proxy/watch", "rpc/proxy"],
-    "recipes": ["recipes"],
+    "embed": ["embed"],
+    "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
+            "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc", "rpc/client"],
+    "client": ["client", "client/store", "client/library"],
+    "console": ["console"],
+    "discovery": ["discovery"],
+    "proxy": ["proxy/cluster", "proxy/watch", "proxy"],
     "cmd": ["cmd/text",
             "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/utl/reading", "cmd/utl",
             "cmd/ctl/live", "cmd/ctl", "cmd/ctl/keys",
@@ -48,7 +59,8 @@ FOLDERS = {
 }
 # Headers that moved, under the names by which embedding programs may include
 # them. Nothing here does.
-FORWARDS = ["engine/backend_dir.h", "engine/store.h", "engine/watch_hub.h"]
+FORWARDS = ["engine/backend_dir.h", "engine/store.h", "engine/watch_hub.h",
+            "engine/btree_options.h", "engine/level.h", "server/durability.h", "rpc/client/options.h"]
 # Of files beside tests, in a folder of FOLDERS: more are two jobs.
 FILES_MAX = 30
 # Mains and tests may see all.
@@ -58,20 +70,20 @@ SEE_ALL = ("cmd", "bench", "tests", "docs", "tools")
 LIBRARIES = {
     "grpc/": [],
     "grpcpp/": [],
-    "google/protobuf/": ["server", "rpc"],
+    "google/protobuf/": ["server", "rpc", "console", "proxy"],
     "absl/": ["rpc"],
     # Sockets and HTTP; HTTP/2; TLS.
-    "boost/": ["rpc"],
-    "nghttp2/": ["rpc"],
+    "boost/": ["rpc", "client", "console", "discovery", "proxy"],
+    "nghttp2/": ["rpc", "client"],
     "zlib.h": ["rpc"],
     "openssl/ssl.h": ["rpc"],
     # DNS.
-    "ares.h": ["rpc"],
+    "ares.h": ["discovery"],
     "spdlog/": ["cmd"],
     "yaml-cpp/": ["cmd"],
     "leveldb/": ["engine"],
     "CLI/": [],
-    "nlohmann/": ["snapshot", "server", "rpc", "cmd"],
+    "nlohmann/": ["snapshot", "server", "rpc", "console", "discovery", "proxy", "cmd"],
     "gtest/": [],
     "gmock/": [],
     "rapidcheck/": [],

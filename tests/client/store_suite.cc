@@ -298,7 +298,7 @@ TEST_F(StoreTest, ASnapshotIsAFileOfItsOwn) {
   MustPut("a", "1");
   const std::string path = JoinPath(std::getenv("TEST_TMPDIR"), "snapshot");
   ASSERT_EQ(db_->Snapshot(path), Status::Ok());
-  EXPECT_TRUE(VerifyDbSnapshotFile(Env::Posix(), path).ok());
+  EXPECT_TRUE(snapshot::VerifyDbSnapshotFile(Env::Posix(), path).ok());
   EXPECT_FALSE(db_->Snapshot("/nonexistent/file").ok());
   const auto shrunk = db_->Shrink();
   ASSERT_TRUE(shrunk.ok()) << shrunk.status();

@@ -18,10 +18,10 @@
 #include <string>
 
 #include "google/protobuf/text_format.h"
-#include "rpc/proto/election.grpc.pb.h"
-#include "rpc/proto/health.grpc.pb.h"
-#include "rpc/proto/lock.grpc.pb.h"
-#include "rpc/proto/rpc.grpc.pb.h"
+#include "proto/election.grpc.pb.h"
+#include "proto/health.grpc.pb.h"
+#include "proto/lock.grpc.pb.h"
+#include "proto/rpc.grpc.pb.h"
 #include "tests/conformance/watch_calls.h"
 
 namespace {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "rpc/proto/rpc.grpc.pb.h"
+#include "proto/rpc.grpc.pb.h"
 
 namespace strata::testing {
 

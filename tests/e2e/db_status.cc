@@ -16,10 +16,12 @@ namespace strata {
 namespace {
 
 // In the order of their names, as a walk over the file's root meets them.
-constexpr Table kTables[] = {
-    Table::kAlarm,          Table::kAuth, Table::kAuthRoles, Table::kAuthUsers,
-    Table::kCluster,        Table::kKey,  Table::kLease,     Table::kMembers,
-    Table::kMembersRemoved, Table::kMeta,
+constexpr engine::Table kTables[] = {
+    engine::Table::kAlarm,          engine::Table::kAuth,
+    engine::Table::kAuthRoles,      engine::Table::kAuthUsers,
+    engine::Table::kCluster,        engine::Table::kKey,
+    engine::Table::kLease,          engine::Table::kMembers,
+    engine::Table::kMembersRemoved, engine::Table::kMeta,
 };
 
 struct DbStatus {
@@ -29,13 +31,14 @@ struct DbStatus {
 };
 
 // Adds one table: the hash is over its name and all keys and values.
-Status Add(const View& view, Table table, DbStatus* status) {
-  status->hash = crc32c::Extend(status->hash, TableName(table));
+Status Add(const engine::View& view, engine::Table table, DbStatus* status) {
+  status->hash = crc32c::Extend(status->hash, engine::TableName(table));
   const auto walk = view.NewIterator(table);
   for (walk->SeekToFirst(); walk->Valid(); walk->Next()) {
     status->hash = crc32c::Extend(status->hash, walk->key());
     status->hash = crc32c::Extend(status->hash, walk->value());
-    if (table == Table::kKey) status->revision = LoadBig64(walk->key().data());
+    if (table == engine::Table::kKey)
+      status->revision = LoadBig64(walk->key().data());
     ++status->keys;
   }
   return walk->status();
@@ -45,17 +48,18 @@ Status Print(const std::string& path) {
   BtreeOptions options;
   options.read_only = true;
   ASSIGN_OR_RETURN(
-      const std::unique_ptr<Backend> backend,
-      OpenBtreeBackend(Env::Posix(), path, options, Logger::Null()));
+      const std::unique_ptr<engine::Backend> backend,
+      engine::OpenBtreeBackend(Env::Posix(), path, options, Logger::Null()));
   bool whole = true;
   RETURN_IF_ERROR(backend->Check([&whole](const std::string& fault) {
     std::cerr << fault << "\n";
     whole = false;
   }));
   if (!whole) return DataLossError(path + ": damaged");
-  ASSIGN_OR_RETURN(const std::shared_ptr<const View> view, backend->NewView());
+  ASSIGN_OR_RETURN(const std::shared_ptr<const engine::View> view,
+                   backend->NewView());
   DbStatus status;
-  for (const Table table : kTables) {
+  for (const engine::Table table : kTables) {
     RETURN_IF_ERROR(Add(*view, table, &status));
   }
   std::cout << "{\"hash\":" << status.hash

@@ -14,16 +14,16 @@ namespace strata {
 namespace {
 
 Status Spoil(const std::string& path, const std::string& wanted) {
-  ASSIGN_OR_RETURN(
-      const std::unique_ptr<Backend> backend,
-      OpenBtreeBackend(Env::Posix(), path, BtreeOptions(), Logger::Null()));
+  ASSIGN_OR_RETURN(const std::unique_ptr<engine::Backend> backend,
+                   engine::OpenBtreeBackend(Env::Posix(), path, BtreeOptions(),
+                                            Logger::Null()));
   std::string revision;
   std::string value;
   {
     ASSIGN_OR_RETURN(const auto view, backend->NewView());
-    const auto walk = view->NewIterator(Table::kKey);
+    const auto walk = view->NewIterator(engine::Table::kKey);
     for (walk->SeekToFirst(); walk->Valid(); walk->Next()) {
-      ASSIGN_OR_RETURN(const auto kv, DecodeKeyValue(walk->value()));
+      ASSIGN_OR_RETURN(const auto kv, engine::DecodeKeyValue(walk->value()));
       if (kv.key != wanted || kv.value.empty()) continue;
       revision = walk->key();
       value = walk->value();
@@ -33,8 +33,8 @@ Status Spoil(const std::string& path, const std::string& wanted) {
     RETURN_IF_ERROR(walk->status());
   }
   if (revision.empty()) return NotFoundError("no value of " + wanted);
-  Batch batch;
-  batch.Put(Table::kKey, revision, value);
+  engine::Batch batch;
+  batch.Put(engine::Table::kKey, revision, value);
   RETURN_IF_ERROR(backend->Write(std::move(batch)));
   return backend->Sync();
 }

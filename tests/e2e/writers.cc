@@ -22,7 +22,7 @@
 #include <string>
 #include <vector>
 
-#include "rpc/proto/rpc.grpc.pb.h"
+#include "proto/rpc.grpc.pb.h"
 
 namespace {
 

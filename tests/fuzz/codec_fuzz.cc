@@ -11,35 +11,36 @@ namespace strata {
 namespace {
 
 void TestKey(std::string_view bytes) {
-  ChangeId id;
+  engine::ChangeId id;
   bool tombstone = false;
-  if (!ParseRevisionKey(bytes, &id, &tombstone)) return;
-  CHECK(RevisionKey(id, tombstone).view() == bytes);
+  if (!engine::ParseRevisionKey(bytes, &id, &tombstone)) return;
+  CHECK(engine::RevisionKey(id, tombstone).view() == bytes);
 }
 
 // What other decoders of the same bytes find must agree.
 void TestValue(std::string_view bytes) {
-  const auto kv = DecodeKeyValue(bytes);
+  const auto kv = engine::DecodeKeyValue(bytes);
   std::string_view key;
   std::string_view before;
   std::string_view after;
-  const bool has_key = DecodeKey(bytes, &key);
-  const bool splits = SplitAtValue(bytes, &before, &after);
+  const bool has_key = engine::DecodeKey(bytes, &key);
+  const bool splits = engine::SplitAtValue(bytes, &before, &after);
   if (!kv.ok()) {
     CHECK(kv.status().code() == Code::kDataLoss) << kv.status();
     return;
   }
-  const std::string again = EncodeKeyValue(*kv);
-  CHECK(again.size() == KeyValueSize(*kv));
-  const auto twice = DecodeKeyValue(again);
+  const std::string again = engine::EncodeKeyValue(*kv);
+  CHECK(again.size() == engine::KeyValueSize(*kv));
+  const auto twice = engine::DecodeKeyValue(again);
   CHECK_OK(twice);
-  CHECK(EncodeKeyValue(*twice) == again);
+  CHECK(engine::EncodeKeyValue(*twice) == again);
   if (again != bytes) return;  // not as we and etcd write it
   CHECK(!has_key || key == kv->key);
   if (!splits) return;
   KeyValue empty = *kv;
   empty.value = {};
-  CHECK(std::string(before) + std::string(after) == EncodeKeyValue(empty));
+  CHECK(std::string(before) + std::string(after) ==
+        engine::EncodeKeyValue(empty));
 }
 
 void TestBuilt(fuzz::Input* input) {
@@ -52,11 +53,11 @@ void TestBuilt(fuzz::Input* input) {
   kv.mod_revision = Revision(static_cast<int64_t>(input->Below(UINT64_MAX)));
   kv.version = static_cast<int64_t>(input->Below(300));
   kv.lease = LeaseId(static_cast<int64_t>(input->Below(UINT64_MAX)));
-  const std::string bytes = EncodeKeyValue(kv);
-  const auto decoded = DecodeKeyValue(bytes);
+  const std::string bytes = engine::EncodeKeyValue(kv);
+  const auto decoded = engine::DecodeKeyValue(bytes);
   CHECK_OK(decoded);
   CHECK(decoded->key == key && decoded->value == value);
-  CHECK(EncodeKeyValue(*decoded) == bytes);
+  CHECK(engine::EncodeKeyValue(*decoded) == bytes);
   TestValue(bytes);
 }
 

@@ -12,7 +12,7 @@
 #include "engine/btree/testing/file_testing.h"
 #include "tests/fuzz/input.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr char kPath[] = "db";
@@ -167,9 +167,9 @@ void TestInput(fuzz::Input input) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  strata::btree::TestInput(strata::fuzz::Input(data, size));
+  strata::engine::btree::TestInput(strata::fuzz::Input(data, size));
   return 0;
 }

@@ -26,14 +26,14 @@ class Subject {
   explicit Subject(SimWorld* world)
       : world_(world), loop_(world->NewLoop("flusher")) {}
 
-  void Open(std::unique_ptr<Backend> backend) {
-    StoreOptions options;
+  void Open(std::unique_ptr<engine::Backend> backend) {
+    engine::StoreOptions options;
     options.flusher = loop_.get();
     options.batch_changes = 7;
     options.scrub = {.bytes_per_second = 20000,
                      .pause = std::chrono::seconds(1)};
-    auto store =
-        Store::Open(std::move(backend), std::move(options), Logger::Null());
+    auto store = engine::Store::Open(std::move(backend), std::move(options),
+                                     Logger::Null());
     CHECK_OK(store);
     store_ = std::move(*store);
     script_ = std::make_unique<testing::StoreScript>(store_.get());
@@ -58,12 +58,12 @@ class Subject {
     CHECK(world_->RunUntil([&done] { return done; }, std::chrono::minutes(1)));
     return "ok";
   }
-  Store* store() { return store_.get(); }
+  engine::Store* store() { return store_.get(); }
 
  private:
   SimWorld* const world_;
   std::unique_ptr<SimLoop> loop_;
-  std::unique_ptr<Store> store_;
+  std::unique_ptr<engine::Store> store_;
   std::unique_ptr<testing::StoreScript> script_;
 };
 
@@ -71,7 +71,7 @@ class Two {
  public:
   Two() : btree_(&world_), mem_(&world_) {
     OpenBtree();
-    mem_.Open(NewMemBackend());
+    mem_.Open(engine::NewMemBackend());
   }
   ~Two() {
     btree_.Close();
@@ -109,7 +109,8 @@ class Two {
     BtreeOptions options;
     options.page_size = 1024;
     options.initial_mmap_bytes = 0;
-    auto backend = OpenBtreeBackend(&env_, kPath, options, Logger::Null());
+    auto backend =
+        engine::OpenBtreeBackend(&env_, kPath, options, Logger::Null());
     CHECK_OK(backend);
     btree_.Open(std::move(*backend));
   }

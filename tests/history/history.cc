@@ -189,7 +189,7 @@ StatusOr<History> History::Read(std::istream* in) {
 }
 
 void History::CheckAskedFor(const ShownLine& shown, Truth* truth) const {
-  const auto kv = DecodeKeyValue(shown.change.kv);
+  const auto kv = engine::DecodeKeyValue(shown.change.kv);
   if (!kv.ok()) return truth->Violated(kv.status().ToString());
   if (!kv->key.starts_with('k') || shown.change.tombstone ||
       values_.contains(std::string(kv->value))) {

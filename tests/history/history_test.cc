@@ -19,7 +19,8 @@ std::string Shown(const std::string& member, int64_t revision,
   kv.value = value;
   kv.mod_revision = Revision(revision);
   return "shown " + member + " " + std::to_string(revision) +
-         (value.empty() ? " del " : " put ") + ToHex(EncodeKeyValue(kv)) + "\n";
+         (value.empty() ? " del " : " put ") +
+         ToHex(engine::EncodeKeyValue(kv)) + "\n";
 }
 
 // k1=a at 2, k1=b at 3, k2=c at 4, k1 deleted at 5.

@@ -24,7 +24,7 @@
 
 #include "base/bytes.h"
 #include "base/random.h"
-#include "rpc/proto/rpc.grpc.pb.h"
+#include "proto/rpc.grpc.pb.h"
 #include "tests/history/history.h"
 
 namespace strata::testing {

@@ -43,7 +43,7 @@ void Truth::Compare(const std::string& member, int64_t revision,
 
 void Truth::Learn(int64_t revision, const Shown& change, Time seen) {
   stored_[revision].push_back(change.kv);
-  const auto kv = DecodeKeyValue(change.kv);
+  const auto kv = engine::DecodeKeyValue(change.kv);
   CHECK_OK(kv);
   const std::string key(kv->key);
   std::vector<Version>& versions = keys_[key];

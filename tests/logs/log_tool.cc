@@ -43,7 +43,7 @@ class Tool {
   StatusOr<std::string> ReencodeData(const wal::Record& record);
   StatusOr<std::string> ReencodeEntry(std::string_view data);
   Status ReencodeSnap(const std::string& path);
-  StatusOr<std::optional<RaftSnapshot>> NewestSnap();
+  StatusOr<std::optional<snapshot::RaftSnapshot>> NewestSnap();
   Status MakeLog(const std::string& metadata, const WalContent& content,
                  const WalSnapshot& start, uint64_t segment_bytes,
                  bool release);
@@ -66,11 +66,11 @@ StatusOr<std::string> Tool::ReencodeEntry(std::string_view data) {
       return DataLossError("a ConfChange encodes to other bytes");
     }
     if (!change.context.empty()) {
-      ASSIGN_OR_RETURN(const MemberRecord member,
-                       DecodeMemberJson(change.context));
-      if (EncodeMemberJson(member) != change.context) {
+      ASSIGN_OR_RETURN(const snapshot::MemberRecord member,
+                       snapshot::DecodeMemberJson(change.context));
+      if (snapshot::EncodeMemberJson(member) != change.context) {
         return DataLossError("a member's JSON encodes to " +
-                             EncodeMemberJson(member) + ", not " +
+                             snapshot::EncodeMemberJson(member) + ", not " +
                              change.context);
       }
     }
@@ -119,10 +119,11 @@ Status Tool::ReencodeSegment(const wal::SegmentName& name) {
 }
 
 Status Tool::ReencodeSnap(const std::string& path) {
-  ASSIGN_OR_RETURN(const RaftSnapshot snapshot, ReadSnapFile(env_, path));
+  ASSIGN_OR_RETURN(const snapshot::RaftSnapshot snapshot,
+                   snapshot::ReadSnapFile(env_, path));
   const std::string copy = JoinPath(snap_path(), "copy");
   RETURN_IF_ERROR(env_->MakeDirs(copy));
-  RETURN_IF_ERROR(WriteSnapFile(env_, copy, snapshot));
+  RETURN_IF_ERROR(snapshot::WriteSnapFile(env_, copy, snapshot));
   ASSIGN_OR_RETURN(const auto names, env_->List(copy));
   ASSIGN_OR_RETURN(const std::string made,
                    ReadFile(env_, JoinPath(copy, names[0]), kFileBytesMax));
@@ -132,10 +133,12 @@ Status Tool::ReencodeSnap(const std::string& path) {
   if (made != there || !path.ends_with(names[0])) {
     return DataLossError(path + " encodes to other bytes");
   }
-  ASSIGN_OR_RETURN(const Membership membership, DecodeV2Store(snapshot.data));
+  ASSIGN_OR_RETURN(const snapshot::Membership membership,
+                   snapshot::DecodeV2Store(snapshot.data));
   std::cout << "snapshots 1\n"
             << "v2theirs " << snapshot.data << "\n"
-            << "v2ours " << EncodeV2Store(membership, snapshot.index) << "\n";
+            << "v2ours " << snapshot::EncodeV2Store(membership, snapshot.index)
+            << "\n";
   return Status::Ok();
 }
 
@@ -150,10 +153,10 @@ Status Tool::Reencode() {
   return Status::Ok();
 }
 
-StatusOr<std::optional<RaftSnapshot>> Tool::NewestSnap() {
+StatusOr<std::optional<snapshot::RaftSnapshot>> Tool::NewestSnap() {
   ASSIGN_OR_RETURN(const auto records, Wal::ReadSnapshots(env_, wal_path()));
-  std::vector<DamagedSnapFile> damaged;
-  return LoadNewestSnapFile(
+  std::vector<snapshot::DamagedSnapFile> damaged;
+  return snapshot::LoadNewestSnapFile(
       env_, snap_path(),
       [&](Term term, LogIndex index) {
         return std::any_of(records.begin(), records.end(), [&](const auto& r) {
@@ -192,11 +195,13 @@ Status Tool::Rewrite(uint64_t segment_bytes, bool release) {
   WalSnapshot start;
   if (snap.has_value()) {
     start = {.index = snap->index, .term = snap->term};
-    RaftSnapshot made = *snap;
-    ASSIGN_OR_RETURN(const Membership membership, DecodeV2Store(made.data));
-    made.data = EncodeV2Store(membership, made.index);
-    RETURN_IF_ERROR(WriteSnapFile(env_, snap_path(), made));
-    if (release) RETURN_IF_ERROR(RemoveOldSnapFiles(env_, snap_path(), 1));
+    snapshot::RaftSnapshot made = *snap;
+    ASSIGN_OR_RETURN(const snapshot::Membership membership,
+                     snapshot::DecodeV2Store(made.data));
+    made.data = snapshot::EncodeV2Store(membership, made.index);
+    RETURN_IF_ERROR(snapshot::WriteSnapFile(env_, snap_path(), made));
+    if (release)
+      RETURN_IF_ERROR(snapshot::RemoveOldSnapFiles(env_, snap_path(), 1));
   }
   RETURN_IF_ERROR(env_->RemoveAll(wal_path()));
   return MakeLog(content.metadata, content, start, segment_bytes, release);

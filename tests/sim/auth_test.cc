@@ -33,8 +33,8 @@ class AuthTest : public testing::TestWithParam<uint64_t> {
     CHECK(cluster_.WaitForLeader() != nullptr);
   }
 
-  static NodeOptions Options() {
-    NodeOptions options;
+  static server::NodeOptions Options() {
+    server::NodeOptions options;
     options.auth.bcrypt_cost = 4;
     return options;
   }
@@ -168,11 +168,11 @@ TEST_P(AuthTest, NothingIsWrittenWithoutTheRight) {
     if (!cluster_.member(i).up()) CHECK_OK(cluster_.member(i).Start());
   }
   cluster_.RunFor(seconds(10));
-  const Store& first = *cluster_.member(0).node()->store();
+  const engine::Store& first = *cluster_.member(0).node()->store();
   const auto kvs = first.Range({.range = {"k", "l"}});
   ASSERT_TRUE(kvs.ok());
   for (const std::string_view bytes : kvs->kvs) {
-    const auto kv = DecodeKeyValue(bytes);
+    const auto kv = engine::DecodeKeyValue(bytes);
     ASSERT_TRUE(kv.ok());
     for (size_t user = 0; user < kUsers; ++user) {
       if (kv->value != UserName(user) || !barred[user]) continue;
@@ -180,7 +180,7 @@ TEST_P(AuthTest, NothingIsWrittenWithoutTheRight) {
     }
   }
   for (size_t i = 1; i < cluster_.size(); ++i) {
-    Node* const node = cluster_.member(i).node();
+    server::Node* const node = cluster_.member(i).node();
     EXPECT_EQ(node->store()->revision(), first.revision());
     EXPECT_EQ(node->auth()->store().revision(),
               cluster_.member(0).node()->auth()->store().revision());

@@ -26,9 +26,9 @@ bool HasLeader(Member* member) {
   return member->node()->replication().leader != MemberId();
 }
 
-std::string Flat(StreamMessage message) {
+std::string Flat(rpc::StreamMessage message) {
   std::string bytes;
-  for (const StreamMessage::Piece& piece : message.pieces()) {
+  for (const rpc::StreamMessage::Piece& piece : message.pieces()) {
     bytes += piece.pin == nullptr ? std::string_view(piece.own) : piece.shared;
   }
   return bytes;
@@ -36,26 +36,27 @@ std::string Flat(StreamMessage message) {
 
 }  // namespace
 
-ClientNetwork::Served::Served(SimWorld* world, Node* node)
+ClientNetwork::Served::Served(SimWorld* world, server::Node* node)
     : worker(world->NewLoop("worker")),
       claims(world->NewLoop("claims")),
-      services(std::make_unique<Services>(node,
-                                          ServiceLoops{.worker = worker.get(),
-                                                       .hasher = worker.get(),
-                                                       .copier = worker.get(),
-                                                       .claims = claims.get()},
-                                          KvOptions())) {
-  for (UnaryMethod& method : services->Methods()) {
+      services(std::make_unique<rpc::Services>(
+          node,
+          rpc::ServiceLoops{.worker = worker.get(),
+                            .hasher = worker.get(),
+                            .copier = worker.get(),
+                            .claims = claims.get()},
+          rpc::KvOptions())) {
+  for (rpc::UnaryMethod& method : services->Methods()) {
     methods.emplace(method.path, method);
   }
-  for (StreamMethod& stream : services->Streams()) {
+  for (rpc::StreamMethod& stream : services->Streams()) {
     streams.emplace(stream.path, stream);
   }
 }
 
 // Both ends of a stream. What is under way comes in its order, or not at all.
 class ClientNetwork::ServerStream
-    : public StreamSink,
+    : public rpc::StreamSink,
       public std::enable_shared_from_this<ServerStream> {
  public:
   ServerStream(ClientNetwork* network, Loop* client,
@@ -64,7 +65,7 @@ class ClientNetwork::ServerStream
 
   // --- the member's end ---
   bool Writable() const override { return true; }
-  void Write(StreamMessage message) override {
+  void Write(rpc::StreamMessage message) override {
     ToClient([this, bytes = Flat(std::move(message))] {
       if (reader_ != nullptr) std::shared_ptr(reader_)->OnMessage(bytes);
     });
@@ -79,7 +80,7 @@ class ClientNetwork::ServerStream
     network_->loop_->Post([self = shared_from_this()] { self->EndMember(); });
   }
 
-  void Open(const StreamMethod& method) {
+  void Open(const rpc::StreamMethod& method) {
     handler_ = method.open(shared_from_this());
     Feed();
   }
@@ -136,7 +137,7 @@ class ClientNetwork::ServerStream
   ClientNetwork* const network_;
   Loop* const client_;
   std::shared_ptr<client::StreamReader> reader_;  // null: it has heard the end
-  std::shared_ptr<StreamHandler> handler_;
+  std::shared_ptr<rpc::StreamHandler> handler_;
   std::deque<std::string> waiting_;  // for the handler
   bool paused_ = false;
   bool finished_ = false;
@@ -336,7 +337,7 @@ class ClientNetwork::Connector : public client::Connector {
       : network_(network), loop_(loop) {}
 
   std::shared_ptr<client::Connection> Connect(
-      const Endpoint& endpoint, client::ConnectionEvents events) override {
+      const rpc::Endpoint& endpoint, client::ConnectionEvents events) override {
     auto connection = std::make_shared<Connection>(
         network_, loop_, network_->Find(endpoint.host), std::move(events));
     connection->Dial();

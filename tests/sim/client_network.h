@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "rpc/client/connection.h"
+#include "client/connection.h"
 #include "rpc/services.h"
 #include "tests/sim/cluster.h"
 
@@ -41,12 +41,12 @@ class ClientNetwork {
 
   // A member's services, for one life of it.
   struct Served {
-    explicit Served(SimWorld* world, Node* node);
+    explicit Served(SimWorld* world, server::Node* node);
 
     std::unique_ptr<SimLoop> worker, claims;
-    std::unique_ptr<Services> services;
-    std::map<std::string, UnaryMethod, std::less<>> methods;
-    std::map<std::string, StreamMethod, std::less<>> streams;
+    std::unique_ptr<rpc::Services> services;
+    std::map<std::string, rpc::UnaryMethod, std::less<>> methods;
+    std::map<std::string, rpc::StreamMethod, std::less<>> streams;
   };
 
   Member* Find(const std::string& name);

@@ -12,12 +12,12 @@
 
 #include "base/bytes.h"
 #include "base/wire.h"
+#include "client/balancer.h"
+#include "client/store/codec.h"
+#include "client/store/renewals.h"
+#include "client/store/watcher.h"
+#include "client/store/watches.h"
 #include "engine/key_value.h"
-#include "rpc/client/balancer.h"
-#include "rpc/client/store/codec.h"
-#include "rpc/client/store/renewals.h"
-#include "rpc/client/store/watcher.h"
-#include "rpc/client/store/watches.h"
 #include "tests/history/history.h"
 #include "tests/sim/client_network.h"
 #include "tests/sim/nemesis.h"
@@ -161,8 +161,9 @@ class Program {
             } else {
               const auto& range = std::get<RangeResult>(done.responses.at(0));
               found = !range.kvs.empty();
-              last_[key] = found ? DecodeKeyValue(range.kvs[0])->mod_revision
-                                 : Revision();
+              last_[key] =
+                  found ? engine::DecodeKeyValue(range.kvs[0])->mod_revision
+                        : Revision();
             }
             Write("cas", done.revision,
                   key + " " + std::to_string(expected.value()) + " " + value +
@@ -177,7 +178,7 @@ class Program {
             const RangeResult result = *client::DecodeRange(std::move(answer));
             std::string read = key + " - l";
             for (const std::string_view encoded : result.kvs) {
-              const KeyValue kv = *DecodeKeyValue(encoded);
+              const KeyValue kv = *engine::DecodeKeyValue(encoded);
               read += " " + std::string(kv.key) + " " + std::string(kv.value) +
                       " " + std::to_string(kv.mod_revision.value());
             }
@@ -200,7 +201,7 @@ class Program {
       }
       *history_ << "events " << name_;
       for (const auto& event : (*next)->events) {
-        const KeyValue kv = *DecodeKeyValue(event.kv);
+        const KeyValue kv = *engine::DecodeKeyValue(event.kv);
         *history_ << (event.is_delete ? " del " : " put ") << kv.mod_revision
                   << " " << kv.key << " "
                   << (event.is_delete ? "-" : std::string(kv.value));

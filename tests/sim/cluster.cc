@@ -21,7 +21,8 @@ Cluster::Cluster(const ClusterOptions& options)
     if (!initial_cluster_.empty()) initial_cluster_ += ',';
     initial_cluster_ += "m" + std::to_string(i) + "=" + UrlsOf(i)[0];
   }
-  const auto known = ParseInitialCluster(initial_cluster_, "etcd-cluster");
+  const auto known =
+      server::ParseInitialCluster(initial_cluster_, "etcd-cluster");
   CHECK_OK(known);
   for (size_t i = 0; i < options.members; ++i) {
     members_.push_back(std::make_unique<Member>(&world_, &network_,
@@ -38,8 +39,8 @@ std::vector<std::string> Cluster::UrlsOf(size_t number) {
   return {"http://10.0.0." + std::to_string(number + 1) + ":2380"};
 }
 
-NodeOptions Cluster::OptionsOf(size_t number) const {
-  NodeOptions options = options_.node;
+server::NodeOptions Cluster::OptionsOf(size_t number) const {
+  server::NodeOptions options = options_.node;
   if (options.wal_segment_bytes == limits::kLogSegmentBytes) {
     options.wal_segment_bytes = 64 << 10;  // so that tests cross them
   }
@@ -63,7 +64,7 @@ Member* Cluster::Leader() {
   Term term;
   for (auto& member : members_) {
     if (!member->up()) continue;
-    const ReplicatorStatus status = member->node()->replication();
+    const server::ReplicatorStatus status = member->node()->replication();
     if (status.leader == member->id() && status.term > term) {
       leader = member.get();
       term = status.term;
@@ -87,10 +88,11 @@ void Cluster::Isolate(size_t a) {
 
 Member* Cluster::AddNew(size_t from, MemberId id,
                         const std::vector<std::string>& urls) {
-  NodeOptions options = OptionsOf(members_.size());
+  server::NodeOptions options = OptionsOf(members_.size());
   options.initial_advertise_peer_urls = urls;
-  const Membership known = members_[from]->node()->membership();
-  ExistingCluster join{.id = members_[from]->node()->cluster_id(), .self = id};
+  const snapshot::Membership known = members_[from]->node()->membership();
+  server::ExistingCluster join{.id = members_[from]->node()->cluster_id(),
+                               .self = id};
   for (const auto& [other, record] : known.members) {
     join.members.push_back(record);
   }
@@ -101,18 +103,19 @@ Member* Cluster::AddNew(size_t from, MemberId id,
   return members_.back().get();
 }
 
-StatusOr<ApplyResult> Cluster::Propose(
+StatusOr<server::ApplyResult> Cluster::Propose(
     Member* member, etcdserverpb::InternalRaftRequest request) {
   // Shared, as an answer may come after this has given up waiting.
   struct Call {
     etcdserverpb::InternalRaftRequest request;
-    std::optional<StatusOr<ApplyResult>> answer;
+    std::optional<StatusOr<server::ApplyResult>> answer;
   };
   auto call = std::make_shared<Call>();
   call->request = std::move(request);
-  member->node()->Propose(&call->request, [call](StatusOr<ApplyResult> answer) {
-    call->answer = std::move(answer);
-  });
+  member->node()->Propose(&call->request,
+                          [call](StatusOr<server::ApplyResult> answer) {
+                            call->answer = std::move(answer);
+                          });
   world_.RunUntil([&] { return call->answer.has_value(); }, kPatience);
   if (!call->answer) return UnavailableError("no answer");
   return std::move(*call->answer);
@@ -123,7 +126,7 @@ StatusOr<Revision> Cluster::Put(Member* member, std::string_view key,
   etcdserverpb::InternalRaftRequest request;
   request.mutable_put()->set_key(std::string(key));
   request.mutable_put()->set_value(std::string(value));
-  ASSIGN_OR_RETURN(const ApplyResult result,
+  ASSIGN_OR_RETURN(const server::ApplyResult result,
                    Propose(member, std::move(request)));
   return std::get<PutResult>(result).revision;
 }
@@ -150,7 +153,7 @@ std::optional<std::string> ReadHere(Member* member, std::string_view key) {
   const auto result = member->node()->store()->Range(request);
   CHECK_OK(result);
   if (result->kvs.empty()) return std::nullopt;
-  const auto kv = DecodeKeyValue(result->kvs.front());
+  const auto kv = engine::DecodeKeyValue(result->kvs.front());
   CHECK_OK(kv);
   return std::string(kv->value);
 }

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "tests/sim/member.h"
 #include "tests/sim/network.h"
 
@@ -18,7 +18,7 @@ namespace strata::sim {
 struct ClusterOptions {
   size_t members = 3;
   uint64_t seed = 1;
-  NodeOptions node = {};  // names and URLs are filled in
+  server::NodeOptions node = {};  // names and URLs are filled in
 };
 
 // A cluster of whole nodes in the caller's thread.
@@ -52,8 +52,8 @@ class Cluster {
   static std::vector<std::string> UrlsOf(size_t number);
 
   // --- calls that run the world until they are answered ---
-  StatusOr<ApplyResult> Propose(Member* member,
-                                etcdserverpb::InternalRaftRequest request);
+  StatusOr<server::ApplyResult> Propose(
+      Member* member, etcdserverpb::InternalRaftRequest request);
   StatusOr<Revision> Put(Member* member, std::string_view key,
                          std::string_view value);
   // Linearizable.
@@ -62,7 +62,7 @@ class Cluster {
   Status Wait(const std::function<void(std::function<void(Status)>)>& start);
 
  private:
-  NodeOptions OptionsOf(size_t number) const;
+  server::NodeOptions OptionsOf(size_t number) const;
 
   const ClusterOptions options_;
   SimWorld world_;

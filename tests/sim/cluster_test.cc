@@ -17,7 +17,7 @@ class ClusterTest : public testing::Test {
  protected:
   // All members show the same, and have applied the same.
   void ExpectEqual(Cluster* cluster) {
-    std::optional<HashKvResult> first;
+    std::optional<engine::HashKvResult> first;
     for (size_t i = 0; i < cluster->size(); ++i) {
       if (!cluster->member(i).up()) continue;
       const auto hash = cluster->member(i)->store()->HashKv(Revision(0));
@@ -48,7 +48,7 @@ TEST_F(ClusterTest, ThreeMembersElectOneAndAllHaveWhatIsPut) {
   cluster.RunFor(seconds(3));
   ExpectEqual(&cluster);
   // Each has told its name and URLs, and the leader the version.
-  const Membership members = cluster.member(0)->membership();
+  const snapshot::Membership members = cluster.member(0)->membership();
   ASSERT_EQ(members.members.size(), 3U);
   EXPECT_EQ(members.cluster_version, "3.5.0");
   for (const auto& [id, member] : members.members) {
@@ -143,7 +143,7 @@ TEST_F(ClusterTest, ALeaderThatIsCutOffAnswersNoReadAndNoWrite) {
 // The log goes on from a raft snapshot whose file is damaged: the start names
 // it and changes nothing, so that one who has a copy can put it there.
 TEST_F(ClusterTest, ADamagedRaftSnapshotIsNamedAndNothingIsChanged) {
-  NodeOptions node;
+  server::NodeOptions node;
   node.snapshot_count = 100;
   node.snapshot_catch_up_entries = 1;
   node.max_wals = 1;

@@ -60,24 +60,26 @@ class DamageTest : public testing::Test {
     }
   }
 
-  std::vector<AlarmRecord> Alarm(Member* through,
-                                 etcdserverpb::AlarmRequest::AlarmAction
-                                     action = etcdserverpb::AlarmRequest::GET,
-                                 MemberId member = MemberId()) {
+  std::vector<server::AlarmRecord> Alarm(
+      Member* through,
+      etcdserverpb::AlarmRequest::AlarmAction action =
+          etcdserverpb::AlarmRequest::GET,
+      MemberId member = MemberId()) {
     etcdserverpb::InternalRaftRequest request;
     request.mutable_alarm()->set_action(action);
     request.mutable_alarm()->set_memberid(member.value());
     request.mutable_alarm()->set_alarm(etcdserverpb::CORRUPT);
-    return std::get<AlarmResult>(cluster_.Propose(through, request).value())
+    return std::get<server::AlarmResult>(
+               cluster_.Propose(through, request).value())
         .alarms;
   }
 
-  static std::vector<AlarmRecord> Corrupt(const Member* member) {
+  static std::vector<server::AlarmRecord> Corrupt(const Member* member) {
     return {{member->id(), etcdserverpb::CORRUPT}};
   }
 
   // Puts "equal" or "differs", depending on the key's value.
-  StatusOr<ApplyResult> CompareAndPut(Member* through) {
+  StatusOr<server::ApplyResult> CompareAndPut(Member* through) {
     etcdserverpb::InternalRaftRequest request;
     auto* const compare = request.mutable_txn()->add_compare();
     compare->set_key("key");

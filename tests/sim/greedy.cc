@@ -48,19 +48,19 @@ std::vector<Truth::ReadKey> KeysOf(
 
 // What one life of a member has for its clients.
 struct GreedyClients::Served {
-  Served(Node* node, Loop* worker)
-      : pool(std::make_shared<ReadPool>(std::vector<Loop*>{worker})),
-        service(node, pool, KvOptions()) {
+  Served(server::Node* node, Loop* worker)
+      : pool(std::make_shared<server::ReadPool>(std::vector<Loop*>{worker})),
+        service(node, pool, rpc::KvOptions()) {
     for (uint64_t i = 0; i < kGreedyConnections; ++i) {
-      connections.push_back(std::make_shared<ConnectionBudget>(budget));
+      connections.push_back(std::make_shared<server::ConnectionBudget>(budget));
     }
   }
 
-  const std::shared_ptr<Budget> budget =
-      std::make_shared<Budget>(kGreedyBudgetBytes);
-  std::vector<std::shared_ptr<ConnectionBudget>> connections;
-  const std::shared_ptr<ReadPool> pool;
-  KvService service;
+  const std::shared_ptr<server::Budget> budget =
+      std::make_shared<server::Budget>(kGreedyBudgetBytes);
+  std::vector<std::shared_ptr<server::ConnectionBudget>> connections;
+  const std::shared_ptr<server::ReadPool> pool;
+  rpc::KvService service;
   uint64_t calls = 0;         // in flight, or with an unread response
   uint64_t unread_bytes = 0;  // of responses that must have been charged
   bool gone = false;
@@ -68,12 +68,12 @@ struct GreedyClients::Served {
 
 struct GreedyClients::Call {
   Call(Member* to, std::shared_ptr<Served> at,
-       std::shared_ptr<ConnectionBudget> account)
+       std::shared_ptr<server::ConnectionBudget> account)
       : member(to), served(std::move(at)), budget(std::move(account)) {}
 
   Member* const member;
   const std::shared_ptr<Served> served;
-  CallBudget budget;
+  server::CallBudget budget;
   google::protobuf::Arena arena;
   etcdserverpb::TxnRequest* const txn =
       google::protobuf::Arena::CreateMessage<etcdserverpb::TxnRequest>(&arena);
@@ -138,7 +138,7 @@ void GreedyClients::BeginOne(Member* member) {
   const bool polite = kind == 0;
   const auto call = std::make_shared<Call>(
       member, served,
-      polite ? std::make_shared<ConnectionBudget>(served->budget)
+      polite ? std::make_shared<server::ConnectionBudget>(served->budget)
              : served->connections[random_.Below(kGreedyConnections)]);
   call->polite = polite;
   Fill(call.get(), kind);
@@ -187,7 +187,7 @@ void GreedyClients::Answered(const std::shared_ptr<Call>& call,
                              const StatusOr<std::string>& answer) {
   uint64_t bytes = 0;
   if (answer.ok()) {
-    if (answer->size() > CallBudget::kFreeBytes) bytes = answer->size();
+    if (answer->size() > server::CallBudget::kFreeBytes) bytes = answer->size();
     CheckResponse(*call, *answer);
   } else {
     Refused(*call, answer.status());
@@ -209,7 +209,7 @@ void GreedyClients::Answered(const std::shared_ptr<Call>& call,
 
 void GreedyClients::Refused(const Call& call, const Status& status) {
   if (status.code() == Code::kOutOfRange ||
-      (call.polite && status == OutOfMemoryError()) ||
+      (call.polite && status == server::OutOfMemoryError()) ||
       (status.code() == Code::kDataLoss && !call.member->IsOfRot(status))) {
     truth_->Violated("a greedy client's call failed: " + status.ToString());
   }

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/truth.h"
 

@@ -44,7 +44,7 @@ class Watcher {
   }
 
  private:
-  void Take(const WatchResponse& response) {
+  void Take(const engine::WatchResponse& response) {
     const std::string at = " @" + std::to_string(response.revision.value());
     if (response.created) return;
     if (response.compact_revision > Revision()) {
@@ -56,7 +56,7 @@ class Watcher {
       told_.push_back("progress" + at);
     }
     for (const auto& event : response.events) {
-      const auto kv = DecodeKeyValue(event->kv());
+      const auto kv = engine::DecodeKeyValue(event->kv());
       CHECK_OK(kv);
       const std::string key(kv->key);
       revisions_.push_back(event->revision().value());
@@ -67,7 +67,7 @@ class Watcher {
     }
   }
 
-  std::unique_ptr<WatchStream> stream_;
+  std::unique_ptr<engine::WatchStream> stream_;
   std::vector<std::string> told_;
   std::vector<int64_t> revisions_;
 };
@@ -76,7 +76,7 @@ class HistoryTest : public testing::Test {
  protected:
   ~HistoryTest() override { watchers_.clear(); }
 
-  void Begin(size_t members, NodeOptions node = {}) {
+  void Begin(size_t members, server::NodeOptions node = {}) {
     node.batch_interval = milliseconds(10);
     watchers_.clear();
     cluster_ = std::make_unique<Cluster>(
@@ -153,7 +153,7 @@ class HistoryTest : public testing::Test {
   // All members that are up have applied the same and show the same.
   void ExpectEqual() {
     RunFor(seconds(3));
-    std::optional<HashKvResult> first;
+    std::optional<engine::HashKvResult> first;
     for (size_t i = 0; i < cluster_->size(); ++i) {
       if (!At(i).up()) continue;
       const auto hash = At(i)->store()->HashKv(Revision(0));
@@ -190,7 +190,8 @@ class HistoryTest : public testing::Test {
     call->request.mutable_put()->set_key(key);
     call->request.mutable_put()->set_value(value);
     at->node()->Propose(
-        &call->request, [call, revision](const StatusOr<ApplyResult>& result) {
+        &call->request,
+        [call, revision](const StatusOr<server::ApplyResult>& result) {
           if (!result.ok()) return;
           *revision = std::get<PutResult>(*result).revision.value();
         });
@@ -341,7 +342,7 @@ TEST_F(HistoryTest, Issue15220ProgressComesAfterTheEvents) {
 // 15271, 20221: whoever went on watching at a member that was behind got what
 // it had seen, or was told a revision before its own.
 TEST_F(HistoryTest, Issue15271And20221AFutureRevisionBringsNothingOlder) {
-  NodeOptions node;
+  server::NodeOptions node;
   node.watch_progress_interval = seconds(1);
   Begin(3, node);
   Member* const behind = Follower();
@@ -507,7 +508,7 @@ TEST_F(HistoryTest, Issue21636AnAlarmHoldsOnAllMembersAlike) {
 
 // 13196, 20793: a removed member was a member again after a restart.
 TEST_F(HistoryTest, ARemovedMemberIsNotRevived) {
-  NodeOptions node;
+  server::NodeOptions node;
   node.snapshot_count = 20;
   node.snapshot_catch_up_entries = 5;
   Begin(4, node);
@@ -516,7 +517,7 @@ TEST_F(HistoryTest, ARemovedMemberIsNotRevived) {
   CHECK_OK(cluster_->Wait([&](const std::function<void(Status)>& done) {
     Leader()->node()->RemoveMember(
         gone->id(),
-        [done](const StatusOr<Membership>& m) { done(m.status()); });
+        [done](const StatusOr<snapshot::Membership>& m) { done(m.status()); });
   }));
   for (int i = 0; i < 60; ++i) Put(Leader(), "a", std::to_string(i));
   RunFor(seconds(1));
@@ -544,15 +545,15 @@ TEST_F(HistoryTest, ARemovedMemberIsNotRevived) {
 // 21694: new URLs made a learner a voter. 19557, 20793: a promotion was kept in
 // one of two stores, so that a restart or a snapshot made a learner again.
 TEST_F(HistoryTest, Issues21694And19557OnlyAPromotionPromotesAndForGood) {
-  NodeOptions node;
+  server::NodeOptions node;
   node.snapshot_count = 20;
   node.snapshot_catch_up_entries = 5;
   Begin(3, node);
-  std::optional<MemberRecord> added;
+  std::optional<snapshot::MemberRecord> added;
   CHECK_OK(cluster_->Wait([&](const std::function<void(Status)>& done) {
     Leader()->node()->AddMember(
         Cluster::UrlsOf(3), /*is_learner=*/true,
-        [&added, done](const StatusOr<MemberRecord>& m) {
+        [&added, done](const StatusOr<snapshot::MemberRecord>& m) {
           if (m.ok()) added = *m;
           done(m.status());
         });
@@ -563,8 +564,9 @@ TEST_F(HistoryTest, Issues21694And19557OnlyAPromotionPromotesAndForGood) {
   const auto change = [&](auto method, auto... arguments) {
     CHECK_OK(cluster_->Wait([&](const std::function<void(Status)>& done) {
       (Leader()->node()->*method)(
-          id, arguments...,
-          [done](const StatusOr<Membership>& m) { done(m.status()); });
+          id, arguments..., [done](const StatusOr<snapshot::Membership>& m) {
+            done(m.status());
+          });
     }));
   };
   const auto is_learner_everywhere = [&](bool is_learner) {
@@ -581,12 +583,13 @@ TEST_F(HistoryTest, Issues21694And19557OnlyAPromotionPromotesAndForGood) {
     ASSERT_NE(cluster_->WaitForLeader(), nullptr);
     RunFor(seconds(3));
   };
-  change(&Node::UpdateMember, std::vector<std::string>{"http://10.0.0.9:2380"});
+  change(&server::Node::UpdateMember,
+         std::vector<std::string>{"http://10.0.0.9:2380"});
   RunFor(seconds(1));
   is_learner_everywhere(true);
   restart_all();
   is_learner_everywhere(true);
-  change(&Node::PromoteMember);
+  change(&server::Node::PromoteMember);
   RunFor(seconds(1));
   is_learner_everywhere(false);
   restart_all();
@@ -666,19 +669,22 @@ TEST_F(HistoryTest, ALockIsNotHeldByWhoseLeaseHasEnded) {
   CHECK_OK(Grant(Leader(), waiter, 2));
   CHECK_OK(Grant(Leader(), third, 60));
   const auto loop = cluster_->world().NewLoop("lock");
-  const ClaimWorld world{.node = Follower()->node(),
-                         .hub = Follower()->node()->watch_hub(),
-                         .loop = loop.get()};
-  std::vector<std::shared_ptr<Claim>> claims;
+  const rpc::ClaimWorld world{.node = Follower()->node(),
+                              .hub = Follower()->node()->watch_hub(),
+                              .loop = loop.get()};
+  std::vector<std::shared_ptr<rpc::Claim>> claims;
   const auto claim = [&](LeaseId lease) {
-    auto outcome = std::make_shared<std::optional<StatusOr<Claim::Held>>>();
-    claims.push_back(Claim::Start(
-        world,
-        {.name = "lock",
-         .lease = lease,
-         .value = "",
-         .lost = UnavailableError("session expired")},
-        [outcome](StatusOr<Claim::Held> held) { *outcome = std::move(held); }));
+    auto outcome =
+        std::make_shared<std::optional<StatusOr<rpc::Claim::Held>>>();
+    claims.push_back(
+        rpc::Claim::Start(world,
+                          {.name = "lock",
+                           .lease = lease,
+                           .value = "",
+                           .lost = UnavailableError("session expired")},
+                          [outcome](StatusOr<rpc::Claim::Held> held) {
+                            *outcome = std::move(held);
+                          }));
     RunFor(milliseconds(300));
     return outcome;
   };

@@ -21,24 +21,28 @@ class JoiningTest : public testing::Test {
     cluster_.RunFor(seconds(2));  // all have told their names
   }
 
-  StatusOr<MemberRecord> Add(bool is_learner, size_t number) {
-    std::optional<StatusOr<MemberRecord>> answer;
+  StatusOr<snapshot::MemberRecord> Add(bool is_learner, size_t number) {
+    std::optional<StatusOr<snapshot::MemberRecord>> answer;
     cluster_.Leader()->node()->AddMember(
         Cluster::UrlsOf(number), is_learner,
-        [&answer](StatusOr<MemberRecord> added) { answer = std::move(added); });
+        [&answer](StatusOr<snapshot::MemberRecord> added) {
+          answer = std::move(added);
+        });
     cluster_.RunUntil([&] { return answer.has_value(); }, seconds(30));
     return answer.value_or(UnavailableError("no answer"));
   }
 
   // As the leader knows it.
-  MemberRecord Known(MemberId id) {
+  snapshot::MemberRecord Known(MemberId id) {
     return cluster_.Leader()->node()->membership().members.at(id);
   }
 
   Status Remove(MemberId id) {
     return cluster_.Wait([&](const std::function<void(Status)>& done) {
       cluster_.Leader()->node()->RemoveMember(
-          id, [done](const StatusOr<Membership>& m) { done(m.status()); });
+          id, [done](const StatusOr<snapshot::Membership>& m) {
+            done(m.status());
+          });
     });
   }
 
@@ -61,7 +65,7 @@ class AloneTest : public JoiningTest {
 bool ReportsServing(Member* member) {
   grpc::health::v1::HealthCheckRequest request;
   grpc::health::v1::HealthCheckResponse response;
-  HealthService(member->node())
+  rpc::HealthService(member->node())
       .Check(&request, [&](const StatusOr<std::string>& bytes) {
         CHECK(response.ParseFromString(*bytes));
       });

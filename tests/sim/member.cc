@@ -62,7 +62,7 @@ std::vector<std::string> FilesThatCount(Env* env) {
 }  // namespace
 
 Member::Member(SimWorld* world, Network* network, MemberId id,
-               NodeOptions options, uint64_t seed)
+               server::NodeOptions options, uint64_t seed)
     : world_(world),
       network_(network),
       id_(id),
@@ -165,34 +165,37 @@ bool Member::RotOpenIndex(Random* random) {
 
 bool Member::ReportsDamage() const {
   return std::ranges::count(node_->alarms(),
-                            AlarmRecord{id_, etcdserverpb::CORRUPT}) > 0;
+                            server::AlarmRecord{id_, etcdserverpb::CORRUPT}) >
+         0;
 }
 
 bool Member::SpoilMembersTable(bool ghosts) {
   const std::string path = kDatabase;
   if (flipped_ || powered_off() || !env_->Exists(path)) return false;
-  const auto backend =
-      OpenBtreeBackend(env_.get(), path, options_.btree, Logger::Null());
+  const auto backend = engine::OpenBtreeBackend(env_.get(), path,
+                                                options_.btree, Logger::Null());
   if (!backend.ok()) return false;
-  Batch batch;
+  engine::Batch batch;
   if (ghosts) {
     for (const uint64_t id : {0xdead1, 0xdead2}) {
-      const MemberRecord ghost{.id = MemberId(id),
-                               .peer_urls = {"http://ghost" + HexId(id)},
-                               .name = "ghost"};
-      batch.Put(Table::kMembers, HexId(id), EncodeMemberJson(ghost));
+      const snapshot::MemberRecord ghost{
+          .id = MemberId(id),
+          .peer_urls = {"http://ghost" + HexId(id)},
+          .name = "ghost"};
+      batch.Put(engine::Table::kMembers, HexId(id),
+                snapshot::EncodeMemberJson(ghost));
     }
   } else {
     const auto view = (*backend)->NewView();
     if (!view.ok()) return false;
-    const auto rows = (*view)->NewIterator(Table::kMembers);
+    const auto rows = (*view)->NewIterator(engine::Table::kMembers);
     for (rows->SeekToFirst(); rows->Valid(); rows->Next()) {
-      const auto member = DecodeMemberJson(rows->value());
+      const auto member = snapshot::DecodeMemberJson(rows->value());
       if (!member.ok()) continue;
-      batch.Put(Table::kMembers, rows->key(),
-                EncodeMemberJson({.id = member->id,
-                                  .peer_urls = member->peer_urls,
-                                  .is_learner = true}));
+      batch.Put(engine::Table::kMembers, rows->key(),
+                snapshot::EncodeMemberJson({.id = member->id,
+                                            .peer_urls = member->peer_urls,
+                                            .is_learner = true}));
     }
   }
   return (*backend)->Write(batch).ok() && (*backend)->Sync().ok();
@@ -245,19 +248,19 @@ Status Member::StartOnce() {
   SetDiskDelay(log_delay_, backend_delay_);
   transport_ = network_->NewTransport(id_);
   leader_client_ = network_->NewLeaderClient(id_);
-  const NodeWorld world{.env = env_.get(),
-                        .loop = loop_.get(),
-                        .flusher = flusher_.get(),
-                        .background = background_.get(),
-                        .transport = transport_.get(),
-                        .log = log_.get(),
-                        .leader_client = leader_client_.get(),
-                        .random_seed = seed_ + lives_,
-                        .logger = Logger::Null(),
-                        .on_fatal = [this](const Status& status) {
-                          if (fatal_.ok()) fatal_ = status;
-                        }};
-  auto opened = Node::Open(options_, world);
+  const server::NodeWorld world{.env = env_.get(),
+                                .loop = loop_.get(),
+                                .flusher = flusher_.get(),
+                                .background = background_.get(),
+                                .transport = transport_.get(),
+                                .log = log_.get(),
+                                .leader_client = leader_client_.get(),
+                                .random_seed = seed_ + lives_,
+                                .logger = Logger::Null(),
+                                .on_fatal = [this](const Status& status) {
+                                  if (fatal_.ok()) fatal_ = status;
+                                }};
+  auto opened = server::Node::Open(options_, world);
   if (!opened.ok()) {
     fatal_ = opened.status();
     Kill();

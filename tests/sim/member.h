@@ -20,8 +20,8 @@ namespace strata::sim {
 class Member {
  public:
   // `options` has all but the data directory.
-  Member(SimWorld* world, Network* network, MemberId id, NodeOptions options,
-         uint64_t seed);
+  Member(SimWorld* world, Network* network, MemberId id,
+         server::NodeOptions options, uint64_t seed);
   ~Member();
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
@@ -66,11 +66,11 @@ class Member {
   uint64_t rots_found() const { return rots_found_; }
 
   bool up() const { return node_ != nullptr; }
-  Node* node() { return node_.get(); }
-  Node* operator->() { return node_.get(); }
+  server::Node* node() { return node_.get(); }
+  server::Node* operator->() { return node_.get(); }
   MemberId id() const { return id_; }
   FakeEnv* env() { return env_.get(); }
-  NodeOptions& options() { return options_; }
+  server::NodeOptions& options() { return options_; }
   uint64_t lives() const { return lives_; }
   // Why it stopped itself; OK if it did not.
   const Status& fatal() const { return fatal_; }
@@ -103,7 +103,7 @@ class Member {
   SimWorld* const world_;
   Network* const network_;
   const MemberId id_;
-  NodeOptions options_;
+  server::NodeOptions options_;
   const uint64_t seed_;
   std::unique_ptr<FakeEnv> env_;
   MemberClock clock_;
@@ -116,9 +116,9 @@ class Member {
   bool rot_hidden_ = false;  // in WithoutRot
   uint64_t rots_found_ = 0;
   std::unique_ptr<MemberLoop> loop_, log_, flusher_, background_;
-  std::unique_ptr<Transport> transport_;
-  std::unique_ptr<LeaderClient> leader_client_;
-  std::unique_ptr<Node> node_;
+  std::unique_ptr<server::Transport> transport_;
+  std::unique_ptr<server::LeaderClient> leader_client_;
+  std::unique_ptr<server::Node> node_;
 };
 
 }  // namespace strata::sim

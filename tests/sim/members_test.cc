@@ -25,11 +25,13 @@ class MembersTest : public testing::Test {
     cluster_.RunFor(seconds(2));  // all have told their names
   }
 
-  StatusOr<MemberRecord> Add(bool is_learner, size_t number) {
-    std::optional<StatusOr<MemberRecord>> answer;
+  StatusOr<snapshot::MemberRecord> Add(bool is_learner, size_t number) {
+    std::optional<StatusOr<snapshot::MemberRecord>> answer;
     cluster_.Leader()->node()->AddMember(
         Cluster::UrlsOf(number), is_learner,
-        [&answer](StatusOr<MemberRecord> added) { answer = std::move(added); });
+        [&answer](StatusOr<snapshot::MemberRecord> added) {
+          answer = std::move(added);
+        });
     cluster_.RunUntil([&] { return answer.has_value(); }, seconds(30));
     return answer.value_or(UnavailableError("no answer"));
   }
@@ -43,14 +45,18 @@ class MembersTest : public testing::Test {
   Status Remove(MemberId id) {
     return cluster_.Wait([&](const std::function<void(Status)>& done) {
       cluster_.Leader()->node()->RemoveMember(
-          id, [done](const StatusOr<Membership>& m) { done(m.status()); });
+          id, [done](const StatusOr<snapshot::Membership>& m) {
+            done(m.status());
+          });
     });
   }
 
   Status Promote(Member* by, MemberId id) {
     return cluster_.Wait([&](const std::function<void(Status)>& done) {
       by->node()->PromoteMember(
-          id, [done](const StatusOr<Membership>& m) { done(m.status()); });
+          id, [done](const StatusOr<snapshot::Membership>& m) {
+            done(m.status());
+          });
     });
   }
 
@@ -114,7 +120,7 @@ TEST(MembersTable, GetsWhatTheLogSays) {
   CHECK_OK(cluster.StartAll());
   CHECK(cluster.WaitForLeader() != nullptr);
   cluster.RunFor(seconds(2));
-  const auto rows = first.node()->store()->List(Table::kMembers);
+  const auto rows = first.node()->store()->List(engine::Table::kMembers);
   ASSERT_TRUE(rows.ok());
   EXPECT_EQ(rows->size(), 3U);
 }
@@ -236,7 +242,7 @@ Duration FirstCampaign(uint64_t seed, bool advance) {
 // timeout has a random part, and who has not yet applied what its log says of
 // the members lets one pass.
 TEST(ElectionTickAdvance, IsMadeOnlyIfAskedFor) {
-  const NodeOptions defaults;
+  const server::NodeOptions defaults;
   constexpr uint64_t kSeeds = 10;
   uint64_t early = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -427,7 +433,7 @@ TEST_F(SnapshotTest, AMemberThatIsFarBehindGetsTheDatabase) {
     }
   }
   EXPECT_EQ(seen.size(), 2U);
-  const NodeStats stats = behind->node()->stats();
+  const server::NodeStats stats = behind->node()->stats();
   EXPECT_GT(stats.received_save.counts.front(), 0U);
   EXPECT_FALSE(stats.installing);
   // It goes on, and comes back as it was.
@@ -477,8 +483,8 @@ TEST_F(SnapshotTest, ADatabaseBringsItsUsers) {
   for (size_t i = 0; i < cluster_.size(); ++i) {
     if (&cluster_.member(i) == behind) cluster_.Isolate(i);
   }
-  cluster_.Leader()->node()->store()->PutRecord(Table::kAuth, "authEnabled",
-                                                std::string(1, '\1'));
+  cluster_.Leader()->node()->store()->PutRecord(
+      engine::Table::kAuth, "authEnabled", std::string(1, '\1'));
   Fill(200);
   cluster_.network().Heal();
   cluster_.RunFor(seconds(5));
@@ -511,7 +517,7 @@ TEST_F(SnapshotTest, ACrashWhileASnapshotIsInstalledLosesNothing) {
               cluster_.Leader()->node()->store()->revision())
         << "point " << point;
     // The next time, too, the log is not to go back far enough.
-    cluster_.RunFor(LogHolds::kAfterwards);
+    cluster_.RunFor(server::LogHolds::kAfterwards);
     installed += cluster_.network().snapshots() - before;
   }
   EXPECT_GT(installed, 20U);
@@ -580,10 +586,12 @@ TEST_F(LeaseTest, WithoutALeaderARenewalIsGivenUpInTheEnd) {
 // What it has applied itself does not count.
 TEST_F(LeaseTest, AFollowerDescribesALeaseAsItsLeaderKnowsIt) {
   Grant(7, 60);
-  std::optional<StatusOr<LeaseDescription>> answer;
+  std::optional<StatusOr<server::LeaseDescription>> answer;
   Follower()->node()->DescribeLease(
       LeaseId(7), /*with_keys=*/true,
-      [&](StatusOr<LeaseDescription> lease) { answer = std::move(lease); });
+      [&](StatusOr<server::LeaseDescription> lease) {
+        answer = std::move(lease);
+      });
   cluster_.RunFor(seconds(1));
   ASSERT_TRUE(answer.has_value());
   CHECK_OK(answer->status());

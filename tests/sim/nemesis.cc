@@ -324,7 +324,7 @@ void Nemesis::AddMember() {
   Later(std::chrono::seconds(10), [this] { changing_members_ = false; });
   by->node()->AddMember(
       urls, random_.OneIn(2),
-      [this, by, urls](const StatusOr<MemberRecord>& added) {
+      [this, by, urls](const StatusOr<snapshot::MemberRecord>& added) {
         if (!added.ok()) return Tell("not added: " + added.status().message());
         loop_->Post([this, by, urls, id = added->id] {
           if (!by->up() || recovering_) return;
@@ -345,9 +345,10 @@ void Nemesis::RemoveMember() {
   if (by == nullptr || by->node()->membership().members.size() <= 3) return;
   Member* const gone = &cluster_->member(random_.Below(cluster_->size()));
   Tell("remove " + gone->options().name);
-  by->node()->RemoveMember(gone->id(), [this](const StatusOr<Membership>& m) {
-    Tell(m.ok() ? "removed" : "not removed: " + m.status().message());
-  });
+  by->node()->RemoveMember(
+      gone->id(), [this](const StatusOr<snapshot::Membership>& m) {
+        Tell(m.ok() ? "removed" : "not removed: " + m.status().message());
+      });
 }
 
 void Nemesis::Promote() {
@@ -355,9 +356,10 @@ void Nemesis::Promote() {
   for (const auto& [id, member] : by->node()->membership().members) {
     if (!member.is_learner) continue;
     Tell("promote " + member.name);
-    by->node()->PromoteMember(id, [this](const StatusOr<Membership>& m) {
-      Tell(m.ok() ? "promoted" : "not promoted: " + m.status().message());
-    });
+    by->node()->PromoteMember(
+        id, [this](const StatusOr<snapshot::Membership>& m) {
+          Tell(m.ok() ? "promoted" : "not promoted: " + m.status().message());
+        });
     return;
   }
 }

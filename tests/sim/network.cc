@@ -16,13 +16,13 @@ constexpr Duration kSnapshotPatience = std::chrono::seconds(2);
 
 }  // namespace
 
-class SimTransport final : public Transport {
+class SimTransport final : public server::Transport {
  public:
   SimTransport(Network* network, MemberId self)
       : network_(network), self_(self) {}
   ~SimTransport() override { Stop(); }
 
-  void Start(Receiver* receiver) override {
+  void Start(server::Receiver* receiver) override {
     network_->receivers_[self_] = receiver;
     network_->transports_[self_] = this;
     ++network_->lives_[self_];
@@ -40,7 +40,7 @@ class SimTransport final : public Transport {
       network_->SendOne(self_, std::move(message));
     }
   }
-  void SendSnapshot(OutgoingSnapshot snapshot) override {
+  void SendSnapshot(server::OutgoingSnapshot snapshot) override {
     network_->SendSnapshot(self_, std::move(snapshot));
   }
   void SetPeer(MemberId member, std::vector<std::string> urls) override {
@@ -61,40 +61,43 @@ class SimTransport final : public Transport {
   std::map<MemberId, std::vector<std::string>> peers_;
 };
 
-class SimLeaderClient final : public LeaderClient {
+class SimLeaderClient final : public server::LeaderClient {
  public:
   SimLeaderClient(Network* network, MemberId self)
       : network_(network), self_(self) {}
 
   void RenewLease(MemberId leader, LeaseId id, Duration,
                   std::function<void(StatusOr<int64_t>)> reply) override {
-    network_->Ask(self_, leader, [id, reply = Home(reply)](Node* node) {
+    network_->Ask(self_, leader, [id, reply = Home(reply)](server::Node* node) {
       if (node == nullptr) return reply(errors::TimedOut());
       node->RenewLease(id, reply);
     });
   }
   void DescribeLease(
       MemberId leader, LeaseId id, bool with_keys, Duration,
-      std::function<void(StatusOr<LeaseDescription>)> reply) override {
-    const auto ask = [id, with_keys, reply = Home(reply)](Node* node) {
+      std::function<void(StatusOr<server::LeaseDescription>)> reply) override {
+    const auto ask = [id, with_keys, reply = Home(reply)](server::Node* node) {
       if (node == nullptr) return reply(errors::TimedOut());
       node->DescribeLease(id, with_keys, reply);
     };
     network_->Ask(self_, leader, ask);
   }
-  void PromoteMember(MemberId leader, const Promotion& promotion,
-                     std::function<void(StatusOr<Membership>)> reply) override {
-    network_->Ask(self_, leader, [promotion, reply = Home(reply)](Node* node) {
-      if (node == nullptr) return reply(errors::TimedOut());
-      node->Promote(promotion, reply);
-    });
+  void PromoteMember(
+      MemberId leader, const server::Promotion& promotion,
+      std::function<void(StatusOr<snapshot::Membership>)> reply) override {
+    network_->Ask(self_, leader,
+                  [promotion, reply = Home(reply)](server::Node* node) {
+                    if (node == nullptr) return reply(errors::TimedOut());
+                    node->Promote(promotion, reply);
+                  });
   }
-  void Release(MemberId member,
-               std::function<void(StatusOr<MemberRelease>)> reply) override {
+  void Release(
+      MemberId member,
+      std::function<void(StatusOr<server::MemberRelease>)> reply) override {
     network_->AskAny(
-        self_, member, [network = network_, member, reply](Node* node) {
+        self_, member, [network = network_, member, reply](server::Node* node) {
           if (node == nullptr) return reply(errors::TimedOut());
-          reply(MemberRelease{
+          reply(server::MemberRelease{
               .version = node->level().ServerVersion(),
               .knows_new_voters = !network->etcds_.contains(member)});
         });
@@ -103,15 +106,16 @@ class SimLeaderClient final : public LeaderClient {
               std::function<void(const Status&)> reply) override {
     reply(UnavailableError("nobody is there"));
   }
-  void HashKv(MemberId member, Revision revision,
-              std::function<void(StatusOr<MemberHash>)> reply) override {
-    network_->AskAny(self_, member, [revision, reply](Node* node) {
+  void HashKv(
+      MemberId member, Revision revision,
+      std::function<void(StatusOr<server::MemberHash>)> reply) override {
+    network_->AskAny(self_, member, [revision, reply](server::Node* node) {
       if (node == nullptr) return reply(errors::TimedOut());
       const auto hash = node->store()->HashKv(revision);
       if (!hash.ok()) return reply(hash.status());
-      reply(MemberHash{.hash = hash->hash,
-                       .current = hash->current,
-                       .compact_revision = hash->compact_revision});
+      reply(server::MemberHash{.hash = hash->hash,
+                               .current = hash->current,
+                               .compact_revision = hash->compact_revision});
     });
   }
 
@@ -133,11 +137,11 @@ class SimLeaderClient final : public LeaderClient {
 Network::Network(SimWorld* world, uint64_t seed)
     : world_(world), random_(seed), loop_(world->NewLoop("network")) {}
 
-std::unique_ptr<Transport> Network::NewTransport(MemberId self) {
+std::unique_ptr<server::Transport> Network::NewTransport(MemberId self) {
   return std::make_unique<SimTransport>(this, self);
 }
 
-std::unique_ptr<LeaderClient> Network::NewLeaderClient(MemberId self) {
+std::unique_ptr<server::LeaderClient> Network::NewLeaderClient(MemberId self) {
   return std::make_unique<SimLeaderClient>(this, self);
 }
 
@@ -245,7 +249,7 @@ void Network::HandOver(MemberId from, MemberId to, raft::Message message,
   at->second->Receive(std::move(message));
 }
 
-void Network::SendSnapshot(MemberId from, OutgoingSnapshot snapshot) {
+void Network::SendSnapshot(MemberId from, server::OutgoingSnapshot snapshot) {
   auto database = std::make_shared<std::string>();
   const Status written =
       snapshot.write_database([&database](std::string_view piece) {
@@ -297,15 +301,15 @@ void Network::DeliverSnapshot(MemberId from, const raft::Message& message,
 }
 
 void Network::Ask(MemberId from, MemberId leader,
-                  std::function<void(Node*)> call) {
-  AskAny(from, leader, [leader, call = std::move(call)](Node* node) {
+                  std::function<void(server::Node*)> call) {
+  AskAny(from, leader, [leader, call = std::move(call)](server::Node* node) {
     call(node != nullptr && node->replication().leader == leader ? node
                                                                  : nullptr);
   });
 }
 
 void Network::AskAny(MemberId from, MemberId member,
-                     std::function<void(Node*)> call) {
+                     std::function<void(server::Node*)> call) {
   const bool lost = cuts_.contains({from, member}) ||
                     cuts_.contains({member, from}) || Lost();
   loop_->After(

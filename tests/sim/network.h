@@ -42,11 +42,11 @@ class Network {
   Network(SimWorld* world, uint64_t seed);
 
   // A member's way to the others, for one life of it.
-  std::unique_ptr<Transport> NewTransport(MemberId self);
+  std::unique_ptr<server::Transport> NewTransport(MemberId self);
   // A member's way to its leader. `node` gives that member's node, null if it
   // is down.
-  std::unique_ptr<LeaderClient> NewLeaderClient(MemberId self);
-  void SetNode(MemberId member, Node* node) { nodes_[member] = node; }
+  std::unique_ptr<server::LeaderClient> NewLeaderClient(MemberId self);
+  void SetNode(MemberId member, server::Node* node) { nodes_[member] = node; }
   // The others take `member` for one of etcd from now on, or not any more.
   void PassForEtcd(MemberId member, bool passes) {
     if (passes) {
@@ -102,23 +102,25 @@ class Network {
   void Deliver(MemberId from, MemberId to, raft::Message message, Time sent);
   void HandOver(MemberId from, MemberId to, raft::Message message, Time sent);
   void SendOne(MemberId from, raft::Message message);
-  void SendSnapshot(MemberId from, OutgoingSnapshot snapshot);
+  void SendSnapshot(MemberId from, server::OutgoingSnapshot snapshot);
   void DeliverSnapshot(MemberId from, const raft::Message& message,
                        const std::string& database, bool whole,
                        const std::function<void(bool)>& done);
   // Runs `call` at `leader`, if it is there and leads, after a delay.
-  void Ask(MemberId from, MemberId leader, std::function<void(Node*)> call);
+  void Ask(MemberId from, MemberId leader,
+           std::function<void(server::Node*)> call);
   // The same of any member that is there.
-  void AskAny(MemberId from, MemberId member, std::function<void(Node*)> call);
+  void AskAny(MemberId from, MemberId member,
+              std::function<void(server::Node*)> call);
 
   SimWorld* const world_;
   Random random_;
   NetworkFaults faults_;
   std::unique_ptr<SimLoop> loop_;
-  std::map<MemberId, Receiver*> receivers_;
+  std::map<MemberId, server::Receiver*> receivers_;
   std::map<MemberId, SimTransport*> transports_;  // the same members
   std::map<MemberId, uint64_t> lives_;
-  std::map<MemberId, Node*> nodes_;
+  std::map<MemberId, server::Node*> nodes_;
   std::set<MemberId> etcds_;
   std::multiset<std::pair<MemberId, MemberId>> cuts_;
   std::set<std::pair<MemberId, MemberId>> holds_;

@@ -65,7 +65,7 @@ void Promises::Committed(Promised* promised, Term term) {
 }
 
 std::string Promises::Check(MemberId member,
-                            const ReplicatorStatus& status) const {
+                            const server::ReplicatorStatus& status) const {
   const auto at = promised_.find(member);
   // It has not begun yet, in this life.
   if (at == promised_.end() || status.term == Term()) return "";

@@ -21,7 +21,8 @@ class Promises {
   // A message is delivered. Returns what is wrong with it; empty: nothing.
   std::string Heard(const raft::Message& message);
   // What the member shows now.
-  std::string Check(MemberId member, const ReplicatorStatus& status) const;
+  std::string Check(MemberId member,
+                    const server::ReplicatorStatus& status) const;
 
   // Terms in which somebody led.
   size_t reigns() const { return leaders_.size(); }

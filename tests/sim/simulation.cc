@@ -58,7 +58,7 @@ class Simulation {
  private:
   ClusterOptions MakeClusterOptions() {
     ClusterOptions options{.members = options_.members, .seed = options_.seed};
-    NodeOptions& node = options.node;
+    server::NodeOptions& node = options.node;
     node.wal_segment_bytes = 64 << 10;
     node.snapshot_count = random_.Between(100, 1000);
     node.snapshot_catch_up_entries = random_.Between(1, 50);
@@ -178,7 +178,8 @@ class Simulation {
     }
   }
 
-  bool IsMember(const Member& member, const Membership& membership) const {
+  bool IsMember(const Member& member,
+                const snapshot::Membership& membership) const {
     return membership.members.contains(member.id());
   }
 
@@ -186,7 +187,7 @@ class Simulation {
   bool Converged() {
     Member* const leader = cluster_.Leader();
     if (leader == nullptr || !workload_.idle()) return false;
-    const Membership membership = leader->node()->membership();
+    const snapshot::Membership membership = leader->node()->membership();
     for (size_t i = 0; i < cluster_.size(); ++i) {
       Member& member = cluster_.member(i);
       if (!IsMember(member, membership)) continue;
@@ -246,7 +247,7 @@ class Simulation {
   void StopTheRemoved() {
     Member* const leader = cluster_.Leader();
     if (leader == nullptr) return;
-    const Membership membership = leader->node()->membership();
+    const snapshot::Membership membership = leader->node()->membership();
     for (size_t i = 0; i < cluster_.size(); ++i) {
       Member* const member = &cluster_.member(i);
       if (!member->up() || IsMember(*member, membership)) continue;
@@ -257,7 +258,8 @@ class Simulation {
 
   // More than half of the voters are enough, whoever they are.
   void WorkInMajority() {
-    const Membership membership = cluster_.Leader()->node()->membership();
+    const snapshot::Membership membership =
+        cluster_.Leader()->node()->membership();
     std::vector<Member*> voters;
     std::vector<Member*> down;
     for (size_t i = 0; i < cluster_.size(); ++i) {
@@ -293,7 +295,7 @@ class Simulation {
   void CheckEnd() {
     Member* const leader = cluster_.Leader();
     if (leader == nullptr) return truth_.Violated("nobody leads any more");
-    const Membership membership = leader->node()->membership();
+    const snapshot::Membership membership = leader->node()->membership();
     for (size_t i = 0; i < cluster_.size(); ++i) {
       Member& member = cluster_.member(i);
       if (!member.up() || !IsMember(member, membership)) continue;
@@ -344,7 +346,7 @@ class Simulation {
         story << " down: " << member.fatal().ToString() << "\n";
         continue;
       }
-      const ReplicatorStatus status = member->replication();
+      const server::ReplicatorStatus status = member->replication();
       story << " term " << status.term << " leader "
             << HexId(status.leader.value()) << " last " << status.last_index
             << " committed " << status.committed << " applied "

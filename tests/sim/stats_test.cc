@@ -27,7 +27,9 @@ class StatsTest : public testing::Test {
   Status Promote(Member* by, MemberId id) {
     return cluster_.Wait([&](const std::function<void(Status)>& done) {
       by->node()->PromoteMember(
-          id, [done](const StatusOr<Membership>& m) { done(m.status()); });
+          id, [done](const StatusOr<snapshot::Membership>& m) {
+            done(m.status());
+          });
     });
   }
 
@@ -55,7 +57,7 @@ TEST_F(StatsTest, HeartbeatsThatAreLate) {
 TEST_F(StatsTest, Promotions) {
   using Counts = std::map<std::string, uint64_t>;
   Member* const other = &cluster_.member(Follower());
-  std::optional<StatusOr<MemberRecord>> added;
+  std::optional<StatusOr<snapshot::MemberRecord>> added;
   leader_->node()->AddMember(Cluster::UrlsOf(3), /*is_learner=*/true,
                              [&](auto answer) { added = std::move(answer); });
   cluster_.RunUntil([&] { return added.has_value(); }, seconds(30));

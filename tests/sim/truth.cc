@@ -8,7 +8,7 @@ namespace strata::sim {
 
 void Truth::Look(Member* member) {
   if (!member->up() || !violation().empty()) return;
-  const Store& store = *member->node()->store();
+  const engine::Store& store = *member->node()->store();
   Cursor& cursor = cursors_[member->id()];
   const int64_t now = store.revision().value();
   if (now < cursor.revision) {
@@ -36,7 +36,7 @@ void Truth::Look(Member* member) {
       const int64_t revision = list->changes[begin].id.main.value();
       size_t count = 0;
       for (; begin < list->changes.size(); ++begin, ++count) {
-        const Change& change = list->changes[begin];
+        const engine::Change& change = list->changes[begin];
         if (change.id.main.value() != revision) break;
         if (count == shown_.size()) shown_.emplace_back();
         shown_[count].kv = change.kv;

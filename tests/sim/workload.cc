@@ -72,7 +72,7 @@ struct Workload::Watching {
       : log(std::move(wanted)) {}
   testing::WatchLog log;
   Member* member = nullptr;
-  std::unique_ptr<WatchStream> stream;
+  std::unique_ptr<engine::WatchStream> stream;
   int64_t start = 0;
   bool created = false;
   bool ready = false;
@@ -234,14 +234,15 @@ void Workload::GoesDown(Member* member) {
 
 void Workload::Propose(
     const Shared& call,
-    std::function<void(const Shared&, const ApplyResult&)> done) {
-  call->member->node()->Propose(
-      &call->request,
-      [this, call, done = std::move(done)](StatusOr<ApplyResult> result) {
-        if (call->ended) return;
-        if (!result.ok()) return End(call, result.status(), "");
-        done(call, *result);
-      });
+    std::function<void(const Shared&, const server::ApplyResult&)> done) {
+  call->member->node()->Propose(&call->request,
+                                [this, call, done = std::move(done)](
+                                    StatusOr<server::ApplyResult> result) {
+                                  if (call->ended) return;
+                                  if (!result.ok())
+                                    return End(call, result.status(), "");
+                                  done(call, *result);
+                                });
 }
 
 testing::Truth::Asked Workload::Asked(const Shared& call) {
@@ -263,34 +264,34 @@ void Workload::Put(size_t client, Member* member) {
       NewCall(client, member, "put " + key + " " + Short(value));
   call->request.mutable_put()->set_key(key);
   call->request.mutable_put()->set_value(value);
-  Propose(call,
-          [this, key, value](const Shared& ended, const ApplyResult& result) {
-            const auto* put = std::get_if<PutResult>(&result);
-            if (put == nullptr)
-              return truth_->Violated("a put has another answer");
-            const int64_t revision = put->revision.value();
-            Told(ended, revision);
-            truth_->CheckPut(Asked(ended), key, value, revision);
-            ++puts_;
-            End(ended, Status::Ok(), std::to_string(revision));
-          });
+  Propose(call, [this, key, value](const Shared& ended,
+                                   const server::ApplyResult& result) {
+    const auto* put = std::get_if<PutResult>(&result);
+    if (put == nullptr) return truth_->Violated("a put has another answer");
+    const int64_t revision = put->revision.value();
+    Told(ended, revision);
+    truth_->CheckPut(Asked(ended), key, value, revision);
+    ++puts_;
+    End(ended, Status::Ok(), std::to_string(revision));
+  });
 }
 
 void Workload::Delete(size_t client, Member* member) {
   const std::string key = AnyKey();
   const Shared call = NewCall(client, member, "delete " + key);
   call->request.mutable_delete_range()->set_key(key);
-  Propose(call, [this, key](const Shared& ended, const ApplyResult& result) {
-    const auto* deleted = std::get_if<DeleteRangeResult>(&result);
-    if (deleted == nullptr)
-      return truth_->Violated(
-          "a delete has another "
-          "answer");
-    const int64_t revision = deleted->revision.value();
-    Told(ended, revision);
-    truth_->CheckDelete(Asked(ended), key, deleted->deleted, revision);
-    End(ended, Status::Ok(), std::to_string(revision));
-  });
+  Propose(call,
+          [this, key](const Shared& ended, const server::ApplyResult& result) {
+            const auto* deleted = std::get_if<DeleteRangeResult>(&result);
+            if (deleted == nullptr)
+              return truth_->Violated(
+                  "a delete has another "
+                  "answer");
+            const int64_t revision = deleted->revision.value();
+            Told(ended, revision);
+            truth_->CheckDelete(Asked(ended), key, deleted->deleted, revision);
+            End(ended, Status::Ok(), std::to_string(revision));
+          });
 }
 
 // Compare and swap, on what was last known of the key; else it reads.
@@ -339,7 +340,8 @@ void Workload::Swap(size_t client, Member* member,
   put->set_key(key);
   put->set_value(value);
   txn->add_failure()->mutable_request_range()->set_key(key);
-  Propose(call, [this, swap](const Shared& ended, const ApplyResult& result) {
+  Propose(call, [this, swap](const Shared& ended,
+                             const server::ApplyResult& result) {
     const auto* answer = std::get_if<TxnResult>(&result);
     if (answer == nullptr) return truth_->Violated("a txn has another answer");
     Told(ended, answer->revision.value());
@@ -388,7 +390,7 @@ void Workload::ReadStore(const Shared& call, const std::string& key,
   Told(call, revision);
   std::vector<testing::Truth::ReadKey> read;
   for (const auto& bytes : result->kvs) {
-    const auto kv = DecodeKeyValue(bytes);
+    const auto kv = engine::DecodeKeyValue(bytes);
     CHECK_OK(kv);
     read.push_back({.key = std::string(kv->key),
                     .value = std::string(kv->value),
@@ -405,7 +407,7 @@ void Workload::Compact(size_t client, Member* member) {
   const Shared call =
       NewCall(client, member, "compact " + std::to_string(revision));
   call->request.mutable_compaction()->set_revision(revision);
-  Propose(call, [this](const Shared& ended, const ApplyResult&) {
+  Propose(call, [this](const Shared& ended, const server::ApplyResult&) {
     End(ended, Status::Ok(), "");
   });
 }
@@ -450,7 +452,7 @@ void Workload::GrantLease(Lease* lease, Member* member) {
   lease->key = "lease" + std::to_string(id);
   member->node()->Propose(
       &call->request, [this, call, lease, id, grant_number = lease->grants](
-                          const StatusOr<ApplyResult>& result) {
+                          const StatusOr<server::ApplyResult>& result) {
         // A late answer is of a lease that nobody waits for any more.
         if (lease->grants != grant_number) return;
         lease->busy = false;
@@ -471,13 +473,13 @@ void Workload::PutUnderLease(Lease* lease, Member* member) {
   put->set_key(lease->key);
   put->set_value(NewValue(1000 + lease->number));
   put->set_lease(lease->id);
-  member->node()->Propose(
-      &call->request,
-      [call, lease, id = lease->id](const StatusOr<ApplyResult>& result) {
-        if (result.ok() && lease->id == id) {
-          lease->has_key = true;
-        }
-      });
+  member->node()->Propose(&call->request,
+                          [call, lease, id = lease->id](
+                              const StatusOr<server::ApplyResult>& result) {
+                            if (result.ok() && lease->id == id) {
+                              lease->has_key = true;
+                            }
+                          });
 }
 
 void Workload::RenewLease(Lease* lease, Member* member) {
@@ -511,7 +513,8 @@ void Workload::LeaseKeyDeleted(const Truth::Version& before, Time seen) {
 }
 
 void Workload::CheckLeases(Member* member) {
-  for (const LeaseRecord& lease : member->node()->store()->leases().List()) {
+  for (const engine::LeaseRecord& lease :
+       member->node()->store()->leases().List()) {
     truth_->Violated("lease " + std::to_string(lease.id.value()) +
                      " lives on though nobody renews it");
   }
@@ -585,14 +588,14 @@ void Workload::Drain(Watching* watching) {
     }
     std::vector<testing::WatchedEvent> events;
     for (const auto& event : response->events) {
-      const auto kv = DecodeKeyValue(event->kv());
+      const auto kv = engine::DecodeKeyValue(event->kv());
       CHECK_OK(kv);
       testing::WatchedEvent seen{.revision = event->revision().value(),
                                  .is_delete = event->is_delete(),
                                  .key = std::string(event->key()),
                                  .value = std::string(kv->value)};
       if (response->prev_kv && !event->prev_kv().empty()) {
-        const auto prev = DecodeKeyValue(event->prev_kv());
+        const auto prev = engine::DecodeKeyValue(event->prev_kv());
         CHECK_OK(prev);
         seen.prev = std::string(prev->value);
       }

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/greedy.h"
 #include "tests/sim/truth.h"
@@ -96,8 +96,9 @@ class Workload {
   void Begin(size_t client, Member* member);
   void End(const Shared& call, const Status& status, const std::string& what);
   Shared NewCall(size_t client, Member* member, std::string what);
-  void Propose(const Shared& call,
-               std::function<void(const Shared&, const ApplyResult&)> done);
+  void Propose(
+      const Shared& call,
+      std::function<void(const Shared&, const server::ApplyResult&)> done);
   // `call` is answered with `revision`.
   void Told(const Shared& call, int64_t revision);
   static testing::Truth::Asked Asked(const Shared& call);

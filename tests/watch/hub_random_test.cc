@@ -41,13 +41,14 @@ class RandomWorld {
  public:
   explicit RandomWorld(uint64_t seed)
       : random_(seed), sim_({.shuffle = true, .random_seed = seed}) {
-    StoreOptions options;
+    engine::StoreOptions options;
     options.flusher = flusher_.get();
-    auto store = Store::Open(NewMemBackend(), options, Logger::Null());
+    auto store =
+        engine::Store::Open(engine::NewMemBackend(), options, Logger::Null());
     CHECK_OK(store);
     store_ = std::move(*store);
-    hub_ = std::make_unique<WatchHubImpl>(store_.get(), pump_.get(),
-                                          WatchHubOptions{}, Logger::Null());
+    hub_ = std::make_unique<engine::WatchHubImpl>(
+        store_.get(), pump_.get(), engine::WatchHubOptions{}, Logger::Null());
     for (int i = 0; i < 12; ++i) {
       watching_.push_back(std::make_unique<Watching>(RandomWanted()));
       watching_.back()->id = WatchId(i + 1);
@@ -117,7 +118,7 @@ class RandomWorld {
     return wanted;
   }
 
-  WatchStream* Stream(const std::string& name) {
+  engine::WatchStream* Stream(const std::string& name) {
     auto& stream = streams_[name];
     if (stream == nullptr) stream = hub_->NewStream([] {});
     return stream.get();
@@ -215,7 +216,7 @@ class RandomWorld {
     return any;
   }
 
-  void Record(const std::string& name, const WatchResponse& response) {
+  void Record(const std::string& name, const engine::WatchResponse& response) {
     if (response.id == kNoWatchId) {
       for (const auto& watching : watching_) {
         if (watching->active && watching->stream == name) {
@@ -240,10 +241,11 @@ class RandomWorld {
     }
   }
 
-  static std::vector<WatchedEvent> ToEvents(const WatchResponse& response) {
+  static std::vector<WatchedEvent> ToEvents(
+      const engine::WatchResponse& response) {
     std::vector<WatchedEvent> events;
     for (const auto& from : response.events) {
-      const auto kv = DecodeKeyValue(from->kv());
+      const auto kv = engine::DecodeKeyValue(from->kv());
       CHECK_OK(kv);
       WatchedEvent& event = events.emplace_back();
       event.revision = from->revision().value();
@@ -251,7 +253,7 @@ class RandomWorld {
       event.key = kv->key;
       event.value = kv->value;
       if (!response.prev_kv || from->prev_kv().empty()) continue;
-      const auto prev = DecodeKeyValue(from->prev_kv());
+      const auto prev = engine::DecodeKeyValue(from->prev_kv());
       CHECK_OK(prev);
       event.prev = std::string(prev->value);
     }
@@ -262,9 +264,9 @@ class RandomWorld {
   SimWorld sim_;
   std::unique_ptr<SimLoop> flusher_ = sim_.NewLoop("flusher");
   std::unique_ptr<SimLoop> pump_ = sim_.NewLoop("pump");
-  std::unique_ptr<Store> store_;
-  std::unique_ptr<WatchHubImpl> hub_;
-  std::map<std::string, std::unique_ptr<WatchStream>> streams_;
+  std::unique_ptr<engine::Store> store_;
+  std::unique_ptr<engine::WatchHubImpl> hub_;
+  std::map<std::string, std::unique_ptr<engine::WatchStream>> streams_;
   std::vector<std::unique_ptr<Watching>> watching_;
   WatchTruth truth_;
   std::set<std::string> now_;

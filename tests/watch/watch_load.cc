@@ -24,7 +24,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "rpc/proto/rpc.grpc.pb.h"
+#include "proto/rpc.grpc.pb.h"
 #include "tests/watch/checker.h"
 
 namespace strata::testing {

@@ -2,8 +2,8 @@
 
     embed.py OUT FUNCTION FILE...
 
-OUT defines `std::span<const EmbeddedFile> FUNCTION()` of rpc/http/embedded.h; a
-file's tag changes with its bytes.
+OUT defines `std::span<const EmbeddedFile> FUNCTION()` of rpc/http/embedded.h.
+FUNCTION includes its namespace. A file's tag changes with its bytes.
 """
 import hashlib
 import pathlib
@@ -15,18 +15,18 @@ _HEAD = '''#include <array>
 
 using namespace std::string_view_literals;
 
-namespace strata {
+namespace %(namespace)s {
 namespace {
 
-constexpr std::array<EmbeddedFile, %d> kFiles = {{
+constexpr std::array<rpc::EmbeddedFile, %(count)d> kFiles = {{
 '''
 _TAIL = '''}};
 
 }  // namespace
 
-std::span<const EmbeddedFile> %s() { return kFiles; }
+std::span<const rpc::EmbeddedFile> %(function)s() { return kFiles; }
 
-}  // namespace strata
+}  // namespace %(namespace)s
 '''
 _PLAIN = set(range(0x20, 0x7F)) - set(b'"\\?')
 
@@ -48,7 +48,9 @@ def entry(path: pathlib.Path) -> str:
 def main() -> None:
     out, function, *names = sys.argv[1:]
     files = sorted(map(pathlib.Path, names), key=lambda path: path.name)
-    text = _HEAD % len(files) + "".join(map(entry, files)) + _TAIL % function
+    namespace, _, name = function.rpartition("::")
+    fields = {"namespace": namespace, "function": name, "count": len(files)}
+    text = _HEAD % fields + "".join(map(entry, files)) + _TAIL % fields
     pathlib.Path(out).write_text(text, encoding="ascii")
 
 

@@ -8,6 +8,9 @@ def _generate(name, srcs, protos, flags, suffix):
     """Runs protoc on `srcs`; gives the headers and the sources it makes.
 
     The last of `flags` is the one that takes a folder, up to its "=".
+
+    protobuf registers each file under its path, once per process. Ours get the prefix
+    strata/, so that they cannot collide with a program's own proto/auth.proto.
     """
     stems = [src[:-len(".proto")] for src in srcs]
     hdrs = [stem + suffix + ".h" for stem in stems]
@@ -16,10 +19,18 @@ def _generate(name, srcs, protos, flags, suffix):
         name = name + "_gen",
         srcs = protos,
         outs = hdrs + ccs,
-        cmd = "/usr/bin/protoc -I{root} -I/usr/include {flags}$(GENDIR)/{root} {srcs}".format(
+        cmd = """
+            made=$$(mktemp -d)
+            /usr/bin/protoc -Istrata/{package}={root}/{package} -I/usr/include {flags}$$made {srcs}
+            for name in {outs}; do
+              sed 's,^#include "strata/,#include ",' $$made/strata/{package}/$$name >$(RULEDIR)/$$name
+            done
+            rm -r $$made""".format(
             root = _ROOT,
+            package = native.package_name(),
             flags = flags,
             srcs = " ".join(["{}/{}/{}".format(_ROOT, native.package_name(), src) for src in srcs]),
+            outs = " ".join(hdrs + ccs),
         ),
         message = "Generating C++ from",
     )
@@ -30,7 +41,7 @@ def cc_proto_gen(name, srcs, deps = [], visibility = None):
 
     Args:
       name: a cc_library; `name`_protos is the filegroup of the sources.
-      srcs: .proto files of this package, imported by their path from the root.
+      srcs: .proto files of this package, imported as strata/PACKAGE/NAME.
       deps: other cc_proto_gen targets whose files these import, as "//pkg:name".
       visibility: of the library and of the filegroup.
     """

@@ -19,9 +19,9 @@ Status GrantRoot(Context& context) {
       .status();
 }
 
-Outcome Enable(Context& context) {
+line::Outcome Enable(Context& context) {
   if (!context.arguments.empty()) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "auth enable command does not accept any arguments");
   }
   const auto enable = [&context] {
@@ -40,9 +40,9 @@ Outcome Enable(Context& context) {
   return {};
 }
 
-Outcome Disable(Context& context) {
+line::Outcome Disable(Context& context) {
   if (!context.arguments.empty()) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "auth disable command does not accept any arguments");
   }
   RETURN_IF_ERROR(Call<etcdserverpb::AuthDisableResponse>(
@@ -53,9 +53,9 @@ Outcome Disable(Context& context) {
   return {};
 }
 
-Outcome ShowStatus(Context& context) {
+line::Outcome ShowStatus(Context& context) {
   if (!context.arguments.empty()) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "auth status command does not accept any arguments");
   }
   ASSIGN_OR_RETURN(const auto answer,

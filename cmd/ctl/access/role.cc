@@ -17,18 +17,18 @@ struct RangeOptions {
 // The range that the arguments from `first` on and the flags mean, into a
 // permission or a request that has key and range_end.
 template <typename Range>
-Outcome SetRange(const RangeOptions& options,
-                 const std::vector<std::string>& arguments, size_t first,
-                 Range* range) {
+line::Outcome SetRange(const RangeOptions& options,
+                       const std::vector<std::string>& arguments, size_t first,
+                       Range* range) {
   const std::string& key = arguments[first];
   const bool has_end = arguments.size() > first + 1;
   // An end is not looked at behind an empty key.
   if (options.prefix && options.from_key && (key.empty() || !has_end)) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "--from-key and --prefix flags are mutually exclusive");
   }
   if (has_end && !key.empty() && (options.prefix || options.from_key)) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         std::string("unexpected endkey argument with ") +
         (options.prefix ? "--prefix" : "--from-key") + " flag");
   }
@@ -53,9 +53,9 @@ std::optional<authpb::Permission::Type> ParseType(const std::string& word) {
   return std::nullopt;
 }
 
-Outcome CreateRole(Context& context) {
+line::Outcome CreateRole(Context& context) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "role add command requires role name as its argument");
   }
   const std::string& role = context.arguments[0];
@@ -67,9 +67,9 @@ Outcome CreateRole(Context& context) {
   return context.output->RoleAdd(role, answer);
 }
 
-Outcome DeleteRole(Context& context) {
+line::Outcome DeleteRole(Context& context) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "role delete command requires role name as its argument");
   }
   const std::string& role = context.arguments[0];
@@ -81,9 +81,9 @@ Outcome DeleteRole(Context& context) {
   return context.output->RoleDelete(role, answer);
 }
 
-Outcome GetRole(Context& context) {
+line::Outcome GetRole(Context& context) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "role get command requires role name as its argument");
   }
   const std::string& role = context.arguments[0];
@@ -95,9 +95,10 @@ Outcome GetRole(Context& context) {
   return context.output->RoleGet(role, answer);
 }
 
-Outcome ListRoles(Context& context) {
+line::Outcome ListRoles(Context& context) {
   if (!context.arguments.empty()) {
-    return Outcome::BadArguments("role list command requires no arguments");
+    return line::Outcome::BadArguments(
+        "role list command requires no arguments");
   }
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthRoleListResponse>(
@@ -106,10 +107,10 @@ Outcome ListRoles(Context& context) {
   return context.output->RoleList(answer);
 }
 
-Outcome Grant(Context& context, const RangeOptions& options) {
+line::Outcome Grant(Context& context, const RangeOptions& options) {
   const auto& arguments = context.arguments;
   if (arguments.size() < 3) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "role grant command requires role name, permission type, and key "
         "[endkey] as its argument");
   }
@@ -117,10 +118,11 @@ Outcome Grant(Context& context, const RangeOptions& options) {
   request.set_name(arguments[0]);
   const auto type = ParseType(Lower(arguments[1]));
   if (!type) {
-    return Outcome::BadArguments("invalid permission type: " + arguments[1]);
+    return line::Outcome::BadArguments("invalid permission type: " +
+                                       arguments[1]);
   }
   request.mutable_perm()->set_permtype(*type);
-  Outcome wrong = SetRange(options, arguments, 2, request.mutable_perm());
+  line::Outcome wrong = SetRange(options, arguments, 2, request.mutable_perm());
   if (wrong.exit_code() != 0) return wrong;
   ASSIGN_OR_RETURN(
       const auto answer,
@@ -129,16 +131,16 @@ Outcome Grant(Context& context, const RangeOptions& options) {
   return context.output->RoleGrantPermission(arguments[0], answer);
 }
 
-Outcome Revoke(Context& context, const RangeOptions& options) {
+line::Outcome Revoke(Context& context, const RangeOptions& options) {
   const auto& arguments = context.arguments;
   if (arguments.size() < 2) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "role revoke-permission command requires role name and key [endkey] as "
         "its argument");
   }
   etcdserverpb::AuthRoleRevokePermissionRequest request;
   request.set_role(arguments[0]);
-  Outcome wrong = SetRange(options, arguments, 1, &request);
+  line::Outcome wrong = SetRange(options, arguments, 1, &request);
   if (wrong.exit_code() != 0) return wrong;
   ASSIGN_OR_RETURN(
       const auto answer,
@@ -148,7 +150,8 @@ Outcome Revoke(Context& context, const RangeOptions& options) {
                                               request.range_end(), answer);
 }
 
-using RangeCommand = Outcome (*)(Context& context, const RangeOptions& options);
+using RangeCommand = line::Outcome (*)(Context& context,
+                                       const RangeOptions& options);
 
 void AddRangeCommand(Command* role, const std::string& usage,
                      const std::string& about, const std::string& notes,

@@ -8,13 +8,13 @@ namespace strata::ctl {
 namespace {
 
 // Typed twice, unseen; or without any questions the first word of a line.
-Outcome ReadPassword(Context& context, const std::string& user,
-                     bool interactive, std::string* password) {
+line::Outcome ReadPassword(Context& context, const std::string& user,
+                           bool interactive, std::string* password) {
   if (!interactive) {
     std::string line;
     std::getline(*context.in, line);
     const auto text = context.PasswordOf(line);
-    if (!text.ok()) return {text.status(), Exit::kBadArguments};
+    if (!text.ok()) return {text.status(), line::Exit::kBadArguments};
     std::istringstream words(*text);
     if (std::string more; words >> *password >> more) {
       *context.err << "Warning: as in etcdctl, the password ends at the first "
@@ -23,13 +23,13 @@ Outcome ReadPassword(Context& context, const std::string& user,
     return {};
   }
   const auto first = context.AskSecretly("Password of " + user + ": ");
-  if (!first.ok()) return {first.status(), Exit::kBadArguments};
-  if (first->empty()) return Outcome::BadArguments("empty password");
+  if (!first.ok()) return {first.status(), line::Exit::kBadArguments};
+  if (first->empty()) return line::Outcome::BadArguments("empty password");
   const auto second = context.AskSecretly("Type password of " + user +
                                           " again for confirmation: ");
-  if (!second.ok()) return {second.status(), Exit::kBadArguments};
+  if (!second.ok()) return {second.status(), line::Exit::kBadArguments};
   if (*first != *second) {
-    return Outcome::BadArguments("given passwords are different");
+    return line::Outcome::BadArguments("given passwords are different");
   }
   *password = *first;
   return {};
@@ -42,8 +42,8 @@ struct AddOptions {
 };
 
 // Name and password, from "name", "name:password", the flags or the user.
-Outcome FillIn(Context& context, const AddOptions& options,
-               etcdserverpb::AuthUserAddRequest* request) {
+line::Outcome FillIn(Context& context, const AddOptions& options,
+                     etcdserverpb::AuthUserAddRequest* request) {
   const std::string& argument = context.arguments[0];
   request->set_name(argument);
   request->mutable_options()->set_no_password(options.no_password);
@@ -58,20 +58,20 @@ Outcome FillIn(Context& context, const AddOptions& options,
                         request->mutable_password());
   }
   if (colon == 0) {
-    return Outcome::BadArguments("empty user name is not allowed");
+    return line::Outcome::BadArguments("empty user name is not allowed");
   }
   request->set_name(argument.substr(0, colon));
   request->set_password(argument.substr(colon + 1));
   return {};
 }
 
-Outcome CreateUser(Context& context, const AddOptions& options) {
+line::Outcome CreateUser(Context& context, const AddOptions& options) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "user add command requires user name as its argument");
   }
   etcdserverpb::AuthUserAddRequest request;
-  Outcome wrong = FillIn(context, options, &request);
+  line::Outcome wrong = FillIn(context, options, &request);
   if (wrong.exit_code() != 0) return wrong;
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthUserAddResponse>(
@@ -79,9 +79,9 @@ Outcome CreateUser(Context& context, const AddOptions& options) {
   return context.output->UserAdd(request.name(), answer);
 }
 
-Outcome DeleteUser(Context& context) {
+line::Outcome DeleteUser(Context& context) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "user delete command requires user name as its argument");
   }
   const std::string& user = context.arguments[0];
@@ -94,8 +94,8 @@ Outcome DeleteUser(Context& context) {
 }
 
 // The user's roles, each with what it may do.
-Outcome ShowDetail(Context& context, const std::string& user,
-                   const etcdserverpb::AuthUserGetResponse& answer) {
+line::Outcome ShowDetail(Context& context, const std::string& user,
+                         const etcdserverpb::AuthUserGetResponse& answer) {
   context.output->Say("User: " + user);
   for (const std::string& role : answer.roles()) {
     context.output->Say("");
@@ -110,9 +110,9 @@ Outcome ShowDetail(Context& context, const std::string& user,
   return {};
 }
 
-Outcome GetUser(Context& context, bool detail) {
+line::Outcome GetUser(Context& context, bool detail) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "user get command requires user name as its argument");
   }
   const std::string& user = context.arguments[0];
@@ -125,9 +125,10 @@ Outcome GetUser(Context& context, bool detail) {
                 : context.output->UserGet(user, answer);
 }
 
-Outcome ListUsers(Context& context) {
+line::Outcome ListUsers(Context& context) {
   if (!context.arguments.empty()) {
-    return Outcome::BadArguments("user list command requires no arguments");
+    return line::Outcome::BadArguments(
+        "user list command requires no arguments");
   }
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthUserListResponse>(
@@ -136,15 +137,15 @@ Outcome ListUsers(Context& context) {
   return context.output->UserList(answer);
 }
 
-Outcome ChangePassword(Context& context, bool interactive) {
+line::Outcome ChangePassword(Context& context, bool interactive) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "user passwd command requires user name as its argument");
   }
   const std::string& user = context.arguments[0];
   etcdserverpb::AuthUserChangePasswordRequest request;
   request.set_name(user);
-  Outcome wrong =
+  line::Outcome wrong =
       ReadPassword(context, user, interactive, request.mutable_password());
   if (wrong.exit_code() != 0) return wrong;
   ASSIGN_OR_RETURN(
@@ -154,10 +155,10 @@ Outcome ChangePassword(Context& context, bool interactive) {
   return context.output->UserChangePassword(answer);
 }
 
-Outcome GrantRole(Context& context) {
+line::Outcome GrantRole(Context& context) {
   const auto& arguments = context.arguments;
   if (arguments.size() != 2) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "user grant command requires user name and role name as its argument");
   }
   etcdserverpb::AuthUserGrantRoleRequest request;
@@ -169,10 +170,10 @@ Outcome GrantRole(Context& context) {
   return context.output->UserGrantRole(arguments[0], arguments[1], answer);
 }
 
-Outcome RevokeRole(Context& context) {
+line::Outcome RevokeRole(Context& context) {
   const auto& arguments = context.arguments;
   if (arguments.size() != 2) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "user revoke-role requires user name and role name as its argument");
   }
   etcdserverpb::AuthUserRevokeRoleRequest request;

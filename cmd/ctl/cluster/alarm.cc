@@ -9,9 +9,10 @@ using etcdserverpb::AlarmResponse;
 
 constexpr std::string_view kAlarm = "/etcdserverpb.Maintenance/Alarm";
 
-Outcome ListAlarms(Context& context) {
+line::Outcome ListAlarms(Context& context) {
   if (!context.arguments.empty()) {
-    return Outcome::BadArguments("alarm list command accepts no arguments");
+    return line::Outcome::BadArguments(
+        "alarm list command accepts no arguments");
   }
   ASSIGN_OR_RETURN(
       const auto answer,
@@ -20,9 +21,10 @@ Outcome ListAlarms(Context& context) {
 }
 
 // All that there are: a server takes back one at a time.
-Outcome Disarm(Context& context) {
+line::Outcome Disarm(Context& context) {
   if (!context.arguments.empty()) {
-    return Outcome::BadArguments("alarm disarm command accepts no arguments");
+    return line::Outcome::BadArguments(
+        "alarm disarm command accepts no arguments");
   }
   AlarmRequest request;
   ASSIGN_OR_RETURN(

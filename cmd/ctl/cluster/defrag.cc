@@ -11,7 +11,7 @@
 namespace strata::ctl {
 namespace {
 
-Outcome Defrag(Context& context, bool cluster) {
+line::Outcome Defrag(Context& context, bool cluster) {
   ASSIGN_OR_RETURN(const auto endpoints, Endpoints(context, cluster));
   const bool with_time = context.output->options().release >= Release::k3_6;
   bool failed = false;
@@ -22,8 +22,8 @@ Outcome Defrag(Context& context, bool cluster) {
         etcdserverpb::DefragmentRequest(), {.endpoint = endpoint});
     std::string member = " etcd member[" + endpoint + "]";
     if (with_time) {
-      member +=
-          ". took " + DurationText(std::chrono::steady_clock::now() - start);
+      member += ". took " +
+                line::DurationText(std::chrono::steady_clock::now() - start);
     }
     if (answer.ok()) {
       context.output->Say("Finished defragmenting" + member);
@@ -34,7 +34,8 @@ Outcome Defrag(Context& context, bool cluster) {
       failed = true;
     }
   }
-  return Outcome::Silently(static_cast<int>(failed ? Exit::kError : Exit::kOk));
+  return line::Outcome::Silently(
+      static_cast<int>(failed ? line::Exit::kError : line::Exit::kOk));
 }
 
 }  // namespace
@@ -54,7 +55,7 @@ void AddDefrag(Command* root) {
       "  defrag --endpoints 10.0.0.1:2379 --command-timeout 2m";
   defrag->run = [cluster, data_dir](Context& context) {
     if (data_dir->empty()) return Defrag(context, *cluster);
-    return Outcome::Silently(
+    return line::Outcome::Silently(
         utl::Run({"defrag", "--data-dir=" + *data_dir},
                  {.env = context.env, .out = context.out, .err = context.err}));
   };

@@ -18,21 +18,21 @@ StatusOr<DowngradeResponse> CallDowngrade(
 }
 
 // What is wrong with the arguments of a command that takes a version.
-Outcome CheckVersion(const Context& context) {
+line::Outcome CheckVersion(const Context& context) {
   if (context.arguments.empty()) {
-    return Outcome::BadArguments("TARGET_VERSION not provided");
+    return line::Outcome::BadArguments("TARGET_VERSION not provided");
   }
   if (context.arguments.size() > 1) {
-    return Outcome::BadArguments("too many arguments");
+    return line::Outcome::BadArguments("too many arguments");
   }
   if (context.arguments[0].empty()) {
-    return Outcome::BadArguments("target version not provided");
+    return line::Outcome::BadArguments("target version not provided");
   }
   return {};
 }
 
-Outcome Validate(Context& context) {
-  Outcome wrong = CheckVersion(context);
+line::Outcome Validate(Context& context) {
+  line::Outcome wrong = CheckVersion(context);
   if (wrong.exit_code() != 0) return wrong;
   ASSIGN_OR_RETURN(
       const auto answer,
@@ -40,8 +40,8 @@ Outcome Validate(Context& context) {
   return context.output->DowngradeValidate(answer);
 }
 
-Outcome Enable(Context& context) {
-  Outcome wrong = CheckVersion(context);
+line::Outcome Enable(Context& context) {
+  line::Outcome wrong = CheckVersion(context);
   if (wrong.exit_code() != 0) return wrong;
   ASSIGN_OR_RETURN(
       const auto answer,
@@ -49,7 +49,7 @@ Outcome Enable(Context& context) {
   return context.output->DowngradeEnable(answer);
 }
 
-Outcome Cancel(Context& context) {
+line::Outcome Cancel(Context& context) {
   ASSIGN_OR_RETURN(const auto answer,
                    CallDowngrade(context, DowngradeRequest::CANCEL, ""));
   return context.output->DowngradeCancel(answer);

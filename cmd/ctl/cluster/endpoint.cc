@@ -8,7 +8,7 @@
 namespace strata::ctl {
 namespace {
 
-Outcome Health(Context& context, bool cluster) {
+line::Outcome Health(Context& context, bool cluster) {
   ASSIGN_OR_RETURN(const auto endpoints, Endpoints(context, cluster));
   ASSIGN_OR_RETURN(const auto healths, CheckHealth(context, endpoints));
   RETURN_IF_ERROR(context.output->Health(healths));
@@ -18,7 +18,7 @@ Outcome Health(Context& context, bool cluster) {
   return {};
 }
 
-Outcome Statuses(Context& context, bool cluster) {
+line::Outcome Statuses(Context& context, bool cluster) {
   ASSIGN_OR_RETURN(const auto endpoints, Endpoints(context, cluster));
   std::vector<EndpointStatus> statuses;
   for (const std::string& endpoint : endpoints) {
@@ -34,10 +34,11 @@ Outcome Statuses(Context& context, bool cluster) {
   }
   RETURN_IF_ERROR(context.output->Statuses(statuses));
   const bool all = statuses.size() == endpoints.size();
-  return Outcome::Silently(static_cast<int>(all ? Exit::kOk : Exit::kError));
+  return line::Outcome::Silently(
+      static_cast<int>(all ? line::Exit::kOk : line::Exit::kError));
 }
 
-Outcome HashKv(Context& context, bool cluster, int64_t revision) {
+line::Outcome HashKv(Context& context, bool cluster, int64_t revision) {
   ASSIGN_OR_RETURN(const auto endpoints, Endpoints(context, cluster));
   etcdserverpb::HashKVRequest request;
   request.set_revision(revision);

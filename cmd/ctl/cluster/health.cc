@@ -52,7 +52,7 @@ class Checkup {
     channel_->Call("/etcdserverpb.KV/Range", request.SerializeAsString(),
                    Terms(), [this, start](const StatusOr<std::string>& answer) {
                      finding_.health.took =
-                         DurationText(steady_clock::now() - start);
+                         line::DurationText(steady_clock::now() - start);
                      OnRead(answer.status());
                    });
   }

@@ -13,26 +13,26 @@ namespace {
 using google::protobuf::RepeatedPtrField;
 
 // Checks them as etcd's client does, before a server is asked.
-Outcome SetPeerUrls(const std::string& urls,
-                    RepeatedPtrField<std::string>* target) {
+line::Outcome SetPeerUrls(const std::string& urls,
+                          RepeatedPtrField<std::string>* target) {
   if (urls.empty()) {
-    return Outcome::BadArguments("member peer urls not provided");
+    return line::Outcome::BadArguments("member peer urls not provided");
   }
-  RETURN_IF_ERROR(ParseUrls(urls).status());
+  RETURN_IF_ERROR(daemon::ParseUrls(urls).status());
   for (const std::string& url : SplitCommas(urls)) *target->Add() = url;
   return {};
 }
 
 // Gives the id that the command's only argument is.
-Outcome TakeId(const Context& context, uint64_t* id) {
+line::Outcome TakeId(const Context& context, uint64_t* id) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments("member ID is not provided");
+    return line::Outcome::BadArguments("member ID is not provided");
   }
-  const auto parsed = ParseUint(context.arguments[0], 16);
+  const auto parsed = line::ParseUint(context.arguments[0], 16);
   if (!parsed.ok()) {
-    return Outcome::BadArguments("bad member ID arg (" +
-                                 parsed.status().message() +
-                                 "), expecting ID in Hex");
+    return line::Outcome::BadArguments("bad member ID arg (" +
+                                       parsed.status().message() +
+                                       "), expecting ID in Hex");
   }
   *id = *parsed;
   return {};
@@ -60,10 +60,10 @@ struct AddOptions {
   bool learner = false;
 };
 
-Outcome Add(Context& context, const AddOptions& options) {
+line::Outcome Add(Context& context, const AddOptions& options) {
   const auto& arguments = context.arguments;
   if (arguments.empty()) {
-    return Outcome::BadArguments("member name not provided");
+    return line::Outcome::BadArguments("member name not provided");
   }
   if (arguments.size() > 1) {
     std::string message = "too many arguments";
@@ -71,10 +71,11 @@ Outcome Add(Context& context, const AddOptions& options) {
       if (!Lower(argument).starts_with("http")) continue;
       message += ", did you mean --peer-urls=" + argument;
     }
-    return Outcome::BadArguments(message);
+    return line::Outcome::BadArguments(message);
   }
   etcdserverpb::MemberAddRequest request;
-  Outcome wrong = SetPeerUrls(options.peer_urls, request.mutable_peerurls());
+  line::Outcome wrong =
+      SetPeerUrls(options.peer_urls, request.mutable_peerurls());
   if (wrong.exit_code() != 0) return wrong;
   request.set_islearner(options.learner);
   ASSIGN_OR_RETURN(const auto answer,
@@ -87,9 +88,9 @@ Outcome Add(Context& context, const AddOptions& options) {
   return {};
 }
 
-Outcome Remove(Context& context) {
+line::Outcome Remove(Context& context) {
   uint64_t id = 0;
-  Outcome wrong = TakeId(context, &id);
+  line::Outcome wrong = TakeId(context, &id);
   if (wrong.exit_code() != 0) return wrong;
   etcdserverpb::MemberRemoveRequest request;
   request.set_id(id);
@@ -99,9 +100,9 @@ Outcome Remove(Context& context) {
   return context.output->MemberRemove(id, answer);
 }
 
-Outcome Update(Context& context, const std::string& peer_urls) {
+line::Outcome Update(Context& context, const std::string& peer_urls) {
   uint64_t id = 0;
-  Outcome wrong = TakeId(context, &id);
+  line::Outcome wrong = TakeId(context, &id);
   if (wrong.exit_code() != 0) return wrong;
   etcdserverpb::MemberUpdateRequest request;
   request.set_id(id);
@@ -113,9 +114,9 @@ Outcome Update(Context& context, const std::string& peer_urls) {
   return context.output->MemberUpdate(id, answer);
 }
 
-Outcome Promote(Context& context) {
+line::Outcome Promote(Context& context) {
   uint64_t id = 0;
-  Outcome wrong = TakeId(context, &id);
+  line::Outcome wrong = TakeId(context, &id);
   if (wrong.exit_code() != 0) return wrong;
   etcdserverpb::MemberPromoteRequest request;
   request.set_id(id);
@@ -126,11 +127,11 @@ Outcome Promote(Context& context) {
   return context.output->MemberPromote(id, answer);
 }
 
-Outcome ListMembers(Context& context, const std::string& consistency) {
+line::Outcome ListMembers(Context& context, const std::string& consistency) {
   if (consistency != "l" && consistency != "s") {
     return {
         InvalidArgumentError("unknown consistency flag " + Quoted(consistency)),
-        Exit::kBadFeature};
+        line::Exit::kBadFeature};
   }
   etcdserverpb::MemberListRequest request;
   request.set_linearizable(consistency == "l");

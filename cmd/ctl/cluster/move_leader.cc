@@ -8,12 +8,12 @@ namespace {
 
 using etcdserverpb::StatusResponse;
 
-Outcome MoveLeader(Context& context) {
+line::Outcome MoveLeader(Context& context) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments("move-leader command needs 1 argument");
+    return line::Outcome::BadArguments("move-leader command needs 1 argument");
   }
-  const auto target = ParseUint(context.arguments[0], 16);
-  if (!target.ok()) return {target.status(), Exit::kBadArguments};
+  const auto target = line::ParseUint(context.arguments[0], 16);
+  if (!target.ok()) return {target.status(), line::Exit::kBadArguments};
   const std::vector<std::string> endpoints = context.client.endpoints;
   for (const std::string& endpoint : endpoints) {
     ASSIGN_OR_RETURN(
@@ -32,8 +32,8 @@ Outcome MoveLeader(Context& context) {
                          request, {.endpoint = endpoint}));
     return context.output->MoveLeader(leader, *target, answer);
   }
-  return Outcome::BadArguments("no leader endpoint given at " +
-                               ListText(endpoints));
+  return line::Outcome::BadArguments("no leader endpoint given at " +
+                                     ListText(endpoints));
 }
 
 }  // namespace

@@ -14,7 +14,7 @@ using What = Happening::What;
 
 constexpr int64_t kTtlSeconds = 60;
 
-Outcome Campaign(Context& context) {
+line::Outcome Campaign(Context& context) {
   Session session(&context);
   RETURN_IF_ERROR(
       session.Enter(context.arguments[0], context.arguments[1], kTtlSeconds));
@@ -45,7 +45,7 @@ StatusOr<bool> Follow(Context& context, Session* session, bool leaves) {
   }
 }
 
-Outcome Observe(Context& context) {
+line::Outcome Observe(Context& context) {
   const std::string prefix = context.arguments[0] + "/";
   Session session(&context);
   while (true) {
@@ -70,18 +70,18 @@ Outcome Observe(Context& context) {
   }
 }
 
-Outcome Elect(Context& context, bool listen) {
+line::Outcome Elect(Context& context, bool listen) {
   const size_t count = context.arguments.size();
   if (count != 1 && count != 2) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "elect takes one election name argument and an optional proposal "
         "argument");
   }
   if (count == 1 && !listen) {
-    return Outcome::BadArguments("no proposal argument but -l not set");
+    return line::Outcome::BadArguments("no proposal argument but -l not set");
   }
   if (count == 2 && listen) {
-    return Outcome::BadArguments("proposal given but -l is set");
+    return line::Outcome::BadArguments("proposal given but -l is set");
   }
   return listen ? Observe(context) : Campaign(context);
 }

@@ -2,13 +2,13 @@
 #include <string>
 #include <utility>
 
+#include "client/store/renewals.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/loop_bound.h"
 #include "cmd/ctl/output/text.h"
 #include "cmd/line/numbers.h"
-#include "rpc/client/store/renewals.h"
 
 namespace strata::ctl {
 namespace {
@@ -18,29 +18,32 @@ using etcdserverpb::LeaseKeepAliveResponse;
 constexpr char kKeepAlive[] = "/etcdserverpb.Lease/LeaseKeepAlive";
 
 // The only argument, an id in hexadecimal.
-Outcome ReadLease(const Context& context, const std::string& needs,
-                  int64_t* lease) {
-  if (context.arguments.size() != 1) return Outcome::BadArguments(needs);
-  const auto id = ParseInt(context.arguments[0], 16);
+line::Outcome ReadLease(const Context& context, const std::string& needs,
+                        int64_t* lease) {
+  if (context.arguments.size() != 1) return line::Outcome::BadArguments(needs);
+  const auto id = line::ParseInt(context.arguments[0], 16);
   if (!id.ok()) {
-    return Outcome::BadArguments("bad lease ID arg (" + id.status().message() +
-                                 "), expecting ID in Hex");
+    return line::Outcome::BadArguments("bad lease ID arg (" +
+                                       id.status().message() +
+                                       "), expecting ID in Hex");
   }
   *lease = *id;
   return {};
 }
 
-Outcome BadConnection(const Status& status) {
-  return {status, Exit::kBadConnection};
+line::Outcome BadConnection(const Status& status) {
+  return {status, line::Exit::kBadConnection};
 }
 
-Outcome Grant(Context& context) {
+line::Outcome Grant(Context& context) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments("lease grant command needs TTL argument");
+    return line::Outcome::BadArguments(
+        "lease grant command needs TTL argument");
   }
-  const auto ttl = ParseInt(context.arguments[0], 10);
+  const auto ttl = line::ParseInt(context.arguments[0], 10);
   if (!ttl.ok()) {
-    return Outcome::BadArguments("bad TTL (" + ttl.status().message() + ")");
+    return line::Outcome::BadArguments("bad TTL (" + ttl.status().message() +
+                                       ")");
   }
   etcdserverpb::LeaseGrantRequest request;
   request.set_ttl(*ttl);
@@ -51,10 +54,10 @@ Outcome Grant(Context& context) {
                 "failed to grant lease (" + answer.status().message() + ")");
 }
 
-Outcome Revoke(Context& context) {
+line::Outcome Revoke(Context& context) {
   etcdserverpb::LeaseRevokeRequest request;
   int64_t lease = 0;
-  Outcome wrong =
+  line::Outcome wrong =
       ReadLease(context, "lease revoke command needs 1 argument", &lease);
   if (wrong.exit_code() != 0) return wrong;
   request.set_id(lease);
@@ -65,10 +68,10 @@ Outcome Revoke(Context& context) {
                 "failed to revoke lease (" + answer.status().message() + ")");
 }
 
-Outcome TimeToLive(Context& context, bool keys) {
+line::Outcome TimeToLive(Context& context, bool keys) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   int64_t lease = 0;
-  Outcome wrong = ReadLease(
+  line::Outcome wrong = ReadLease(
       context, "lease timetolive command needs lease ID as argument", &lease);
   if (wrong.exit_code() != 0) return wrong;
   request.set_id(lease);
@@ -80,7 +83,7 @@ Outcome TimeToLive(Context& context, bool keys) {
   return context.output->TimeToLive(*answer, keys);
 }
 
-Outcome ListLeases(Context& context) {
+line::Outcome ListLeases(Context& context) {
   const auto answer = Call<etcdserverpb::LeaseLeasesResponse>(
       context, "/etcdserverpb.Lease/LeaseLeases",
       etcdserverpb::LeaseLeasesRequest(), {.is_read = true});
@@ -88,7 +91,7 @@ Outcome ListLeases(Context& context) {
   return context.output->Leases(*answer);
 }
 
-Outcome KeepAliveOnce(Context& context, int64_t lease) {
+line::Outcome KeepAliveOnce(Context& context, int64_t lease) {
   etcdserverpb::LeaseKeepAliveRequest request;
   request.set_id(lease);
   const auto answer = Call<LeaseKeepAliveResponse>(context, kKeepAlive, request,
@@ -101,9 +104,9 @@ Outcome KeepAliveOnce(Context& context, int64_t lease) {
   return context.output->KeepAlive(*answer);
 }
 
-Outcome KeepAlive(Context& context, bool once) {
+line::Outcome KeepAlive(Context& context, bool once) {
   int64_t lease = 0;
-  Outcome wrong = ReadLease(
+  line::Outcome wrong = ReadLease(
       context, "lease keep-alive command needs lease ID as argument", &lease);
   if (wrong.exit_code() != 0) return wrong;
   if (once) return KeepAliveOnce(context, lease);

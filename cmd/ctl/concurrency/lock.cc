@@ -11,9 +11,9 @@
 namespace strata::ctl {
 namespace {
 
-Outcome Lock(Context& context, int64_t ttl_seconds) {
+line::Outcome Lock(Context& context, int64_t ttl_seconds) {
   if (context.arguments.empty()) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "lock takes a lock name argument and an optional command to execute");
   }
   const std::vector<std::string> program(context.arguments.begin() + 1,

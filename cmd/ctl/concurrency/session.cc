@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "client/refusals.h"
 #include "cmd/ctl/keys/requests.h"
-#include "rpc/client/refusals.h"
 
 namespace strata::ctl {
 namespace {

@@ -6,13 +6,13 @@
 #include <string>
 
 #include "base/status.h"
+#include "client/store/renewals.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/live/loop_bound.h"
 #include "cmd/ctl/live/watch_feed.h"
-#include "rpc/client/store/renewals.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
 // Locks and elections as etcd's clients have them: who takes part has a key
 // below the name, "name/694d81...", which ends with its lease; the oldest key

@@ -7,11 +7,12 @@
 namespace strata::ctl {
 namespace {
 
-Outcome Compact(Context& context, bool physical) {
+line::Outcome Compact(Context& context, bool physical) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments("compaction command needs 1 argument");
+    return line::Outcome::BadArguments("compaction command needs 1 argument");
   }
-  ASSIGN_OR_RETURN(const int64_t revision, ParseInt(context.arguments[0], 10));
+  ASSIGN_OR_RETURN(const int64_t revision,
+                   line::ParseInt(context.arguments[0], 10));
   etcdserverpb::CompactionRequest request;
   request.set_revision(revision);
   request.set_physical(physical);

@@ -19,8 +19,8 @@ void WarnOfRange(const Context& context) {
                     "seconds to provide the user time to verify range.\n";
     return;
   }
-  *context.err << "Warning: Keys between " << Quoted(context.arguments[0])
-               << " and " << Quoted(context.arguments[1])
+  *context.err << "Warning: Keys between " << text::Quoted(context.arguments[0])
+               << " and " << text::Quoted(context.arguments[1])
                << " will be deleted. Please interrupt the command within next "
                   "2 seconds to cancel. You can provide `--range` flag to "
                   "avoid the delay.\n"
@@ -28,9 +28,9 @@ void WarnOfRange(const Context& context) {
   std::this_thread::sleep_for(std::chrono::seconds(2));
 }
 
-Outcome Del(Context& context, const DelOptions& options) {
+line::Outcome Del(Context& context, const DelOptions& options) {
   etcdserverpb::DeleteRangeRequest request;
-  Outcome wrong = MakeDel(options, context.arguments, &request);
+  line::Outcome wrong = MakeDel(options, context.arguments, &request);
   if (wrong.exit_code() != 0) return wrong;
   if (context.arguments.size() > 1 && !options.range) WarnOfRange(context);
   const auto answer = Call<etcdserverpb::DeleteRangeResponse>(

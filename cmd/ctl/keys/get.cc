@@ -1,9 +1,9 @@
 #include <memory>
 
+#include "client/store/download.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
-#include "rpc/client/store/download.h"
 
 namespace strata::ctl {
 namespace {
@@ -32,18 +32,18 @@ StatusOr<RangeResponse> GetStream(Context& context,
   return whole;
 }
 
-Outcome Get(Context& context, const GetOptions& options) {
+line::Outcome Get(Context& context, const GetOptions& options) {
   RangeRequest request;
-  Outcome wrong = MakeGet(options, context.arguments, &request);
+  line::Outcome wrong = MakeGet(options, context.arguments, &request);
   if (wrong.exit_code() != 0) return wrong;
   const Format format = context.output->options().format;
   if (options.count_only && format == Format::kSimple) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "--count-only is only for `--write-out=fields`");
   }
   if (options.print_value_only) {
     if (format != Format::kSimple) {
-      return Outcome::BadArguments(
+      return line::Outcome::BadArguments(
           "print-value-only is only for `--write-out=simple`");
     }
     context.output->PrintValuesOnly();

@@ -7,9 +7,10 @@
 namespace strata::ctl {
 namespace {
 
-Outcome Put(Context& context, const PutOptions& options) {
+line::Outcome Put(Context& context, const PutOptions& options) {
   etcdserverpb::PutRequest request;
-  Outcome wrong = MakePut(options, context.arguments, context.in, &request);
+  line::Outcome wrong =
+      MakePut(options, context.arguments, context.in, &request);
   if (wrong.exit_code() != 0) return wrong;
   const auto answer =
       Call<etcdserverpb::PutResponse>(context, "/etcdserverpb.KV/Put", request);

@@ -28,8 +28,8 @@ constexpr std::pair<std::string_view, RangeRequest::SortTarget> kSortTargets[] =
      {"CREATE", RangeRequest::CREATE}, {"MODIFY", RangeRequest::MOD},
      {"VALUE", RangeRequest::VALUE},   {"VERSION", RangeRequest::VERSION}};
 
-Outcome BadFeature(std::string message) {
-  return {InvalidArgumentError(std::move(message)), Exit::kBadFeature};
+line::Outcome BadFeature(std::string message) {
+  return {InvalidArgumentError(std::move(message)), line::Exit::kBadFeature};
 }
 
 // In any case of letters; null: there is no such word.
@@ -45,7 +45,7 @@ const Value* FindWord(const std::pair<std::string_view, Value> (&words)[kCount],
   return nullptr;
 }
 
-Outcome SetOrder(const GetOptions& options, RangeRequest* request) {
+line::Outcome SetOrder(const GetOptions& options, RangeRequest* request) {
   const auto* const order = FindWord(kOrders, options.order);
   if (order == nullptr) return BadFeature("bad sort order " + options.order);
   const auto* const target = FindWord(kSortTargets, options.sort_by);
@@ -60,7 +60,7 @@ Outcome SetOrder(const GetOptions& options, RangeRequest* request) {
   return {};
 }
 
-Outcome SetRevisions(const GetOptions& options, RangeRequest* request) {
+line::Outcome SetRevisions(const GetOptions& options, RangeRequest* request) {
   const auto wrong = [](const std::string& what, int64_t min, int64_t max) {
     return BadFeature("getMin" + what + "(=" + std::to_string(min) +
                       ") > getMax" + what + "(=" + std::to_string(max) + ")");
@@ -147,19 +147,19 @@ void AddDelFlags(DelOptions* options, Flags* flags) {
              "range_end is meant: without this, the command waits 2 s");
 }
 
-Outcome MakeGet(const GetOptions& options,
-                const std::vector<std::string>& arguments,
-                RangeRequest* request) {
+line::Outcome MakeGet(const GetOptions& options,
+                      const std::vector<std::string>& arguments,
+                      RangeRequest* request) {
   if (arguments.empty()) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "get command needs one argument as key and an optional argument as "
         "range_end");
   }
   if (options.prefix && options.from_key) {
-    return Outcome::BadArguments(kOneOfTwo);
+    return line::Outcome::BadArguments(kOneOfTwo);
   }
   if (options.keys_only && options.count_only) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "`--keys-only` and `--count-only` cannot be set at the same time, "
         "choose one");
   }
@@ -168,26 +168,26 @@ Outcome MakeGet(const GetOptions& options,
                       "\"");
   }
   if (arguments.size() > 1 && (options.prefix || options.from_key)) {
-    return Outcome::BadArguments(kTooMany);
+    return line::Outcome::BadArguments(kTooMany);
   }
   SetRange(options, arguments, request);
   request->set_limit(options.limit);
   request->set_serializable(options.consistency == "s");
   request->set_keys_only(options.keys_only);
   request->set_count_only(options.count_only);
-  Outcome unordered = SetOrder(options, request);
+  line::Outcome unordered = SetOrder(options, request);
   if (unordered.exit_code() != 0) return unordered;
   return SetRevisions(options, request);
 }
 
-Outcome MakePut(const PutOptions& options,
-                const std::vector<std::string>& arguments, std::istream* in,
-                etcdserverpb::PutRequest* request) {
+line::Outcome MakePut(const PutOptions& options,
+                      const std::vector<std::string>& arguments,
+                      std::istream* in, etcdserverpb::PutRequest* request) {
   constexpr char kNeeds[] =
       "put command needs 1 argument and input from stdin or 2 arguments";
-  if (arguments.empty()) return Outcome::BadArguments(kNeeds);
+  if (arguments.empty()) return line::Outcome::BadArguments(kNeeds);
   if (options.ignore_value && arguments.size() > 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "put command needs only 1 argument when 'ignore-value' is set");
   }
   request->set_key(arguments[0]);
@@ -197,12 +197,12 @@ Outcome MakePut(const PutOptions& options,
     if (in != nullptr) {
       request->set_value(std::string(std::istreambuf_iterator<char>(*in), {}));
     }
-    if (request->value().empty()) return Outcome::BadArguments(kNeeds);
+    if (request->value().empty()) return line::Outcome::BadArguments(kNeeds);
   }
-  const auto lease = ParseInt(options.lease, 16);
+  const auto lease = line::ParseInt(options.lease, 16);
   if (!lease.ok()) {
-    return Outcome::BadArguments("bad lease ID (" + lease.status().message() +
-                                 "), expecting ID in Hex");
+    return line::Outcome::BadArguments(
+        "bad lease ID (" + lease.status().message() + "), expecting ID in Hex");
   }
   request->set_lease(*lease);
   request->set_prev_kv(options.prev_kv);
@@ -211,19 +211,19 @@ Outcome MakePut(const PutOptions& options,
   return {};
 }
 
-Outcome MakeDel(const DelOptions& options,
-                const std::vector<std::string>& arguments,
-                etcdserverpb::DeleteRangeRequest* request) {
+line::Outcome MakeDel(const DelOptions& options,
+                      const std::vector<std::string>& arguments,
+                      etcdserverpb::DeleteRangeRequest* request) {
   if (arguments.empty() || arguments.size() > 2) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "del command needs one argument as key and an optional argument as "
         "range_end");
   }
   if (options.prefix && options.from_key) {
-    return Outcome::BadArguments(kOneOfTwo);
+    return line::Outcome::BadArguments(kOneOfTwo);
   }
   if (arguments.size() > 1 && (options.prefix || options.from_key)) {
-    return Outcome::BadArguments(kTooMany);
+    return line::Outcome::BadArguments(kTooMany);
   }
   SetRange(options, arguments, request);
   request->set_prev_kv(options.prev_kv);

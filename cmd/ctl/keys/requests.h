@@ -9,7 +9,7 @@
 #include "base/strings.h"
 #include "cmd/ctl/line.h"
 #include "cmd/line/outcome.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
 // What get, put and del ask for, as commands and as lines of a transaction.
 namespace strata::ctl {
@@ -53,16 +53,16 @@ void AddDelFlags(DelOptions* options, Flags* flags);
 
 // Fill `request` with what the options and arguments say, or tell what is wrong
 // with them.
-Outcome MakeGet(const GetOptions& options,
-                const std::vector<std::string>& arguments,
-                etcdserverpb::RangeRequest* request);
+line::Outcome MakeGet(const GetOptions& options,
+                      const std::vector<std::string>& arguments,
+                      etcdserverpb::RangeRequest* request);
 // A value that is not among the arguments is all of `in`, if that is not null.
-Outcome MakePut(const PutOptions& options,
-                const std::vector<std::string>& arguments, std::istream* in,
-                etcdserverpb::PutRequest* request);
-Outcome MakeDel(const DelOptions& options,
-                const std::vector<std::string>& arguments,
-                etcdserverpb::DeleteRangeRequest* request);
+line::Outcome MakePut(const PutOptions& options,
+                      const std::vector<std::string>& arguments,
+                      std::istream* in, etcdserverpb::PutRequest* request);
+line::Outcome MakeDel(const DelOptions& options,
+                      const std::vector<std::string>& arguments,
+                      etcdserverpb::DeleteRangeRequest* request);
 
 // Sets key and range_end for all keys that begin with `key`, or that are not
 // before it.

@@ -32,13 +32,15 @@ class TxnReader {
   TxnReader(Context& context, bool interactive)
       : context_(context), interactive_(interactive), in_(context.in) {}
 
-  Outcome Read(etcdserverpb::TxnRequest* request) {
-    Outcome outcome = ReadBlock("compares", ":", [&](const std::string& line) {
-      const auto compare = ParseCompare(line);
-      if (!compare.ok()) return Outcome(compare.status(), Exit::kInvalidInput);
-      *request->add_compare() = *compare;
-      return Outcome();
-    });
+  line::Outcome Read(etcdserverpb::TxnRequest* request) {
+    line::Outcome outcome =
+        ReadBlock("compares", ":", [&](const std::string& line) {
+          const auto compare = ParseCompare(line);
+          if (!compare.ok())
+            return line::Outcome(compare.status(), line::Exit::kInvalidInput);
+          *request->add_compare() = *compare;
+          return line::Outcome();
+        });
     if (outcome.exit_code() != 0) return outcome;
     constexpr char kCommands[] = " (get, put, del):";
     outcome = ReadBlock("success requests", kCommands, [&](const auto& line) {
@@ -68,14 +70,15 @@ class TxnReader {
   // UTF-16 is converted as a whole; other input is read line by line.
   void DetectEncoding() {
     if (const int first = in_->peek(); first != 0xff && first != 0xfe) return;
-    decoded_.str(
-        DecodeText(std::string(std::istreambuf_iterator<char>(*in_), {})));
+    decoded_.str(text::DecodeText(
+        std::string(std::istreambuf_iterator<char>(*in_), {})));
     in_ = &decoded_;
   }
 
   // Reads the lines up to an empty one.
-  Outcome ReadBlock(const std::string& block, const std::string& prompt,
-                    const std::function<Outcome(const std::string&)>& take) {
+  line::Outcome ReadBlock(
+      const std::string& block, const std::string& prompt,
+      const std::function<line::Outcome(const std::string&)>& take) {
     if (interactive_) *context_.out << block << prompt << std::endl;
     if (lines_ == 0) DetectEncoding();
     while (true) {
@@ -87,24 +90,25 @@ class TxnReader {
                        "EOF: an empty line is missing after the " + block +
                        ", so nothing was executed. Each of the "
                        "three blocks ends with an empty line"),
-                   Exit::kInvalidInput});
+                   line::Exit::kInvalidInput});
       }
-      if (lines_++ == 0 && line.starts_with(kUtf8ByteOrderMark)) {
-        line.erase(0, kUtf8ByteOrderMark.size());
+      if (lines_++ == 0 && line.starts_with(text::kUtf8ByteOrderMark)) {
+        line.erase(0, text::kUtf8ByteOrderMark.size());
       }
       line = Trimmed(line);
       if (line.empty()) return {};
-      const Outcome outcome = take(line);
+      const line::Outcome outcome = take(line);
       if (outcome.exit_code() != 0) return WithHint(line, outcome);
     }
   }
 
-  static Outcome WithHint(const std::string& line, const Outcome& failure) {
-    const std::string hint(HiddenMistake(line));
+  static line::Outcome WithHint(const std::string& line,
+                                const line::Outcome& failure) {
+    const std::string hint(text::HiddenMistake(line));
     if (hint.empty()) return failure;
     return {
         InvalidArgumentError(failure.status().message() + "; the line " + hint),
-        static_cast<Exit>(failure.exit_code())};
+        static_cast<line::Exit>(failure.exit_code())};
   }
 
   Context& context_;
@@ -114,13 +118,13 @@ class TxnReader {
   int64_t lines_ = 0;
 };
 
-Outcome Txn(Context& context, bool interactive) {
+line::Outcome Txn(Context& context, bool interactive) {
   if (!context.arguments.empty()) {
-    return Outcome::BadArguments("txn command does not accept argument");
+    return line::Outcome::BadArguments("txn command does not accept argument");
   }
   etcdserverpb::TxnRequest request;
   TxnReader reader(context, interactive);
-  Outcome unread = reader.Read(&request);
+  line::Outcome unread = reader.Read(&request);
   if (unread.exit_code() != 0) return unread;
   reader.WarnOfUnreadLines();
   const auto answer =

@@ -54,7 +54,7 @@ bool TakeEscape(std::string_view* text, std::string* out) {
     if (!ok || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) {
       return false;
     }
-    AppendUtf8(code, out);
+    text::AppendUtf8(code, out);
     return true;
   }
   const size_t known = kLetters.find(letter);
@@ -105,7 +105,8 @@ Status SetValue(const std::string& value, Compare* compare) {
   }
   // Ids of leases are written in hexadecimal everywhere.
   const bool lease = compare->target() == Compare::LEASE;
-  ASSIGN_OR_RETURN(const int64_t number, ParseInt(value, lease ? 16 : 10));
+  ASSIGN_OR_RETURN(const int64_t number,
+                   line::ParseInt(value, lease ? 16 : 10));
   if (compare->target() == Compare::VERSION) compare->set_version(number);
   if (compare->target() == Compare::CREATE) {
     compare->set_create_revision(number);
@@ -222,8 +223,9 @@ StatusOr<Compare> ParseCompare(const std::string& line) {
   const auto value = TakeOperand(
       &rest, name == "lease" ? "0123456789abcdefABCDEF" : "-0123456789");
   if (operation.empty() || !value.ok() || !(rest.empty() || IsComment(rest))) {
-    return Malformed(line, "; expected one comparison with a quoted value: " +
-                               name + "(" + Quoted(*key) + ") = \"value\"");
+    return Malformed(
+        line, "; expected one comparison with a quoted value: " + name + "(" +
+                  text::Quoted(*key) + ") = \"value\"");
   }
   Compare compare;
   compare.set_key(*key);
@@ -250,13 +252,14 @@ StatusOr<Compare> ParseCompare(const std::string& line) {
   return compare;
 }
 
-Outcome ParseOperation(const std::string& line, etcdserverpb::RequestOp* op) {
-  const auto invalid = [&line](const std::string& what) -> Outcome {
+line::Outcome ParseOperation(const std::string& line,
+                             etcdserverpb::RequestOp* op) {
+  const auto invalid = [&line](const std::string& what) -> line::Outcome {
     return {InvalidArgumentError("invalid txn " + what + ": " + line),
-            Exit::kInvalidInput};
+            line::Exit::kInvalidInput};
   };
   const auto words = SplitWords(line);
-  if (!words.ok()) return {words.status(), Exit::kInvalidInput};
+  if (!words.ok()) return {words.status(), line::Exit::kInvalidInput};
   if (words->size() < 2) return invalid("compare request");
   GetOptions get;
   PutOptions put;
@@ -270,9 +273,10 @@ Outcome ParseOperation(const std::string& line, etcdserverpb::RequestOp* op) {
   const std::string& name = parsed.command->name();
   if (parsed.arguments.size() > 2 && name != "del" &&
       !EndsWithComment(line, parsed.arguments)) {
-    return Outcome::BadArguments("too many arguments: " + line +
-                                 "; put quotes around a key or value that "
-                                 "has spaces");
+    return line::Outcome::BadArguments(
+        "too many arguments: " + line +
+        "; put quotes around a key or value that "
+        "has spaces");
   }
   if (name == "get") {
     return MakeGet(get, parsed.arguments, op->mutable_request_range());

@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 #include "cmd/line/outcome.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
 // The lines by which txn and `watch -i` are told what to do:
 //
@@ -25,7 +25,8 @@ StatusOr<std::vector<std::string>> SplitWords(std::string_view line);
 StatusOr<std::string> TakeQuoted(std::string_view* text);
 
 StatusOr<etcdserverpb::Compare> ParseCompare(const std::string& line);
-Outcome ParseOperation(const std::string& line, etcdserverpb::RequestOp* op);
+line::Outcome ParseOperation(const std::string& line,
+                             etcdserverpb::RequestOp* op);
 
 }  // namespace strata::ctl
 

@@ -51,9 +51,9 @@ TEST(TxnTextTest, OperationsAreCommands) {
   EXPECT_EQ(ParseOperation("del --prefix k", &op).exit_code(), 0);
   EXPECT_EQ(op.request_delete_range().range_end(), "l");
   EXPECT_EQ(ParseOperation("watch k", &op).exit_code(),
-            static_cast<int>(Exit::kInvalidInput));
+            static_cast<int>(line::Exit::kInvalidInput));
   EXPECT_EQ(ParseOperation("put k", &op).exit_code(),
-            static_cast<int>(Exit::kBadArguments));
+            static_cast<int>(line::Exit::kBadArguments));
 }
 
 }  // namespace

@@ -42,7 +42,7 @@ class Printer {
   void RequestProgress() { watches_.RequestProgress(); }
 
   // Prints one answer, when it comes. `over`: it was the last one of its watch.
-  Outcome PrintNext(bool* over) {
+  line::Outcome PrintNext(bool* over) {
     const auto [program, answer] = answers_.Pop();
     *over = answer.canceled();
     if (answer.canceled()) {
@@ -65,21 +65,21 @@ class Printer {
     return "etcdserver: mvcc: required revision is a future revision";
   }
 
-  Outcome RunPrograms(const std::vector<std::string>& program,
-                      const WatchResponse& answer) {
+  line::Outcome RunPrograms(const std::vector<std::string>& program,
+                            const WatchResponse& answer) {
     if (program.empty()) return {};
     for (const mvccpb::Event& event : answer.events()) {
       const std::string revision = std::to_string(answer.header().revision());
       const bool put = event.type() == mvccpb::Event::PUT;
-      const Outcome outcome = RunProgram(
+      const line::Outcome outcome = RunProgram(
           program, {{"ETCD_WATCH_REVISION", revision},
                     {"ETCD_WATCH_EVENT_TYPE", put ? "\"PUT\"" : "\"DELETE\""},
                     {"ETCD_WATCH_KEY", Quoted(event.kv().key())},
                     {"ETCD_WATCH_VALUE", Quoted(event.kv().value())}});
       if (outcome.exit_code() == 0) continue;
-      *context_->err << "command " << Quoted(Joined(program, " ")) << " error ("
-                     << outcome.status().message() << ")\n";
-      return Outcome::Silently(1);
+      *context_->err << "command " << Quoted(text::Joined(program, " "))
+                     << " error (" << outcome.status().message() << ")\n";
+      return line::Outcome::Silently(1);
     }
     return {};
   }
@@ -132,14 +132,14 @@ void TakeLine(const Context& context, const std::string& line,
                << ")\n";
 }
 
-Outcome WatchLines(Context& context) {
+line::Outcome WatchLines(Context& context) {
   ASSIGN_OR_RETURN(client::Channel* const channel, context.channel());
   Printer printer(&context, channel);
   // Ends with the process: whoever reads the lines waits for nothing else.
   std::thread([&printer, &context] {
     while (true) {
       bool over = false;
-      const Outcome outcome = printer.PrintNext(&over);
+      const line::Outcome outcome = printer.PrintNext(&over);
       if (outcome.exit_code() == 0) continue;
       if (!outcome.status().ok()) {
         *context.err << "Error: " << outcome.status().message() << std::endl;
@@ -153,29 +153,29 @@ Outcome WatchLines(Context& context) {
   }
   context.out->flush();
   *context.err << "Error: error reading watch request line: EOF" << std::endl;
-  std::_Exit(static_cast<int>(Exit::kInvalidInput));
+  std::_Exit(static_cast<int>(line::Exit::kInvalidInput));
 }
 
-Outcome Watch(Context& context, const WatchOptions& options) {
+line::Outcome Watch(Context& context, const WatchOptions& options) {
   const WatchVariables variables = VariablesOf(context);
   if (variables.key.empty() && !variables.range_end.empty()) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END=" +
         Quoted(variables.range_end));
   }
   if (options.interactive) return WatchLines(context);
   auto words = ReadWatchWords(options, variables, context.arguments,
                               context.before_dashes);
-  if (!words.ok()) return {words.status(), Exit::kBadArguments};
+  if (!words.ok()) return {words.status(), line::Exit::kBadArguments};
   ASSIGN_OR_RETURN(client::Channel* const channel, context.channel());
   Printer printer(&context, channel);
   printer.Add(std::move(*words));
   for (bool over = false; !over;) {
-    Outcome outcome = printer.PrintNext(&over);
+    line::Outcome outcome = printer.PrintNext(&over);
     if (outcome.exit_code() != 0) return outcome;
   }
   return {Status(Code::kCanceled, "watch is canceled by the server"),
-          Exit::kInterrupted};
+          line::Exit::kInterrupted};
 }
 
 }  // namespace

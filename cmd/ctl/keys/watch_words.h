@@ -9,7 +9,7 @@
 
 #include "base/status.h"
 #include "cmd/ctl/line.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
 // What `watch` is told, by its command line or by a line of `watch -i`.
 namespace strata::ctl {

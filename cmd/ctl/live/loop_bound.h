@@ -5,8 +5,8 @@
 #include <memory>
 #include <utility>
 
-#include "rpc/client/channel.h"
-#include "rpc/client/waiter.h"
+#include "client/channel.h"
+#include "client/waiter.h"
 
 namespace strata::ctl {
 

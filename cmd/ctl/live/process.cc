@@ -48,20 +48,20 @@ std::string SignalName(int signal) {
   return name;
 }
 
-Outcome Ended(int state) {
+line::Outcome Ended(int state) {
   if (WIFSIGNALED(state)) {
     const std::string message = "signal: " + SignalName(WTERMSIG(state));
-    return {Status(Code::kAborted, message), static_cast<Exit>(255)};
+    return {Status(Code::kAborted, message), static_cast<line::Exit>(255)};
   }
   const int code = WEXITSTATUS(state);
   if (code == 0) return {};
   return {Status(Code::kAborted, "exit status " + std::to_string(code)),
-          static_cast<Exit>(code)};
+          static_cast<line::Exit>(code)};
 }
 
 }  // namespace
 
-Outcome RunProgram(
+line::Outcome RunProgram(
     const std::vector<std::string>& words,
     const std::vector<std::pair<std::string, std::string>>& variables) {
   const std::vector<std::string> environment = Environment(variables);
@@ -78,7 +78,7 @@ Outcome RunProgram(
     const bool path = words[0].find('/') != std::string::npos;
     return path ? NotFoundError("fork/exec " + words[0] +
                                 ": no such file or directory")
-                : NotFoundError("exec: " + Quoted(words[0]) +
+                : NotFoundError("exec: " + text::Quoted(words[0]) +
                                 ": executable file not found in $PATH");
   }
   if (error != 0) return ErrnoError("fork/exec " + words[0], error);

@@ -12,7 +12,7 @@ namespace strata::ctl {
 // Runs a program to its end, with our output, an empty input and more
 // variables. A failure has its exit status; its message is that of Go's
 // os/exec: "exit status 3", "signal: killed".
-Outcome RunProgram(
+line::Outcome RunProgram(
     const std::vector<std::string>& words,
     const std::vector<std::pair<std::string, std::string>>& variables);
 

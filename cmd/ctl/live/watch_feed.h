@@ -3,10 +3,10 @@
 
 #include <functional>
 
+#include "client/channel.h"
+#include "client/store/watches.h"
 #include "cmd/ctl/live/loop_bound.h"
-#include "rpc/client/channel.h"
-#include "rpc/client/store/watches.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
 namespace strata::ctl {
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
 // What stratactl prints: for the same answer of a server the bytes that etcdctl
 // has, in each of its formats, for scripts that read them.

@@ -197,7 +197,7 @@ class SimpleOutput : public Output {
   }
 
   Status PrintRows(const List& list) {
-    for (const Row& row : list.rows) Say(Joined(row, ", "));
+    for (const Row& row : list.rows) Say(text::Joined(row, ", "));
     return Status::Ok();
   }
 
@@ -278,7 +278,7 @@ Status SimpleOutput::Alarm(const etcdserverpb::AlarmResponse& answer) {
       fields.push_back("alarm:" + etcdserverpb::AlarmType_Name(alarm.alarm()));
     }
     const bool ends = !fields.empty() && !Since(Release::k3_7);
-    Say(Joined(fields, " ") + (ends ? " " : ""));
+    Say(text::Joined(fields, " ") + (ends ? " " : ""));
   }
   return Status::Ok();
 }

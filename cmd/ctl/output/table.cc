@@ -75,9 +75,9 @@ Cell Wrap(const std::string& text, size_t width) {
   Cell cell;
   for (size_t at = 0; at < words.size(); at = lines[at].end) {
     cell.push_back(
-        Joined(Cell(words.begin() + static_cast<int64_t>(at),
-                    words.begin() + static_cast<int64_t>(lines[at].end)),
-               " "));
+        text::Joined(Cell(words.begin() + static_cast<int64_t>(at),
+                          words.begin() + static_cast<int64_t>(lines[at].end)),
+                     " "));
   }
   return cell;
 }

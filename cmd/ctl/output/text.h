@@ -31,7 +31,7 @@ std::string HumanBytes(uint64_t bytes);
 // "[a b]", of what a range-for over strings gives.
 template <typename Strings>
 std::string ListText(const Strings& strings) {
-  return "[" + Joined(strings, " ") + "]";
+  return "[" + text::Joined(strings, " ") + "]";
 }
 
 }  // namespace strata::ctl

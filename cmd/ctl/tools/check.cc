@@ -49,7 +49,7 @@ const Workload* FindWorkload(const std::string& name) {
 }
 
 // The prefix is the check's own: what it finds there is not its to delete.
-Outcome CheckEmpty(Context& context, const std::string& prefix) {
+line::Outcome CheckEmpty(Context& context, const std::string& prefix) {
   etcdserverpb::RangeRequest request;
   SetPrefix(prefix, &request);
   request.set_limit(1);
@@ -60,7 +60,7 @@ Outcome CheckEmpty(Context& context, const std::string& prefix) {
   return {FailedPreconditionError("prefix " + Quoted(prefix) +
                                   " has keys. Delete with '" + context.program +
                                   " del --prefix " + prefix + "' first"),
-          Exit::kInvalidInput};
+          line::Exit::kInvalidInput};
 }
 
 Status Compact(Context& context, int64_t revision) {
@@ -150,8 +150,8 @@ bool TellErrors(Context& context, const LoadResult& result) {
   return true;
 }
 
-Outcome Judge(Context& context, const LoadResult& result,
-              const Workload& workload) {
+line::Outcome Judge(Context& context, const LoadResult& result,
+                    const Workload& workload) {
   bool failed = TellErrors(context, result);
   const auto say = [&](bool good, const std::string& pass,
                        const std::string& fail) {
@@ -170,18 +170,18 @@ Outcome Judge(Context& context, const LoadResult& result,
   say(result.deviation_s <= 0.1, "Stddev is " + deviation,
       "Stddev too high: " + deviation);
   *context.out << (failed ? "FAIL" : "PASS") << "\n";
-  return failed ? Outcome::Silently(1) : Outcome();
+  return failed ? line::Outcome::Silently(1) : line::Outcome();
 }
 
-Outcome UnknownLoad(const std::string& load) {
+line::Outcome UnknownLoad(const std::string& load) {
   return {InvalidArgumentError("unknown load option " + load),
-          Exit::kBadFeature};
+          line::Exit::kBadFeature};
 }
 
-Outcome CheckPerf(Context& context, const CheckOptions& options) {
+line::Outcome CheckPerf(Context& context, const CheckOptions& options) {
   const Workload* const workload = FindWorkload(options.load);
   if (workload == nullptr) return UnknownLoad(options.load);
-  Outcome taken = CheckEmpty(context, options.prefix);
+  line::Outcome taken = CheckEmpty(context, options.prefix);
   if (taken.exit_code() != 0) return taken;
   ASSIGN_OR_RETURN(const LoadResult result,
                    Run(context, options,
@@ -197,10 +197,10 @@ Outcome CheckPerf(Context& context, const CheckOptions& options) {
   return Judge(context, result, *workload);
 }
 
-Outcome CheckDatascale(Context& context, const CheckOptions& options) {
+line::Outcome CheckDatascale(Context& context, const CheckOptions& options) {
   const Workload* const workload = FindWorkload(options.load);
   if (workload == nullptr) return UnknownLoad(options.load);
-  Outcome taken = CheckEmpty(context, options.prefix);
+  line::Outcome taken = CheckEmpty(context, options.prefix);
   if (taken.exit_code() != 0) return taken;
   const std::string& endpoint = context.client.endpoints.at(0);
   ASSIGN_OR_RETURN(const std::string before,
@@ -219,7 +219,7 @@ Outcome CheckDatascale(Context& context, const CheckOptions& options) {
   const auto after = HttpGet(context.client, endpoint, "/metrics");
   RETURN_IF_ERROR(CleanUp(context, options));
   if (!after.ok()) return after.status();
-  if (TellErrors(context, result)) return Outcome::Silently(1);
+  if (TellErrors(context, result)) return line::Outcome::Silently(1);
   const double used =
       SumOfMetric(*after, kMemory) - SumOfMetric(before, kMemory);
   char megabytes[32];
@@ -231,7 +231,8 @@ Outcome CheckDatascale(Context& context, const CheckOptions& options) {
 
 void AddOne(Command* check, const std::string& name, const std::string& about,
             const std::string& prefix,
-            Outcome (*run)(Context& context, const CheckOptions& options)) {
+            line::Outcome (*run)(Context& context,
+                                 const CheckOptions& options)) {
   const auto options = std::make_shared<CheckOptions>();
   options->prefix = prefix;
   Command* const command = check->Add(name, about);

@@ -7,7 +7,7 @@ namespace strata::ctl {
 namespace {
 
 // The one in use has a star.
-Outcome ListContexts(Context& context) {
+line::Outcome ListContexts(Context& context) {
   for (const NamedContext& named : context.contexts.contexts) {
     const bool current = named.name == context.contexts.current;
     *context.out << (current ? "* " : "  ") << named.name;
@@ -24,9 +24,9 @@ Outcome ListContexts(Context& context) {
   return {};
 }
 
-Outcome Use(Context& context) {
+line::Outcome Use(Context& context) {
   if (context.arguments.size() > 1) {
-    return Outcome::BadArguments("context use takes one name, or none");
+    return line::Outcome::BadArguments("context use takes one name, or none");
   }
   const std::string name =
       context.arguments.empty() ? "" : context.arguments[0];

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "rpc/client/http2_connector.h"
+#include "client/http2_connector.h"
 #include "rpc/http/client.h"
 #include "rpc/net/endpoint.h"
 #include "rpc/net/tls.h"
@@ -15,21 +15,23 @@ namespace strata::ctl {
 StatusOr<std::string> HttpGet(const ClientOptions& client,
                               const std::string& endpoint,
                               const std::string& path) {
-  ASSIGN_OR_RETURN(const Endpoint parsed,
-                   ParseEndpoint(endpoint, !client.tls.empty()));
-  std::unique_ptr<TlsContext> tls;
+  ASSIGN_OR_RETURN(const rpc::Endpoint parsed,
+                   rpc::ParseEndpoint(endpoint, !client.tls.empty()));
+  std::unique_ptr<rpc::TlsContext> tls;
   if (parsed.tls) {
-    const TlsOptions options = client::ToTlsOptions(client.tls);
-    ASSIGN_OR_RETURN(tls, TlsContext::Make(options, client.env, client.logger));
+    const rpc::TlsOptions options = client::ToTlsOptions(client.tls);
+    ASSIGN_OR_RETURN(tls,
+                     rpc::TlsContext::Make(options, client.env, client.logger));
   }
   const Duration connect_timeout = client.connect_timeout > Duration::zero()
                                        ? client.connect_timeout
                                        : Duration::max();
-  auto response = FetchAndWait(HttpClient::New("http", tls.get()).get(),
-                               {.url = parsed.Url(),
-                                .path = path,
-                                .connect_timeout = connect_timeout,
-                                .max_response_bytes = 64 << 20});
+  auto response =
+      rpc::FetchAndWait(rpc::HttpClient::New("http", tls.get()).get(),
+                        {.url = parsed.Url(),
+                         .path = path,
+                         .connect_timeout = connect_timeout,
+                         .max_response_bytes = 64 << 20});
   if (response.ok() && response->status == 200) {
     return std::move(response->body);
   }

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/status.h"
-#include "rpc/client/options.h"
+#include "strata/client_options.h"
 
 namespace strata::ctl {
 

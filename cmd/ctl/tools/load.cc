@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/random.h"
-#include "rpc/proto/rpc.pb.h"
+#include "proto/rpc.pb.h"
 
 namespace strata::ctl {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/loop.h"
-#include "rpc/client/channel.h"
+#include "client/channel.h"
 
 namespace strata::ctl {
 

@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
+#include "client/login.h"
+#include "client/refusals.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
-#include "rpc/client/login.h"
-#include "rpc/client/refusals.h"
 
 namespace strata::ctl {
 namespace {
@@ -204,12 +204,13 @@ Status Follow(Context& context, const MirrorOptions& options, int64_t revision,
   }
 }
 
-Outcome MakeMirror(Context& context, const MirrorOptions& options) {
+line::Outcome MakeMirror(Context& context, const MirrorOptions& options) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments("make-mirror takes one destination argument");
+    return line::Outcome::BadArguments(
+        "make-mirror takes one destination argument");
   }
   if (options.no_dest_prefix && !options.dest_prefix.empty()) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same "
         "time, choose one");
   }

@@ -14,9 +14,9 @@ namespace strata::ctl {
 namespace {
 
 // Prints as etcdctl 3.5, the last release that has the command.
-Outcome ShowStatus(Context& context) {
+line::Outcome ShowStatus(Context& context) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "snapshot status requires exactly one argument");
   }
   if (!context.env->Exists(context.arguments[0])) {
@@ -34,21 +34,22 @@ Outcome ShowStatus(Context& context) {
     words.insert(words.end(), {"-w", "fields"});
   }
   words.insert(words.end(), {"--", context.arguments[0]});
-  return Outcome::Silently(
+  return line::Outcome::Silently(
       utl::Run(words, {.env = context.env,
                        .out = context.out,
                        .err = context.err,
                        .err_is_terminal = context.err_is_terminal}));
 }
 
-Outcome Restore(Context& context, RestoreOptions* options) {
+line::Outcome Restore(Context& context, server::RestoreOptions* options) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments(
+    return line::Outcome::BadArguments(
         "snapshot restore requires exactly one argument");
   }
   options->snapshot = context.arguments[0];
-  ASSIGN_OR_RETURN(const RestoredMember made,
-                   RestoreSnapshot(context.env, *options, Logger::Null()));
+  ASSIGN_OR_RETURN(
+      const server::RestoredMember made,
+      server::RestoreSnapshot(context.env, *options, Logger::Null()));
   // As etcdctl's log: scripts find nothing on standard output.
   *context.err << "restored " << options->snapshot << " to " << made.data_dir
                << ": member " << HexId(made.member.value()) << " of cluster "

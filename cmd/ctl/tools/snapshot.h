@@ -7,7 +7,7 @@ namespace strata::ctl {
 
 // snapshot save <filename>. Under that name stands a whole and checked
 // snapshot, or what was there before.
-Outcome SaveSnapshot(Context& context);
+line::Outcome SaveSnapshot(Context& context);
 
 }  // namespace strata::ctl
 

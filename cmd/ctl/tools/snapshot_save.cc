@@ -2,12 +2,12 @@
 #include <optional>
 #include <string>
 
+#include "client/store/download.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/output/text.h"
 #include "cmd/ctl/tools/snapshot.h"
 #include "cmd/utl/reading/progress.h"
-#include "rpc/client/store/download.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::ctl {
@@ -21,7 +21,7 @@ StatusOr<std::string> SaveTo(Context& context, const std::string& path) {
   shown.err_is_terminal = context.err_is_terminal;
   std::optional<utl::Progress> progress;
   std::string version;
-  const auto download = [&](const ByteSink& sink) {
+  const auto download = [&](const snapshot::ByteSink& sink) {
     return client::DownloadSnapshot(
         channel, {.timeout = context.client.call_timeout},
         context.stream_timeout, [&](const client::DownloadPiece& piece) {
@@ -34,17 +34,20 @@ StatusOr<std::string> SaveTo(Context& context, const std::string& path) {
           return sink(piece.bytes);
         });
   };
-  RETURN_IF_ERROR(AsEtcdctl(WriteDbSnapshotFile(context.env, path, download)));
+  RETURN_IF_ERROR(
+      AsEtcdctl(snapshot::WriteDbSnapshotFile(context.env, path, download)));
   return version;
 }
 
-Outcome Failed(const Status& status) { return {status, Exit::kInterrupted}; }
+line::Outcome Failed(const Status& status) {
+  return {status, line::Exit::kInterrupted};
+}
 
 }  // namespace
 
-Outcome SaveSnapshot(Context& context) {
+line::Outcome SaveSnapshot(Context& context) {
   if (context.arguments.size() != 1) {
-    return Outcome::BadArguments("snapshot save expects one argument");
+    return line::Outcome::BadArguments("snapshot save expects one argument");
   }
   if (context.client.endpoints.size() != 1) {
     return Failed(InvalidArgumentError(
@@ -54,7 +57,7 @@ Outcome SaveSnapshot(Context& context) {
   const std::string& path = context.arguments[0];
   const Interrupts interrupts([env = context.env, &path] {
     env->Remove(path + ".part").IgnoreError();
-    std::_Exit(static_cast<int>(Exit::kInterrupted));
+    std::_Exit(static_cast<int>(line::Exit::kInterrupted));
   });
   const auto version = SaveTo(context, path);
   if (!version.ok()) return Failed(version.status());

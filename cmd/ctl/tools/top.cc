@@ -145,7 +145,7 @@ StatusOr<std::vector<std::string>> MembersUrls(Context& context) {
   return urls;
 }
 
-Outcome RunTop(Context& context, const TopOptions& options) {
+line::Outcome RunTop(Context& context, const TopOptions& options) {
   ASSIGN_OR_RETURN(client::Channel* const channel, context.channel());
   std::vector<std::string> endpoints = context.client.endpoints;
   if (options.cluster) {

@@ -1,6 +1,7 @@
+#include "strata/version.h"
+
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
-#include "strata_version.h"
 
 namespace strata::ctl {
 namespace {
@@ -25,7 +26,7 @@ void AddVersion(Command* root) {
   Command* const version =
       root->Add("version", "Prints this program's version", Group::kTools);
   version->offline = true;
-  version->run = [](Context& context) -> Outcome {
+  version->run = [](Context& context) -> line::Outcome {
     // As etcdctl it has the version of one: scripts look at it.
     const std::string api = ApiVersion(context.output->options().release);
     const std::string own =

@@ -8,7 +8,7 @@
 #include "cmd/daemon/flags/values.h"
 #include "server/auth/password.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 using Options = std::map<std::string, std::string>;
@@ -20,7 +20,7 @@ StatusOr<Options> SplitOptions(const std::vector<std::string>& parts) {
     const size_t equals = parts[i].find('=');
     if (equals == std::string::npos) {
       return InvalidArgumentError("each option is NAME=VALUE, not " +
-                                  Quoted(parts[i]));
+                                  text::Quoted(parts[i]));
     }
     const std::string name = Trimmed(parts[i].substr(0, equals));
     if (!options.emplace(name, Trimmed(parts[i].substr(equals + 1))).second) {
@@ -30,9 +30,9 @@ StatusOr<Options> SplitOptions(const std::vector<std::string>& parts) {
   return options;
 }
 
-StatusOr<JwtOptions> ParseJwt(Options options,
-                              std::vector<std::string>* warnings) {
-  JwtOptions jwt;
+StatusOr<server::JwtOptions> ParseJwt(Options options,
+                                      std::vector<std::string>* warnings) {
+  server::JwtOptions jwt;
   const auto take = [&options](const char* name) {
     const auto node = options.extract(name);
     return node.empty() ? std::string() : node.mapped();
@@ -44,7 +44,7 @@ StatusOr<JwtOptions> ParseJwt(Options options,
   jwt.public_key_file = take("pub-key");
   jwt.private_key_file = take("priv-key");
   if (const std::string ttl = take("ttl"); !ttl.empty()) {
-    const auto parsed = ParseDuration(ttl);
+    const auto parsed = line::ParseDuration(ttl);
     if (!parsed.ok()) return parsed.status().WithContext("ttl");
     jwt.ttl = *parsed;
   }
@@ -54,15 +54,15 @@ StatusOr<JwtOptions> ParseJwt(Options options,
   return jwt;
 }
 
-Status ParseToken(const std::string& value, AuthOptions* auth,
+Status ParseToken(const std::string& value, server::AuthOptions* auth,
                   std::vector<std::string>* warnings) {
-  const std::vector<std::string> parts = ParseList(value);
+  const std::vector<std::string> parts = text::ParseList(value);
   const std::string kind = parts.empty() ? "simple" : parts.front();
   auth->jwt.reset();
   if (kind == "simple") return Status::Ok();
   if (kind != "jwt") {
     return InvalidArgumentError("simple or jwt,... is expected, not " +
-                                Quoted(kind));
+                                text::Quoted(kind));
   }
   ASSIGN_OR_RETURN(Options options, SplitOptions(parts));
   ASSIGN_OR_RETURN(auth->jwt, ParseJwt(std::move(options), warnings));
@@ -71,7 +71,7 @@ Status ParseToken(const std::string& value, AuthOptions* auth,
 
 // As in etcd, 0 selects the default.
 StatusOr<std::chrono::seconds> ParseTokenTtl(const std::string& value) {
-  ASSIGN_OR_RETURN(const uint64_t seconds, ParseUnsigned(value));
+  ASSIGN_OR_RETURN(const uint64_t seconds, line::ParseUnsigned(value));
   constexpr uint64_t kMaxSeconds = 4'000'000'000;
   return std::chrono::seconds(seconds == 0 ? 300
                                            : std::min(seconds, kMaxSeconds));
@@ -80,9 +80,10 @@ StatusOr<std::chrono::seconds> ParseTokenTtl(const std::string& value) {
 // As in etcd, a cost out of range selects the default.
 Status ParseCost(const std::string& value, int* cost,
                  std::vector<std::string>* warnings) {
-  ASSIGN_OR_RETURN(const uint64_t number, ParseUnsigned(value));
-  const bool valid = number >= kMinBcryptCost && number <= kMaxBcryptCost;
-  *cost = valid ? static_cast<int>(number) : kDefaultBcryptCost;
+  ASSIGN_OR_RETURN(const uint64_t number, line::ParseUnsigned(value));
+  const bool valid =
+      number >= server::kMinBcryptCost && number <= server::kMaxBcryptCost;
+  *cost = valid ? static_cast<int>(number) : server::kDefaultBcryptCost;
   if (!valid) {
     warnings->push_back("--bcrypt-cost=" + value +
                         " is not between 4 and 31: "
@@ -93,7 +94,7 @@ Status ParseCost(const std::string& value, int* cost,
 
 }  // namespace
 
-void AddAuthFlags(AuthOptions* auth, std::vector<std::string>* warnings,
+void AddAuthFlags(server::AuthOptions* auth, std::vector<std::string>* warnings,
                   line::Flags* flags) {
   flags->AddCustom("auth-token", "simple",
                    "Type of auth token: simple, or "
@@ -107,9 +108,9 @@ void AddAuthFlags(AuthOptions* auth, std::vector<std::string>* warnings,
   const auto set_cost = [=](const std::string& value) {
     return ParseCost(value, &auth->bcrypt_cost, warnings);
   };
-  flags->AddCustom("bcrypt-cost", std::to_string(kDefaultBcryptCost),
+  flags->AddCustom("bcrypt-cost", std::to_string(server::kDefaultBcryptCost),
                    "Cost of hashing a password; each step doubles the time.",
                    set_cost, line::Kind::kNumber);
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

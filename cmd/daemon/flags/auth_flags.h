@@ -7,12 +7,12 @@
 #include "cmd/line/flags.h"
 #include "server/options.h"
 
-namespace strata {
+namespace strata::daemon {
 
 // Adds the authentication flags. `auth` and `warnings` must outlive `flags`.
-void AddAuthFlags(AuthOptions* auth, std::vector<std::string>* warnings,
+void AddAuthFlags(server::AuthOptions* auth, std::vector<std::string>* warnings,
                   line::Flags* flags);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_FLAGS_AUTH_FLAGS_H_

@@ -4,10 +4,10 @@
 
 #include "cmd/daemon/flags/values.h"
 
-namespace strata {
+namespace strata::daemon {
 
 void AddBootstrapFlags(BootstrapFlags* target, line::Flags* flags) {
-  DiscoveryOptions* const v3 = &target->discovery;
+  discovery::DiscoveryOptions* const v3 = &target->discovery;
   flags->Add("discovery-srv", &target->srv_domain,
              "DNS domain whose SRV records name the members of a new "
              "cluster. Without --peer-trusted-ca-file, their "
@@ -72,4 +72,4 @@ Status CheckBootstrap(const BootstrapFlags& given, bool initial_cluster_given) {
   return Status::Ok();
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

@@ -17,9 +17,9 @@
 #include "cmd/daemon/flags/sources.h"
 #include "cmd/daemon/flags/tls_flags.h"
 #include "cmd/daemon/flags/values.h"
-#include "strata_version.h"
+#include "strata/version.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 constexpr std::string_view kIntroduction =
@@ -73,7 +73,7 @@ constexpr uint64_t kMinPageBytes = 1024;
 constexpr uint64_t kMaxPageBytes = 65536;
 
 // Adds the gRPC server's flags.
-void AddGrpcFlags(GrpcServerOptions* grpc, line::Flags* flags) {
+void AddGrpcFlags(rpc::GrpcServerOptions* grpc, line::Flags* flags) {
   flags->AddSize("max-request-bytes", &grpc->max_request_bytes,
                  "Maximum request size in bytes.");
   flags->Add("max-concurrent-streams", &grpc->max_concurrent_streams,
@@ -107,7 +107,7 @@ void AddName(StratadOptions* options, line::Flags* flags) {
   std::string* const name = &options->node.name;
   flags->Add("name", name, "Human-readable name.")->set =
       [=](const std::string& value) {
-        *name = ToUtf8(value);
+        *name = text::ToUtf8(value);
         if (*name != value) {
           options->warnings.push_back("--name is not in UTF-8: " + *name);
         }
@@ -127,7 +127,7 @@ void AddUrls(const std::string& name, std::vector<std::string>* target,
 }
 
 void AddMemberFlags(StratadOptions* options, line::Flags* flags) {
-  NodeOptions* const node = &options->node;
+  server::NodeOptions* const node = &options->node;
   flags->Group("Member");
   AddName(options, flags);
   flags
@@ -208,7 +208,7 @@ line::Flag* AddChecked(const std::string& name, Target* target,
                        const std::string& shown, const std::string& help,
                        Status (*take)(uint64_t, Target*), line::Flags* flags) {
   const auto set = [target, take](const std::string& value) {
-    ASSIGN_OR_RETURN(const uint64_t number, ParseUnsigned(value));
+    ASSIGN_OR_RETURN(const uint64_t number, line::ParseUnsigned(value));
     return take(number, target);
   };
   return flags->AddCustom(name, shown, help, set, line::Kind::kNumber);
@@ -244,7 +244,7 @@ Status TakeShrinkPercent(uint64_t percent, ShrinkOptions* shrink) {
 }
 
 // Adds the flags for the file of --backend=btree.
-void AddBtreeFlags(NodeOptions* node, line::Flags* flags) {
+void AddBtreeFlags(server::NodeOptions* node, line::Flags* flags) {
   BtreeOptions* const btree = &node->btree;
   flags->Add("backend-freelist-sync", &btree->freelist_sync,
              "Strata's own: store the freelist in each commit, so "
@@ -277,7 +277,7 @@ void AddBtreeFlags(NodeOptions* node, line::Flags* flags) {
 }
 
 void AddBackendFlags(StratadOptions* options, line::Flags* flags) {
-  NodeOptions* const node = &options->node;
+  server::NodeOptions* const node = &options->node;
   flags->Group("Backend");
   flags->Add("backend-batch-interval", &node->batch_interval,
              "Time after which changes go to the backend.");
@@ -286,7 +286,7 @@ void AddBackendFlags(StratadOptions* options, line::Flags* flags) {
                  "Number of changes that triggers a write to the backend.");
   // As in etcd, a negative limit writes after every change.
   batch_limit->set = [exact = batch_limit->set](const std::string& value) {
-    const auto number = ParseSigned(value);
+    const auto number = line::ParseSigned(value);
     return exact(number.ok() && *number < 0 ? "1" : value);
   };
   flags->AddSize("quota-backend-bytes", &node->quota_backend_bytes,
@@ -329,7 +329,7 @@ void AddBackendFlags(StratadOptions* options, line::Flags* flags) {
 }
 
 void AddClusteringFlags(StratadOptions* options, line::Flags* flags) {
-  NodeOptions* const node = &options->node;
+  server::NodeOptions* const node = &options->node;
   flags->Group("Clustering");
   AddUrls("initial-advertise-peer-urls", &node->initial_advertise_peer_urls,
           "Peer URLs of a new member; they determine its id.", flags);
@@ -399,7 +399,7 @@ void AddSecurityFlags(StratadOptions* options, line::Flags* flags) {
 
 // A comma-separated set; "*" or an empty value allows everything.
 std::set<std::string> ParseNames(const std::string& value) {
-  const std::vector<std::string> names = ParseList(value);
+  const std::vector<std::string> names = text::ParseList(value);
   return {names.begin(), names.end()};
 }
 
@@ -446,7 +446,7 @@ void AddHttpFlags(StratadOptions* options, line::Flags* flags) {
   }
 }
 
-void AddSnapshotSendFlags(NodeOptions* node, line::Flags* flags) {
+void AddSnapshotSendFlags(server::NodeOptions* node, line::Flags* flags) {
   flags->AddSize(
       "snapshot-send-bytes-per-second", &node->snapshot_send.bytes_per_second,
       "Rate limit for sending a snapshot to a member (0: no limit). It is "
@@ -457,7 +457,7 @@ void AddSnapshotSendFlags(NodeOptions* node, line::Flags* flags) {
 }
 
 void AddCorruptionFlags(StratadOptions* options, line::Flags* flags) {
-  CorruptionCheckOptions* const check = &options->node.corruption_check;
+  server::CorruptionCheckOptions* const check = &options->node.corruption_check;
   flags->Add("experimental-initial-corrupt-check",
              &options->initial_corrupt_check,
              "Compare the keys with the other members' before "
@@ -499,7 +499,7 @@ constexpr Duration kMinPingInterval = std::chrono::seconds(1);
 constexpr int64_t kElectionTimeoutMaxMs = 50'000;
 constexpr int64_t kHeartbeatsPerElection = 5;
 
-Status CheckTimeouts(const NodeOptions& node) {
+Status CheckTimeouts(const server::NodeOptions& node) {
   using std::chrono::milliseconds;
   const auto in_ms = [](Duration duration) {
     return std::chrono::duration_cast<milliseconds>(duration).count();
@@ -533,7 +533,7 @@ bool HasValue(const line::Flags& flags, std::string_view name) {
 
 // Completes and validates the clustering options.
 Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
-  NodeOptions* const node = &options->node;
+  server::NodeOptions* const node = &options->node;
   RETURN_IF_ERROR(CheckTimeouts(*node));
   // As in etcd, rounded to whole ticks and then to whole seconds.
   const int64_t ticks = node->election_timeout / node->heartbeat_interval;
@@ -582,12 +582,12 @@ Status CompleteClientTls(StratadOptions* options) {
 
 // Runs after all flags are parsed. As in etcd, 0 means the default or no limit.
 void TakeDefaults(StratadOptions* options) {
-  NodeOptions* const node = &options->node;
+  server::NodeOptions* const node = &options->node;
   if (node->batch_interval == Duration::zero()) {
-    node->batch_interval = NodeOptions().batch_interval;
+    node->batch_interval = server::NodeOptions().batch_interval;
   }
   if (node->batch_changes == 0) {
-    node->batch_changes = NodeOptions().batch_changes;
+    node->batch_changes = server::NodeOptions().batch_changes;
   }
   if (options->grpc.max_concurrent_streams == 0) {
     options->grpc.max_concurrent_streams = UINT32_MAX;
@@ -598,7 +598,7 @@ void TakeDefaults(StratadOptions* options) {
 }
 
 Status Complete(const line::Flags& flags, StratadOptions* options) {
-  NodeOptions* const node = &options->node;
+  server::NodeOptions* const node = &options->node;
   if (options->grpc.threads < 1) {
     return InvalidArgumentError("--grpc-threads must be at least 1");
   }
@@ -671,7 +671,7 @@ Flags::Flags(StratadOptions* options) {
   options->grpc.threads = std::max(1, UsableCores() / 2);
   const uint64_t memory = AvailableMemoryBytes();
   options->grpc.memory_bytes = memory / 4;
-  if (NodeOptions& node = options->node; memory > 0) {  // 0: unknown
+  if (server::NodeOptions& node = options->node; memory > 0) {  // 0: unknown
     node.max_memtable_bytes = std::min(node.max_memtable_bytes, memory / 8);
     // A start holds the log since the last snapshot in memory.
     node.snapshot_bytes = std::min(node.snapshot_bytes, memory / 4);
@@ -792,4 +792,4 @@ CommandLine ParseCommandLine(const std::vector<std::string>& arguments,
   return result;
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

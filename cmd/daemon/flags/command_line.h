@@ -14,18 +14,18 @@
 #include "rpc/services.h"
 #include "server/node/node.h"
 
-namespace strata {
+namespace strata::daemon {
 
 struct HttpOptions {
   bool gateway = true;  // --enable-grpc-gateway
   bool console_writes = false;
-  HttpAccess access = {};
+  rpc::HttpAccess access = {};
 };
 
 struct StratadOptions {
-  NodeOptions node;
-  KvOptions kv;
-  GrpcServerOptions grpc;
+  server::NodeOptions node;
+  rpc::KvOptions kv;
+  rpc::GrpcServerOptions grpc;
   HttpOptions http;
   LogOptions log;
   std::vector<std::string> command_line = {};  // verbatim, for /debug/vars
@@ -77,6 +77,6 @@ struct CommandLine {
 CommandLine ParseCommandLine(const std::vector<std::string>& arguments,
                              const std::map<std::string, std::string>& env);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_FLAGS_COMMAND_LINE_H_

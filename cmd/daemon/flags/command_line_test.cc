@@ -11,7 +11,7 @@
 #include "cmd/daemon/flags/feature_gates.h"
 #include "cmd/daemon/flags/values.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 using Env = std::map<std::string, std::string>;
@@ -122,7 +122,7 @@ TEST(CommandLineTest, FeatureGates) {
   EXPECT_TRUE(some.node.corruption_check.compactions);
   EXPECT_FALSE(some.node.lease_checkpoints);
   std::string told;
-  for (const FeatureGate& gate : FeatureGatesOf(some)) {
+  for (const rpc::FeatureGate& gate : FeatureGatesOf(some)) {
     told += gate.name + " " + gate.stage + (gate.on ? " on\n" : " off\n");
   }
   EXPECT_EQ(told,
@@ -370,7 +370,7 @@ TEST(CommandLineTest, NamesOfAnotherEncoding) {
   EXPECT_NE(Refused({"--advertise-client-urls=http://m\xfc:1"})
                 .find("URL is not in UTF-8: http://m\ufffd:1"),
             std::string::npos);
-  EXPECT_EQ(ToUtf8("a\u20ac\xe2\x82\xff\U0001f600\x80"),
+  EXPECT_EQ(text::ToUtf8("a\u20ac\xe2\x82\xff\U0001f600\x80"),
             "a\u20ac\ufffd\ufffd\ufffd\U0001f600\ufffd");
 }
 
@@ -529,27 +529,27 @@ TEST(ValuesTest, Numbers) {
            {"1_000", 1000},
            {"0x_10", 16},
            {"18446744073709551615", ~uint64_t{0}}}) {
-    EXPECT_EQ(ParseUnsigned(text).value(), number) << text;
+    EXPECT_EQ(line::ParseUnsigned(text).value(), number) << text;
   }
   for (const char* bad : {"", "_1", "1_", "1__0", "08", "0x", "8G", "8e9", "+1",
                           "-1", "\"8\"", "18446744073709551616"}) {
-    EXPECT_FALSE(ParseUnsigned(bad).ok()) << bad;
+    EXPECT_FALSE(line::ParseUnsigned(bad).ok()) << bad;
   }
-  EXPECT_EQ(ParseSigned("-0x10").value(), -16);
-  EXPECT_EQ(ParseSigned("+9223372036854775807").value(), INT64_MAX);
-  EXPECT_EQ(ParseSigned("-9223372036854775808").value(), INT64_MIN);
-  EXPECT_FALSE(ParseSigned("9223372036854775808").ok());
+  EXPECT_EQ(line::ParseSigned("-0x10").value(), -16);
+  EXPECT_EQ(line::ParseSigned("+9223372036854775807").value(), INT64_MAX);
+  EXPECT_EQ(line::ParseSigned("-9223372036854775808").value(), INT64_MIN);
+  EXPECT_FALSE(line::ParseSigned("9223372036854775808").ok());
 }
 
 TEST(ValuesTest, Durations) {
   using std::chrono::microseconds;
-  EXPECT_EQ(ParseDuration("+.5ms").value(), microseconds(500));
-  EXPECT_EQ(ParseDuration("-1m0.5s").value(), microseconds(-60'500'000));
-  EXPECT_EQ(ParseDuration("1\u00b5s").value(), microseconds(1));
-  EXPECT_EQ(ParseDuration("1.\u03bcs").value(), microseconds(1));
+  EXPECT_EQ(line::ParseDuration("+.5ms").value(), microseconds(500));
+  EXPECT_EQ(line::ParseDuration("-1m0.5s").value(), microseconds(-60'500'000));
+  EXPECT_EQ(line::ParseDuration("1\u00b5s").value(), microseconds(1));
+  EXPECT_EQ(line::ParseDuration("1.\u03bcs").value(), microseconds(1));
   for (const char* bad : {"", "5", "s", ".s", "1.2.3s", "infs", "nans", "1e3s",
                           "1 s", "3000000h"}) {
-    EXPECT_FALSE(ParseDuration(bad).ok()) << bad;
+    EXPECT_FALSE(line::ParseDuration(bad).ok()) << bad;
   }
 }
 
@@ -612,14 +612,14 @@ TEST(CommandLineTest, Tls) {
       {"--cert-file=c", "--key-file=k", "--trusted-ca-file=t",
        "--client-cert-auth", "--client-crl-file=r", "--tls-max-version=TLS1.2",
        "--client-cert-allowed-hostname=a,b", suites});
-  const TlsOptions tls = Serving(arguments).client_tls.options;
+  const rpc::TlsOptions tls = Serving(arguments).client_tls.options;
   EXPECT_EQ(tls.cert_file + tls.key_file + tls.trusted_ca_file + tls.crl_file,
             "cktr");
   EXPECT_TRUE(tls.client_cert_auth);
   EXPECT_EQ(tls.allowed_hostnames, (std::vector<std::string>{"a", "b"}));
   EXPECT_EQ(tls.cipher_suites.size(), 2u);
-  EXPECT_EQ(tls.min_version, TlsVersion::k12);
-  EXPECT_EQ(tls.max_version, TlsVersion::k12);
+  EXPECT_EQ(tls.min_version, rpc::TlsVersion::k12);
+  EXPECT_EQ(tls.max_version, rpc::TlsVersion::k12);
   const auto refused = [&](const std::vector<std::string>& more) {
     std::vector<std::string> all = arguments;
     all.insert(all.end(), more.begin(), more.end());
@@ -654,4 +654,4 @@ TEST(CommandLineTest, Tls) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::daemon

@@ -10,7 +10,7 @@
 #include "cmd/text/strings.h"
 #include "cmd/text/yaml.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 constexpr size_t kMaxConfigBytes = 4 << 20;
@@ -49,13 +49,13 @@ const Section* FindSection(const std::string& path) {
 }
 
 ConfigValue Read(const std::string& key, const std::string& flag,
-                 const YamlNode& node) {
+                 const text::YamlNode& node) {
   const StatusOr<std::string> value = node.AsFlagValue();
   ConfigValue read = {.key = key,
                       .flag = flag,
                       .value = value.ok() ? *value : "",
                       .problem = value.status().message()};
-  if (ToUtf8(read.value) != read.value) {
+  if (text::ToUtf8(read.value) != read.value) {
     read.problem = "in line " + std::to_string(node.line) +
                    " is not in UTF-8: save the file as UTF-8";
   }
@@ -64,20 +64,20 @@ ConfigValue Read(const std::string& key, const std::string& flag,
 
 // Appends a section's values. `path` locates the section, `shown` is its name
 // in the file and `prefix` starts its flags; all are empty at the top level.
-Status ReadSection(const YamlFile& file, const YamlNode& section,
+Status ReadSection(const text::YamlFile& file, const text::YamlNode& section,
                    const std::string& path, const std::string& shown,
                    std::string_view prefix, std::vector<ConfigValue>* values) {
-  for (const YamlNode& entry : section.children) {
+  for (const text::YamlNode& entry : section.children) {
     // As in Go, a null value keeps the default.
-    if (entry.kind == YamlNode::Kind::kNull) continue;
+    if (entry.kind == text::YamlNode::Kind::kNull) continue;
     const std::string& key = entry.key;
     const std::string inner = path + Lower(key);
     const Section* const known = FindSection(inner);
-    if (known != nullptr && entry.kind == YamlNode::Kind::kScalar) {
+    if (known != nullptr && entry.kind == text::YamlNode::Kind::kScalar) {
       return file.Error(entry.line,
                         "keys in lines of their own belong below " + key);
     }
-    if (known != nullptr && entry.kind == YamlNode::Kind::kMap) {
+    if (known != nullptr && entry.kind == text::YamlNode::Kind::kMap) {
       RETURN_IF_ERROR(ReadSection(file, entry, inner + "/", shown + key + ": ",
                                   known->prefix, values));
       continue;
@@ -96,7 +96,7 @@ Status ReadSection(const YamlFile& file, const YamlNode& section,
 
 StatusOr<std::vector<ConfigValue>> ParseConfig(
     const std::string& bytes, std::vector<std::string>* warnings) {
-  ASSIGN_OR_RETURN(const YamlFile file, ParseYaml(bytes));
+  ASSIGN_OR_RETURN(const text::YamlFile file, text::ParseYaml(bytes));
   if (!file.warning.empty()) {
     warnings->push_back("in the configuration file, " + file.warning);
   }
@@ -126,4 +126,4 @@ StatusOr<std::vector<ConfigValue>> ReadConfigFile(
   return values;
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

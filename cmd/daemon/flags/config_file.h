@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "cmd/daemon/flags/sources.h"
 
-namespace strata {
+namespace strata::daemon {
 
 // Parses etcd's configuration file: YAML or JSON, in UTF-8, -16 or -32. Keys
 // are flag names, in any case. Keys in a section such as
@@ -21,6 +21,6 @@ StatusOr<std::vector<ConfigValue>> ParseConfig(
 StatusOr<std::vector<ConfigValue>> ReadConfigFile(
     const std::string& path, std::vector<std::string>* warnings);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_FLAGS_CONFIG_FILE_H_

@@ -7,7 +7,7 @@
 
 #include "cmd/daemon/flags/command_line.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 using std::chrono::seconds;
@@ -126,8 +126,9 @@ TEST_F(ConfiguredTest, TheFileAlone) {
   EXPECT_EQ(line.options.kv.max_txn_ops, 7);
   EXPECT_EQ(line.options.grpc.keepalive_min_time, seconds(3));
   EXPECT_EQ(line.options.grpc.keepalive_timeout, seconds(9));
-  EXPECT_EQ(line.options.node.snapshot_count, NodeOptions().snapshot_count);
-  EXPECT_EQ(line.options.node.max_wals, NodeOptions().max_wals);
+  EXPECT_EQ(line.options.node.snapshot_count,
+            server::NodeOptions().snapshot_count);
+  EXPECT_EQ(line.options.node.max_wals, server::NodeOptions().max_wals);
 }
 
 TEST_F(ConfiguredTest, AnEmptyWordLeavesTheDefault) {
@@ -238,7 +239,7 @@ TEST_F(ConfiguredTest, YamlsOwnNotations) {
       "auto-compaction-retention: 24\n"
       "listen-client-urls: http://127.0.0.1:1, HTTP://127.0.0.1:2\n");
   ASSERT_TRUE(line.serve) << line.error;
-  const NodeOptions& node = line.options.node;
+  const server::NodeOptions& node = line.options.node;
   EXPECT_EQ(node.quota_backend_bytes, 8'000'000'000);
   EXPECT_EQ(node.snapshot_count, 1000U);
   EXPECT_EQ(node.max_wals, 5U);
@@ -274,4 +275,4 @@ TEST_F(ConfiguredTest, Refusals) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::daemon

@@ -6,7 +6,7 @@
 #include "base/strings.h"
 #include "cmd/daemon/flags/values.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 struct Gate {
@@ -63,7 +63,7 @@ Status TakeFeatureGates(const std::string& gates, StratadOptions* options) {
       return InvalidArgumentError("missing bool value for " + name);
     }
     const std::string value = Trimmed(part.substr(equals + 1));
-    const StatusOr<bool> on = ParseBool(value);
+    const StatusOr<bool> on = line::ParseBool(value);
     if (!on.ok()) {
       return InvalidArgumentError("invalid value of " + name + "=" + value);
     }
@@ -72,8 +72,8 @@ Status TakeFeatureGates(const std::string& gates, StratadOptions* options) {
   return Status::Ok();
 }
 
-std::vector<FeatureGate> FeatureGatesOf(StratadOptions options) {
-  std::vector<FeatureGate> gates;
+std::vector<rpc::FeatureGate> FeatureGatesOf(StratadOptions options) {
+  std::vector<rpc::FeatureGate> gates;
   for (const Gate& gate : kGates) {
     if (gate.target == nullptr) continue;
     gates.push_back({.name = std::string(gate.name),
@@ -83,4 +83,4 @@ std::vector<FeatureGate> FeatureGatesOf(StratadOptions options) {
   return gates;
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

@@ -7,7 +7,7 @@
 #include "cmd/daemon/flags/command_line.h"
 #include "rpc/monitor/metrics.h"
 
-namespace strata {
+namespace strata::daemon {
 
 // Applies --feature-gates of etcd 3.6 and later: "LeaseCheckpoint=true,...".
 // Gates with no counterpart here are ignored. Unknown gates and non-boolean
@@ -16,8 +16,8 @@ Status TakeFeatureGates(const std::string& gates, StratadOptions* options);
 
 // The state of each gate that has an effect here, whichever flag set it. Takes
 // `options` by value because the gates' accessors are not const.
-std::vector<FeatureGate> FeatureGatesOf(StratadOptions options);
+std::vector<rpc::FeatureGate> FeatureGatesOf(StratadOptions options);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_FLAGS_FEATURE_GATES_H_

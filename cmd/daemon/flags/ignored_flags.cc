@@ -5,7 +5,7 @@
 
 #include "cmd/line/numbers.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 // How to react to a value other than etcd's default.
@@ -102,7 +102,7 @@ Status Take(const IdleFlag& flag, const std::string& value,
   bool usual = value == flag.usual;
   if (flag.is_switch) {
     // "true" and "1" are one value of a switch.
-    ASSIGN_OR_RETURN(const bool on, ParseBool(value));
+    ASSIGN_OR_RETURN(const bool on, line::ParseBool(value));
     usual = on == (flag.usual == "true");
   }
   if (flag.say == Say::kNothing || usual) return Status::Ok();
@@ -139,4 +139,4 @@ void AddIgnoredFlags(std::vector<std::string>* warnings, line::Flags* flags) {
   }
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

@@ -6,7 +6,7 @@
 
 #include "cmd/line/flags.h"
 
-namespace strata {
+namespace strata::daemon {
 
 // Adds the flags of any etcd release that have no effect here, so that etcd's
 // command lines, environments and files work. A value that asks for a missing
@@ -14,6 +14,6 @@ namespace strata {
 // discovery). `warnings` must outlive the set.
 void AddIgnoredFlags(std::vector<std::string>* warnings, line::Flags* flags);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_FLAGS_IGNORED_FLAGS_H_

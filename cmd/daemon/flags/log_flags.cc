@@ -6,7 +6,7 @@
 
 #include "cmd/daemon/flags/values.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 // Also accepts the other spellings that zap does.
@@ -27,7 +27,7 @@ StatusOr<LogLevel> ParseLevel(const std::string& value) {
 std::vector<std::string> LogOutputs(const std::string& value) {
   constexpr std::string_view kFile = "file://";
   std::vector<std::string> outputs;
-  for (std::string& output : ParseList(value)) {
+  for (std::string& output : text::ParseList(value)) {
     if (output.starts_with(kFile)) output.erase(0, kFile.size());
     if (std::ranges::count(outputs, output) == 0) outputs.push_back(output);
   }
@@ -53,7 +53,7 @@ void AddLoggingFlags(LogOptions* log, std::string* rotation,
   }
   // --debug is how etcd 3.4 enables debug logging.
   auto set_debug = [log](const std::string& value) {
-    ASSIGN_OR_RETURN(const bool debug, ParseBool(value));
+    ASSIGN_OR_RETURN(const bool debug, line::ParseBool(value));
     if (debug) log->level = LogLevel::kDebug;
     return Status::Ok();
   };
@@ -73,4 +73,4 @@ void AddLoggingFlags(LogOptions* log, std::string* rotation,
              "to keep (0: 1000); maxage and compress are ignored.");
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

@@ -6,13 +6,13 @@
 #include "cmd/daemon/flags/logger.h"
 #include "cmd/line/flags.h"
 
-namespace strata {
+namespace strata::daemon {
 
 // Adds etcd's logging flags. `rotation` receives the rotation JSON unparsed,
 // because etcd parses it only if rotation is enabled.
 void AddLoggingFlags(LogOptions* log, std::string* rotation,
                      line::Flags* flags);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_FLAGS_LOG_FLAGS_H_

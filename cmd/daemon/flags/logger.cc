@@ -12,7 +12,7 @@
 
 #include "cmd/daemon/flags/values.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -201,4 +201,4 @@ StatusOr<std::unique_ptr<Logger>> NewLogger(const LogOptions& options) {
   return std::make_unique<SpdlogLogger>(options, std::move(sinks));
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

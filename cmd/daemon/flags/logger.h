@@ -9,7 +9,7 @@
 #include "base/logger.h"
 #include "base/status.h"
 
-namespace strata {
+namespace strata::daemon {
 
 enum class LogFormat { kJson, kConsole };
 
@@ -40,6 +40,6 @@ Status CheckLogRotation(const LogOptions& options);
 // or, for people, tab-separated with the fields as JSON at the end.
 StatusOr<std::unique_ptr<Logger>> NewLogger(const LogOptions& options);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_FLAGS_LOGGER_H_

@@ -9,7 +9,7 @@
 
 #include "base/env.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 // The lines that `write` has a logger with these options put into a file.
@@ -130,4 +130,4 @@ TEST(LoggerTest, RotationAsEtcdAsksForIt) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::daemon

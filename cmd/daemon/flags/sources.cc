@@ -10,7 +10,7 @@
 #include "cmd/line/numbers.h"
 #include "cmd/text/strings.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 constexpr char kVariablePrefix[] = "ETCD_";
@@ -21,13 +21,13 @@ FlagError Refused(std::string text) { return {1, std::move(text)}; }
 
 std::string InvalidValue(const std::string& value, const std::string& what,
                          const Status& status) {
-  return "invalid value " + Quoted(value) + " for " + what + ": " +
+  return "invalid value " + text::Quoted(value) + " for " + what + ": " +
          status.message();
 }
 
 // Parses a YAML integer: Go's notations, and forms such as 8e9.
 std::optional<int64_t> YamlInteger(std::string text) {
-  if (const auto number = ParseSigned(text); number.ok()) return *number;
+  if (const auto number = line::ParseSigned(text); number.ok()) return *number;
   std::erase(text, '_');
   double number = 0;
   const char* const end = text.data() + text.size();
@@ -43,7 +43,7 @@ std::optional<int64_t> YamlInteger(std::string text) {
 // Converts a YAML value to its command-line form. A duration without a unit is
 // in nanoseconds.
 std::string FromYaml(const std::string& value, const line::Flag& flag) {
-  if (const auto on = YamlBoolean(value); on && flag.is_switch()) {
+  if (const auto on = text::YamlBoolean(value); on && flag.is_switch()) {
     return *on ? "true" : "false";
   }
   const bool duration = flag.kind == line::Kind::kDuration;
@@ -57,7 +57,7 @@ Status SetFlag(line::Flag* flag, const std::string& what,
   flag->given = true;
   flag->has_value = flag->has_value || !value.empty();
   if (flag->kind == line::Kind::kText && value.ends_with('\r')) {
-    warnings->push_back("the value of " + what + " is " + Quoted(value) +
+    warnings->push_back("the value of " + what + " is " + text::Quoted(value) +
                         ": it is from a file with Windows line ends");
   }
   return flag->set(flag->Normalized(value));
@@ -83,7 +83,7 @@ FlagError SetFromArguments(const std::vector<std::string>& arguments,
         dashes, equals == std::string::npos ? equals : equals - dashes);
     line::Flag* const flag = flags->Find(name);
     if (flag == nullptr) {
-      const std::string nearest = Nearest(name, flags->Names());
+      const std::string nearest = text::Nearest(name, flags->Names());
       return Usage(
           "flag provided but not defined: -" + name +
           (nearest.empty() ? "" : "\nDid you mean --" + nearest + "?"));
@@ -130,7 +130,7 @@ FlagError SetFromEnvironment(const std::map<std::string, std::string>& env,
   for (const auto& [name, value] : env) {
     if (!name.starts_with(kVariablePrefix) || known.contains(name)) continue;
     warnings->push_back("unrecognized environment variable " + name +
-                        DidYouMean(name, variables));
+                        text::DidYouMean(name, variables));
   }
   return {};
 }
@@ -141,14 +141,14 @@ FlagError SetFromConfig(const std::vector<ConfigValue>& values,
   for (const auto& [key, name, value, problem] : values) {
     line::Flag* const flag = flags->Find(name);
     if (flag == nullptr) {
-      warnings->push_back("the configuration file's key " + Quoted(key) +
+      warnings->push_back("the configuration file's key " + text::Quoted(key) +
                           " is unknown and does nothing" +
-                          DidYouMean(name, flags->Names()));
+                          text::DidYouMean(name, flags->Names()));
       continue;
     }
-    if (!problem.empty()) return Refused(Quoted(key) + " " + problem);
+    if (!problem.empty()) return Refused(text::Quoted(key) + " " + problem);
     if (flag->given) {
-      warnings->push_back("the configuration file has " + Quoted(key) +
+      warnings->push_back("the configuration file has " + text::Quoted(key) +
                           " more than once; the last one counts");
     }
     const Status status = SetFlag(flag, key, FromYaml(value, *flag), warnings);
@@ -159,4 +159,4 @@ FlagError SetFromConfig(const std::vector<ConfigValue>& values,
   return {};
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

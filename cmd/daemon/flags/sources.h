@@ -10,7 +10,7 @@
 // Sets stratad's flags from its arguments, ETCD_ variables and configuration
 // file, with etcd's error messages and exit codes. Settings with no effect, or
 // a surprising one, are reported in `warnings`.
-namespace strata {
+namespace strata::daemon {
 
 // A value of a configuration file.
 struct ConfigValue {
@@ -37,6 +37,6 @@ FlagError SetFromEnvironment(const std::map<std::string, std::string>& env,
 FlagError SetFromConfig(const std::vector<ConfigValue>& values,
                         line::Flags* flags, std::vector<std::string>* warnings);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_FLAGS_SOURCES_H_

@@ -5,7 +5,7 @@
 
 #include "cmd/daemon/flags/values.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 // Suites that Go has and OpenSSL has not.
@@ -32,7 +32,7 @@ void AddSanFlags(TlsFlags* tls, line::Flags* flags) {
 }  // namespace
 
 void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags) {
-  TlsOptions* const options = &tls->options;
+  rpc::TlsOptions* const options = &tls->options;
   const bool peer = !prefix.empty();
   const std::string who = peer ? "members" : "clients";
   flags->Add(prefix + "cert-file", &options->cert_file,
@@ -84,7 +84,7 @@ Status ChooseCipherSuites(SharedTlsFlags* shared,
   if (shared->min_version == "TLS1.3") return Status::Ok();
   std::vector<std::string> chosen;
   for (const std::string& name : shared->cipher_suites) {
-    Status known = CheckCipherSuites({name});
+    Status known = rpc::CheckCipherSuites({name});
     if (known.ok()) {
       if (!IsTls13(name)) chosen.push_back(name);
     } else if (std::ranges::count(kOfGoAlone, name) == 0) {
@@ -105,24 +105,26 @@ Status ChooseCipherSuites(SharedTlsFlags* shared,
 }
 
 Status CompleteTls(const SharedTlsFlags& shared, TlsFlags* tls) {
-  TlsOptions* const options = &tls->options;
+  rpc::TlsOptions* const options = &tls->options;
   options->cipher_suites = shared.cipher_suites;
-  ASSIGN_OR_RETURN(options->min_version, ParseTlsVersion(shared.min_version));
-  ASSIGN_OR_RETURN(options->max_version, ParseTlsVersion(shared.max_version));
-  if (options->max_version != TlsVersion::kUnset &&
+  ASSIGN_OR_RETURN(options->min_version,
+                   rpc::ParseTlsVersion(shared.min_version));
+  ASSIGN_OR_RETURN(options->max_version,
+                   rpc::ParseTlsVersion(shared.max_version));
+  if (options->max_version != rpc::TlsVersion::kUnset &&
       options->min_version > options->max_version) {
     return InvalidArgumentError("min version (" + shared.min_version +
                                 ") is greater than max version (" +
                                 shared.max_version + ")");
   }
-  if (options->min_version == TlsVersion::k13 &&
+  if (options->min_version == rpc::TlsVersion::k13 &&
       !shared.cipher_suites.empty()) {
     return InvalidArgumentError(
         "cipher suites cannot be configured when only TLS1.3 is enabled");
   }
   // As in Go, the minimum version defaults to 1.2.
-  if (options->min_version == TlsVersion::kUnset) {
-    options->min_version = TlsVersion::k12;
+  if (options->min_version == rpc::TlsVersion::kUnset) {
+    options->min_version = rpc::TlsVersion::k12;
   }
   if (tls->auto_tls && shared.self_signed_years == 0) {
     return InvalidArgumentError(
@@ -154,13 +156,13 @@ Status CheckTlsFor(const ListenUrl& url, const TlsFlags& tls,
   return Status::Ok();
 }
 
-StatusOr<std::unique_ptr<TlsContext>> OpenTls(
+StatusOr<std::unique_ptr<rpc::TlsContext>> OpenTls(
     const TlsFlags& tls, const SharedTlsFlags& shared,
     const std::vector<ListenUrl>& urls, const std::string& directory, Env* env,
     int64_t wall_now, Logger* logger) {
-  TlsOptions options = tls.options;
+  rpc::TlsOptions options = tls.options;
   if (std::ranges::none_of(urls, &ListenUrl::tls)) {
-    return std::unique_ptr<TlsContext>();
+    return std::unique_ptr<rpc::TlsContext>();
   }
   std::vector<std::string> hosts;
   for (const ListenUrl& url : urls) {
@@ -169,13 +171,13 @@ StatusOr<std::unique_ptr<TlsContext>> OpenTls(
     }
   }
   if (options.empty()) {
-    RETURN_IF_ERROR(UseSelfSigned(env, directory, hosts,
-                                  shared.self_signed_years, wall_now, logger,
-                                  &options));
+    RETURN_IF_ERROR(rpc::UseSelfSigned(env, directory, hosts,
+                                       shared.self_signed_years, wall_now,
+                                       logger, &options));
   } else if (tls.auto_tls) {
     logger->Warn("ignoring auto TLS since certificates are given");
   }
-  return TlsContext::Make(options, env, logger);
+  return rpc::TlsContext::Make(options, env, logger);
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

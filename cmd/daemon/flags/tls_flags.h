@@ -15,10 +15,10 @@
 
 // etcd's flags of TLS: one set for clients (--cert-file and so on), one for
 // members (--peer-cert-file), and some that hold for both.
-namespace strata {
+namespace strata::daemon {
 
 struct TlsFlags {
-  TlsOptions options = {};
+  rpc::TlsOptions options = {};
   bool auto_tls = false;
   // Members only. etcd's default is false.
   bool skip_client_san_verification = true;
@@ -48,11 +48,11 @@ Status CheckTlsFor(const ListenUrl& url, const TlsFlags& tls,
 // Loads the TLS files; returns null if no URL needs them. With auto-TLS,
 // missing files are first generated in `directory` (data-dir/fixtures/client)
 // for the hosts of `urls`.
-StatusOr<std::unique_ptr<TlsContext>> OpenTls(
+StatusOr<std::unique_ptr<rpc::TlsContext>> OpenTls(
     const TlsFlags& tls, const SharedTlsFlags& shared,
     const std::vector<ListenUrl>& urls, const std::string& directory, Env* env,
     int64_t wall_now, Logger* logger);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_FLAGS_TLS_FLAGS_H_

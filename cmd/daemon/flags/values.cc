@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "rpc/x509/identity.h"
 
-namespace strata {
+namespace strata::daemon {
 namespace {
 
 bool IsUnix(std::string_view scheme) {
@@ -29,14 +29,14 @@ StatusOr<std::string> ParseUrl(std::string_view text) {
   const std::string url = scheme + std::string(text.substr(colon));
   if (IsUnix(scheme)) return url;
   const std::string_view host = text.substr(colon + 3);
-  if (ToUtf8(host) != host) {
-    return InvalidArgumentError("URL is not in UTF-8: " + ToUtf8(url));
+  if (text::ToUtf8(host) != host) {
+    return InvalidArgumentError("URL is not in UTF-8: " + text::ToUtf8(url));
   }
   if (host.find_first_of("/?#") != std::string_view::npos) {
     return InvalidArgumentError("URL must not contain a path: " + url);
   }
   const size_t port = host.rfind(':');
-  const auto number = ParseUint(std::string(host.substr(port + 1)), 10);
+  const auto number = line::ParseUint(std::string(host.substr(port + 1)), 10);
   if (port == std::string_view::npos || port == 0 || !number.ok() ||
       *number > UINT16_MAX) {
     return InvalidArgumentError(
@@ -49,12 +49,12 @@ StatusOr<std::string> ParseUrl(std::string_view text) {
 
 void AddList(const std::string& name, std::vector<std::string>* target,
              const std::string& help, line::Flags* flags) {
-  flags->AddCustom(name, "", help, line::Store(target, ParseList));
+  flags->AddCustom(name, "", help, line::Store(target, text::ParseList));
 }
 
 StatusOr<std::vector<std::string>> ParseUrls(std::string_view text) {
   std::vector<std::string> urls;
-  for (const std::string& part : ParseList(text)) {
+  for (const std::string& part : text::ParseList(text)) {
     ASSIGN_OR_RETURN(std::string url, ParseUrl(part));
     urls.push_back(std::move(url));
   }
@@ -64,7 +64,7 @@ StatusOr<std::vector<std::string>> ParseUrls(std::string_view text) {
 }
 
 std::string TidyInitialCluster(std::string_view text) {
-  std::vector<std::string> pairs = ParseList(ToUtf8(text));
+  std::vector<std::string> pairs = text::ParseList(text::ToUtf8(text));
   for (std::string& pair : pairs) {
     const size_t equals = pair.find('=');
     if (equals == std::string::npos) continue;
@@ -90,7 +90,8 @@ StatusOr<ListenUrl> ParseListenUrl(const std::string& url) {
   }
   const size_t colon = rest.rfind(':');
   const std::string host = rest.substr(0, colon);
-  if (host != "localhost" && x509::CanonicalAddress(HostOf(rest)).empty()) {
+  if (host != "localhost" &&
+      rpc::x509::CanonicalAddress(HostOf(rest)).empty()) {
     return InvalidArgumentError("expected IP in URL for binding (" + url + ")");
   }
   return ListenUrl{.url = url,
@@ -109,28 +110,29 @@ StatusOr<std::vector<ListenUrl>> ParseListenUrls(
   return parsed;
 }
 
-StatusOr<AutoCompaction> ParseCompaction(const std::string& mode,
-                                         const std::string& retention,
-                                         std::vector<std::string>* warnings) {
+StatusOr<server::AutoCompaction> ParseCompaction(
+    const std::string& mode, const std::string& retention,
+    std::vector<std::string>* warnings) {
   if (!mode.empty() && mode != "periodic" && mode != "revision") {
-    return InvalidArgumentError("unknown auto-compaction-mode " + Quoted(mode));
+    return InvalidArgumentError("unknown auto-compaction-mode " +
+                                text::Quoted(mode));
   }
-  AutoCompaction keep;
+  server::AutoCompaction keep;
   if (retention.empty()) return keep;
   const bool by_revision = mode == "revision";
   const bool plain =
       retention.find_first_not_of("0123456789") == std::string::npos;
   if (plain && by_revision) {
-    const auto count = ParseInt(retention, 10);
+    const auto count = line::ParseInt(retention, 10);
     if (!count.ok()) return InvalidArgumentError("value out of range");
     keep.revisions = *count;
     return keep;
   }
   const StatusOr<Duration> period =
-      ParseDuration(retention + (plain ? "h" : ""));
+      line::ParseDuration(retention + (plain ? "h" : ""));
   if (!period.ok() || *period < Duration::zero()) {
     return InvalidArgumentError(
-        "auto-compaction-retention " + Quoted(retention) + " is no " +
+        "auto-compaction-retention " + text::Quoted(retention) + " is no " +
         (by_revision ? "number of revisions" : "duration"));
   }
   if (!by_revision) {
@@ -139,11 +141,11 @@ StatusOr<AutoCompaction> ParseCompaction(const std::string& mode,
   }
   // etcd counts as many revisions as the duration has nanoseconds.
   keep.revisions = period->count();
-  warnings->push_back("auto-compaction-retention " + Quoted(retention) +
+  warnings->push_back("auto-compaction-retention " + text::Quoted(retention) +
                       " keeps " + std::to_string(keep.revisions) +
                       " revisions, so nothing is compacted: a duration needs "
                       "--auto-compaction-mode=periodic");
   return keep;
 }
 
-}  // namespace strata
+}  // namespace strata::daemon

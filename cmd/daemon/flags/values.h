@@ -14,7 +14,7 @@
 
 // The values that etcd's flags take, in Go's notation and with etcd's words for
 // what is wrong.
-namespace strata {
+namespace strata::daemon {
 
 // Adds a comma-separated list. Unlike in pflag, a repeated flag replaces it.
 void AddList(const std::string& name, std::vector<std::string>* target,
@@ -29,7 +29,7 @@ auto OneOf(const std::map<std::string, Value>& choices) {
     words.reserve(choices.size());
     for (const auto& choice : choices) words.push_back(choice.first);
     return InvalidArgumentError("invalid value; it is one of " +
-                                Joined(words, ", "));
+                                text::Joined(words, ", "));
   };
 }
 
@@ -59,10 +59,10 @@ StatusOr<std::vector<ListenUrl>> ParseListenUrls(
 
 // --auto-compaction-mode and -retention: a plain number is hours, or revisions.
 // Empty ones are the defaults. Warns of a duration that counts revisions.
-StatusOr<AutoCompaction> ParseCompaction(const std::string& mode,
-                                         const std::string& retention,
-                                         std::vector<std::string>* warnings);
+StatusOr<server::AutoCompaction> ParseCompaction(
+    const std::string& mode, const std::string& retention,
+    std::vector<std::string>* warnings);
 
-}  // namespace strata
+}  // namespace strata::daemon
 
 #endif  // STRATA_CMD_DAEMON_FLAGS_VALUES_H_

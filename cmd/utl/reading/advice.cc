@@ -72,7 +72,7 @@ void AdviseReplay(const Facts& facts, std::vector<Advice>* all) {
 void AdviseOtherMembers(const Facts& facts, std::vector<Advice>* all) {
   if (facts.others.empty()) return;
   std::string names;
-  for (const MemberRecord& member : facts.others) {
+  for (const snapshot::MemberRecord& member : facts.others) {
     names += (names.empty() ? "" : ", ") +
              (member.name.empty() ? HexId(member.id.value()) : member.name);
     if (!member.peer_urls.empty()) names += " (" + member.peer_urls[0] + ")";
@@ -81,7 +81,8 @@ void AdviseOtherMembers(const Facts& facts, std::vector<Advice>* all) {
   const std::string add =
       "member add it again, and start it with an empty data directory";
   const auto other_voters =
-      std::ranges::count(facts.others, false, &MemberRecord::is_learner) -
+      std::ranges::count(facts.others, false,
+                         &snapshot::MemberRecord::is_learner) -
       (known ? 0 : 1);
   Advice advice{
       .action =

@@ -18,8 +18,8 @@ struct StateFacts {
   std::string first_fault = {};  // with file and offset
   uint64_t records = 0;          // readable records
   Revision revision = {};
-  LogIndex applied = {};                   // the last log entry applied
-  std::vector<MemberRecord> members = {};  // of its members table
+  LogIndex applied = {};  // the last log entry applied
+  std::vector<snapshot::MemberRecord> members = {};  // of its members table
 
   bool whole() const { return meta_fault.empty() && faults == 0; }
 };
@@ -68,8 +68,9 @@ struct Facts {
   bool has_data_dir = false;
   std::vector<std::string> snap_files = {};  // the intact ones
   std::vector<std::string> bad_snap_files = {};
-  MemberId self = {};                     // 0: unknown
-  std::vector<MemberRecord> others = {};  // includes this one if it is unknown
+  MemberId self = {};  // 0: unknown
+  std::vector<snapshot::MemberRecord> others =
+      {};  // includes this one if it is unknown
   std::vector<BackupFacts> backups = {};
   // What a trial start found: that it works, or the damage that stops it.
   // Neither is set if there was no trial.

@@ -9,9 +9,9 @@
 namespace strata::utl {
 namespace {
 
-using btree::Bucket;
-using btree::Checker;
-using btree::PageId;
+using engine::btree::Bucket;
+using engine::btree::Checker;
+using engine::btree::PageId;
 
 // Faults shown one by one; a ruined file has one for each page.
 constexpr uint64_t kFaultsShown = 100;
@@ -19,9 +19,9 @@ constexpr uint64_t kFaultsShown = 100;
 constexpr uint64_t kNamePagesMax = 256;
 
 // Passes a leaf's records to `visit`. Returns false as soon as `visit` does.
-bool VisitLeaf(PageId id, const btree::Page& leaf,
+bool VisitLeaf(PageId id, const engine::btree::Page& leaf,
                const std::function<bool(const Record&)>& visit) {
-  btree::Item item;
+  engine::btree::Item item;
   for (int i = 0; i < leaf.count(); ++i) {
     if (!leaf.Get(i, &item)) return true;  // the tree walk reports the fault
     if (item.flags != 0) continue;
@@ -47,10 +47,12 @@ Status FaultLog::Result(const std::string& path) const {
                        "; what is shown is what could be read");
 }
 
-btree::PageMap MapTree(const Context& context, const btree::Tree& tree,
-                       FaultLog* faults, const Checker::Visitor& visit) {
+engine::btree::PageMap MapTree(const Context& context,
+                               const engine::btree::Tree& tree,
+                               FaultLog* faults,
+                               const Checker::Visitor& visit) {
   Progress progress(context, "reading", "pages", tree.meta.high_water);
-  return btree::MapPages(
+  return engine::btree::MapPages(
       tree,
       [&](const Status& fault) {
         faults->Add(fault);
@@ -62,9 +64,10 @@ btree::PageMap MapTree(const Context& context, const btree::Tree& tree,
       });
 }
 
-StatusOr<std::unique_ptr<btree::Inspection>> OpenInspection(
+StatusOr<std::unique_ptr<engine::btree::Inspection>> OpenInspection(
     const Context& context, const std::string& path, FaultLog* faults) {
-  ASSIGN_OR_RETURN(auto file, btree::Inspection::Open(context.env, path));
+  ASSIGN_OR_RETURN(auto file,
+                   engine::btree::Inspection::Open(context.env, path));
   for (const Status& fault : file->faults()) faults->Add(fault);
   return file;
 }
@@ -77,7 +80,7 @@ StatusOr<std::unique_ptr<DbReader>> DbReader::Open(const Context& context,
   if (newest < 0) {
     return DataLossError(path + ": no meta page is left to read it by");
   }
-  const btree::Tree tree = file->TreeOf(newest);
+  const engine::btree::Tree tree = file->TreeOf(newest);
   return std::unique_ptr<DbReader>(
       new DbReader(context, std::move(file), faults, tree));
 }
@@ -98,11 +101,11 @@ void DbReader::AddNames(PageId id, uint64_t* pages_left,
     faults_.Add(page.status());
     return;
   }
-  btree::Item item;
+  engine::btree::Item item;
   for (int i = 0; i < page->count() && page->Get(i, &item); ++i) {
     if (!page->is_leaf()) {
       AddNames(item.child, pages_left, names);
-    } else if (item.flags == btree::kBucketFlag) {
+    } else if (item.flags == engine::btree::kBucketFlag) {
       names->emplace_back(item.key);
     }
   }
@@ -111,10 +114,10 @@ void DbReader::AddNames(PageId id, uint64_t* pages_left,
 void DbReader::ForEach(std::string_view bucket,
                        const std::function<bool(const Record&)>& visit) {
   const PageId root(tree_.meta.root.root);
-  auto found = btree::FindBucket(tree_.source, root, bucket);
+  auto found = engine::btree::FindBucket(tree_.source, root, bucket);
   if (!found.ok()) {
     faults_.Add(found.status());
-    found = btree::FindBucket(tree_.raw, root, bucket);
+    found = engine::btree::FindBucket(tree_.raw, root, bucket);
     if (!found.ok()) return;
   }
   if (!found->exists) return;
@@ -123,11 +126,11 @@ void DbReader::ForEach(std::string_view bucket,
     return;
   }
   // A walk over this bucket's tree alone.
-  btree::Meta meta = tree_.meta;
+  engine::btree::Meta meta = tree_.meta;
   meta.root.root = found->root;
-  meta.freelist = btree::kNoFreelist;
+  meta.freelist = engine::btree::kNoFreelist;
   bool go_on = true;
-  Checker checker(tree_.raw, meta, btree::CheckDepth::kStrict,
+  Checker checker(tree_.raw, meta, engine::btree::CheckDepth::kStrict,
                   [&](const Status& fault) {
                     if (go_on) faults_.Add(fault);
                     return go_on;
@@ -146,17 +149,17 @@ void DbReader::ForEach(std::string_view bucket,
 
 void DbReader::ForEachChange(
     const std::function<bool(const ChangeRecord&)>& visit) {
-  ForEach(TableName(Table::kKey), [&](const Record& record) {
+  ForEach(engine::TableName(engine::Table::kKey), [&](const Record& record) {
     const std::string where =
         "element " + std::to_string(record.element) + ": ";
     ChangeRecord change;
-    if (!ParseRevisionKey(record.key, &change.id, &change.tombstone)) {
+    if (!engine::ParseRevisionKey(record.key, &change.id, &change.tombstone)) {
       faults_.Add(tree_.source.Damaged(
           record.page,
           where + "key " + Printable(record.key) + " is no revision"));
       return true;
     }
-    const StatusOr<KeyValue> kv = DecodeKeyValue(record.value);
+    const StatusOr<KeyValue> kv = engine::DecodeKeyValue(record.value);
     if (!kv.ok()) {
       faults_.Add(
           tree_.source.Damaged(record.page, where + kv.status().message()));
@@ -169,7 +172,7 @@ void DbReader::ForEachChange(
 
 std::optional<uint64_t> DbReader::MetaNumber(std::string_view name) {
   std::optional<uint64_t> number;
-  ForEach(TableName(Table::kMeta), [&](const Record& record) {
+  ForEach(engine::TableName(engine::Table::kMeta), [&](const Record& record) {
     if (record.key == name && record.value.size() >= sizeof(uint64_t)) {
       number = LoadBig64(record.value.data());
     }
@@ -179,8 +182,10 @@ std::optional<uint64_t> DbReader::MetaNumber(std::string_view name) {
 }
 
 Revision DbReader::CompactRevision() {
-  const uint64_t scheduled = MetaNumber(meta::kScheduledCompact).value_or(0);
-  const uint64_t finished = MetaNumber(meta::kFinishedCompact).value_or(0);
+  const uint64_t scheduled =
+      MetaNumber(engine::meta::kScheduledCompact).value_or(0);
+  const uint64_t finished =
+      MetaNumber(engine::meta::kFinishedCompact).value_or(0);
   return Revision(static_cast<int64_t>(std::max(scheduled, finished)));
 }
 

@@ -32,7 +32,7 @@ class FaultLog {
 
 // One record of a bucket. `key` and `value` point into the file.
 struct Record {
-  btree::PageId page;
+  engine::btree::PageId page;
   int element;
   std::string_view key;
   std::string_view value;
@@ -40,7 +40,7 @@ struct Record {
 
 // One change of the key table.
 struct ChangeRecord {
-  ChangeId id;
+  engine::ChangeId id;
   bool tombstone;
   KeyValue kv;
 };
@@ -53,8 +53,8 @@ class DbReader {
   static StatusOr<std::unique_ptr<DbReader>> Open(const Context& context,
                                                   const std::string& path);
 
-  const btree::Inspection& file() const { return *file_; }
-  const btree::Tree& tree() const { return tree_; }
+  const engine::btree::Inspection& file() const { return *file_; }
+  const engine::btree::Tree& tree() const { return tree_; }
   FaultLog* faults() { return &faults_; }
 
   // The names of the top-level buckets, in order.
@@ -74,29 +74,32 @@ class DbReader {
   Status Finish() const { return faults_.Result(file_->path()); }
 
  private:
-  void AddNames(btree::PageId id, uint64_t* pages_left,
+  void AddNames(engine::btree::PageId id, uint64_t* pages_left,
                 std::vector<std::string>* names);
 
-  DbReader(const Context& context, std::unique_ptr<btree::Inspection> file,
-           const FaultLog& faults, const btree::Tree& tree)
+  DbReader(const Context& context,
+           std::unique_ptr<engine::btree::Inspection> file,
+           const FaultLog& faults, const engine::btree::Tree& tree)
       : context_(context),
         file_(std::move(file)),
         tree_(tree),
         faults_(faults) {}
 
   const Context& context_;
-  const std::unique_ptr<btree::Inspection> file_;
-  const btree::Tree tree_;
+  const std::unique_ptr<engine::btree::Inspection> file_;
+  const engine::btree::Tree tree_;
   FaultLog faults_;
 };
 
 // Runs btree::MapPages, showing progress and reporting to `faults`.
-btree::PageMap MapTree(const Context& context, const btree::Tree& tree,
-                       FaultLog* faults, const btree::Checker::Visitor& visit);
+engine::btree::PageMap MapTree(const Context& context,
+                               const engine::btree::Tree& tree,
+                               FaultLog* faults,
+                               const engine::btree::Checker::Visitor& visit);
 
 // Opens the file and reports faults in its meta pages and its length. Succeeds
 // even if no meta page is valid.
-StatusOr<std::unique_ptr<btree::Inspection>> OpenInspection(
+StatusOr<std::unique_ptr<engine::btree::Inspection>> OpenInspection(
     const Context& context, const std::string& path, FaultLog* faults);
 
 }  // namespace strata::utl

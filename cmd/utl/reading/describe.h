@@ -12,7 +12,7 @@
 namespace strata::utl {
 
 // "5.0", and "5.0t" for a tombstone.
-std::string RevisionText(ChangeId id, bool tombstone);
+std::string RevisionText(engine::ChangeId id, bool tombstone);
 
 // A record of the bucket: "revision 5.0", "lease 1a2b", "\"members\"".
 std::string DescribeKey(std::string_view bucket, std::string_view key);

@@ -132,7 +132,7 @@ std::string EntryTypeName(raft::EntryType type) {
 }
 
 std::string DescribeEntry(const raft::Entry& entry) {
-  const StatusOr<Command> command = DecodeCommand(entry);
+  const StatusOr<server::Command> command = server::DecodeCommand(entry);
   if (!command.ok()) return command.status().message();
   if (const auto* change = std::get_if<raft::ConfChange>(&*command)) {
     return ConfChangeText(*change);

@@ -14,7 +14,7 @@ std::string QuotedField(std::string_view bytes) {
 }
 
 std::string DescribeKeyValue(std::string_view value) {
-  const StatusOr<KeyValue> kv = DecodeKeyValue(value);
+  const StatusOr<KeyValue> kv = engine::DecodeKeyValue(value);
   if (!kv.ok()) return "no KeyValue: " + Printable(value, kFieldBytesShown);
   std::string text = QuotedField(kv->key);
   if (kv->mod_revision == Revision()) return text + " deleted";
@@ -60,9 +60,10 @@ std::string DescribeMetaValue(std::string_view key, std::string_view value) {
   if (value.size() == sizeof(uint64_t)) {
     return std::to_string(LoadBig64(value.data()));
   }
-  ChangeId id;
+  engine::ChangeId id;
   bool tombstone = false;
-  if (key.ends_with("CompactRev") && ParseRevisionKey(value, &id, &tombstone)) {
+  if (key.ends_with("CompactRev") &&
+      engine::ParseRevisionKey(value, &id, &tombstone)) {
     return "revision " + RevisionText(id, tombstone);
   }
   return Printable(value, 4 * kFieldBytesShown);
@@ -70,19 +71,20 @@ std::string DescribeMetaValue(std::string_view key, std::string_view value) {
 
 }  // namespace
 
-std::string RevisionText(ChangeId id, bool tombstone) {
+std::string RevisionText(engine::ChangeId id, bool tombstone) {
   return std::to_string(id.main.value()) + "." + std::to_string(id.sub) +
          (tombstone ? "t" : "");
 }
 
 std::string DescribeKey(std::string_view bucket, std::string_view key) {
-  ChangeId id;
+  engine::ChangeId id;
   bool tombstone = false;
-  if (bucket == TableName(Table::kKey) &&
-      ParseRevisionKey(key, &id, &tombstone)) {
+  if (bucket == engine::TableName(engine::Table::kKey) &&
+      engine::ParseRevisionKey(key, &id, &tombstone)) {
     return "revision " + RevisionText(id, tombstone);
   }
-  if (bucket == TableName(Table::kLease) && key.size() == sizeof(uint64_t)) {
+  if (bucket == engine::TableName(engine::Table::kLease) &&
+      key.size() == sizeof(uint64_t)) {
     return "lease " + HexId(LoadBig64(key.data()));
   }
   return QuotedField(key);
@@ -90,10 +92,14 @@ std::string DescribeKey(std::string_view bucket, std::string_view key) {
 
 std::string DescribeValue(std::string_view bucket, std::string_view key,
                           std::string_view value) {
-  if (bucket == TableName(Table::kKey)) return DescribeKeyValue(value);
-  if (bucket == TableName(Table::kLease)) return DescribeLease(value);
-  if (bucket == TableName(Table::kAuthUsers)) return DescribeUser(value);
-  if (bucket == TableName(Table::kMeta)) return DescribeMetaValue(key, value);
+  if (bucket == engine::TableName(engine::Table::kKey))
+    return DescribeKeyValue(value);
+  if (bucket == engine::TableName(engine::Table::kLease))
+    return DescribeLease(value);
+  if (bucket == engine::TableName(engine::Table::kAuthUsers))
+    return DescribeUser(value);
+  if (bucket == engine::TableName(engine::Table::kMeta))
+    return DescribeMetaValue(key, value);
   return Printable(value, 4 * kFieldBytesShown);
 }
 

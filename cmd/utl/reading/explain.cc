@@ -10,13 +10,13 @@
 namespace strata::utl {
 namespace {
 
-using btree::Item;
-using btree::kElementBytes;
-using btree::kHeaderBytes;
-using btree::Load;
-using btree::Meta;
-using btree::Page;
-using btree::PageHeader;
+using engine::btree::Item;
+using engine::btree::kElementBytes;
+using engine::btree::kHeaderBytes;
+using engine::btree::Load;
+using engine::btree::Meta;
+using engine::btree::Page;
+using engine::btree::PageHeader;
 
 constexpr size_t kRunsShown = 16;
 
@@ -24,13 +24,13 @@ std::string Number(uint64_t number) { return std::to_string(number); }
 
 std::string FlagsText(uint16_t flags) {
   switch (flags) {
-    case btree::kBranchPage:
+    case engine::btree::kBranchPage:
       return "1, branch";
-    case btree::kLeafPage:
+    case engine::btree::kLeafPage:
       return "2, leaf";
-    case btree::kMetaPage:
+    case engine::btree::kMetaPage:
       return "4, meta";
-    case btree::kFreelistPage:
+    case engine::btree::kFreelistPage:
       return "16, freelist";
     default:
       return Number(flags) + ", no kind of page";
@@ -45,8 +45,8 @@ std::string ElementText(const Item& item, bool leaf, uint64_t key_at) {
   std::string text =
       "key at " + Number(key_at) + ", " + Number(item.key.size()) + " bytes, ";
   if (!leaf) return text + "child page " + Number(item.child.value());
-  if (item.flags == btree::kBucketFlag) text += "a bucket, ";
-  if (item.flags > btree::kBucketFlag) {
+  if (item.flags == engine::btree::kBucketFlag) text += "a bucket, ";
+  if (item.flags > engine::btree::kBucketFlag) {
     text += "unknown flags " + Number(item.flags) + ", ";
   }
   return text + "value of " + Number(item.value.size()) + " bytes";
@@ -101,11 +101,12 @@ void PageExplainer::AddMeta() {
     const char* name;
     std::string meaning;
   };
-  const uint64_t sum = btree::MetaChecksum(meta);
-  const bool no_list = meta.freelist == btree::kNoFreelist;
+  const uint64_t sum = engine::btree::MetaChecksum(meta);
+  const bool no_list = meta.freelist == engine::btree::kNoFreelist;
   const Field fields[] = {
       {4, "magic",
-       HexId(meta.magic) + (meta.magic == btree::kMagic ? ", bbolt's" : "?")},
+       HexId(meta.magic) +
+           (meta.magic == engine::btree::kMagic ? ", bbolt's" : "?")},
       {4, "version", Number(meta.version)},
       {4, "page size", Number(meta.page_size)},
       {4, "flags", Number(meta.flags)},
@@ -127,25 +128,27 @@ void PageExplainer::AddMeta() {
 }
 
 void PageExplainer::AddChecksum() {
-  const btree::ChecksumState sum = btree::ReadChecksum(bytes_);
-  if (sum == btree::ChecksumState::kNone) return;
-  Add(bytes_.size() - btree::kChecksumBytes, btree::kChecksumBytes,
-      "page checksum", sum == btree::ChecksumState::kRight ? "right" : "wrong");
+  const engine::btree::ChecksumState sum = engine::btree::ReadChecksum(bytes_);
+  if (sum == engine::btree::ChecksumState::kNone) return;
+  Add(bytes_.size() - engine::btree::kChecksumBytes,
+      engine::btree::kChecksumBytes, "page checksum",
+      sum == engine::btree::ChecksumState::kRight ? "right" : "wrong");
 }
 
 void PageExplainer::AddMark() {
   const uint64_t at = kHeaderBytes + sizeof(Meta);
-  const btree::ChecksumState mark = btree::CheckMark(bytes_);
-  if (mark == btree::ChecksumState::kNone) return;
-  Add(at, btree::kChecksumBytes, "mark",
-      mark == btree::ChecksumState::kRight
+  const engine::btree::ChecksumState mark = engine::btree::CheckMark(bytes_);
+  if (mark == engine::btree::ChecksumState::kNone) return;
+  Add(at, engine::btree::kChecksumBytes, "mark",
+      mark == engine::btree::ChecksumState::kRight
           ? "every page of this state has a checksum"
           : "no mark, or a byte behind it is wrong");
-  if (mark != btree::ChecksumState::kRight) return;
-  const auto counts =
-      Load<btree::Mark>(bytes_.data() + at + btree::kChecksumBytes);
-  Add(at + btree::kChecksumBytes, 8, "used pages", Number(counts.used_pages));
-  Add(at + btree::kChecksumBytes + 8, 8, "grown pages",
+  if (mark != engine::btree::ChecksumState::kRight) return;
+  const auto counts = Load<engine::btree::Mark>(bytes_.data() + at +
+                                                engine::btree::kChecksumBytes);
+  Add(at + engine::btree::kChecksumBytes, 8, "used pages",
+      Number(counts.used_pages));
+  Add(at + engine::btree::kChecksumBytes + 8, 8, "grown pages",
       Number(counts.grown_pages));
 }
 
@@ -194,8 +197,8 @@ void PageExplainer::AddValue(const Item& item, uint64_t at,
                              const std::string& label,
                              const std::string& number,
                              const std::string& bucket) {
-  if (item.flags == btree::kBucketFlag &&
-      item.value.size() >= sizeof(btree::BucketHeader)) {
+  if (item.flags == engine::btree::kBucketFlag &&
+      item.value.size() >= sizeof(engine::btree::BucketHeader)) {
     AddBucket(item, at, label + "value " + number + ": ", bucket);
   } else {
     Add(at, item.value.size(), label + "value " + number,
@@ -206,7 +209,7 @@ void PageExplainer::AddValue(const Item& item, uint64_t at,
 void PageExplainer::AddBucket(const Item& item, uint64_t at,
                               const std::string& label,
                               const std::string& bucket) {
-  const auto header = Load<btree::BucketHeader>(item.value.data());
+  const auto header = Load<engine::btree::BucketHeader>(item.value.data());
   Add(at, 8, label + "root",
       header.root == 0 ? "0, inline: a leaf follows"
                        : "page " + Number(header.root));
@@ -219,7 +222,8 @@ void PageExplainer::AddBucket(const Item& item, uint64_t at,
   }
   AddHeader(inner, label, 0);
   const auto inline_header = Load<PageHeader>(bytes_.data() + inner);
-  if (inline_header.flags != btree::kLeafPage) return;  // nothing deeper
+  if (inline_header.flags != engine::btree::kLeafPage)
+    return;  // nothing deeper
   AddElements(inner, end, label, NestedName(bucket, item.key));
 }
 
@@ -228,16 +232,16 @@ std::vector<ByteRange> PageExplainer::Explain(uint64_t page_id) {
   if (bytes_.size() < kHeaderBytes + sizeof(Meta)) return Covered();
   AddHeader(0, "", page_id);
   switch (Load<PageHeader>(bytes_.data()).flags) {
-    case btree::kMetaPage:
+    case engine::btree::kMetaPage:
       AddMeta();
       AddMark();
       break;
-    case btree::kFreelistPage:
+    case engine::btree::kFreelistPage:
       AddFreelist();
       AddChecksum();
       break;
-    case btree::kBranchPage:
-    case btree::kLeafPage:
+    case engine::btree::kBranchPage:
+    case engine::btree::kLeafPage:
       AddElements(0, bytes_.size(), "", bucket_);
       AddChecksum();
       break;

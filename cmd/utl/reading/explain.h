@@ -40,10 +40,11 @@ class PageExplainer {
   // A page of elements in [at, end).
   void AddElements(uint64_t at, uint64_t end, const std::string& label,
                    const std::string& bucket);
-  void AddValue(const btree::Item& item, uint64_t at, const std::string& label,
-                const std::string& number, const std::string& bucket);
-  void AddBucket(const btree::Item& item, uint64_t at, const std::string& label,
-                 const std::string& bucket);
+  void AddValue(const engine::btree::Item& item, uint64_t at,
+                const std::string& label, const std::string& number,
+                const std::string& bucket);
+  void AddBucket(const engine::btree::Item& item, uint64_t at,
+                 const std::string& label, const std::string& bucket);
   void Add(uint64_t at, uint64_t bytes, std::string field, std::string meaning);
   std::vector<ByteRange> Covered();
 

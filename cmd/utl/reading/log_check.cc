@@ -75,7 +75,7 @@ Status LookAtBytes(const Context& context, const std::string& directory,
 // Checks that each entry is a request or a membership change.
 void LookAtRequests(const std::string& directory, LogReport* report) {
   for (const raft::Entry& entry : report->entries) {
-    const auto command = DecodeCommand(entry);
+    const auto command = server::DecodeCommand(entry);
     if (command.status().code() == Code::kDataLoss) {
       report->faults.push_back(command.status().WithContext(directory));
     }

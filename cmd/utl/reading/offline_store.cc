@@ -13,31 +13,31 @@ namespace {
 
 // Reads from the file but drops all writes. A compaction that a crash
 // interrupted is then finished only in the store's memory.
-class FrozenBackend : public Backend {
+class FrozenBackend : public engine::Backend {
  public:
-  explicit FrozenBackend(std::unique_ptr<Backend> backend)
+  explicit FrozenBackend(std::unique_ptr<engine::Backend> backend)
       : backend_(std::move(backend)) {}
 
-  StatusOr<std::shared_ptr<const View>> NewView() override {
+  StatusOr<std::shared_ptr<const engine::View>> NewView() override {
     return backend_->NewView();
   }
-  Status Write(const Batch& /*batch*/) override { return Status::Ok(); }
+  Status Write(const engine::Batch& /*batch*/) override { return Status::Ok(); }
   Status Sync() override { return Status::Ok(); }
   Status Check(const std::function<void(const std::string&)>& report) override {
     return backend_->Check(report);
   }
-  Status WriteSnapshot(const View& view, const Sink& sink) override {
+  Status WriteSnapshot(const engine::View& view, const Sink& sink) override {
     return backend_->WriteSnapshot(view, sink);
   }
-  BackendSizes Sizes() const override { return backend_->Sizes(); }
+  engine::BackendSizes Sizes() const override { return backend_->Sizes(); }
 
  private:
-  const std::unique_ptr<Backend> backend_;
+  const std::unique_ptr<engine::Backend> backend_;
 };
 
-StatusOr<std::optional<uint64_t>> MetaNumber(const View& view,
+StatusOr<std::optional<uint64_t>> MetaNumber(const engine::View& view,
                                              std::string_view name) {
-  ASSIGN_OR_RETURN(const auto value, view.Get(Table::kMeta, name));
+  ASSIGN_OR_RETURN(const auto value, view.Get(engine::Table::kMeta, name));
   if (!value || value->size() != sizeof(uint64_t)) {
     return std::optional<uint64_t>();
   }
@@ -45,12 +45,12 @@ StatusOr<std::optional<uint64_t>> MetaNumber(const View& view,
 }
 
 // Unless `wanted` is set, infers the level from the records each release added.
-StatusOr<Level> LevelOf(const View& view, const std::string& wanted) {
+StatusOr<Level> LevelOf(const engine::View& view, const std::string& wanted) {
   if (!wanted.empty()) return Level::Parse(wanted);
-  ASSIGN_OR_RETURN(const auto version,
-                   view.Get(Table::kMeta, meta::kStorageVersion));
+  ASSIGN_OR_RETURN(const auto version, view.Get(engine::Table::kMeta,
+                                                engine::meta::kStorageVersion));
   if (version) return Level::OfClusterVersion(*version);
-  ASSIGN_OR_RETURN(const auto term, MetaNumber(view, meta::kTerm));
+  ASSIGN_OR_RETURN(const auto term, MetaNumber(view, engine::meta::kTerm));
   return term ? Level::V3_5() : Level::V3_4();
 }
 
@@ -88,14 +88,15 @@ StatusOr<std::unique_ptr<OfflineStore>> OfflineStore::Open(
   btree.read_only = use == Use::kRead;
   btree.initial_mmap_bytes = 0;
   if (!context.env->Exists(path)) return NotFoundError(path + ": no such file");
-  ASSIGN_OR_RETURN(std::unique_ptr<Backend> backend,
-                   OpenBtreeBackend(context.env, path, btree, Logger::Null()));
+  ASSIGN_OR_RETURN(
+      std::unique_ptr<engine::Backend> backend,
+      engine::OpenBtreeBackend(context.env, path, btree, Logger::Null()));
   std::unique_ptr<OfflineStore> offline(new OfflineStore());
-  StoreOptions options;
+  engine::StoreOptions options;
   {
     ASSIGN_OR_RETURN(const auto view, backend->NewView());
     ASSIGN_OR_RETURN(options.level, LevelOf(*view, level));
-    ASSIGN_OR_RETURN(const auto term, MetaNumber(*view, meta::kTerm));
+    ASSIGN_OR_RETURN(const auto term, MetaNumber(*view, engine::meta::kTerm));
     offline->term_ = Term(term.value_or(0));
   }
   if (use == Use::kRead) {
@@ -106,8 +107,9 @@ StatusOr<std::unique_ptr<OfflineStore>> OfflineStore::Open(
   options.on_fatal = [outcome = offline->outcome_.get()](const Status& status) {
     outcome->Set(status);
   };
-  ASSIGN_OR_RETURN(offline->store_,
-                   Store::Open(std::move(backend), options, Logger::Null()));
+  ASSIGN_OR_RETURN(
+      offline->store_,
+      engine::Store::Open(std::move(backend), options, Logger::Null()));
   return offline;
 }
 

@@ -6,8 +6,8 @@
 
 #include "base/loop.h"
 #include "cmd/utl/reading/context.h"
-#include "engine/level.h"
 #include "engine/store/store.h"
+#include "strata/level.h"
 
 namespace strata::utl {
 
@@ -27,7 +27,7 @@ class OfflineStore {
                                                       Use use);
   ~OfflineStore();
 
-  Store* store() { return store_.get(); }
+  engine::Store* store() { return store_.get(); }
 
   // Compacts as a server would, and returns when the space is free.
   Status Compact(Revision revision);
@@ -39,7 +39,7 @@ class OfflineStore {
   const std::unique_ptr<Outcome> outcome_;
   Term term_;  // of the applied index
   std::unique_ptr<Loop> flusher_;
-  std::unique_ptr<Store> store_;
+  std::unique_ptr<engine::Store> store_;
   bool closed_ = false;
 };
 

@@ -95,11 +95,11 @@ Status UnsupportedFormat() {
       "unsupported output format: use simple, json, table or fields");
 }
 
-Outcome PrintSummary(const Context& context,
-                     const std::vector<SummaryField>& fields,
-                     ctl::TableStyle style) {
+line::Outcome PrintSummary(const Context& context,
+                           const std::vector<SummaryField>& fields,
+                           ctl::TableStyle style) {
   if (context.format == Format::kUnsupported) {
-    return {UnsupportedFormat(), Exit::kBadFeature};
+    return {UnsupportedFormat(), line::Exit::kBadFeature};
   }
   Json json = Json::object();
   std::string lines;
@@ -117,7 +117,7 @@ Outcome PrintSummary(const Context& context,
   } else if (context.format == Format::kTable) {
     *context.out << DrawTable(header, {row}, style);
   } else {
-    *context.out << Joined(row, ", ") << "\n";
+    *context.out << text::Joined(row, ", ") << "\n";
   }
   return {};
 }

@@ -60,9 +60,9 @@ struct SummaryField {
 };
 
 // Prints one result as etcdutl does.
-Outcome PrintSummary(const Context& context,
-                     const std::vector<SummaryField>& fields,
-                     ctl::TableStyle style);
+line::Outcome PrintSummary(const Context& context,
+                           const std::vector<SummaryField>& fields,
+                           ctl::TableStyle style);
 
 // The error for Format::kUnsupported.
 Status UnsupportedFormat();

@@ -12,8 +12,8 @@ bool IsDirectory(Env* env, const std::string& path) {
 // Returns the db file's path, or an error if the store uses LevelDB.
 StatusOr<std::string> DatabaseFileIn(Env* env, const std::string& data_dir) {
   const std::string path = DatabaseIn(data_dir);
-  if (!env->Exists(path) &&
-      env->Exists(BackendPath(SnapIn(data_dir), BackendKind::kLevelDb))) {
+  if (!env->Exists(path) && env->Exists(engine::BackendPath(
+                                SnapIn(data_dir), BackendKind::kLevelDb))) {
     return FailedPreconditionError(
         data_dir +
         " keeps its store in LevelDB, not in a db file; to have one: stratautl "

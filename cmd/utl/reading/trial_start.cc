@@ -78,17 +78,17 @@ class UnchangedEnv : public Env {
 Status TrialStart(Env* env, const std::string& data_dir,
                   const std::string& wal_dir) {
   UnchangedEnv unchanged(env);
-  NodeOptions options;
+  server::NodeOptions options;
   options.data_dir = data_dir;
   options.wal_dir = wal_dir;
   options.btree.read_only = true;
   options.btree.initial_mmap_bytes = 0;
   // Lets a member of a cluster be opened without a connection to the others.
   options.force_new_cluster = true;
-  NodeWorld world;
+  server::NodeWorld world;
   world.env = &unchanged;
   world.logger = Logger::Null();
-  return OpenDataDir(options, world).status();
+  return server::OpenDataDir(options, world).status();
 }
 
 }  // namespace strata::utl

@@ -9,23 +9,26 @@
 #include "engine/backends/btree_backend.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
-#include "rpc/proto/auth.pb.h"
-#include "rpc/proto/raft_internal.pb.h"
+#include "proto/auth.pb.h"
+#include "proto/raft_internal.pb.h"
 #include "wal/wal.h"
 
 namespace strata::utl {
 namespace {
 
-void PutChange(int64_t main, uint32_t sub, const KeyValue& kv, Batch* batch) {
-  batch->Put(Table::kKey,
-             RevisionKey({Revision(main), sub}, /*tombstone=*/false).view(),
-             EncodeKeyValue(kv));
+void PutChange(int64_t main, uint32_t sub, const KeyValue& kv,
+               engine::Batch* batch) {
+  batch->Put(
+      engine::Table::kKey,
+      engine::RevisionKey({Revision(main), sub}, /*tombstone=*/false).view(),
+      engine::EncodeKeyValue(kv));
 }
 
-void DeleteKey(int64_t main, std::string_view key, Batch* batch) {
-  batch->Put(Table::kKey,
-             RevisionKey({Revision(main), 0}, /*tombstone=*/true).view(),
-             EncodeKeyValue({.key = key}));
+void DeleteKey(int64_t main, std::string_view key, engine::Batch* batch) {
+  batch->Put(
+      engine::Table::kKey,
+      engine::RevisionKey({Revision(main), 0}, /*tombstone=*/true).view(),
+      engine::EncodeKeyValue({.key = key}));
 }
 
 KeyValue Kv(std::string_view key, std::string_view value, int64_t create,
@@ -38,7 +41,7 @@ KeyValue Kv(std::string_view key, std::string_view value, int64_t create,
           .lease = LeaseId(lease)};
 }
 
-void Write(Backend* backend, const Batch& batch) {
+void Write(engine::Backend* backend, const engine::Batch& batch) {
   const Status status = backend->Write(batch);
   ASSERT_TRUE(status.ok()) << status;
 }
@@ -83,24 +86,24 @@ std::vector<raft::Entry> Entries() {
   return entries;
 }
 
-StatusOr<std::unique_ptr<Backend>> NewBackend(Env* env,
-                                              const std::string& data_dir) {
+StatusOr<std::unique_ptr<engine::Backend>> NewBackend(
+    Env* env, const std::string& data_dir) {
   BtreeOptions options;
   options.page_size = 4096;
   options.freelist_sync = true;
   options.initial_mmap_bytes = 0;
   const std::string snap = data_dir + "/member/snap";
   RETURN_IF_ERROR(env->MakeDirs(snap));
-  return OpenBtreeBackend(env, snap + "/db", options, Logger::Null());
+  return engine::OpenBtreeBackend(env, snap + "/db", options, Logger::Null());
 }
 
 void PutUser(const std::string& name, const std::string& role, bool no_password,
-             Batch* batch) {
+             engine::Batch* batch) {
   authpb::User user;
   user.set_name(name);
   user.add_roles(role);
   user.mutable_options()->set_no_password(no_password);
-  batch->Put(Table::kAuthUsers, name, user.SerializeAsString());
+  batch->Put(engine::Table::kAuthUsers, name, user.SerializeAsString());
 }
 
 void Permit(authpb::Permission::Type type, const std::string& key,
@@ -116,8 +119,8 @@ void Permit(authpb::Permission::Type type, const std::string& key,
 void MakeUsers(Env* env) {
   auto backend = NewBackend(env, "users");
   ASSERT_TRUE(backend.ok()) << backend.status();
-  Batch batch;
-  batch.Put(Table::kAuth, "authEnabled", "\1");
+  engine::Batch batch;
+  batch.Put(engine::Table::kAuth, "authEnabled", "\1");
   PutUser("root", "root", false, &batch);
   PutUser("ann", "app", false, &batch);
   PutUser("bob", "guest", true, &batch);
@@ -125,27 +128,30 @@ void MakeUsers(Env* env) {
   Permit(authpb::Permission::READ, "a", "", &role);
   Permit(authpb::Permission::READWRITE, "app/", "app0", &role);
   Permit(authpb::Permission::WRITE, "log", std::string(1, '\0'), &role);
-  batch.Put(Table::kAuthRoles, "app", role.SerializeAsString());
-  batch.Put(Table::kAuthRoles, "guest", authpb::Role().SerializeAsString());
+  batch.Put(engine::Table::kAuthRoles, "app", role.SerializeAsString());
+  batch.Put(engine::Table::kAuthRoles, "guest",
+            authpb::Role().SerializeAsString());
   Write(backend->get(), batch);
 }
 
 void MakeDb(Env* env) {
   auto backend = NewBackend(env, kData);
   ASSERT_TRUE(backend.ok()) << backend.status();
-  Batch first;
+  engine::Batch first;
   PutChange(2, 0, Kv("color", "blue", 2, 2, 1), &first);
   PutChange(3, 0, Kv("color", "red", 2, 3, 2), &first);
-  first.Put(Table::kMeta, meta::kConsistentIndex, meta::EncodeNumber(4));
+  first.Put(engine::Table::kMeta, engine::meta::kConsistentIndex,
+            engine::meta::EncodeNumber(4));
   Write(backend->get(), first);
-  Batch second;
+  engine::Batch second;
   DeleteKey(4, "color", &second);
   const std::string large(5000, 'x');
   PutChange(5, 0, Kv("large", large, 5, 5, 1), &second);
   PutChange(6, 0, Kv("color", "green", 6, 6, 1, 0x1a2b), &second);
   PutChange(7, 0, Kv("a\n", "1", 7, 7, 1), &second);
   PutChange(7, 1, Kv("b", "", 7, 7, 1), &second);
-  second.Put(Table::kMeta, meta::kConsistentIndex, meta::EncodeNumber(8));
+  second.Put(engine::Table::kMeta, engine::meta::kConsistentIndex,
+             engine::meta::EncodeNumber(8));
   Write(backend->get(), second);
 }
 
@@ -166,8 +172,8 @@ void MakeLog(Env* env) {
 void MakeNewerMember(Env* env, bool snapshot) {
   auto backend = NewBackend(env, "newer");
   ASSERT_TRUE(backend.ok()) << backend.status();
-  Batch batch;
-  batch.Put(Table::kMeta, meta::kStorageVersion, "3.7.0");
+  engine::Batch batch;
+  batch.Put(engine::Table::kMeta, engine::meta::kStorageVersion, "3.7.0");
   Write(backend->get(), batch);
   auto wal = Wal::Create(env, "newer/member/wal", "", {.segment_bytes = 65536},
                          Logger::Null());

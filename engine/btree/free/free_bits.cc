@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <bit>
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr uint64_t kWordBits = 64;
@@ -195,4 +195,4 @@ uint64_t FreeBits::FindIn(uint64_t block, uint64_t count) const {
   return 0;
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -7,7 +7,7 @@
 
 #include "engine/btree/free/free_runs.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // FreelistType::kArray: an array of bits, 1 for a free page, in blocks of 512;
 // over the blocks a binary tree, each node of which knows how many free pages
@@ -59,6 +59,6 @@ class FreeBits : public FreeRuns {
   uint64_t count_ = 0;
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_FREE_FREE_BITS_H_

@@ -7,7 +7,7 @@
 
 #include "engine/btree/free/free_bits.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 bool ByFirst(const PageRun& a, const PageRun& b) { return a.first < b.first; }
@@ -155,4 +155,4 @@ bool MergeRuns(std::vector<PageRun> sorted, std::vector<PageRun> more,
   return true;
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

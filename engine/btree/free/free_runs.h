@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "engine/btree/page/page.h"
-#include "engine/btree_options.h"
+#include "strata/storage_options.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // Neighbouring pages [first, first + count).
 struct PageRun {
@@ -59,6 +59,6 @@ bool Normalize(std::vector<PageRun>* runs);
 bool MergeRuns(std::vector<PageRun> sorted, std::vector<PageRun> more,
                std::vector<PageRun>* merged);
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_FREE_FREE_RUNS_H_

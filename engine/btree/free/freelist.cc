@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "engine/btree/page/checksum.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 // With this many ids or more, the header's count holds this value and the real
@@ -177,4 +177,4 @@ StatusOr<std::vector<PageRun>> Freelist::Decode(const PageSource& source,
   return runs;
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -10,9 +10,9 @@
 
 #include "engine/btree/free/free_runs.h"
 #include "engine/btree/page/page.h"
-#include "engine/btree_options.h"
+#include "strata/storage_options.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // The pages below the high water mark that the newest tree does not use: those
 // free to be written, and those that an older state may still show (pending).
@@ -92,6 +92,6 @@ class Freelist {
   bool prefer_low_ = false;
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_FREE_FREELIST_H_

@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/random.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 class FreelistTest : public testing::TestWithParam<FreelistType> {};
@@ -314,4 +314,4 @@ TEST(StoredFreelistTest, DamageIsFound) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -7,7 +7,7 @@
 #include "engine/btree/page/meta.h"
 #include "engine/btree/page/page.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr size_t kMarkAt = kHeaderBytes + sizeof(Meta);
@@ -70,4 +70,4 @@ ChecksumState CheckMark(std::string_view page) {
   return empty ? ChecksumState::kNone : ChecksumState::kWrong;
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

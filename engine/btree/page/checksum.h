@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // bbolt checksums only its metas. Our checksums are where bbolt never looks. A
 // page (with its overflow) has one in its last bytes, after all elements. A
@@ -49,6 +49,6 @@ void SetMark(char* page, size_t bytes);
 // kNone: zeros behind the meta, as bbolt writes them.
 ChecksumState CheckMark(std::string_view page);
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_PAGE_CHECKSUM_H_

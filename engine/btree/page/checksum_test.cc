@@ -10,7 +10,7 @@
 #include "engine/btree/page/node.h"
 #include "engine/btree/testing/file_testing.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr char kPath[] = "d/db";
@@ -463,4 +463,4 @@ TEST_P(ChecksumTest, OneMetaIsEnoughIfAskedFor) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -9,7 +9,7 @@
 #include "base/memory.h"
 #include "engine/btree/page/page.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // The search for one key, from the root to a leaf. Most keys begin with a
 // revision, and revisions are spread evenly. So the keys by which a branch
@@ -102,6 +102,6 @@ class Descent {
   double share_ = -1;  // fraction of that page before key_; < 0: no guess
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_PAGE_DESCENT_H_

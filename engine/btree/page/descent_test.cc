@@ -8,7 +8,7 @@
 #include "base/random.h"
 #include "engine/btree/page/node.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 std::string NumberedKey(uint64_t number, std::string_view rest) {
@@ -64,4 +64,4 @@ TEST(DescentTest, ABranchWithoutChildrenLeadsNowhere) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

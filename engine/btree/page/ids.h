@@ -5,12 +5,12 @@
 
 #include "base/types.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 using PageId = TaggedInt<struct PageIdTag, uint64_t>;
 // A transaction: one more with each commit.
 using TxId = TaggedInt<struct TxIdTag, uint64_t>;
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_PAGE_IDS_H_

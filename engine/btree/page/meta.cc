@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "engine/btree/page/checksum.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 constexpr size_t kMetaBytes = kHeaderBytes + sizeof(Meta);
@@ -173,4 +173,4 @@ StatusOr<FoundMeta> ReadMetas(const File& file, uint64_t file_bytes,
   return FoundMeta{pair.metas[newest], newest, pair.marks[newest]};
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

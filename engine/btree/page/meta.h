@@ -8,7 +8,7 @@
 #include "base/env.h"
 #include "engine/btree/page/page.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 inline constexpr uint32_t kMagic = 0xED0CDAED;
 inline constexpr uint32_t kVersion = 2;
@@ -82,6 +82,6 @@ struct FoundMeta {
 StatusOr<FoundMeta> ReadMetas(const File& file, uint64_t file_bytes,
                               bool accept_one);
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_PAGE_META_H_

@@ -4,7 +4,7 @@
 
 #include "engine/btree/image.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 class MetaTest : public testing::Test {
@@ -116,4 +116,4 @@ TEST_F(MetaTest, NoDatabase) {
 }
 
 }  // namespace
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

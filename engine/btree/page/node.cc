@@ -4,7 +4,7 @@
 
 #include "engine/btree/page/checksum.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 namespace {
 
 // Concatenates byte ranges. Ranges that are adjacent in the source share one
@@ -118,4 +118,4 @@ void EncodePiece(const Piece& piece, PageId id, uint32_t overflow, char* out) {
   }
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

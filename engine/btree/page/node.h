@@ -8,7 +8,7 @@
 
 #include "engine/btree/page/page.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // A branch or leaf taken apart for change, of any size: Split() finds the
 // pieces of it that become pages. Its keys and values are borrowed from the
@@ -60,6 +60,6 @@ std::vector<Piece> Split(const Node& node, uint32_t page_size, double fill);
 // REQUIRES: at most kMaxElements items
 void EncodePiece(const Piece& piece, PageId id, uint32_t overflow, char* out);
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_PAGE_NODE_H_

@@ -4,7 +4,7 @@
 #include "base/crc32c.h"
 #include "engine/btree/page/checksum.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 PageSource PageSource::WithChecksums(ChecksumRule rule,
                                      PageNotes* notes) const {
@@ -47,4 +47,4 @@ Status PageSource::Damaged(PageId id, std::string_view what) const {
                        std::to_string(id.value()) + ": " + std::string(what));
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

@@ -13,7 +13,7 @@
 #include "engine/btree/page/ids.h"
 #include "engine/btree/page/page_notes.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // The bytes of bbolt's file, little-endian; format.md has the details.
 
@@ -297,6 +297,6 @@ class PageSource {
       nullptr;  // notes_, unless each use is to be checked
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_PAGE_PAGE_H_

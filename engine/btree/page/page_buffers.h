@@ -9,7 +9,7 @@
 
 #include "engine/btree/page/page.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // Memory for the pages that a transaction makes, and for the items of its
 // nodes. Pages lie one behind the other, so that neighbours in the file can be
@@ -76,6 +76,6 @@ class PageBuffers {
   size_t used_ = 0;  // bytes used in that block
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_PAGE_PAGE_BUFFERS_H_

@@ -8,7 +8,7 @@
 
 #include "engine/btree/page/ids.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 // Two bits for each page, in memory: it was found sound since the file was
 // opened (or written by this process), and it has no checksum. The bits are
@@ -100,6 +100,6 @@ class PageNotes {
   std::vector<std::atomic<uint32_t>> first_read_;  // 0: not read yet
 };
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_PAGE_PAGE_NOTES_H_

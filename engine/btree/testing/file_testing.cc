@@ -6,7 +6,7 @@
 #include "engine/btree/checker.h"
 #include "engine/btree/page/checksum.h"
 
-namespace strata::btree {
+namespace strata::engine::btree {
 
 Layout LayoutOf(const std::string& file) {
   Layout layout;
@@ -70,4 +70,4 @@ bool HasMark(const std::string& file, const Layout& layout, int slot) {
          ChecksumState::kRight;
 }
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree

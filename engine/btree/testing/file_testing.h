@@ -8,7 +8,7 @@
 #include "engine/btree/page/meta.h"
 
 // A whole file in memory, for tests that damage it or write it as bbolt would.
-namespace strata::btree {
+namespace strata::engine::btree {
 
 struct Layout {
   int slot = 0;  // of the newest meta
@@ -37,6 +37,6 @@ std::string WithoutChecksums(std::string file);
 // Whether meta `slot` has it.
 bool HasMark(const std::string& file, const Layout& layout, int slot);
 
-}  // namespace strata::btree
+}  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_TESTING_FILE_TESTING_H_

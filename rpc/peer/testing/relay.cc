@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 sockaddr_in LocalAddress(int port) {
@@ -120,4 +120,4 @@ bool Relay::Loses(std::string_view bytes) {
   return true;
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

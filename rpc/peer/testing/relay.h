@@ -12,7 +12,7 @@
 
 #include "base/loop.h"
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // For tests: passes bytes on from a port of its own to another one, both on
 // this machine, as long as it is let. Thread-safe.
@@ -59,6 +59,6 @@ class Relay {
   std::unique_ptr<Loop> accepting_ = NewThreadedLoop("relay");
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_TESTING_RELAY_H_

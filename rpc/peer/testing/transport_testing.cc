@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-namespace strata::peer {
+namespace strata::rpc::peer {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-class InboxSnapshot : public IncomingSnapshot {
+class InboxSnapshot : public server::IncomingSnapshot {
  public:
   InboxSnapshot(Inbox* inbox, raft::Message message)
       : inbox_(inbox), message_(std::move(message)) {}
@@ -46,7 +46,7 @@ bool Inbox::Receive(raft::Message message) {
   return true;
 }
 
-StatusOr<std::unique_ptr<IncomingSnapshot>> Inbox::ReceiveSnapshot(
+StatusOr<std::unique_ptr<server::IncomingSnapshot>> Inbox::ReceiveSnapshot(
     raft::Message message) {
   Change([&] { ++snapshots; });
   return std::make_unique<InboxSnapshot>(this, std::move(message));
@@ -78,7 +78,7 @@ size_t Inbox::Count(raft::MessageType type) const {
 
 Member::Member(uint64_t id, uint64_t cluster, const NodeLoops& loops,
                std::function<void(raft::MessageType)> on_receive,
-               const SnapshotSendOptions& snapshots)
+               const server::SnapshotSendOptions& snapshots)
     : id(id),
       transport(PeerTransport::New(Logger::Null(), nullptr, snapshots, loops)) {
   inbox.on_receive = std::move(on_receive);
@@ -143,4 +143,4 @@ void TransportTest::Connect() {
   ASSERT_TRUE(two_.AwaitActive(1, true));
 }
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer

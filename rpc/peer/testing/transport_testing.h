@@ -19,16 +19,16 @@
 #include "rpc/peer/transport.h"
 
 // For tests: members that are a transport behind a real port, and no more.
-namespace strata::peer {
+namespace strata::rpc::peer {
 
 // Nothing that is awaited takes so long, on a busy machine either.
 inline constexpr auto kPatience = std::chrono::seconds(100);
 
 // Keeps what comes.
-class Inbox : public Receiver {
+class Inbox : public server::Receiver {
  public:
   bool Receive(raft::Message message) override;
-  StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveSnapshot(
+  StatusOr<std::unique_ptr<server::IncomingSnapshot>> ReceiveSnapshot(
       raft::Message message) override;
   void Unreachable(MemberId) override {
     Change([&] { ++unreachable; });
@@ -83,7 +83,7 @@ class Member {
   explicit Member(uint64_t id, uint64_t cluster = 0xc,
                   const NodeLoops& loops = {},
                   std::function<void(raft::MessageType)> on_receive = {},
-                  const SnapshotSendOptions& snapshots = {});
+                  const server::SnapshotSendOptions& snapshots = {});
   ~Member();
 
   void Listen(int with_port);
@@ -122,6 +122,6 @@ class TransportTest : public testing::Test {
   Relay relay_{two_.port};
 };
 
-}  // namespace strata::peer
+}  // namespace strata::rpc::peer
 
 #endif  // STRATA_RPC_PEER_TESTING_TRANSPORT_TESTING_H_

@@ -10,7 +10,7 @@
 #include "server/space/disk_space.h"
 #include "server/space/space_cost.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 // A report has four flags, then the headroom and the reserve.
@@ -266,4 +266,4 @@ bool ClusterSpace::IsFull(MemberId follower) const {
   return found != followers_.end() && found->second.report.full;
 }
 
-}  // namespace strata
+}  // namespace strata::server

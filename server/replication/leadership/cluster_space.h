@@ -11,7 +11,7 @@
 #include "raft/message.h"
 #include "raft/raft.h"
 
-namespace strata {
+namespace strata::server {
 
 class DiskSpace;  // server/space/disk_space.h
 
@@ -101,6 +101,6 @@ class ClusterSpace {
   LogIndex committed_;     // at the last tick
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LEADERSHIP_CLUSTER_SPACE_H_

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace strata {
+namespace strata::server {
 
 bool DiskWatch::IsTooSlow(bool has_room, Duration log_waits, Time now) {
   if (has_room) {
@@ -16,4 +16,4 @@ bool DiskWatch::IsTooSlow(bool has_room, Duration log_waits, Time now) {
   return MayHandOver(now);
 }
 
-}  // namespace strata
+}  // namespace strata::server

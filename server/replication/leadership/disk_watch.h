@@ -5,7 +5,7 @@
 
 #include "base/loop.h"
 
-namespace strata {
+namespace strata::server {
 
 // Decides when a leader should transfer leadership because its disk is slow. A
 // leader that cannot write does not count towards the quorum, so it cannot
@@ -36,6 +36,6 @@ class DiskWatch {
   std::optional<Time> handed_over_at_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LEADERSHIP_DISK_WATCH_H_

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace strata {
+namespace strata::server {
 
 uint32_t FirstElection::TicksToSkip(
     MemberId leader, const raft::MemberSet& voters,
@@ -17,4 +17,4 @@ uint32_t FirstElection::TicksToSkip(
   return std::max(election_ticks_, kTicksLeft) - kTicksLeft;
 }
 
-}  // namespace strata
+}  // namespace strata::server

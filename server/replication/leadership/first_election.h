@@ -10,7 +10,7 @@
 #include "base/types.h"
 #include "raft/configuration.h"
 
-namespace strata {
+namespace strata::server {
 
 // Shortens the wait for a leader after a member's start, as etcd does: once a
 // quorum can be reached and no leader is known, most of the election timeout
@@ -43,6 +43,6 @@ class FirstElection {
   std::optional<Time> until_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LEADERSHIP_FIRST_ELECTION_H_

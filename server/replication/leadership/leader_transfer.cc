@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "server/errors.h"
 
-namespace strata {
+namespace strata::server {
 
 void LeaderTransfer::Begin(MemberId to, Time deadline, Done done) {
   CHECK(!pending_) << "one transfer at a time";
@@ -29,4 +29,4 @@ void LeaderTransfer::Answer(const Status& status) {
   done(status);
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "base/types.h"
 
-namespace strata {
+namespace strata::server {
 
 // Tracks a leadership transfer that a client requested, until it completes or
 // times out. At most one is under way. This class only waits: the caller asks
@@ -38,6 +38,6 @@ class LeaderTransfer {
   std::optional<Pending> pending_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LEADERSHIP_LEADER_TRANSFER_H_

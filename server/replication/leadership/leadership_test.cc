@@ -13,7 +13,7 @@
 #include "server/replication/leadership/quorum_pace.h"
 #include "server/replication/leadership/snapshot_offers.h"
 
-namespace strata {
+namespace strata::server {
 namespace {
 
 using namespace std::chrono_literals;
@@ -153,4 +153,4 @@ TEST(SnapshotOffersTest, EachFailureDoublesThePause) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::server

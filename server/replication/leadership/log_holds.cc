@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace strata {
+namespace strata::server {
 
 void LogHolds::Sending(MemberId to, LogIndex index) {
   holds_[to] = {.index = index};
@@ -26,4 +26,4 @@ LogIndex LogHolds::Limit(LogIndex wanted, Time now) {
   return wanted;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -8,7 +8,7 @@
 #include "base/loop.h"
 #include "base/types.h"
 
-namespace strata {
+namespace strata::server {
 
 // Keeps a leader from releasing the entries that follow a snapshot it is
 // sending. Otherwise a member that receives snapshots more slowly than the log
@@ -40,6 +40,6 @@ class LogHolds {
   std::map<MemberId, Hold> holds_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LEADERSHIP_LOG_HOLDS_H_

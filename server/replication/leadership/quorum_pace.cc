@@ -1,6 +1,6 @@
 #include "server/replication/leadership/quorum_pace.h"
 
-namespace strata {
+namespace strata::server {
 
 void QuorumPace::Persisted(LogIndex last) {
   persisted_at_ = loop_->Now();
@@ -18,4 +18,4 @@ bool QuorumPace::IsNear(Duration patience) const {
          loop_->Now() - *persisted_at_ < patience;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -7,7 +7,7 @@
 #include "base/loop.h"
 #include "base/types.h"
 
-namespace strata {
+namespace strata::server {
 
 // Tracks how long a quorum lags behind the leader's own disk. If the quorum was
 // quick last time, it is worth waiting for: the proposals that come meanwhile
@@ -38,6 +38,6 @@ class QuorumPace {
   bool quick_ = false;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LEADERSHIP_QUORUM_PACE_H_

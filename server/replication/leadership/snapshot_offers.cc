@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace strata {
+namespace strata::server {
 
 void SnapshotOffers::Failed(MemberId member, Time now) {
   Pause& pause = pauses_[member];
@@ -29,4 +29,4 @@ std::vector<MemberId> SnapshotOffers::TakeDue(Time now) {
   return due;
 }
 
-}  // namespace strata
+}  // namespace strata::server

@@ -10,7 +10,7 @@
 #include "base/loop.h"
 #include "base/types.h"
 
-namespace strata {
+namespace strata::server {
 
 // Decides when a leader offers its snapshot again to a member that could not
 // take the last one, because its disk is full, say: after 100 ms, then after
@@ -42,6 +42,6 @@ class SnapshotOffers {
   std::map<MemberId, Pause> pauses_;
 };
 
-}  // namespace strata
+}  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LEADERSHIP_SNAPSHOT_OFFERS_H_

@@ -1,0 +1,381 @@
+#include "client/balancer.h"
+
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "client/refusals.h"
+
+namespace strata::client {
+namespace {
+
+// A read that a member could not answer is made again after this, for so long:
+// by then there is a new leader.
+constexpr Duration kRepeatAfter = std::chrono::milliseconds(25);
+constexpr Duration kRepeatFor = std::chrono::milliseconds(2500);
+// A call may always log in this often, and more often within kRepeatFor.
+constexpr int kLoginsMin = 3;
+
+constexpr std::string_view kNoLeader = "etcdserver: no leader";
+
+}  // namespace
+
+Status ClosedError() { return Status(Code::kCanceled, "the client is closed"); }
+
+// What is to be given to a member.
+class Balancer::Task {
+ public:
+  Task(std::string_view m, const CallTerms& t, Time now)
+      : method(m), terms(t), begun(now) {}
+  virtual ~Task() = default;
+
+  // Gives it to the member.
+  virtual void Begin(Balancer* balancer, const CallHead& head) = 0;
+  virtual void Fail(const Status& why) = 0;
+
+  const std::string method;
+  CallTerms terms;
+  const Time begun;
+  uint64_t id = 0;
+  Loop::TimerId timer = 0;
+  std::shared_ptr<Member> only;    // null: any member will do
+  std::shared_ptr<Member> member;  // that has it; null: it waits
+  std::shared_ptr<Member> last;    // that had it
+  uint64_t token_number = 0;       // which it was made with
+  int logins = 0;
+};
+
+class Balancer::SingleCall : public Task {
+ public:
+  SingleCall(std::string_view m, const CallTerms& t, Time now, std::string r,
+             Done d)
+      : Task(m, t, now), request(std::move(r)), done(std::move(d)) {}
+
+  void Begin(Balancer* balancer, const CallHead& head) override {
+    connection = member->connection;
+    call = connection->Call(head, request, [balancer, id = id](CallEnd end) {
+      balancer->Ended(id, std::move(end));
+    });
+  }
+  void Fail(const Status& why) override {
+    if (connection != nullptr) connection->Cancel(call);
+    done(why);
+  }
+
+  const std::string request;
+  const Done done;
+  std::shared_ptr<Connection> connection;  // null: it waits
+  Connection::CallId call = 0;
+};
+
+// Until its stream has begun at a member.
+class Balancer::Opening : public Task {
+ public:
+  Opening(std::string_view m, const CallTerms& t, Time now, BalancedStream* s)
+      : Task(m, t, now), stream(s) {}
+
+  void Begin(Balancer* balancer, const CallHead& head) override;
+  void Fail(const Status& why) override;
+
+  BalancedStream* const stream;
+};
+
+// A stream at whichever member there is. Keeps its first writes: until there is
+// a member, and then to repeat them after a refusal.
+class Balancer::BalancedStream : public Stream {
+ public:
+  BalancedStream(Balancer* balancer, std::shared_ptr<StreamReader> reader)
+      : balancer_(balancer),
+        alive_(balancer->alive_),
+        reader_(std::move(reader)) {}
+  ~BalancedStream() override {
+    if (wire_ == nullptr && *alive_) balancer_->Remove(id);
+  }
+
+  bool Writable() const override {
+    return wire_ != nullptr ? wire_->Writable() : early_.empty();
+  }
+  void Write(std::string message) override {
+    if (wire_ != nullptr && !early_.empty()) ForgetWrites();
+    if (repeatable_) early_.push_back(message);
+    if (wire_ != nullptr) wire_->Write(std::move(message));
+  }
+  void EndWrites() override {
+    writes_ended_ = true;
+    if (wire_ != nullptr) wire_->EndWrites();
+  }
+  void ReadMore() override {
+    if (wire_ != nullptr) wire_->ReadMore();
+  }
+
+  void Begin(Connection* connection, const CallHead& head) {
+    opening_ = balancer_->Remove(id);
+    wire_ = connection->Open(head, std::make_shared<Relay>(this));
+    for (const std::string& message : early_) wire_->Write(message);
+    if (writes_ended_) wire_->EndWrites();
+  }
+  const std::shared_ptr<StreamReader>& reader() const { return reader_; }
+
+  uint64_t id = 0;  // of its task
+
+ private:
+  // Outlives the stream if the reader destroys that in a callback.
+  struct Relay : StreamReader {
+    explicit Relay(BalancedStream* s) : stream(s), reader(s->reader_) {}
+
+    bool OnMessage(std::string_view bytes) override {
+      stream->ForgetWrites();
+      return reader->OnMessage(bytes);
+    }
+    void OnWritable() override { reader->OnWritable(); }
+    void OnEnd(const Status& status) override {
+      if (!stream->Reopen(status)) reader->OnEnd(status);
+    }
+
+    BalancedStream* const stream;
+    const std::shared_ptr<StreamReader> reader;
+  };
+
+  void ForgetWrites() {
+    repeatable_ = false;
+    early_.clear();
+  }
+
+  bool Reopen(const Status& refusal) {
+    if (!*alive_) return false;
+    // Also prepares the next stream, if this one cannot be repeated.
+    const auto delay = balancer_->Redirect(opening_.get(), refusal);
+    if (!delay.has_value() || !repeatable_) return false;
+    wire_ = nullptr;
+    opening_->member = nullptr;
+    id = balancer_->last_id_ + 1;
+    balancer_->Add(std::move(opening_), *delay);
+    return true;
+  }
+
+  Balancer* const balancer_;
+  const std::shared_ptr<bool> alive_;  // it is
+  const std::shared_ptr<StreamReader> reader_;
+  std::unique_ptr<Task> opening_;  // the balancer has it while wire_ is null
+  std::unique_ptr<Stream> wire_;
+  bool repeatable_ = true;  // early_ has all writes, and nothing has arrived
+  std::vector<std::string> early_;
+  bool writes_ended_ = false;
+};
+
+void Balancer::Opening::Begin(Balancer*, const CallHead& head) {
+  CallHead without_end = head;
+  without_end.timeout = Duration::zero();
+  stream->Begin(member->connection.get(), without_end);
+}
+
+void Balancer::Opening::Fail(const Status& why) {
+  // It may end the stream.
+  const auto reader = stream->reader();
+  reader->OnEnd(why);
+}
+
+StatusOr<std::unique_ptr<Balancer>> Balancer::New(const ClientOptions& options,
+                                                  Loop* loop,
+                                                  Connector* connector,
+                                                  uint64_t random_seed) {
+  std::unique_ptr<Balancer> balancer(
+      new Balancer(options, loop, connector, random_seed));
+  RETURN_IF_ERROR(balancer->members_.Set(options.endpoints));
+  return balancer;
+}
+
+Balancer::Balancer(const ClientOptions& options, Loop* loop,
+                   Connector* connector, uint64_t random_seed)
+    : loop_(loop),
+      call_timeout_(options.call_timeout),
+      members_(loop, connector, options, random_seed,
+               [this] { PlaceWaiting(); }),
+      login_(this, options, [this](const Status& s) { LoggedIn(s); }) {}
+
+Balancer::~Balancer() { Balancer::Shutdown(); }
+
+void Balancer::Shutdown() {
+  *alive_ = false;
+  while (!tasks_.empty()) Remove(tasks_.begin()->first)->Fail(ClosedError());
+}
+
+void Balancer::Call(std::string_view method, std::string request,
+                    const CallTerms& terms, Done done) {
+  auto call = std::make_unique<SingleCall>(method, terms, loop_->Now(),
+                                           std::move(request), std::move(done));
+  Duration& timeout = call->terms.timeout;
+  if (timeout == Duration::zero()) timeout = call_timeout_;
+  if (timeout == kNoTimeout) timeout = Duration::zero();
+  Add(std::move(call));
+}
+
+std::unique_ptr<Stream> Balancer::Open(std::string_view method,
+                                       const CallTerms& terms,
+                                       std::shared_ptr<StreamReader> reader) {
+  auto stream = std::make_unique<BalancedStream>(this, std::move(reader));
+  auto opening =
+      std::make_unique<Opening>(method, terms, loop_->Now(), stream.get());
+  stream->id = last_id_ + 1;
+  Add(std::move(opening));
+  return stream;
+}
+
+void Balancer::Add(std::unique_ptr<Task> owned, Duration delay) {
+  if (!*alive_) return;
+  Task* const task = owned.get();
+  task->id = ++last_id_;
+  tasks_.emplace(task->id, std::move(owned));
+  if (!task->terms.endpoint.empty()) {
+    auto named = members_.Named(task->terms.endpoint);
+    if (!named.ok()) {
+      loop_->Post([this, alive = alive_, id = task->id, why = named.status()] {
+        if (!*alive) return;
+        if (const auto wrong = Remove(id)) wrong->Fail(why);
+      });
+      return;
+    }
+    task->only = *named;
+  }
+  if (task->terms.timeout > Duration::zero()) {
+    task->timer = loop_->After(task->terms.timeout,
+                               [this, id = task->id] { Expire(id); });
+  }
+  PlaceAfter(delay, task);
+}
+
+std::unique_ptr<Balancer::Task> Balancer::Remove(uint64_t id) {
+  const auto found = tasks_.find(id);
+  if (found == tasks_.end()) return nullptr;
+  std::unique_ptr<Task> task = std::move(found->second);
+  tasks_.erase(found);
+  if (task->timer != 0) loop_->Cancel(task->timer);
+  return task;
+}
+
+void Balancer::Place(Task* task) {
+  const CallTerms& terms = task->terms;
+  if (terms.as == CallTerms::As::kUser && !login_.ready()) {
+    waiting_.push_back(task->id);
+    return login_.Begin();
+  }
+  task->member = members_.Pick(task->only, task->last);
+  if (task->member == nullptr) {
+    waiting_.push_back(task->id);
+    return;
+  }
+  task->last = task->member;
+  CallHead head{.method = task->method,
+                .needs_leader = terms.needs_leader,
+                .timeout = terms.timeout,
+                .headers = &terms.headers};
+  // Exactly as it is told, mostly: what is alike is sent in a byte.
+  const Duration waited = loop_->Now() - task->begun;
+  if (waited > kRepeatAfter / 2 && waited < terms.timeout) {
+    head.timeout -= waited;
+  }
+  if (terms.as == CallTerms::As::kUser) head.token = login_.token();
+  if (terms.as == CallTerms::As::kToken) head.token = terms.token;
+  task->token_number = login_.number();
+  task->Begin(this, head);
+}
+
+void Balancer::PlaceAfter(Duration delay, Task* task) {
+  if (delay == Duration::zero()) return Place(task);
+  loop_->After(delay, [this, alive = alive_, id = task->id] {
+    if (!*alive) return;
+    const auto found = tasks_.find(id);
+    if (found != tasks_.end()) Place(found->second.get());
+  });
+}
+
+void Balancer::PlaceWaiting() {
+  for (const uint64_t id : std::exchange(waiting_, {})) {
+    const auto found = tasks_.find(id);
+    if (found != tasks_.end()) Place(found->second.get());
+  }
+}
+
+void Balancer::LoggedIn(const Status& status) {
+  if (status.ok()) return PlaceWaiting();
+  // A wrong password is wrong for all that wait.
+  const auto alive = alive_;
+  for (const uint64_t id : std::exchange(waiting_, {})) {
+    const auto found = tasks_.find(id);
+    if (found == tasks_.end()) continue;
+    if (found->second->terms.as != CallTerms::As::kUser) {
+      waiting_.push_back(id);
+      continue;
+    }
+    Remove(id)->Fail(status);
+    if (!*alive) return;
+  }
+}
+
+Status Balancer::ExpiredError(const Task& task) const {
+  const auto seconds =
+      std::chrono::duration<double>(task.terms.timeout).count();
+  std::string time = std::to_string(seconds);
+  time.erase(time.find_last_not_of('0') + 1);
+  if (time.ends_with('.')) time.pop_back();
+  if (task.member != nullptr) {
+    return Status(Code::kDeadlineExceeded, "no answer within " + time + " s");
+  }
+  const std::string why = members_.WhyNone(task.only);
+  return UnavailableError("no member could be asked within " + time + " s" +
+                          (why.empty() ? "" : ": " + why));
+}
+
+void Balancer::Expire(uint64_t id) {
+  const auto task = Remove(id);
+  if (task != nullptr) task->Fail(ExpiredError(*task));
+}
+
+std::optional<Duration> Balancer::Redirect(Task* task, const Status& refusal) {
+  const bool in_time = loop_->Now() - task->begun <= kRepeatFor;
+  if (IsLearnerRefusal(refusal)) {
+    members_.Avoid(task->member.get());
+    const bool has_choice = task->only == nullptr && endpoints().size() > 1;
+    if (has_choice && in_time) return kRepeatAfter;
+  } else if (IsTokenRefusal(refusal) &&
+             task->terms.as == CallTerms::As::kUser &&
+             login_.Drop(task->token_number)) {
+    if (++task->logins <= kLoginsMin) return Duration::zero();
+    if (in_time) return kRepeatAfter;
+  }
+  return std::nullopt;
+}
+
+std::optional<Duration> Balancer::RepeatAfter(SingleCall* call,
+                                              const CallEnd& end) {
+  const Status& status = end.answer.status();
+  if (end.unserved) return Duration::zero();
+  if (end.answered) {
+    if (const auto delay = Redirect(call, status)) return delay;
+  }
+  if (status.code() != Code::kUnavailable) return std::nullopt;
+  const bool had_no_leader = end.answered && status.message() == kNoLeader;
+  if (had_no_leader) members_.Avoid(call->member.get());
+  // A member that was to refuse without a leader did so before all else.
+  const bool unserved = had_no_leader && call->terms.needs_leader;
+  if (!call->terms.is_read && !unserved) return std::nullopt;
+  if (!end.answered) return kRepeatAfter;
+  if (loop_->Now() - call->begun > kRepeatFor) return std::nullopt;
+  return kRepeatAfter;
+}
+
+void Balancer::Ended(uint64_t id, CallEnd end) {
+  const auto found = tasks_.find(id);
+  if (found == tasks_.end()) return;
+  auto* const call = static_cast<SingleCall*>(found->second.get());
+  if (!end.answer.ok()) {
+    if (const auto after = RepeatAfter(call, end)) {
+      call->connection = nullptr;
+      return PlaceAfter(*after, call);
+    }
+  }
+  const auto task = Remove(id);
+  call->done(std::move(end.answer));
+}
+
+}  // namespace strata::client

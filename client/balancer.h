@@ -1,0 +1,86 @@
+#ifndef STRATA_CLIENT_BALANCER_H_
+#define STRATA_CLIENT_BALANCER_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "client/channel.h"
+#include "client/connection.h"
+#include "client/login.h"
+#include "client/members.h"
+
+namespace strata::client {
+
+// The channel's decisions, without a thread or a socket: when a call is made,
+// at which member, and whether it is made again. Bound to `loop`, as its
+// destructor is; callbacks come from there, never at once. The simulator runs
+// it on a simulated network.
+class Balancer : public Channel {
+ public:
+  static StatusOr<std::unique_ptr<Balancer>> New(const ClientOptions& options,
+                                                 Loop* loop,
+                                                 Connector* connector,
+                                                 uint64_t random_seed);
+  ~Balancer() override;
+
+  void Shutdown() override;
+
+  void Call(std::string_view method, std::string request,
+            const CallTerms& terms, Done done) override;
+  std::unique_ptr<Stream> Open(std::string_view method, const CallTerms& terms,
+                               std::shared_ptr<StreamReader> reader) override;
+  std::vector<std::string> endpoints() const override {
+    return members_.names();
+  }
+  Status SetEndpoints(const std::vector<std::string>& endpoints) override {
+    return members_.Set(endpoints);
+  }
+  bool DropToken() override { return login_.Drop(login_.number()); }
+  Loop* loop() override { return loop_; }
+
+ private:
+  class Task;
+  class SingleCall;
+  class Opening;
+  class BalancedStream;
+  friend class BalancedStream;
+
+  Balancer(const ClientOptions& options, Loop* loop, Connector* connector,
+           uint64_t random_seed);
+
+  void Add(std::unique_ptr<Task> task, Duration delay = Duration::zero());
+  // Gives it to a member, or has it wait for a token or a member.
+  void Place(Task* task);
+  void PlaceAfter(Duration delay, Task* task);
+  void PlaceWaiting();
+  void LoggedIn(const Status& status);
+  // Its time is over.
+  void Expire(uint64_t id);
+  // Takes it out of those that there are; null if it is not among them.
+  std::unique_ptr<Task> Remove(uint64_t id);
+  void Ended(uint64_t id, CallEnd end);
+  // Whether a new token or another member may overcome a member's refusal, and
+  // when to try. The refused request was not applied.
+  std::optional<Duration> Redirect(Task* task, const Status& refusal);
+  // Whether it is made again, and when.
+  std::optional<Duration> RepeatAfter(SingleCall* call, const CallEnd& end);
+  Status ExpiredError(const Task& task) const;
+
+  Loop* const loop_;
+  const Duration call_timeout_;
+  Members members_;
+  Login login_;
+  uint64_t last_id_ = 0;
+  std::unordered_map<uint64_t, std::unique_ptr<Task>> tasks_;
+  std::vector<uint64_t> waiting_;
+  // What is to come back later looks at it.
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace strata::client
+
+#endif  // STRATA_CLIENT_BALANCER_H_

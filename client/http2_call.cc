@@ -1,0 +1,171 @@
+#include "client/http2_call.h"
+
+#include <nghttp2/nghttp2.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cstring>
+#include <utility>
+
+namespace strata::client {
+namespace {
+
+int HexDigit(char c) {
+  if (c >= '0' && c <= '9') return c - '0';
+  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
+  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
+  return -1;
+}
+
+int NumberOf(std::string_view text) {
+  int number = -1;
+  const char* const end = text.data() + text.size();
+  const auto [parsed, error] = std::from_chars(text.data(), end, number);
+  return error == std::errc() && parsed == end ? number : -1;
+}
+
+// What gRPC takes an answer for that is none of gRPC's.
+Code CodeOfHttp(int status) {
+  switch (status) {
+    case 400:
+      return Code::kInternal;
+    case 401:
+      return Code::kUnauthenticated;
+    case 403:
+      return Code::kPermissionDenied;
+    case 404:
+      return Code::kUnimplemented;
+    case 429:
+    case 502:
+    case 503:
+    case 504:
+      return Code::kUnavailable;
+    default:
+      return Code::kUnknown;
+  }
+}
+
+}  // namespace
+
+std::string PercentDecoded(std::string_view text) {
+  std::string bytes;
+  bytes.reserve(text.size());
+  for (size_t i = 0; i < text.size(); ++i) {
+    const int high =
+        text[i] == '%' && i + 2 < text.size() ? HexDigit(text[i + 1]) : -1;
+    const int low = high >= 0 ? HexDigit(text[i + 2]) : -1;
+    if (low < 0) {
+      bytes += text[i];
+      continue;
+    }
+    bytes += static_cast<char>(high << 4 | low);
+    i += 2;
+  }
+  return bytes;
+}
+
+void Outgoing::Add(Message message) {
+  const size_t size = message.body().size();
+  for (size_t i = 1; i < message.head.size(); ++i) {
+    message.head[i] = static_cast<char>(size >> (8 * (4 - i)));
+  }
+  bytes_ += message.head.size() + size;
+  if (next_ == messages_.size()) {
+    messages_.clear();
+    next_ = 0;
+  }
+  messages_.push_back(std::move(message));
+}
+
+void Outgoing::PushBorrowed(std::string_view message) {
+  Add({.borrowed = message});
+}
+
+void Outgoing::Push(std::string message) { Add({.own = std::move(message)}); }
+
+void Outgoing::Clear() {
+  messages_.clear();
+  next_ = offset_ = bytes_ = 0;
+}
+
+size_t Outgoing::Take(char* into, size_t size) {
+  size_t taken = 0;
+  const auto copy = [&](std::string_view from) {
+    const size_t count = std::min(size - taken, from.size());
+    from.copy(into + taken, count);
+    taken += count;
+    offset_ += count;
+  };
+  while (taken < size && next_ < messages_.size()) {
+    Message& message = messages_[next_];
+    const std::string_view head(message.head.data(), message.head.size());
+    if (offset_ < head.size()) copy(head.substr(offset_));
+    if (offset_ >= head.size()) {
+      copy(message.body().substr(offset_ - head.size()));
+    }
+    if (offset_ < head.size() + message.body().size()) break;
+    std::string().swap(message.own);  // an assignment would keep its memory
+    offset_ = 0;
+    ++next_;
+  }
+  bytes_ -= taken;
+  return taken;
+}
+
+void Http2Call::Header(std::string_view name, std::string_view value) {
+  if (name == ":status") {
+    http_status_ = NumberOf(value);
+  } else if (name == "content-type") {
+    is_grpc_ = value.starts_with("application/grpc");
+  } else if (name == "grpc-status") {
+    grpc_status_ = NumberOf(value);
+  } else if (name == "grpc-message") {
+    grpc_message_ = PercentDecoded(value);
+  }
+}
+
+void Http2Call::Data(std::string_view bytes) {
+  // A body of something else, such as a proxy's page.
+  if (!is_grpc_ || !wrong_.ok()) return;
+  wrong_ = reader_.Add(bytes, &complete_);
+  for (std::string& message : complete_) {
+    messages_.push_back(std::move(message));
+  }
+  complete_.clear();
+}
+
+Status Http2Call::StatusOfHttp() const {
+  return Status(CodeOfHttp(http_status_),
+                "no answer of gRPC, but HTTP status " +
+                    std::to_string(http_status_) +
+                    "; is this the port for clients?");
+}
+
+void Http2Call::Closed(uint32_t error_code) {
+  answered_ = grpc_status_ >= 0;
+  if (!wrong_.ok()) {
+    status_ = wrong_;
+  } else if (answered_) {
+    if (grpc_status_ > 0) {
+      status_ = Status(grpc_status_ <= static_cast<int>(Code::kUnauthenticated)
+                           ? static_cast<Code>(grpc_status_)
+                           : Code::kUnknown,
+                       std::move(grpc_message_));
+    }
+  } else if (error_code == NGHTTP2_REFUSED_STREAM) {
+    unserved_ = true;
+    status_ = UnavailableError("the member takes no more calls");
+  } else if (http_status_ > 0 && (http_status_ != 200 || !is_grpc_)) {
+    status_ = StatusOfHttp();
+  } else {
+    status_ = UnavailableError("the member broke off the call: " +
+                               std::string(nghttp2_http2_strerror(error_code)));
+  }
+}
+
+void Http2Call::Broken(const Status& why) {
+  status_ = why;
+  unserved_ = !sent;
+}
+
+}  // namespace strata::client

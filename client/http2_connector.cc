@@ -1,0 +1,75 @@
+#include "client/http2_connector.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "client/http2_connection.h"
+#include "rpc/net/tls.h"
+
+namespace strata::client {
+namespace {
+
+// Who asks more often than every 5 s is sent away by members of etcd.
+constexpr Duration kKeepaliveTimeMin = std::chrono::seconds(10);
+
+class Http2Connector : public Connector {
+ public:
+  Http2Connector(rpc::IoThread* thread, const ClientOptions& client,
+                 const Http2Options& options)
+      : thread_(thread), client_(client), options_(options) {}
+
+  // To read all authorities that the system trusts takes 20 ms: only who needs
+  // them does.
+  Status PrepareTls() {
+    if (tls_ != nullptr) return Status::Ok();
+    ASSIGN_OR_RETURN(tls_, rpc::TlsContext::Make(ToTlsOptions(client_.tls),
+                                                 client_.env, client_.logger));
+    return Status::Ok();
+  }
+
+  std::shared_ptr<Connection> Connect(const rpc::Endpoint& endpoint,
+                                      ConnectionEvents events) override {
+    // Without it the handshake says what is missing.
+    if (endpoint.tls) PrepareTls().IgnoreError();
+    auto connection = std::make_shared<Http2Connection>(
+        thread_, endpoint, tls_.get(), options_, std::move(events));
+    connection->Dial();
+    return connection;
+  }
+
+ private:
+  rpc::IoThread* const thread_;
+  const ClientOptions client_;
+  std::unique_ptr<rpc::TlsContext> tls_;  // null: nobody has needed it
+  const Http2Options options_;
+};
+
+}  // namespace
+
+rpc::TlsOptions ToTlsOptions(const ClientTlsOptions& options) {
+  return {.cert_file = options.cert_file,
+          .key_file = options.key_file,
+          .trusted_ca_file = options.ca_file,
+          .server_name = options.server_name,
+          .self_signed = options.trust_any_server,
+          .client_only = true};
+}
+
+StatusOr<std::unique_ptr<Connector>> NewHttp2Connector(
+    rpc::IoThread* thread, const ClientOptions& options) {
+  auto connector = std::make_unique<Http2Connector>(
+      thread, options,
+      Http2Options{
+          .dial = {.timeout = options.connect_timeout > Duration::zero()
+                                  ? options.connect_timeout
+                                  : Duration::max(),
+                   .user_timeout = options.keepalive_timeout},
+          .keepalive_time = std::max(options.keepalive_time, kKeepaliveTimeMin),
+          .keepalive_timeout = options.keepalive_timeout,
+          .max_message_bytes = options.max_answer_bytes});
+  if (!options.tls.empty()) RETURN_IF_ERROR(connector->PrepareTls());
+  return std::unique_ptr<Connector>(std::move(connector));
+}
+
+}  // namespace strata::client

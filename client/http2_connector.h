@@ -1,0 +1,24 @@
+#ifndef STRATA_CLIENT_HTTP2_CONNECTOR_H_
+#define STRATA_CLIENT_HTTP2_CONNECTOR_H_
+
+#include <memory>
+
+#include "base/status.h"
+#include "client/connection.h"
+#include "rpc/net/io_thread.h"
+#include "rpc/net/tls.h"
+#include "strata/client_options.h"
+
+namespace strata::client {
+
+// The same settings, as TlsContext takes them.
+rpc::TlsOptions ToTlsOptions(const ClientTlsOptions& options);
+
+// Connects over sockets, on the thread. InvalidArgument for TLS files that are
+// of no use.
+StatusOr<std::unique_ptr<Connector>> NewHttp2Connector(
+    rpc::IoThread* thread, const ClientOptions& options);
+
+}  // namespace strata::client
+
+#endif  // STRATA_CLIENT_HTTP2_CONNECTOR_H_

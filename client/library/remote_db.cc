@@ -1,0 +1,511 @@
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <utility>
+
+#include "api/txn_shape.h"
+#include "base/wire.h"
+#include "client/channel.h"
+#include "client/store/codec.h"
+#include "client/store/download.h"
+#include "client/store/renewals.h"
+#include "client/store/watcher.h"
+#include "client/store/watches.h"
+#include "client/waiter.h"
+#include "engine/errors.h"
+#include "engine/key_value.h"
+#include "snapshot/db_snapshot.h"
+#include "strata/client.h"
+
+namespace strata {
+namespace {
+
+using client::BytesIn;
+using client::CallTerms;
+using client::Channel;
+using client::NumberIn;
+using client::Renewals;
+using client::Watcher;
+using client::Watches;
+using client::WatchUpdate;
+
+// To one endpoint. Each takes memory before it is connected.
+constexpr int kConnectionsMax = 4096;
+
+constexpr std::string_view kRange = "/etcdserverpb.KV/Range";
+constexpr std::string_view kPut = "/etcdserverpb.KV/Put";
+constexpr std::string_view kDeleteRange = "/etcdserverpb.KV/DeleteRange";
+constexpr std::string_view kTxn = "/etcdserverpb.KV/Txn";
+
+// What calls go through; shared by a client and its views. The channel stays
+// until all of them are gone: calls after Close end at once.
+struct Core {
+  explicit Core(const ClientOptions& o) : options(o) {}
+  ~Core() {
+    if (channel != nullptr) Close();
+  }
+
+  void Close() {
+    closed = true;
+    client::RunOnLoop(channel->loop(), [this] {
+      watches = nullptr;
+      renewals = nullptr;
+    });
+    channel->Shutdown();
+  }
+
+  void Renew(LeaseId id, Duration timeout,
+             const Client::Done<int64_t>& done) const {
+    if (renewals == nullptr) return done(client::ClosedError());
+    renewals->Renew(id, timeout, [done](const auto& response) {
+      done(client::RenewedTtl(response));
+    });
+  }
+
+  CallTerms Terms(const CallOptions& call, bool is_read) const {
+    return {.timeout = call.timeout > Duration::zero() ? call.timeout
+                                                       : options.call_timeout,
+            .is_read = is_read,
+            .needs_leader = !(is_read && call.serializable)};
+  }
+
+  const ClientOptions options;
+  std::atomic<bool> closed = false;
+  std::unique_ptr<Channel> channel;
+  // Bound to the channel's loop; null: closed.
+  std::unique_ptr<Watches> watches;
+  std::unique_ptr<Renewals> renewals;
+};
+
+// A caller that does not want the result may pass no callback.
+template <typename T>
+Client::Done<T> OrIgnore(Client::Done<T> done) {
+  return done != nullptr ? std::move(done) : [](const StatusOr<T>&) {};
+}
+
+Status CheckClientOptions(const ClientOptions& options) {
+  if (options.env == nullptr || options.logger == nullptr) {
+    return InvalidArgumentError(
+        "ClientOptions::env and ClientOptions::logger must be non-null");
+  }
+  if (options.connections > kConnectionsMax) {
+    return InvalidArgumentError("ClientOptions::connections must be at most " +
+                                std::to_string(kConnectionsMax));
+  }
+  return Status::Ok();
+}
+
+StatusOr<WatchedChange> ToChange(const WatchUpdate::Event& event,
+                                 const std::shared_ptr<const void>& bytes) {
+  ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(event.kv));
+  WatchedChange change{
+      .is_delete = event.is_delete, .kv = {kv, bytes}, .prev = {}};
+  if (!event.prev.empty()) {
+    ASSIGN_OR_RETURN(const KeyValue prev, engine::DecodeKeyValue(event.prev));
+    change.prev.emplace(prev, bytes);
+  }
+  return change;
+}
+
+class RemoteWatchReader : public WatchReader {
+ public:
+  RemoteWatchReader(std::weak_ptr<Core> core, std::shared_ptr<Watcher> watcher)
+      : core_(std::move(core)), watcher_(std::move(watcher)) {}
+  ~RemoteWatchReader() override {
+    watcher_->Stop();
+    Post([watcher = watcher_](Watches* watches) { watcher->Detach(watches); });
+  }
+
+  StatusOr<std::optional<WatchedChanges>> Next(Duration timeout) override {
+    ASSIGN_OR_RETURN(const std::optional<WatchUpdate> batch,
+                     watcher_->Next(timeout));
+    if (watcher_->TakeWakeUp()) {
+      Post(
+          [watcher = watcher_](Watches* watches) { watcher->Attach(watches); });
+    }
+    if (!batch.has_value()) return std::optional<WatchedChanges>();
+    WatchedChanges taken{.revision = batch->revision, .changes = {}};
+    taken.changes.reserve(batch->events.size());
+    for (const WatchUpdate::Event& event : batch->events) {
+      ASSIGN_OR_RETURN(WatchedChange change, ToChange(event, batch->bytes));
+      taken.changes.push_back(std::move(change));
+    }
+    return std::optional<WatchedChanges>(std::move(taken));
+  }
+  Revision compact_revision() const override {
+    return watcher_->compact_revision();
+  }
+  void Stop() override { watcher_->Stop(); }
+
+ private:
+  // On the client's thread, if the client is still there.
+  void Post(std::function<void(Watches*)> function) {
+    const auto core = core_.lock();
+    if (core == nullptr) return;
+    core->channel->loop()->Post(
+        [core = core.get(), function = std::move(function)] {
+          if (core->watches != nullptr) function(core->watches.get());
+        });
+  }
+
+  const std::weak_ptr<Core> core_;
+  const std::shared_ptr<Watcher> watcher_;
+};
+
+client::WatchSpec ToSpec(const WatchRequest& request) {
+  return {.key = std::string(request.range.key),
+          .end = std::string(request.range.end),
+          .start = std::max(request.start, Revision()),
+          .prev_kv = request.prev_kv,
+          .progress = request.progress_notify,
+          .no_put = request.no_put,
+          .no_delete = request.no_delete};
+}
+
+// Db's calls over a core, on terms that are its own. `Base` is Db, or Client.
+template <typename Base>
+class RemoteDb : public Base {
+ public:
+  RemoteDb(std::shared_ptr<Core> core, const CallOptions& options)
+      : core_(std::move(core)), options_(options) {}
+
+  using Base::Put;
+  StatusOr<PutResult> Put(const PutRequest& request) override {
+    ASSIGN_OR_RETURN(std::string answer,
+                     Wait(kPut, client::Encode(request), /*is_read=*/false));
+    return client::DecodePut(std::move(answer));
+  }
+  using Base::Range;
+  StatusOr<RangeResult> Range(const RangeRequest& request) const override {
+    ASSIGN_OR_RETURN(
+        std::string answer,
+        Wait(kRange, client::Encode(request, options_.serializable),
+             /*is_read=*/true));
+    return client::DecodeRange(std::move(answer));
+  }
+  using Base::DeleteRange;
+  StatusOr<DeleteRangeResult> DeleteRange(
+      const DeleteRangeRequest& request) override {
+    ASSIGN_OR_RETURN(
+        std::string answer,
+        Wait(kDeleteRange, client::Encode(request), /*is_read=*/false));
+    return client::DecodeDeleteRange(std::move(answer));
+  }
+  using Base::Txn;
+  StatusOr<TxnResult> Txn(const TxnRequest& request) override {
+    RETURN_IF_ERROR(CheckTxnShape(request));
+    ASSIGN_OR_RETURN(std::string answer,
+                     Wait(kTxn, client::Encode(request, options_.serializable),
+                          client::IsRead(request)));
+    return client::DecodeTxn(std::move(answer));
+  }
+
+  StatusOr<LeaseId> GrantLease(int64_t ttl_seconds, LeaseId id) override {
+    std::string request;
+    wire::AppendInt(&request, 1, ttl_seconds);
+    wire::AppendInt(&request, 2, id.value());
+    ASSIGN_OR_RETURN(const std::string answer,
+                     Wait("/etcdserverpb.Lease/LeaseGrant", std::move(request),
+                          /*is_read=*/false));
+    return LeaseId(NumberIn(answer, 2));
+  }
+  using Base::KeepLeaseAlive;
+  StatusOr<int64_t> KeepLeaseAlive(LeaseId id) override {
+    Channel* const channel = core_->channel.get();
+    if (channel->loop()->InLoop()) return client::CallbackWaitsError();
+    client::Waiter<int64_t> waiter;
+    const Duration timeout = core_->Terms(options_, true).timeout;
+    channel->loop()->Post(
+        [&, taker = waiter.taker()] { core_->Renew(id, timeout, taker); });
+    return waiter.Wait();
+  }
+  Status RevokeLease(LeaseId id) override {
+    std::string request;
+    wire::AppendInt(&request, 1, id.value());
+    return Wait("/etcdserverpb.Lease/LeaseRevoke", std::move(request),
+                /*is_read=*/false)
+        .status();
+  }
+  StatusOr<LeaseStatus> GetLease(LeaseId id) const override {
+    std::string request;
+    wire::AppendInt(&request, 1, id.value());
+    wire::AppendUint(&request, 2, 1);  // with its keys
+    ASSIGN_OR_RETURN(const std::string answer,
+                     Wait("/etcdserverpb.Lease/LeaseTimeToLive",
+                          std::move(request), /*is_read=*/true));
+    const int64_t left = NumberIn(answer, 3);
+    if (left < 0) return errors::LeaseNotFound();
+    LeaseStatus status{.id = id,
+                       .ttl_seconds = NumberIn(answer, 4),
+                       .left = std::chrono::seconds(left),
+                       .keys = {}};
+    wire::Reader reader(answer);
+    wire::Field field;
+    while (reader.Next(&field)) {
+      if (field.number == 5) status.keys.emplace_back(field.bytes);
+    }
+    return status;
+  }
+  std::vector<LeaseId> Leases() const override {
+    auto leases = AllLeases();
+    if (leases.ok()) return std::move(*leases);
+    core_->options.logger->Warn("the leases cannot be listed",
+                                {{"error", leases.status()}});
+    return {};
+  }
+
+  using Base::Watch;
+  StatusOr<std::unique_ptr<WatchReader>> Watch(
+      const WatchRequest& request) override {
+    if (core_->channel->loop()->InLoop()) return client::CallbackWaitsError();
+    auto reader = BeginWatch(request, /*on_ready=*/nullptr);
+    // The first that it says is that it has begun.
+    const Duration timeout = core_->Terms(options_, true).timeout;
+    ASSIGN_OR_RETURN(
+        const auto begun,
+        reader->Next(timeout > Duration::zero() ? timeout : Duration::max()));
+    if (begun.has_value())
+      return std::unique_ptr<WatchReader>(std::move(reader));
+    return UnavailableError("no member has begun the watch in time");
+  }
+
+  Status Compact(Revision revision) override {
+    std::string request;
+    wire::AppendInt(&request, 1, revision.value());
+    return Wait("/etcdserverpb.KV/Compact", std::move(request),
+                /*is_read=*/false)
+        .status();
+  }
+  Status Snapshot(const std::string& path) override {
+    return snapshot::WriteDbSnapshotFile(
+        core_->options.env, path, [this](const snapshot::ByteSink& sink) {
+          return client::DownloadSnapshot(
+              core_->channel.get(), core_->Terms(options_, /*is_read=*/true),
+              /*limit=*/Duration::zero(),
+              [&](const client::DownloadPiece& piece) {
+                return sink(piece.bytes);
+              });
+        });
+  }
+  StatusOr<ShrinkProgress> Shrink(
+      std::function<bool(const ShrinkProgress&)> progress) override;
+
+  Revision revision() const override {
+    RangeRequest request;
+    request.range.key = std::string_view("\0", 1);
+    request.count_only = true;
+    const auto now = Range(request);
+    return now.ok() ? now->revision : Revision();
+  }
+  Status Close() override { return Status::Ok(); }
+  bool closed() const override { return core_->closed; }
+
+ protected:
+  StatusOr<std::string> Wait(std::string_view method, std::string request,
+                             bool is_read) const {
+    return core_->channel->CallAndWait(method, std::move(request),
+                                       core_->Terms(options_, is_read));
+  }
+  StatusOr<std::vector<LeaseId>> AllLeases() const {
+    ASSIGN_OR_RETURN(const std::string answer,
+                     Wait("/etcdserverpb.Lease/LeaseLeases", "",
+                          /*is_read=*/true));
+    std::vector<LeaseId> leases;
+    wire::Reader reader(answer);
+    wire::Field field;
+    while (reader.Next(&field)) {
+      if (field.number == 2) leases.emplace_back(NumberIn(field.bytes, 1));
+    }
+    return leases;
+  }
+  std::unique_ptr<WatchReader> BeginWatch(const WatchRequest& request,
+                                          std::function<void()> on_ready) {
+    auto watcher =
+        std::make_shared<Watcher>(ToSpec(request), std::move(on_ready));
+    core_->channel->loop()->Post([core = core_.get(), watcher] {
+      if (core->watches != nullptr) return watcher->Attach(core->watches.get());
+      watcher->End(client::ClosedError(), Revision());
+    });
+    return std::make_unique<RemoteWatchReader>(core_, std::move(watcher));
+  }
+
+  const std::shared_ptr<Core> core_;
+  const CallOptions options_;
+};
+
+// Members shrink their files one after the other, as each stands still while it
+// does.
+template <typename Base>
+StatusOr<ShrinkProgress> RemoteDb<Base>::Shrink(
+    std::function<bool(const ShrinkProgress&)> progress) {
+  ShrinkProgress reached;
+  for (const std::string& endpoint : core_->channel->endpoints()) {
+    CallTerms terms = core_->Terms(options_, /*is_read=*/false);
+    terms.needs_leader = false;
+    terms.endpoint = endpoint;
+    CallTerms without_end = terms;  // it takes as long as the file is large
+    without_end.timeout = client::kNoTimeout;
+    RETURN_IF_ERROR(core_->channel
+                        ->CallAndWait("/etcdserverpb.Maintenance/Defragment",
+                                      "", without_end)
+                        .status());
+    ASSIGN_OR_RETURN(const std::string status,
+                     core_->channel->CallAndWait(
+                         "/etcdserverpb.Maintenance/Status", "", terms));
+    reached.file_bytes = std::max(reached.file_bytes,
+                                  static_cast<uint64_t>(NumberIn(status, 3)));
+    reached.live_bytes = std::max(reached.live_bytes,
+                                  static_cast<uint64_t>(NumberIn(status, 9)));
+    if (progress != nullptr && !progress(reached)) {
+      return Status(Code::kCanceled, "called off");
+    }
+  }
+  if (core_->closed) return client::ClosedError();  // it has no endpoints
+  reached.done = true;
+  return reached;
+}
+
+class ClientImpl : public RemoteDb<Client> {
+ public:
+  explicit ClientImpl(std::shared_ptr<Core> core)
+      : RemoteDb<Client>(std::move(core), CallOptions()) {}
+  ~ClientImpl() override { core_->Close(); }
+
+  using RemoteDb<Client>::Put;
+  void Put(const PutRequest& request, Done<PutResult> done,
+           const CallOptions& options) override {
+    Begin(kPut, client::Encode(request), core_->Terms(options, false),
+          client::DecodePut, std::move(done));
+  }
+  using RemoteDb<Client>::Range;
+  void Range(const RangeRequest& request, Done<RangeResult> done,
+             const CallOptions& options) const override {
+    Begin(kRange, client::Encode(request, options.serializable),
+          core_->Terms(options, true), client::DecodeRange, std::move(done));
+  }
+  using RemoteDb<Client>::DeleteRange;
+  void DeleteRange(const DeleteRangeRequest& request,
+                   Done<DeleteRangeResult> done,
+                   const CallOptions& options) override {
+    Begin(kDeleteRange, client::Encode(request), core_->Terms(options, false),
+          client::DecodeDeleteRange, std::move(done));
+  }
+  using RemoteDb<Client>::Txn;
+  void Txn(const TxnRequest& request, Done<TxnResult> done,
+           const CallOptions& options) override {
+    if (Status shape = CheckTxnShape(request); !shape.ok()) {
+      return core_->channel->loop()->Post(
+          [shape, done = OrIgnore(std::move(done))] { done(shape); });
+    }
+    Begin(kTxn, client::Encode(request, options.serializable),
+          core_->Terms(options, client::IsRead(request)), client::DecodeTxn,
+          std::move(done));
+  }
+  using RemoteDb<Client>::KeepLeaseAlive;
+  void KeepLeaseAlive(LeaseId id, Done<int64_t> done) override {
+    core_->channel->loop()->Post(
+        [core = core_.get(), id, done = OrIgnore(std::move(done))] {
+          core->Renew(id, core->options.call_timeout, done);
+        });
+  }
+  using RemoteDb<Client>::Watch;
+  StatusOr<std::unique_ptr<WatchReader>> Watch(
+      const WatchRequest& request, std::function<void()> on_ready) override {
+    if (core_->closed) return client::ClosedError();
+    return BeginWatch(request, std::move(on_ready));
+  }
+
+  std::unique_ptr<Db> With(const CallOptions& options) override {
+    return std::make_unique<RemoteDb<Db>>(core_, options);
+  }
+  StatusOr<std::vector<LeaseId>> ListLeases() const override {
+    return AllLeases();
+  }
+  StatusOr<std::vector<ClusterMember>> Members() const override;
+  Status SyncEndpoints() override;
+  std::vector<std::string> endpoints() const override {
+    return core_->channel->endpoints();
+  }
+  StatusOr<std::string> Call(std::string_view method, std::string request,
+                             const CallOptions& options) override {
+    return core_->channel->CallAndWait(method, std::move(request),
+                                       core_->Terms(options, false));
+  }
+  Status Close() override {
+    core_->Close();
+    return Status::Ok();
+  }
+
+ private:
+  template <typename Result>
+  void Begin(std::string_view method, std::string&& request,
+             const CallTerms& terms, StatusOr<Result> (*decode)(std::string),
+             Done<Result> done) const {
+    core_->channel->Call(method, std::move(request), terms,
+                         [decode, done = OrIgnore(std::move(done))](
+                             StatusOr<std::string> answer) {
+                           if (!answer.ok()) return done(answer.status());
+                           done(decode(std::move(*answer)));
+                         });
+  }
+};
+
+StatusOr<std::vector<ClusterMember>> ClientImpl::Members() const {
+  ASSIGN_OR_RETURN(
+      const std::string answer,
+      Wait("/etcdserverpb.Cluster/MemberList", "", /*is_read=*/true));
+  std::vector<ClusterMember> members;
+  wire::Reader reader(answer);
+  wire::Field field;
+  while (reader.Next(&field)) {
+    if (field.number != 2) continue;
+    ClusterMember& member = members.emplace_back();
+    wire::Reader fields(field.bytes);
+    wire::Field each;
+    while (fields.Next(&each)) {
+      if (each.number == 1) member.id = MemberId(each.varint);
+      if (each.number == 2) member.name = std::string(each.bytes);
+      if (each.number == 3) member.peer_urls.emplace_back(each.bytes);
+      if (each.number == 4) member.client_urls.emplace_back(each.bytes);
+      if (each.number == 5) member.is_learner = each.varint != 0;
+    }
+  }
+  return members;
+}
+
+Status ClientImpl::SyncEndpoints() {
+  ASSIGN_OR_RETURN(const std::vector<ClusterMember> members, Members());
+  std::vector<std::string> endpoints;
+  for (const ClusterMember& member : members) {
+    // A learner answers few calls.
+    if (member.is_learner) continue;
+    endpoints.insert(endpoints.end(), member.client_urls.begin(),
+                     member.client_urls.end());
+  }
+  if (endpoints.empty()) {
+    return FailedPreconditionError("no member tells where it serves clients");
+  }
+  return core_->channel->SetEndpoints(endpoints);
+}
+
+}  // namespace
+
+StatusOr<std::unique_ptr<Client>> Client::Connect(
+    const ClientOptions& options) {
+  RETURN_IF_ERROR(CheckClientOptions(options));
+  auto core = std::make_shared<Core>(options);
+  ASSIGN_OR_RETURN(core->channel, Channel::New(options));
+  client::RunOnLoop(core->channel->loop(), [&] {
+    core->watches = std::make_unique<Watches>(core->channel.get());
+    core->renewals = std::make_unique<Renewals>(core->channel.get());
+  });
+  return std::make_unique<ClientImpl>(std::move(core));
+}
+
+StatusOr<std::unique_ptr<Client>> Client::Connect(const std::string& endpoint) {
+  ClientOptions options;
+  options.endpoints = {endpoint};
+  return Connect(options);
+}
+
+}  // namespace strata

@@ -1,0 +1,214 @@
+#include "client/members.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "client/refusals.h"
+
+namespace strata::client {
+namespace {
+
+constexpr Duration kRestMin = std::chrono::milliseconds(50);
+constexpr Duration kRestMax = std::chrono::seconds(5);
+// While a call waits for somebody to be up.
+constexpr Duration kRestWanted = std::chrono::milliseconds(250);
+constexpr Duration kAvoided = std::chrono::seconds(1);
+// Connections to endpoints that only calls have named.
+constexpr size_t kNamedMax = 64;
+// So many calls of one turn go over one connection.
+constexpr size_t kTogetherMax = 32;
+
+std::shared_ptr<Member> FindIn(
+    const std::vector<std::shared_ptr<Member>>& members,
+    const std::string& endpoint) {
+  for (const auto& member : members) {
+    if (member->endpoint.name == endpoint) return member;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+Members::Members(Loop* loop, Connector* connector, const ClientOptions& options,
+                 uint64_t random_seed, std::function<void()> up)
+    : loop_(loop),
+      connector_(connector),
+      logger_(options.logger),
+      tls_(!options.tls.empty()),
+      connections_(static_cast<size_t>(std::max(options.connections, 1))),
+      up_(std::move(up)),
+      random_(random_seed) {}
+
+Members::~Members() = default;
+
+Status Members::Set(const std::vector<std::string>& endpoints) {
+  if (endpoints.empty()) return InvalidArgumentError("no endpoint was given");
+  std::vector<rpc::Endpoint> parsed;
+  for (const std::string& each : endpoints) {
+    ASSIGN_OR_RETURN(rpc::Endpoint endpoint, rpc::ParseEndpoint(each, tls_));
+    const auto same = [&](const auto& e) { return e.name == endpoint.name; };
+    if (std::ranges::any_of(parsed, same)) continue;
+    parsed.push_back(std::move(endpoint));
+  }
+  std::vector<std::shared_ptr<Member>> before = std::move(members_);
+  members_.clear();
+  for (size_t i = 0; i < connections_ * parsed.size(); ++i) {
+    const rpc::Endpoint& endpoint = parsed[i % parsed.size()];
+    auto member = FindIn(before, endpoint.name);
+    std::erase(before, member);
+    if (member == nullptr) member = std::make_shared<Member>(endpoint);
+    members_.push_back(std::move(member));
+  }
+  // Clients that start together do not all begin with the same member.
+  column_ = random_.Below(parsed.size());
+  return Status::Ok();
+}
+
+std::vector<std::string> Members::names() const {
+  std::vector<std::string> names;
+  names.reserve(members_.size() / connections_);
+  for (size_t i = 0; i < members_.size() / connections_; ++i) {
+    names.push_back(members_[i]->endpoint.name);
+  }
+  return names;
+}
+
+StatusOr<std::shared_ptr<Member>> Members::Named(const std::string& endpoint) {
+  ASSIGN_OR_RETURN(rpc::Endpoint parsed, rpc::ParseEndpoint(endpoint, tls_));
+  for (const auto* members : {&members_, &named_}) {
+    if (auto member = FindIn(*members, parsed.name)) return member;
+  }
+  if (named_.size() == kNamedMax) named_.erase(named_.begin());
+  named_.push_back(std::make_shared<Member>(std::move(parsed)));
+  return named_.back();
+}
+
+size_t Members::NextRow() {
+  if (connections_ == 1) return 0;
+  const size_t endpoints = members_.size() / connections_;
+  if (together_ % (kTogetherMax * endpoints) == 0) {
+    row_ = (row_ + 1) % connections_;
+  }
+  if (together_++ == 0) {
+    loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
+      if (!alive.expired()) together_ = 0;
+    });
+  }
+  return row_;
+}
+
+std::shared_ptr<Member> Members::Pick(const std::shared_ptr<Member>& only,
+                                      const std::shared_ptr<Member>& last) {
+  if (only != nullptr) {
+    if (only->up) return only;
+    Want(only);
+    return nullptr;
+  }
+  const Time now = loop_->Now();
+  const size_t row = NextRow();
+  const size_t endpoints = members_.size() / connections_;
+  std::shared_ptr<Member> second_best;
+  for (size_t i = 0; i < members_.size(); ++i) {
+    const size_t column = (column_ + i) % endpoints;
+    const auto& member =
+        members_[(row + i / endpoints) % connections_ * endpoints + column];
+    if (!member->up) {
+      Want(member);
+    } else if (member == last || now < member->avoided_until) {
+      if (second_best == nullptr) second_best = member;
+    } else {
+      column_ = (column + 1) % endpoints;
+      return member;
+    }
+  }
+  return second_best;
+}
+
+void Members::Avoid(Member* member) {
+  member->avoided_until = loop_->Now() + kAvoided;
+}
+
+std::string Members::WhyNone(const std::shared_ptr<Member>& only) const {
+  std::string why;
+  for (const auto& member : only == nullptr ? members_ : std::vector{only}) {
+    why += (why.empty() ? "" : "; ") + member->endpoint.name + ": " +
+           (member->failure.ok() ? "no response" : member->failure.message());
+  }
+  return why;
+}
+
+void Members::Want(const std::shared_ptr<Member>& member) {
+  if (member->connection != nullptr) return;
+  if (member->rests == 0) return Dial(member);
+  if (member->rests_until <= loop_->Now() + kRestWanted) return;
+  loop_->Cancel(member->rests);
+  DialAfter(kRestWanted, member);
+}
+
+void Members::DialAfter(Duration rest, const std::shared_ptr<Member>& member) {
+  member->rests_until = loop_->Now() + rest;
+  member->rests =
+      loop_->After(rest, [this, alive = std::weak_ptr<bool>(alive_), member] {
+        if (!alive.expired()) Dial(member);
+      });
+}
+
+void Members::Dial(const std::shared_ptr<Member>& member) {
+  member->rests = 0;
+  if (!IsWanted(member.get())) return;
+  // The connection may live longer than this, for calls that it still has.
+  const std::weak_ptr<bool> alive = alive_;
+  const std::weak_ptr<Member> weak = member;
+  member->connection = connector_->Connect(
+      member->endpoint, {.up =
+                             [this, alive, weak] {
+                               const auto one = weak.lock();
+                               if (alive.expired() || one == nullptr) return;
+                               one->up = true;
+                               one->rest = Duration::zero();
+                               one->failure = Status::Ok();
+                               up_();
+                             },
+                         .down =
+                             [this, alive, weak](const Status& why) {
+                               const auto one = weak.lock();
+                               if (alive.expired() || one == nullptr) return;
+                               WentDown(one, why);
+                             }});
+}
+
+void Members::WentDown(const std::shared_ptr<Member>& member,
+                       const Status& why) {
+  const bool was_up = std::exchange(member->up, false);
+  member->connection = nullptr;
+  if (std::exchange(member->failure, why) != why && !was_up) {
+    // Unlike an outage, a mistake in the TLS settings does not end by itself.
+    const LogLevel level = Mentions(why, "tls:") || Mentions(why, "https://")
+                               ? LogLevel::kWarn
+                               : LogLevel::kInfo;
+    if (logger_->Enabled(level)) {
+      logger_->Log(level, "cannot connect to an endpoint",
+                   {{"endpoint", member->endpoint.name}, {"error", why}});
+    }
+  }
+  // One that worked until now is dialled again at once: it may only have
+  // restarted.
+  member->rest = std::clamp(member->rest * 2, kRestMin, kRestMax);
+  const Duration rest =
+      was_up ? kRestMin
+             : member->rest / 2 +
+                   Duration(static_cast<int64_t>(random_.Below(
+                       static_cast<uint64_t>(member->rest.count() / 2 + 1))));
+  DialAfter(rest, member);
+}
+
+bool Members::IsWanted(const Member* member) const {
+  return std::ranges::any_of(
+             members_,
+             [&](const auto& each) { return each.get() == member; }) ||
+         std::ranges::any_of(
+             named_, [&](const auto& each) { return each.get() == member; });
+}
+
+}  // namespace strata::client

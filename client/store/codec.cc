@@ -1,0 +1,280 @@
+#include "client/store/codec.h"
+
+#include <algorithm>
+#include <type_traits>
+#include <utility>
+
+#include "base/wire.h"
+
+namespace strata::client {
+namespace {
+
+using Pin = std::shared_ptr<const void>;
+
+void AddBytes(std::string* out, uint32_t field, std::string_view value) {
+  if (!value.empty()) wire::AppendBytes(out, field, value);
+}
+void AddInt(std::string* out, uint32_t field, int64_t value) {
+  if (value != 0) wire::AppendInt(out, field, value);
+}
+void AddBool(std::string* out, uint32_t field, bool value) {
+  if (value) wire::AppendUint(out, field, 1);
+}
+
+// etcd's numbers: KEY, VERSION, CREATE, MOD, VALUE and NONE, ASCEND, DESCEND.
+static_assert(static_cast<int>(SortTarget::kValue) == 4);
+static_assert(static_cast<int>(SortOrder::kDescend) == 2);
+// EQUAL, GREATER, LESS, NOT_EQUAL and VERSION, CREATE, MOD, VALUE, LEASE.
+static_assert(static_cast<int>(CompareResult::kNotEqual) == 3);
+static_assert(static_cast<int>(CompareTarget::kLease) == 4);
+
+std::string EncodeCompare(const Compare& compare) {
+  std::string out;
+  AddInt(&out, 1, static_cast<int>(compare.result));
+  AddInt(&out, 2, static_cast<int>(compare.target));
+  AddBytes(&out, 3, compare.range.key);
+  // One of several fields: it is there also when it is zero.
+  switch (compare.target) {
+    case CompareTarget::kVersion:
+      wire::AppendInt(&out, 4, compare.number);
+      break;
+    case CompareTarget::kCreate:
+      wire::AppendInt(&out, 5, compare.number);
+      break;
+    case CompareTarget::kMod:
+      wire::AppendInt(&out, 6, compare.number);
+      break;
+    case CompareTarget::kValue:
+      wire::AppendBytes(&out, 7, compare.value);
+      break;
+    case CompareTarget::kLease:
+      wire::AppendInt(&out, 8, compare.number);
+      break;
+  }
+  AddBytes(&out, 64, compare.range.end);
+  return out;
+}
+
+std::string EncodeOp(const Op& op, bool serializable) {
+  std::string out;
+  std::visit(
+      [&](const auto& request) {
+        using Request = std::decay_t<decltype(request)>;
+        if constexpr (std::is_same_v<Request, RangeRequest>) {
+          wire::AppendBytes(&out, 1, Encode(request, serializable));
+        } else if constexpr (std::is_same_v<Request, PutRequest>) {
+          wire::AppendBytes(&out, 2, Encode(request));
+        } else if constexpr (std::is_same_v<Request, DeleteRangeRequest>) {
+          wire::AppendBytes(&out, 3, Encode(request));
+        } else {
+          wire::AppendBytes(&out, 4, Encode(*request, serializable));
+        }
+      },
+      op);
+  return out;
+}
+
+Status NoMessage() {
+  return DataLossError("the member's answer cannot be decoded");
+}
+
+// Calls `take(field)` for each field of a message.
+template <typename Take>
+Status ForEach(std::string_view message, const Take& take) {
+  wire::Reader reader(message);
+  wire::Field field;
+  while (reader.Next(&field)) take(field);
+  return reader.ok() ? Status::Ok() : NoMessage();
+}
+
+Revision RevisionOf(std::string_view header) {
+  return Revision(NumberIn(header, 3));
+}
+
+Status Read(std::string_view message, const Pin& pin, RangeResult* result) {
+  result->pin = pin;
+  return ForEach(message, [&](const wire::Field& field) {
+    if (field.number == 1) result->revision = RevisionOf(field.bytes);
+    if (field.number == 2) result->kvs.push_back(field.bytes);
+    if (field.number == 3) result->more = field.varint != 0;
+    if (field.number == 4) result->count = static_cast<int64_t>(field.varint);
+  });
+}
+
+// What was there before a change, which has no header of its own.
+void AddPrev(std::string_view kv, const Pin& pin, RangeResult* prev) {
+  prev->pin = pin;
+  prev->kvs.push_back(kv);
+  prev->count = static_cast<int64_t>(prev->kvs.size());
+}
+
+Status Read(std::string_view message, const Pin& pin, PutResult* result) {
+  return ForEach(message, [&](const wire::Field& field) {
+    if (field.number == 1) result->revision = RevisionOf(field.bytes);
+    if (field.number == 2) AddPrev(field.bytes, pin, &result->prev);
+  });
+}
+
+Status Read(std::string_view message, const Pin& pin,
+            DeleteRangeResult* result) {
+  return ForEach(message, [&](const wire::Field& field) {
+    if (field.number == 1) result->revision = RevisionOf(field.bytes);
+    if (field.number == 2) result->deleted = static_cast<int64_t>(field.varint);
+    if (field.number == 3) AddPrev(field.bytes, pin, &result->prev);
+  });
+}
+
+Status Read(std::string_view message, const Pin& pin, TxnResult* result);
+
+template <typename Result>
+StatusOr<OpResult> ReadOp(std::string_view message, const Pin& pin) {
+  Result result;
+  RETURN_IF_ERROR(Read(message, pin, &result));
+  return OpResult(std::move(result));
+}
+
+StatusOr<OpResult> ReadOp(std::string_view response, const Pin& pin) {
+  wire::Reader reader(response);
+  wire::Field field;
+  if (!reader.Next(&field)) return NoMessage();
+  switch (field.number) {
+    case 1:
+      return ReadOp<RangeResult>(field.bytes, pin);
+    case 2:
+      return ReadOp<PutResult>(field.bytes, pin);
+    case 3:
+      return ReadOp<DeleteRangeResult>(field.bytes, pin);
+    case 4: {
+      auto nested = std::make_unique<TxnResult>();
+      RETURN_IF_ERROR(Read(field.bytes, pin, nested.get()));
+      return OpResult(std::move(nested));
+    }
+    default:
+      return NoMessage();
+  }
+}
+
+Status Read(std::string_view message, const Pin& pin, TxnResult* result) {
+  Status wrong;
+  RETURN_IF_ERROR(ForEach(message, [&](const wire::Field& field) {
+    if (field.number == 1) result->revision = RevisionOf(field.bytes);
+    if (field.number == 2) result->succeeded = field.varint != 0;
+    if (field.number != 3) return;
+    StatusOr<OpResult> response = ReadOp(field.bytes, pin);
+    if (!response.ok()) wrong = response.status();
+    if (response.ok()) result->responses.push_back(std::move(*response));
+  }));
+  return wrong;
+}
+
+template <typename Result>
+StatusOr<Result> Decode(std::string answer) {
+  const auto bytes = std::make_shared<const std::string>(std::move(answer));
+  Result result;
+  RETURN_IF_ERROR(Read(*bytes, bytes, &result));
+  return result;
+}
+
+}  // namespace
+
+std::string Encode(const RangeRequest& request, bool serializable) {
+  std::string out;
+  AddBytes(&out, 1, request.range.key);
+  AddBytes(&out, 2, request.range.end);
+  AddInt(&out, 3, request.limit);
+  AddInt(&out, 4, request.revision.value());
+  AddInt(&out, 5, static_cast<int>(request.sort_order));
+  AddInt(&out, 6, static_cast<int>(request.sort_target));
+  AddBool(&out, 7, serializable);
+  AddBool(&out, 8, request.keys_only);
+  AddBool(&out, 9, request.count_only);
+  AddInt(&out, 10, request.min_mod_revision.value());
+  AddInt(&out, 11, request.max_mod_revision.value());
+  AddInt(&out, 12, request.min_create_revision.value());
+  AddInt(&out, 13, request.max_create_revision.value());
+  return out;
+}
+
+std::string Encode(const PutRequest& request) {
+  std::string out;
+  out.reserve(request.key.size() + request.value.size() + 32);
+  AddBytes(&out, 1, request.key);
+  AddBytes(&out, 2, request.value);
+  AddInt(&out, 3, request.lease.value());
+  AddBool(&out, 4, request.prev_kv);
+  AddBool(&out, 5, request.ignore_value);
+  AddBool(&out, 6, request.ignore_lease);
+  return out;
+}
+
+std::string Encode(const DeleteRangeRequest& request) {
+  std::string out;
+  AddBytes(&out, 1, request.range.key);
+  AddBytes(&out, 2, request.range.end);
+  AddBool(&out, 3, request.prev_kv);
+  return out;
+}
+
+std::string Encode(const TxnRequest& request, bool serializable) {
+  std::string out;
+  for (const Compare& compare : request.compare) {
+    wire::AppendBytes(&out, 1, EncodeCompare(compare));
+  }
+  for (const Op& op : request.success) {
+    wire::AppendBytes(&out, 2, EncodeOp(op, serializable));
+  }
+  for (const Op& op : request.failure) {
+    wire::AppendBytes(&out, 3, EncodeOp(op, serializable));
+  }
+  return out;
+}
+
+bool IsRead(const TxnRequest& request) {
+  const auto reads = [](const Op& op) {
+    if (const auto* nested = std::get_if<std::unique_ptr<TxnRequest>>(&op)) {
+      return IsRead(**nested);
+    }
+    return std::holds_alternative<RangeRequest>(op);
+  };
+  return std::ranges::all_of(request.success, reads) &&
+         std::ranges::all_of(request.failure, reads);
+}
+
+StatusOr<RangeResult> DecodeRange(std::string answer) {
+  return Decode<RangeResult>(std::move(answer));
+}
+StatusOr<PutResult> DecodePut(std::string answer) {
+  return Decode<PutResult>(std::move(answer));
+}
+StatusOr<DeleteRangeResult> DecodeDeleteRange(std::string answer) {
+  return Decode<DeleteRangeResult>(std::move(answer));
+}
+StatusOr<TxnResult> DecodeTxn(std::string answer) {
+  return Decode<TxnResult>(std::move(answer));
+}
+
+int64_t NumberIn(std::string_view message, uint32_t number) {
+  uint64_t found = 0;
+  wire::Reader reader(message);
+  wire::Field field;
+  while (reader.Next(&field)) {
+    if (field.number == number) found = field.varint;
+  }
+  return static_cast<int64_t>(found);
+}
+
+std::string_view BytesIn(std::string_view message, uint32_t number) {
+  std::string_view found;
+  wire::Reader reader(message);
+  wire::Field field;
+  while (reader.Next(&field)) {
+    if (field.number == number) found = field.bytes;
+  }
+  return found;
+}
+
+Revision RevisionIn(std::string_view answer) {
+  return RevisionOf(BytesIn(answer, 1));
+}
+
+}  // namespace strata::client

@@ -1,0 +1,332 @@
+#include "client/store/watches.h"
+
+#include <algorithm>
+
+#include "base/wire.h"
+#include "client/refusals.h"
+#include "client/store/codec.h"
+#include "engine/errors.h"
+
+namespace strata::client {
+namespace {
+
+using Kind = WatchUpdate::Kind;
+
+// With more streams, the watches of the oldest one move to the newest.
+constexpr size_t kStreamsMax = 16;
+// The watch ID of a response that concerns the whole stream.
+constexpr int64_t kWholeStream = -1;
+
+// Fields of WatchRequest and WatchResponse.
+enum RequestField { kCreate = 1, kCancel = 2, kRequestProgress = 3 };
+enum ResponseField {
+  kHeader = 1,
+  kWatchId = 2,
+  kIsCreated = 3,
+  kIsCanceled = 4,
+  kCompactRevision = 5,
+  kCancelReason = 6,
+  kEvent = 11,
+};
+
+std::string Request(RequestField field, std::string_view body) {
+  std::string request;
+  wire::AppendBytes(&request, field, body);
+  return request;
+}
+
+std::string CreateRequest(const WatchSpec& spec) {
+  std::string create;
+  // An empty key means the smallest one.
+  wire::AppendBytes(&create, 1,
+                    spec.key.empty() ? std::string(1, '\0') : spec.key);
+  if (!spec.end.empty()) wire::AppendBytes(&create, 2, spec.end);
+  if (spec.start != Revision()) wire::AppendInt(&create, 3, spec.start.value());
+  // Progress notifications keep a quiet watch ahead of compactions.
+  wire::AppendUint(&create, 4, 1);
+  if (spec.no_put) wire::AppendUint(&create, 5, 0);
+  if (spec.no_delete) wire::AppendUint(&create, 5, 1);
+  if (spec.prev_kv) wire::AppendUint(&create, 6, 1);
+  return Request(kCreate, create);
+}
+
+std::string CancelRequest(int64_t member_id) {
+  std::string cancel;
+  wire::AppendInt(&cancel, 1, member_id);
+  return Request(kCancel, cancel);
+}
+
+WatchUpdate::Event DecodeEvent(std::string_view bytes) {
+  WatchUpdate::Event event;
+  wire::Reader reader(bytes);
+  wire::Field field;
+  while (reader.Next(&field)) {
+    if (field.number == 1) event.is_delete = field.varint != 0;
+    if (field.number == 2) event.kv = field.bytes;
+    if (field.number == 3) event.prev = field.bytes;
+  }
+  return event;
+}
+
+Revision RevisionOfEvent(const WatchUpdate::Event& event) {
+  return Revision(NumberIn(event.kv, 3));
+}
+
+// A member gives a text for a canceled watch, but no code.
+Status CancelError(std::string_view response) {
+  if (NumberIn(response, kCompactRevision) > 0) return errors::Compacted();
+  const std::string reason(BytesIn(response, kCancelReason));
+  if (reason.empty()) {
+    return Status(Code::kCanceled, "the member canceled the watch");
+  }
+  const bool denied = reason.find("permission denied") != std::string::npos;
+  return Status(denied ? Code::kPermissionDenied : Code::kInvalidArgument,
+                reason);
+}
+
+struct Response {
+  int64_t id = 0;
+  bool created = false;
+  WatchUpdate update = {};
+};
+
+Response DecodeResponse(std::string message) {
+  Response response;
+  WatchUpdate& update = response.update;
+  update.bytes = std::make_shared<const std::string>(std::move(message));
+  bool canceled = false;
+  wire::Reader reader(*update.bytes);
+  wire::Field field;
+  while (reader.Next(&field)) {
+    const auto number = static_cast<int64_t>(field.varint);
+    if (field.number == kHeader) {
+      update.revision = Revision(NumberIn(field.bytes, 3));
+    }
+    if (field.number == kWatchId) response.id = number;
+    if (field.number == kIsCreated) response.created = number != 0;
+    if (field.number == kIsCanceled) canceled = number != 0;
+    if (field.number == kCompactRevision) update.compacted = Revision(number);
+    if (field.number == kEvent) {
+      update.events.push_back(DecodeEvent(field.bytes));
+    }
+  }
+  if (canceled) update.status = CancelError(*update.bytes);
+  update.kind = canceled                      ? Kind::kCanceled
+                : response.created            ? Kind::kCreated
+                : !update.events.empty()      ? Kind::kEvents
+                : response.id == kWholeStream ? Kind::kSynced
+                                              : Kind::kProgress;
+  return response;
+}
+
+WatchUpdate WithoutEventsBefore(Revision start, std::string_view response) {
+  std::string rest;
+  wire::AppendBytes(&rest, kHeader, BytesIn(response, kHeader));
+  wire::Reader reader(response);
+  wire::Field field;
+  while (reader.Next(&field)) {
+    if (field.number == kEvent &&
+        RevisionOfEvent(DecodeEvent(field.bytes)) >= start) {
+      wire::AppendBytes(&rest, kEvent, field.bytes);
+    }
+  }
+  return DecodeResponse(std::move(rest)).update;
+}
+
+WatchUpdate Cancellation(const Status& why) {
+  std::string response;
+  wire::AppendUint(&response, kIsCanceled, 1);
+  wire::AppendBytes(&response, kCancelReason, why.message());
+  return {.kind = Kind::kCanceled,
+          .status = why,
+          .bytes = std::make_shared<const std::string>(std::move(response))};
+}
+
+}  // namespace
+
+Watches::Watches(Channel* channel) : opener_(channel, [this] { Place(); }) {}
+
+Watches::~Watches() {
+  *alive_ = false;
+  links_.clear();
+  for (const auto& [id, watch] : std::exchange(watches_, {})) {
+    watch->sink(Cancellation(ClosedError()));
+  }
+}
+
+Watches::Id Watches::Add(WatchSpec spec, Sink sink) {
+  const Id id = ++last_id_;
+  watches_[id] = std::make_shared<Watch>(
+      Watch{.spec = std::move(spec), .sink = std::move(sink)});
+  waiting_.insert(id);
+  Place();
+  return id;
+}
+
+std::optional<WatchSpec> Watches::Remove(Id id) {
+  const auto found = watches_.find(id);
+  if (found == watches_.end()) return std::nullopt;
+  const std::shared_ptr<Watch> watch = found->second;
+  if (watch->member_id.has_value()) {
+    watch->link->stream->Write(CancelRequest(*watch->member_id));
+  }
+  Unlink(id);
+  waiting_.erase(id);
+  watches_.erase(found);
+  return watch->spec;
+}
+
+void Watches::RequestProgress() {
+  for (Link& link : links_) {
+    link.synced.reset();
+    link.stream->Write(Request(kRequestProgress, ""));
+  }
+}
+
+void Watches::ReadMore() {
+  for (const Link& link : links_) link.stream->ReadMore();
+}
+
+void Watches::Place() {
+  if (waiting_.empty() || opener_.backing_off()) return;
+  if (current_ == nullptr) {
+    Link* const link = current_ = &links_.emplace_back();
+    link->stream = opener_.Open(
+        "/etcdserverpb.Watch/Watch", /*wait=*/Duration::zero(),
+        [this, link](std::string_view bytes) { return OnMessage(link, bytes); },
+        [this, link](const Status& why) {
+          Break(link, why, /*resume=*/opener_.Retry(why));
+        });
+  }
+  for (const Id id : std::exchange(waiting_, {})) {
+    Watch& watch = *watches_.at(id);
+    watch.link = current_;
+    current_->watches.insert(id);
+    current_->creating.push_back(id);
+    current_->stream->Write(CreateRequest(watch.spec));
+  }
+}
+
+void Watches::Unlink(Id id) {
+  Watch& watch = *watches_.at(id);
+  Link* const link = std::exchange(watch.link, nullptr);
+  if (link == nullptr) return;
+  waiting_.insert(id);
+  if (watch.member_id.has_value()) link->running.erase(*watch.member_id);
+  watch.member_id.reset();
+  link->watches.erase(id);
+  if (!link->watches.empty()) return;
+  if (link == current_) current_ = nullptr;
+  links_.remove_if([link](const Link& each) { return &each == link; });
+}
+
+bool Watches::OnMessage(Link* link, std::string_view message) {
+  auto [member_id, created, update] = DecodeResponse(std::string(message));
+  if (update.kind == Kind::kSynced) return OnSynced(link, std::move(update));
+  Id id = 0;
+  if (created && !link->creating.empty()) {
+    id = link->creating.front();
+    link->creating.pop_front();
+  } else if (!created && link->running.contains(member_id)) {
+    id = link->running[member_id];
+  }
+  if (!link->watches.contains(id)) {  // it was removed
+    if (update.kind == Kind::kCreated) {
+      link->stream->Write(CancelRequest(member_id));
+    }
+    return true;
+  }
+  if (update.kind == Kind::kCanceled) {
+    return OnCanceled(link, id, std::move(update));
+  }
+  if (!created) return OnEvents(id, std::move(update));
+  opener_.Succeeded();
+  link->running[member_id] = id;
+  link->synced.reset();  // it did not cover this watch
+  Watch& watch = *watches_.at(id);
+  watch.member_id = member_id;
+  watch.denied = false;
+  if (watch.spec.start == Revision()) watch.spec.start = update.revision + 1;
+  return Deliver(id, std::move(update));
+}
+
+bool Watches::OnEvents(Id id, WatchUpdate update) {
+  WatchSpec& spec = watches_.at(id)->spec;
+  if (update.kind == Kind::kProgress) {
+    spec.start = std::max(spec.start, update.revision + 1);
+    return !spec.progress || Deliver(id, std::move(update));
+  }
+  // An etcd member that catches up may send events from before the start.
+  if (RevisionOfEvent(update.events.front()) < spec.start) {
+    update = WithoutEventsBefore(spec.start, *update.bytes);
+    if (update.events.empty()) return true;
+  }
+  spec.start = RevisionOfEvent(update.events.back()) + 1;
+  return Deliver(id, std::move(update));
+}
+
+// No start advances here: early releases of etcd 3.4 and 3.5 reply to a
+// progress request before they have sent the events that precede it.
+bool Watches::OnSynced(Link* link, WatchUpdate update) {
+  link->synced = update;
+  const auto synced = [](const Link& each) { return each.synced.has_value(); };
+  if (!std::ranges::all_of(links_, synced)) return true;
+  std::set<Id> ids;
+  for (Link& each : links_) {
+    if (each.synced->revision < update.revision) update = *each.synced;
+    each.synced.reset();
+    for (const auto& [member_id, id] : each.running) ids.insert(id);
+  }
+  return DeliverToAll(ids, update);
+}
+
+bool Watches::OnCanceled(Link* link, Id id, WatchUpdate update) {
+  Status why = update.status;
+  // Early releases of etcd 3.4 report an invalid token as a denied permission.
+  if (why.code() == Code::kPermissionDenied &&
+      !std::exchange(watches_.at(id)->denied, true)) {
+    why = Status(Code::kUnauthenticated, update.status.message());
+  }
+  // Only the current link has the latest token.
+  const bool resume =
+      IsTokenRefusal(why) && (link != current_ || opener_.Retry(why));
+  if (!resume) return Deliver(id, std::move(update));
+  if (link == current_) current_ = nullptr;
+  Unlink(id);
+  Place();
+  if (current_ == nullptr && links_.size() >= kStreamsMax) {
+    Break(&links_.front(), why, /*resume=*/true);
+  }
+  return true;
+}
+
+void Watches::Break(Link* link, const Status& why, bool resume) {
+  const WatchUpdate update =
+      resume ? WatchUpdate{.kind = Kind::kInterrupted, .status = why}
+             : Cancellation(why);
+  const std::set<Id> ids = link->watches;
+  for (const Id id : ids) {
+    Unlink(id);
+    if (!resume) waiting_.erase(id);
+  }
+  DeliverToAll(ids, update);
+}
+
+bool Watches::Deliver(Id id, WatchUpdate update) {
+  const auto found = watches_.find(id);
+  if (found == watches_.end()) return true;
+  const std::shared_ptr<Watch> watch = found->second;
+  if (update.kind == Kind::kCanceled) Remove(id);
+  return watch->sink(std::move(update));
+}
+
+bool Watches::DeliverToAll(const std::set<Id>& ids, const WatchUpdate& update) {
+  const std::shared_ptr<bool> alive = alive_;
+  bool more = true;
+  for (const Id id : ids) {
+    if (*alive) more = Deliver(id, update) && more;
+  }
+  return more;
+}
+
+}  // namespace strata::client

@@ -1,0 +1,18 @@
+#ifndef STRATA_EMBED_DB_OPTIONS_H_
+#define STRATA_EMBED_DB_OPTIONS_H_
+
+#include <string>
+
+#include "server/options.h"
+#include "strata/db.h"
+
+namespace strata::embed {
+
+// The options of the node behind an embedded store. InvalidArgument, naming the
+// field, for a value with which the store could not work.
+StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
+                                            const DbOptions& options);
+
+}  // namespace strata::embed
+
+#endif  // STRATA_EMBED_DB_OPTIONS_H_

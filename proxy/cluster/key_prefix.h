@@ -1,0 +1,68 @@
+#ifndef STRATA_PROXY_CLUSTER_KEY_PREFIX_H_
+#define STRATA_PROXY_CLUSTER_KEY_PREFIX_H_
+
+#include <string>
+#include <string_view>
+
+#include "proto/election.pb.h"
+#include "proto/lock.pb.h"
+#include "proto/rpc.pb.h"
+
+namespace strata::proxy {
+
+// --namespace: puts a prefix before the keys in requests, and takes it off in
+// answers, so that nothing outside of it can be named or seen. A value.
+//
+// With "ns/", a range from "a" to "b" is one from "ns/a" to "ns/b", and one to
+// the end of all keys is one to the end of those that begin with "ns/".
+class KeyPrefix {
+ public:
+  explicit KeyPrefix(std::string prefix) : prefix_(std::move(prefix)) {}
+
+  // The bytes of a request to, or an answer of `method`, translated in place.
+  // What is no such message becomes one that no member takes. Methods without
+  // keys stay as they are; those of Auth, too, as their keys are of roles.
+  void TranslateRequest(std::string_view method, std::string* bytes) const;
+  void TranslateAnswer(std::string_view method, std::string* bytes) const;
+
+  void Add(etcdserverpb::RangeRequest* request) const;
+  void Add(etcdserverpb::PutRequest* request) const;
+  void Add(etcdserverpb::DeleteRangeRequest* request) const;
+  void Add(etcdserverpb::TxnRequest* request) const;
+  void Add(etcdserverpb::WatchRequest* request) const;
+  void Add(v3lockpb::LockRequest* request) const;
+  void Add(v3lockpb::UnlockRequest* request) const;
+  void Add(v3electionpb::CampaignRequest* request) const;
+  void Add(v3electionpb::ProclaimRequest* request) const;
+  void Add(v3electionpb::LeaderRequest* request) const;
+  void Add(v3electionpb::ResignRequest* request) const;
+
+  void Remove(etcdserverpb::RangeResponse* answer) const;
+  void Remove(etcdserverpb::RangeStreamResponse* answer) const;
+  void Remove(etcdserverpb::PutResponse* answer) const;
+  void Remove(etcdserverpb::DeleteRangeResponse* answer) const;
+  void Remove(etcdserverpb::TxnResponse* answer) const;
+  void Remove(etcdserverpb::WatchResponse* answer) const;
+  // Keys outside of the prefix are left out.
+  void Remove(etcdserverpb::LeaseTimeToLiveResponse* answer) const;
+  void Remove(v3lockpb::LockResponse* answer) const;
+  void Remove(v3electionpb::CampaignResponse* answer) const;
+  void Remove(v3electionpb::LeaderResponse* answer) const;
+
+ private:
+  // The member refuses no key in its own words.
+  void AddToKey(std::string* key) const;
+  void AddToName(std::string* name) const { name->insert(0, prefix_); }
+  void AddToRange(std::string* key, std::string* end) const;
+  void AddTo(etcdserverpb::RequestOp* operation) const;
+  void AddTo(v3electionpb::LeaderKey* leader) const;
+  void RemoveFrom(std::string* key) const { key->erase(0, prefix_.size()); }
+  void RemoveFrom(mvccpb::KeyValue* kv) const;
+  void RemoveFrom(etcdserverpb::ResponseOp* result) const;
+
+  const std::string prefix_;
+};
+
+}  // namespace strata::proxy
+
+#endif  // STRATA_PROXY_CLUSTER_KEY_PREFIX_H_

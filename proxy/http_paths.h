@@ -1,0 +1,42 @@
+#ifndef STRATA_PROXY_HTTP_PATHS_H_
+#define STRATA_PROXY_HTTP_PATHS_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/channel.h"
+#include "rpc/http/client.h"
+#include "rpc/http/handler.h"
+#include "rpc/net/tls.h"
+
+namespace strata::proxy {
+
+// The paths of grpc-proxy that need no protocol but HTTP: /health is the
+// cluster's, as seen from here, and /metrics a member's; /proxy/health and
+// /proxy/metrics are the proxy's own. Thread-safe; outlives its routes.
+class HttpPaths {
+ public:
+  // `metrics` gives the text of the proxy's own. All outlive this; `tls` is for
+  // members with https, null: none has.
+  HttpPaths(client::Channel* channel, rpc::TlsContext* tls,
+            std::function<std::string()> metrics)
+      : channel_(channel),
+        metrics_(std::move(metrics)),
+        http_(rpc::HttpClient::New("member-metrics", tls)) {}
+
+  std::vector<rpc::HttpRoute> Routes();
+
+ private:
+  void ServeHealth(const rpc::HttpReply& reply) const;
+  void ServeMemberMetrics(const rpc::HttpReply& reply) const;
+
+  client::Channel* const channel_;
+  const std::function<std::string()> metrics_;
+  const std::unique_ptr<rpc::HttpClient> http_;
+};
+
+}  // namespace strata::proxy
+
+#endif  // STRATA_PROXY_HTTP_PATHS_H_

@@ -1,0 +1,86 @@
+#ifndef STRATA_PROXY_WATCH_UPSTREAM_H_
+#define STRATA_PROXY_WATCH_UPSTREAM_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/status.h"
+#include "client/channel.h"
+#include "client/store/watches.h"
+#include "proto/rpc.pb.h"
+#include "proxy/watch/group.h"
+#include "proxy/watch/watcher.h"
+
+namespace strata::proxy {
+
+// What all watch streams have in common.
+struct WatchWorld {
+  client::Channel* channel = nullptr;
+  Logger* logger = Logger::Null();
+  uint64_t kept_bytes = 0;         // of all groups
+  uint64_t shared_events = 0;      // told to one more client than the first
+  int64_t shared_watchers = 0;     // clients' beyond the members' own
+  uint64_t max_message_bytes = 0;  // to those who take fragments
+};
+
+// The watches of one user at the cluster: one for each range, shared by the
+// clients that are at the same point of its history. They resume at another
+// member without the clients noticing. Bound to the channel's thread.
+class Upstream {
+ public:
+  explicit Upstream(WatchWorld* world);
+  ~Upstream();  // REQUIRES: no watcher has joined
+
+  // A token of this user that a member has just accepted. Call it before Join.
+  void SetFreshToken(const std::string& token) { watches_.SetToken(token); }
+
+  // Has the watcher told of all from watcher->next on. Its owner hears more.
+  void Join(Watcher* watcher);
+  void Leave(Watcher* watcher);
+  // Once it has read to the end of what its group has, or lost it.
+  void JoinAgain(Watcher* watcher);
+
+  void RequestProgress(WatcherOwner* owner);
+  // It is not to hear of progress any more.
+  void Forget(WatcherOwner* owner);
+
+ private:
+  Group* FindGroup(const Watcher& watcher) const;
+  Group* NewGroup(const Watcher& watcher);
+  void RemoveGroup(Group* group);
+  // Nobody joins it any more.
+  void Unlist(Group* group);
+  std::set<WatcherOwner*> Owners() const;
+
+  void OnUpdate(Group* group, const client::WatchUpdate& update);
+  void OnCreated(Group* group, int64_t revision);
+  void OnRefused(Group* group, etcdserverpb::WatchResponse response);
+  void OnTold(Group* group, etcdserverpb::WatchResponse response);
+  void OnInterrupted(Group* group, const Status& why);
+  // Ends the streams of the group's clients, which then reconnect and resume.
+  void GiveUp(Group* group, const Status& why);
+  // Ends the group's watch; its watchers are to join other groups.
+  void Dissolve(Group* group);
+
+  // Those of a range that have come to the same point become one.
+  void Gather(const Group& group);
+
+  WatchWorld* const world_;
+  client::Watches watches_;
+  // By the ID of their watch.
+  std::map<client::Watches::Id, std::unique_ptr<Group>> groups_;
+  std::map<WatchedRange, std::vector<Group*>> ranges_;  // without the ended
+  std::set<WatcherOwner*> await_progress_;
+  Time asked_for_progress_ = Time::min();
+  Loop::TimerId patience_ = 0;  // while no member watches
+};
+
+}  // namespace strata::proxy
+
+#endif  // STRATA_PROXY_WATCH_UPSTREAM_H_

@@ -1,0 +1,96 @@
+#ifndef STRATA_PROXY_WATCH_WATCH_CALL_H_
+#define STRATA_PROXY_WATCH_WATCH_CALL_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "proto/rpc.pb.h"
+#include "proxy/watch/upstream.h"
+#include "proxy/watch/watch_proxy.h"
+#include "proxy/watch/watcher.h"
+#include "rpc/api/stream.h"
+
+namespace strata::proxy {
+
+// One client's watch stream. The transport's callbacks are passed on to the
+// channel's thread, to which all else is bound.
+class WatchCall : public rpc::StreamHandler,
+                  public WatcherOwner,
+                  public std::enable_shared_from_this<WatchCall> {
+ public:
+  WatchCall(WatchProxy* proxy, std::shared_ptr<rpc::StreamSink> sink);
+
+  // StreamHandler
+  bool OnMessage(std::string_view bytes) override;
+  void OnWritable() override;
+  // It goes on to be told, as by etcd.
+  void OnReadsDone() override {}
+  void OnDone() override;
+
+  // WatcherOwner
+  void OnCreated(Watcher* watcher) override;
+  void OnRefused(Watcher* watcher,
+                 const etcdserverpb::WatchResponse& answer) override;
+  void OnReady(Watcher* watcher) override;
+  void OnProgress(const etcdserverpb::ResponseHeader& header) override;
+  void OnNoLeader() override;
+  void OnLost(const Status& why) override;
+
+ private:
+  // A request to watch, answered after those before it.
+  struct Creation {
+    int64_t id = 0;
+    etcdserverpb::ResponseHeader header = {};  // when it came in
+    std::optional<etcdserverpb::WatchResponse> answer = {};
+  };
+
+  void Handle(const std::string& bytes);
+  void Create(const etcdserverpb::WatchCreateRequest& request);
+  void Entered(int64_t id,
+               const StatusOr<etcdserverpb::ResponseHeader>& header);
+  void Cancel(int64_t id);
+  void RequestProgress();
+  void Close();
+
+  // Nothing: the client has one of that id.
+  std::optional<int64_t> ChooseId(int64_t wanted);
+  Creation* FindCreation(int64_t id);
+  void AnswerCreations();
+  void Say(const etcdserverpb::WatchResponse& response);
+  void ReadMoreIfRoom();
+  void Remove(Watcher* watcher);
+
+  // Has Write called soon.
+  void WriteSoon();
+  // Sends what there is, while the client takes it.
+  void Write();
+  void Tell(Watcher* watcher);
+  void TellEnd(Watcher* watcher, etcdserverpb::WatchResponse end);
+  void TellProgress();
+  void Post(void (WatchCall::*function)());
+
+  WatchProxy* const proxy_;
+  const std::shared_ptr<rpc::StreamSink> sink_;
+
+  // Bound to the channel's thread.
+  bool over_ = false;
+  bool paused_ = false;   // nothing is read from the client
+  bool writing_ = false;  // soon
+  std::shared_ptr<Upstream> upstream_;
+  int64_t next_id_ = 0;
+  std::deque<Creation> creations_;
+  std::map<int64_t, std::unique_ptr<Watcher>> watchers_;
+  std::deque<std::string> answers_;  // to its requests, before all events
+  std::deque<Watcher*> ready_;
+  std::optional<etcdserverpb::ResponseHeader> progress_;  // to be told
+  etcdserverpb::ResponseHeader header_;                   // the last one heard
+};
+
+}  // namespace strata::proxy
+
+#endif  // STRATA_PROXY_WATCH_WATCH_CALL_H_
