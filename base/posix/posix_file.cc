@@ -87,6 +87,18 @@ class PosixFile : public File {
   StatusOr<std::unique_ptr<Mapping>> Map(size_t size,
                                          const MapOptions& options) override;
   Status Lock() override { return LockDescriptor(descriptor_, path_); }
+  Status LockAllowingReaders() override {
+    return LockDescriptorAllowingReaders(descriptor_, path_);
+  }
+  Status AddReadMark(uint64_t mark) override {
+    return AddDescriptorMark(descriptor_, path_, mark);
+  }
+  StatusOr<std::vector<uint64_t>> ReadMarks() const override {
+    return ListDescriptorMarks(descriptor_, path_);
+  }
+  StatusOr<bool> HasWriter() const override {
+    return DescriptorHasWriter(descriptor_, path_);
+  }
   bool IsLastReference() const override;
   const std::string& path() const override { return path_; }
 

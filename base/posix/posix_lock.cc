@@ -7,17 +7,25 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cctype>
 #include <cerrno>
 #include <cstdio>
 #include <fstream>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace strata {
 
 namespace {
+
+// Mark n locks the byte at kFirstMarkByte + 2 * n. The gaps keep the kernel
+// from merging the locks of adjacent marks.
+constexpr off_t kFirstMarkByte = off_t{1} << 62;
+constexpr uint64_t kMarkLimit = uint64_t{1} << 60;
+constexpr off_t kMarksEnd = kFirstMarkByte + 2 * off_t{kMarkLimit};
 
 std::vector<std::string> Entries(const std::string& directory) {
   std::vector<std::string> names;
@@ -86,32 +94,98 @@ int LockWhole(int descriptor, bool writable) {
   return 0;
 }
 
-// Takes an open-file-description lock.
-int LockRange(int descriptor, bool writable) {
+// A `length` of 0 has no end.
+struct flock ByteRange(bool writable, off_t start, off_t length) {
   struct flock range = {};
   range.l_type = writable ? F_WRLCK : F_RDLCK;
   range.l_whence = SEEK_SET;
+  range.l_start = start;
+  range.l_len = length;
+  return range;
+}
+
+// Takes an open-file-description lock.
+int LockRange(int descriptor, struct flock range) {
   while (fcntl(descriptor, F_OFD_SETLK, &range) != 0) {
     if (errno != EINTR) return errno;
   }
   return 0;
 }
 
-}  // namespace
-
-Status LockDescriptor(int descriptor, const std::string& path) {
-  const bool writable = (fcntl(descriptor, F_GETFL) & O_ACCMODE) != O_RDONLY;
-  int error = LockWhole(descriptor, writable);
-  if (error == 0) {
-    error = LockRange(descriptor, writable);
-    // Half a lock would keep others out for nothing.
-    if (error != 0) flock(descriptor, LOCK_UN);
-  }
+Status LockResult(int error, int descriptor, const std::string& path) {
   if (error == 0) return Status::Ok();
   if (error == EWOULDBLOCK || error == EACCES) {
     return HeldError(descriptor, path);
   }
   return ErrnoError("lock " + path, error);
+}
+
+Status LockFirstBytes(int descriptor, const std::string& path, off_t length) {
+  const bool writable = (fcntl(descriptor, F_GETFL) & O_ACCMODE) != O_RDONLY;
+  int error = LockWhole(descriptor, writable);
+  if (error == 0) {
+    error = LockRange(descriptor, ByteRange(writable, 0, length));
+    // Half a lock would keep others out for nothing.
+    if (error != 0) flock(descriptor, LOCK_UN);
+  }
+  return LockResult(error, descriptor, path);
+}
+
+}  // namespace
+
+Status LockDescriptor(int descriptor, const std::string& path) {
+  return LockFirstBytes(descriptor, path, /*length=*/0);
+}
+
+Status LockDescriptorAllowingReaders(int descriptor, const std::string& path) {
+  return LockFirstBytes(descriptor, path, kFirstMarkByte);
+}
+
+Status AddDescriptorMark(int descriptor, const std::string& path,
+                         uint64_t mark) {
+  if (mark >= kMarkLimit) {
+    return InvalidArgumentError("lock " + path + ": read mark " +
+                                std::to_string(mark) + " is too large");
+  }
+  const off_t byte = kFirstMarkByte + 2 * static_cast<off_t>(mark);
+  return LockResult(
+      LockRange(descriptor, ByteRange(/*writable=*/false, byte, 1)), descriptor,
+      path);
+}
+
+// The kernel reports any one lock in a range, so both sides of it are searched.
+StatusOr<std::vector<uint64_t>> ListDescriptorMarks(int descriptor,
+                                                    const std::string& path) {
+  std::vector<uint64_t> marks;
+  std::vector<std::pair<off_t, off_t>> ranges = {{kFirstMarkByte, kMarksEnd}};
+  while (!ranges.empty()) {
+    const auto [begin, end] = ranges.back();
+    ranges.pop_back();
+    if (begin >= end) continue;
+    struct flock found = ByteRange(/*writable=*/true, begin, end - begin);
+    if (fcntl(descriptor, F_OFD_GETLK, &found) != 0) {
+      return ErrnoError("list the locks of " + path, errno);
+    }
+    if (found.l_type == F_UNLCK) continue;
+    if (found.l_len == 1) {
+      marks.push_back(static_cast<uint64_t>(found.l_start - kFirstMarkByte) /
+                      2);
+    }
+    ranges.emplace_back(begin, found.l_start);
+    if (found.l_len > 0 && found.l_len < end - found.l_start) {
+      ranges.emplace_back(found.l_start + found.l_len, end);
+    }
+  }
+  std::sort(marks.begin(), marks.end());
+  return marks;
+}
+
+StatusOr<bool> DescriptorHasWriter(int descriptor, const std::string& path) {
+  struct flock found = ByteRange(/*writable=*/false, 0, 1);
+  if (fcntl(descriptor, F_OFD_GETLK, &found) != 0) {
+    return ErrnoError("list the locks of " + path, errno);
+  }
+  return found.l_type != F_UNLCK;
 }
 
 }  // namespace strata

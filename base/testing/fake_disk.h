@@ -22,7 +22,9 @@ struct FakeNode {
   std::unique_ptr<FakeContent> content;  // a file; null for a directory
   Names names;                           // a directory, as programs see it
   Names synced_names;
-  std::map<const void*, bool> locks;  // by holder: whether it is exclusive
+  std::map<const void*, bool> locks;     // by holder: whether it is exclusive
+  const void* excludes_marks = nullptr;  // the writer that called Lock()
+  std::multimap<const void*, uint64_t> marks;  // by holder
 
   bool is_directory() const { return content == nullptr; }
 };

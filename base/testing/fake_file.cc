@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <set>
 #include <utility>
 
 namespace strata {
@@ -46,6 +47,8 @@ FakeFile::FakeFile(FakeEnv* env, std::shared_ptr<FakeNode> node,
 FakeFile::~FakeFile() {
   const Guard guard(env_->mutex_);
   node_->locks.erase(this);
+  node_->marks.erase(this);
+  if (node_->excludes_marks == this) node_->excludes_marks = nullptr;
   --env_->open_files_;
 }
 
@@ -176,7 +179,7 @@ StatusOr<std::unique_ptr<Mapping>> FakeFile::Map(size_t size,
                                        env_->prefetches_);
 }
 
-Status FakeFile::Lock() {
+Status FakeFile::TakeLock(bool excludes_marks) {
   const Guard guard(env_->mutex_);
   RETURN_IF_ERROR(CheckUsable().WithContext(What("lock")));
   for (const auto& [holder, exclusive] : node_->locks) {
@@ -184,8 +187,38 @@ Status FakeFile::Lock() {
       return UnavailableError(What("lock") + ": held by another");
     }
   }
+  if (excludes_marks && !node_->marks.empty()) {
+    return UnavailableError(What("lock") + ": held by another");
+  }
+  if (excludes_marks) node_->excludes_marks = this;
   node_->locks[this] = writable_;
   return Status::Ok();
+}
+
+Status FakeFile::AddReadMark(uint64_t mark) {
+  const Guard guard(env_->mutex_);
+  RETURN_IF_ERROR(CheckUsable().WithContext(What("lock")));
+  if (node_->excludes_marks != nullptr) {
+    return UnavailableError(What("lock") + ": held by another");
+  }
+  node_->marks.emplace(this, mark);
+  return Status::Ok();
+}
+
+StatusOr<std::vector<uint64_t>> FakeFile::ReadMarks() const {
+  const Guard guard(env_->mutex_);
+  std::set<uint64_t> marks;
+  for (const auto& [holder, mark] : node_->marks) {
+    if (holder != this) marks.insert(mark);
+  }
+  return std::vector<uint64_t>(marks.begin(), marks.end());
+}
+
+StatusOr<bool> FakeFile::HasWriter() const {
+  const Guard guard(env_->mutex_);
+  return std::ranges::any_of(node_->locks, [this](const auto& lock) {
+    return lock.first != this && lock.second;
+  });
 }
 
 }  // namespace strata

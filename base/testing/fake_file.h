@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/testing/fake_env.h"
 
@@ -24,12 +25,20 @@ class FakeFile : public File {
   StatusOr<uint64_t> Size() const override;
   StatusOr<std::unique_ptr<Mapping>> Map(size_t size,
                                          const MapOptions& options) override;
-  Status Lock() override;
+  Status Lock() override { return TakeLock(/*excludes_marks=*/writable_); }
+  Status LockAllowingReaders() override {
+    return TakeLock(/*excludes_marks=*/false);
+  }
+  // Unlike a real one, a mark ends with the File even if a mapping remains.
+  Status AddReadMark(uint64_t mark) override;
+  StatusOr<std::vector<uint64_t>> ReadMarks() const override;
+  StatusOr<bool> HasWriter() const override;
   const std::string& path() const override { return path_; }
 
  private:
   using Guard = std::unique_lock<std::mutex>;
 
+  Status TakeLock(bool excludes_marks);
   std::string What(const char* operation) const;
   std::string What(const char* operation, uint64_t offset) const;
   // Checks that the power is on and that the file was opened in this boot. The

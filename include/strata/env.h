@@ -90,6 +90,25 @@ class File {
   virtual bool IsLastReference() const { return false; }
 
   virtual const std::string& path() const = 0;
+
+  // The next four methods let readers share a file with its writer
+  // (DbOptions::read_only). Override all of them or none. With the defaults a
+  // writer excludes readers, and a read-only open fails. None of them waits.
+
+  // Like Lock(), but does not conflict with read marks.
+  virtual Status LockAllowingReaders() { return Lock(); }
+  // Publishes a number below 2^60 until this File and its mappings are closed,
+  // or the process exits. Unavailable while a writer holds Lock(); and a
+  // writer's Lock() fails while a mark exists. REQUIRES: opened read-only.
+  virtual Status AddReadMark(uint64_t /*mark*/) {
+    return UnimplementedError(path() + ": this Env has no read marks");
+  }
+  // The read marks of all other Files, of any process: sorted and distinct.
+  virtual StatusOr<std::vector<uint64_t>> ReadMarks() const {
+    return std::vector<uint64_t>();
+  }
+  // Whether another File holds either kind of lock for writing.
+  virtual StatusOr<bool> HasWriter() const { return false; }
 };
 
 enum class OpenMode {

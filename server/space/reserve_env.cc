@@ -51,6 +51,14 @@ class ReserveFile final : public File {
     return file_->Map(size, options);
   }
   Status Lock() override { return file_->Lock(); }
+  Status LockAllowingReaders() override { return file_->LockAllowingReaders(); }
+  Status AddReadMark(uint64_t mark) override {
+    return file_->AddReadMark(mark);
+  }
+  StatusOr<std::vector<uint64_t>> ReadMarks() const override {
+    return file_->ReadMarks();
+  }
+  StatusOr<bool> HasWriter() const override { return file_->HasWriter(); }
   bool IsLastReference() const override { return file_->IsLastReference(); }
   const std::string& path() const override { return file_->path(); }
 
