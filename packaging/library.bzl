@@ -5,7 +5,7 @@ def _installed_library_impl(ctx):
     objects = []
     for linked in info.linking_context.linker_inputs.to_list():
         for library in linked.libraries:
-            # Independent of its place: a program may be a shared library.
+            # Position-independent, so that it can go into a shared library.
             objects += library.pic_objects or library.objects
     roots = [
         header
@@ -13,6 +13,7 @@ def _installed_library_impl(ctx):
         for header in dep[CcInfo].compilation_context.direct_public_headers
     ]
     headers = [file for file in info.compilation_context.headers.to_list() if file.is_source]
+    roots += [file for file in headers if file.path.startswith("include/strata/")]
     folder = ctx.actions.declare_directory(ctx.label.name)
     arguments = ctx.actions.args()
     arguments.add(folder.path)

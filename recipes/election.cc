@@ -1,8 +1,10 @@
-#include "recipes/election.h"
+#include "strata/election.h"
 
 #include <utility>
 
-#include "recipes/keys.h"
+#include "base/status.h"
+#include "recipes/queue_place.h"
+#include "strata/keys.h"
 
 namespace strata {
 namespace {
@@ -36,10 +38,30 @@ StatusOr<std::optional<Leader>> FirstOf(const Db* db, std::string_view name,
 
 }  // namespace
 
+Election::Election(const Session& session, std::string_view name)
+    : name_("election " + std::string(name)),
+      place_(std::make_unique<QueuePlace>(session, name)) {}
+
+Election::~Election() = default;
+
 Status Election::Campaign(std::string_view value, Duration timeout) {
-  if (place_.held()) return Proclaim(value, timeout);
-  return place_.Take(value, timeout).WithContext(name_);
+  if (place_->held()) return Proclaim(value, timeout);
+  return place_->Take(value, timeout).WithContext(name_);
 }
+
+Status Election::Proclaim(std::string_view value, Duration timeout) {
+  return place_->Write(value, timeout).WithContext(name_);
+}
+
+Status Election::Resign(Duration timeout) {
+  return place_->Leave(timeout).WithContext(name_);
+}
+
+void Election::Stop() { place_->Stop(); }
+bool Election::leads() const { return place_->held(); }
+Compare Election::StillLeads() const { return place_->Owned(); }
+const std::string& Election::key() const { return place_->key(); }
+Revision Election::revision() const { return place_->created(); }
 
 StatusOr<std::optional<Leader>> GetLeader(const Db* db, std::string_view name) {
   Revision revision;
@@ -64,7 +86,7 @@ Status LeaderReader::Look() {
   next_ = 0;
   look_ = false;
   is_new_ = leader_.has_value();
-  MutexLock lock(&mutex_);
+  const std::lock_guard lock(mutex_);
   reader_.swap(reader);
   if (stopped_) reader_->Stop();
   return Status::Ok();
@@ -102,12 +124,12 @@ StatusOr<std::optional<Leader>> LeaderReader::Next(Duration timeout) {
 }
 
 bool LeaderReader::stopped() {
-  MutexLock lock(&mutex_);
+  const std::lock_guard lock(mutex_);
   return stopped_;
 }
 
 void LeaderReader::Stop() {
-  MutexLock lock(&mutex_);
+  const std::lock_guard lock(mutex_);
   stopped_ = true;
   reader_->Stop();
 }

@@ -1,4 +1,4 @@
-#include "recipes/election.h"
+#include "strata/election.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include "recipes/testing/exclusion.h"
 #include "recipes/testing/make_db.h"
 #include "recipes/testing/troubled_db.h"
-#include "recipes/txn.h"
+#include "strata/txn.h"
 
 namespace strata {
 namespace {

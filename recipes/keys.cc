@@ -1,4 +1,4 @@
-#include "recipes/keys.h"
+#include "strata/keys.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "recipes/lock.h"
+#include "strata/lock.h"
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@
 #include "recipes/testing/exclusion.h"
 #include "recipes/testing/make_db.h"
 #include "recipes/testing/troubled_db.h"
-#include "recipes/txn.h"
+#include "strata/txn.h"
 
 namespace strata {
 namespace {

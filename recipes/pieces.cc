@@ -1,7 +1,9 @@
-#include "recipes/pieces.h"
+#include "strata/pieces.h"
 
 #include <algorithm>
 #include <utility>
+
+#include "base/status.h"
 
 namespace strata {
 namespace {

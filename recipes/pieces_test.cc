@@ -1,4 +1,4 @@
-#include "recipes/pieces.h"
+#include "strata/pieces.h"
 
 #include <gtest/gtest.h>
 

@@ -1,8 +1,9 @@
-#include "recipes/prefixed.h"
+#include "strata/prefixed.h"
 
 #include <string>
 #include <utility>
 
+#include "base/status.h"
 #include "recipes/at_once.h"
 #include "recipes/prefix_codec.h"
 

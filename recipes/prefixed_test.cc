@@ -1,13 +1,13 @@
-#include "recipes/prefixed.h"
+#include "strata/prefixed.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "recipes/keys.h"
-#include "recipes/lock.h"
 #include "recipes/testing/make_db.h"
-#include "recipes/txn.h"
+#include "strata/keys.h"
+#include "strata/lock.h"
+#include "strata/txn.h"
 
 namespace strata {
 namespace {

@@ -12,9 +12,6 @@
 
 namespace strata {
 
-// A wait without an end.
-inline constexpr Duration kForever = Duration::max();
-
 // A session's place in the queue for a name, by etcd's recipe for locks and
 // elections, which etcdctl and servers play too: each who wants the name puts a
 // key of its own, "name/" and its lease in hexadecimal; the key created first

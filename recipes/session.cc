@@ -1,10 +1,16 @@
-#include "recipes/session.h"
+#include "strata/session.h"
 
 #include <utility>
 
+#include "base/loop.h"
+#include "base/status.h"
 #include "recipes/session_core.h"
 
 namespace strata {
+
+SessionKeeper::SessionKeeper() : owned_(NewThreadedLoop("strata-sessions")) {}
+SessionKeeper::SessionKeeper(Loop* loop) : loop_(loop) {}
+SessionKeeper::~SessionKeeper() = default;
 
 StatusOr<std::unique_ptr<Session>> Session::Open(Db* db, SessionKeeper* keeper,
                                                  SessionOptions options) {

@@ -1,4 +1,4 @@
-#include "recipes/session.h"
+#include "strata/session.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,9 @@
-#include "recipes/txn.h"
+#include "strata/txn.h"
 
 #include <utility>
 #include <variant>
+
+#include "base/status.h"
 
 namespace strata {
 

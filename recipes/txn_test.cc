@@ -1,4 +1,4 @@
-#include "recipes/txn.h"
+#include "strata/txn.h"
 
 #include <gtest/gtest.h>
 

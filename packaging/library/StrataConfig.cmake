@@ -10,7 +10,9 @@ function(_strata_target name)
   set_target_properties(Strata::${name} PROPERTIES
     IMPORTED_LOCATION "${_strata_prefix}/lib/libstrata.a"
     INTERFACE_COMPILE_FEATURES cxx_std_20
-    INTERFACE_INCLUDE_DIRECTORIES "${_strata_prefix}/include/strata"
+    INTERFACE_INCLUDE_DIRECTORIES "${_strata_prefix}/include"
+    # The older headers (strata.h, base/status.h) are searched after the program's own.
+    INTERFACE_COMPILE_OPTIONS "-idirafter${_strata_prefix}/include/strata"
     INTERFACE_LINK_LIBRARIES "${ARGN}")
 endfunction()
 

@@ -1,10 +1,10 @@
-"""The C++ library as it is installed, in a folder: libstrata.a and include/.
+"""Collects the C++ library for installation: libstrata.a and include/.
 
 collect.py FOLDER --object=FILE... HEADER...
 
-The headers come with all of ours that they include. These include each other by
-their place from the file itself, so that a program's own base/status.h, say, is
-never taken for ours.
+FOLDER/include becomes PREFIX/include/strata. It gets the public headers, and the
+older ones (strata.h, recipes/) with everything that they include. All include each
+other by relative path, so a program's own base/status.h is never taken for ours.
 """
 import argparse
 import os
@@ -13,24 +13,30 @@ import re
 import subprocess
 
 INCLUDE = re.compile(r'^(#include ")([^"]+)(")', re.MULTILINE)
+PUBLIC = re.compile(r"^(include/)?strata/")
+
+
+def installed(name: str) -> str:
+    """The path below PREFIX/include/strata of a source file or an #include."""
+    return PUBLIC.sub("", name)
 
 
 def closure(headers: list[str]) -> dict[str, str]:
-    """The text of these and of all that they include, by name."""
+    """The text of these headers and of all that they include, by installed path."""
     found: dict[str, str] = {}
     left = list(headers)
     while left:
         name = left.pop()
-        if name not in found:
-            found[name] = pathlib.Path(name).read_text(encoding="utf-8")
-            left += [match[1] for match in INCLUDE.findall(found[name])]
+        if installed(name) not in found:
+            text = pathlib.Path(PUBLIC.sub("include/strata/", name)).read_text(encoding="utf-8")
+            found[installed(name)] = text
+            left += [match[1] for match in INCLUDE.findall(text)]
     return found
 
 
-def from_itself(name: str, text: str) -> str:
-    """The text, with includes that begin at the file's folder."""
+def with_relative_includes(name: str, text: str) -> str:
     folder = os.path.dirname(name)
-    return INCLUDE.sub(lambda match: match[1] + os.path.relpath(match[2], folder) + match[3], text)
+    return INCLUDE.sub(lambda match: match[1] + os.path.relpath(installed(match[2]), folder) + match[3], text)
 
 
 def main() -> None:
@@ -42,8 +48,8 @@ def main() -> None:
     for name, text in closure(given.headers).items():
         header = given.folder / "include" / name
         header.parent.mkdir(parents=True, exist_ok=True)
-        header.write_text(from_itself(name, text), encoding="utf-8")
-    # Appended, for objects of one name do not replace each other; and without times.
+        header.write_text(with_relative_includes(name, text), encoding="utf-8")
+    # q: objects with the same name do not replace each other. D: no timestamps.
     subprocess.run(["/usr/bin/ar", "qcsD", given.folder / "libstrata.a", *given.objects], check=True)
 
 

@@ -17,8 +17,8 @@
 #include <thread>
 #include <vector>
 
-#include "recipes/election.h"
-#include "recipes/lock.h"
+#include "strata/election.h"
+#include "strata/lock.h"
 #include "strata_client.h"
 
 namespace strata {

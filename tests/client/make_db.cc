@@ -4,8 +4,8 @@
 #include <string>
 
 #include "base/testing/fake_env.h"
-#include "recipes/keys.h"
-#include "recipes/prefixed.h"
+#include "strata/keys.h"
+#include "strata/prefixed.h"
 #include "strata_client.h"
 
 namespace strata {
