@@ -93,6 +93,7 @@ Status LocalDb::Stop() {
   gate_.Close();
   calls_->Drain();
   readers_.Close();
+  pins_->Close();
   close_status_ = node_->Stop();
   std::unique_ptr<server::Node>
       node;  // destroyed after node_mutex_ is released

@@ -12,6 +12,7 @@
 #include "embed/call_gate.h"
 #include "embed/callbacks.h"
 #include "embed/own_result.h"
+#include "embed/views.h"
 #include "embed/watch_reader.h"
 #include "embed/write_gate.h"
 #include "proto/raft_internal.pb.h"
@@ -32,8 +33,10 @@ class LocalDb : public Db {
   Status Start(const std::string& directory);
 
   using Db::Put;
+  using Db::Write;
   StatusOr<PutResult> Put(const PutRequest& request) override;
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
+  StatusOr<ReadView> NewView(Revision revision) const override;
   StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) override;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
@@ -87,6 +90,7 @@ class LocalDb : public Db {
   const std::shared_ptr<CallGate> calls_ = std::make_shared<CallGate>();
   WriteGate gate_{options_.max_tail_bytes};  // outlives who calls it: the loops
   WatchReaders readers_;
+  const std::shared_ptr<ViewPins> pins_ = std::make_shared<ViewPins>();
   std::atomic<bool> failed_ = false;  // on_fatal has been called
   // The newest compaction that may still be freeing space; 0: none.
   std::atomic<int64_t> compacting_ = 0;

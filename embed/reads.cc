@@ -4,13 +4,7 @@
 namespace strata::embed {
 
 StatusOr<RangeResult> LocalDb::Range(const RangeRequest& request) const {
-  if (request.range.key.empty()) return errors::EmptyKey();
-  if (request.sort_order < SortOrder::kNone ||
-      request.sort_order > SortOrder::kDescend ||
-      request.sort_target < SortTarget::kKey ||
-      request.sort_target > SortTarget::kValue) {
-    return errors::InvalidSortOption();
-  }
+  RETURN_IF_ERROR(CheckRangeRequest(request));
   const Call call(calls_.get());
   if (call.refused()) return errors::Stopped();
   StatusOr<RangeResult> result = node_->store()->Range(request);

@@ -155,25 +155,7 @@ StatusOr<Revision> Update(Db* db, std::string_view key, const Edit& edit,
   if (db == nullptr || edit == nullptr) {
     return InvalidArgumentError("Update needs a Db and an edit function");
   }
-  ASSIGN_OR_RETURN(std::optional<Record> now, db->Get(key));
-  for (int attempt = 0; attempt < attempts_max; ++attempt) {
-    const std::optional<std::string> value =
-        now ? edit((*now)->value) : edit(std::nullopt);
-    const Revision seen = now ? (*now)->mod_revision : Revision();
-    if (!value.has_value()) return seen;
-    // A lease cannot be kept where there is no key.
-    const PutRequest put{
-        .key = key, .value = *value, .ignore_lease = now.has_value()};
-    ASSIGN_OR_RETURN(const TxnAnswer answer, Txn()
-                                                 .If(ModRevision(key) == seen)
-                                                 .Then(Put(put))
-                                                 .Else(Get(key))
-                                                 .Commit(db));
-    if (answer.succeeded) return answer.revision;
-    now = answer.record(0);
-  }
-  return Status(Code::kAborted, "others changed the key each time, " +
-                                    std::to_string(attempts_max) + " times");
+  return db->Update(key, edit, attempts_max);
 }
 
 }  // namespace strata

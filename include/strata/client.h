@@ -10,69 +10,65 @@
 #include "strata/client_options.h"
 #include "strata/db.h"
 
-// The same store over the network: a cluster of Strata or of etcd, from 3.4 on.
-// A program turns from embedded to remote by its first line:
+// The Db interface over the network, for a cluster of Strata or of etcd 3.4 or
+// later. Only the first line differs from a program that embeds the store:
 //
 //   auto db = strata::Client::Connect("http://10.0.0.1:2379");
 //   if (!db.ok()) return Fail(db.status());
 //   auto put = (*db)->Put("color", "blue");
 //   auto color = (*db)->Get("color");                  // blue
 //
-// Its header and its code know no gRPC and no protobuf, so it can be linked
-// beside any version of either. docs/examples/client.cc is a whole program.
-// Programs rely on the default arguments of these interfaces.
-// NOLINTBEGIN(google-default-arguments)
+// The client uses neither gRPC nor protobuf, so it can be linked with any
+// version of either. docs/examples/client.cc is a complete program.
+// NOLINTBEGIN(google-default-arguments): programs rely on these defaults.
 namespace strata {
 
-// On what terms calls are made.
 struct CallOptions {
   // Includes all retries. Zero or less: ClientOptions::call_timeout;
   // Duration::max(): no limit.
   Duration timeout{};
-  // Reads are answered by the member that is asked, as it knows the store: at
-  // once, and perhaps from the past.
+  // The member that receives a read answers it from its local state, without
+  // contacting the leader. The result may be stale.
   bool serializable = false;
 };
 
-// A member of the cluster, as its members table has it.
 struct ClusterMember {
   MemberId id{};
-  std::string name = {};  // empty: it has not been started yet
+  std::string name = {};  // empty until the member has started
   std::vector<std::string> peer_urls = {};
   std::vector<std::string> client_urls = {};
   bool is_learner = false;
 };
 
-// Thread-safe. What strata.h says of Db holds here, and:
+// Thread-safe. The contract of Db applies, and in addition:
 //
-// - A call goes to any member that is connected; while there is none, it waits
-//   for one. A change is sent again only if it was surely not made. If that is
-//   not known, it ends with Unavailable or DeadlineExceeded, and may have been
-//   made. A read is sent again.
-// - A watch goes on at the next revision at another member when it loses its
-//   own: nothing is left out and nothing comes twice.
+// - A call goes to any connected member, and waits if there is none. A read is
+//   retried. A write is retried only if it certainly was not applied; otherwise
+//   it returns Unavailable or DeadlineExceeded, and may have been applied.
+// - A watch that loses its member resumes on another one, without missing or
+//   repeating an event.
 // - Close, the destructor and WatchReader::Stop end waiting calls immediately.
 //   They may be called from any thread, also in a callback. Calls after Close
 //   return Canceled.
 //
-// One client has one thread and one connection to each endpoint, which all
-// calls and watches share: a program needs one client of a cluster.
+// All calls and watches of a client share one thread and its connections, so a
+// program needs only one client per cluster.
 class Client : public Db {
  public:
-  // Does not wait for the cluster: the first call does. InvalidArgument for
-  // endpoints that are none, and for TLS files that are of no use.
+  // Does not wait for the cluster; the first call does. Returns InvalidArgument
+  // for a malformed endpoint or an unusable TLS file.
   static StatusOr<std::unique_ptr<Client>> Connect(
       const ClientOptions& options);
   static StatusOr<std::unique_ptr<Client>> Connect(const std::string& endpoint);
 
-  // Takes what became of a call. Called once, on the client's thread, perhaps
-  // before the call that begins it has returned. It must not block: a call that
-  // waits is refused there (FailedPrecondition). If null, the result is
+  // Receives the result of an asynchronous call. Called once, on the client's
+  // thread, possibly before that call returns. It must not block: a blocking
+  // call made from it returns FailedPrecondition. If null, the result is
   // dropped.
   template <typename T>
   using Done = std::function<void(StatusOr<T>)>;
 
-  // The same calls, which return at once.
+  // Asynchronous versions of Db's calls. They return immediately.
   using Db::Put;
   virtual void Put(const PutRequest& request, Done<PutResult> done,
                    const CallOptions& options = {}) = 0;
@@ -89,29 +85,27 @@ class Client : public Db {
   using Db::KeepLeaseAlive;
   virtual void KeepLeaseAlive(LeaseId id, Done<int64_t> done) = 0;
 
-  // A watch whose reader need not wait: `on_ready` is called, on the client's
-  // thread, when Next(Duration::zero()) has something after it had nothing. So
-  // one thread reads thousands.
+  // A watch for event loops: `on_ready` is called, on the client's thread, when
+  // a result becomes available after Next(Duration::zero()) returned nullopt.
+  // One thread can thus read many watches.
   using Db::Watch;
   virtual StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request, std::function<void()> on_ready) = 0;
 
-  // This store, with calls on other terms. Closing it closes nothing. Must be
-  // gone before the client.
+  // Returns a Db that makes its calls through this client with `options`.
+  // Closing it does nothing. Destroy it before the client.
   virtual std::unique_ptr<Db> With(const CallOptions& options) = 0;
 
-  // Leases() tells no error; this does.
-  virtual StatusOr<std::vector<LeaseId>> ListLeases() const = 0;
+  StatusOr<std::vector<LeaseId>> ListLeases() const override = 0;
 
-  // The cluster's members, and the endpoints that they advertise as this
-  // client's from now on.
   virtual StatusOr<std::vector<ClusterMember>> Members() const = 0;
+  // Replaces the client's endpoints with those that the members advertise.
   virtual Status SyncEndpoints() = 0;
   virtual std::vector<std::string> endpoints() const = 0;
 
-  // All else of etcd's API: `method` is "/etcdserverpb.Maintenance/Status",
-  // request and answer are the messages' bytes, made by a protobuf library of
-  // your choice. It counts as a change: it is not sent twice.
+  // Calls any other unary method of etcd's API, such as
+  // "/etcdserverpb.Maintenance/Status". The request and the response are
+  // serialized protobuf messages. It is retried only as a write would be.
   virtual StatusOr<std::string> Call(std::string_view method,
                                      std::string request,
                                      const CallOptions& options = {}) = 0;

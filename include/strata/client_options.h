@@ -12,20 +12,19 @@
 
 namespace strata {
 
-// How a client and its cluster know each other over TLS. Files are in PEM and
-// read again for each connection, so that renewed ones need no restart.
+// TLS settings. The files are in PEM format. They are read again for each
+// connection, so renewed certificates need no restart.
 struct ClientTlsOptions {
-  // Who may have signed the members' certificates; empty: whom the system
-  // trusts.
+  // The CAs that may sign the servers' certificates; empty: the system's.
   std::string ca_file = {};
-  // Our own, for members that ask for one.
+  // The client's certificate and key, for servers that require one.
   std::string cert_file = {};
   std::string key_file = {};
-  // The members' certificates are for this name; empty: for the host that was
-  // dialled.
+  // The name that the servers' certificates must have; empty: the endpoint's
+  // host.
   std::string server_name = {};
-  // Any certificate will do. For trying things out: whoever is in between can
-  // read and change all.
+  // Accepts any server certificate. Only for experiments: anyone on the network
+  // path can then read and modify the traffic.
   bool trust_any_server = false;
 
   bool empty() const {
@@ -35,32 +34,33 @@ struct ClientTlsOptions {
 };
 
 struct ClientOptions {
-  // Of one cluster: "http://10.0.0.1:2379", "https://db.example.com:2379",
-  // "unix:///run/etcd.sock" (with TLS: "unixs://"). Without a scheme
-  // ("10.0.0.1:2379", "[::1]:2379", "localhost") it is https if there are any
-  // TlsOptions; without a port it is 2379.
+  // Members of one cluster: "http://10.0.0.1:2379",
+  // "https://db.example.com:2379", "unix:///run/etcd.sock" (with TLS:
+  // "unixs://"). Without a scheme ("10.0.0.1:2379", "[::1]:2379", "localhost")
+  // the client uses https if any `tls` option is set. The default port is 2379.
   std::vector<std::string> endpoints = {"http://127.0.0.1:2379"};
-  // To each of them. One carries tens of thousands of calls a second.
+  // The number of connections to each endpoint. One is usually enough.
   int connections = 1;
   ClientTlsOptions tls = {};
 
-  // Who calls, where auth is on. Tokens are fetched and renewed as needed.
+  // Credentials, if authentication is enabled. The client fetches and renews
+  // tokens as needed.
   std::string user = {};
   std::string password = {};
-  // A token made elsewhere (JWT), instead of the two.
+  // A token issued elsewhere (JWT), instead of user and password.
   std::string token = {};
 
-  // For one attempt to connect, TLS included; 0: no limit.
+  // Limits one connection attempt, including the TLS handshake; 0: no limit.
   Duration connect_timeout = std::chrono::seconds(2);
-  // For a call that has no timeout of its own, with all that is tried again
-  // meanwhile; 0: none, it waits for a cluster as long as there is none.
+  // Limits a call that has no timeout of its own, including retries; 0: the
+  // call waits until the cluster is reachable.
   Duration call_timeout = std::chrono::seconds(10);
-  // A connection on which nothing came for so long is asked whether it lives,
-  // and given up without an answer. Members of etcd close connections that ask
-  // more often than every 5 s.
+  // The client pings a connection that has been idle for keepalive_time, and
+  // closes it if no reply arrives within keepalive_timeout. etcd closes
+  // connections that ping more often than every 5 s.
   Duration keepalive_time = std::chrono::seconds(10);
   Duration keepalive_timeout = std::chrono::seconds(3);
-  // An answer may be so large.
+  // The maximum size of a response.
   uint64_t max_answer_bytes = uint64_t{2} << 30;
 
   Env* env = Env::Posix();

@@ -1,6 +1,7 @@
 #ifndef STRATA_INCLUDE_STRATA_DB_H_
 #define STRATA_INCLUDE_STRATA_DB_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -8,15 +9,20 @@
 #include <string_view>
 #include <vector>
 
+#include "strata/changes.h"
+#include "strata/iterator.h"
 #include "strata/options.h"
+#include "strata/read_view.h"
+#include "strata/record.h"
 #include "strata/requests.h"
 #include "strata/status.h"
 #include "strata/types.h"
 #include "strata/version.h"
+#include "strata/write_batch.h"
 
-// Strata in your program: a durable, revision-keyed store without a server and
-// without gRPC. A directory written here can be served by stratad later (or by
-// etcd), and the other way round, by one of them at a time.
+// Strata as a library: a durable, ordered key-value store with history, watches
+// and leases. It needs no server. stratad or etcd can later serve a directory
+// written here, and the other way round.
 //
 //   auto db = strata::Db::Open("/var/lib/app");
 //   if (!db.ok()) return Fail(db.status());
@@ -25,109 +31,125 @@
 //   (*db)->Put("color", "red");
 //   auto before = (*db)->Get("color", put->revision);  // still blue
 //
-// docs/examples/embedded.cc is a whole program; watch.cc, lease.cc, snapshot.cc
-// and shrink.cc beside it show the rest.
-// Programs rely on the default arguments of these interfaces.
-// NOLINTBEGIN(google-default-arguments)
+// docs/embedded.md is the manual; docs/examples has complete programs.
+// NOLINTBEGIN(google-default-arguments): programs rely on these defaults.
 namespace strata {
 
-// A KeyValue with memory of its own. Cheap to copy.
-class Record {
- public:
-  // `kv` points into `bytes`.
-  Record(KeyValue kv, std::shared_ptr<const void> bytes)
-      : kv_(kv), bytes_(std::move(bytes)) {}
-
-  // The views are valid while this Record, or a copy of it, lives.
-  const KeyValue& operator*() const { return kv_; }
-  const KeyValue* operator->() const { return &kv_; }
-
- private:
-  KeyValue kv_;
-  std::shared_ptr<const void> bytes_;
-};
-
-// The KeyValues of a result, copied out and decoded. DataLoss if the stored
-// bytes are damaged.
-StatusOr<std::vector<Record>> Decode(const RangeResult& result);
-
-// A change, as it is watched. May be kept.
-struct WatchedChange {
-  bool is_delete = false;
-  Record kv;  // of a delete, the key and the revision as mod_revision
-  // What was there before, if it was asked for: nothing for a key's first put,
-  // nor for what has been compacted meanwhile.
-  std::optional<Record> prev;
-};
-
-// Whole revisions, in order; or none, which says that there was nothing up to
-// `revision`.
+// The changes of whole revisions, in order. If there are none, this is a
+// progress notification: the watch has seen everything up to `revision`.
 struct WatchedChanges {
   Revision revision{};
   std::vector<WatchedChange> changes;
 };
 
-// Reads what is watched. Used by one thread, but for Stop. What it has not read
-// costs no memory: it is read from the store when it is wanted. Who wants to go
-// on later, even after a restart, watches again from the revision after the
-// last one read. May outlive its Db.
+// Reads the changes of one watch. Unread changes do not pile up in memory; they
+// are read from the store on demand. To resume later, even after a restart,
+// watch again from the revision after the last one read. Used by one thread,
+// except for Stop. May outlive its Db.
 class WatchReader {
  public:
   virtual ~WatchReader() = default;
 
-  // Waits for changes, at most `timeout`; nullopt if there were none, or Stop
-  // has been called. OutOfRange if what comes next has been compacted:
-  // compact_revision() is then the first revision that can be watched.
-  // Canceled once the Db is closed. An error is returned by every later call
-  // too. Duration::max() waits without limit; zero or less does not wait.
+  // Waits up to `timeout` for changes; returns nullopt on timeout or after
+  // Stop. Duration::max() waits without limit; zero or less does not wait.
+  // Returns OutOfRange if the next change has been compacted, and
+  // compact_revision() is then the first revision that can be watched. Returns
+  // Canceled once the Db is closed. Every later call repeats an error.
   virtual StatusOr<std::optional<WatchedChanges>> Next(Duration timeout) = 0;
   virtual Revision compact_revision() const = 0;
 
-  // Ends a Next that waits, and those to come. Any thread.
+  // Makes a waiting Next, and all later ones, return. Any thread may call it.
   virtual void Stop() = 0;
 };
 
-// A lease: keys that were put under it are deleted when it ends.
+// The state of a lease. When a lease expires, its keys are deleted.
 struct LeaseStatus {
   LeaseId id{};
-  int64_t ttl_seconds = 0;  // as granted: at least 2
-  Duration left{};          // unless it is kept alive; not below 0
+  int64_t ttl_seconds = 0;  // as granted; at least 2
+  Duration left{};          // until it expires; never negative
   std::vector<std::string> keys;
 };
 
-// Thread-safe. A change returns when it is durable (with all that other threads
-// changed meanwhile: they share one fdatasync) and reads show it; a read never
-// waits for a change. Errors are etcd's, by code and text. Every result owns
-// its memory: it stays valid after Close and after the Db is destroyed. To read
-// a large range in bounded memory, use recipes/pieces.h.
+struct DbStats {
+  Revision revision{};
+  Revision oldest_revision{};  // the oldest that is readable; 1 or more
+  int64_t keys = 0;            // at `revision`
+  int64_t leases = 0;
+  // The size of the database file, and the part of it that is in use. Neither
+  // includes the log. On a Client they describe one member.
+  uint64_t file_bytes = 0;
+  uint64_t live_bytes = 0;
+  // Recent writes that are only in the log and in memory. 0 on a Client.
+  uint64_t unflushed_bytes = 0;
+};
+
+// Computes a key's new value from its current one (nullopt if the key does not
+// exist). Returning nullopt leaves the key unchanged. It may be called several
+// times, so it should have no side effects.
+using Edit = std::function<std::optional<std::string>(
+    std::optional<std::string_view> now)>;
+inline constexpr int kUpdateAttemptsMax = 1000;
+
+// Thread-safe. A write returns when it is durable and visible to reads;
+// concurrent writes share one fdatasync. A read never waits for a write. Errors
+// have etcd's codes and messages. Every result owns its memory, and stays valid
+// after Close and after the Db is destroyed.
 //
-// Writes that outpace the disk block, see DbOptions::max_tail_bytes. A blocked
-// write returns an error if the disk fails or is full, or the Db is closed.
+// Writes block while they outpace the disk; see DbOptions::max_tail_bytes. A
+// blocked write returns an error if the disk fails or is full, or on Close.
 //
 // A call from a callback (on_fatal, Shrink's progress) that would wait for that
 // callback, such as Close or Shrink, returns FailedPrecondition.
+//
+// A subclass must implement only the pure virtual methods. The others have
+// defaults that are built on those.
 class Db {
  public:
-  // Makes the directory if it is missing. Unavailable, naming the holder, if
-  // another process has it open; DataLoss, naming file and offset, if what it
-  // reads of the directory is damaged, and then nothing in it is changed. The
-  // rest is checked when it is read, and in the background (DbOptions::scrub).
-  // InvalidArgument, naming the field, for an invalid option.
+  // Opens the store in `directory`, and creates it if it is missing. Returns
+  // Unavailable, naming the holder, if another process has it open, and
+  // InvalidArgument, naming the field, for an invalid option. Returns DataLoss,
+  // naming file and offset, if the data that it reads is damaged, and then
+  // changes nothing. The remaining data is verified when it is read, and in the
+  // background (DbOptions::scrub).
   static StatusOr<std::unique_ptr<Db>> Open(const std::string& directory,
                                             DbOptions options = {});
-  // Closes; errors of closing are lost, so call Close().
+  // Closes the store. Call Close() first to learn of errors.
   virtual ~Db() = default;
+
+  // --- Reads. A compacted or future revision is OutOfRange; 0 is the current
+  // revision. ---
+
+  // Returns the key's value at `revision`, or nullopt if it did not exist.
+  virtual StatusOr<std::optional<Record>> Get(std::string_view key,
+                                              Revision revision = Revision());
+  // Reads a range into memory. For a large range, use an iterator.
+  virtual StatusOr<RangeResult> Range(const RangeRequest& request) const = 0;
+
+  // Errors are reported by Iterator::status().
+  Iterator NewIterator(const IteratorOptions& options = {}) const;
+  virtual StatusOr<ReadView> NewView(Revision revision = Revision()) const;
+
+  // Returns the puts and deletes of `key`, newest first. After a compaction the
+  // oldest entry is the value that the key had at the compacted revision, if
+  // any.
+  virtual StatusOr<std::vector<WatchedChange>> History(
+      std::string_view key, const HistoryOptions& options = {});
+  // Errors are reported by ChangeIterator::status().
+  virtual ChangeIterator Changes(const ChangesOptions& options = {});
+
+  // Watches a key or a range, from now on or from a revision that has not been
+  // compacted. Returns InvalidArgument for an empty range.
+  virtual StatusOr<std::unique_ptr<WatchReader>> Watch(
+      const WatchRequest& request) = 0;
+
+  // --- Writes ---
 
   StatusOr<PutResult> Put(std::string_view key, std::string_view value) {
     return Put({.key = key, .value = value});
   }
+  StatusOr<PutResult> Put(std::string_view key, std::string_view value,
+                          const WriteOptions& options);
   virtual StatusOr<PutResult> Put(const PutRequest& request) = 0;
-
-  // The key's value now or at a past revision; nullopt if there was none.
-  // OutOfRange for a compacted or future revision.
-  StatusOr<std::optional<Record>> Get(std::string_view key,
-                                      Revision revision = Revision());
-  virtual StatusOr<RangeResult> Range(const RangeRequest& request) const = 0;
 
   StatusOr<DeleteRangeResult> Delete(std::string_view key) {
     return DeleteRange({.range = {.key = key, .end = {}}});
@@ -135,58 +157,85 @@ class Db {
   virtual StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) = 0;
 
-  // All or nothing, under one revision.
+  // Applies all of `batch` in one revision, or none of it. The default sends
+  // one Txn, whose limits apply, and ignores `options`.
+  virtual StatusOr<WriteResult> Write(const WriteBatch& batch,
+                                      const WriteOptions& options = {});
+
+  // Evaluates the compares and runs one branch, atomically and in one revision.
   virtual StatusOr<TxnResult> Txn(const TxnRequest& request) = 0;
 
-  // Grants a lease that ends after so many seconds, by this program's clock,
-  // unless it is kept alive; `id` 0 lets the store choose one.
-  // PutRequest::lease puts a key under it. FailedPrecondition if there is one
-  // with that id. When a store is opened, the time of each of its leases begins
-  // anew.
+  // Read-modify-write: stores edit(current value), and starts again if another
+  // writer changed the key in between, so that no update is lost. The key keeps
+  // its lease. Returns the key's mod_revision afterwards (0 if it does not
+  // exist), or Aborted after `attempts_max` conflicts.
+  StatusOr<Revision> Update(std::string_view key, const Edit& edit,
+                            int attempts_max = kUpdateAttemptsMax);
+
+  // --- Leases ---
+
+  // Grants a lease that expires after `ttl_seconds` unless it is kept alive.
+  // PutRequest::lease attaches a key to it. If `id` is 0 the store chooses one;
+  // an id in use is FailedPrecondition. Opening a store resets the TTL of each
+  // of its leases.
   virtual StatusOr<LeaseId> GrantLease(int64_t ttl_seconds,
                                        LeaseId id = LeaseId()) = 0;
-  // Gives it its full time again, and tells how many seconds that is. NotFound
-  // if it has ended.
+  // Resets the lease's TTL and returns it in seconds. Returns NotFound if the
+  // lease has expired or been revoked.
   virtual StatusOr<int64_t> KeepLeaseAlive(LeaseId id) = 0;
-  // Ends it now, and deletes its keys.
+  // Ends the lease and deletes its keys.
   virtual Status RevokeLease(LeaseId id) = 0;
   virtual StatusOr<LeaseStatus> GetLease(LeaseId id) const = 0;
-  // All there are, by the time they end.
+  // Returns all leases, in the order in which they expire.
+  virtual StatusOr<std::vector<LeaseId>> ListLeases() const;
+  // Like ListLeases, but returns an empty list on error.
   virtual std::vector<LeaseId> Leases() const = 0;
 
-  // Begins to watch a key or a range: from now on or, as long as that has not
-  // been compacted, from a revision. InvalidArgument for an empty range.
-  virtual StatusOr<std::unique_ptr<WatchReader>> Watch(
-      const WatchRequest& request) = 0;
+  // --- Maintenance ---
 
-  // Makes all that is older than `revision` unreadable now, except the state at
-  // it; the space is freed in the background.
+  // Discards the history before `revision`; the state at `revision` stays
+  // readable. The space is freed in the background.
   virtual Status Compact(Revision revision) = 0;
 
-  // Writes all that is there now to a new file, which is there whole and
-  // durably when it returns, or not at all: what `etcdctl snapshot save`
-  // writes, for `etcdctl snapshot restore`, stratautl and etcd. Everything else
-  // goes on meanwhile.
+  // Writes a backup to a new file, in the format of `etcdctl snapshot save`,
+  // while other calls continue. The file is either complete and durable, or
+  // absent. stratautl and etcd's tools can restore it.
   virtual Status Snapshot(const std::string& path) = 0;
 
-  // Shrinks the database file while other calls continue, and returns what was
-  // reached; Aborted if a long read (a Snapshot) blocked it for 30 s.
-  // `progress` is called after each step, on another thread; false cancels the
-  // shrink (Canceled). The Db also shrinks by itself if much of the file is
-  // free (DbOptions::shrink).
+  // Shrinks the database file while other calls continue, and returns the final
+  // sizes; Aborted if a long read (a Snapshot) blocked it for 30 s. `progress`
+  // is called after each step, on another thread; false cancels the shrink
+  // (Canceled). The Db also shrinks by itself if much of the file is free
+  // (DbOptions::shrink).
   virtual StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress = nullptr) = 0;
 
+  virtual StatusOr<DbStats> GetStats() const;
+  virtual StatusOr<Revision> CurrentRevision() const;
+  // Like CurrentRevision, but reports no error: a Client then returns 0.
   virtual Revision revision() const = 0;
 
-  // Waits for the calls in progress, writes everything to the backend, and
-  // releases the directory. It does not wait for a Shrink, a blocked write or a
-  // WatchReader::Next, which return an error. Later calls return Unavailable;
-  // Leases() is then empty, and revision() is the last revision. May be called
-  // again, also concurrently: every call returns the result of the first.
+  // Waits for the calls in progress, flushes all writes to the database file,
+  // and releases the directory. It does not wait for a Shrink, a blocked write
+  // or a WatchReader::Next, which return an error. Later calls return
+  // Unavailable; Leases() is then empty, and revision() is the last revision.
+  // May be called again, also concurrently: every call returns the result of
+  // the first.
   virtual Status Close() = 0;
   // Whether Close has been called on the store.
   virtual bool closed() const { return false; }
+
+ private:
+  // Expires with this object, which tells the default views that it is gone. A
+  // copy of a Db has its own.
+  struct Lifetime {
+    Lifetime() = default;
+    Lifetime(const Lifetime&) {}
+    Lifetime& operator=(const Lifetime&) { return *this; }
+
+    std::shared_ptr<const void> token = std::make_shared<char>();
+  };
+  Lifetime lifetime_;
 };
 
 }  // namespace strata

@@ -1,0 +1,26 @@
+#ifndef STRATA_API_READS_H_
+#define STRATA_API_READS_H_
+
+#include <optional>
+#include <string_view>
+
+#include "base/status.h"
+#include "strata/db.h"
+
+// Building blocks of the implementations of Db's reads.
+namespace strata::api {
+
+// The first KeyValue of `result`, if it has one.
+StatusOr<std::optional<Record>> FirstRecord(RangeResult result);
+
+// Returns the error, if any, of reading `key` at `revision`.
+Status CheckReadable(const Db& db, std::string_view key, Revision revision);
+
+// Finds the oldest readable revision by bisection, with reads of `key`. Returns
+// `newest` if no older one is readable.
+StatusOr<Revision> FindOldestRevision(const Db& db, std::string_view key,
+                                      Revision newest);
+
+}  // namespace strata::api
+
+#endif  // STRATA_API_READS_H_

@@ -1,0 +1,76 @@
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "api/reads.h"
+#include "base/status.h"
+#include "strata/db.h"
+
+// Db's default writes.
+namespace strata {
+
+StatusOr<PutResult> Db::Put(std::string_view key, std::string_view value,
+                            const WriteOptions& options) {
+  if (!options.sync.has_value()) return Put(key, value);
+  ASSIGN_OR_RETURN(const WriteResult written,
+                   Write(WriteBatch().Put(key, value), options));
+  return PutResult{.revision = written.revision, .prev = {}};
+}
+
+StatusOr<WriteResult> Db::Write(const WriteBatch& batch, const WriteOptions&) {
+  // A transaction may not write a key twice.
+  const WriteBatch disjoint = batch.WithoutOverlaps();
+  TxnRequest txn;
+  txn.success.reserve(disjoint.size());
+  disjoint.ForEach([&](const WriteBatch::Operation& op) {
+    if (op.kind == WriteBatch::Kind::kPut) {
+      txn.success.emplace_back(
+          PutRequest{.key = op.key, .value = op.value, .lease = op.lease});
+    } else {
+      txn.success.emplace_back(DeleteRangeRequest{.range = {op.key, op.end}});
+    }
+  });
+  if (txn.success.empty()) {
+    ASSIGN_OR_RETURN(const Revision current, CurrentRevision());
+    return WriteResult{.revision = current};
+  }
+  ASSIGN_OR_RETURN(const TxnResult result, Txn(txn));
+  return WriteResult{.revision = result.revision};
+}
+
+StatusOr<Revision> Db::Update(std::string_view key, const Edit& edit,
+                              int attempts_max) {
+  if (edit == nullptr) {
+    return InvalidArgumentError("Update needs an edit function");
+  }
+  ASSIGN_OR_RETURN(std::optional<Record> now, Get(key));
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    const std::optional<std::string> value =
+        now ? edit((*now)->value) : edit(std::nullopt);
+    const Revision seen = now ? (*now)->mod_revision : Revision();
+    if (!value.has_value()) return seen;
+    TxnRequest txn;
+    txn.compare.push_back({.range = {.key = key},
+                           .target = CompareTarget::kMod,
+                           .number = seen.value()});
+    // ignore_lease is an error for a key that does not exist.
+    txn.success.emplace_back(PutRequest{
+        .key = key, .value = *value, .ignore_lease = now.has_value()});
+    txn.failure.emplace_back(RangeRequest{.range = {.key = key}});
+    ASSIGN_OR_RETURN(TxnResult result, Txn(txn));
+    if (result.succeeded) return result.revision;
+    RangeResult* const read =
+        result.responses.empty()
+            ? nullptr
+            : std::get_if<RangeResult>(&result.responses.front());
+    if (read == nullptr) {
+      return InternalError("the transaction's response lacks its range");
+    }
+    ASSIGN_OR_RETURN(now, api::FirstRecord(std::move(*read)));
+  }
+  return Status(Code::kAborted, "another writer changed the key in each of " +
+                                    std::to_string(attempts_max) + " attempts");
+}
+
+}  // namespace strata

@@ -1,0 +1,52 @@
+#ifndef STRATA_INCLUDE_STRATA_READ_VIEW_H_
+#define STRATA_INCLUDE_STRATA_READ_VIEW_H_
+
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "strata/iterator.h"
+#include "strata/record.h"
+#include "strata/requests.h"
+#include "strata/status.h"
+#include "strata/types.h"
+
+namespace strata {
+
+// The store at one revision, for several reads that must agree with each other.
+// LevelDB calls this a snapshot.
+//
+// In an embedded store, a view keeps its revision readable: Compact succeeds,
+// but frees no space until the view, its copies and its iterators are
+// destroyed. A cluster has no such hold, so on a Client a read returns either
+// the data of the view's revision or, after a compaction past it, OutOfRange.
+//
+// Thread-safe and cheap to copy. It may outlive its Db, and does not delay
+// Close: once the Db is closed or destroyed, reads return an error.
+class ReadView {
+ public:
+  // Db::NewView calls this.
+  explicit ReadView(std::shared_ptr<const ViewSource> source)
+      : source_(std::move(source)) {}
+
+  Revision revision() const;
+
+  // Like the calls of Db. A revision in the request or the options must be 0 or
+  // revision(); any other is InvalidArgument.
+  StatusOr<std::optional<Record>> Get(std::string_view key) const;
+  StatusOr<RangeResult> Range(const RangeRequest& request) const;
+  Iterator NewIterator(const IteratorOptions& options = {}) const;
+
+  // For a Db that wraps another one.
+  const std::shared_ptr<const ViewSource>& source() const { return source_; }
+
+ private:
+  Status CheckRevision(Revision requested) const;
+
+  std::shared_ptr<const ViewSource> source_;  // shared with copies, iterators
+};
+
+}  // namespace strata
+
+#endif  // STRATA_INCLUDE_STRATA_READ_VIEW_H_

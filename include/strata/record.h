@@ -1,0 +1,46 @@
+#ifndef STRATA_INCLUDE_STRATA_RECORD_H_
+#define STRATA_INCLUDE_STRATA_RECORD_H_
+
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "strata/requests.h"
+#include "strata/status.h"
+
+namespace strata {
+
+// A KeyValue that owns its bytes. Cheap to copy.
+class Record {
+ public:
+  // `kv` points into `bytes`.
+  Record(KeyValue kv, std::shared_ptr<const void> bytes)
+      : kv_(kv), bytes_(std::move(bytes)) {}
+  // Copies the key and the value.
+  static Record Copy(const KeyValue& kv);
+
+  // The key and the value are valid while this Record, or a copy of it, exists.
+  const KeyValue& operator*() const { return kv_; }
+  const KeyValue* operator->() const { return &kv_; }
+
+ private:
+  KeyValue kv_;
+  std::shared_ptr<const void> bytes_;
+};
+
+// Copies the KeyValues of a result. Returns DataLoss if one cannot be decoded.
+StatusOr<std::vector<Record>> Decode(const RangeResult& result);
+
+// One put or delete, from a watch, Db::Changes or Db::History. Owns its bytes.
+struct WatchedChange {
+  bool is_delete = false;
+  Record kv;  // a delete has only the key, and its revision as mod_revision
+  // The previous KeyValue, if prev_kv was requested. Unset for a put that
+  // creates the key, and in a watch if the previous value has been compacted.
+  std::optional<Record> prev;
+};
+
+}  // namespace strata
+
+#endif  // STRATA_INCLUDE_STRATA_RECORD_H_

@@ -1,0 +1,66 @@
+#ifndef STRATA_INCLUDE_STRATA_SOURCES_H_
+#define STRATA_INCLUDE_STRATA_SOURCES_H_
+
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "strata/record.h"
+#include "strata/requests.h"
+#include "strata/status.h"
+#include "strata/types.h"
+
+// The interfaces behind ReadView, Iterator and ChangeIterator. Only a subclass
+// of Db that overrides NewView or Changes needs this header. Each object may
+// outlive its Db, and must then return errors.
+namespace strata {
+
+// Supplies the keys of one Iterator. Used by one thread at a time.
+class PageReader {
+ public:
+  struct Request {
+    std::string_view begin = {};  // inclusive; never empty
+    std::string_view end = {};    // exclusive, > begin; empty: no bound
+    bool reverse = false;
+    // The range is what the previous page left, and the direction is the same.
+    // After a seek it is false, and a short page is likely to be enough.
+    bool continues = false;
+  };
+  struct Page {
+    std::vector<KeyValue> kvs = {};  // empty only if the range has no key
+    bool more = false;               // the range may have further keys
+  };
+
+  virtual ~PageReader() = default;
+
+  // Fills the empty `page` with the first keys of the range in ascending order,
+  // or with its last keys in descending order. The reader chooses how many.
+  // Their bytes stay valid until the next Read or the reader's destruction,
+  // even if the Db is closed.
+  virtual Status Read(const Request& request, Page* page) = 0;
+};
+
+// A store at one revision. Thread-safe.
+class ViewSource {
+ public:
+  virtual ~ViewSource() = default;
+
+  virtual Revision revision() const = 0;
+  // `request.revision` is revision().
+  virtual StatusOr<RangeResult> Range(const RangeRequest& request) const = 0;
+  // The reader is destroyed before this source. The default one calls Range.
+  virtual std::unique_ptr<PageReader> NewPageReader(bool keys_only) const;
+};
+
+// Supplies the changes of one ChangeIterator. Used by one thread at a time.
+class ChangeSource {
+ public:
+  virtual ~ChangeSource() = default;
+
+  // Returns the next changes, or none at the end.
+  virtual StatusOr<std::vector<WatchedChange>> Read() = 0;
+};
+
+}  // namespace strata
+
+#endif  // STRATA_INCLUDE_STRATA_SOURCES_H_
