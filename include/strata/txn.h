@@ -192,20 +192,7 @@ class Txn {
 // Copies and decodes everything in `result`.
 StatusOr<TxnAnswer> Decode(const TxnResult& result);
 
-// Computes a key's new value from its current one (nullopt if the key does not
-// exist). Returning nullopt leaves the key unchanged. It may be called many
-// times, so it should have no side effects.
-using Edit = std::function<std::optional<std::string>(
-    std::optional<std::string_view> now)>;
-
-// Reads, edits and writes a value without losing a concurrent update: after a
-// conflict it retries with the new value. The key keeps its lease. Returns the
-// revision at which the key has the edited value.
-//
-// Aborted after `attempts_max` conflicts. One writer wins each round, so allow
-// as many attempts as there are concurrent writers. After Unavailable or
-// DeadlineExceeded from a Client, the write may or may not have been applied.
-inline constexpr int kUpdateAttemptsMax = 1000;
+// The same as db->Update(key, edit, attempts_max).
 StatusOr<Revision> Update(Db* db, std::string_view key, const Edit& edit,
                           int attempts_max = kUpdateAttemptsMax);
 
