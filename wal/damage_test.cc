@@ -458,6 +458,21 @@ TEST_F(TailTest, LaterRecordsProveDamageOnlyBeyondABatch) {
   EXPECT_EQ(At(bad, 16384), Tail::Kind::kTorn);
 }
 
+TEST_F(TailTest, RecordsInsideALargeTornRecordProveNothing) {
+  const std::string inner = bytes_.substr(0, end_);
+  for (size_t shift = 0; shift < kLengthBytes; ++shift) {
+    uint32_t crc = 0;
+    bytes_.resize(end_);
+    AppendRecord(&bytes_, RecordType::kEntry,
+                 std::string(2048 + shift, 'x') + inner, &crc);
+    const uint64_t lost = (end_ / kSectorBytes + 2) * kSectorBytes;
+    Zero(lost, lost + kSectorBytes);
+    EXPECT_EQ(At(end_), Tail::Kind::kTorn) << shift;
+    bytes_ += inner;
+    EXPECT_EQ(At(end_), Tail::Kind::kDamaged) << shift;
+  }
+}
+
 TEST_F(TailTest, ALengthThatIsNoneIsDamage) {
   bytes_[last_ + 5] = 1;  // 2^40 bytes
   EXPECT_EQ(At(last_), Tail::Kind::kDamaged);

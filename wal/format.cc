@@ -4,7 +4,6 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
-#include "base/limits.h"
 #include "base/wire.h"
 
 namespace strata::wal {
@@ -103,8 +102,7 @@ Frame ParseFrame(std::string_view segment, uint64_t offset) {
   const uint64_t length = LoadLittle64(segment.data() + offset);
   if (length == 0) return Frame{};
   const uint64_t body_bytes = length & kLengthMask;
-  if (length != LengthField(body_bytes) ||
-      body_bytes > limits::kMaxLogRecordBytes) {
+  if (length != LengthField(body_bytes) || body_bytes > kMaxBodyBytes) {
     return Broken("no such length", kLengthBytes);
   }
   const uint64_t bytes = kLengthBytes + body_bytes + PadBytes(body_bytes);

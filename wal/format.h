@@ -28,6 +28,8 @@ std::string_view RecordTypeName(RecordType type);
 inline constexpr uint64_t kLengthBytes = 8;
 // What a disk writes whole or not at all.
 inline constexpr uint64_t kSectorBytes = 512;
+// The largest body of a record: a request of 512 MiB and its framing.
+inline constexpr uint64_t kMaxBodyBytes = (uint64_t{512} << 20) + 4096;
 
 struct Record {
   RecordType type = RecordType::kMetadata;

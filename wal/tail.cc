@@ -24,6 +24,11 @@ uint64_t SectorEnd(uint64_t offset) {
   return (offset / kSectorBytes + 1) * kSectorBytes;
 }
 
+// What the length at `offset` says.
+uint64_t BodyBytes(std::string_view segment, uint64_t offset) {
+  return LoadLittle64(segment.data() + offset) & ((uint64_t{1} << 56) - 1);
+}
+
 // Whether a sector's share of [begin, end) is all zeros or beyond the file's
 // end: it may never have been written.
 bool MissesSector(std::string_view segment, uint64_t begin, uint64_t end) {
@@ -68,9 +73,20 @@ bool LooksTorn(std::string_view segment, uint64_t offset) {
   const uint64_t body_end = offset + frame.bytes;
   const uint64_t sure_end = std::min(sector_end, body_end);
   const std::string_view sure = segment.substr(body, sure_end - body);
-  const uint64_t length =
-      LoadLittle64(segment.data() + offset) & ((uint64_t{1} << 56) - 1);
-  return BodyFitsLength(sure, length) && MissesSector(segment, body, body_end);
+  return BodyFitsLength(sure, BodyBytes(segment, offset)) &&
+         MissesSector(segment, body, body_end);
+}
+
+// The size of the record at `offset`, if the start of its body agrees with its
+// length; otherwise 0.
+uint64_t ConfirmedBytes(std::string_view segment, uint64_t offset) {
+  constexpr uint64_t kStartBytes = 32;
+  const uint64_t bytes = ParseFrame(segment, offset).bytes;
+  const uint64_t body = offset + kLengthBytes;
+  if (bytes <= kLengthBytes || body + kStartBytes > segment.size()) return 0;
+  const bool agrees = BodyFitsLength(segment.substr(body, kStartBytes),
+                                     BodyBytes(segment, offset));
+  return agrees ? bytes : 0;
 }
 
 // The offset of two records at or after `from` that follow one another by their
@@ -108,9 +124,11 @@ Tail ExamineTail(std::string_view segment, uint64_t offset,
     tail.why = "all sectors of the record are there";
     return tail;
   }
-  const uint64_t beyond = offset + max_batch_bytes;
-  const uint64_t later = FindLaterRecords(
-      segment, (beyond + kLengthBytes) / kLengthBytes * kLengthBytes);
+  // A record that is larger than a batch may hold anything, even another log.
+  const uint64_t beyond = std::max(
+      (offset + max_batch_bytes + kLengthBytes) / kLengthBytes * kLengthBytes,
+      offset + ConfirmedBytes(segment, offset));
+  const uint64_t later = FindLaterRecords(segment, beyond);
   if (later != 0) {
     tail.kind = Tail::Kind::kDamaged;
     tail.why = "there are later records at offset " + std::to_string(later);

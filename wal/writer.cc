@@ -11,6 +11,7 @@ namespace {
 constexpr uint64_t kShortSegmentShare = 16;
 constexpr uint64_t kLeastShortSegmentBytes = 64 << 10;
 constexpr uint64_t kAllocationsPerShortSegment = 4;
+constexpr uint64_t kKeptBufferBytes = 4 * limits::kMaxLogBatchBytes;
 
 }  // namespace
 
@@ -87,7 +88,7 @@ void Writer::ReportState() {
 
 void Writer::Gather(RecordType type, std::string_view data) {
   constexpr uint64_t kBesidesData = 64;
-  CHECK_LT(data.size() + kBesidesData, limits::kMaxLogRecordBytes);
+  CHECK_LT(data.size() + kBesidesData, kMaxBodyBytes);
   AppendRecord(&pending_, type, data, &gathered_.crc);
 }
 
@@ -146,14 +147,23 @@ Status Writer::Put(bool sync) {
   }
   stats_.bytes_written += bytes;
   written_ = gathered_;
-  pending_.clear();
+  ClearBuffers();
   ReportState();
   return Status::Ok();
 }
 
 void Writer::DropPending() {
-  pending_.clear();
+  ClearBuffers();
   gathered_ = written_;
+}
+
+// The buffers keep their memory for the next batch, unless a very large record
+// has made them grow.
+void Writer::ClearBuffers() {
+  for (std::string* const buffer : {&pending_, &scratch_}) {
+    buffer->clear();
+    if (buffer->capacity() > kKeptBufferBytes) buffer->shrink_to_fit();
+  }
 }
 
 // Before anything is written, there is room for all of it. A full disk before
@@ -231,7 +241,16 @@ Status Writer::WritePart(std::string_view part, bool sync) {
   if (unsynced_ + part.size() > options_.max_batch_bytes) {
     RETURN_IF_ERROR(SyncTail());
   }
-  RETURN_IF_ERROR(tail()->WriteAt(end_, part));
+  // An open needs the length of a record that is larger than a batch, to tell
+  // its data from later records. Whole sectors, so that none is written twice.
+  uint64_t head = 2 * kSectorBytes - end_ % kSectorBytes;
+  if (part.size() > std::max(head, options_.max_batch_bytes)) {
+    RETURN_IF_ERROR(tail()->WriteAt(end_, part.substr(0, head)));
+    RETURN_IF_ERROR(SyncTail());
+  } else {
+    head = 0;
+  }
+  RETURN_IF_ERROR(tail()->WriteAt(end_ + head, part.substr(head)));
   unsynced_ += part.size();
   end_ += part.size();
   fresh_ = false;

@@ -71,6 +71,7 @@ class Writer final : public Wal {
   Status SyncTail();
   Status SyncDirectory();
   void DropPending();
+  void ClearBuffers();
 
   Status Rotate();
   Status WriteHeader(File* file, std::string_view header);
