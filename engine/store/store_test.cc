@@ -55,6 +55,34 @@ TEST(StoreTest, HashTranscripts) {
   EXPECT_EQ(RunStory("engine/testdata/hash_3.5.txt", Level::V3_5()), "");
 }
 
+TEST(StoreTest, APutCannotKeepWhatItsTransactionHasDeleted) {
+  auto flusher = NewThreadedLoop("flusher");
+  auto store = OpenStore(flusher.get(), Level::V3_5());
+  LogIndex index(1);
+  const auto run = [&](auto... ops) {
+    CHECK_OK(store->Put({.key = "b", .value = "v"}));
+    TxnRequest txn;
+    (txn.success.emplace_back(ops), ...);
+    const Revision before = store->revision();
+    const bool ok = store->Txn(txn).ok();
+    EXPECT_EQ(store->revision(), before + (ok ? 1 : 0));
+    store->EndEntry(++index, Term(1));
+    return ok;
+  };
+  const auto erase = [](std::string_view key, std::string_view end) {
+    return DeleteRangeRequest{.range = {key, end}};
+  };
+  const PutRequest keep{.key = "b", .ignore_value = true};
+  const PutRequest put{.key = "b"};
+  EXPECT_TRUE(run(erase("a", "b"), erase("c", "a"), erase("a", ""), keep));
+  EXPECT_TRUE(run(keep, erase("b", "")));
+  EXPECT_TRUE(run(erase("b", ""), put, keep));
+  EXPECT_FALSE(run(erase("b", ""), keep));
+  EXPECT_FALSE(run(put, erase("a", "c"), keep));
+  EXPECT_FALSE(run(erase("a", std::string_view("\0", 1)), keep));
+  CHECK_OK(store->Close());
+}
+
 TEST(StoreTest, SortedTranscript) {
   EXPECT_EQ(RunStory("engine/testdata/sorted.txt", Level::V3_5()), "");
 }

@@ -29,18 +29,6 @@ bool ReadOnly(const std::vector<Op>& ops) {
   return true;
 }
 
-// Whether the last of `ops` that touches the key deletes it.
-bool Deleted(const std::vector<const Op*>& ops, std::string_view key) {
-  for (size_t i = ops.size(); i-- > 0;) {
-    if (const auto* put = std::get_if<PutRequest>(ops[i])) {
-      if (put->key == key) return false;
-    } else if (std::get<DeleteRangeRequest>(*ops[i]).range.Contains(key)) {
-      return true;
-    }
-  }
-  return false;
-}
-
 }  // namespace
 
 StatusOr<TxnResult> Transaction::Run() {
@@ -50,8 +38,9 @@ StatusOr<TxnResult> Transaction::Run() {
   at_ = 0;
   RETURN_IF_ERROR(CheckAll(request_, &Transaction::CheckRange));
   at_ = 0;
-  Ops changes;
-  RETURN_IF_ERROR(CheckKept(request_, &changes));
+  if (!needed_.empty()) {
+    RETURN_IF_ERROR(CheckAll(request_, &Transaction::CheckKept));
+  }
   if (!ReadOnly(request_.success) || !ReadOnly(request_.failure)) {
     state_->BeginEntry();
   }
@@ -112,7 +101,7 @@ Status Transaction::CheckAll(const TxnRequest& txn, OpCheck check) {
 
 // Unlike a range by itself, one in a transaction is refused for a negative
 // revision below the compacted one (-1 if there was none).
-Status Transaction::CheckRange(const Op& op) const {
+Status Transaction::CheckRange(const Op& op) {
   const auto* range = std::get_if<RangeRequest>(&op);
   if (range == nullptr || range->revision == Revision(0)) return Status::Ok();
   const Keyspace& keyspace = *state_->keyspace();
@@ -121,7 +110,7 @@ Status Transaction::CheckRange(const Op& op) const {
   return Status::Ok();
 }
 
-Status Transaction::CheckPut(const Op& op) const {
+Status Transaction::CheckPut(const Op& op) {
   const auto* put = std::get_if<PutRequest>(&op);
   if (put == nullptr) return Status::Ok();
   if (put->ignore_value || put->ignore_lease) {
@@ -130,23 +119,23 @@ Status Transaction::CheckPut(const Op& op) const {
                                {.range = {put->key, {}}, .count_only = true},
                                state_->keyspace()->revision()));
     if (found.count == 0) return errors::KeyNotFound();
+    needed_.insert(put->key);
   }
   return state_->CheckLease(put->lease);
 }
 
 // A put that keeps a key's value or lease needs the key, which an operation
-// before it may delete. `changes` lists the writes from the first delete on.
-Status Transaction::CheckKept(const TxnRequest& txn, Ops* changes) {
-  for (const Op& op : NextBranch(txn)) {
-    if (const auto* nested = std::get_if<std::unique_ptr<TxnRequest>>(&op)) {
-      RETURN_IF_ERROR(CheckKept(**nested, changes));
-    } else if (std::holds_alternative<DeleteRangeRequest>(op)) {
-      changes->push_back(&op);
-    } else if (const auto* put = std::get_if<PutRequest>(&op);
-               put != nullptr && !changes->empty()) {
-      const bool keeps = put->ignore_value || put->ignore_lease;
-      if (keeps && Deleted(*changes, put->key)) return errors::KeyNotFound();
-      changes->push_back(&op);
+// before it may delete.
+Status Transaction::CheckKept(const Op& op) {
+  if (const auto* erase = std::get_if<DeleteRangeRequest>(&op)) {
+    auto at = needed_.lower_bound(erase->range.key);
+    while (at != needed_.end() && erase->range.Contains(*at)) {
+      at = needed_.erase(at);
+    }
+  } else if (const auto* put = std::get_if<PutRequest>(&op)) {
+    const bool missing = needed_.insert(put->key).second;
+    if (missing && (put->ignore_value || put->ignore_lease)) {
+      return errors::KeyNotFound();
     }
   }
   return Status::Ok();

@@ -2,6 +2,8 @@
 #define STRATA_ENGINE_STORE_TRANSACTION_H_
 
 #include <cstddef>
+#include <set>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -26,8 +28,7 @@ class Transaction {
   StatusOr<TxnResult> Run();
 
  private:
-  using Ops = std::vector<const Op*>;
-  using OpCheck = Status (Transaction::*)(const Op& op) const;
+  using OpCheck = Status (Transaction::*)(const Op& op);
 
   StatusOr<bool> Holds(const Compare& compare) const;
   Status ChoosePath(const TxnRequest& txn);
@@ -35,9 +36,9 @@ class Transaction {
   const std::vector<Op>& NextBranch(const TxnRequest& txn);
   // Runs `check` on every operation on the path.
   Status CheckAll(const TxnRequest& txn, OpCheck check);
-  Status CheckPut(const Op& op) const;
-  Status CheckRange(const Op& op) const;
-  Status CheckKept(const TxnRequest& txn, Ops* changes);
+  Status CheckPut(const Op& op);
+  Status CheckRange(const Op& op);
+  Status CheckKept(const Op& op);
   StatusOr<TxnResult> Apply(const TxnRequest& txn);
   StatusOr<OpResult> ApplyOp(const Op& op);
 
@@ -47,6 +48,9 @@ class Transaction {
   // true: `success`. at_ walks it.
   std::vector<bool> path_;
   size_t at_ = 0;
+  // The keys whose value or lease a put keeps. CheckPut collects them, and
+  // CheckKept then follows which of them exist after each operation.
+  std::set<std::string_view> needed_;
 };
 
 }  // namespace strata::engine

@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string_view>
+#include <vector>
 
 #include "engine/errors.h"
 #include "server/errors.h"
@@ -143,6 +144,27 @@ Status CollectOverlaps(const Ops& ops, Changes* changes) {
   return Status::Ok();
 }
 
+// Finds what CollectOverlaps does. Without nested transactions the order does
+// not matter, and the puts need no set.
+Status CheckOverlaps(const Ops& ops) {
+  Changes changes;
+  if (std::ranges::any_of(ops, &etcdserverpb::RequestOp::has_request_txn)) {
+    return CollectOverlaps(ops, &changes);
+  }
+  CollectDeletes(ops, &changes);
+  std::vector<std::string_view> puts;
+  puts.reserve(ops.size());
+  for (const etcdserverpb::RequestOp& op : ops) {
+    if (!op.has_request_put()) continue;
+    puts.emplace_back(op.request_put().key());
+    if (changes.deletes.Contains(puts.back())) return errors::DuplicateKey();
+  }
+  std::ranges::sort(puts);
+  return std::ranges::adjacent_find(puts) == puts.end()
+             ? Status::Ok()
+             : errors::DuplicateKey();
+}
+
 // All keys from this one to the end of the key space have been deleted so far;
 // nullopt if there was no such delete.
 using DeletedFrom = std::optional<std::string_view>;
@@ -204,8 +226,7 @@ Status CheckDeleteRange(const etcdserverpb::DeleteRangeRequest& request) {
 Status CheckTxn(const etcdserverpb::TxnRequest& request, int64_t max_ops) {
   RETURN_IF_ERROR(CheckLimits(request, max_ops, /*depth=*/0));
   for (const Ops* branch : {&request.success(), &request.failure()}) {
-    Changes changes;
-    RETURN_IF_ERROR(CollectOverlaps(*branch, &changes));
+    RETURN_IF_ERROR(CheckOverlaps(*branch));
     DeletedFrom deleted;
     RETURN_IF_ERROR(CheckKept(*branch, &deleted));
   }
