@@ -214,6 +214,8 @@ StatusOr<KeyRecord*> KeyIndex::FindOrAdd(std::string_view key, Path* path,
                                          Leaf** leaf, size_t* slot) {
   Verifier verifier(this);
   *leaf = Descend(key, path);
+  // Inserting a key touches most of an open leaf: wait for memory only once.
+  PrefetchLines(*leaf, sizeof(OpenLeaf));
   bool found = false;
   const bool packed = (*leaf)->packed != nullptr;
   if (packed) {

@@ -61,7 +61,7 @@ void KeyIndex::Prefetch(std::span<const std::string_view> keys) const {
 
 void KeyIndex::Leaf::WarmHeads() const {
   if (packed == nullptr) {
-    return static_cast<const OpenLeaf*>(this)->records.WarmHeads();
+    return PrefetchLines(this, sizeof(OpenLeaf));
   }
   packed->WarmHeads();
   PrefetchLines(patches.get(), std::popcount(patched) * sizeof(void*));
