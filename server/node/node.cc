@@ -213,16 +213,16 @@ void NodeImpl::ReadIndex(std::function<void(const Status&)> done) {
   });
 }
 
-void NodeImpl::ProposeDeferred(
-    etcdserverpb::InternalRaftRequest* request,
-    std::function<void(StatusOr<ApplyResult>)> reply) {
+void NodeImpl::Submit(etcdserverpb::InternalRaftRequest* request,
+                      std::optional<bool> sync,
+                      std::function<void(StatusOr<ApplyResult>)> reply) {
   if (!publisher_.holding()) {
-    return proposals_.Propose(Term(), request, std::move(reply));
+    return proposals_.Propose(Term(), request, std::move(reply), sync);
   }
   publisher_.Await(
-      [this, request, reply = std::move(reply)](const Status& status) {
+      [this, request, sync, reply = std::move(reply)](const Status& status) {
         if (!status.ok()) return reply(status);
-        proposals_.Propose(Term(), request, reply);
+        proposals_.Propose(Term(), request, reply, sync);
       });
 }
 
@@ -240,18 +240,20 @@ ReplicatorStatus NodeImpl::replication() const {
   return status;
 }
 
-void NodeImpl::Propose(etcdserverpb::InternalRaftRequest* request,
-                       std::function<void(StatusOr<ApplyResult>)> reply) {
+void NodeImpl::ProposeWithSync(
+    etcdserverpb::InternalRaftRequest* request, std::optional<bool> sync,
+    std::function<void(StatusOr<ApplyResult>)> reply) {
   if (!request->has_txn() && !request->delete_range().prev_kv()) {
-    return ProposeDeferred(request, std::move(reply));
+    return Submit(request, sync, std::move(reply));
   }
-  ProposeDeferred(request, [request, reply = std::move(reply)](
-                               StatusOr<ApplyResult> result) {
-    auto* deferred =
-        result.ok() ? std::get_if<DeferredResult>(&*result) : nullptr;
-    if (deferred != nullptr) result = Complete(*request, std::move(*deferred));
-    reply(std::move(result));
-  });
+  Submit(request, sync,
+         [request, reply = std::move(reply)](StatusOr<ApplyResult> result) {
+           auto* deferred =
+               result.ok() ? std::get_if<DeferredResult>(&*result) : nullptr;
+           if (deferred != nullptr)
+             result = Complete(*request, std::move(*deferred));
+           reply(std::move(result));
+         });
 }
 
 // Skips joint configurations: strata never creates them, and the cluster's

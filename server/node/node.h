@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -51,8 +52,14 @@ class Node {
   // not change, until `reply` has returned; `reply` is called exactly once, on
   // the node's loop or, for a request refused at once, on the caller's thread.
   // Validate first: server/state/validate.h.
-  virtual void Propose(etcdserverpb::InternalRaftRequest* request,
-                       std::function<void(StatusOr<ApplyResult>)> reply) = 0;
+  void Propose(etcdserverpb::InternalRaftRequest* request,
+               std::function<void(StatusOr<ApplyResult>)> reply) {
+    ProposeWithSync(request, std::nullopt, std::move(reply));
+  }
+  // Like Propose; for `sync` see Proposal::sync.
+  virtual void ProposeWithSync(
+      etcdserverpb::InternalRaftRequest* request, std::optional<bool> sync,
+      std::function<void(StatusOr<ApplyResult>)> reply) = 0;
   // Like Propose, but a transaction or delete that returns ranges of keys
   // replies with a DeferredResult, which the caller completes off the loop.
   virtual void ProposeDeferred(

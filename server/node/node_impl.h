@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -57,11 +58,14 @@ class NodeImpl final : public Node {
   Status Start(DataDir dir);
 
   // Node.
-  void Propose(etcdserverpb::InternalRaftRequest* request,
-               std::function<void(StatusOr<ApplyResult>)> reply) override;
+  void ProposeWithSync(
+      etcdserverpb::InternalRaftRequest* request, std::optional<bool> sync,
+      std::function<void(StatusOr<ApplyResult>)> reply) override;
   void ProposeDeferred(
       etcdserverpb::InternalRaftRequest* request,
-      std::function<void(StatusOr<ApplyResult>)> reply) override;
+      std::function<void(StatusOr<ApplyResult>)> reply) override {
+    Submit(request, std::nullopt, std::move(reply));
+  }
   void ReadIndex(std::function<void(const Status&)> done) override;
   void WaitCompacted(Revision revision, std::function<void()> done) override {
     compactions_.Wait(revision, std::move(done));
@@ -144,6 +148,10 @@ class NodeImpl final : public Node {
  private:
   Status StartAlone(DataDir* dir);
   Status StartMember(DataDir* dir);
+  // ProposeDeferred, with Proposal::sync.
+  void Submit(etcdserverpb::InternalRaftRequest* request,
+              std::optional<bool> sync,
+              std::function<void(StatusOr<ApplyResult>)> reply);
 
   // In construction order. The replicators are destroyed first, because they
   // call the other parts.

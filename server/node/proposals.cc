@@ -24,8 +24,8 @@ Proposals::Proposals(MemberContext* member, const Alarms* alarms,
       ids_(member->self, member->world.loop->WallNow()) {}
 
 void Proposals::Propose(Term only_in,
-                        etcdserverpb::InternalRaftRequest* request,
-                        Reply reply) {
+                        etcdserverpb::InternalRaftRequest* request, Reply reply,
+                        std::optional<bool> sync) {
   if (member_->damage.halted()) return reply(ReplyWhenHalted(*request));
   const uint64_t id = ids_.Next();
   if (request->has_v2()) {
@@ -37,6 +37,7 @@ void Proposals::Propose(Term only_in,
   proposal->request = request;
   proposal->bytes = request->ByteSizeLong();
   proposal->only_in = only_in;
+  proposal->sync = sync;
   proposal->proposed = loop_->Now();
   proposal->reply = std::move(reply);
   const uint64_t memtable_bytes = store_->memtable_bytes();

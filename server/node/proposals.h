@@ -49,7 +49,7 @@ class Proposals final : public Consensus {
 
   // Node::Propose. `only_in`: as for ProposeOwn; 0 for what clients ask.
   void Propose(Term only_in, etcdserverpb::InternalRaftRequest* request,
-               Reply reply);
+               Reply reply, std::optional<bool> sync = std::nullopt);
   // Raises the NOSPACE alarm for this member if it is not raised yet.
   void RaiseNoSpace(std::function<void(Status)> done);
 

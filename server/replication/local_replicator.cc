@@ -1,5 +1,6 @@
 #include "server/replication/local_replicator.h"
 
+#include <algorithm>
 #include <future>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "base/wire.h"
 #include "proto/raft_internal.pb.h"
 #include "server/errors.h"
+#include "wal/format.h"
 
 namespace strata::server {
 namespace {
@@ -19,6 +21,14 @@ constexpr uint32_t kEntryType = 1;
 constexpr uint32_t kEntryTerm = 2;
 constexpr uint32_t kEntryIndex = 3;
 constexpr uint32_t kEntryData = 4;
+
+static_assert(LocalReplicator::kMaxProposalBytes + 1024 < wal::kMaxBodyBytes);
+
+// What a proposal counts toward the limit of the queue. A very large one counts
+// less than its size, so that it fits and leaves space for others.
+uint64_t QueuedBytes(const Proposal& proposal) {
+  return std::min(proposal.bytes, limits::kMaxPendingProposalBytes / 4);
+}
 
 }  // namespace
 
@@ -37,12 +47,15 @@ LocalReplicator::LocalReplicator(MemberId self, LogPosition position,
       durability_(durability),
       wal_(std::move(wal)),
       last_index_(position.last_index),
-      committed_(position.last_index.value()) {}
+      committed_(position.last_index.value()),
+      unsynced_(durability.mode != DurabilityMode::kEachWrite) {}
 
 Status LocalReplicator::Admit(const Proposal& proposal) const {
   if (stopped_) return errors::Stopped();
+  if (proposal.bytes > kMaxProposalBytes) return errors::RequestTooLarge();
   if (queue_.size() >= limits::kMaxPendingProposals ||
-      queued_bytes_ + proposal.bytes > limits::kMaxPendingProposalBytes) {
+      queued_bytes_ + QueuedBytes(proposal) >
+          limits::kMaxPendingProposalBytes) {
     return errors::TooManyRequests();
   }
   return Status::Ok();
@@ -58,7 +71,7 @@ void LocalReplicator::Propose(std::unique_ptr<Proposal> proposal) {
     lock.Unlock();
     return proposal->reply(std::move(admitted));
   }
-  queued_bytes_ += proposal->bytes;
+  queued_bytes_ += QueuedBytes(*proposal);
   pending_.store(pending_.load(std::memory_order_relaxed) + 1,
                  std::memory_order_relaxed);
   queue_.push_back(std::move(proposal));
@@ -128,7 +141,7 @@ Status LocalReplicator::WriteLog(Batch batch) {
   // The commit index covers only earlier batches. This batch is committed once
   // it is durable, and a restart finds it.
   wal_->AppendHardState({.term = term_, .vote = self_, .commit = last_index_});
-  Status synced = WriteOrSync();
+  Status synced = WriteOrSync(batch);
   if (synced.ok()) return synced;
   if (synced.code() == Code::kResourceExhausted) {
     logger_->Warn("refused writes: the log's disk is full",
@@ -141,8 +154,17 @@ Status LocalReplicator::WriteLog(Batch batch) {
   return synced;
 }
 
-Status LocalReplicator::WriteOrSync() {
-  if (durability_.mode == DurabilityMode::kEachWrite) return wal_->Sync();
+Status LocalReplicator::WriteOrSync(Batch batch) {
+  const auto needs_sync = [this](const std::unique_ptr<Proposal>& proposal) {
+    return proposal->sync.value_or(durability_.mode ==
+                                   DurabilityMode::kEachWrite);
+  };
+  if (std::ranges::any_of(batch, needs_sync)) {
+    RETURN_IF_ERROR(wal_->Sync());
+    unsynced_.store(false, std::memory_order_release);
+    return Status::Ok();
+  }
+  unsynced_.store(true, std::memory_order_release);
   if (durability_.mode == DurabilityMode::kInterval && !sync_timer_) {
     sync_timer_ = loop_->After(durability_.interval, [this] {
       sync_timer_.reset();
@@ -156,13 +178,14 @@ Status LocalReplicator::SyncNow() {
   if (wal_ == nullptr) return Status::Ok();  // handed over, synced
   RETURN_IF_ERROR(failed_);
   failed_ = wal_->Sync();
+  unsynced_.store(!failed_.ok(), std::memory_order_release);
   if (!failed_.ok()) state_machine_->Fail(failed_);
   return failed_;
 }
 
 Status LocalReplicator::SyncLog() {
   if (Replicator* const next = successor()) return next->SyncLog();
-  if (durability_.mode == DurabilityMode::kEachWrite) return Status::Ok();
+  if (!unsynced_.load(std::memory_order_acquire)) return Status::Ok();
   const auto done = std::make_shared<std::promise<Status>>();
   loop_->Post([this, done] { done->set_value(SyncNow()); });
   return done->get_future().get();
@@ -189,6 +212,7 @@ void LocalReplicator::AppendToLog(const Proposal& proposal, LogIndex index) {
   CHECK(message.SerializeWithCachedSizesToArray(data) == data + size)
       << "a request changed after it was proposed";
   wal_->AppendEncoded(index, term_, encoded_);
+  if (size > limits::kMaxLogBatchBytes) std::string().swap(encoded_);
 }
 
 void LocalReplicator::Refuse(Batch batch, const Status& status) {

@@ -33,9 +33,13 @@ struct LogPosition {
 // The cluster of one may become one of several while it runs: HandOver.
 //
 // All proposals that wait are logged with one write and one fdatasync, applied
-// and answered, on `loop`; while that goes on the next batch gathers.
+// and answered, on `loop`; while that goes on the next batch gathers. The sync
+// is left out if no proposal of the batch needs it (Proposal::sync).
 class LocalReplicator : public Replicator {
  public:
+  // The largest request that fits into a record of the log.
+  static constexpr uint64_t kMaxProposalBytes = uint64_t{512} << 20;
+
   // `loop`, `logger`, `state_machine` and `counters` outlive the replicator.
   // Releasing the log keeps `max_wals` segments.
   LocalReplicator(MemberId self, LogPosition position, std::unique_ptr<Wal> wal,
@@ -76,7 +80,7 @@ class LocalReplicator : public Replicator {
   // Logs, syncs, applies and answers; or answers with what went wrong.
   void Commit(Batch batch);
   Status WriteLog(Batch batch);
-  Status WriteOrSync();
+  Status WriteOrSync(Batch batch);
   Status SyncNow();
   void AppendToLog(const Proposal& proposal, LogIndex index);
   void Refuse(Batch batch, const Status& status);
@@ -100,6 +104,9 @@ class LocalReplicator : public Replicator {
   std::vector<CommittedEntry> committed_entries_;  // one batch, reused
 
   std::atomic<uint64_t> committed_;  // written on loop_, read by any thread
+  // Whether entries may have been written since the last sync. Set on loop_
+  // before they are applied; read by any thread.
+  std::atomic<bool> unsynced_;
 
   // The following two are written with mutex_ held and read by any thread.
   std::atomic<uint64_t> pending_{0};  // proposals taken on and not answered

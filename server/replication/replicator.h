@@ -36,6 +36,9 @@ struct Proposal {
   // If nonzero, the proposal is refused unless this member leads in this term.
   // If 0, any leader may log it.
   Term only_in = {};
+  // Whether the log is synced before the reply; unset: as the durability mode
+  // says. Only LocalReplicator looks at it.
+  std::optional<bool> sync = std::nullopt;
   // When the proposal was accepted, and when its batch began and became
   // durable.
   Time proposed = {};

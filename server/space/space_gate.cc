@@ -1,5 +1,6 @@
 #include "server/space/space_gate.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -49,9 +50,15 @@ Status SpaceGate::Check() const {
 
 std::optional<SpaceClaim> SpaceGate::Claim(int64_t cost) {
   if (full_ || cluster_full_) return std::nullopt;
+  // The reserve absorbs an ordinary request that exceeds the limit, but not a
+  // very large one.
+  const int64_t excess =
+      std::max<int64_t>(0, cost - CostOfBytes(limits::kMaxLogBatchBytes));
   int64_t before = claimed_;
   do {
-    if (before >= limit_ || before >= cluster_limit_) return std::nullopt;
+    if (before + excess >= limit_ || before >= cluster_limit_) {
+      return std::nullopt;
+    }
   } while (!claimed_.compare_exchange_weak(before, before + cost));
   return SpaceClaim(&released_, cost);
 }
