@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "api/batch_txn.h"
 #include "api/reads.h"
 #include "base/status.h"
 #include "strata/db.h"
@@ -21,16 +22,7 @@ StatusOr<PutResult> Db::Put(std::string_view key, std::string_view value,
 StatusOr<WriteResult> Db::Write(const WriteBatch& batch, const WriteOptions&) {
   // A transaction may not write a key twice.
   const WriteBatch disjoint = batch.WithoutOverlaps();
-  TxnRequest txn;
-  txn.success.reserve(disjoint.size());
-  disjoint.ForEach([&](const WriteBatch::Operation& op) {
-    if (op.kind == WriteBatch::Kind::kPut) {
-      txn.success.emplace_back(
-          PutRequest{.key = op.key, .value = op.value, .lease = op.lease});
-    } else {
-      txn.success.emplace_back(DeleteRangeRequest{.range = {op.key, op.end}});
-    }
-  });
+  const TxnRequest txn = api::TxnOf(disjoint);
   if (txn.success.empty()) {
     ASSIGN_OR_RETURN(const Revision current, CurrentRevision());
     return WriteResult{.revision = current};

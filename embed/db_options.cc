@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/utf8.h"
+#include "server/replication/local_replicator.h"
 
 namespace strata::embed {
 namespace {
@@ -46,6 +47,12 @@ Status CheckDbOptions(const DbOptions& options) {
                           "advertise_client_url", "valid UTF-8"));
   RETURN_IF_ERROR(Require(options.max_tail_bytes > 0, "max_tail_bytes",
                           "positive, or every write would wait forever"));
+  // The lower bound leaves space for the store's own requests.
+  RETURN_IF_ERROR(Require(options.max_request_bytes >= 1024 &&
+                              options.max_request_bytes <=
+                                  server::LocalReplicator::kMaxProposalBytes,
+                          "max_request_bytes", "from 1 KiB to 512 MiB"));
+  RETURN_IF_ERROR(Require(options.max_txn_ops > 0, "max_txn_ops", "positive"));
   RETURN_IF_ERROR(Require(!std::isnan(options.shrink.free_fraction),
                           "shrink.free_fraction", "a number"));
   RETURN_IF_ERROR(RequireEnum(options.backend, BackendKind::kMem, "backend"));
@@ -78,6 +85,7 @@ StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
       .batch_changes = options.batch_changes,
       .scrub = options.scrub,
       .shrink = options.shrink,
+      .max_request_bytes = options.max_request_bytes,
       .durability = options.durability,
       // The Db enforces both limits itself: the quota without raising an alarm,
       // which a program could not clear, and the memtable's by blocking.

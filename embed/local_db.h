@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "embed/call_gate.h"
 #include "embed/callbacks.h"
 #include "embed/own_result.h"
+#include "embed/reused_request.h"
 #include "embed/views.h"
 #include "embed/watch_reader.h"
 #include "embed/write_gate.h"
@@ -33,12 +35,13 @@ class LocalDb : public Db {
   Status Start(const std::string& directory);
 
   using Db::Put;
-  using Db::Write;
   StatusOr<PutResult> Put(const PutRequest& request) override;
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   StatusOr<ReadView> NewView(Revision revision) const override;
   StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) override;
+  StatusOr<WriteResult> Write(const WriteBatch& batch,
+                              const WriteOptions& options) override;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
   StatusOr<LeaseId> GrantLease(int64_t ttl_seconds, LeaseId id) override;
   StatusOr<int64_t> KeepLeaseAlive(LeaseId id) override;
@@ -60,22 +63,20 @@ class LocalDb : public Db {
 
   // These three REQUIRE a Call. Write checks the quota and proposes.
   StatusOr<server::ApplyResult> Write(
-      etcdserverpb::InternalRaftRequest* request);
+      etcdserverpb::InternalRaftRequest* request,
+      std::optional<bool> sync = std::nullopt);
   Status CheckQuota(const etcdserverpb::InternalRaftRequest& request);
   // Proposes and waits; the caller's thread does the work if no other does.
   StatusOr<server::ApplyResult> Propose(
-      etcdserverpb::InternalRaftRequest* request);
+      etcdserverpb::InternalRaftRequest* request,
+      std::optional<bool> sync = std::nullopt);
 
-  // A whole call that writes, and returns the result of such a request.
+  // Writes, and returns the result of such a request. REQUIRES: a Call
   template <typename Result>
-  StatusOr<Result> WriteFor(etcdserverpb::InternalRaftRequest* request) {
-    const Call call(calls_.get());
-    if (call.refused()) return errors::Stopped();
-    ASSIGN_OR_RETURN(server::ApplyResult applied, Write(request));
-    Result result = std::get<Result>(std::move(applied));
-    OwnBytes(&result);
-    return result;
-  }
+  StatusOr<Result> WriteFor(etcdserverpb::InternalRaftRequest* request);
+  // Overwrites `proposal` with `txn`, and checks it.
+  Status Encode(const TxnRequest& txn,
+                etcdserverpb::InternalRaftRequest* proposal) const;
 
   void OnFatal(const Status& status);
   // Whether the caller is a callback, the logger or the Env, called by us.
@@ -89,6 +90,8 @@ class LocalDb : public Db {
   // which may still be returning when the Db is destroyed.
   const std::shared_ptr<CallGate> calls_ = std::make_shared<CallGate>();
   WriteGate gate_{options_.max_tail_bytes};  // outlives who calls it: the loops
+  ReusedRequest::Slot put_request_;
+  ReusedRequest::Slot txn_request_;
   WatchReaders readers_;
   const std::shared_ptr<ViewPins> pins_ = std::make_shared<ViewPins>();
   std::atomic<bool> failed_ = false;  // on_fatal has been called

@@ -1,9 +1,14 @@
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <future>
+#include <optional>
+#include <variant>
 
+#include "api/batch_txn.h"
 #include "api/txn_shape.h"
-#include "base/limits.h"
 #include "embed/local_db.h"
+#include "embed/write_limits.h"
 #include "engine/errors.h"
 #include "server/node/quota_room.h"
 #include "server/state/convert.h"
@@ -19,11 +24,17 @@ namespace {
 // How long a write that exceeds the quota waits for a compaction in progress.
 constexpr Duration kCompactionWait = std::chrono::seconds(5);
 
+bool DeletesRange(const Op& op) {
+  const auto* const erase = std::get_if<DeleteRangeRequest>(&op);
+  return erase != nullptr && !erase->range.single();
+}
+
 }  // namespace
 
-StatusOr<server::ApplyResult> LocalDb::Write(InternalRaftRequest* request) {
+StatusOr<server::ApplyResult> LocalDb::Write(InternalRaftRequest* request,
+                                             std::optional<bool> sync) {
   RETURN_IF_ERROR(CheckQuota(*request));
-  StatusOr<server::ApplyResult> result = Propose(request);
+  StatusOr<server::ApplyResult> result = Propose(request, sync);
   if (result.ok() || result.status() != errors::NoSpace()) return result;
   // The request fits, so this is an alarm that the directory has kept from a
   // server or an earlier release. Nobody else could clear it.
@@ -35,7 +46,7 @@ StatusOr<server::ApplyResult> LocalDb::Write(InternalRaftRequest* request) {
     clear.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
     RETURN_IF_ERROR(Propose(&clear).status());
   }
-  return Propose(request);
+  return Propose(request, sync);
 }
 
 Status LocalDb::CheckQuota(const InternalRaftRequest& request) {
@@ -47,7 +58,7 @@ Status LocalDb::CheckQuota(const InternalRaftRequest& request) {
   };
   if (cost == 0 || fits()) return Status::Ok();
   // A request that could never be accepted says so, as in etcd.
-  if (request.ByteSizeLong() > limits::kMaxRequestBytes) {
+  if (request.ByteSizeLong() > options_.max_request_bytes) {
     return errors::RequestTooLarge();
   }
   int64_t revision = compacting_.load();
@@ -61,7 +72,8 @@ Status LocalDb::CheckQuota(const InternalRaftRequest& request) {
   return fits() ? Status::Ok() : errors::NoSpace();
 }
 
-StatusOr<server::ApplyResult> LocalDb::Propose(InternalRaftRequest* request) {
+StatusOr<server::ApplyResult> LocalDb::Propose(InternalRaftRequest* request,
+                                               std::optional<bool> sync) {
   // Whoever has the directory may do everything.
   node_->auth()->NameRoot(request);
   const uint64_t bytes = request->ByteSizeLong();
@@ -75,37 +87,92 @@ StatusOr<server::ApplyResult> LocalDb::Propose(InternalRaftRequest* request) {
     result = WouldDeadlock("a write");
   } else {
     loop_.RunUntilDone(&done, [&] {
-      node_->Propose(request, [&](StatusOr<server::ApplyResult> reply) {
-        result = std::move(reply);
-        done = true;
-      });
+      node_->ProposeWithSync(request, sync,
+                             [&](StatusOr<server::ApplyResult> reply) {
+                               result = std::move(reply);
+                               done = true;
+                             });
     });
   }
   gate_.Leave(bytes);
   return result;
 }
 
+template <typename Result>
+StatusOr<Result> LocalDb::WriteFor(InternalRaftRequest* request) {
+  StatusOr<server::ApplyResult> applied = Write(request);
+  if (!applied.ok()) {
+    return NameChangedLimit(applied.status(), *request, options_);
+  }
+  Result& result = std::get<Result>(*applied);
+  OwnBytes(&result);
+  return std::move(result);
+}
+
 StatusOr<PutResult> LocalDb::Put(const PutRequest& request) {
-  InternalRaftRequest proposal;
-  server::ToProto(request, proposal.mutable_put());
-  RETURN_IF_ERROR(server::CheckPut(proposal.put()));
-  return WriteFor<PutResult>(&proposal);
+  const Call call(calls_.get());
+  if (call.refused()) return errors::Stopped();
+  ReusedRequest proposal(&put_request_);
+  server::ToProto(request, proposal->mutable_put());
+  RETURN_IF_ERROR(server::CheckPut(proposal->put()));
+  StatusOr<PutResult> result = WriteFor<PutResult>(proposal.get());
+  if (result.ok()) proposal.Keep();
+  return result;
 }
 
 StatusOr<DeleteRangeResult> LocalDb::DeleteRange(
     const DeleteRangeRequest& request) {
+  const Call call(calls_.get());
+  if (call.refused()) return errors::Stopped();
   InternalRaftRequest proposal;
   server::ToProto(request, proposal.mutable_delete_range());
   RETURN_IF_ERROR(server::CheckDeleteRange(proposal.delete_range()));
   return WriteFor<DeleteRangeResult>(&proposal);
 }
 
+Status LocalDb::Encode(const TxnRequest& txn,
+                       InternalRaftRequest* proposal) const {
+  server::ToProto(txn, proposal->mutable_txn());
+  const uint64_t max_ops = std::min<uint64_t>(options_.max_txn_ops, INT64_MAX);
+  return server::CheckTxn(proposal->txn(), static_cast<int64_t>(max_ops));
+}
+
 StatusOr<TxnResult> LocalDb::Txn(const TxnRequest& request) {
+  const Call call(calls_.get());
+  if (call.refused()) return errors::Stopped();
   RETURN_IF_ERROR(CheckTxnShape(request));
-  InternalRaftRequest proposal;
-  server::ToProto(request, proposal.mutable_txn());
-  RETURN_IF_ERROR(server::CheckTxn(proposal.txn(), limits::kMaxTxnOps));
-  return WriteFor<TxnResult>(&proposal);
+  ReusedRequest proposal(&txn_request_);
+  if (const Status valid = Encode(request, proposal.get()); !valid.ok()) {
+    return NameChangedLimit(valid, *proposal.get(), options_);
+  }
+  StatusOr<TxnResult> result = WriteFor<TxnResult>(proposal.get());
+  if (result.ok()) proposal.Keep();
+  return result;
+}
+
+StatusOr<WriteResult> LocalDb::Write(const WriteBatch& batch,
+                                     const WriteOptions& options) {
+  const Call call(calls_.get());
+  if (call.refused()) return errors::Stopped();
+  if (batch.empty() && !options.sync.value_or(false)) {
+    return WriteResult{.revision = node_->store()->revision()};
+  }
+  ReusedRequest proposal(&txn_request_);
+  // Most batches are valid transactions as they are. The check finds every
+  // overlap, except with some deleted ranges.
+  if (const TxnRequest txn = api::TxnOf(batch);
+      std::ranges::any_of(txn.success, DeletesRange) ||
+      !Encode(txn, proposal.get()).ok()) {
+    const Status valid =
+        Encode(api::TxnOf(batch.WithoutOverlaps()), proposal.get());
+    if (!valid.ok()) return NameLimit(valid, *proposal.get(), options_);
+  }
+  const auto applied = Write(proposal.get(), options.sync);
+  if (!applied.ok()) {
+    return NameLimit(applied.status(), *proposal.get(), options_);
+  }
+  proposal.Keep();
+  return WriteResult{.revision = std::get<TxnResult>(*applied).revision};
 }
 
 Status LocalDb::Compact(Revision revision) {

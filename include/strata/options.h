@@ -57,6 +57,17 @@ struct DbOptions {
   // ResourceExhausted. Writes work again once enough data is deleted and
   // compacted. 0: 2 GiB, as in etcd; negative: no limit.
   int64_t quota_bytes = 0;
+
+  // The largest write, from 1 KiB to 512 MiB: its keys and values, plus up to
+  // 64 bytes for the call and about 10 for each operation. And the most
+  // operations in a batch or transaction; at least 1. The defaults are etcd's.
+  // A directory opens with any limits, whatever those were when it was written.
+  //
+  // A write beyond a limit is InvalidArgument, with etcd's text followed by the
+  // name and value of the option. While a limit has its default, Put, Delete
+  // and Txn return etcd's text alone.
+  uint64_t max_request_bytes = 1536 << 10;
+  uint64_t max_txn_ops = 128;
 };
 
 }  // namespace strata

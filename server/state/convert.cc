@@ -109,6 +109,17 @@ struct OpToProto {
   }
 };
 
+void OverwriteOps(
+    const std::vector<Op>& ops,
+    google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>* out) {
+  const int size = static_cast<int>(ops.size());
+  if (out->size() > size) out->DeleteSubrange(size, out->size() - size);
+  for (int i = 0; i < size; ++i) {
+    std::visit(OpToProto{i < out->size() ? out->Mutable(i) : out->Add()},
+               ops[i]);
+  }
+}
+
 }  // namespace
 
 RangeRequest FromProto(const etcdserverpb::RangeRequest& request) {
@@ -157,8 +168,8 @@ TxnRequest FromProto(const etcdserverpb::TxnRequest& request) {
 }
 
 void ToProto(const RangeRequest& request, etcdserverpb::RangeRequest* message) {
-  message->set_key(std::string(request.range.key));
-  message->set_range_end(std::string(request.range.end));
+  message->mutable_key()->assign(request.range.key);
+  message->mutable_range_end()->assign(request.range.end);
   message->set_limit(request.limit);
   message->set_revision(request.revision.value());
   message->set_sort_order(
@@ -174,8 +185,8 @@ void ToProto(const RangeRequest& request, etcdserverpb::RangeRequest* message) {
 }
 
 void ToProto(const PutRequest& request, etcdserverpb::PutRequest* message) {
-  message->set_key(std::string(request.key));
-  message->set_value(std::string(request.value));
+  message->mutable_key()->assign(request.key);
+  message->mutable_value()->assign(request.value);
   message->set_lease(request.lease.value());
   message->set_prev_kv(request.prev_kv);
   message->set_ignore_value(request.ignore_value);
@@ -184,21 +195,18 @@ void ToProto(const PutRequest& request, etcdserverpb::PutRequest* message) {
 
 void ToProto(const DeleteRangeRequest& request,
              etcdserverpb::DeleteRangeRequest* message) {
-  message->set_key(std::string(request.range.key));
-  message->set_range_end(std::string(request.range.end));
+  message->mutable_key()->assign(request.range.key);
+  message->mutable_range_end()->assign(request.range.end);
   message->set_prev_kv(request.prev_kv);
 }
 
 void ToProto(const TxnRequest& request, etcdserverpb::TxnRequest* message) {
+  message->clear_compare();
   for (const Compare& compare : request.compare) {
     ToProto(compare, message->add_compare());
   }
-  for (const Op& op : request.success) {
-    std::visit(OpToProto{message->add_success()}, op);
-  }
-  for (const Op& op : request.failure) {
-    std::visit(OpToProto{message->add_failure()}, op);
-  }
+  OverwriteOps(request.success, message->mutable_success());
+  OverwriteOps(request.failure, message->mutable_failure());
 }
 
 }  // namespace strata::server

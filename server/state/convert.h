@@ -14,6 +14,7 @@ PutRequest FromProto(const etcdserverpb::PutRequest& request);
 DeleteRangeRequest FromProto(const etcdserverpb::DeleteRangeRequest& request);
 TxnRequest FromProto(const etcdserverpb::TxnRequest& request);
 
+// These overwrite `message`, and reuse its memory.
 void ToProto(const RangeRequest& request, etcdserverpb::RangeRequest* message);
 void ToProto(const PutRequest& request, etcdserverpb::PutRequest* message);
 void ToProto(const DeleteRangeRequest& request,

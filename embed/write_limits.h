@@ -1,0 +1,26 @@
+#ifndef STRATA_EMBED_WRITE_LIMITS_H_
+#define STRATA_EMBED_WRITE_LIMITS_H_
+
+#include "base/status.h"
+#include "proto/raft_internal.pb.h"
+#include "strata/options.h"
+
+namespace strata::embed {
+
+// If `error` is etcd's error for a request that is too large or has too many
+// operations, appends the limit and the option that sets it. Returns any other
+// error unchanged.
+Status NameLimit(const Status& error,
+                 const etcdserverpb::InternalRaftRequest& request,
+                 const DbOptions& options);
+
+// Like NameLimit, for the calls whose errors programs compare with etcd's.
+// While the limit has its default, the text stays etcd's, and the longer one
+// goes to the log.
+Status NameChangedLimit(const Status& error,
+                        const etcdserverpb::InternalRaftRequest& request,
+                        const DbOptions& options);
+
+}  // namespace strata::embed
+
+#endif  // STRATA_EMBED_WRITE_LIMITS_H_
