@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "base/env.h"
@@ -16,6 +17,7 @@
 
 namespace strata::engine {
 
+class IndexFile;        // engine/index/index_file.h
 class IndexFileOpener;  // engine/index/index_file.h
 
 // Where the key index is kept, so that a start need not rebuild it.
@@ -40,6 +42,9 @@ struct IndexFileOptions {
   // A range that needs a damaged part of the index waits for the rebuild if the
   // backend has at most this many bytes. Otherwise it fails with Unavailable.
   uint64_t rebuild_wait_bytes = UINT64_MAX;
+  // For a store that writes nothing, with a null `env`: the file that the
+  // backend names, already open. May be null.
+  std::shared_ptr<const IndexFile> opened = nullptr;
 };
 
 struct StoreOptions {

@@ -156,8 +156,8 @@ std::string Place(const WalReader& reader) {
   return reader.path() + " offset " + std::to_string(reader.offset());
 }
 
-// What stands behind the last record: nothing, a torn tail (then its end), or
-// the error that is to be told.
+}  // namespace
+
 StatusOr<uint64_t> JudgeTail(const WalReader& reader,
                              uint64_t records_in_segment,
                              uint64_t max_batch_bytes) {
@@ -179,8 +179,6 @@ StatusOr<uint64_t> JudgeTail(const WalReader& reader,
                            : reader.status();
   return Status(found.code(), found.message() + " (" + tail.why + ")");
 }
-
-}  // namespace
 
 StatusOr<LogImage> ReadLog(std::vector<Segment> segments,
                            const WalSnapshot& start, LogIndex durable_index,

@@ -57,6 +57,12 @@ struct LogImage {
   uint64_t torn_end = 0;  // what is not zero from `end` to here is torn
 };
 
+// Judges what follows the last record, once `reader` has stopped. Returns 0 for
+// a clean end, the end of a torn tail, or the error for damage.
+StatusOr<uint64_t> JudgeTail(const WalReader& reader,
+                             uint64_t records_in_segment,
+                             uint64_t max_batch_bytes);
+
 // Reads all of it and decides what its tail is. Changes nothing.
 StatusOr<LogImage> ReadLog(std::vector<Segment> segments,
                            const WalSnapshot& start, LogIndex durable_index,

@@ -60,11 +60,10 @@ bool HoldsLock(const std::string& fdinfo, const std::string& inode) {
   return false;
 }
 
-// The process that holds a lock on `file`. /proc/locks has no process for an
+// The process that holds a lock on `inode`. /proc/locks has no process for an
 // open-file-description lock, so each process's open files are looked at; those
 // of other users are hidden from all but root.
-std::optional<std::string> FindHolder(const struct stat& file) {
-  const std::string inode = InodeInLocks(file);
+std::optional<std::string> FindHolder(const std::string& inode) {
   for (const std::string& process : Entries("/proc")) {
     const std::string fdinfo = "/proc/" + process + "/fdinfo";
     for (const std::string& descriptor : Entries(fdinfo)) {
@@ -77,7 +76,11 @@ std::optional<std::string> FindHolder(const struct stat& file) {
 Status HeldError(int descriptor, const std::string& path) {
   struct stat file;
   std::optional<std::string> holder;
-  if (fstat(descriptor, &file) == 0) holder = FindHolder(file);
+  if (fstat(descriptor, &file) == 0) {
+    // A lock from byte 0 on comes first: a read mark is seldom the conflict.
+    holder = FindHolder(InodeInLocks(file) + "0 ");
+    if (!holder) holder = FindHolder(InodeInLocks(file));
+  }
   if (!holder) return UnavailableError("lock " + path + ": held by another");
   std::string name;
   std::ifstream comm("/proc/" + *holder + "/comm");

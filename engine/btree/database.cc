@@ -4,6 +4,7 @@
 #include <array>
 #include <deque>
 #include <functional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -81,6 +82,9 @@ class Database : public Backend {
   uint64_t SearchFreePages(uint64_t pages);
   bool searching() const { return search_ != nullptr && !search_->done(); }
   void SearchBeside(const Batch& batch);
+  void AddFreePages(const std::vector<PageRun>& free, TxId opened);
+  // The states before the current one that a view or a read mark pins.
+  std::set<TxId> OldStates() const;
   Status ReleasePages();
   Status CheckWritable() const;
   // Makes one transaction with `changes`, and records a failure for good.
@@ -142,9 +146,20 @@ Status Database::Load() {
                    LoadFreelist(Source(meta, rule), meta));
   scrubber_.Start(PageId(meta.high_water), free);
   if (meta.freelist == kNoFreelist) scrubber_.AllChecked();
-  CHECK(freelist_.Load(free));
-  return Publish(meta, {.used_pages = meta.high_water - freelist_.free_count()},
-                 rule);
+  AddFreePages(free, TxId(meta.tx));
+  const uint64_t unused = freelist_.free_count() + freelist_.pending_count();
+  return Publish(meta, {.used_pages = meta.high_water - unused}, rule);
+}
+
+// `free` is what the opened state does not use. A reader from before the open
+// may have an older state, and any of these pages may belong to it.
+void Database::AddFreePages(const std::vector<PageRun>& free, TxId opened) {
+  const StatusOr<std::vector<uint64_t>> marks = file_->ReadMarks();
+  if (marks.ok() && (marks->empty() || TxId(marks->front()) >= opened)) {
+    CHECK(freelist_.Load(free));
+    return;
+  }
+  for (const PageRun& run : free) freelist_.Free(opened, run);
 }
 
 // Whether first use finds what a walk would. A stored list is taken faster than
@@ -166,7 +181,7 @@ uint64_t Database::SearchFreePages(uint64_t pages) {
   const std::vector<PageRun> unreached = search_->Unreached();
   scrubber_.SetUnused(unreached);
   if (search_->faults().empty()) {
-    CHECK(freelist_.Load(unreached));
+    AddFreePages(unreached, TxId(search_->meta().tx));
     search_.reset();
   } else {
     logger_->Error("the backend is damaged: its free pages stay unused",
@@ -274,11 +289,17 @@ Status Database::Commit(const Changes& changes, bool shrink) {
   return status;
 }
 
-// Pages stay as they are while a view can see them; and those of the state
-// before the current one too, so that both metas always name whole trees; and
-// those of the opened state while it is searched.
+// Pages stay as they are while a view or a read mark pins them; and those of
+// the state before the current one too, so that both metas always name whole
+// trees; and those of the opened state while it is searched.
 Status Database::ReleasePages() {
-  std::vector<TxId> visible;
+  const StatusOr<std::vector<uint64_t>> marks = file_->ReadMarks();
+  if (!marks.ok()) {
+    logger_->Warn("cannot find the database's readers; reusing no pages",
+                  {{"error", marks.status()}});
+    return Status::Ok();
+  }
+  std::vector<TxId> visible(marks->begin(), marks->end());
   {
     const MutexLock lock(&mutex_);
     const State* const current = states_.back().get();
@@ -425,14 +446,25 @@ void Database::EndShrink() {
 
 Shrinker::File Database::ShrinkFile() const {
   const Meta& meta = Current().meta();
-  const MutexLock lock(&mutex_);
+  const std::set<TxId> old = OldStates();
   return {.high_water = meta.high_water,
           .live = Current().mark().used_pages,
           .pages = file_->file_bytes() / meta.page_size,
           .has_old_view =
-              std::any_of(states_.begin(), states_.end(), [&](const auto& s) {
-                return s->pinned() && s->meta().tx + kOldCommits < meta.tx;
-              })};
+              !old.empty() && old.begin()->value() + kOldCommits < meta.tx};
+}
+
+std::set<TxId> Database::OldStates() const {
+  std::set<TxId> old;
+  if (const auto marks = file_->ReadMarks(); marks.ok()) {
+    for (const uint64_t mark : *marks) old.insert(TxId(mark));
+  }
+  const MutexLock lock(&mutex_);
+  for (const auto& state : states_) {
+    if (state->pinned()) old.insert(state->id());
+  }
+  old.erase(old.lower_bound(states_.back()->id()), old.end());
+  return old;
 }
 
 Status Database::CutFile(uint64_t least_bytes) {
@@ -462,12 +494,10 @@ Status Database::CutFile(uint64_t least_bytes) {
 
 std::vector<OldView> Database::OldViews() const {
   std::vector<OldView> views;
-  const MutexLock lock(&mutex_);
-  for (const auto& state : states_) {
-    if (state == states_.back() || !state->pinned()) continue;
-    views.push_back({.id = state->meta().tx,
-                     .pinned_bytes = freelist_.WaitingFor(state->id()) *
-                                     state->meta().page_size});
+  for (const TxId state : OldStates()) {
+    views.push_back({.id = state.value(),
+                     .pinned_bytes = freelist_.WaitingFor(state) *
+                                     Current().meta().page_size});
   }
   return views;
 }

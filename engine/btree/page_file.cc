@@ -65,7 +65,8 @@ StatusOr<std::unique_ptr<PageFile>> PageFile::Open(
   ASSIGN_OR_RETURN(auto file,
                    env->Open(path, options.read_only ? OpenMode::kReadOnly
                                                      : OpenMode::kReadWrite));
-  RETURN_IF_ERROR(file->Lock());
+  RETURN_IF_ERROR(options.read_only ? file->Lock()
+                                    : file->LockAllowingReaders());
   return std::unique_ptr<PageFile>(new PageFile(std::move(file), options));
 }
 

@@ -50,6 +50,11 @@ class PageFile {
   // has more. A failure leaves it as it was.
   Status Cut(uint64_t pages);
 
+  // The transactions whose states read-only opens use (pinned_backend.h).
+  StatusOr<std::vector<uint64_t>> ReadMarks() const {
+    return file_->ReadMarks();
+  }
+
   uint64_t file_bytes() const { return file_bytes_; }
   // Pages that the file must have for either meta.
   uint64_t meta_pages() const { return std::max(pages_[0], pages_[1]); }

@@ -77,10 +77,12 @@ std::shared_ptr<const IndexFile> FindIndexFile(const StoreOptions& options,
   }
   // A snapshot's database may have replaced the one that the opener was for.
   IndexFileOpener* const opener = options.index_opener;
-  auto file =
-      opener != nullptr && opener->path() == path
-          ? opener->Finish()
-          : IndexFile::Open(options.index_file.env, path, options.helper);
+  StatusOr<std::shared_ptr<const IndexFile>> file = options.index_file.opened;
+  if (*file == nullptr) {
+    file = opener != nullptr && opener->path() == path
+               ? opener->Finish()
+               : IndexFile::Open(options.index_file.env, path, options.helper);
+  }
   if (!file.ok()) return useless(file.status().message());
   if ((*file)->id() != record.id || (*file)->revision() != record.revision) {
     return useless("it is another one");
@@ -124,7 +126,9 @@ StatusOr<std::shared_ptr<const IndexFile>> OpenIndexFile(
     NamedIndexFile named, LeaseTable* leases, Restored* restored,
     Logger* logger) {
   std::shared_ptr<const IndexFile> file;
-  if (options.index_file.env == nullptr) return file;
+  if (options.index_file.env == nullptr && !options.index_file.opened) {
+    return file;
+  }
   const Revision compacted = restored->compacted();
   ASSIGN_OR_RETURN(const auto record, ReadIndexFileRecord(view));
   if (record && named == NamedIndexFile::kUse) {

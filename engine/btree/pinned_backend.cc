@@ -1,0 +1,141 @@
+#include "engine/btree/pinned_backend.h"
+
+#include <cstdint>
+#include <utility>
+
+#include "base/posix/mapping_faults.h"
+#include "engine/btree/checker.h"
+#include "engine/btree/page/checksum.h"
+#include "engine/btree/state.h"
+
+namespace strata::engine::btree {
+namespace {
+
+StatusOr<FoundMeta> NewestMeta(const File& file) {
+  ASSIGN_OR_RETURN(const uint64_t bytes, file.Size());
+  return ReadMetas(file, bytes, /*accept_one=*/false);
+}
+
+bool HasMarkMagic(const char* meta_page) {
+  return IsReadable(meta_page) &&
+         Load<uint32_t>(meta_page + kHeaderBytes + sizeof(Meta)) == kMarkMagic;
+}
+
+// Records a checksum of each page that has none in the file, so that a later
+// change of any page is detected.
+Status RememberChecksums(const PageSource& source, const Meta& meta,
+                         PageNotes* notes) {
+  Status fault;
+  Checker checker(source, meta, CheckDepth::kAll, [&](const Status& found) {
+    fault = found;
+    return false;
+  });
+  checker.Walk();
+  // The other pages have a checksum, and must not be accepted without one.
+  for (uint64_t page = 0; page < meta.high_water; ++page) {
+    notes->MatchesFirstRead(PageId(page), UINT32_MAX);
+  }
+  return fault;
+}
+
+}  // namespace
+
+StatusOr<FoundMeta> PinNewestState(File* file) {
+  ASSIGN_OR_RETURN(FoundMeta found, NewestMeta(*file));
+  const Status marked = file->AddReadMark(found.meta.tx);
+  if (marked.code() == Code::kUnavailable) {
+    return FailedPreconditionError(
+        marked.message() +
+        ", which does not allow readers: it is an older Strata, or its Env has "
+        "no read marks; upgrade or stop it");
+  }
+  RETURN_IF_ERROR(marked);
+  // The writer looks for marks before each commit, and a commit never touches
+  // the newest state. So the mark is in time if that state is still the newest.
+  ASSIGN_OR_RETURN(const uint64_t bytes, file->Size());
+  ASSIGN_OR_RETURN(const FoundMeta now, NewestMeta(*file));
+  if (now.meta.tx != found.meta.tx) {
+    return Status(Code::kAborted,
+                  file->path() + ": the writer committed meanwhile; try again");
+  }
+  if (bytes / found.meta.page_size < found.meta.high_water) {
+    return DataLossError(file->path() + " offset " + std::to_string(bytes) +
+                         ": the file ends here, but it has " +
+                         std::to_string(found.meta.high_water) + " pages");
+  }
+  return found;
+}
+
+PinnedBackend::PinnedBackend(std::unique_ptr<File> file)
+    : file_(std::move(file)) {}
+
+PinnedBackend::~PinnedBackend() = default;
+
+StatusOr<std::unique_ptr<PinnedBackend>> PinnedBackend::Open(
+    Env* env, const std::string& path) {
+  ASSIGN_OR_RETURN(auto file, env->Open(path, OpenMode::kReadOnly));
+  ASSIGN_OR_RETURN(const FoundMeta found, PinNewestState(file.get()));
+  std::unique_ptr<PinnedBackend> backend(new PinnedBackend(std::move(file)));
+  RETURN_IF_ERROR(backend->Load(found));
+  return backend;
+}
+
+Status PinnedBackend::Load(const FoundMeta& found) {
+  const Meta& meta = found.meta;
+  ASSIGN_OR_RETURN(
+      const std::shared_ptr<const Mapping> mapping,
+      file_->Map(meta.high_water * meta.page_size, {.random = false}));
+  const auto notes = std::make_shared<PageNotes>(
+      meta.high_water, found.mark ? 0 : meta.high_water);
+  const PageSource source =
+      PageSource(mapping->data(), meta.page_size, PageId(meta.high_water),
+                 &file_->path())
+          .WithChecksums(
+              found.mark ? ChecksumRule::kEverywhere : ChecksumRule::kIfThere,
+              notes.get());
+  if (found.mark) {
+    for (int slot = 0; slot < 2; ++slot) {
+      const char* const page = source.at(PageId(slot));
+      if (slot == found.slot || HasMarkMagic(page)) {
+        marked_metas_.push_back(page);
+      }
+    }
+  } else {
+    RETURN_IF_ERROR(RememberChecksums(source, meta, notes.get()));
+  }
+  ASSIGN_OR_RETURN(
+      state_,
+      State::Make(source, meta, found.mark.value_or(Mark()), mapping, notes));
+  return Status::Ok();
+}
+
+uint64_t PinnedBackend::transaction() const { return state_->meta().tx; }
+
+Status PinnedBackend::CheckNoForeignCommit() const {
+  for (const char* const page : marked_metas_) {
+    if (HasMarkMagic(page)) continue;
+    return FailedPreconditionError(
+        file_->path() +
+        ": etcd or another program that does not know of readers has changed "
+        "the file; stop it, then call Refresh or open the store again");
+  }
+  return Status::Ok();
+}
+
+StatusOr<std::shared_ptr<const View>> PinnedBackend::NewView() {
+  state_->Pin();
+  return std::make_shared<const StateView>(state_.get());
+}
+
+BackendSizes PinnedBackend::Sizes() const {
+  const Meta& meta = state_->meta();
+  const uint64_t used = state_->mark().used_pages;
+  return {.file_bytes = meta.high_water * meta.page_size,
+          .in_use_bytes = (used > 0 ? used : meta.high_water) * meta.page_size};
+}
+
+Status PinnedBackend::ReadOnly() const {
+  return FailedPreconditionError(file_->path() + ": opened read-only");
+}
+
+}  // namespace strata::engine::btree

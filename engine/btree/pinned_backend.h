@@ -1,0 +1,71 @@
+#ifndef STRATA_ENGINE_BTREE_PINNED_BACKEND_H_
+#define STRATA_ENGINE_BTREE_PINNED_BACKEND_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/env.h"
+#include "base/status.h"
+#include "engine/backend.h"
+#include "engine/btree/page/meta.h"
+
+namespace strata::engine::btree {
+
+class State;  // engine/btree/state.h
+
+// Publishes a read mark for the newest state of `file`. Until the file is
+// closed, no Strata writer reuses or truncates a page of that state (format.md,
+// "Readers in other processes"). Aborted if the writer committed meanwhile, and
+// perhaps DataLoss if it was writing a meta: close the file and try again.
+// FailedPrecondition if the writer's lock does not allow readers.
+StatusOr<FoundMeta> PinNewestState(File* file);
+
+// A read-only Backend whose views all show one state of a file, while another
+// process may continue to write to it. Thread-safe.
+class PinnedBackend final : public Backend {
+ public:
+  // Fails as PinNewestState does. Reads only the metas and the root, unless the
+  // file has pages without checksums: then it reads every page once.
+  static StatusOr<std::unique_ptr<PinnedBackend>> Open(Env* env,
+                                                       const std::string& path);
+  ~PinnedBackend() override;
+
+  const File& file() const { return *file_; }
+  // Identifies the state among those of its file.
+  uint64_t transaction() const;
+  // FailedPrecondition if a program that ignores read marks, such as etcd, has
+  // committed to the file since Open. Makes no system call.
+  Status CheckNoForeignCommit() const;
+
+  StatusOr<std::shared_ptr<const View>> NewView() override;
+  BackendSizes Sizes() const override;
+  // These return FailedPrecondition.
+  Status Write(const Batch& /*batch*/) override { return ReadOnly(); }
+  Status Sync() override { return ReadOnly(); }
+  Status Check(
+      const std::function<void(const std::string&)>& /*report*/) override {
+    return ReadOnly();
+  }
+  Status WriteSnapshot(const View& /*view*/, const Sink& /*sink*/) override {
+    return ReadOnly();
+  }
+
+ private:
+  explicit PinnedBackend(std::unique_ptr<File> file);
+
+  Status Load(const FoundMeta& found);
+  Status ReadOnly() const;
+
+  const std::unique_ptr<File> file_;
+  std::unique_ptr<State> state_;
+  // The meta pages that had the checksum mark at Open. Strata keeps it in all
+  // later metas, and bbolt erases it.
+  std::vector<const char*> marked_metas_;
+};
+
+}  // namespace strata::engine::btree
+
+#endif  // STRATA_ENGINE_BTREE_PINNED_BACKEND_H_

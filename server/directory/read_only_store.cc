@@ -1,0 +1,278 @@
+#include "server/directory/read_only_store.h"
+
+#include <array>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/limits.h"
+#include "base/mutex.h"
+#include "engine/backends/backend_dir.h"
+#include "engine/index/index_file.h"
+#include "engine/meta.h"
+#include "engine/store/restore.h"
+#include "server/auth/password.h"
+#include "server/auth/simple_tokens.h"
+#include "server/directory/data_dir.h"
+#include "server/directory/first_log.h"
+#include "server/directory/stored_cluster.h"
+#include "server/state/applier.h"
+#include "server/state/command.h"
+#include "wal/live_log.h"
+
+namespace strata::server {
+namespace {
+
+// The pauses between the attempts to read the files.
+constexpr std::array kPausesMs = {0, 0, 0, 1, 2, 4, 8, 16, 32, 64, 128, 256};
+// In so many attempts a missing index file is taken to be just replaced.
+constexpr size_t kIndexAttempts = 3;
+
+// Drops all work, so that a store neither flushes, compacts nor scrubs.
+class InertLoop final : public Loop {
+ public:
+  explicit InertLoop(std::shared_ptr<const Loop> clock)
+      : clock_(std::move(clock)) {}
+
+  Time Now() const override { return clock_->Now(); }
+  int64_t WallNow() const override { return clock_->WallNow(); }
+  void Post(Function /*function*/) override {}
+  TimerId After(Duration /*delay*/, Function /*function*/) override {
+    return 0;
+  }
+  void Cancel(TimerId /*timer*/) override {}
+  bool InLoop() const override { return false; }
+
+ private:
+  const std::shared_ptr<const Loop> clock_;
+};
+
+void Pause(Duration duration) {
+  Mutex mutex;
+  CondVar never;
+  const MutexLock lock(&mutex);
+  never.WaitFor(&mutex, duration);
+}
+
+DataPaths PathsOf(const ReadOnlyOptions& options) {
+  NodeOptions node;
+  node.data_dir = options.data_dir;
+  node.wal_dir = options.wal_dir;
+  return DataPaths(node);
+}
+
+Status CheckLayout(const ReadOnlyOptions& options) {
+  const DataPaths paths = PathsOf(options);
+  // Unlike FindBackend, reports a directory that may not be read.
+  if (const auto names = options.env->List(paths.snap); !names.ok()) {
+    return names.status().WithContext(options.data_dir +
+                                      " has no store that can be read");
+  }
+  ASSIGN_OR_RETURN(const std::optional<BackendKind> kind,
+                   engine::FindBackend(options.env, paths.snap));
+  if (!kind) return NotFoundError(paths.database + " does not exist");
+  if (*kind != BackendKind::kBtree) {
+    return FailedPreconditionError(
+        options.data_dir +
+        " uses the leveldb backend, which cannot be opened read-only; convert "
+        "it with `stratautl db convert --to btree`");
+  }
+  if (Wal::Exists(options.env, paths.wal)) return Status::Ok();
+  return NotFoundError(paths.wal + " has no log; a read-only open needs it " +
+                       "there, also if the writer uses --wal-dir (link it)");
+}
+
+StatusOr<LogIndex> AppliedIndexOf(const engine::View& view) {
+  ASSIGN_OR_RETURN(const auto value, view.Get(engine::Table::kMeta,
+                                              engine::meta::kConsistentIndex));
+  if (!value) return LogIndex();
+  if (value->size() == sizeof(uint64_t)) {
+    return LogIndex(LoadBig64(value->data()));
+  }
+  return DataLossError("meta: consistent_index has " +
+                       std::to_string(value->size()) + " bytes");
+}
+
+// The members at the database's last entry.
+struct Members {
+  snapshot::Membership membership = {};
+  raft::ConfState conf_state = {};
+};
+
+// The tables of a restored directory may still describe the backup's cluster,
+// so a raft snapshot at the same entry takes precedence.
+StatusOr<Members> MembersAt(Env* env, const DataPaths& paths,
+                            const engine::View& view, LogIndex applied) {
+  Members members;
+  ASSIGN_OR_RETURN(members.membership,
+                   StoredMembership([&view](engine::Table table) {
+                     return ListTable(view, table);
+                   }));
+  std::vector<snapshot::DamagedSnapFile> damaged;
+  const auto file = snapshot::LoadNewestSnapFile(
+      env, paths.snap,
+      [applied](Term, LogIndex index) { return index == applied; }, &damaged);
+  if (file.ok() && *file) {
+    ASSIGN_OR_RETURN(snapshot::Membership logged,
+                     snapshot::DecodeV2Store((*file)->data));
+    members.membership.members = std::move(logged.members);
+    members.conf_state = (*file)->conf_state;
+    return members;
+  }
+  ASSIGN_OR_RETURN(const auto json,
+                   view.Get(engine::Table::kMeta, engine::meta::kConfState));
+  if (auto state = snapshot::DecodeConfStateJson(json.value_or(""));
+      state.ok()) {
+    members.conf_state = *std::move(state);
+    return members;
+  }
+  // etcd 3.4 stores no configuration.
+  for (const auto& [id, member] : members.membership.members) {
+    raft::ConfState& state = members.conf_state;
+    (member.is_learner ? state.learners : state.voters).push_back(id);
+  }
+  return members;
+}
+
+// Removes the entries that may still be replaced, and returns the cluster
+// version after the others. A sole member commits whatever it has logged, up to
+// a membership change.
+StatusOr<std::string> KeepCommitted(const Members& members, wal::LiveLog* log) {
+  ASSIGN_OR_RETURN(const LogOwner owner, DecodeLogOwner(log->metadata));
+  Cluster cluster(members.membership, members.conf_state);
+  Command command;
+  size_t kept = 0;
+  for (const raft::Entry& entry : log->entries) {
+    if (entry.index > log->commit && (entry.type != raft::EntryType::kNormal ||
+                                      !cluster.IsAlone(owner.member))) {
+      break;
+    }
+    RETURN_IF_ERROR(DecodeCommand(entry, &command));
+    RETURN_IF_ERROR(CheckCommand(command, entry.index));
+    RETURN_IF_ERROR(cluster.Apply(command, /*store=*/nullptr));
+    ++kept;
+  }
+  log->entries.resize(kept);
+  return cluster.membership().cluster_version;
+}
+
+// Applies entries as a member does. Alarms and permissions decide whether a
+// request takes effect, so they are followed too.
+Status ApplyEntries(const std::vector<raft::Entry>& entries,
+                    const Members& members, Level level, Loop* loop,
+                    engine::Store* store) {
+  if (entries.empty()) return Status::Ok();
+  Cluster cluster(members.membership, members.conf_state);
+  Alarms alarms;
+  Lessor lessor(loop, /*revoke=*/nullptr, /*checkpoint=*/nullptr,
+                limits::kMinLeaseTtlSeconds);
+  SimpleTokens tokens(level, Duration::zero(), loop, /*secrets=*/nullptr);
+  AuthStore auth(level, kMinBcryptCost, &tokens, Logger::Null());
+  NodeCounters counters;
+  RETURN_IF_ERROR(cluster.Restore(*store));
+  RETURN_IF_ERROR(alarms.Restore(*store));
+  RETURN_IF_ERROR(auth.Restore(*store));
+  Applier applier({.store = store,
+                   .cluster = &cluster,
+                   .alarms = &alarms,
+                   .lessor = &lessor,
+                   .auth = &auth,
+                   .counters = &counters},
+                  /*compacted=*/nullptr);  // an inert loop finishes none
+  for (const raft::Entry& entry : entries) {
+    RETURN_IF_ERROR(applier.Replay(entry));
+  }
+  return Status::Ok();
+}
+
+}  // namespace
+
+struct ReadOnlyStore::Files {
+  std::unique_ptr<engine::btree::PinnedBackend> backend = nullptr;
+  std::shared_ptr<const engine::IndexFile> index = nullptr;
+  Members members = {};
+  wal::LiveLog log = {};
+};
+
+// The database comes first: the log is never behind it.
+StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
+    const ReadOnlyOptions& options, bool needs_index) {
+  const DataPaths paths = PathsOf(options);
+  Files files;
+  ASSIGN_OR_RETURN(files.backend, engine::btree::PinnedBackend::Open(
+                                      options.env, paths.database));
+  ASSIGN_OR_RETURN(const auto view, files.backend->NewView());
+  ASSIGN_OR_RETURN(const auto named, engine::ReadIndexFileRecord(*view));
+  if (named) {
+    // Not verified as a whole: each leaf is verified when it is used.
+    auto index = engine::IndexFile::OpenOwn(
+        options.env, JoinPath(paths.index, named->FileName()));
+    if (index.ok()) {
+      files.index = *std::move(index);
+    } else if (needs_index) {
+      return index.status();
+    }
+  }
+  ASSIGN_OR_RETURN(const LogIndex applied, AppliedIndexOf(*view));
+  ASSIGN_OR_RETURN(files.members,
+                   MembersAt(options.env, paths, *view, applied));
+  ASSIGN_OR_RETURN(files.log,
+                   wal::ReadLiveLog(options.env, paths.wal, applied));
+  // etcd locks the log as Strata does, but the database only with flock.
+  ASSIGN_OR_RETURN(const bool knows_readers, files.backend->file().HasWriter());
+  if (files.log.has_writer && !knows_readers) {
+    return FailedPreconditionError(
+        options.data_dir +
+        " is in use by etcd, which does not allow readers; stop it, or read "
+        "through its client port");
+  }
+  return files;
+}
+
+Status ReadOnlyStore::Load(const ReadOnlyOptions& options, Files files) {
+  ASSIGN_OR_RETURN(const std::string version,
+                   KeepCommitted(files.members, &files.log));
+  engine::StoreOptions store;
+  if (options.level) {
+    store.level = *options.level;
+  } else if (!version.empty() && version != kLeastVersion) {
+    ASSIGN_OR_RETURN(store.level, Level::OfClusterVersion(version));
+  }
+  flusher_ = std::make_unique<InertLoop>(options.clock);
+  store.flusher = flusher_.get();
+  // One memtable takes all entries.
+  store.batch_changes = store.batch_bytes = UINT64_MAX;
+  store.index_file.opened = std::move(files.index);
+  backend_ = files.backend.get();
+  log_crc_ = files.log.crc;
+  ASSIGN_OR_RETURN(store_, engine::Store::Open(std::move(files.backend), store,
+                                               options.logger));
+  RETURN_IF_ERROR(ApplyEntries(files.log.entries, files.members, store.level,
+                               flusher_.get(), store_.get()));
+  return CheckIntact();
+}
+
+StatusOr<std::shared_ptr<const ReadOnlyStore>> ReadOnlyStore::Open(
+    const ReadOnlyOptions& options,
+    std::shared_ptr<const ReadOnlyStore> previous) {
+  RETURN_IF_ERROR(CheckLayout(options));
+  for (size_t attempt = 0;; ++attempt) {
+    StatusOr<Files> files = ReadFiles(options, attempt < kIndexAttempts);
+    if (!files.ok()) {
+      if (attempt == kPausesMs.size()) return files.status();
+      Pause(std::chrono::milliseconds(kPausesMs[attempt]));
+      continue;
+    }
+    if (previous != nullptr && previous->log_crc_ == files->log.crc &&
+        previous->backend_->transaction() == files->backend->transaction() &&
+        previous->CheckIntact().ok()) {
+      return previous;
+    }
+    std::shared_ptr<ReadOnlyStore> opened(new ReadOnlyStore());
+    RETURN_IF_ERROR(opened->Load(options, *std::move(files)));
+    return std::shared_ptr<const ReadOnlyStore>(std::move(opened));
+  }
+}
+
+}  // namespace strata::server

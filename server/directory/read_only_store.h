@@ -1,0 +1,65 @@
+#ifndef STRATA_SERVER_DIRECTORY_READ_ONLY_STORE_H_
+#define STRATA_SERVER_DIRECTORY_READ_ONLY_STORE_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/env.h"
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/status.h"
+#include "engine/btree/pinned_backend.h"
+#include "engine/store/store.h"
+#include "strata/level.h"
+
+namespace strata::server {
+
+struct ReadOnlyOptions {
+  std::string data_dir = {};
+  std::string wal_dir = {};                   // empty: member/wal
+  std::optional<Level> level = std::nullopt;  // unset: the cluster's version
+  Env* env = nullptr;
+  Logger* logger = nullptr;
+  // Only its clock is used. Shared, as a store may outlive what opened it.
+  std::shared_ptr<const Loop> clock = nullptr;
+};
+
+// The state of a data directory at one moment, read without changing a file and
+// without blocking a writer: one pinned state of the database, with the
+// committed log entries after it applied in memory. Immutable and thread-safe.
+// The writer cannot reuse that state's space while this object lives.
+class ReadOnlyStore {
+ public:
+  // Returns `previous`, which may be null, if the directory has not changed
+  // since that was opened. FailedPrecondition if the backend is not a btree, or
+  // the writer does not know of readers. Retries for about half a second, as a
+  // writer can cause transient errors.
+  static StatusOr<std::shared_ptr<const ReadOnlyStore>> Open(
+      const ReadOnlyOptions& options,
+      std::shared_ptr<const ReadOnlyStore> previous = nullptr);
+
+  // Results that point into the store must not outlive this object.
+  const engine::Store& store() const { return *store_; }
+  // Call after each read, when its bytes have been copied. If this fails, the
+  // result must be discarded.
+  Status CheckIntact() const { return backend_->CheckNoForeignCommit(); }
+
+ private:
+  struct Files;
+
+  ReadOnlyStore() = default;
+  static StatusOr<Files> ReadFiles(const ReadOnlyOptions& options,
+                                   bool needs_index);
+  Status Load(const ReadOnlyOptions& options, Files files);
+
+  std::unique_ptr<Loop> flusher_;  // runs nothing
+  std::unique_ptr<engine::Store> store_;
+  const engine::btree::PinnedBackend* backend_ = nullptr;  // owned by store_
+  uint32_t log_crc_ = 0;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_DIRECTORY_READ_ONLY_STORE_H_

@@ -1,0 +1,121 @@
+#include "wal/live_log.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "wal/format.h"
+#include "wal/reader.h"
+#include "wal/recovery.h"
+
+namespace strata::wal {
+namespace {
+
+// Collects the records that matter after one entry.
+class LiveCollector {
+ public:
+  LiveCollector(LogIndex applied, LogIndex first_index)
+      : applied_(applied),
+        last_(first_index == LogIndex(0) ? first_index : first_index - 1) {}
+
+  Status Add(const Record& record) {
+    if (record.type == RecordType::kEntry) return AddEntry(record.data);
+    if (record.type == RecordType::kSnapshot) return AddSnapshot(record.data);
+    if (record.type == RecordType::kMetadata) log_.metadata = record.data;
+    if (record.type == RecordType::kState) {
+      ASSIGN_OR_RETURN(const raft::HardState state,
+                       raft::DecodeHardState(record.data));
+      log_.commit = state.commit;
+    }
+    return Status::Ok();
+  }
+
+  StatusOr<LiveLog> Finish() {
+    if (received_ && log_.commit >= *received_) return BehindSnapshot();
+    const LogIndex needed = std::max(log_.commit, applied_);
+    if (last_ < applied_ || end() < needed) {
+      return DataLossError("the log ends before entry " +
+                           std::to_string(needed.value()) +
+                           ", which is committed");
+    }
+    return std::move(log_);
+  }
+
+ private:
+  LogIndex end() const { return applied_ + log_.entries.size(); }
+
+  Status AddEntry(std::string_view data) {
+    ASSIGN_OR_RETURN(raft::Entry entry, raft::DecodeEntry(data));
+    last_ = entry.index;
+    if (entry.index <= applied_) {
+      log_.entries.clear();  // replaced from here on
+      return Status::Ok();
+    }
+    if (entry.index > end() + 1) {
+      if (received_) return BehindSnapshot();
+      return DataLossError("entry " + std::to_string(entry.index.value()) +
+                           " follows entry " + std::to_string(end().value()));
+    }
+    log_.entries.resize(entry.index - applied_ - 1);
+    log_.entries.push_back(std::move(entry));
+    return Status::Ok();
+  }
+
+  // A snapshot of the member's own state matches an entry of its log. Any other
+  // came from the leader, and replaces the entries before it.
+  Status AddSnapshot(std::string_view data) {
+    ASSIGN_OR_RETURN(const WalSnapshot snapshot, DecodeSnapshot(data));
+    last_ = std::max(last_, snapshot.index);
+    if (snapshot.index <= applied_) return Status::Ok();
+    if (snapshot.index > end() ||
+        log_.entries[snapshot.index - applied_ - 1].term != snapshot.term) {
+      received_ = std::min(snapshot.index, received_.value_or(snapshot.index));
+    }
+    return Status::Ok();
+  }
+
+  Status BehindSnapshot() const {
+    return UnavailableError(
+        "the member has received a snapshot at entry " +
+        std::to_string(received_->value()) +
+        " and has not installed it yet; try again while the member runs");
+  }
+
+  const LogIndex applied_;
+  LogIndex last_;
+  std::optional<LogIndex> received_;
+  LiveLog log_;
+};
+
+}  // namespace
+
+StatusOr<LiveLog> ReadLiveLog(Env* env, const std::string& directory,
+                              LogIndex applied) {
+  ASSIGN_OR_RETURN(std::vector<SegmentName> names,
+                   ListSegments(env, directory));
+  ASSIGN_OR_RETURN(names, SelectSegments(names, directory, applied + 1));
+  ASSIGN_OR_RETURN(std::vector<Segment> segments,
+                   OpenSegments(env, directory, names, OpenMode::kReadOnly));
+  ASSIGN_OR_RETURN(const bool has_writer, segments.back().file->HasWriter());
+  LiveCollector collector(applied, names.front().first_index);
+  WalReader reader(std::move(segments));
+  uint64_t records_in_segment = 0;
+  while (reader.Next()) {
+    records_in_segment = reader.offset() == 0 ? 1 : records_in_segment + 1;
+    if (Status added = collector.Add(reader.record()); !added.ok()) {
+      return added.WithContext(reader.path() + " offset " +
+                               std::to_string(reader.offset()));
+    }
+  }
+  if (reader.offset() == 0) records_in_segment = 0;
+  RETURN_IF_ERROR(
+      JudgeTail(reader, records_in_segment, WalOptions().max_batch_bytes)
+          .status());
+  StatusOr<LiveLog> log = collector.Finish();
+  if (!log.ok()) return log.status().WithContext(directory);
+  log->crc = reader.crc();
+  log->has_writer = has_writer;
+  return log;
+}
+
+}  // namespace strata::wal
