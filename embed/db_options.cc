@@ -25,7 +25,7 @@ Status RequireEnum(Enum value, Enum last, const std::string& field) {
 
 Status CheckBtreeOptions(const BtreeOptions& btree) {
   RETURN_IF_ERROR(Require(!btree.read_only, "btree.read_only",
-                          "false: opening a store writes to it"));
+                          "false; set DbOptions::read_only instead"));
   RETURN_IF_ERROR(
       Require(btree.fill_fraction >= 0.1 && btree.fill_fraction <= 1,
               "btree.fill_fraction", "from 0.1 to 1"));

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "embed/db_options.h"
+#include "embed/read_only_db.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::embed {
@@ -109,6 +110,7 @@ namespace strata {
 
 StatusOr<std::unique_ptr<Db>> Db::Open(const std::string& directory,
                                        DbOptions options) {
+  if (options.read_only) return embed::OpenReadOnly(directory, options);
   auto db = std::make_unique<embed::LocalDb>(std::move(options));
   RETURN_IF_ERROR(db->Start(directory));
   return db;

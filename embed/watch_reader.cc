@@ -52,6 +52,8 @@ Status WhyCanceled(const engine::WatchResponse& response) {
              : DataLossError(reason);
 }
 
+}  // namespace
+
 StatusOr<WatchedChange> ToChange(
     std::shared_ptr<const engine::WatchEvent> event, bool prev_kv) {
   ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(event->kv()));
@@ -64,8 +66,6 @@ StatusOr<WatchedChange> ToChange(
   }
   return change;
 }
-
-}  // namespace
 
 // A reader's connection to the store: a stream of the hub with one watcher.
 // Shared, because the reader and the store may each end it first.

@@ -11,6 +11,10 @@
 
 namespace strata::embed {
 
+// The result shares the event's memory. With `prev_kv`, REQUIRES: ReadPrev
+StatusOr<WatchedChange> ToChange(
+    std::shared_ptr<const engine::WatchEvent> event, bool prev_kv);
+
 // Creates the readers of an embedded store (Db::Watch), and detaches them from
 // it when it is closed. A reader may outlive this object. Thread-safe.
 class WatchReaders {

@@ -210,6 +210,12 @@ class Db {
   virtual StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress = nullptr) = 0;
 
+  // Moves a read-only store (DbOptions::read_only) to the writer's latest
+  // revision; after an error it stays where it was. Existing views, iterators
+  // and results are not affected. Other stores are always current, and return
+  // OK.
+  virtual Status Refresh() { return Status::Ok(); }
+
   virtual StatusOr<DbStats> GetStats() const;
   virtual StatusOr<Revision> CurrentRevision() const;
   // Like CurrentRevision, but reports no error: a Client then returns 0.

@@ -68,6 +68,26 @@ struct DbOptions {
   // and Txn return etcd's text alone.
   uint64_t max_request_bytes = 1536 << 10;
   uint64_t max_txn_ops = 128;
+
+  // Opens an existing store for reading only, also while a program or stratad
+  // writes to it. The Db changes no file, needs no write permission, and never
+  // blocks the writer. It shows one revision until Db::Refresh is called. That
+  // revision has every write that was acknowledged before the Open or Refresh,
+  // and perhaps writes that were in flight; in a cluster member's directory,
+  // the writes that its log records as committed.
+  //
+  // Writes, lease changes and renewals, Compact, Snapshot and Shrink return
+  // FailedPrecondition, as does a Txn with a write in either branch. A watch
+  // returns the changes up to the current revision, and more after each
+  // Refresh. A lease has its full TTL left, as only the writer counts it down.
+  //
+  // The writer cannot reuse the space of a revision that is still shown, so
+  // refresh or close a reader that lives long. Open returns NotFound if there
+  // is no store, and FailedPrecondition if the backend is leveldb, or etcd or
+  // an older Strata has the directory open. Reads fail if etcd writes to it
+  // later. Of the other options only `env`, `logger`, `level` and `max_txn_ops`
+  // are used.
+  bool read_only = false;
 };
 
 }  // namespace strata

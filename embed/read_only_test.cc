@@ -1,0 +1,373 @@
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "base/check.h"
+#include "base/env.h"
+#include "base/testing/fake_env.h"
+#include "engine/backends/btree_backend.h"
+#include "proto/raft_internal.pb.h"
+#include "server/directory/first_log.h"
+#include "strata/db.h"
+#include "wal/wal.h"
+
+namespace strata::embed {
+namespace {
+
+using std::chrono::hours;
+using std::chrono::milliseconds;
+
+constexpr char kDatabase[] = "/d/member/snap/db";
+constexpr char kLog[] = "/d/member/wal";
+constexpr char kSegment[] =
+    "/d/member/wal/0000000000000000-0000000000000000.wal";
+
+template <typename T>
+T Must(StatusOr<T> result) {
+  CHECK(result.ok()) << result.status();
+  return *std::move(result);
+}
+
+template <typename Readable>
+std::string ValueOf(Readable&& readable, std::string_view key) {
+  const auto record = readable.Get(key);
+  if (!record.ok()) return record.status().ToString();
+  return *record ? std::string((**record)->value) : "(none)";
+}
+
+class ReadOnlyTest : public testing::Test {
+ protected:
+  ReadOnlyTest() {
+    options_.env = &env_;
+    options_.btree.initial_mmap_bytes = 0;
+    // Writes stay in the log until Flush.
+    options_.batch_interval = hours(1);
+  }
+
+  void StartWriter() {
+    writer_.reset();
+    writer_ = Must(Db::Open("/d", options_));
+  }
+  void Flush() { ASSERT_TRUE(writer_->Snapshot("/backup").ok()); }
+  Revision Put(std::string_view key, std::string_view value) {
+    return Must(writer_->Put(key, value)).revision;
+  }
+  StatusOr<std::unique_ptr<Db>> TryReader() {
+    return Db::Open("/d", {.env = &env_, .read_only = true});
+  }
+  std::unique_ptr<Db> Reader() { return Must(TryReader()); }
+
+  // Replaces all of 100 keys, and frees the pages of their old values.
+  void Overwrite(char letter) {
+    Revision last;
+    for (int i = 0; i < 100; ++i) {
+      last = Put("k" + std::to_string(i), std::string(2000, letter));
+    }
+    ASSERT_TRUE(writer_->Compact(last).ok());
+    Flush();
+  }
+  static void ExpectAll(const ReadView& view, char letter) {
+    Iterator keys = view.NewIterator({.prefix = "k"});
+    int count = 0;
+    for (const KeyValue& kv : keys) {
+      count += kv.value == std::string(2000, letter) ? 1 : 0;
+    }
+    EXPECT_EQ(keys.status(), Status::Ok());
+    EXPECT_EQ(count, 100);
+  }
+  std::unique_ptr<File> OpenFile(const std::string& path) {
+    return Must(env_.Open(path, OpenMode::kReadWrite));
+  }
+  size_t CountMarks() { return Must(OpenFile(kDatabase)->ReadMarks()).size(); }
+
+  FakeEnv env_;
+  DbOptions options_;
+  std::unique_ptr<Db> writer_;
+};
+
+TEST_F(ReadOnlyTest, ShowsAcknowledgedWritesAndMovesOnlyOnRefresh) {
+  StartWriter();
+  Put("flushed", "1");
+  Flush();
+  const Revision logged = Put("logged", "2");
+  const auto reader = Reader();
+  EXPECT_EQ(reader->revision(), logged);
+  EXPECT_EQ(ValueOf(*reader, "flushed"), "1");
+  EXPECT_EQ(ValueOf(*reader, "logged"), "2");
+
+  ASSERT_TRUE(writer_->Delete("flushed").ok());
+  EXPECT_EQ(ValueOf(*reader, "flushed"), "1");
+  ASSERT_EQ(reader->Refresh(), Status::Ok());
+  EXPECT_EQ(ValueOf(*reader, "flushed"), "(none)");
+  EXPECT_EQ(Must(reader->History("flushed")).size(), 2u);
+  EXPECT_EQ(writer_->Refresh(), Status::Ok());
+}
+
+TEST_F(ReadOnlyTest, ViewsIteratorsAndResultsSurviveARefresh) {
+  StartWriter();
+  Overwrite('a');
+  const auto reader = Reader();
+  const ReadView view = Must(reader->NewView());
+  Iterator iterator = reader->NewIterator();
+  const Record record = *Must(reader->Get("k1"));
+  for (const char letter : {'b', 'c', 'd', 'e'}) {
+    Overwrite(letter);
+    ASSERT_EQ(reader->Refresh(), Status::Ok());
+    ExpectAll(Must(reader->NewView()), letter);
+  }
+  ExpectAll(view, 'a');
+  iterator.SeekToLast();
+  ASSERT_TRUE(iterator.Valid()) << iterator.status();
+  EXPECT_EQ(iterator.value(), std::string(2000, 'a'));
+
+  EXPECT_EQ(CountMarks(), 2u);
+  ASSERT_EQ(reader->Close(), Status::Ok());
+  EXPECT_EQ(CountMarks(), 0u);
+  EXPECT_EQ(view.Get("k1").status().code(), Code::kUnavailable);
+  EXPECT_EQ(reader->Refresh().code(), Code::kUnavailable);
+  EXPECT_EQ(record->value, std::string(2000, 'a'));
+}
+
+TEST_F(ReadOnlyTest, AWriterThatStartsLaterKeepsTheReadersPages) {
+  StartWriter();
+  Overwrite('a');
+  writer_.reset();
+  const auto reader = Reader();
+  for (const char letter : {'b', 'c', 'd', 'e', 'f'}) {
+    StartWriter();
+    Overwrite(letter);
+    Overwrite(letter);
+  }
+  ExpectAll(Must(reader->NewView()), 'a');
+  ASSERT_EQ(reader->Refresh(), Status::Ok());
+  ExpectAll(Must(reader->NewView()), 'f');
+}
+
+TEST_F(ReadOnlyTest, ChangesNothingInTheDirectory) {
+  StartWriter();
+  Overwrite('a');
+  Put("logged", "1");
+  std::atomic<int> changes = 0;
+  env_.SetObserver([&, test = std::this_thread::get_id()](const DiskAccess& a) {
+    const bool mine = std::this_thread::get_id() == test;
+    if (mine && a.operation != DiskOperation::kRead) ++changes;
+  });
+  const auto reader = Reader();
+  ASSERT_EQ(reader->Refresh(), Status::Ok());
+  EXPECT_EQ(ValueOf(*reader, "logged"), "1");
+  ASSERT_EQ(reader->Close(), Status::Ok());
+  env_.SetObserver(nullptr);
+  EXPECT_EQ(changes, 0);
+}
+
+TEST_F(ReadOnlyTest, RefusesEveryWrite) {
+  StartWriter();
+  const LeaseId lease = Must(writer_->GrantLease(60));
+  const auto reader = Reader();
+  TxnRequest nested;
+  nested.failure.emplace_back(PutRequest{.key = "k"});
+  TxnRequest txn;
+  txn.success.emplace_back(std::make_unique<TxnRequest>(std::move(nested)));
+  for (const Status& status :
+       {reader->Put("k", "v").status(), reader->Delete("k").status(),
+        reader->Write(WriteBatch().Put("k", "v")).status(),
+        reader->Txn(txn).status(), reader->GrantLease(60).status(),
+        reader->KeepLeaseAlive(lease).status(), reader->RevokeLease(lease),
+        reader->Compact(Revision(1)), reader->Snapshot("/copy"),
+        reader->Shrink().status()}) {
+    EXPECT_EQ(status.code(), Code::kFailedPrecondition) << status;
+    EXPECT_NE(status.message().find("read_only"), std::string::npos) << status;
+  }
+}
+
+TEST_F(ReadOnlyTest, ReadsTransactionsLeasesAndCompactionsFromTheLog) {
+  StartWriter();
+  const LeaseId lease = Must(writer_->GrantLease(60));
+  const Revision old = Put("k", "1");
+  const Revision last =
+      Must(writer_->Put({.key = "k", .value = "2", .lease = lease})).revision;
+  ASSERT_TRUE(writer_->Compact(last).ok());
+  EXPECT_FALSE(writer_->Put({.key = "x", .lease = LeaseId(7)}).ok());
+  const auto reader = Reader();
+  EXPECT_EQ(reader->revision(), last);
+  EXPECT_EQ(reader->Get("k", old).status().code(), Code::kOutOfRange);
+  EXPECT_EQ(reader->Leases(), std::vector<LeaseId>{lease});
+  const LeaseStatus status = Must(reader->GetLease(lease));
+  EXPECT_EQ(status.keys, std::vector<std::string>{"k"});
+  EXPECT_EQ(status.left, std::chrono::seconds(60));
+  EXPECT_EQ(Must(reader->GetStats()).oldest_revision, last);
+
+  TxnRequest txn;
+  txn.compare.push_back(
+      {.range = {.key = "k"}, .target = CompareTarget::kVersion, .number = 2});
+  txn.success.emplace_back(RangeRequest{.range = {.key = "k"}});
+  const TxnResult result = Must(reader->Txn(txn));
+  EXPECT_TRUE(result.succeeded);
+  EXPECT_EQ(std::get<RangeResult>(result.responses.at(0)).count, 1);
+}
+
+TEST_F(ReadOnlyTest, AWatchContinuesAfterEachRefresh) {
+  StartWriter();
+  const Revision first = Put("k", "1");
+  const auto reader = Reader();
+  const auto watch = Must(
+      reader->Watch({.range = {.key = "k"}, .start = first, .prev_kv = true}));
+  EXPECT_EQ(Must(watch->Next(milliseconds(0)))->changes.size(), 1u);
+  Put("other", "x");
+  Put("k", "2");
+  EXPECT_FALSE(Must(watch->Next(milliseconds(1))).has_value());
+
+  std::thread refresher([&] { EXPECT_EQ(reader->Refresh(), Status::Ok()); });
+  const WatchedChanges next = *Must(watch->Next(Duration::max()));
+  refresher.join();
+  ASSERT_EQ(next.changes.size(), 1u);
+  EXPECT_EQ(next.changes[0].kv->value, "2");
+  EXPECT_EQ((*next.changes[0].prev)->value, "1");
+
+  Put("k", "3");
+  const Revision last = Put("k", "4");
+  ASSERT_TRUE(writer_->Compact(last).ok());
+  ASSERT_EQ(reader->Refresh(), Status::Ok());
+  EXPECT_EQ(watch->Next(milliseconds(0)).status().code(), Code::kOutOfRange);
+  EXPECT_EQ(watch->compact_revision(), last);
+}
+
+TEST_F(ReadOnlyTest, StopAndCloseEndAWaitingWatch) {
+  StartWriter();
+  const auto reader = Reader();
+  const auto stopped = Must(reader->Watch({.range = {.key = "k"}}));
+  const auto closed = Must(reader->Watch({.range = {.key = "k"}}));
+  std::thread stopper([&] { stopped->Stop(); });
+  EXPECT_FALSE(Must(stopped->Next(Duration::max())).has_value());
+  stopper.join();
+  std::thread closer([&] { EXPECT_EQ(reader->Close(), Status::Ok()); });
+  EXPECT_EQ(closed->Next(Duration::max()).status().code(), Code::kCanceled);
+  closer.join();
+}
+
+TEST_F(ReadOnlyTest, RefusesAMissingStoreAndLevelDb) {
+  EXPECT_EQ(TryReader().status().code(), Code::kNotFound);
+  EXPECT_FALSE(env_.Exists("/d"));
+  options_.backend = BackendKind::kLevelDb;
+  StartWriter();
+  const Status refused = TryReader().status();
+  EXPECT_EQ(refused.code(), Code::kFailedPrecondition);
+  EXPECT_NE(refused.message().find("leveldb"), std::string::npos) << refused;
+}
+
+TEST_F(ReadOnlyTest, ExcludesAWriterThatDoesNotKnowOfReaders) {
+  StartWriter();
+  Put("k", "1");
+  writer_.reset();
+  auto reader = Reader();
+  // Older releases lock the whole database.
+  auto older = OpenFile(kDatabase);
+  EXPECT_EQ(older->Lock().code(), Code::kUnavailable);
+  reader.reset();
+  ASSERT_EQ(older->Lock(), Status::Ok());
+  const Status refused = TryReader().status();
+  EXPECT_EQ(refused.code(), Code::kFailedPrecondition);
+  EXPECT_NE(refused.message().find("older Strata"), std::string::npos);
+}
+
+TEST_F(ReadOnlyTest, FailsOnceEtcdHasTheDirectory) {
+  StartWriter();
+  Put("k", "1");
+  writer_.reset();
+  const auto reader = Reader();
+  const ReadView view = Must(reader->NewView());
+  // etcd's lock on the log is visible, and that on the database is not.
+  const auto log = OpenFile(kSegment);
+  ASSERT_EQ(log->Lock(), Status::Ok());
+  const Status refused = reader->Refresh();
+  EXPECT_EQ(refused.code(), Code::kFailedPrecondition);
+  EXPECT_NE(refused.message().find("etcd"), std::string::npos) << refused;
+  EXPECT_EQ(ValueOf(*reader, "k"), "1");
+
+  // Its first commit leaves zeros behind a meta.
+  ASSERT_EQ(OpenFile(kDatabase)->WriteAt(80, std::string(24, '\0')),
+            Status::Ok());
+  EXPECT_EQ(reader->Get("k").status().code(), Code::kFailedPrecondition);
+  EXPECT_EQ(view.Get("k").status().code(), Code::kFailedPrecondition);
+  Iterator iterator = view.NewIterator();
+  iterator.SeekToFirst();
+  EXPECT_EQ(iterator.status().code(), Code::kFailedPrecondition);
+}
+
+TEST_F(ReadOnlyTest, ReportsDamageInTheLogAndDoesNotStopShort) {
+  StartWriter();
+  Put("k", "needle");
+  Put("k", "later");
+  const auto log = OpenFile(kSegment);
+  std::string bytes(4096, '\0');
+  ASSERT_EQ(log->ReadAt(0, bytes.size(), bytes.data()), Status::Ok());
+  ASSERT_EQ(log->WriteAt(bytes.find("needle"), "N"), Status::Ok());
+  EXPECT_EQ(TryReader().status().code(), Code::kDataLoss);
+}
+
+// Appends to the log of a member of three by hand.
+class ReadOnlyMemberTest : public ReadOnlyTest {
+ protected:
+  void SetUp() override {
+    // A database that has applied nothing.
+    ASSERT_EQ(env_.MakeDirs("/d/member/snap"), Status::Ok());
+    Must(engine::OpenBtreeBackend(&env_, kDatabase, options_.btree,
+                                  Logger::Null()));
+    wal_ = Must(Wal::Create(&env_, kLog,
+                            server::EncodeLogOwner({.member = MemberId(1),
+                                                    .cluster = ClusterId(9)}),
+                            {.segment_bytes = 1 << 16}, Logger::Null()));
+    database_ = OpenFile(kDatabase);
+    ASSERT_EQ(database_->LockAllowingReaders(), Status::Ok());
+    const server::FirstLog first = server::MakeFirstLog(
+        {{.id = MemberId(1), .peer_urls = {"http://a:1"}},
+         {.id = MemberId(2), .peer_urls = {"http://b:1"}},
+         {.id = MemberId(3), .peer_urls = {"http://c:1"}}});
+    wal_->Append(first.entries, first.hard_state);
+  }
+
+  void LogPut(uint64_t index, uint64_t term, const std::string& value) {
+    etcdserverpb::InternalRaftRequest request;
+    request.mutable_put()->set_key("k");
+    request.mutable_put()->set_value(value);
+    const raft::Entry entry = {.term = Term(term),
+                               .index = LogIndex(index),
+                               .data = request.SerializeAsString()};
+    wal_->AppendEncoded(entry.index, entry.term, raft::EncodeEntry(entry));
+  }
+  void Commit(uint64_t index) {
+    wal_->AppendHardState({.term = Term(5), .commit = LogIndex(index)});
+    ASSERT_EQ(wal_->Sync(), Status::Ok());
+  }
+
+  std::unique_ptr<Wal> wal_;
+  std::unique_ptr<File> database_;
+};
+
+TEST_F(ReadOnlyMemberTest, ShowsOnlyCommittedEntries) {
+  LogPut(4, 2, "committed");
+  LogPut(5, 2, "replaced later");
+  Commit(4);
+  const auto reader = Reader();
+  EXPECT_EQ(ValueOf(*reader, "k"), "committed");
+  LogPut(5, 3, "replacement");
+  Commit(5);
+  ASSERT_EQ(reader->Refresh(), Status::Ok());
+  EXPECT_EQ(ValueOf(*reader, "k"), "replacement");
+  EXPECT_EQ(reader->revision(), Revision(3));
+}
+
+TEST_F(ReadOnlyMemberTest, DoesNotApplyEntriesThatASnapshotReplaces) {
+  LogPut(4, 2, "never committed");
+  wal_->AppendSnapshot({.index = LogIndex(4), .term = Term(3)});
+  Commit(4);
+  EXPECT_EQ(TryReader().status().code(), Code::kUnavailable);
+}
+
+}  // namespace
+}  // namespace strata::embed

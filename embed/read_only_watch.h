@@ -1,0 +1,49 @@
+#ifndef STRATA_EMBED_READ_ONLY_WATCH_H_
+#define STRATA_EMBED_READ_ONLY_WATCH_H_
+
+#include <atomic>
+#include <memory>
+#include <utility>
+
+#include "base/loop.h"
+#include "base/mutex.h"
+#include "base/status.h"
+#include "embed/call_gate.h"
+#include "server/directory/read_only_store.h"
+#include "strata/db.h"
+
+namespace strata::embed {
+
+// The state that a read-only Db shows, on which its watches wait. Thread-safe.
+class CurrentStore {
+ public:
+  using Pointer = std::shared_ptr<const server::ReadOnlyStore>;
+
+  // Null once the Db is closed.
+  Pointer Get() const;
+  void Set(Pointer store);
+  // The revision of the last store that was set.
+  Revision revision() const;
+
+  // Returns when the revision reaches `wanted`, the Db is closed, `stopped` is
+  // set and Wake is called, after `timeout`, or spuriously.
+  void Wait(Revision wanted, const std::atomic<bool>& stopped,
+            Duration timeout);
+  void Wake();
+
+ private:
+  mutable Mutex mutex_;
+  CondVar changed_;
+  Pointer store_ GUARDED_BY(mutex_);
+  Revision revision_ GUARDED_BY(mutex_);
+};
+
+// A watch that reads the changes of whichever store is current. The arguments
+// are shared with the Db, which the reader may outlive.
+StatusOr<std::unique_ptr<WatchReader>> WatchCurrentStore(
+    std::shared_ptr<CurrentStore> current, std::shared_ptr<CallGate> calls,
+    std::shared_ptr<const Loop> clock, const WatchRequest& request);
+
+}  // namespace strata::embed
+
+#endif  // STRATA_EMBED_READ_ONLY_WATCH_H_
