@@ -66,7 +66,7 @@ def go_through(page: Any, port: int) -> None:
     page.click("input[name=text]")
     page.type("no such key")
     page.press("Enter")
-    page.wait("document.querySelector('.tree-head').innerText.includes('all of them')", 300)
+    page.wait("document.querySelector('.tree-head').innerText.includes('search complete')", 300)
     for place in ("leases", "overview"):
         page.run(f"location.hash = '#{place}'")
         time.sleep(3)

@@ -319,10 +319,10 @@ Status Balancer::ExpiredError(const Task& task) const {
   time.erase(time.find_last_not_of('0') + 1);
   if (time.ends_with('.')) time.pop_back();
   if (task.member != nullptr) {
-    return Status(Code::kDeadlineExceeded, "no answer within " + time + " s");
+    return Status(Code::kDeadlineExceeded, "no response within " + time + " s");
   }
   const std::string why = members_.WhyNone(task.only);
-  return UnavailableError("no member could be asked within " + time + " s" +
+  return UnavailableError("no member was available within " + time + " s" +
                           (why.empty() ? "" : ": " + why));
 }
 

@@ -208,8 +208,8 @@ StatusOr<std::string> Channel::CallAndWait(std::string_view method,
 
 Status CallbackWaitsError() {
   return FailedPreconditionError(
-      "a callback must not wait: it runs on the client's thread, which would "
-      "wait for itself; make the call with a callback");
+      "a blocking call inside a callback would deadlock the client's thread; "
+      "use the form of the call that takes a callback");
 }
 
 }  // namespace strata::client

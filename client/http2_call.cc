@@ -136,9 +136,8 @@ void Http2Call::Data(std::string_view bytes) {
 
 Status Http2Call::StatusOfHttp() const {
   return Status(CodeOfHttp(http_status_),
-                "no answer of gRPC, but HTTP status " +
-                    std::to_string(http_status_) +
-                    "; is this the port for clients?");
+                "expected a gRPC response, got HTTP status " +
+                    std::to_string(http_status_) + "; is this a client port?");
 }
 
 void Http2Call::Closed(uint32_t error_code) {
@@ -154,11 +153,11 @@ void Http2Call::Closed(uint32_t error_code) {
     }
   } else if (error_code == NGHTTP2_REFUSED_STREAM) {
     unserved_ = true;
-    status_ = UnavailableError("the member takes no more calls");
+    status_ = UnavailableError("the member accepts no more requests");
   } else if (http_status_ > 0 && (http_status_ != 200 || !is_grpc_)) {
     status_ = StatusOfHttp();
   } else {
-    status_ = UnavailableError("the member broke off the call: " +
+    status_ = UnavailableError("the member reset the stream: " +
                                std::string(nghttp2_http2_strerror(error_code)));
   }
 }

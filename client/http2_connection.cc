@@ -48,7 +48,7 @@ Http2Call* CallOf(nghttp2_session* session, int32_t stream) {
 StatusOr<std::string> AnswerOf(Http2Call* call) {
   if (!call->status().ok()) return call->status();
   if (call->messages().empty()) {
-    return InternalError("the member's answer has no message");
+    return InternalError("the member's response has no message");
   }
   return std::move(call->messages().front());
 }
@@ -255,7 +255,8 @@ bool Http2Connection::Submit(const CallHead& head,
 }
 
 void Http2Connection::Refuse(std::unique_ptr<Http2Call> call) {
-  const Status why = UnavailableError("the connection takes no more calls");
+  const Status why =
+      UnavailableError("the connection accepts no more requests");
   GoDown(why);
   call->Broken(why);
   ended_.push_back(std::move(call));
@@ -346,11 +347,12 @@ bool Http2Connection::Take(std::string_view bytes) {
       session_, reinterpret_cast<const uint8_t*>(bytes.data()), bytes.size());
   if (taken < 0) {
     Fail(UnavailableError(
-        "the member speaks no HTTP/2: " +
+        "the member does not speak HTTP/2: " +
         std::string(nghttp2_strerror(static_cast<int>(taken)))));
     return false;
   }
-  if (closing_) GoDown(UnavailableError("the member closes the connection"));
+  if (closing_)
+    GoDown(UnavailableError("the member is closing the connection"));
   GoUp();
   RunEvents();
   return stream_ != nullptr;
@@ -457,7 +459,7 @@ void Http2Connection::CheckLife() {
   // Who asks without a call in progress is taken for an attacker.
   if (session_ == nullptr || calls_.empty()) return;
   if (asked_) {
-    return Fail(UnavailableError("the member does not answer any more"));
+    return Fail(UnavailableError("the member stopped responding"));
   }
   watching_life_ = true;
   const Duration silent = thread_->Now() - last_heard_;

@@ -87,7 +87,7 @@ int Run(const strata::daemon::StratadOptions& options) {
       options, log, PauseOrStop, [log] { WaitForSignal(log); },
       [log](const strata::Status& fatal) {
         if (strata::server::IsMemberRemoved(fatal)) std::_Exit(EndRemoved(log));
-        log->Error("stopping at once", {{"error", fatal}});
+        log->Error("fatal error; exiting", {{"error", fatal}});
         std::_Exit(EXIT_FAILURE);
       });
   if (status.ok()) return EXIT_SUCCESS;

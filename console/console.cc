@@ -101,8 +101,8 @@ std::vector<rpc::HttpRoute> ConsoleRoutes(
     below.path = kConsolePath + std::string(path);
     if (!allowed) {
       below = Refusal(below.path, below.max_body_bytes,
-                      "the console changes nothing: start stratad with "
-                      "--console-writes to let it");
+                      "the console is read-only; start stratad with "
+                      "--console-writes to allow changes");
     }
     routes.push_back(std::move(below));
   };

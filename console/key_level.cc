@@ -45,7 +45,7 @@ class Walk {
       for (const std::string_view bytes : keys.kvs) {
         std::string_view key;
         if (!engine::DecodeKey(bytes, &key))
-          return DataLossError("no KeyValue");
+          return DataLossError("cannot decode a stored KeyValue");
         if (key < from_) continue;  // in the folder before
         if (level_.entries.size() == max_entries || taken_bytes >= max_bytes) {
           level_.next = key;

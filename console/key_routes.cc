@@ -35,7 +35,8 @@ class Question {
  public:
   static StatusOr<Question> Parse(const std::string& body) {
     Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
-    if (!json.is_object()) return InvalidArgumentError("no JSON object");
+    if (!json.is_object())
+      return InvalidArgumentError("the request is not a JSON object");
     return Question(std::move(json));
   }
 
@@ -43,7 +44,7 @@ class Question {
     const std::string text = Text(name);
     StatusOr<std::string> bytes = DecodeBase64(text);
     if (bytes.ok()) return bytes;
-    return InvalidArgumentError(std::string(name) + " is not in base64");
+    return InvalidArgumentError(std::string(name) + " is not valid base64");
   }
   StatusOr<Revision> AtRevision() const {
     const std::string text = Text("revision");
@@ -52,7 +53,7 @@ class Question {
     const auto [parsed, error] = std::from_chars(text.data(), end, value);
     if (text.empty()) return Revision(0);
     if (error == std::errc() && parsed == end) return Revision(value);
-    return InvalidArgumentError("revision is no number");
+    return InvalidArgumentError("revision is not a number");
   }
 
  private:

@@ -32,7 +32,8 @@ StatusOr<KeySearch> SearchKeys(const engine::Store& store,
     more = keys.more;
     for (const std::string_view bytes : keys.kvs) {
       std::string_view key;
-      if (!engine::DecodeKey(bytes, &key)) return DataLossError("no KeyValue");
+      if (!engine::DecodeKey(bytes, &key))
+        return DataLossError("cannot decode a stored KeyValue");
       if (search.looked_at == request.max_looked_at ||
           search.found.size() == request.max_found ||
           found_bytes >= request.max_bytes) {

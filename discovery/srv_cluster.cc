@@ -41,7 +41,7 @@ class Finder {
       if (added.ok()) {
         ++found;
       } else {
-        logger_->Warn("passed over an SRV record",
+        logger_->Warn("ignoring an SRV record",
                       {{"target", record.target}, {"error", added}});
         last = std::move(added);
       }

@@ -41,12 +41,13 @@ void EndpointSync::Ask() {
 Status EndpointSync::Take(const StatusOr<std::string>& answer) {
   if (client::IsTokenRefusal(answer.status())) {
     return answer.status().WithContext(
-        "the member list needs a login; set --endpoints-auto-sync-user");
+        "listing members requires authentication; set "
+        "--endpoints-auto-sync-user");
   }
   if (!answer.ok()) return answer.status();
   etcdserverpb::MemberListResponse list;
   if (!list.ParseFromString(*answer)) {
-    return InternalError("a member's answer is no MemberListResponse");
+    return InternalError("cannot decode the member's MemberListResponse");
   }
   std::vector<std::string> urls;
   for (const etcdserverpb::Member& member : list.members()) {

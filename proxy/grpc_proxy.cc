@@ -159,18 +159,22 @@ class GrpcProxyImpl : public GrpcProxy {
     OnLoop([&] { watches = watches_->counts(); });
     const proxy::CacheCounts cache = cache_.counts();
     rpc::Families families;
-    families.Gauge("etcd_grpc_proxy_cache_hits_total",
-                   "Serializable reads answered by the proxy.", cache.hits);
-    families.Gauge("etcd_grpc_proxy_cache_keys_total", "Answers that it keeps.",
-                   cache.answers);
+    families.Gauge(
+        "etcd_grpc_proxy_cache_hits_total",
+        "Number of serializable reads served from the proxy's cache.",
+        cache.hits);
+    families.Gauge("etcd_grpc_proxy_cache_keys_total",
+                   "Number of cached responses.", cache.answers);
     families.Gauge("etcd_grpc_proxy_cache_misses_total",
-                   "Serializable reads passed on.", cache.misses);
+                   "Number of serializable reads forwarded to the cluster.",
+                   cache.misses);
     families.Counter("etcd_grpc_proxy_events_coalescing_total",
-                     "Events told to clients that the cluster did not send.",
+                     "Number of extra events delivered by coalescing watchers.",
                      watches.shared_events);
-    families.Gauge("etcd_grpc_proxy_watchers_coalescing_total",
-                   "Watchers of clients that the cluster does not have.",
-                   watches.shared_watchers);
+    families.Gauge(
+        "etcd_grpc_proxy_watchers_coalescing_total",
+        "Number of client watchers that share another's upstream watcher.",
+        watches.shared_watchers);
     rpc::AddCalls(*calls_, &families);
     rpc::AddProcess(&families);
     return families.Text();

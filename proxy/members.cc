@@ -112,7 +112,8 @@ void Registration::Granted(const StatusOr<std::string>& answer) {
   etcdserverpb::LeaseGrantResponse response;
   if (!answer.ok()) return Failed(answer.status());
   if (!response.ParseFromString(*answer) || response.id() == 0) {
-    return Failed(InternalError("a member's answer is no LeaseGrantResponse"));
+    return Failed(
+        InternalError("cannot decode the member's LeaseGrantResponse"));
   }
   lease_ = response.id();
   Put();
@@ -145,7 +146,7 @@ void Registration::Keep() {
 }
 
 void Registration::Failed(const Status& why) {
-  logger_->Warn("this proxy is not registered; it tries again",
+  logger_->Warn("cannot register this proxy; retrying",
                 {{"addr", options_.address}, {"error", why}});
   timer_ = channel_->loop()->After(kRetryPause, [this] { Begin(); });
 }

@@ -72,7 +72,7 @@ TEST_F(LockTest, TheKeyIsEtcds) {
   ASSERT_TRUE(db_->Put("l/694d7", "").ok());
   EXPECT_FALSE(*lock.TryLock());
   EXPECT_EQ(lock.Lock(milliseconds(50)).ToString(),
-            "DeadlineExceeded: lock l: it took too long");
+            "DeadlineExceeded: lock l: timed out");
   ASSERT_TRUE(db_->Delete("l/694d7").ok());
   ASSERT_TRUE(*lock.TryLock());
   const uint64_t lease = static_cast<uint64_t>(session->lease().value());

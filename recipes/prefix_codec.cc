@@ -73,7 +73,8 @@ StatusOr<RangeResult> CutPrefix(size_t size, RangeResult result) {
   for (std::string_view& each : result.kvs) {
     std::string_view key;
     if (!engine::DecodeKey(each, &key) || key.size() <= size) {
-      return DataLossError("a key without the prefix that was asked for");
+      return DataLossError(
+          "the store returned a key outside the requested prefix");
     }
     // The key is the first field.
     const size_t begin = bytes->size();

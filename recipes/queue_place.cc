@@ -177,7 +177,7 @@ Status QueuePlace::AwaitTurn() {
 }
 
 Status QueuePlace::Take(std::string_view value, Duration timeout) {
-  if (held_) return FailedPreconditionError("it is held already");
+  if (held_) return FailedPreconditionError("already held");
   waiter_.deadline = core_->Deadline(timeout);
   RETURN_IF_ERROR(core_->Reserve(waiter_, prefix_));
   const StatusOr<bool> first = Enter(value);
@@ -190,7 +190,7 @@ Status QueuePlace::Take(std::string_view value, Duration timeout) {
 }
 
 StatusOr<bool> QueuePlace::TryTake(std::string_view value, Duration timeout) {
-  if (held_) return FailedPreconditionError("it is held already");
+  if (held_) return FailedPreconditionError("already held");
   waiter_.deadline = core_->Deadline(timeout);
   // Not our own key, if it is just being taken back.
   if (removal_ != nullptr) RETURN_IF_ERROR(removal_->Await(waiter_));
@@ -231,7 +231,7 @@ Status QueuePlace::Rewrite(std::string_view value) {
 }
 
 Status QueuePlace::Write(std::string_view value, Duration timeout) {
-  if (!held_) return FailedPreconditionError("it is not held");
+  if (!held_) return FailedPreconditionError("not held");
   waiter_.deadline = core_->Deadline(timeout);
   Status written = Rewrite(value);
   if (written == KeyIsGone()) TakeBack();  // and the name with it

@@ -19,7 +19,7 @@ StatusOr<std::unique_ptr<Session>> Session::Open(Db* db, SessionKeeper* keeper,
   }
   int64_t ttl_seconds = options.ttl_seconds;
   if (ttl_seconds < 1) {
-    return InvalidArgumentError("a session lasts a second at least");
+    return InvalidArgumentError("a session's TTL must be at least one second");
   }
   // The store counts from when it gets the call, which is later.
   const Time sent = keeper->loop()->Now();

@@ -54,7 +54,7 @@ Status SessionCore::WhyEnded(const Waiter& waiter) const {
   if (LostNow()) return Lost();
   if (waiter.stopped) return Status(Code::kCanceled, "stopped");
   if (loop_->Now() < waiter.deadline) return Status::Ok();
-  return Status(Code::kDeadlineExceeded, "it took too long");
+  return Status(Code::kDeadlineExceeded, "timed out");
 }
 
 Status SessionCore::Await(const Waiter& waiter,

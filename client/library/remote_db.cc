@@ -249,7 +249,7 @@ class RemoteDb : public Base {
   std::vector<LeaseId> Leases() const override {
     auto leases = AllLeases();
     if (leases.ok()) return std::move(*leases);
-    core_->options.logger->Warn("the leases cannot be listed",
+    core_->options.logger->Warn("cannot list the leases",
                                 {{"error", leases.status()}});
     return {};
   }
@@ -266,7 +266,8 @@ class RemoteDb : public Base {
         reader->Next(timeout > Duration::zero() ? timeout : Duration::max()));
     if (begun.has_value())
       return std::unique_ptr<WatchReader>(std::move(reader));
-    return UnavailableError("no member has begun the watch in time");
+    return UnavailableError(
+        "timed out waiting for a member to create the watch");
   }
 
   Status Compact(Revision revision) override {
@@ -357,7 +358,7 @@ StatusOr<ShrinkProgress> RemoteDb<Base>::Shrink(
     reached.live_bytes = std::max(reached.live_bytes,
                                   static_cast<uint64_t>(NumberIn(status, 9)));
     if (progress != nullptr && !progress(reached)) {
-      return Status(Code::kCanceled, "called off");
+      return Status(Code::kCanceled, "canceled");
     }
   }
   if (core_->closed) return client::ClosedError();  // it has no endpoints
@@ -483,7 +484,7 @@ Status ClientImpl::SyncEndpoints() {
                      member.client_urls.end());
   }
   if (endpoints.empty()) {
-    return FailedPreconditionError("no member tells where it serves clients");
+    return FailedPreconditionError("no member advertises a client URL");
   }
   return core_->channel->SetEndpoints(endpoints);
 }

@@ -75,7 +75,7 @@ std::string EncodeOp(const Op& op, bool serializable) {
 }
 
 Status NoMessage() {
-  return DataLossError("the member's answer cannot be decoded");
+  return DataLossError("cannot decode the member's response");
 }
 
 // Calls `take(field)` for each field of a message.

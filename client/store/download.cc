@@ -79,8 +79,7 @@ class Checked {
   Status Finish() {
     if (held_ == sha256_.Finish()) return Status::Ok();
     return DataLossError(
-        "the snapshot that came is not what the member sent: its SHA-256 does "
-        "not match");
+        "the downloaded snapshot is damaged: its SHA-256 does not match");
   }
 
  private:
@@ -107,7 +106,7 @@ Status ReadStream(Channel* channel, std::string_view method,
         const auto late = weak.lock();
         if (late == nullptr) return;
         late->OnEnd(Status(Code::kDeadlineExceeded,
-                           "the response was incomplete at the timeout"));
+                           "timed out before the response was complete"));
       });
     });
   }

@@ -54,7 +54,7 @@ StatusOr<client::Channel*> Context::channel() {
 Status AsEtcdctl(const Status& status) {
   const std::string& message = status.message();
   if (status.code() == Code::kDeadlineExceeded ||
-      message.starts_with("no member could be asked")) {
+      message.starts_with("no member was available")) {
     return Status(status.code(), "context deadline exceeded (" + message + ")");
   }
   // etcd's clients know the errors that begin with "etcdserver:"; others they

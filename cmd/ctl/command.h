@@ -106,7 +106,8 @@ StatusOr<Response> Call(Context& context, std::string_view method,
       context.CallBytes(method, request.SerializeAsString(), terms));
   Response response;
   if (!response.ParseFromString(bytes)) {
-    return DataLossError("the answer is no message of " + std::string(method));
+    return DataLossError("cannot decode the response as " +
+                         std::string(method));
   }
   return response;
 }

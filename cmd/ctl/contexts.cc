@@ -65,7 +65,7 @@ class ContextsReader {
         entries.push_back(&entry);
       } else {
         Warn("line " + std::to_string(entry.line) + " repeats the key " +
-             text::Quoted(entry.key) + "; the first one counts");
+             text::Quoted(entry.key) + "; using the first value");
       }
     }
     return entries;

@@ -16,8 +16,7 @@
 namespace strata::ctl {
 namespace {
 
-constexpr char kAbout[] =
-    "Reads, writes and tends a cluster of Strata or etcd members.";
+constexpr char kAbout[] = "Command-line client for Strata and etcd clusters.";
 
 void AddCommands(Command* root) {
   AddGet(root);
@@ -83,18 +82,18 @@ class Program {
 
   void AddHelpCommands() {
     line::AddHelp(&root_, Group::kTools);
-    Command* const options = root_.Add(
-        "options", "Shows the options that all commands have", Group::kTools);
+    Command* const options =
+        root_.Add("options", "Shows the global options", Group::kTools);
     options->print = [this](const auto& /*arguments*/) {
-      return "These may stand anywhere, with any command. Each can be given by "
-             "a variable too:\n--command-timeout is "
-             "ETCDCTL_COMMAND_TIMEOUT.\n" +
+      return "Global options work with every command. Each has an environment "
+             "variable:\n"
+             "--command-timeout is ETCDCTL_COMMAND_TIMEOUT.\n" +
              line::FlagsHelp(root_);
     };
     root_.has_version_flag = true;
     root_.notes = "\"" + root_.name() +
-                  " help <command>\" shows what one takes, \"" + root_.name() +
-                  " options\" what\nall of them do.";
+                  " help <command>\" describes a command.\n\"" + root_.name() +
+                  " options\" lists the global options.";
   }
 
   line::Outcome RunLine(const std::vector<std::string>& words) {
@@ -122,9 +121,9 @@ class Program {
       return UnimplementedError("unsupported API version: " + found->second);
     }
     return UnimplementedError(
-        "ETCDCTL_API=2 asks for etcd's old API, which is not served here: "
-        "leave the variable out, and see \"" +
-        world_.program + " help\" for the commands of version 3");
+        "ETCDCTL_API=2 selects etcd's v2 API, which is not supported; unset "
+        "the variable, and see \"" +
+        world_.program + " help\" for the v3 commands");
   }
 
   // What the command line leaves open, variables say, and then the context.
@@ -152,9 +151,9 @@ class Program {
               line::Exit::kBadFeature};
     }
     if (!release) {
-      return {InvalidArgumentError("unknown release of etcdctl: " +
-                                   settings_.release),
-              line::Exit::kBadFeature};
+      return {
+          InvalidArgumentError("unknown etcdctl release: " + settings_.release),
+          line::Exit::kBadFeature};
     }
     output_ =
         Output::New(OutputOptions{.format = format.value_or(Format::kSimple),

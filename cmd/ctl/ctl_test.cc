@@ -103,7 +103,7 @@ TEST_F(CtlTest, MistakesHaveExitCodesOfEtcdctl) {
 TEST_F(CtlTest, TheOldApiIsRefusedInPlainWords) {
   variables_["ETCDCTL_API"] = "2";
   EXPECT_EQ(Call({"version"}), 1);
-  EXPECT_NE(err_.find("leave the variable out"), std::string::npos);
+  EXPECT_NE(err_.find("unset the variable"), std::string::npos);
   variables_["ETCDCTL_API"] = "3";
   EXPECT_EQ(Call({"version"}), 0);
 }

@@ -19,7 +19,7 @@ struct Group {
   static constexpr char kKeys[] = "Keys";
   static constexpr char kConcurrency[] = "Leases, locks and elections";
   static constexpr char kCluster[] = "Members";
-  static constexpr char kAccess[] = "Who may do what";
+  static constexpr char kAccess[] = "Authentication";
   static constexpr char kTools[] = "Tools";
 };
 

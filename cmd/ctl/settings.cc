@@ -30,57 +30,62 @@ bool UsesTls(const Settings& settings) {
 
 void AddTlsFlags(Settings* settings, Flags* flags) {
   flags->Add("cacert", &settings->cacert,
-             "File with the certificates of who may sign the servers'");
-  flags->Add("cert", &settings->cert, "File with the client's certificate");
-  flags->Add("key", &settings->key, "File with its key");
+             "CA file for verifying server certificates");
+  flags->Add("cert", &settings->cert, "Client certificate file");
+  flags->Add("key", &settings->key, "Client private key file");
   flags->Add("insecure-transport", &settings->insecure_transport,
-             "Without TLS, where an endpoint does not say");
+             "Do not use TLS for endpoints without a scheme");
   flags->Add("insecure-skip-tls-verify", &settings->insecure_skip_tls_verify,
-             "Take any certificate, for trying things out");
+             "Do not verify server certificates; for tests only");
 }
 
 void AddTimeFlags(Settings* settings, Flags* flags) {
   flags->Add("dial-timeout", &settings->dial_timeout,
-             "For one connection attempt (0: no limit)");
+             "Timeout for one connection attempt (0: no limit)");
   flags->Add("command-timeout", &settings->command_timeout,
-             "For one call; if set, also for snapshot save and get --stream");
+             "Timeout for one request; if set, also for snapshot save and get "
+             "--stream");
   flags->Add("keepalive-time", &settings->keepalive_time,
-             "A connection that is silent for so long is tested");
+             "Idle time before a keepalive ping");
   flags->Add("keepalive-timeout", &settings->keepalive_timeout,
-             "And given up when the test has no answer for so long");
+             "Time to wait for a ping response before disconnecting");
 }
 
 }  // namespace
 
 void AddGlobalFlags(Settings* settings, Flags* flags) {
   flags->Add("endpoints", &settings->endpoints,
-             "URLs of the cluster's members, or host:port");
+             "Member endpoints, as URLs or host:port");
   flags->Add("context,c", &settings->context,
-             "A cluster by its name in stratactl.yaml");
+             "Name of a context in stratactl.yaml");
   flags->Add("write-out,w", &settings->write_out,
              {"simple", "json", "fields", "table", "protobuf", "plain"},
              "Format: simple, json, fields, table, protobuf, or plain: JSON "
              "with keys and values as text");
-  flags->Add("hex", &settings->hex, "Keys and values as \\x6b\\x65\\x79");
+  flags->Add("hex", &settings->hex,
+             "Print keys and values in hexadecimal, as \\x6b\\x65\\x79");
   flags->Add("user", &settings->user,
-             "name[:password]; asks for a password that is missing");
-  flags->Add("password", &settings->password, "Then --user has none");
-  flags->Add("auth-jwt-token", &settings->token, "Instead of the two");
+             "name[:password]; prompts for the password if it is omitted");
+  flags->Add("password", &settings->password,
+             "Password, if it is not in --user");
+  flags->Add("auth-jwt-token", &settings->token,
+             "JWT to use instead of --user and --password");
   AddTlsFlags(settings, flags);
   AddTimeFlags(settings, flags);
   flags->AddSize("max-request-bytes", &settings->max_request_bytes,
-                 "A request may be so large (0: 2 MiB)");
+                 "Maximum request size in bytes (0: 2 MiB)");
   flags->AddSize("max-recv-bytes", &settings->max_recv_bytes,
-                 "An answer may be so large (0: 2 GiB)");
+                 "Maximum response size in bytes (0: 2 GiB)");
   flags->Add("discovery-srv,d", &settings->discovery_srv,
-             "Domain whose SRV records have the endpoints");
+             "Domain whose SRV records list the endpoints");
   flags->Add("discovery-srv-name", &settings->discovery_srv_name,
-             "Suffix of the service's name there");
+             "Suffix of the service name in the SRV records");
   flags->Add("insecure-discovery", &settings->insecure_discovery,
-             "Take endpoints without TLS from there");
+             "Accept discovered endpoints that do not use TLS");
   flags->Add("etcdctl-release", &settings->release,
-             {"3.4", "3.5", "3.6", "3.7"}, "Print as this release of etcdctl");
-  flags->Add("debug", &settings->debug, "Log what the client does, on stderr");
+             {"3.4", "3.5", "3.6", "3.7"},
+             "Match the output of this etcdctl release");
+  flags->Add("debug", &settings->debug, "Log client activity to stderr");
 }
 
 std::string VariableOf(const std::string& flag) {
@@ -111,7 +116,7 @@ Status SetFromContext(const ContextsFile& file, const std::string& name,
     Flag* const flag = flags->Find(key);
     if (flag == nullptr || key == "context") {
       return InvalidArgumentError(
-          where + text::Quoted(key) + " is no option" +
+          where + text::Quoted(key) + " is not a valid option" +
           (flag ? "" : text::DidYouMean(Lower(key), flags->Names())));
     }
     if (flag->given) continue;

@@ -121,7 +121,7 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
       ASSIGN_OR_RETURN(tls, open_tls());
     }
   } else if (options.bootstrap.any()) {
-    logger->Info("there are data: who is in the cluster is not looked for");
+    logger->Info("data directory exists; skipping cluster discovery");
   }
   std::unique_ptr<PeerPort> port(
       new PeerPort(std::move(tls), node_loop, logger, node->snapshot_send));

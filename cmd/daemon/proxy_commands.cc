@@ -24,10 +24,10 @@ line::Outcome RunProxyLine(const std::vector<std::string>& words,
   root.dialect = line::Dialect::kGoFlag;
   DefineGateway(AddStart(
       &root, "gateway",
-      "Pass TCP connections on to the members of a cluster, in turn."));
+      "Forward TCP connections to the members of a cluster, round-robin."));
   DefineGrpcProxy(AddStart(
       &root, "grpc-proxy",
-      "Serve the API to clients, and have the members of a cluster answer."));
+      "Serve the gRPC API and forward requests to the members of a cluster."));
   const line::ParsedLine parsed = Parse(&root, words);
   if (parsed.version) {
     std::cout << ParseCommandLine({"--version"}, {}).output;
@@ -41,7 +41,7 @@ line::Outcome RunProxyLine(const std::vector<std::string>& words,
   for (const std::string& word : words) {
     if (!word.ends_with('\r')) continue;
     std::cerr << "Warning: " << text::Quoted(word)
-              << " is from a file with Windows line ends\n";
+              << " comes from a file with Windows line endings\n";
   }
   return static_cast<const ProxyCommand*>(parsed.command)->run(process);
 }
@@ -64,12 +64,12 @@ void AddDiscoveryFlags(DiscoveryFlags* target, line::Flags* flags) {
              "of --endpoints.");
   flags->Add("discovery-srv-name", &target->suffix,
              "Suffix after _etcd-client- in the SRV record names.");
-  flags->Add("insecure-discovery", &target->insecure,
-             "Also use members that show no certificate for the "
-             "domain.");
+  flags->Add(
+      "insecure-discovery", &target->insecure,
+      "Accept discovered members that have no certificate for the domain.");
   flags->Add("discovery-dns-servers", &target->dns_servers,
-             "Strata's own: DNS servers for SRV discovery, as "
-             "host:port,...; the system's if not given.");
+             "Strata only: DNS servers for SRV discovery, as host:port,... "
+             "(default: the system's).");
 }
 
 }  // namespace strata::daemon

@@ -72,7 +72,8 @@ Status ServeGateway(GatewayFlags* flags, const ProxyProcess& process,
 void DefineGateway(ProxyCommand* start) {
   const auto flags = std::make_shared<GatewayFlags>();
   line::Flags* const set = &start->flags;
-  set->Add("listen-addr", &flags->options.listen_address, "Where to listen.");
+  set->Add("listen-addr", &flags->options.listen_address,
+           "Address to listen on.");
   set->Add("endpoints", &flags->endpoints,
            "Comma-separated endpoints of the members.");
   set->Add("retry-delay", &flags->options.retry_delay,

@@ -65,19 +65,19 @@ GrpcProxyFlags::GrpcProxyFlags(line::Flags* flags) : set(*flags) {
 void GrpcProxyFlags::AddServing() {
   rpc::GrpcServerOptions* const grpc = &options.grpc;
   set.Group("Clients");
-  set.Add("listen-addr", &options.listen_address, "Where to listen.");
+  set.Add("listen-addr", &options.listen_address, "Address to listen on.");
   set.Add("advertise-client-url", &options.advertise.address,
-          "Address given to clients as the member list, so that they "
-          "stay with the proxy; empty: the real members.");
+          "Address returned as the member list, so that clients keep using the "
+          "proxy (empty: the real members).");
   set.Add("resolver-prefix", &options.advertise.prefix,
           "Key prefix under which proxies register, so that clients "
           "learn of all of them.");
   set.Add("resolver-ttl", &options.advertise.ttl_seconds,
           "TTL of a proxy's registration, in seconds.");
   set.Add("namespace", &options.key_prefix,
-          "A prefix that all keys get, and that clients do not see.");
+          "Prefix added to all keys, invisible to clients.");
   set.Add("metrics-addr", &metrics_url,
-          "A URL to serve /metrics and /health at, too.");
+          "Additional URL that serves /metrics and /health.");
   set.AddSize("max-send-bytes", &grpc->max_request_bytes,
               "Maximum request size in bytes.");
   set.AddSize("max-recv-bytes", &options.cluster.max_answer_bytes,
@@ -85,22 +85,24 @@ void GrpcProxyFlags::AddServing() {
   set.Add("max-concurrent-streams", &grpc->max_concurrent_streams,
           "Maximum concurrent streams per connection.");
   set.Add("grpc-keepalive-min-time", &grpc->keepalive_min_time,
-          "Clients that ping more often are closed.");
+          "Minimum interval between a client's pings; clients that ping more "
+          "often are disconnected.");
   set.Add("grpc-keepalive-interval", &grpc->keepalive_interval,
-          "How often clients are pinged (0: never).");
+          "Interval between pings to clients (0: never).");
   set.Add("grpc-keepalive-timeout", &grpc->keepalive_timeout,
           "Time to wait for a ping response before disconnecting.");
-  set.Add("debug", &debug, "Log more.");
+  set.Add("debug", &debug, "Enable debug logging.");
 }
 
 void GrpcProxyFlags::AddCluster() {
   set.Group("Cluster");
   set.Add("endpoints", &endpoints, "Comma-separated endpoints of the members.");
   set.Add("endpoints-auto-sync-interval", &options.sync_interval,
-          "How often to ask the cluster where its members are (0: never).");
+          "Interval at which endpoints are refreshed from the member list (0: "
+          "never).");
   set.Add("endpoints-auto-sync-user", &sync_user,
-          "name:password for that request, if auth is on. The user needs no "
-          "role; clients' requests never use it.");
+          "name:password for that refresh, if authentication is enabled. The "
+          "user needs no role; client requests never use it.");
   AddDiscoveryFlags(&discovery, &set);
   set.Add("dial-keepalive-time", &dial_keepalive_time,
           "Idle time before a member is pinged (0: 10s, which is "
@@ -115,25 +117,26 @@ void GrpcProxyFlags::AddTls() {
   ClientTlsOptions* const members = &options.cluster.tls;
   set.Group("TLS to the members");
   set.Add("cert", &members->cert_file,
-          "Our certificate for the members; it must have no common "
-          "name, which they could take for a user's.");
-  set.Add("key", &members->key_file, "The private key.");
+          "Certificate presented to the members. It must have no common name, "
+          "which they could treat as a user name.");
+  set.Add("key", &members->key_file, "Private key of --cert.");
   set.Add("cacert", &members->ca_file, "CA file for verifying the members.");
   set.Add("insecure-skip-tls-verify", &members->trust_any_server,
           "Do not verify members' certificates; for tests only.");
   set.Group("TLS to the clients");
-  set.Add("cert-file", &tls.options.cert_file, "Our certificate for clients.");
-  set.Add("key-file", &tls.options.key_file, "The private key.");
+  set.Add("cert-file", &tls.options.cert_file,
+          "Certificate presented to clients.");
+  set.Add("key-file", &tls.options.key_file, "Private key of --cert-file.");
   set.Add("trusted-ca-file", &tls.options.trusted_ca_file,
           "Require client certificates signed by this CA.");
   set.Add("client-crl-file", &tls.options.crl_file,
-          "A list of revoked certificates.");
+          "Certificate revocation list.");
   set.Add("auto-tls", &tls.auto_tls, "Generate a self-signed certificate.");
   set.Add("data-dir", &data_dir, "Directory for --auto-tls files.");
   set.Add("self-signed-cert-validity", &shared_tls.self_signed_years,
           "Validity of the --auto-tls certificate, in years.");
   set.Add("listen-cipher-suites", &shared_tls.cipher_suites,
-          "Comma-separated suites of TLS 1.2, by Go's names.");
+          "Comma-separated TLS 1.2 cipher suites, by their Go names.");
   set.Add("tls-min-version", &shared_tls.min_version,
           "Minimum TLS version: TLS1.2 or TLS1.3.");
   set.Add("tls-max-version", &shared_tls.max_version,
@@ -141,15 +144,16 @@ void GrpcProxyFlags::AddTls() {
 }
 
 void GrpcProxyFlags::AddIgnored() {
-  set.Group("Taken, and of no effect");
+  set.Group("Ignored flags, accepted for etcd compatibility");
   set.Add("enable-pprof", &ignored[0],
-          "Profiles of Go's runtime, which is not here.");
+          "Go runtime profiles are not supported.");
   set.Add("permit-without-stream", &ignored[1], "Members are always pinged.");
   set.Add("experimental-enable-grpc-logging", &ignored[2],
-          "/proxy/metrics counts the calls.");
+          "Request counts are in /proxy/metrics.");
   set.Add("experimental-leasing-prefix", &leasing_prefix,
-          "Linearizable reads always go to the cluster. Do not run beside etcd "
-          "proxies that use this flag: they would miss this proxy's writes.");
+          "Linearizable reads always go to the cluster. Do not run this proxy "
+          "together with etcd proxies that use this flag: they would miss its "
+          "writes.");
 }
 
 // Validates the flags, with etcd's error messages.

@@ -86,7 +86,7 @@ void TellReady(const std::string& notify_socket, const server::Node& node,
                 {"cluster-id", HexId(node.cluster_id().value())}});
   logger->Info("ready to serve client requests");
   if (const Status told = NotifyReady(notify_socket); !told.ok()) {
-    logger->Warn("could not tell systemd", {{"error", told}});
+    logger->Warn("failed to notify systemd", {{"error", told}});
   }
 }
 
@@ -139,7 +139,7 @@ Status ServeNode(const StratadOptions& options, rpc::ServiceLoops loops,
         [&] { TellReady(options.notify_socket, *parts.node, parts.logger); });
     wait();
   }
-  parts.logger->Info("stopping: finishing the calls that are being served");
+  parts.logger->Info("stopping; waiting for requests in flight");
   ports->Shutdown(kGrace);
   return Status::Ok();
 }

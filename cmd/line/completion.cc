@@ -213,12 +213,12 @@ std::string PowerShellCompletion(const Command& root) {
 }  // namespace
 
 void AddCompletion(Command* root, const std::string& group) {
-  Command* const completion =
-      root->Add("completion <shell>",
-                "Prints a script by which a shell completes commands", group);
+  Command* const completion = root->Add(
+      "completion <shell>", "Prints a shell completion script", group);
   const auto add = [&](const std::string& shell, auto script,
                        const std::string& before, const std::string& after) {
-    Command* const command = completion->Add(shell, "The script for " + shell);
+    Command* const command =
+        completion->Add(shell, "Prints the completion script for " + shell);
     command->notes =
         "Example\n  " + before + root->name() + " completion " + shell + after;
     command->print = [root, script](const auto& /*arguments*/) {

@@ -146,7 +146,7 @@ std::string Help(const Command& command) {
 }
 
 void AddHelp(Command* root, const std::string& group) {
-  root->Add("help [command]", "Shows what a command takes", group)->print =
+  root->Add("help [command]", "Shows help for a command", group)->print =
       [root](const std::vector<std::string>& words) -> StatusOr<std::string> {
     const ParsedLine line = Parse(root, words);
     RETURN_IF_ERROR(line.status);

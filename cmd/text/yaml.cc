@@ -80,7 +80,7 @@ class TreeBuilder {
     node.scalar = from.Scalar();
     bytes_ += sizeof(node) + node.scalar.size();
     if (depth > kMaxDepth || bytes_ > kMaxTreeBytes) {
-      return file_.Error(node.line, "nested or repeated too often");
+      return file_.Error(node.line, "too much nesting or too many aliases");
     }
     if (from.IsScalar()) node.kind = Kind::kScalar;
     if (from.IsMap()) RETURN_IF_ERROR(BuildMap(from, depth, &node));
@@ -115,7 +115,7 @@ class TreeBuilder {
       if (child.kind == Kind::kNull &&
           from.Style() != YAML::EmitterStyle::Flow &&
           !EndsAKey(std::string_view(file_.text).substr(child.key_offset))) {
-        return file_.Error(child.line, "no colon with a blank behind it");
+        return file_.Error(child.line, "expected a colon followed by a space");
       }
       if (child.key != "<<") {
         map->children.push_back(std::move(child));
@@ -192,10 +192,10 @@ int FirstIgnoredLine(const std::string& text) {
 std::string_view YamlMistake(std::string_view line) {
   const size_t begin = std::min(line.find_first_not_of(" \t"), line.size());
   if (line.substr(0, begin).find('\t') != std::string_view::npos) {
-    return "is indented by a tab, where YAML wants spaces";
+    return "is indented with a tab; YAML requires spaces";
   }
   if (line.substr(begin).starts_with("//")) {
-    return "is no comment, which begins with #";
+    return "is not a comment; comments begin with #";
   }
   return HiddenMistake(line);
 }
@@ -215,7 +215,7 @@ StatusOr<std::string> YamlNode::AsFlagValue() const {
   std::vector<std::string> parts;
   for (const YamlNode& element : children) {
     if (element.kind != Kind::kScalar) {
-      return InvalidArgumentError("has more in its list than values");
+      return InvalidArgumentError("has a list item that is not a plain value");
     }
     parts.push_back(element.scalar);
   }

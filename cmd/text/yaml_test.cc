@@ -26,14 +26,14 @@ TEST(YamlTest, OwnKeysOverrideMergedOnesAndEarlierSourcesLaterOnes) {
 }
 
 TEST(YamlTest, AliasesAreBounded) {
-  EXPECT_TRUE(TopLevel("a: &a {<<: *a}\n").ends_with("repeated too often"));
+  EXPECT_TRUE(TopLevel("a: &a {<<: *a}\n").ends_with("too many aliases"));
   std::string text = "a0: &a0 " + std::string(10000, 'x') + "\n";
   for (int i = 1; i < 40; ++i) {
     const std::string name = "a" + std::to_string(i);
     const std::string previous = "*a" + std::to_string(i - 1);
     text += name + ": &" + name + " [" + previous + ", " + previous + "]\n";
   }
-  EXPECT_TRUE(TopLevel(text).ends_with("repeated too often"));
+  EXPECT_TRUE(TopLevel(text).ends_with("too many aliases"));
 }
 
 TEST(YamlTest, CharactersAboveTheBasicPlane) {

@@ -52,7 +52,7 @@ async function ask(path, options) {
     });
   } catch (error) {
     if (options.signal?.aborted && error.name === 'AbortError') throw error;
-    throw new ApiError('the member does not answer', 0);
+    throw new ApiError('the member is not responding', 0);
   }
   if (answer.ok) return answer;
   const error = new ApiError(messageOf(await answer.text()) || answer.statusText, answer.status);

@@ -25,7 +25,7 @@ export function quotaUsed(now) {
 
 export const CHARTS = [
   {
-    id: 'calls', title: 'Calls a second', format: format.count,
+    id: 'calls', title: 'Requests per second', format: format.count,
     series: [
       perSecond('reads', 'grpc_server_handled_total', method('Range')),
       perSecond('writes', 'grpc_server_handled_total', method('Put', 'Txn', 'DeleteRange')),
@@ -33,18 +33,18 @@ export const CHARTS = [
                 ({grpc_code, grpc_type}) => grpc_type === 'unary' && grpc_code !== 'OK'),
     ],
   },
-  {id: 'reads', title: 'Time of reads', format: format.took, series: spread(REQUESTS, isRead)},
-  {id: 'writes', title: 'Time of writes', format: format.took, series: spread(REQUESTS, isWrite)},
+  {id: 'reads', title: 'Read latency', format: format.took, series: spread(REQUESTS, isRead)},
+  {id: 'writes', title: 'Write latency', format: format.took, series: spread(REQUESTS, isWrite)},
   {
-    id: 'log', title: 'Syncs of the log', format: format.took,
+    id: 'log', title: 'WAL fsync latency', format: format.took,
     series: spread('etcd_disk_wal_fsync_duration_seconds'),
   },
   {
-    id: 'commits', title: 'Commits', format: format.took,
+    id: 'commits', title: 'Commit latency', format: format.took,
     series: spread('etcd_disk_backend_commit_duration_seconds'),
   },
   {
-    id: 'size', title: 'Database', format: format.size,
+    id: 'size', title: 'Database size', format: format.size,
     series: [
       gauge('in use', 'etcd_mvcc_db_total_size_in_use_in_bytes'),
       gauge('file', 'etcd_mvcc_db_total_size_in_bytes'),
@@ -62,11 +62,11 @@ export const CHARTS = [
     id: 'watches', title: 'Watchers', format: format.count,
     series: [
       gauge('watchers', 'etcd_debugging_mvcc_watcher_total'),
-      gauge('behind', 'etcd_debugging_mvcc_slow_watcher_total'),
+      gauge('slow', 'etcd_debugging_mvcc_slow_watcher_total'),
     ],
   },
   {
-    id: 'traffic', title: 'Bytes a second', format: format.size,
+    id: 'traffic', title: 'Client bytes per second', format: format.size,
     series: [
       perSecond('in', 'etcd_network_client_grpc_received_bytes_total'),
       perSecond('out', 'etcd_network_client_grpc_sent_bytes_total'),
@@ -77,11 +77,11 @@ export const CHARTS = [
     series: [gauge('resident', 'process_resident_memory_bytes')],
   },
   {
-    id: 'processor', title: 'Processors', format: format.percent,
-    series: [perSecond('of one', 'process_cpu_seconds_total')],
+    id: 'processor', title: 'CPU', format: format.percent,
+    series: [perSecond('of one core', 'process_cpu_seconds_total')],
   },
   {
-    id: 'peers', title: 'To other members and back', format: format.took,
+    id: 'peers', title: 'Peer round-trip time', format: format.took,
     series: spread('etcd_network_peer_round_trip_time_seconds'),
     needs: 'etcd_network_peer_round_trip_time_seconds_bucket',
   },

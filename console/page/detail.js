@@ -23,9 +23,9 @@ export class Detail {
         // Browsers have it only for pages by TLS or of this machine.
         navigator.clipboard &&
             button('Copy name', () => navigator.clipboard.writeText(printable(key, Infinity))),
-        button('Folder', showFolder, {title: 'Show the keys beside this one'}),
+        button('Folder', showFolder, {title: 'Show the keys in the same folder'}),
         h('a', {class: 'button', href: '#watch/' + toAddress(key)}, 'Watch'));
-    this.body = h('div', {}, note('wait', 'Reading …'));
+    this.body = h('div', {}, note('wait', 'Loading …'));
     this.element = h('article', {'data-key': toBase64(key)},
         h('div', {class: 'key-head'}, h('h1', {}, show.bytes(key)), this.actions),
         this.body, new History(key).element);
@@ -43,7 +43,7 @@ export class Detail {
 
   fill(kv) {
     if (!kv) {
-      this.body.replaceChildren(note('empty', 'This key does not exist now.'));
+      this.body.replaceChildren(note('empty', 'This key does not exist at the current revision.'));
       return;
     }
     const found = fromBase64(kv.value);

@@ -69,10 +69,10 @@ export function diff(a, b, alike = (x, y) => x === y) {
       ++skipped;
       return;
     }
-    if (skipped) shown.push(['skipped', `${skipped} lines are the same`]);
+    if (skipped) shown.push(['skipped', `${skipped} unchanged lines`]);
     skipped = 0;
     shown.push(line);
   });
-  if (skipped) shown.push(['skipped', `${skipped} lines are the same`]);
+  if (skipped) shown.push(['skipped', `${skipped} unchanged lines`]);
   return shown;
 }

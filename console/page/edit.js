@@ -5,7 +5,7 @@ import * as api from './api.js';
 import {fromBase64, fromText, parse, printable, toBase64, toText} from './bytes.js';
 import {button, h, note} from './dom.js';
 
-const MOVED = 'The key has changed since it was shown. Refresh, and look again.';
+const MOVED = 'The key has changed since it was loaded. Refresh and try again.';
 
 // Does `success` if the key was last changed at `revision` (0: does not exist).
 async function change(key, revision, success) {
@@ -49,15 +49,15 @@ export class Edit extends Change {
       const value = isText ? fromText(area.value) : parse(area.value);
       return change(kv.key, kv.mod_revision,
                     {request_put: {key: kv.key, value: toBase64(value), lease: kv.lease || '0'}});
-    }, done, area, isText ? '' : h('p', {class: 'hint'}, 'Bytes that are no text are written as \\x00.'));
+    }, done, area, isText ? '' : h('p', {class: 'hint'}, 'Write non-text bytes as \\x00.'));
     this.cancel = cancel;
   }
 }
 
 export class DeleteKey extends Change {
   constructor(kv, done) {
-    super('Delete it', () => change(kv.key, kv.mod_revision, {request_delete_range: {key: kv.key}}),
-          done, h('p', {}, 'Delete this key? Its history stays until it is compacted.'));
+    super('Delete key', () => change(kv.key, kv.mod_revision, {request_delete_range: {key: kv.key}}),
+          done, h('p', {}, 'Delete this key? Its history is kept until it is compacted.'));
   }
 }
 
@@ -69,12 +69,12 @@ export class NewKey extends Change {
     const area = h('textarea', {'aria-label': 'Value', spellcheck: 'false'});
     const key = () => parse(name.value);
     super('Create', async () => {
-      if (!key()) throw new api.ApiError('Give it a name.', 400);
+      if (!key()) throw new api.ApiError('Enter a key name.', 400);
       const bytes = toBase64(key());
       try {
         await change(bytes, '0', {request_put: {key: bytes, value: toBase64(fromText(area.value))}});
       } catch (error) {
-        throw error.status === 409 ? new api.ApiError('There is such a key.', 409) : error;
+        throw error.status === 409 ? new api.ApiError('This key already exists.', 409) : error;
       }
     }, () => open(key()), h('label', {}, 'Key', name), h('p', {class: 'hint'}, 'Value'), area);
   }

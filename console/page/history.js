@@ -14,7 +14,7 @@ const SIGNS = {added: '+ ', removed: '- ', same: '  ', skipped: '  … '};
 export class History {
   constructor(key) {
     this.key = key;
-    this.list = h('ul', {class: 'changes', 'aria-label': 'Changes, the newest first'});
+    this.list = h('ul', {class: 'changes', 'aria-label': 'Changes, newest first'});
     this.shown = h('div', {'aria-live': 'polite'});
     this.element = h('section', {'aria-label': 'History'}, h('h2', {}, 'History'),
                      h('div', {class: 'history'}, this.list, this.shown));
@@ -91,8 +91,8 @@ export class History {
   compare(change, earlier, before, after) {
     const forgotten = !earlier && change.version > 1;
     const what = change.version === 0 ? 'Deleted at' : change.version === 1 ? 'Created at' : 'Changed at';
-    const text = forgotten ? ': what it was before has been compacted.' :
-        before === after && change.version > 1 ? ': the value stayed the same.' : '.';
+    const text = forgotten ? ': the previous value has been compacted.' :
+        before === after && change.version > 1 ? ': the value did not change.' : '.';
     const lines = before === after ? [] :
         diff(...(forgotten ? comparable('', after) : comparable(before, after)));
     const more = lines.length - LINES;

@@ -23,8 +23,8 @@ export class Keys {
             event.preventDefault();
             this.browse();
           }},
-            h('label', {}, 'Keys that begin with', this.prefix),
-            h('label', {}, 'and contain', this.text),
+            h('label', {}, 'Key prefix', this.prefix),
+            h('label', {}, 'Name contains', this.text),
             h('button', {type: 'submit'}, 'Show')),
           this.list),
         this.detail);

@@ -11,8 +11,8 @@ const PERIOD_MS = 5000;
 export class Leases {
   constructor(main, session) {
     this.session = session;
-    this.list = h('section', {'aria-label': 'All leases'}, note('wait', 'Asking …'));
-    this.one = h('section', {'aria-label': 'One lease'});
+    this.list = h('section', {'aria-label': 'All leases'}, note('wait', 'Loading …'));
+    this.one = h('section', {'aria-label': 'Lease details'});
     main.append(h('h1', {class: 'hidden'}, 'Leases'), this.one, this.list);
     this.timers = [setInterval(() => this.load(), PERIOD_MS), setInterval(() => this.count(), 1000)];
     this.load();
@@ -30,17 +30,17 @@ export class Leases {
 
   table({total, leases}) {
     if (total === 0) {
-      return [note('empty', 'There is no lease. Programs grant them for keys that are to end with them.')];
+      return [note('empty', 'There are no leases. Keys attached to a lease are deleted when it expires.')];
     }
     const known = leases.some(({left}) => left !== undefined);
     return [
       h('div', {class: 'scroll'}, h('table', {},
         h('thead', {}, h('tr', {}, h('th', {scope: 'col'}, 'Lease'),
-          ['Left', 'Granted for', 'Keys'].map((name) => h('th', {scope: 'col', class: 'number'}, name)))),
+          ['Remaining', 'Granted TTL', 'Keys'].map((name) => h('th', {scope: 'col', class: 'number'}, name)))),
         h('tbody', {}, leases.map((lease) => this.row(lease))))),
       h('p', {class: 'hint'},
         total > leases.length && `${whole(leases.length)} of ${whole(total)} are shown. `,
-        !known && 'How long they last is known to the leader: choose a lease to ask it.'),
+        !known && 'Only the leader knows the remaining TTLs. Select a lease to query it.'),
     ];
   }
 
@@ -74,17 +74,17 @@ export class Leases {
 
   describe({ID: id, TTL: left, grantedTTL: ttl, keys = []}) {
     const name = BigInt(id).toString(16);
-    if (Number(left) < 0) return note('empty', `Lease ${name} has ended.`);
+    if (Number(left) < 0) return note('empty', `Lease ${name} has expired or was revoked.`);
     const trouble = h('div', {});
     return h('div', {class: 'object'},
         h('h2', {}, 'Lease ', h('span', {class: 'id'}, name)),
         h('p', {}, `${span(left)} left of ${span(ttl)}. `,
-          keys.length === 0 ? 'No key ends with it.' :
-              `${whole(keys.length)} ${keys.length === 1 ? 'key ends' : 'keys end'} with it:`),
+          keys.length === 0 ? 'No keys are attached.' :
+              `${whole(keys.length)} ${keys.length === 1 ? 'key is' : 'keys are'} attached:`),
         keys.length > 0 && h('ul', {class: 'changes'}, keys.slice(0, 1000).map((key) => fromBase64(key)).map(
             (key) => h('li', {}, h('a', {class: 'row', href: '#keys/' + toAddress(key)}, keyName(key))))),
         this.session.writes && h('p', {class: 'bar'},
-            button('Revoke, and delete its keys', () => this.revoke(id, trouble), {class: 'danger'})),
+            button('Revoke and delete its keys', () => this.revoke(id, trouble), {class: 'danger'})),
         trouble);
   }
 

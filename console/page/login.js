@@ -25,6 +25,6 @@ export function login(done) {
   };
   return h('form', {class: 'login', onsubmit: submit},
            h('h1', {}, 'Log in'),
-           h('p', {class: 'hint'}, 'This cluster has users. The login ends with this page.'),
+           h('p', {class: 'hint'}, 'Authentication is enabled. Closing or reloading this page logs you out.'),
            h('label', {}, 'User', name), h('label', {}, 'Password', password), trouble, press);
 }

@@ -84,7 +84,7 @@ async function begin() {
 function tellTrouble() {
   const trouble = document.getElementById('trouble');
   trouble.hidden = !sampler.failure;
-  trouble.textContent = sampler.failure ? `No news: ${sampler.failure.message}. Trying again.` : '';
+  trouble.textContent = sampler.failure ? `Cannot refresh: ${sampler.failure.message}. Trying again.` : '';
   const [id] = sampler.latest?.values.get('etcd_server_id') || [];
   document.getElementById('member').textContent = id ? `member ${id.labels.server_id}` : '';
 }

@@ -46,7 +46,7 @@ function row(member, cluster) {
   const behind = self ? cluster.committed - cluster.applied :
       member.match === undefined ? null : Math.max(0, cluster.last - member.match);
   return h('tr', {class: self ? 'self' : ''},
-      h('th', {scope: 'row'}, member.name || '(not started yet)', self && h('small', {}, 'this one')),
+      h('th', {scope: 'row'}, member.name || '(not started yet)', self && h('small', {}, 'this member')),
       h('td', {class: 'id'}, member.id),
       h('td', {}, roleOf(member, cluster)),
       h('td', {class: member.reached ? '' : 'bad'}, member.reached ? 'yes' : 'no'),
@@ -57,7 +57,7 @@ function row(member, cluster) {
 }
 
 function table(cluster) {
-  const heads = ['Name', 'Id', 'Role', 'Reached', 'Entries behind', 'Round trip', 'Version', 'Clients'];
+  const heads = ['Name', 'ID', 'Role', 'Reachable', 'Entries behind', 'Round trip', 'Version', 'Client URLs'];
   const leads = cluster.self === cluster.leader;
   const members = cluster.members.toSorted((a, b) => a.name.localeCompare(b.name));
   return [
@@ -66,7 +66,7 @@ function table(cluster) {
         h('th', {scope: 'col', class: i === 4 || i === 5 ? 'number' : ''}, head)))),
       h('tbody', {}, members.map((member) => row(member, cluster))))),
     !leads && cluster.leader && cluster.members.length > 1 && h('p', {class: 'hint'},
-      'How far the others are behind, and their versions, is known to the leader: open its console.'),
+      'Open the leader’s console to see the replication lag and version of the other members.'),
   ];
 }
 
@@ -75,7 +75,7 @@ export class Overview {
     this.trouble = h('ul', {class: 'problems', 'aria-label': 'Problems'});
     this.tiles = h('dl', {class: 'tiles'});
     this.members = h('section', {class: 'members', 'aria-label': 'Members'},
-                     note('wait', 'Asking for the members …'));
+                     note('wait', 'Loading members …'));
     this.plots = CHARTS.map((chart) => new Plot(chart));
     main.append(h('h1', {class: 'hidden'}, 'Overview'), this.trouble, this.tiles,
                 h('h2', {}, 'Members'), this.members,

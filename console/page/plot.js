@@ -67,7 +67,7 @@ export class Plot {
           class: `line${i}`, d: this.path(values, scale)})),
         ...(this.pointed === null ? [] : [this.cursor(scale, chosen)]),
         ...(series.flat().some((value) => value !== null) ? [] : [svg('text', {
-          x: (LEFT + width) / 2, y: HEIGHT / 2 - 12, 'text-anchor': 'middle'}, 'nothing yet')]));
+          x: (LEFT + width) / 2, y: HEIGHT / 2 - 12, 'text-anchor': 'middle'}, 'no data yet')]));
     this.tell(chosen);
   }
 

@@ -6,10 +6,10 @@ import {percent} from './format.js';
 import {sum} from './metrics.js';
 
 const ALARMS = {
-  NOSPACE: ['The quota is used: puts are refused.',
+  NOSPACE: ['The quota is exceeded: puts are rejected.',
             'Compact, delete or raise --quota-backend-bytes, then: stratactl alarm disarm'],
-  CORRUPT: ['The members do not have the same data: writes are refused.',
-            'stratactl endpoint hashkv --cluster shows which one differs: replace it.'],
+  CORRUPT: ['The members have inconsistent data: writes are rejected.',
+            'stratactl endpoint hashkv --cluster shows which member differs; replace it.'],
 };
 
 export function problems(cluster, sample) {
@@ -19,21 +19,21 @@ export function problems(cluster, sample) {
     return {text: `${text} (${nameOf(member)})`, todo};
   });
   if (!cluster.leader) {
-    found.push({text: 'This member knows no leader: nothing can be written here.',
-                todo: 'Look at the other members, and at the network between them.'});
+    found.push({text: 'This member has no leader and cannot accept writes.',
+                todo: 'Check the other members and the network between them.'});
   }
   for (const member of cluster.members.filter(({reached}) => !reached)) {
-    found.push({text: `${member.name || member.id} is not reached.`,
-                todo: 'Look at its process and the end of its log.'});
+    found.push({text: `${member.name || member.id} is unreachable.`,
+                todo: 'Check that it is running, and read its log.'});
   }
   const used = quotaUsed(sample);
   if (used > 0.8) {
     found.push({text: `${percent(used)} of the quota is used.`,
-                todo: 'At 100 % puts are refused: compact, delete, or raise the quota.'});
+                todo: 'Puts are rejected at 100%. Compact, delete keys, or raise the quota.'});
   }
   if (sum(sample, 'strata_checksum_failures_total') > 0) {
-    found.push({text: 'A checksum in the database was wrong.',
-                todo: 'The log says where: replace this member, on another disk.'});
+    found.push({text: 'The database has a checksum mismatch.',
+                todo: 'The log has the location. Replace this member, on another disk.'});
   }
   return found;
 }

@@ -38,10 +38,10 @@ export class Search {
       this.list.append(...step.keys.map((key) => this.item(fromBase64(key))));
       this.question.from = step.next;
       this.question.revision = step.revision;
-      if (!step.next) return this.tell('all of them');
+      if (!step.next) return this.tell('search complete');
     }
     this.closed = false;
-    this.tell('', button('Go on', () => this.go()));
+    this.tell('', button('Continue', () => this.go()));
   }
 
   tell(state, ...more) {

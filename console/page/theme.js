@@ -7,7 +7,7 @@ export function start(button) {
   const set = (name) => {
     name === 'auto' ? root.removeAttribute('data-theme') : root.setAttribute('data-theme', name);
     button.textContent = {auto: 'Auto', light: 'Light', dark: 'Dark'}[name];
-    button.setAttribute('aria-label', `Colours: ${name}. Press for ${NEXT[name]}.`);
+    button.setAttribute('aria-label', `Theme: ${name}. Switch to ${NEXT[name]}.`);
     button.dataset.name = name;
   };
   button.addEventListener('click', () => {

@@ -23,7 +23,7 @@ export class Tree {
 
   // Appends the page of the level below `prefix` that begins at `from`.
   async load(list, prefix, from, depth) {
-    const waiting = h('li', {role: 'none'}, note('wait', 'Reading …'));
+    const waiting = h('li', {role: 'none'}, note('wait', 'Loading …'));
     list.append(waiting);
     let level;
     try {
@@ -42,7 +42,7 @@ export class Tree {
       items.push(this.more(() => this.load(list, prefix, fromBase64(level.next), depth), depth));
     }
     if (items.length === 0 && from === '') {
-      items.push(h('li', {role: 'none'}, note('empty', 'No key here.')));
+      items.push(h('li', {role: 'none'}, note('empty', 'No keys.')));
     }
     const hadFocus = list.contains(document.activeElement);
     waiting.replaceWith(...items);
@@ -55,10 +55,10 @@ export class Tree {
 
   explain(error) {
     if (error.status === 403) {
-      return 'You may not read all keys here. Enter a prefix that you may read.';
+      return 'Permission denied for this range. Enter a prefix that you have permission to read.';
     }
     if (/compacted/.test(error.message)) {
-      return 'This revision has been compacted. Press Refresh to see the keys as they are now.';
+      return 'This revision has been compacted. Press Refresh to see the current keys.';
     }
     return error.message;
   }
@@ -68,7 +68,7 @@ export class Tree {
     const name = key.slice(prefix.length);
     const row = h('span', {class: 'row'},
         h('span', {class: 'name'}, name ? keyName(name) : h('small', {}, '(the prefix itself)')),
-        entry.folder && h('span', {class: 'keys', title: 'Keys below it, now'}, whole(entry.keys)));
+        entry.folder && h('span', {class: 'keys', title: 'Current number of keys in this folder'}, whole(entry.keys)));
     row.style.setProperty('--depth', depth);
     const item = h('li', {
       role: 'treeitem', tabindex: '-1', 'aria-level': depth + 1,

@@ -37,7 +37,7 @@ export class Watch {
         h('form', {class: 'bar narrow', onsubmit: (event) => {
           event.preventDefault();
           this.control ? this.stop() : this.start();
-        }}, h('label', {}, 'Keys that begin with', this.prefix), this.toggle,
+        }}, h('label', {}, 'Key prefix', this.prefix), this.toggle,
           h('button', {type: 'button', onclick: () => this.clear()}, 'Clear')),
         this.state, this.table);
     this.seen = 0;
@@ -56,7 +56,7 @@ export class Watch {
     this.prefix.disabled = true;
     this.state.textContent = 'Connecting …';
     const request = {key: toBase64(prefix || '\0'), range_end: toBase64(endOf(prefix)), prev_kv: false};
-    let why = 'The member has ended the watch.';
+    let why = 'The member closed the watch.';
     try {
       await api.stream('v3/watch', {create_request: request}, control.signal, (answer) => this.take(answer));
     } catch (error) {
@@ -66,7 +66,7 @@ export class Watch {
   }
 
   take(answer) {
-    if (answer.canceled) throw new api.ApiError(answer.cancel_reason || 'The watch was refused.', 403);
+    if (answer.canceled) throw new api.ApiError(answer.cancel_reason || 'The watch was rejected.', 403);
     if (answer.created) this.state.textContent = 'Watching: changes appear here as they happen.';
     const events = (answer.events || []).slice(-KEPT);
     if (events.length === 0) return;

@@ -22,7 +22,7 @@ StatusOr<etcdserverpb::ResponseHeader> HeaderOf(
   if (!answer.ok()) return answer.status();
   etcdserverpb::TxnResponse response;
   if (!response.ParseFromString(*answer)) {
-    return InternalError("a member's answer is no TxnResponse");
+    return InternalError("cannot decode the member's TxnResponse");
   }
   return response.header();
 }

@@ -82,11 +82,11 @@ class SnapshotStream : public StreamHandler,
     while (!over_ && !sink_->Writable()) {
       if (!in_time) {
         return UnavailableError(
-            "the snapshot's client took nothing for a minute");
+            "the client read no snapshot data for one minute");
       }
       in_time = wake_.WaitFor(&mutex_, deadline - copier_->Now());
     }
-    if (over_) return Status(Code::kCanceled, "the client is gone");
+    if (over_) return Status(Code::kCanceled, "the client disconnected");
     return Status::Ok();
   }
 

@@ -73,7 +73,7 @@ UnaryMethod MakeLogged(server::Node* node, const std::string& name,
 Status CheckNewName(const std::string& name) {
   if (name.size() <= AuthService::kMaxNameBytes) return Status::Ok();
   return InvalidArgumentError(
-      "etcdserver: the name of a user or role has at most " +
+      "etcdserver: a user or role name must not exceed " +
       std::to_string(AuthService::kMaxNameBytes) + " bytes");
 }
 
@@ -170,7 +170,7 @@ void AuthService::UserAdd(const server::Credentials& credentials,
       request->password().empty() && !request->hashedpassword().empty();
   if (has_hash && OthersHash(*node_)) {
     return reply(InvalidArgumentError(
-        "etcdserver: members of etcd 3.4 take no hashed password"));
+        "etcdserver: etcd 3.4 members do not accept a hashed password"));
   }
   if (request->options().no_password() || has_hash) {
     return propose(std::move(reply));
@@ -200,9 +200,9 @@ void AuthService::RoleAdd(const server::Credentials& credentials,
   Status named = CheckNewName(request->name());
   if (!named.ok()) return reply(std::move(named));
   if (node_->auth()->store().roles() >= kMaxRoles) {
-    return reply(ResourceExhaustedError("etcdserver: there are " +
+    return reply(ResourceExhaustedError("etcdserver: the limit of " +
                                         std::to_string(kMaxRoles) +
-                                        " roles, and no room for more"));
+                                        " roles is reached"));
   }
   ProposeAuth<etcdserverpb::AuthRoleAddResponse>(
       node_, credentials,

@@ -52,7 +52,7 @@ StatusOr<std::string> Codec::Encode(std::string_view response) const {
   const std::unique_ptr<google::protobuf::Message> message(response_->New());
   if (!message->ParseFromArray(response.data(),
                                static_cast<int>(response.size()))) {
-    return InternalError("the answer cannot be written as JSON");
+    return InternalError("cannot encode the response as JSON");
   }
   return WriteJson(*message);
 }

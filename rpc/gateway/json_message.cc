@@ -232,7 +232,7 @@ Status FieldWriter::ReadOne(const JsonValue& value) {
     case FieldDescriptor::CPPTYPE_MESSAGE:
       return ReadMessage(value);
     default:
-      return UnimplementedError("no field of the API is a fraction");
+      return UnimplementedError("the API has no floating-point fields");
   }
 }
 
@@ -358,7 +358,7 @@ StatusOr<std::string> WriteJson(const Message& message) {
   std::string text;
   if (!google::protobuf::util::MessageToJsonString(message, &text, options)
            .ok()) {
-    return InternalError("the answer cannot be written as JSON");
+    return InternalError("cannot encode the response as JSON");
   }
   return text;
 }
@@ -379,7 +379,7 @@ StatusOr<std::string> WriteJson(const google::protobuf::Descriptor& type,
                                     prefix + "/" + type.full_name(), &input,
                                     &output, options)
            .ok()) {
-    return InternalError("the answer cannot be written as JSON");
+    return InternalError("cannot encode the response as JSON");
   }
   return text;
 }

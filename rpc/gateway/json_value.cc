@@ -122,7 +122,7 @@ Status Parser::ParseValue(int depth, JsonValue* value) {
     case '{':
     case '[':
       if (depth >= kMaxDepth) {
-        return InvalidArgumentError("the JSON is nested too deep");
+        return InvalidArgumentError("the JSON is nested too deeply");
       }
       status = Peek() == '{' ? ParseObject(depth + 1, value)
                              : ParseArray(depth + 1, value);

@@ -34,11 +34,12 @@ HttpResponse RefuseHost(const HttpRequest& request) {
   const std::string* const host = request.Find("Host");
   return {.status = 421,
           .headers = {PlainText(), NoSniff()},
-          .body = "This server is not known by the name \"" +
+          .body = "This server does not accept the host name \"" +
                   (host == nullptr ? "" : HostName(*host)) +
-                  "\".\nName it in --host-whitelist, or use TLS: a web page "
-                  "could otherwise have its own\nname lead here "
-                  "(CVE-2018-5702).\n"};
+                  "\".\n"
+                  "Add it to --host-whitelist, or use TLS. This check prevents "
+                  "DNS rebinding\n"
+                  "attacks (CVE-2018-5702).\n"};
 }
 
 // The headers for the origin of a request; none if it is not among those

@@ -323,7 +323,7 @@ void Exchange::Post(void (Exchange::*step)()) {
 Status Exchange::Write(std::string_view bytes) {
   const MutexLock lock(&mutex_);
   while (!broken_ && unsent_.size() >= kMaxUnsentBytes) room_.Wait(&mutex_);
-  if (broken_) return UnavailableError("the connection has ended");
+  if (broken_) return UnavailableError("the connection was closed");
   const bool waits = !unsent_.empty();
   unsent_.append(bytes);
   if (!waits) Post(&Exchange::Flush);

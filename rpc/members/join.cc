@@ -74,7 +74,7 @@ StatusOr<server::ExistingCluster> FetchCluster(HttpClient* client,
   for (const std::string& url : OthersUrls(request)) {
     auto found = FetchMembers(client, url, timeout);
     if (found.ok()) return found;
-    logger->Warn("a member does not say who is in the cluster",
+    logger->Warn("cannot get the member list from a peer",
                  {{"url", url}, {"error", found.status()}});
   }
   return UnavailableError(
@@ -149,7 +149,7 @@ StatusOr<Level> FindLevel(HttpClient* client,
       if (!versions.ok()) continue;
       const auto said = LevelFor(*versions);
       if (!said.ok()) {
-        logger->Warn("the cluster's version is not one of ours",
+        logger->Warn("unsupported cluster version",
                      {{"url", url}, {"error", said.status()}});
         return incompatible;
       }
@@ -173,8 +173,8 @@ StatusOr<JoinedCluster> JoinCluster(HttpClient* client, Names* names,
   ASSIGN_OR_RETURN(joined.level, FindLevel(client, joined.cluster, logger));
   if (request.level.value_or(joined.level) != joined.level) {
     return FailedPreconditionError(
-        "incompatible with current running cluster: it is at " +
-        joined.level.ToString() + ", --etcd-level is " +
+        "incompatible with current running cluster: its version is " +
+        joined.level.ToString() + ", but --etcd-level is " +
         request.level->ToString());
   }
   logger->Info("joining a cluster",
@@ -195,7 +195,7 @@ std::optional<Level> FoundingLevel(HttpClient* client,
     if (level.ok()) lowest = std::min(lowest.value_or(*level), *level);
   }
   if (!lowest.has_value() || *lowest <= Level::V3_5()) return std::nullopt;
-  logger->Info("taking the level of the members that are already running",
+  logger->Info("using the etcd level of the running members",
                {{"level", lowest->ToString()}});
   return lowest;
 }

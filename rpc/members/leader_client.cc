@@ -170,8 +170,8 @@ void HttpLeaderClient::PromoteMember(
        reply = std::move(reply)](const StatusOr<HttpResponse>& response) {
         if (!response.ok()) return reply(errors::TimedOut());
         if (check_only && LacksPath(*response)) {
-          return reply(
-              UnimplementedError("the leader cannot check a promotion"));
+          return reply(UnimplementedError(
+              "the leader does not support checking a promotion"));
         }
         if (response->status != 200) return reply(PromoteError(*response));
         reply(DecodeMembersJson(response->body));
@@ -193,7 +193,7 @@ StatusOr<server::MemberHash> DecodeHash(const HttpResponse& response) {
                : UnavailableError(text);
   }
   const auto json = nlohmann::json::parse(response.body, nullptr, false);
-  if (!json.is_object()) return DataLossError("no JSON: " + response.body);
+  if (!json.is_object()) return DataLossError("invalid JSON: " + response.body);
   const auto number = [](const nlohmann::json& object, const char* name) {
     const auto at = object.find(name);
     return at != object.end() && at->is_number_integer() ? at->get<int64_t>()
@@ -263,10 +263,11 @@ Status CheckInitialHashes(server::Node* node, HttpClient* client,
     const StatusOr<server::MemberHash> hash = answer.get_future().get();
     const Status comparable =
         hash.ok() && hash->compact_revision != own.compact_revision
-            ? FailedPreconditionError("it is compacted to another revision")
+            ? FailedPreconditionError(
+                  "the member has a different compact revision")
             : hash.status();
     if (!comparable.ok()) {
-      logger->Warn("cannot compare the keys with a member's",
+      logger->Warn("cannot compare the key hash with a peer",
                    {{"member", HexId(id.value())}, {"error", comparable}});
       continue;
     }
@@ -276,7 +277,7 @@ Status CheckInitialHashes(server::Node* node, HttpClient* client,
                                      " found data inconsistency with peers");
     }
   }
-  logger->Info("compared the keys with those of other members",
+  logger->Info("compared the key hash with peers",
                {{"revision", own.hash_revision.value()},
                 {"members", static_cast<uint64_t>(checked)}});
   return Status::Ok();

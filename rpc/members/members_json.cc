@@ -20,7 +20,7 @@ std::string EncodeMembersJson(const snapshot::Membership& membership) {
 StatusOr<snapshot::Membership> DecodeMembersJson(std::string_view json) {
   const snapshot::OrderedJson list =
       snapshot::OrderedJson::parse(json, nullptr, false);
-  if (!list.is_array()) return DataLossError("no list of members");
+  if (!list.is_array()) return DataLossError("invalid member list");
   snapshot::Membership membership;
   for (const snapshot::OrderedJson& item : list) {
     ASSIGN_OR_RETURN(snapshot::MemberRecord member,
@@ -47,7 +47,7 @@ StatusOr<Versions> DecodeVersionsJson(std::string_view text) {
                             &versions.server) ||
       !snapshot::ReadString(snapshot::FindField(json, "etcdcluster"),
                             &versions.cluster)) {
-    return DataLossError("no versions");
+    return DataLossError("invalid version response");
   }
   if (versions.cluster == kNotDecided) versions.cluster.clear();
   return versions;

@@ -123,8 +123,8 @@ TEST_F(JoinTest, ANewMemberTakesTheClustersLevel) {
   EXPECT_TRUE(Join().ok());
   request_.level = Level::V3_5();
   EXPECT_EQ(Join().status().message(),
-            "incompatible with current running cluster: it is at 3.4, "
-            "--etcd-level is 3.5");
+            "incompatible with current running cluster: its version is 3.4, "
+            "but --etcd-level is 3.5");
 }
 
 // A cluster has version 3.0.0 while one of its members has never started.

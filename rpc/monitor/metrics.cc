@@ -27,31 +27,35 @@ void AddMember(server::Node* node, Families* out) {
   const auto self = membership.members.find(node->member_id());
   const std::string& version = membership.cluster_version;
   out->Fact("etcd_cluster_version",
-            "The cluster's version, major and minor, is the label.",
+            "Always 1; the label is the cluster's major and minor version.",
             "cluster_version", version.substr(0, version.rfind('.')));
-  out->Fact("etcd_server_version", "The server's version is the label.",
+  out->Fact("etcd_server_version", "Always 1; the label is the server version.",
             "server_version", node->level().ServerVersion());
-  out->Fact("etcd_server_id", "The member's id, in hexadecimal, is the label.",
-            "server_id", HexId(node->member_id().value()));
+  out->Fact("etcd_server_id",
+            "Always 1; the label is the member ID in hexadecimal.", "server_id",
+            HexId(node->member_id().value()));
   const bool led = raft.leader != MemberId(0);
-  out->Gauge("etcd_server_has_leader", "Whether there is a leader.", led);
-  out->Gauge("etcd_server_is_leader", "Whether this member leads.",
+  out->Gauge("etcd_server_has_leader",
+             "1 if this member has a leader, otherwise 0.", led);
+  out->Gauge("etcd_server_is_leader",
+             "1 if this member is the leader, otherwise 0.",
              raft.leader == node->member_id());
-  out->Gauge("etcd_server_is_learner", "Whether this member is a learner.",
+  out->Gauge("etcd_server_is_learner",
+             "1 if this member is a learner, otherwise 0.",
              self != membership.members.end() && self->second.is_learner);
   out->Counter("etcd_server_leader_changes_seen_total",
-               "Changes of the leader that this member saw.",
+               "Number of leader changes seen by this member.",
                node->stats().leader_changes);
   out->Gauge("etcd_server_proposals_committed_total",
-             "Index of the last entry that was decided.",
-             raft.committed.value());
+             "Index of the last committed log entry.", raft.committed.value());
   out->Gauge("etcd_server_proposals_applied_total",
-             "Index of the last entry that was applied.",
+             "Index of the last applied log entry.",
              node->store()->applied().value());
-  out->Gauge("etcd_debugging_auth_revision",
-             "How often users and roles have changed.",
-             node->auth()->store().revision());
-  out->Family("etcd_debugging_server_alarms", "Alarms that are raised.",
+  out->Gauge(
+      "etcd_debugging_auth_revision",
+      "Revision of the auth store; it increases when users or roles change.",
+      node->auth()->store().revision());
+  out->Family("etcd_debugging_server_alarms", "1 for each active alarm.",
               MetricType::kGauge);
   for (const server::AlarmRecord& alarm : node->alarms()) {
     const auto type = static_cast<etcdserverpb::AlarmType>(alarm.type);
@@ -63,57 +67,65 @@ void AddMember(server::Node* node, Families* out) {
 // Metrics that stay 0 unless the cluster has several members.
 void AddCluster(const server::NodeStats& stats, Families* out) {
   out->Counter("etcd_server_heartbeat_send_failures_total",
-               "Heartbeats that this member, as the leader, sent too late.",
+               "Number of heartbeats that this member sent late as the leader.",
                stats.late_heartbeats);
   out->Counter("etcd_server_read_indexes_failed_total",
-               "Linearizable reads that were refused.", stats.reads_refused);
-  out->Counter("etcd_server_slow_read_indexes_total",
-               "Linearizable reads that were not confirmed in time.",
-               stats.reads_timed_out);
-  out->Gauge("etcd_server_snapshot_apply_in_progress_total",
-             "Whether the state becomes that of another member's snapshot.",
-             stats.installing);
+               "Number of linearizable reads that were rejected.",
+               stats.reads_refused);
+  out->Counter(
+      "etcd_server_slow_read_indexes_total",
+      "Number of linearizable reads that timed out waiting for a read index.",
+      stats.reads_timed_out);
+  out->Gauge(
+      "etcd_server_snapshot_apply_in_progress_total",
+      "1 while this member applies a snapshot from the leader, otherwise 0.",
+      stats.installing);
   out->Counter("etcd_server_learner_promote_successes",
-               "Learners that this member, as the leader, has promoted.",
+               "Number of learners that this member promoted as the leader.",
                stats.promotions);
   out->Family("etcd_server_learner_promote_failures",
-              "Those that it has not, by the reason.", MetricType::kCounter);
+              "Number of failed learner promotions, by reason.",
+              MetricType::kCounter);
   for (const auto& [reason, count] : stats.promotions_refused) {
     out->Sample(static_cast<double>(count), {{"Reason", reason}});
   }
-  out->Histogram("etcd_snap_db_save_total_duration_seconds",
-                 "Databases of other members, received until they are durable.",
-                 stats.received_save);
-  out->Histogram("etcd_snap_db_fsync_duration_seconds", "Of that, the syncs.",
+  out->Histogram(
+      "etcd_snap_db_save_total_duration_seconds",
+      "Time to receive and save a database snapshot from the leader.",
+      stats.received_save);
+  out->Histogram("etcd_snap_db_fsync_duration_seconds",
+                 "Latency of fsync while saving a received database snapshot.",
                  stats.received_sync);
 }
 
 void AddRequests(const server::NodeStats& stats, Families* out) {
-  out->Gauge("etcd_server_proposals_pending", "Proposals not yet answered.",
+  out->Gauge("etcd_server_proposals_pending", "Number of proposals in flight.",
              stats.proposals_pending);
   out->Counter("etcd_server_proposals_failed_total",
-               "Proposals that the log refused.", stats.proposals_failed);
-  out->Counter("etcd_server_slow_apply_total",
-               "Requests that took longer than --warning-apply-duration.",
-               stats.slow_applies);
-  out->Gauge("etcd_server_quota_backend_bytes", "--quota-backend-bytes.",
+               "Number of failed proposals.", stats.proposals_failed);
+  out->Counter(
+      "etcd_server_slow_apply_total",
+      "Number of requests that took longer than --warning-apply-duration.",
+      stats.slow_applies);
+  out->Gauge("etcd_server_quota_backend_bytes",
+             "Backend quota in bytes (--quota-backend-bytes).",
              stats.quota_bytes);
-  out->Counter("etcd_debugging_lease_granted_total", "Leases granted.",
-               stats.leases_granted);
-  out->Counter("etcd_debugging_lease_revoked_total", "Leases revoked.",
-               stats.leases_revoked);
-  out->Counter("etcd_debugging_lease_renewed_total", "Leases kept alive.",
-               stats.leases_renewed);
-  out->Counter("etcd_debugging_server_lease_expired_total", "Leases expired.",
-               stats.leases_expired);
+  out->Counter("etcd_debugging_lease_granted_total",
+               "Number of leases granted.", stats.leases_granted);
+  out->Counter("etcd_debugging_lease_revoked_total",
+               "Number of leases revoked.", stats.leases_revoked);
+  out->Counter("etcd_debugging_lease_renewed_total",
+               "Number of lease renewals.", stats.leases_renewed);
+  out->Counter("etcd_debugging_server_lease_expired_total",
+               "Number of leases that expired.", stats.leases_expired);
   out->Histogram("etcd_debugging_lease_ttl_total",
-                 "Leases by their time to live, in seconds.", stats.lease_ttl);
+                 "TTLs of granted leases, in seconds.", stats.lease_ttl);
 }
 
 void AddTimes(const server::RequestTimes& times, Families* out) {
   const auto truth = [](bool ok) { return ok ? "true" : "false"; };
   out->Family("etcd_server_apply_duration_seconds",
-              "Requests from the log, made in the store.",
+              "Latency of applying a committed request to the store.",
               MetricType::kHistogram);
   for (const server::RequestTimes::Value& value : times.Applied()) {
     out->AddHistogram(value.took, {{"op", std::string(value.kind)},
@@ -121,7 +133,8 @@ void AddTimes(const server::RequestTimes& times, Families* out) {
                                    {"version", "v3"}});
   }
   out->Family("etcd_server_range_duration_seconds",
-              "Ranges, read from the store.", MetricType::kHistogram);
+              "Latency of reading a range from the store.",
+              MetricType::kHistogram);
   for (const bool ok : {false, true}) {
     out->AddHistogram(times.Ranges(ok), {{"success", truth(ok)}});
   }
@@ -131,7 +144,7 @@ void AddTimes(const server::RequestTimes& times, Families* out) {
 void AddDurations(const server::RequestTimes& times, const CallObserver* calls,
                   Families* out) {
   out->Family("etcd_server_request_duration_seconds",
-              "Requests, until their answers are known.",
+              "Request latency in the server, by request type.",
               MetricType::kHistogram);
   const auto add = [out](std::string_view type, bool ok,
                          const HistogramValue& took) {
@@ -159,88 +172,100 @@ void AddKeys(const engine::StoreStats& store, server::Node* node,
   for (const auto& [name, value] : counts) {
     for (const std::string prefix : {"etcd_mvcc_", "etcd_debugging_mvcc_"}) {
       out->Counter((prefix + name).c_str(),
-                   "Requests of this kind; a txn has more than one operation.",
+                   "Number of requests of this type; only requests with "
+                   "several operations count as a txn.",
                    value);
     }
   }
   out->Gauge("etcd_debugging_mvcc_total_put_size_in_bytes",
-             "Bytes of the keys and values put.", store.put_bytes);
-  out->Gauge("etcd_debugging_mvcc_keys_total", "Keys that exist.", store.keys);
-  out->Gauge("etcd_debugging_mvcc_current_revision", "The store's revision.",
+             "Total size in bytes of the keys and values put.",
+             store.put_bytes);
+  out->Gauge("etcd_debugging_mvcc_keys_total", "Number of keys.", store.keys);
+  out->Gauge("etcd_debugging_mvcc_current_revision",
+             "Current revision of the store.",
              node->store()->revision().value());
   out->Gauge("etcd_debugging_mvcc_compact_revision",
-             "The revision of the last compaction.",
+             "Revision of the last compaction.",
              node->store()->compact_revision().value());
   out->Counter("etcd_debugging_mvcc_db_compaction_keys_total",
-               "Changes that compactions removed.", store.removed_changes);
+               "Number of key versions removed by compaction.",
+               store.removed_changes);
   out->Gauge("etcd_debugging_mvcc_db_compaction_last",
-             "When the last compaction was through, in seconds since 1970.",
+             "Unix time at which the last compaction finished.",
              store.last_compaction_wall / 1'000'000'000);
   out->Histogram(
       "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
-      "Compactions, from the first step to the last.", store.compaction_ms);
+      "Total duration of a compaction.", store.compaction_ms);
   out->Histogram(
       "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds",
-      "Steps of compactions in the backend.", store.compaction_pause_ms);
+      "Duration of one compaction step in the backend.",
+      store.compaction_pause_ms);
   out->Histogram(
       "etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds",
-      "Steps of compactions in the index.", store.compaction_index_pause_ms);
-  out->Histogram("etcd_mvcc_hash_duration_seconds", "Maintenance.Hash.",
-                 store.hash);
-  out->Histogram("etcd_mvcc_hash_rev_duration_seconds", "Maintenance.HashKV.",
-                 store.hash_revision);
+      "Duration of one compaction step in the key index.",
+      store.compaction_index_pause_ms);
+  out->Histogram("etcd_mvcc_hash_duration_seconds",
+                 "Latency of Maintenance.Hash.", store.hash);
+  out->Histogram("etcd_mvcc_hash_rev_duration_seconds",
+                 "Latency of Maintenance.HashKV.", store.hash_revision);
 }
 
 void AddDisk(const server::NodeStats& stats, server::Node* node,
              Families* out) {
   const engine::BackendSizes sizes = node->store()->Sizes();
   out->Histogram("etcd_disk_wal_fsync_duration_seconds",
-                 "A batch of entries, written to the log and synced.",
+                 "Latency of writing and syncing a batch of WAL entries.",
                  stats.log_sync);
-  out->Gauge("etcd_disk_wal_write_bytes_total", "Bytes written to the log.",
-             stats.log_bytes);
+  out->Gauge("etcd_disk_wal_write_bytes_total",
+             "Number of bytes written to the WAL.", stats.log_bytes);
   out->Histogram("etcd_disk_backend_commit_duration_seconds",
-                 "A run of changes, written to the backend and synced.",
+                 "Latency of a backend commit, including fsync.",
                  stats.store.commit);
   out->Histogram("etcd_debugging_disk_backend_commit_write_duration_seconds",
-                 "Of that, the writing.", stats.store.commit_write);
+                 "Latency of a backend commit, excluding fsync.",
+                 stats.store.commit_write);
   out->Histogram("etcd_disk_backend_snapshot_duration_seconds",
-                 "Snapshots of the backend, sent to a client or a file.",
+                 "Time to send a backend snapshot to a client or a file.",
                  stats.store.snapshot);
-  out->Histogram("etcd_disk_backend_defrag_duration_seconds",
-                 "Defragmentations; requests go on meanwhile.",
-                 stats.store.shrink);
-  out->Gauge("etcd_disk_defrag_inflight", "Whether the file is made shorter.",
+  out->Histogram(
+      "etcd_disk_backend_defrag_duration_seconds",
+      "Duration of a defragmentation, which does not block requests.",
+      stats.store.shrink);
+  out->Gauge("etcd_disk_defrag_inflight",
+             "1 while a defragmentation is in progress, otherwise 0.",
              stats.store.shrinking);
   out->Histogram("etcd_debugging_snap_save_total_duration_seconds",
-                 "A .snap file, made, written and synced.", stats.snap_save);
+                 "Time to encode, write and sync a .snap file.",
+                 stats.snap_save);
   out->Histogram("etcd_debugging_snap_save_marshalling_duration_seconds",
-                 "Of that, the making.", stats.snap_encode);
+                 "Time to encode a .snap file.", stats.snap_encode);
   out->Histogram("etcd_snap_fsync_duration_seconds",
-                 "Of that, the writing and syncing.", stats.snap_write);
+                 "Time to write and sync a .snap file.", stats.snap_write);
   for (const char* name : {"etcd_mvcc_db_total_size_in_bytes",
                            "etcd_debugging_mvcc_db_total_size_in_bytes"}) {
-    out->Gauge(name, "Size of the backend's file.", sizes.file_bytes);
+    out->Gauge(name, "Size of the database file in bytes.", sizes.file_bytes);
   }
   out->Gauge("etcd_mvcc_db_total_size_in_use_in_bytes",
-             "Of the backend's file, what is in use.", sizes.in_use_bytes);
+             "Number of bytes in use in the database file.",
+             sizes.in_use_bytes);
   out->Gauge("etcd_mvcc_db_open_read_transactions",
-             "Readers of states that are no longer the newest.",
+             "Number of open readers of older database states.",
              stats.store.readers);
 }
 
 void AddWatches(const engine::WatchCounters& watches, Families* out) {
-  out->Gauge("etcd_debugging_mvcc_watch_stream_total", "Open watch streams.",
-             watches.watch_stream_total);
-  out->Gauge("etcd_debugging_mvcc_watcher_total", "Watchers.",
+  out->Gauge("etcd_debugging_mvcc_watch_stream_total",
+             "Number of open watch streams.", watches.watch_stream_total);
+  out->Gauge("etcd_debugging_mvcc_watcher_total", "Number of watchers.",
              watches.watcher_total);
   out->Gauge("etcd_debugging_mvcc_slow_watcher_total",
-             "Watchers that are behind.", watches.slow_watcher_total);
+             "Number of slow watchers, which are behind the current revision.",
+             watches.slow_watcher_total);
   out->Gauge("etcd_debugging_mvcc_pending_events_total",
-             "Events that wait for their clients.",
+             "Number of events waiting to be sent.",
              watches.pending_events_total);
-  out->Counter("etcd_debugging_mvcc_events_total", "Events sent.",
-               watches.events_total);
+  out->Counter("etcd_debugging_mvcc_events_total",
+               "Number of events sent to watchers.", watches.events_total);
 }
 
 Labels LabelsOf(const CallStats& call) {
@@ -260,7 +285,7 @@ void AddPerMethod(const CallObserver& calls, const char* name, const char* help,
 
 void AddHandlingTimes(const CallObserver& calls, Families* out) {
   out->Family("grpc_server_handling_seconds",
-              "Calls by how long they took; of streams, until they ended.",
+              "RPC latency by method; for a stream, its lifetime.",
               MetricType::kHistogram);
   for (const auto& call : calls.stats()) {
     out->AddHistogram(call->handling(), LabelsOf(*call));
@@ -271,7 +296,7 @@ void AddHandlingTimes(const CallObserver& calls, Families* out) {
 // the client has gone, which etcd does not count either.
 void AddStreamFailures(const CallObserver& calls, Families* out) {
   out->Family("etcd_network_server_stream_failures_total",
-              "Streams whose clients sent what is no request.",
+              "Number of streams that failed on an invalid client message.",
               MetricType::kCounter);
   for (const auto& [service, method, api] :
        {std::tuple{"etcdserverpb.Watch", "Watch", "watch"},
@@ -286,7 +311,8 @@ void AddStreamFailures(const CallObserver& calls, Families* out) {
 
 // Calls by the client's reported version; zero counts are omitted.
 void AddClients(const ClientRequests& requests, Families* out) {
-  out->Family("etcd_server_client_requests_total", "Calls by clients.",
+  out->Family("etcd_server_client_requests_total",
+              "Number of client requests, by client API version.",
               MetricType::kCounter);
   for (const ClientRequests::Count& count : requests.Read()) {
     for (const auto& [type, calls] :
@@ -299,18 +325,19 @@ void AddClients(const ClientRequests& requests, Families* out) {
 }
 
 void AddHealth(const HealthCounts& health, Families* out) {
-  out->Counter("etcd_server_health_success", "Times that /health was well.",
-               health.succeeded);
-  out->Counter("etcd_server_health_failures", "Times that it was not.",
-               health.failed);
+  out->Counter("etcd_server_health_success",
+               "Number of successful /health checks.", health.succeeded);
+  out->Counter("etcd_server_health_failures",
+               "Number of failed /health checks.", health.failed);
   if (health.checks.empty()) return;
-  out->Family("etcd_server_healthcheck", "What a check found the last time.",
+  out->Family("etcd_server_healthcheck",
+              "Result of the last run of each health check: 1 for success.",
               MetricType::kGauge);
   for (const auto& [key, check] : health.checks) {
     out->Sample(check.ok, {{"name", key.second}, {"type", key.first}});
   }
-  out->Family("etcd_server_healthchecks_total", "Checks, by their outcome.",
-              MetricType::kCounter);
+  out->Family("etcd_server_healthchecks_total",
+              "Number of health checks, by result.", MetricType::kCounter);
   for (const auto& [key, check] : health.checks) {
     for (const auto& [status, count] :
          {std::pair{"success", check.succeeded}, {"error", check.failed}}) {
@@ -324,7 +351,8 @@ void AddHealth(const HealthCounts& health, Families* out) {
 void AddFeatures(const std::vector<FeatureGate>& features, Families* out) {
   if (features.empty()) return;
   out->Family("etcd_server_feature_enabled",
-              "Whether what --feature-gates names is on.", MetricType::kGauge);
+              "1 if the feature gate is enabled, otherwise 0.",
+              MetricType::kGauge);
   for (const FeatureGate& feature : features) {
     out->Sample(feature.on, {{"name", feature.name}, {"stage", feature.stage}});
   }
@@ -333,36 +361,38 @@ void AddFeatures(const std::vector<FeatureGate>& features, Families* out) {
 void AddOurOwn(const server::NodeStats& stats, server::Node* node,
                Families* out) {
   const engine::ScrubStats scrub = node->store()->scrub_stats();
-  out->Gauge("strata_tail_bytes", "Changes that the backend has not yet.",
+  out->Gauge("strata_tail_bytes",
+             "Size in bytes of the changes not yet flushed to the backend.",
              node->store()->memtable_bytes());
   out->Gauge("strata_flushed_index",
-             "Index of the last entry whose changes the backend has.",
+             "Index of the last log entry flushed to the backend.",
              node->store()->flushed().value());
   out->Counter("strata_scrub_passes_total",
-               "Times that all checksums were checked.", scrub.passes);
+               "Number of completed background checksum passes (scrubs).",
+               scrub.passes);
   out->Counter("strata_scrub_bytes_total",
-               "Bytes whose checksums were checked.", scrub.bytes);
-  out->Counter("strata_checksum_failures_total",
-               "Places found damaged; one that stays counts in each pass.",
-               scrub.faults);
+               "Number of bytes verified by scrubs.", scrub.bytes);
+  out->Counter(
+      "strata_checksum_failures_total",
+      "Number of checksum failures; lasting damage counts again in each scrub.",
+      scrub.faults);
   out->Counter("strata_index_rebuilds_total",
-               "Times that the key index was rebuilt after damage.",
+               "Number of times the key index was rebuilt after damage.",
                stats.store.index_rebuilds);
   out->Counter("strata_shrink_written_bytes_total",
-               "Bytes moved to make the backend's file shorter.",
+               "Number of bytes moved to shrink the database file.",
                stats.store.shrink_written_bytes);
   out->Gauge("strata_backend_pending_bytes",
-             "Free space that readers of old states still pin.",
+             "Free space in bytes that readers of older states still pin.",
              node->store()->Sizes().pending_bytes);
 }
 
 void AddCertificates(const CertificateMonitor& certificates, Families* out) {
   const std::set<x509::Expiry> expiries = certificates.Expiries();
   if (expiries.empty()) return;
-  out->Family(
-      "strata_certificate_expiry_timestamp_seconds",
-      "When a certificate or trusted CA expires, in seconds since 1970.",
-      MetricType::kGauge);
+  out->Family("strata_certificate_expiry_timestamp_seconds",
+              "Unix time at which a certificate or trusted CA expires.",
+              MetricType::kGauge);
   for (const x509::Expiry& each : expiries) {
     out->Sample(static_cast<double>(each.seconds), {{"file", each.file},
                                                     {"serial", each.serial},
@@ -374,13 +404,16 @@ void AddCertificates(const CertificateMonitor& certificates, Families* out) {
 
 void AddCalls(const CallObserver& calls, Families* out) {
   AddPerMethod(
-      calls, "grpc_server_started_total", "Calls begun.",
+      calls, "grpc_server_started_total", "Number of RPCs started.",
       [](const CallStats& call) { return call.started.load(); }, out);
-  AddPerMethod(calls, "grpc_server_msg_received_total", "Messages received.",
+  AddPerMethod(calls, "grpc_server_msg_received_total",
+               "Number of gRPC messages received.",
                std::mem_fn(&CallStats::received), out);
-  AddPerMethod(calls, "grpc_server_msg_sent_total", "Messages sent.",
-               std::mem_fn(&CallStats::sent), out);
-  out->Family("grpc_server_handled_total", "Calls ended, by their outcome.",
+  AddPerMethod(calls, "grpc_server_msg_sent_total",
+               "Number of gRPC messages sent.", std::mem_fn(&CallStats::sent),
+               out);
+  out->Family("grpc_server_handled_total",
+              "Number of RPCs completed, by status code.",
               MetricType::kCounter);
   for (const auto& call : calls.stats()) {
     for (size_t code = 0; code < CallStats::kCodes; ++code) {
@@ -398,33 +431,36 @@ void AddCalls(const CallObserver& calls, Families* out) {
     sent += call->sent_bytes;
   }
   out->Counter("etcd_network_client_grpc_received_bytes_total",
-               "Bytes of the requests of clients.", received);
+               "Number of bytes received from gRPC clients.", received);
   out->Counter("etcd_network_client_grpc_sent_bytes_total",
-               "Bytes of the answers to clients.", sent);
+               "Number of bytes sent to gRPC clients.", sent);
 }
 
 void AddProcess(Families* out) {
   const ProcessStats process = ReadProcessStats();
-  out->Gauge("os_fd_limit", "Files that may be open.", process.max_open_files);
-  out->Gauge("os_fd_used", "Files that are open.", process.open_files);
-  out->Gauge("process_max_fds", "Files that may be open.",
+  out->Gauge("os_fd_limit", "Limit on open file descriptors.",
              process.max_open_files);
-  out->Gauge("process_open_fds", "Files that are open.", process.open_files);
-  out->Counter("process_cpu_seconds_total", "Time on the processors.",
-               process.cpu_seconds);
-  out->Gauge("process_start_time_seconds", "When it was started.",
-             process.start_seconds);
-  out->Gauge("process_resident_memory_bytes", "Memory that it has.",
+  out->Gauge("os_fd_used", "Number of open file descriptors.",
+             process.open_files);
+  out->Gauge("process_max_fds", "Limit on open file descriptors.",
+             process.max_open_files);
+  out->Gauge("process_open_fds", "Number of open file descriptors.",
+             process.open_files);
+  out->Counter("process_cpu_seconds_total",
+               "User and system CPU time in seconds.", process.cpu_seconds);
+  out->Gauge("process_start_time_seconds",
+             "Unix time at which the process started.", process.start_seconds);
+  out->Gauge("process_resident_memory_bytes", "Resident memory in bytes.",
              process.resident_bytes);
-  out->Gauge("process_virtual_memory_bytes", "Address space that it uses.",
+  out->Gauge("process_virtual_memory_bytes", "Virtual memory in bytes.",
              process.virtual_bytes);
   out->Gauge("process_virtual_memory_max_bytes",
-             "Address space that it may use.", process.max_virtual_bytes);
+             "Limit on virtual memory in bytes.", process.max_virtual_bytes);
   out->Counter("process_network_receive_bytes_total",
-               "Bytes received, by all in its network namespace.",
+               "Number of bytes received in the process's network namespace.",
                process.received_bytes);
   out->Counter("process_network_transmit_bytes_total",
-               "Bytes sent, by all in its network namespace.",
+               "Number of bytes sent in the process's network namespace.",
                process.sent_bytes);
 }
 

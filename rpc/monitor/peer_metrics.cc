@@ -32,18 +32,19 @@ void AddPeerCounts(const std::vector<PeerStats>& peers, Families* out) {
       out->Sample(static_cast<double>(peer.*value), Of(direction, peer));
     }
   };
-  count("etcd_network_peer_sent_bytes_total", "Bytes sent to a member.", "To",
-        &PeerStats::sent_bytes);
+  count("etcd_network_peer_sent_bytes_total", "Number of bytes sent to a peer.",
+        "To", &PeerStats::sent_bytes);
   count("etcd_network_peer_received_bytes_total",
-        "Bytes received from a member.", "From", &PeerStats::received_bytes);
+        "Number of bytes received from a peer.", "From",
+        &PeerStats::received_bytes);
   count("etcd_network_peer_sent_failures_total",
-        "Messages to a member that were lost.", "To",
+        "Number of messages that could not be sent to a peer.", "To",
         &PeerStats::sent_failures);
   count("etcd_network_peer_received_failures_total",
-        "Messages of a member that were not understood, or too many.", "From",
+        "Number of messages from a peer that were invalid or dropped.", "From",
         &PeerStats::received_failures);
   out->Family("etcd_network_peer_round_trip_time_seconds",
-              "To a member and back.", MetricType::kHistogram);
+              "Round-trip time to a peer.", MetricType::kHistogram);
   for (const PeerStats& peer : peers) {
     out->AddHistogram(RoundTrips(peer), Of("To", peer));
   }
@@ -62,14 +63,14 @@ void AddSnapshots(const std::vector<PeerStats>& peers, const char* direction,
                   Of(direction, peer));
     }
   };
-  each("success", "Snapshots that got there.", MetricType::kCounter,
-       &peer::SnapshotStats::succeeded);
-  each("failures", "Snapshots that did not.", MetricType::kCounter,
+  each("success", "Number of successful snapshot transfers.",
+       MetricType::kCounter, &peer::SnapshotStats::succeeded);
+  each("failures", "Number of failed snapshot transfers.", MetricType::kCounter,
        &peer::SnapshotStats::failed);
-  each("inflights_total", "Snapshots under way.", MetricType::kGauge,
-       &peer::SnapshotStats::under_way);
+  each("inflights_total", "Number of snapshot transfers in flight.",
+       MetricType::kGauge, &peer::SnapshotStats::under_way);
   out->Family((prefix + "total_duration_seconds").c_str(),
-              "How long they took.", MetricType::kHistogram);
+              "Duration of a snapshot transfer.", MetricType::kHistogram);
   for (const PeerStats& peer : peers) {
     out->AddHistogram((peer.*snapshots).took, Of(direction, peer));
   }
@@ -84,14 +85,14 @@ void AddPeers(const std::vector<PeerStats>& peers, MemberId self,
     return Labels{{"Local", HexId(self.value())},
                   {"Remote", HexId(peer.member.value())}};
   };
-  out->Family("etcd_network_known_peers", "Members that are known.",
+  out->Family("etcd_network_known_peers", "1 for each known peer.",
               MetricType::kGauge);
   for (const PeerStats& peer : peers) out->Sample(1, both(peer));
-  out->Family("etcd_network_active_peers", "Members that are reached.",
-              MetricType::kGauge);
+  out->Family("etcd_network_active_peers",
+              "1 if the peer is connected, otherwise 0.", MetricType::kGauge);
   for (const PeerStats& peer : peers) out->Sample(peer.active, both(peer));
   out->Family("etcd_network_disconnected_peers_total",
-              "Times that a member was not reached any more.",
+              "Number of times the connection to a peer was lost.",
               MetricType::kCounter);
   for (const PeerStats& peer : peers) {
     out->Sample(static_cast<double>(peer.times_lost), both(peer));

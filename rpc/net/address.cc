@@ -37,7 +37,7 @@ std::string AsInHostsFile(const std::string& host) {
 StatusOr<SocketAddress> SocketAddress::OfUnixSocket(const std::string& path) {
   sockaddr_un name = {};
   if (path.empty() || path.size() >= sizeof(name.sun_path)) {
-    return InvalidArgumentError("the path of a socket has 1 to 107 bytes");
+    return InvalidArgumentError("a socket path must be 1 to 107 bytes long");
   }
   name.sun_family = AF_UNIX;
   path.copy(name.sun_path, path.size());

@@ -47,7 +47,8 @@ class Lookups : public boost::asio::execution_context::service {
     const std::string name = JoinHostPort(host, port);
     if (!waiting_.contains(name) && waiting_.size() >= kMaxLookupsInFlight) {
       return thread->Post([host, done = std::move(done)] {
-        done(UnavailableError("lookup " + host + ": too many in flight"));
+        done(UnavailableError("lookup " + host +
+                              ": too many lookups in flight"));
       });
     }
     std::vector<Resolved>& waiting = waiting_[name];

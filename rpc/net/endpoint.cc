@@ -49,7 +49,7 @@ StatusOr<Endpoint> ParseEndpoint(std::string_view given, bool tls) {
   if (is_url) {
     tls = scheme == "https";
     if (!tls && scheme != "http") {
-      return Wrong(text, "the scheme is one of http, https, unix, unixs");
+      return Wrong(text, "the scheme must be http, https, unix or unixs");
     }
     // Like etcdctl, use only the host and the port of a URL.
     rest = rest.substr(0, rest.find_first_of("/?#"));
@@ -72,7 +72,7 @@ StatusOr<Endpoint> ParseEndpoint(std::string_view given, bool tls) {
     const auto [parsed, error] =
         std::from_chars(port.data(), end, endpoint.port);
     if (error != std::errc() || parsed != end || endpoint.port == 0) {
-      return Wrong(text, "a port is a number from 1 to 65535");
+      return Wrong(text, "the port must be a number from 1 to 65535");
     }
   }
   endpoint.authority =

@@ -54,18 +54,19 @@ TEST(EndpointTest, TheZoneOfAnAddressMayBeEscaped) {
 }
 
 TEST(EndpointTest, SaysWhatIsWrong) {
-  EXPECT_EQ(Parsed("ftp://a:1"),
-            "endpoint \"ftp://a:1\": the scheme is one of http, https, unix, "
-            "unixs");
+  EXPECT_EQ(
+      Parsed("ftp://a:1"),
+      "endpoint \"ftp://a:1\": the scheme must be http, https, unix or unixs");
   EXPECT_EQ(Parsed("a:70000"),
-            "endpoint \"a:70000\": a port is a number from 1 to 65535");
+            "endpoint \"a:70000\": the port must be a number from 1 to 65535");
   for (const char* text : {"", "http://", "a:", "[::1", "a b", "a:1,b:1",
                            "a:1/path", "user@a:1"}) {
     EXPECT_EQ(Parsed(text),
               "endpoint \"" + std::string(text) + "\": expected HOST:PORT");
   }
   const std::string long_name = Parsed("unix://" + std::string(200, 'a'));
-  EXPECT_TRUE(long_name.ends_with("a socket has 1 to 107 bytes")) << long_name;
+  EXPECT_TRUE(long_name.ends_with("a socket path must be 1 to 107 bytes long"))
+      << long_name;
 }
 
 }  // namespace

@@ -55,7 +55,7 @@ void IoThread::Post(std::function<void()> function) {
 }
 
 void IoThread::Run(const std::function<void()>& function) {
-  CHECK(!InThread()) << "it would wait for itself";
+  CHECK(!InThread()) << "the thread would wait for itself";
   std::promise<void> done;
   Post([&] {
     function();

@@ -176,8 +176,8 @@ class SocketListener : public Listener {
     uint64_t more = 0;
     if (!refused_.Due(thread_->Now(), &more)) return;
     options_.logger->Warn(
-        "too many connections: new ones are closed at once; the limit of open "
-        "files (ulimit -n) less what the server needs is the most",
+        "too many connections; rejecting new ones. Raise the open file limit "
+        "(ulimit -n) to accept more",
         {{"max-descriptor", max_descriptor_}, {"refused-before", more}});
   }
 

@@ -316,8 +316,8 @@ TEST_F(TlsTest, WhatIsWrongWithFiles) {
   options.trusted_ca_file = "";
   options.crl_file = options.key_file;
   EXPECT_EQ(made(), options.key_file +
-                        ": no list of revoked certificates: the file contains "
-                        "only PRIVATE KEY");
+                        ": cannot load the certificate revocation list: the "
+                        "file contains only PRIVATE KEY");
   options.crl_file = "/none";
   EXPECT_EQ(made(), "open /none: no such file or directory");
 }

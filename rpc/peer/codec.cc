@@ -16,7 +16,7 @@ constexpr char kMessageFrame = 2;
 constexpr uint64_t kMaxFrameEntries = kMaxFrameBytes / 8;
 
 Status TooLong(uint64_t bytes) {
-  return DataLossError("a frame of " + std::to_string(bytes) +
+  return DataLossError("frame is too large: " + std::to_string(bytes) +
                        " bytes or entries");
 }
 
@@ -164,7 +164,7 @@ Status AppendDecoder::TakeFrame(std::string_view* in, bool* whole,
     case kMessageFrame:
       return TakeMessage(in, whole, messages);
     default:
-      return DataLossError("a frame of unknown kind " +
+      return DataLossError("unknown frame type " +
                            std::to_string(static_cast<unsigned char>(kind)));
   }
 }

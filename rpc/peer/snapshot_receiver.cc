@@ -150,7 +150,8 @@ Duration SnapshotReceiver::Step() {
 Status SnapshotReceiver::TakeHead() {
   if (head_.size() < kLengthBytes) return Status::Ok();
   const uint64_t length = LoadBig64(head_.data());
-  if (length > kMaxFrameBytes) return DataLossError("its message is too long");
+  if (length > kMaxFrameBytes)
+    return DataLossError("the snapshot's raft message is too long");
   if (head_.size() - kLengthBytes < length) return Status::Ok();
   ASSIGN_OR_RETURN(raft::Message message,
                    raft::DecodeMessage(
@@ -184,7 +185,7 @@ Status SnapshotReceiver::TakeHead() {
 Status SnapshotReceiver::Resume() {
   auto broken = options_.broken->Take(from_, options_.name);
   if (!broken || broken->bytes != options_.offset) {
-    return FailedPreconditionError("it cannot go on from there");
+    return FailedPreconditionError("cannot resume the snapshot at this offset");
   }
   options_.logger->Info("resuming database snapshot",
                         {{"remote-snapshot-sender-id", HexId(from_.value())},
@@ -198,7 +199,8 @@ Status SnapshotReceiver::Resume() {
 Status SnapshotReceiver::Take(std::string_view bytes) {
   if (begun_) {
     if (bytes.empty()) return Status::Ok();
-    if (whole_) return FailedPreconditionError("it is whole already");
+    if (whole_)
+      return FailedPreconditionError("the snapshot is already complete");
     bytes_ += bytes.size();
     return options_.gate->With(
         [&](server::Receiver*) { return snapshot_->Write(bytes); },

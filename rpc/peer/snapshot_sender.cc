@@ -182,7 +182,7 @@ Status SnapshotSender::SendAll(const server::OutgoingSnapshot& snapshot,
     const std::optional<uint64_t> offset = AskProgress(name);
     // Who cannot say it now may have it.
     if (!offset.has_value()) continue;
-    options_.logger->Info("a snapshot is sent on after a break",
+    options_.logger->Info("resuming an interrupted snapshot transfer",
                           {{"from-byte", *offset}});
     outcome = SendFrom(snapshot, ours, name, *offset);
   }

@@ -203,11 +203,11 @@ StatusOr<OwnedCrl> ReadCrl(const PemFile& file) {
   OwnedCrl list(Decode(d2i_X509_CRL,
                        is_pem ? std::string_view(block->der) : file.content));
   if (list != nullptr) return list;
-  return InvalidArgumentError(file.path +
-                              ": no list of revoked certificates: " +
-                              (is_pem || file.content.starts_with('\x30')
-                                   ? "the content is not a valid CRL"
-                                   : WhyMissing(file.content, blocks, "crl")));
+  return InvalidArgumentError(
+      file.path + ": cannot load the certificate revocation list: " +
+      (is_pem || file.content.starts_with('\x30')
+           ? "the content is not a valid CRL"
+           : WhyMissing(file.content, blocks, "crl")));
 }
 
 }  // namespace strata::rpc::x509

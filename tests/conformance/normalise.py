@@ -100,7 +100,7 @@ ASIDE = re.compile(r"""stderr\| $|(stderr\| )?(\{"level"|stty: |Deprecated: |Run
 
 # stratactl knows more of a call that took too long.
 TOO_LONG = "context deadline exceeded"
-WHY_SO_LONG = re.compile(TOO_LONG + r" \(no .*? within .*?\)|no member could be asked within [^)]*")
+WHY_SO_LONG = re.compile(TOO_LONG + r" \(no .*? within .*?\)|no member was available within [^)]*")
 
 
 def answers(lines):

@@ -187,7 +187,7 @@ class Reading(Console):
     def test_alarms(self) -> None:
         self.member.ask("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": "7"})
         try:
-            self.page.wait_text(".problems", "The quota is used: puts are refused. (7)")
+            self.page.wait_text(".problems", "The quota is exceeded: puts are rejected. (7)")
         finally:
             self.member.ask("maintenance/alarm", {"action": "DEACTIVATE", "alarm": "NOSPACE", "memberID": "7"})
 
@@ -251,7 +251,7 @@ class Reading(Console):
         self.at("#leases")
         self.page.wait_text("table", "10 min")
         self.page.click("table a", "1267")
-        self.page.wait_text(".object", "1 key ends with it")
+        self.page.wait_text(".object", "1 key is attached")
         self.page.click(".object a", "leased")
         self.page.wait_text(".facts", "1267")
 
@@ -313,17 +313,17 @@ class Clustered(unittest.TestCase):
             self.assertEqual(page.run("document.querySelector('[data-chart=peers]').checkVisibility()"), True)
 
             view = browser.open(f"http://{follower.endpoint}/console")
-            view.wait_text(".members", "is known to the leader")
+            view.wait_text(".members", "Open the leader’s console")
             view.wait_text(".tiles", leader.name)
 
             other.stop()
-            page.wait_text(".problems", f"{other.name} is not reached.")
+            page.wait_text(".problems", f"{other.name} is unreachable.")
             for _ in range(5):
                 leader.put("k", "v")
             page.wait(f"{rows}.some((row) => row.startsWith({other.name!r}) && / follower no [1-9]/.test(row))")
             leader.stop()
-            view.wait_text(".problems", "knows no leader")
-            page.wait_text("#trouble", "the member does not answer")
+            view.wait_text(".problems", "has no leader")
+            page.wait_text("#trouble", "the member is not responding")
             self.assertEqual(page.complaints + view.complaints, [])
 
 
@@ -344,7 +344,7 @@ class Writing(Console):
         self.page.type("two\nlines")
         self.member.put("edited", "meanwhile")
         self.page.click(".detail button", "Save")
-        self.page.wait_text(".note.error", "has changed since it was shown")
+        self.page.wait_text(".note.error", "has changed since it was loaded")
         self.assertEqual(self.value("edited"), "meanwhile")
         self.page.click(".detail button", "Cancel")
         self.page.wait_text(".detail pre", "meanwhile")
@@ -355,8 +355,8 @@ class Writing(Console):
         self.page.wait_text(".detail pre", "two\nlines")
         self.assertEqual(self.value("edited"), "two\nlines")
         self.page.click(".detail button", "Delete")
-        self.page.click(".detail button", "Delete it")
-        self.page.wait_text(".detail", "does not exist now")
+        self.page.click(".detail button", "Delete key")
+        self.page.wait_text(".detail", "does not exist at the current revision")
         self.assertIsNone(self.value("edited"))
 
     def test_create(self) -> None:
@@ -426,7 +426,7 @@ class Secured(Console):
     def test_users_see_what_they_may(self) -> None:
         self.at("#keys")
         self.log_in("ann", "ann-secret")
-        self.page.wait_text(".tree", "You may not read all keys here")
+        self.page.wait_text(".tree", "Permission denied for this range")
         self.page.click("input[name=prefix]")
         self.page.type("a")
         self.page.press("Enter")

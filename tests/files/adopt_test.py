@@ -60,7 +60,7 @@ MOVES = [
 # Files -> a part of the message.
 STOPS = [
     ({DEFAULTS: f"export ETCD_DATA_DIR={ONE}\n"}, 'begins with "export"'),
-    ({DEFAULTS: f"ETCD_DATA_DIR={ONE} # here\n"}, f'no data of etcd in "{ONE} # here"'),
+    ({DEFAULTS: f"ETCD_DATA_DIR={ONE} # here\n"}, f'no etcd data in "{ONE} # here"'),
     ({DEFAULTS: f'ETCD_NAME="a\nETCD_DATA_DIR={ONE}\n'}, "/etc/default/etcd:1: the quote"),
     ({DEFAULTS: f"# old \\\nETCD_DATA_DIR={ONE}\n"}, "the comment above ends with a backslash"),
     ({DEFAULTS: f"DAEMON_ARGS=--debug \\\r\n --data-dir {ONE}\r\n"}, "CRLF"),
@@ -68,7 +68,7 @@ STOPS = [
     ({DEFAULTS: f"ETCD_DATA_DIR=/var/lib/etcd/a.etcd\nDAEMON_ARGS=--data-dir {ONE}\n"}, "but --data-dir is"),
     ({DEFAULTS: f"DAEMON_ARGS=--name --data-dir={ONE}\n"}, "--name has no value"),
     ({DEFAULTS: f"DAEMON_ARGS=--name=a b --data-dir={ONE}\n"}, '"b" is not a flag'),
-    ({DEFAULTS: "ETCD_WAL_DIR=/var/lib/etcd/gone\n"}, "no log of etcd"),
+    ({DEFAULTS: "ETCD_WAL_DIR=/var/lib/etcd/gone\n"}, "no etcd WAL"),
     ({DEFAULTS: "ETCD_WAL_DIR=/var/lib/etcd\n"}, "inside the other"),
     ({DEFAULTS: "ETCD_KEY_FILE = /var/lib/etcd/key\n"}, "a purge of etcd-server deletes /var/lib/etcd/key"),
     ({DEFAULTS: "ETCD_AUTH_TOKEN=jwt,priv-key=/var/lib/etcd/jwt,ttl=1m\n"}, "deletes /var/lib/etcd/jwt:"),

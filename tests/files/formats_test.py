@@ -67,7 +67,7 @@ class ContextsTest(Case):
 
     def test_as_editors_save_it(self):
         text = f"# mine\ncurrent: p # now\ncontexts:\n  p:\n    endpoints: [{self.member.endpoint}]\n  q:\n"
-        tabs = {"tabs": "indented by a tab"}
+        tabs = {"tabs": "indented with a tab"}
         saving.check_all(self, text, self.get, "k\nv\n", tabs)
         saving.check_all(self, json.dumps({"current": "p", "contexts": {"p": {"endpoints": self.member.endpoint}}},
                                           indent=2) + "\n", self.get, "k\nv\n")
@@ -237,7 +237,7 @@ class ServerFilesTest(unittest.TestCase):
             shutil.rmtree(self.member.data_dir)
             return name + (" ignored" if "second YAML document" in self.member.log() else "")
 
-        saving.check_all(self, yaml, read, settings["name"], {"tabs": "indented by a tab"})
+        saving.check_all(self, yaml, read, settings["name"], {"tabs": "indented with a tab"})
         saving.check_all(self, json.dumps(settings, indent=2) + "\n", read, settings["name"])
         self.assertEqual(settings["name"] + " ignored", read(f"{yaml}---\nname: other\n".encode()))
 

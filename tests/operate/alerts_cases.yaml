@@ -17,7 +17,7 @@ tests:
         alertname: StrataMemberDown
         exp_alerts:
           - exp_labels: {severity: warning, job: strata, instance: c}
-            exp_annotations: {summary: c of strata does not answer.}
+            exp_annotations: {summary: c of strata is down.}
       - {eval_time: 12m, alertname: StrataQuorumLost, exp_alerts: []}
 
   - name: two of three, and one of two, are down
@@ -33,9 +33,9 @@ tests:
         alertname: StrataQuorumLost
         exp_alerts:
           - exp_labels: {severity: critical, job: my-etcd}
-            exp_annotations: {summary: 'Only 1 members of my-etcd answer, too few to write.'}
+            exp_annotations: {summary: 'Only 1 members of my-etcd are up; the cluster has lost quorum.'}
           - exp_labels: {severity: critical, job: strata}
-            exp_annotations: {summary: 'Only 1 members of strata answer, too few to write.'}
+            exp_annotations: {summary: 'Only 1 members of strata are up; the cluster has lost quorum.'}
 
   - name: a member has no leader
     interval: 1m
@@ -48,7 +48,7 @@ tests:
         alertname: StrataNoLeader
         exp_alerts:
           - exp_labels: {severity: critical, job: strata, instance: a}
-            exp_annotations: {summary: a of strata knows no leader.}
+            exp_annotations: {summary: a of strata has no leader.}
 
   - name: the leader changes once, and then every other minute
     interval: 1m
@@ -76,7 +76,7 @@ tests:
         alertname: StrataAlarmRaised
         exp_alerts:
           - exp_labels: {severity: critical, job: strata, alarm_type: NOSPACE}
-            exp_annotations: {summary: The alarm NOSPACE of strata is raised.}
+            exp_annotations: {summary: The NOSPACE alarm is active on strata.}
       - {eval_time: 10m, alertname: StrataAlarmRaised, exp_alerts: []}
 
   # Each has a file of 90 bytes, 50 of them in use; "b" has more in use than "a", and "c" is etcd's.
@@ -128,10 +128,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: strata, instance: b}
             exp_annotations:
-              summary: At this pace the quota of b of strata is full within four hours.
+              summary: b of strata will exceed its quota within four hours at the current rate.
           - exp_labels: {severity: warning, job: strata, instance: c}
             exp_annotations:
-              summary: At this pace the quota of c of strata is full within four hours.
+              summary: c of strata will exceed its quota within four hours at the current rate.
 
   # "a" syncs within 10 ms. On "b" every tenth sync takes up to 200.
   - name: a slow disk
@@ -149,7 +149,7 @@ tests:
         alertname: StrataLogSyncSlow
         exp_alerts:
           - exp_labels: {severity: warning, job: strata, instance: b}
-            exp_annotations: {summary: One in a hundred syncs of the log takes 181ms on b.}
+            exp_annotations: {summary: The p99 WAL fsync latency is 181ms on b.}
 
   - name: a slow way to one of two peers
     interval: 1m
@@ -165,7 +165,7 @@ tests:
         alertname: StrataPeerSlow
         exp_alerts:
           - exp_labels: {severity: warning, job: strata, instance: a, To: '3'}
-            exp_annotations: {summary: From a to member 3 and back takes 199ms.}
+            exp_annotations: {summary: The p99 round-trip time from a to member 3 is 199ms.}
 
   # Puts fail for want of a quorum; what ranges fail with is the clients' own.
   - name: calls that fail
@@ -183,7 +183,7 @@ tests:
         alertname: StrataCallsFail
         exp_alerts:
           - exp_labels: {severity: warning, job: strata, instance: a, grpc_service: etcdserverpb.KV, grpc_method: Put}
-            exp_annotations: {summary: 10% of Put fail on a.}
+            exp_annotations: {summary: 10% of Put requests fail on a.}
 
   # A lease is not what the alert is about.
   - name: calls that are slow
@@ -202,7 +202,7 @@ tests:
         alertname: StrataCallsSlow
         exp_alerts:
           - exp_labels: {severity: warning, job: strata, instance: a, type: Put}
-            exp_annotations: {summary: One in a hundred Put takes 1.019s on a.}
+            exp_annotations: {summary: The p99 Put latency is 1.019s on a.}
 
   - name: a damaged page, and files that run out
     interval: 1m
@@ -225,7 +225,7 @@ tests:
         alertname: StrataFilesNearlyOut
         exp_alerts:
           - exp_labels: {severity: warning, job: strata, instance: b}
-            exp_annotations: {summary: b of strata has 90% of its files open.}
+            exp_annotations: {summary: b of strata uses 90% of its file descriptor limit.}
 
   - name: a certificate enters its last three weeks and is renewed, another expires
     interval: 1m

@@ -1,8 +1,8 @@
-# Alerts for clusters of Strata's members, etcd's, or both, as rules of Prometheus.
+# Prometheus alerting rules for Strata, etcd and mixed clusters.
 #
-# They take each job whose name has "strata" or "etcd" in it, and one job for one
-# cluster. Only Strata's members have strata_tail_bytes: where the two differ, the
-# rules tell them apart by it. docs/alerts.md has what each means and what to do.
+# The rules match every job whose name contains "strata" or "etcd", and assume one
+# job per cluster. Only Strata exports strata_tail_bytes, which the rules use to
+# distinguish the two. docs/alerts.md explains each alert and how to respond.
 groups:
   - name: strata
     rules:
@@ -11,7 +11,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} of {{ $labels.job }} does not answer.'
+          summary: '{{ $labels.instance }} of {{ $labels.job }} is down.'
 
       - alert: StrataQuorumLost
         expr: |
@@ -20,14 +20,14 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'Only {{ $value }} members of {{ $labels.job }} answer, too few to write.'
+          summary: 'Only {{ $value }} members of {{ $labels.job }} are up; the cluster has lost quorum.'
 
       - alert: StrataNoLeader
         expr: etcd_server_has_leader{job=~".*(strata|etcd).*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} of {{ $labels.job }} knows no leader.'
+          summary: '{{ $labels.instance }} of {{ $labels.job }} has no leader.'
 
       - alert: StrataLeaderChanges
         expr: |
@@ -37,14 +37,14 @@ groups:
         annotations:
           summary: 'The leader of {{ $labels.job }} changed {{ $value | humanize }} times in 15 minutes.'
 
-      # Strata's members tell of alarms, and etcd's from 3.6 on.
+      # Strata exports alarms, and etcd does from 3.6 on.
       - alert: StrataAlarmRaised
         expr: |
           max by (job, alarm_type) (
             etcd_debugging_server_alarms{job=~".*(strata|etcd).*"}) > 0
         labels: {severity: critical}
         annotations:
-          summary: 'The alarm {{ $labels.alarm_type }} of {{ $labels.job }} is raised.'
+          summary: 'The {{ $labels.alarm_type }} alarm is active on {{ $labels.job }}.'
 
       # The quota counts live data in Strata, and the file in etcd.
       - alert: StrataQuotaNearlyUsed
@@ -73,7 +73,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'At this pace the quota of {{ $labels.instance }} of {{ $labels.job }} is full within four hours.'
+          summary: '{{ $labels.instance }} of {{ $labels.job }} will exceed its quota within four hours at the current rate.'
 
       - alert: StrataLogSyncSlow
         expr: |
@@ -82,7 +82,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'One in a hundred syncs of the log takes {{ $value | humanizeDuration }} on {{ $labels.instance }}.'
+          summary: 'The p99 WAL fsync latency is {{ $value | humanizeDuration }} on {{ $labels.instance }}.'
 
       - alert: StrataPeerSlow
         expr: |
@@ -91,7 +91,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'From {{ $labels.instance }} to member {{ $labels.To }} and back takes {{ $value | humanizeDuration }}.'
+          summary: 'The p99 round-trip time from {{ $labels.instance }} to member {{ $labels.To }} is {{ $value | humanizeDuration }}.'
 
       - alert: StrataCallsFail
         expr: |
@@ -103,9 +103,9 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value | humanizePercentage }} of {{ $labels.grpc_method }} fail on {{ $labels.instance }}.'
+          summary: '{{ $value | humanizePercentage }} of {{ $labels.grpc_method }} requests fail on {{ $labels.instance }}.'
 
-      # Strata's members always tell these times, and etcd's from 3.7 on.
+      # Strata exports this histogram, and etcd does from 3.7 on.
       - alert: StrataCallsSlow
         expr: |
           histogram_quantile(0.99, sum by (job, instance, type, le) (
@@ -114,7 +114,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'One in a hundred {{ $labels.type }} takes {{ $value | humanizeDuration }} on {{ $labels.instance }}.'
+          summary: 'The p99 {{ $labels.type }} latency is {{ $value | humanizeDuration }} on {{ $labels.instance }}.'
 
       - alert: StrataDataDamaged
         expr: strata_checksum_failures_total > 0
@@ -128,7 +128,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} of {{ $labels.job }} has {{ $value | humanizePercentage }} of its files open.'
+          summary: '{{ $labels.instance }} of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its file descriptor limit.'
 
       # etcd does not export this metric.
       - alert: StrataCertificateExpiresSoon

@@ -68,17 +68,17 @@ line::Outcome ShowStatus(Context& context) {
 }  // namespace
 
 void AddAuth(Command* root) {
-  Command* const auth =
-      root->Add("auth <command>", "Decides whether users must say who they are",
-                Group::kAccess);
-  Command* const enable = auth->Add("enable", "From now on they must");
+  Command* const auth = root->Add(
+      "auth <command>", "Enables or disables authentication", Group::kAccess);
+  Command* const enable = auth->Add("enable", "Enables authentication");
   enable->notes =
-      "There must be a user root, which gets the role root. Example\n"
+      "The user root must exist; it is granted the role root. Example\n"
       "  user add root\n"
       "  auth enable";
   enable->run = Enable;
-  auth->Add("disable", "From now on anybody may do all")->run = Disable;
-  auth->Add("status", "Tells whether they must")->run = ShowStatus;
+  auth->Add("disable", "Disables authentication")->run = Disable;
+  auth->Add("status", "Shows whether authentication is enabled")->run =
+      ShowStatus;
 }
 
 }  // namespace strata::ctl

@@ -159,9 +159,9 @@ void AddRangeCommand(Command* role, const std::string& usage,
   const auto options = std::make_shared<RangeOptions>();
   Command* const command = role->Add(usage, about);
   command->flags.Add("prefix", &options->prefix,
-                     "For all keys that begin with the key");
+                     "Apply to all keys with this prefix");
   command->flags.Add("from-key", &options->from_key,
-                     "For the key and all behind it");
+                     "Apply to all keys greater than or equal to the key");
   command->notes = notes;
   command->run = [options, run](Context& context) {
     return run(context, *options);
@@ -172,22 +172,20 @@ void AddRangeCommand(Command* role, const std::string& usage,
 
 void AddRole(Command* root) {
   Command* const role = root->Add(
-      "role <command>", "Says what the holders of a role may read and write",
-      Group::kAccess);
-  role->Add("add <role>", "Adds a role, which may do nothing yet")->run =
-      CreateRole;
+      "role <command>", "Manages roles and their permissions", Group::kAccess);
+  role->Add("add <role>", "Adds a role with no permissions")->run = CreateRole;
   role->Add("delete <role>", "Deletes a role")->run = DeleteRole;
-  role->Add("get <role>", "Shows what a role may do")->run = GetRole;
+  role->Add("get <role>", "Shows a role's permissions")->run = GetRole;
   role->Add("list", "Lists all roles")->run = ListRoles;
   AddRangeCommand(role, "grant-permission <role> <type> <key> [range_end]",
-                  "Lets a role read or write keys",
+                  "Grants a role access to a key or range",
                   "The type is read, write or readwrite. Examples\n"
                   "  role grant-permission app readwrite /app/ --prefix\n"
                   "  role grant-permission audit read --from-key ''",
                   Grant);
   AddRangeCommand(role, "revoke-permission <role> <key> [range_end]",
-                  "Takes a permission back",
-                  "Name the same keys as when it was given. Example\n"
+                  "Revokes a permission from a role",
+                  "Specify the same key or range as in the grant. Example\n"
                   "  role revoke-permission app /app/ --prefix",
                   Revoke);
 }

@@ -188,12 +188,14 @@ line::Outcome RevokeRole(Context& context) {
 void AddUserAdd(Command* user) {
   const auto options = std::make_shared<AddOptions>();
   Command* const add = user->Add("add <user>", "Adds a user");
-  add->flags.Add("interactive", &options->interactive,
-                 "Ask for the password; false: read a line without asking");
+  add->flags.Add(
+      "interactive", &options->interactive,
+      "Prompt for the password; if false, read it from standard input");
   add->flags.Add("new-user-password", &options->password,
-                 "The password, for all on this machine to see");
-  add->flags.Add("no-password", &options->no_password,
-                 "The user is known by a certificate's common name alone");
+                 "The password (visible to other users of this machine)");
+  add->flags.Add(
+      "no-password", &options->no_password,
+      "Create a user that authenticates only by certificate common name");
   add->notes =
       "Examples\n"
       "  user add alice\n"
@@ -206,7 +208,8 @@ void AddUserAdd(Command* user) {
 void AddUserGet(Command* user) {
   const auto detail = std::make_shared<bool>(false);
   Command* const get = user->Add("get <user>", "Shows a user's roles");
-  get->flags.Add("detail", detail.get(), "And what they may do");
+  get->flags.Add("detail", detail.get(),
+                 "Also show the permissions of each role");
   get->run = [detail](Context& context) { return GetUser(context, *detail); };
 }
 
@@ -214,8 +217,9 @@ void AddUserPasswd(Command* user) {
   const auto interactive = std::make_shared<bool>(true);
   Command* const passwd =
       user->Add("passwd <user>", "Changes a user's password");
-  passwd->flags.Add("interactive", interactive.get(),
-                    "Ask for the password; false: read a line without asking");
+  passwd->flags.Add(
+      "interactive", interactive.get(),
+      "Prompt for the password; if false, read it from standard input");
   passwd->run = [interactive](Context& context) {
     return ChangePassword(context, *interactive);
   };
@@ -224,19 +228,18 @@ void AddUserPasswd(Command* user) {
 }  // namespace
 
 void AddUser(Command* root) {
-  Command* const user =
-      root->Add("user <command>", "Says who there is, and with which roles",
-                Group::kAccess);
+  Command* const user = root->Add(
+      "user <command>", "Manages users and their roles", Group::kAccess);
   AddUserAdd(user);
   user->Add("delete <user>", "Deletes a user")->run = DeleteUser;
   AddUserGet(user);
   user->Add("list", "Lists all users")->run = ListUsers;
   AddUserPasswd(user);
   Command* const grant =
-      user->Add("grant-role <user> <role>", "Gives a user a role");
+      user->Add("grant-role <user> <role>", "Grants a role to a user");
   grant->notes = "Example\n  user grant-role alice app";
   grant->run = GrantRole;
-  user->Add("revoke-role <user> <role>", "Takes a user's role back")->run =
+  user->Add("revoke-role <user> <role>", "Revokes a role from a user")->run =
       RevokeRole;
 }
 

@@ -46,16 +46,16 @@ line::Outcome Disarm(Context& context) {
 
 void AddAlarm(Command* root) {
   Command* const alarm =
-      root->Add("alarm <command>", "Shows and clears what members warn of",
-                Group::kCluster);
+      root->Add("alarm <command>", "Lists and clears alarms", Group::kCluster);
   Command* const list = alarm->Add("list", "Lists all alarms");
   list->notes =
-      "NOSPACE: a member's quota is used up, and the cluster takes no more\n"
-      "writes. CORRUPT: a member's data differs from the others'.";
+      "NOSPACE: a member has exceeded its quota, and the cluster rejects\n"
+      "writes. CORRUPT: a member's data is damaged or differs from the "
+      "others'.";
   list->run = ListAlarms;
   Command* const disarm = alarm->Add("disarm", "Clears all alarms");
   disarm->notes =
-      "Free the space first: compaction, then defrag. Example, after that\n"
+      "For NOSPACE, first free space with compaction and defrag. Example\n"
       "  alarm disarm";
   disarm->run = Disarm;
 }

@@ -43,15 +43,16 @@ line::Outcome Defrag(Context& context, bool cluster) {
 void AddDefrag(Command* root) {
   const auto cluster = std::make_shared<bool>(false);
   Command* const defrag = root->Add(
-      "defrag", "Gives the space of deleted data back to the file system",
+      "defrag", "Returns free space in the database to the file system",
       Group::kCluster);
   AddClusterFlag(cluster.get(), &defrag->flags);
   const auto data_dir = std::make_shared<std::string>();
-  defrag->flags.Add("data-dir", data_dir.get(),
-                    "Defragment this directory of a stopped member instead");
+  defrag->flags.Add(
+      "data-dir", data_dir.get(),
+      "Defragment this data directory of a stopped member instead");
   defrag->notes =
-      "A member of etcd answers nobody while it does so: take one after the\n"
-      "other, and give large ones time. Example\n"
+      "An etcd member blocks requests while it defragments. Defragment one\n"
+      "member at a time, and raise the timeout for large databases. Example\n"
       "  defrag --endpoints 10.0.0.1:2379 --command-timeout 2m";
   defrag->run = [cluster, data_dir](Context& context) {
     if (data_dir->empty()) return Defrag(context, *cluster);

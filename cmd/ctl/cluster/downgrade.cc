@@ -60,18 +60,19 @@ line::Outcome Cancel(Context& context) {
 void AddDowngrade(Command* root) {
   Command* const downgrade =
       root->Add("downgrade <command>",
-                "Makes a cluster ready for members of the release before",
+                "Prepares a cluster for a downgrade to the previous release",
                 Group::kCluster);
-  Command* const validate = downgrade->Add(
-      "validate <target_version>", "Tells whether the cluster could go there");
+  Command* const validate =
+      downgrade->Add("validate <target_version>",
+                     "Checks whether the cluster can be downgraded");
   validate->notes = "Example\n  downgrade validate 3.5";
   validate->run = Validate;
   Command* const enable =
       downgrade->Add("enable <target_version>",
-                     "Begins: replace the members' programs after it");
+                     "Starts a downgrade; then replace each member's binary");
   enable->notes = "Example\n  downgrade enable 3.5";
   enable->run = Enable;
-  downgrade->Add("cancel", "Stays with the present release")->run = Cancel;
+  downgrade->Add("cancel", "Cancels the downgrade")->run = Cancel;
 }
 
 }  // namespace strata::ctl

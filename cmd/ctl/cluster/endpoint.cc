@@ -64,33 +64,33 @@ line::Outcome HashKv(Context& context, bool cluster, int64_t revision) {
 
 void AddEndpoint(Command* root) {
   Command* const endpoint =
-      root->Add("endpoint <command>", "Asks each member by itself how it is",
+      root->Add("endpoint <command>", "Queries the state of individual members",
                 Group::kCluster);
   const auto cluster = std::make_shared<bool>(false);
   const auto revision = std::make_shared<int64_t>(0);
   AddClusterFlag(cluster.get(), &endpoint->flags);
   Command* const health =
-      endpoint->Add("health", "Whether members can serve, and how fast");
+      endpoint->Add("health", "Checks each endpoint's health and latency");
   health->notes =
-      "Exit status 1 if one cannot. Example\n"
+      "Exits with status 1 if an endpoint is unhealthy. Example\n"
       "  endpoint health --cluster";
   health->run = [cluster](Context& context) {
     return Health(context, *cluster);
   };
-  Command* const status =
-      endpoint->Add("status", "Release, size, leader and log of members");
+  Command* const status = endpoint->Add(
+      "status", "Shows each endpoint's version, database size and raft status");
   status->notes =
       "Example\n"
       "  endpoint status --cluster -w table";
   status->run = [cluster](Context& context) {
     return Statuses(context, *cluster);
   };
-  Command* const hashkv =
-      endpoint->Add("hashkv", "The hash of members' keys with their history");
+  Command* const hashkv = endpoint->Add(
+      "hashkv", "Prints the hash of each endpoint's key-value history");
   hashkv->flags.Add("rev", revision.get(),
-                    "Up to this revision (0: each member's last)");
+                    "Hash up to this revision (0: each member's latest)");
   hashkv->notes =
-      "Equal at the same revision, or else the members' data differ. Example\n"
+      "Different hashes at the same revision mean inconsistent data. Example\n"
       "  endpoint hashkv --cluster --rev 1200";
   hashkv->run = [cluster, revision](Context& context) {
     return HashKv(context, *cluster, *revision);

@@ -3,7 +3,8 @@
 namespace strata::ctl {
 
 void AddClusterFlag(bool* all, Flags* flags) {
-  flags->Add("cluster", all, "Ask all members, not only those of --endpoints");
+  flags->Add("cluster", all,
+             "Use all members of the cluster, not only --endpoints");
 }
 
 StatusOr<std::vector<std::string>> Endpoints(Context& context, bool all) {

@@ -146,11 +146,11 @@ void AddAdd(Command* member) {
   const auto options = std::make_shared<AddOptions>();
   Command* const add = member->Add("add <name>", "Adds a member");
   add->flags.Add("peer-urls", &options->peer_urls,
-                 "Where the others will reach it, separated by commas");
+                 "Comma-separated peer URLs of the new member");
   add->flags.Add("learner", &options->learner,
-                 "It follows without a vote until it is promoted");
+                 "Add the member as a non-voting learner");
   add->notes =
-      "Add it first, then start it with the variables that are printed.\n"
+      "Add the member first, then start it with the printed variables.\n"
       "Example\n"
       "  member add d --peer-urls http://10.0.0.4:2380 --learner";
   add->run = [options](Context& context) { return Add(context, *options); };
@@ -159,9 +159,9 @@ void AddAdd(Command* member) {
 void AddUpdate(Command* member) {
   const auto peer_urls = std::make_shared<std::string>();
   Command* const update =
-      member->Add("update <member_id>", "Tells a member's new peer URLs");
+      member->Add("update <member_id>", "Updates a member's peer URLs");
   update->flags.Add("peer-urls", peer_urls.get(),
-                    "Where the others will reach it, separated by commas");
+                    "Comma-separated new peer URLs of the member");
   update->notes =
       "Example\n"
       "  member update 8e9e05c52164694d --peer-urls http://10.0.0.4:2380";
@@ -174,7 +174,7 @@ void AddList(Command* member) {
   const auto consistency = std::make_shared<std::string>("l");
   Command* const list = member->Add("list", "Lists all members");
   list->flags.Add("consistency", consistency.get(), {"l", "s"},
-                  "l: as the cluster has agreed; s: as the asked member knows");
+                  "l: linearizable; s: serializable (the member's local view)");
   list->notes =
       "Prints id, status, name, peer URLs, client URLs and whether it is a\n"
       "learner. Example\n"
@@ -187,12 +187,12 @@ void AddList(Command* member) {
 }  // namespace
 
 void AddMember(Command* root) {
-  Command* const member =
-      root->Add("member <command>", "Shows and changes who is in the cluster",
-                Group::kCluster);
+  Command* const member = root->Add(
+      "member <command>", "Manages cluster membership", Group::kCluster);
   AddAdd(member);
   AddList(member);
-  member->Add("promote <member_id>", "Gives a learner its vote")->run = Promote;
+  member->Add("promote <member_id>", "Promotes a learner to a voting member")
+      ->run = Promote;
   member->Add("remove <member_id>", "Removes a member")->run = Remove;
   AddUpdate(member);
 }

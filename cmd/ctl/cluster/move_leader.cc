@@ -39,10 +39,11 @@ line::Outcome MoveLeader(Context& context) {
 }  // namespace
 
 void AddMoveLeader(Command* root) {
-  Command* const move = root->Add("move-leader <member_id>",
-                                  "Has another member lead", Group::kCluster);
+  Command* const move =
+      root->Add("move-leader <member_id>",
+                "Transfers leadership to another member", Group::kCluster);
   move->notes =
-      "The present leader must be among --endpoints. Example\n"
+      "--endpoints must include the current leader. Example\n"
       "  move-leader 8e9e05c52164694d --endpoints a:2379,b:2379,c:2379";
   move->run = MoveLeader;
 }

@@ -92,10 +92,11 @@ void AddElect(Command* root) {
   const auto listen = std::make_shared<bool>(false);
   Command* const elect =
       root->Add("elect <name> [proposal]",
-                "Leads once nobody before it does, until interrupted",
+                "Campaigns in an election and leads until interrupted",
                 Group::kConcurrency);
-  elect->flags.Add("listen,l", listen.get(),
-                   "Print who leads instead, now and from then on");
+  elect->flags.Add(
+      "listen,l", listen.get(),
+      "Observe the election: print the current leader and each new one");
   elect->notes =
       "Prints its own key and proposal when it is elected.\n\n"
       "Examples\n"

@@ -138,21 +138,23 @@ line::Outcome KeepAlive(Context& context, bool once) {
 
 void AddLease(Command* root) {
   Command* const lease =
-      root->Add("lease <command>", "Leases: what holds keys ends with it",
+      root->Add("lease <command>",
+                "Manages leases, which delete their keys when they expire",
                 Group::kConcurrency);
-  lease->Add("grant <ttl>", "Makes a lease of so many seconds")->run = Grant;
-  lease->Add("revoke <id>", "Ends a lease, and the keys that it holds")->run =
+  lease->Add("grant <ttl>", "Grants a lease with a TTL in seconds")->run =
+      Grant;
+  lease->Add("revoke <id>", "Revokes a lease and deletes its keys")->run =
       Revoke;
   const auto keys = std::make_shared<bool>(false);
   Command* const time =
-      lease->Add("timetolive <id>", "Says how long it has to live");
-  time->flags.Add("keys", keys.get(), "And which keys it holds");
+      lease->Add("timetolive <id>", "Shows a lease's remaining TTL");
+  time->flags.Add("keys", keys.get(), "Also list the attached keys");
   time->run = [keys](Context& context) { return TimeToLive(context, *keys); };
   lease->Add("list", "Lists all leases")->run = ListLeases;
   const auto once = std::make_shared<bool>(false);
-  Command* const keep = lease->Add(
-      "keep-alive <id>", "Renews a lease again and again, until interrupted");
-  keep->flags.Add("once", once.get(), "Renew it once");
+  Command* const keep =
+      lease->Add("keep-alive <id>", "Keeps a lease alive until interrupted");
+  keep->flags.Add("once", once.get(), "Renew the lease once and exit");
   keep->run = [once](Context& context) { return KeepAlive(context, *once); };
 }
 

@@ -41,10 +41,11 @@ void AddLock(Command* root) {
                 "Holds a lock until interrupted, or while a program runs",
                 Group::kConcurrency);
   lock->flags.Add("ttl", ttl_seconds.get(),
-                  "Seconds after which it is free if this process dies");
+                  "Seconds until the lock is released if this process dies");
   lock->notes =
-      "Ends with the program's exit status. ETCD_LOCK_KEY is the key that "
-      "stands for\nthe lock, ETCD_LOCK_REV a revision at which it was held.\n\n"
+      "Exits with the program's exit status. The program gets the lock's key "
+      "in\n"
+      "ETCD_LOCK_KEY, and a revision at which it was held in ETCD_LOCK_REV.\n\n"
       "Example\n"
       "  lock backups -- rsync -a /srv backup:";
   lock->run = [ttl_seconds](Context& context) {

@@ -29,9 +29,9 @@ void AddCompaction(Command* root) {
   const auto physical = std::make_shared<bool>(false);
   Command* const compaction =
       root->Add("compaction <revision>",
-                "Forgets the history before a revision", Group::kKeys);
+                "Discards the history before a revision", Group::kKeys);
   compaction->flags.Add("physical", physical.get(),
-                        "Wait until it is gone from the disk");
+                        "Wait until the old revisions are removed from disk");
   compaction->run = [physical](Context& context) {
     return Compact(context, *physical);
   };

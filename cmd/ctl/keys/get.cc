@@ -23,7 +23,7 @@ StatusOr<RangeResponse> GetStream(Context& context,
         etcdserverpb::RangeStreamResponse part;
         if (!part.ParseFromArray(bytes.data(),
                                  static_cast<int>(bytes.size()))) {
-          return DataLossError("a part of the answer is no message");
+          return DataLossError("cannot decode a part of the response");
         }
         whole.MergeFrom(part.range_response());
         return Status::Ok();
@@ -66,7 +66,7 @@ void AddGet(Command* root) {
   get->notes =
       "Examples\n"
       "  get /config --prefix --keys-only\n"
-      "  get a c                             all keys from a on, before c\n"
+      "  get a c                             keys in the range [a, c)\n"
       "  get counter --rev 1200 -w json";
   get->run = [options](Context& context) { return Get(context, *options); };
 }

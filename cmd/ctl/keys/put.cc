@@ -26,8 +26,9 @@ void AddPut(Command* root) {
       "put <key> [value]", "Puts the given key into the store", Group::kKeys);
   AddPutFlags(options.get(), &put->flags);
   put->notes =
-      "Without a value it is read from standard input, all of it. A key or "
-      "value that\nbegins with a dash stands behind \"--\".\n\n"
+      "If the value is omitted, it is read from standard input. Put \"--\" "
+      "before a key\n"
+      "or value that begins with a dash.\n\n"
       "Examples\n"
       "  put greeting hello\n"
       "  put certificate < server.crt\n"

@@ -100,51 +100,50 @@ void SetRange(const Options& options, const std::vector<std::string>& arguments,
 }  // namespace
 
 void AddGetFlags(GetOptions* options, Flags* flags) {
-  flags->Add("prefix", &options->prefix, "All keys that begin so");
+  flags->Add("prefix", &options->prefix, "Get all keys with this prefix");
   flags->Add("from-key", &options->from_key,
-             "All keys that are not before this one");
-  flags->Add("rev", &options->revision, "As it was at this revision");
-  flags->Add("limit", &options->limit, "So many at most");
-  flags->Add("keys-only", &options->keys_only, "Without the values");
+             "Get all keys greater than or equal to the key");
+  flags->Add("rev", &options->revision, "Read at this revision");
+  flags->Add("limit", &options->limit, "Maximum number of keys");
+  flags->Add("keys-only", &options->keys_only, "Get only the keys");
   flags->Add("count-only", &options->count_only,
-             "Only how many there are (-w fields)");
+             "Get only the count (with -w fields)");
   flags->Add("print-value-only", &options->print_value_only,
-             "Without the keys (-w simple)");
+             "Print only the values (with -w simple)");
   flags->Add("order", &options->order, {"ASCEND", "DESCEND"},
              "ASCEND (the default) or DESCEND");
   flags->Add("sort-by", &options->sort_by,
              {"CREATE", "KEY", "MODIFY", "VALUE", "VERSION"},
              "CREATE, KEY, MODIFY, VALUE or VERSION");
-  flags->Add("consistency", &options->consistency, {"l", "s"},
-             "l: linearizable, the latest; s: serializable, what the member "
-             "that is asked has");
+  flags->Add(
+      "consistency", &options->consistency, {"l", "s"},
+      "l: linearizable; s: serializable (local to the member, may be stale)");
   flags->Add("min-create-rev", &options->min_create_revision,
-             "Made at this revision or later");
+             "Minimum create revision");
   flags->Add("max-create-rev", &options->max_create_revision,
-             "Made at this revision or before");
+             "Maximum create revision");
   flags->Add("min-mod-rev", &options->min_mod_revision,
-             "Changed at this revision or later");
+             "Minimum modification revision");
   flags->Add("max-mod-rev", &options->max_mod_revision,
-             "Changed at this revision or before");
+             "Maximum modification revision");
   flags->Add("stream", &options->stream,
-             "Ask for the answer in parts, which servers of 3.7 have");
+             "Stream the response in chunks (needs a 3.7 server)");
 }
 
 void AddPutFlags(PutOptions* options, Flags* flags) {
   flags->Add("lease", &options->lease,
-             "Hexadecimal id of the lease that the key ends with");
-  flags->Add("prev-kv", &options->prev_kv, "Print what was there before");
-  flags->Add("ignore-value", &options->ignore_value, "Keep the value it has");
-  flags->Add("ignore-lease", &options->ignore_lease, "Keep the lease it has");
+             "ID of the lease to attach, in hexadecimal");
+  flags->Add("prev-kv", &options->prev_kv, "Print the previous key-value pair");
+  flags->Add("ignore-value", &options->ignore_value, "Keep the current value");
+  flags->Add("ignore-lease", &options->ignore_lease, "Keep the current lease");
 }
 
 void AddDelFlags(DelOptions* options, Flags* flags) {
-  flags->Add("prefix", &options->prefix, "All keys that begin so");
+  flags->Add("prefix", &options->prefix, "Delete all keys with this prefix");
   flags->Add("from-key", &options->from_key,
-             "All keys that are not before this one");
-  flags->Add("prev-kv", &options->prev_kv, "Print what is deleted");
-  flags->Add("range", &options->range,
-             "range_end is meant: without this, the command waits 2 s");
+             "Delete all keys greater than or equal to the key");
+  flags->Add("prev-kv", &options->prev_kv, "Print the deleted key-value pairs");
+  flags->Add("range", &options->range, "Delete a range without the 2 s delay");
 }
 
 line::Outcome MakeGet(const GetOptions& options,

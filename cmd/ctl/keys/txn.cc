@@ -139,15 +139,15 @@ void AddTxn(Command* root) {
   const auto interactive = std::make_shared<bool>(false);
   Command* const txn = root->Add(
       "txn", "Processes several requests in one transaction", Group::kKeys);
-  txn->flags.Add("interactive,i", interactive.get(), "Say what comes next");
+  txn->flags.Add("interactive,i", interactive.get(), "Prompt for each block");
   txn->notes =
-      "Reads three blocks of lines, each with an empty line at its end: what "
-      "must hold,\nwhat is done then, and what is done otherwise. Conditions "
-      "are on mod, create,\nversion, value and lease, with = != > <.\n\n"
-      "  mod(\"key1\") > \"0\"\n"
-      "\n"
-      "  put key1 \"overwrote key1\"\n"
-      "\n"
+      "Reads three blocks, each ended by an empty line: comparisons, requests "
+      "to run if\n"
+      "they all succeed, and requests to run otherwise. Compare mod, create, "
+      "version,\n"
+      "value or lease with = != > <.\n\n"
+      "  mod(\"key1\") > \"0\"\n\n"
+      "  put key1 \"overwrote key1\"\n\n"
       "  put key1 \"created key1\"\n"
       "  put key2 'some extra key'\n"
       "  <an empty line>";

@@ -244,7 +244,7 @@ StatusOr<Compare> ParseCompare(const std::string& line) {
     known = true;
   }
   if (!known) {
-    return Malformed(line, " (" + operation + " is none of = != > <)");
+    return Malformed(line, " (" + operation + " is not one of = != > <)");
   }
   if (!SetValue(*value, &compare).ok()) {
     return InvalidArgumentError("invalid txn compare request: " + line);

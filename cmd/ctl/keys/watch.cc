@@ -188,10 +188,10 @@ void AddWatch(Command* root) {
                 Group::kKeys);
   AddWatchFlags(options.get(), &watch->flags);
   watch->notes =
-      "It goes on until it is interrupted, also when the connection was lost "
-      "meanwhile.\nA program runs once for each event, which its variables "
-      "ETCD_WATCH_EVENT_TYPE,\nETCD_WATCH_KEY, ETCD_WATCH_VALUE and "
-      "ETCD_WATCH_REVISION tell.\n\n"
+      "Runs until interrupted, and resumes after a lost connection. A program, "
+      "if\n"
+      "given, runs once per event with ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY,\n"
+      "ETCD_WATCH_VALUE and ETCD_WATCH_REVISION set.\n\n"
       "Examples\n"
       "  watch /config --prefix --rev 1200\n"
       "  watch /config/dns -- systemctl reload named";

@@ -14,14 +14,16 @@ Status BadNumber(const std::string& why) {
 }  // namespace
 
 void AddWatchFlags(WatchOptions* options, Flags* flags) {
-  flags->Add("prefix", &options->prefix, "All keys that begin so");
+  flags->Add("prefix", &options->prefix, "Watch all keys with this prefix");
   flags->Add("rev", &options->revision,
-             "From this revision on, also one that is past");
-  flags->Add("prev-kv", &options->prev_kv, "With what was there before");
+             "Start at this revision, which may be in the past");
+  flags->Add("prev-kv", &options->prev_kv,
+             "Also print the previous key-value pair");
   flags->Add("progress-notify", &options->progress_notify,
-             "Say now and then how far it is, when nothing changes");
+             "Print periodic progress notifications while idle");
   flags->Add("interactive,i", &options->interactive,
-             "Read lines: watch [options] <key> [range_end], progress");
+             "Read commands from standard input: watch [options] <key> "
+             "[range_end], progress");
 }
 
 StatusOr<WatchWords> ReadWatchWords(const WatchOptions& options,

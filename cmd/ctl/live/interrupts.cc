@@ -41,8 +41,8 @@ void OnSignal(int /*signal*/) { Wake(kSignal); }
 
 Interrupts::Interrupts(std::function<void()> on_interrupt)
     : on_interrupt_(std::move(on_interrupt)) {
-  CHECK(wake_pipe[0] == -1) << "two Interrupts at a time";
-  CHECK(pipe2(wake_pipe, O_CLOEXEC) == 0) << "no pipe for signals";
+  CHECK(wake_pipe[0] == -1) << "only one Interrupts may exist at a time";
+  CHECK(pipe2(wake_pipe, O_CLOEXEC) == 0) << "cannot create the signal pipe";
   thread_ = std::thread([this] {
     char why = 0;
     while (read(wake_pipe[0], &why, 1) < 0 && errno == EINTR) {

@@ -73,7 +73,7 @@ Output::Output(const OutputOptions& options) : options_(options) {}
 void Output::Say(std::string_view line) { out() << line << "\n"; }
 
 void Output::PrintValuesOnly() {
-  CHECK(false) << "only the format simple can print values alone";
+  CHECK(false) << "only the simple format can print values without keys";
 }
 
 Status Output::Refuse() {

@@ -237,13 +237,13 @@ void AddOne(Command* check, const std::string& name, const std::string& about,
   options->prefix = prefix;
   Command* const command = check->Add(name, about);
   command->flags.Add("load", &options->load, {"s", "m", "l", "xl"},
-                     "How much: s, m, l or xl");
+                     "Workload size: s, m, l or xl");
   command->flags.Add("prefix", &options->prefix,
-                     "Its keys begin so, and are deleted at the end");
+                     "Prefix of the test keys, which are deleted afterwards");
   command->flags.Add("auto-compact", &options->auto_compact,
-                     "Compact the history then");
+                     "Compact the history after the test");
   command->flags.Add("auto-defrag", &options->auto_defrag,
-                     "And defragment the members at --endpoints");
+                     "Defragment the members in --endpoints after the test");
   command->run = [options, run](Context& context) {
     return run(context, *options);
   };
@@ -253,11 +253,11 @@ void AddOne(Command* check, const std::string& name, const std::string& about,
 
 void AddCheck(Command* root) {
   Command* const check = root->Add(
-      "check <command>", "Tries what a cluster can bear", Group::kTools);
-  AddOne(check, "perf",
-         "Whether it takes so many writes a second, for a minute",
+      "check <command>", "Runs load tests against a cluster", Group::kTools);
+  AddOne(check, "perf", "Checks write throughput and latency for one minute",
          "/etcdctl-check-perf/", CheckPerf);
-  AddOne(check, "datascale", "How much memory the first member needs for keys",
+  AddOne(check, "datascale",
+         "Measures the first endpoint's memory use for a workload",
          "/etcdctl-check-datascale/", CheckDatascale);
 }
 

@@ -19,14 +19,14 @@ line::Outcome ListContexts(Context& context) {
   if (context.contexts.contexts.empty()) {
     *context.err << "There are no contexts in " << context.contexts.path
                  << ". \"" << context.program
-                 << " context --help\" shows how it is written.\n";
+                 << " context --help\" shows the file format.\n";
   }
   return {};
 }
 
 line::Outcome Use(Context& context) {
   if (context.arguments.size() > 1) {
-    return line::Outcome::BadArguments("context use takes one name, or none");
+    return line::Outcome::BadArguments("context use takes at most one name");
   }
   const std::string name =
       context.arguments.empty() ? "" : context.arguments[0];
@@ -41,11 +41,11 @@ line::Outcome Use(Context& context) {
 
 void AddContext(Command* root) {
   Command* const family =
-      root->Add("context <command>", "Clusters by name, in a file of yours",
+      root->Add("context <command>", "Manages named sets of connection options",
                 Group::kTools);
   family->notes =
-      "A context is a set of the options that all commands have. They stand in "
-      "\n~/.config/stratactl.yaml, or where STRATACTL_CONFIG says:\n\n"
+      "A context is a named set of global options. Contexts are stored in\n"
+      "~/.config/stratactl.yaml, or in the file named by STRATACTL_CONFIG:\n\n"
       "  contexts:\n"
       "    production:\n"
       "      endpoints: [https://10.0.0.1:2379, https://10.0.0.2:2379]\n"
@@ -54,15 +54,14 @@ void AddContext(Command* root) {
       "    laptop:\n"
       "      endpoints: [http://127.0.0.1:2379]\n\n"
       "Paths may begin with ~/ or be relative to this file.\n"
-      "Options and variables of a command go before them. --context takes "
-      "another one\nfor one command.";
-  Command* const list = family->Add("list", "Lists them");
+      "Flags and environment variables override the context. --context "
+      "selects\n"
+      "another context for one command.";
+  Command* const list = family->Add("list", "Lists the contexts");
   list->offline = true;
   list->run = ListContexts;
-  Command* const use =
-      family->Add("use [name]",
-                  "Takes one for all commands from now on; without a name, "
-                  "none");
+  Command* const use = family->Add(
+      "use [name]", "Sets the current context; without a name, clears it");
   use->offline = true;
   use->run = Use;
 }

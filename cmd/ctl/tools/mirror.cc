@@ -233,27 +233,28 @@ void AddMakeMirror(Command* root) {
   const auto options = std::make_shared<MirrorOptions>();
   Command* const mirror = root->Add(
       "make-mirror <endpoint>",
-      "Copies keys to another cluster, and then each change", Group::kTools);
+      "Mirrors keys and their changes to another cluster", Group::kTools);
   Flags* const flags = &mirror->flags;
-  flags->Add("prefix", &options->prefix, "Only keys that begin so");
+  flags->Add("prefix", &options->prefix, "Mirror only keys with this prefix");
   flags->Add("dest-prefix", &options->dest_prefix,
-             "There they begin so instead");
+             "Replace the prefix with this one at the destination");
   flags->Add("no-dest-prefix", &options->no_dest_prefix,
-             "There they are without the prefix");
+             "Remove the prefix at the destination");
   flags->Add("rev", &options->revision,
-             "Copy changes from this revision on, and not what was before");
+             "Mirror changes from this revision, without the initial copy");
   flags->Add("max-txn-ops", &options->max_txn_ops,
-             "Changes in one transaction there");
-  flags->Add("dest-cacert", &options->cacert, "As --cacert, for there");
-  flags->Add("dest-cert", &options->cert, "As --cert");
-  flags->Add("dest-key", &options->key, "As --key");
+             "Maximum operations per transaction at the destination");
+  flags->Add("dest-cacert", &options->cacert, "--cacert for the destination");
+  flags->Add("dest-cert", &options->cert, "--cert for the destination");
+  flags->Add("dest-key", &options->key, "--key for the destination");
   flags->Add("dest-insecure-transport", &options->insecure_transport,
-             "As --insecure-transport");
-  flags->Add("dest-user", &options->user, "As --user");
-  flags->Add("dest-password", &options->password, "As --password");
+             "--insecure-transport for the destination");
+  flags->Add("dest-user", &options->user, "--user for the destination");
+  flags->Add("dest-password", &options->password,
+             "--password for the destination");
   mirror->notes =
-      "Goes on until it is interrupted, and says every 30 s how many keys it "
-      "has copied.\n\n"
+      "Runs until interrupted, and prints the number of keys copied every 30 "
+      "s.\n\n"
       "Example\n"
       "  make-mirror https://backup.example.com:2379 --dest-cacert ca.crt";
   mirror->run = [options](Context& context) {

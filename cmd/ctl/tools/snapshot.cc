@@ -61,10 +61,10 @@ line::Outcome Restore(Context& context, server::RestoreOptions* options) {
 void AddSnapshotRestore(Command* snapshot) {
   const auto options = std::make_shared<utl::RestoreArguments>();
   Command* const restore = snapshot->Add(
-      "restore <file>", "Makes a member's data directory from such a file");
+      "restore <file>", "Restores a snapshot file to a new data directory");
   utl::AddRestoreFlags(options.get(), &restore->flags);
   restore->notes =
-      "Each member of the new cluster is made from the same file, on its own "
+      "Restore every member of the new cluster from the same file, on its own "
       "machine.\n\n"
       "Example\n"
       "  snapshot restore backup.db --name m1 --data-dir m1.etcd \\\n"
@@ -79,18 +79,20 @@ void AddSnapshotRestore(Command* snapshot) {
 }  // namespace
 
 void AddSnapshot(Command* root) {
-  Command* const snapshot = root->Add(
-      "snapshot <command>", "Backups: save, look at, restore", Group::kTools);
-  Command* const save =
-      snapshot->Add("save <file>", "Saves all that a member has to a file");
+  Command* const snapshot =
+      root->Add("snapshot <command>", "Saves, inspects and restores backups",
+                Group::kTools);
+  Command* const save = snapshot->Add(
+      "save <file>", "Saves a snapshot of a member's database to a file");
   save->notes =
-      "Of one member: --endpoints has one. The file is checked before it gets "
-      "its name.\n\n"
+      "--endpoints must name one member. The file is verified before it is "
+      "renamed\n"
+      "into place.\n\n"
       "Example\n"
       "  snapshot save backup.db --endpoints http://10.0.0.1:2379";
   save->run = SaveSnapshot;
-  Command* const status =
-      snapshot->Add("status <file>", "Says what is in such a file");
+  Command* const status = snapshot->Add(
+      "status <file>", "Shows a snapshot file's hash, revision and size");
   status->offline = true;
   status->run = ShowStatus;
   AddSnapshotRestore(snapshot);

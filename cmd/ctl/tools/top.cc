@@ -170,15 +170,16 @@ line::Outcome RunTop(Context& context, const TopOptions& options) {
 
 void AddTop(Command* root) {
   const auto options = std::make_shared<TopOptions>();
-  Command* const top = root->Add(
-      "top", "Shows what the members do, again and again", Group::kTools);
-  top->flags.Add("interval", &options->interval, "Between two looks");
-  top->flags.Add("count", &options->count, "So many looks (0: no end)");
+  Command* const top =
+      root->Add("top", "Shows live member statistics", Group::kTools);
+  top->flags.Add("interval", &options->interval, "Time between updates");
+  top->flags.Add("count", &options->count, "Number of updates (0: no limit)");
   top->flags.Add("cluster", &options->cluster,
-                 "All members, and not only those of --endpoints");
+                 "Show all members of the cluster, not only --endpoints");
   top->notes =
-      "DB is what is in use of the db file. FILES are open ones, of which each "
-      "connection is\none.";
+      "DB is the space in use in the db file. FILES counts open file "
+      "descriptors,\n"
+      "including connections.";
   top->run = [options](Context& context) { return RunTop(context, *options); };
 }
 

@@ -19,7 +19,7 @@ StatusOr<Options> SplitOptions(const std::vector<std::string>& parts) {
   for (size_t i = 1; i < parts.size(); ++i) {
     const size_t equals = parts[i].find('=');
     if (equals == std::string::npos) {
-      return InvalidArgumentError("each option is NAME=VALUE, not " +
+      return InvalidArgumentError("each option must be NAME=VALUE, not " +
                                   text::Quoted(parts[i]));
     }
     const std::string name = Trimmed(parts[i].substr(0, equals));
@@ -49,7 +49,8 @@ StatusOr<server::JwtOptions> ParseJwt(Options options,
     jwt.ttl = *parsed;
   }
   for (const auto& [name, value] : options) {
-    warnings->push_back("--auth-token: " + name + " is no option of jwt");
+    warnings->push_back("--auth-token: " + name +
+                        " is not a jwt option and is ignored");
   }
   return jwt;
 }
@@ -61,7 +62,7 @@ Status ParseToken(const std::string& value, server::AuthOptions* auth,
   auth->jwt.reset();
   if (kind == "simple") return Status::Ok();
   if (kind != "jwt") {
-    return InvalidArgumentError("simple or jwt,... is expected, not " +
+    return InvalidArgumentError("expected simple or jwt,..., not " +
                                 text::Quoted(kind));
   }
   ASSIGN_OR_RETURN(Options options, SplitOptions(parts));
@@ -86,8 +87,7 @@ Status ParseCost(const std::string& value, int* cost,
   *cost = valid ? static_cast<int>(number) : server::kDefaultBcryptCost;
   if (!valid) {
     warnings->push_back("--bcrypt-cost=" + value +
-                        " is not between 4 and 31: "
-                        "it is 10");
+                        " is not between 4 and 31; using 10");
   }
   return Status::Ok();
 }

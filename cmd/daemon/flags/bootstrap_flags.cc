@@ -15,8 +15,8 @@ void AddBootstrapFlags(BootstrapFlags* target, line::Flags* flags) {
   flags->Add("discovery-srv-name", &target->srv_name,
              "Suffix after _etcd-server- in the SRV record names.");
   flags->Add("discovery-dns-servers", &target->dns_servers,
-             "Strata's own: DNS servers for SRV discovery, as "
-             "host:port,...; the system's if not given.");
+             "Strata only: DNS servers for SRV discovery, as host:port,... "
+             "(default: the system's).");
   flags->Add("discovery-token", &v3->token,
              "Token under which a new cluster's members register in "
              "the discovery cluster.");

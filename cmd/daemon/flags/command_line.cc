@@ -23,26 +23,26 @@ namespace strata::daemon {
 namespace {
 
 constexpr std::string_view kIntroduction =
-    R"(Strata: a durable, revision-keyed store that speaks etcd's v3 API and keeps
-etcd's data directory.
+    R"(Strata: a durable, replicated key-value store, compatible with etcd's v3 API
+and data directory.
 
 Usage:
 
   stratad [flags]
-    Serve the store in --data-dir to etcd's clients.
+    Run a member that serves the store in --data-dir.
 
   stratad gateway start [flags], stratad grpc-proxy start [flags]
-    Stand between clients and a cluster; --help after "start" has the flags.
+    Run a TCP or gRPC proxy for a cluster; add --help to list its flags.
 
   stratad --version
-    Show the versions of strata and of the etcd it stands in for.
+    Show the Strata version and the etcd version that it reports.
 
   stratad -h | --help
-    Show this.
+    Show this help.
 
 Flags and their environment variables are etcd's: --data-dir is ETCD_DATA_DIR.
-A flag wins over its variable. A number of bytes may have a unit: 8GB and 512M
-are powers of 1000, 8GiB and 512Mi powers of 1024. For a first try:
+A flag overrides its variable. A size may have a unit: 8GB and 512M are powers
+of 1000, 8GiB and 512Mi powers of 1024. To get started:
 
   stratad --data-dir /tmp/strata
   etcdctl put greeting hello
@@ -79,37 +79,36 @@ void AddGrpcFlags(rpc::GrpcServerOptions* grpc, line::Flags* flags) {
   flags->Add("max-concurrent-streams", &grpc->max_concurrent_streams,
              "Maximum concurrent streams per connection.");
   flags->Add("grpc-keepalive-min-time", &grpc->keepalive_min_time,
-             "Clients that ping more often are closed.");
+             "Minimum interval between a client's pings; clients that ping "
+             "more often are disconnected.");
   flags
       ->Add("grpc-keepalive-interval", &grpc->keepalive_interval,
-            "How often clients are pinged (0: never).")
+            "Interval between pings to clients (0: never).")
       ->shown_default = "2h";
   flags->Add("grpc-keepalive-timeout", &grpc->keepalive_timeout,
              "Time to wait for a ping response before disconnecting.");
   flags
       ->AddSize("grpc-memory-bytes", &grpc->memory_bytes,
-                "Strata's own: total memory for requests and responses, of "
-                "gRPC and JSON, above which requests are refused. One "
-                "response may take three quarters of it, and counts four "
-                "times as JSON (0: no limit).")
+                "Strata only: memory limit for gRPC and JSON requests and "
+                "responses. One response may use three quarters of it, and a "
+                "JSON response counts four times its size (0: no limit).")
       ->shown_default = "a quarter of the memory limit";
   flags->Add("grpc-threads", &grpc->threads,
-             "Strata's own: threads that serve calls; by default "
-             "one for every two processors.");
+             "Strata only: request threads (default: one per two CPU cores).");
   flags->Add("idle-poll-time", &grpc->idle_poll_time,
-             "Strata's own: how long two processors poll rather than "
-             "sleep after a request (0: never). Spends idle processor "
-             "time to lower a single client's latency.");
+             "Strata only: how long two threads busy-poll after a request "
+             "before they sleep (0: never). Uses idle CPU time to lower a "
+             "single client's latency.");
 }
 
 // The name is sent to other members in messages that require UTF-8.
 void AddName(StratadOptions* options, line::Flags* flags) {
   std::string* const name = &options->node.name;
-  flags->Add("name", name, "Human-readable name.")->set =
+  flags->Add("name", name, "Human-readable name of this member.")->set =
       [=](const std::string& value) {
         *name = text::ToUtf8(value);
         if (*name != value) {
-          options->warnings.push_back("--name is not in UTF-8: " + *name);
+          options->warnings.push_back("--name is not valid UTF-8: " + *name);
         }
         return Status::Ok();
       };
@@ -132,35 +131,36 @@ void AddMemberFlags(StratadOptions* options, line::Flags* flags) {
   AddName(options, flags);
   flags
       ->Add("data-dir", &node->data_dir,
-            "Directory of the data; made if missing.")
+            "Path of the data directory; created if missing.")
       ->shown_default = "${name}.etcd";
-  flags->Add("wal-dir", &node->wal_dir,
-             "Directory of the log, if not inside --data-dir.");
+  flags->Add(
+      "wal-dir", &node->wal_dir,
+      "Path of the write-ahead log (WAL) directory, if not inside --data-dir.");
   flags->Add("snapshot-count", &node->snapshot_count,
              "Log entries between raft snapshots (0: the default).");
   flags->AddSize(
       "snapshot-bytes", &node->snapshot_bytes,
-      "Strata's own: maximum log bytes between raft snapshots (0: no limit).");
+      "Strata only: maximum log bytes between raft snapshots (0: no limit).");
   for (const char* flag :
        {"experimental-snapshot-catch-up-entries",
         "experimental-snapshot-catchup-entries", "snapshot-catchup-entries"}) {
     flags->Add(flag, &node->snapshot_catch_up_entries,
-               "Log entries kept behind a raft snapshot, for "
-               "followers that are slow.");
+               "Log entries kept after a raft snapshot so that slow followers "
+               "can catch up.");
   }
   AddUrls("listen-client-urls", &options->listen_client_urls,
           "Comma-separated URLs to serve clients on: gRPC, and "
           "HTTP unless --listen-client-http-urls is given.",
           flags);
   AddUrls("listen-client-http-urls", &options->listen_client_http_urls,
-          "URLs for HTTP alone, which the client URLs then do not "
-          "serve.",
+          "URLs that serve only HTTP; the client URLs then serve only gRPC.",
           flags);
   AddUrls("listen-metrics-urls", &options->listen_metrics_urls,
           "Additional URLs that serve only /metrics and /health.", flags);
   flags->Add("max-snapshots", &node->max_snapshots,
-             "Snapshot files kept (0 is all).");
-  flags->Add("max-wals", &node->max_wals, "Log files kept (0 is all).");
+             "Maximum number of snapshot files to keep (0: no limit).");
+  flags->Add("max-wals", &node->max_wals,
+             "Maximum number of WAL files to keep (0: no limit).");
   flags->Add("max-txn-ops", &options->kv.max_txn_ops,
              "Maximum number of operations in a transaction.");
   for (const char* flag : {"experimental-watch-progress-notify-interval",
@@ -171,7 +171,8 @@ void AddMemberFlags(StratadOptions* options, line::Flags* flags) {
         ->shown_default = "10m";
   }
   flags->Add("socket-reuse-port", &options->reuse_port,
-             "Let other processes listen on our ports too.");
+             "Set SO_REUSEPORT, so that other processes can listen on the same "
+             "ports.");
   flags->AddCustom(
       "feature-gates", "",
       "Comma-separated NAME=true or NAME=false. InitialCorruptCheck, "
@@ -181,9 +182,9 @@ void AddMemberFlags(StratadOptions* options, line::Flags* flags) {
         return TakeFeatureGates(value, options);
       });
   flags->Add("memory-mlock", &node->btree.mlock,
-             "Keep the backend's pages in memory.");
+             "Lock the backend's pages in memory.");
   flags->Add("experimental-memory-mlock", &node->btree.mlock,
-             "etcd 3.5's name of --memory-mlock.");
+             "etcd 3.5's name for --memory-mlock.");
 }
 
 // Like OneOf, but as in etcd an unknown word selects the default, `usual`.
@@ -196,7 +197,8 @@ void AddWord(const std::string& name, Value* target, const std::string& usual,
     const bool known = choices.contains(value);
     *target = choices.at(known ? value : usual);
     if (!known && !value.empty()) {
-      warnings->push_back("--" + name + "=" + value + " is taken for " + usual);
+      warnings->push_back("--" + name + "=" + value +
+                          " is not recognized; using " + usual);
     }
     return Status::Ok();
   });
@@ -223,7 +225,8 @@ Status TakeMilliseconds(uint64_t count, Duration* duration) {
 Status TakePageSize(uint64_t bytes, BtreeOptions* btree) {
   if (bytes != 0 && (!std::has_single_bit(bytes) || bytes < kMinPageBytes ||
                      bytes > kMaxPageBytes)) {
-    return InvalidArgumentError("not 0 or a power of two from 1024 to 65536");
+    return InvalidArgumentError(
+        "must be 0 or a power of two from 1024 to 65536");
   }
   btree->page_size = static_cast<uint32_t>(bytes);
   return Status::Ok();
@@ -231,14 +234,14 @@ Status TakePageSize(uint64_t bytes, BtreeOptions* btree) {
 
 Status TakeFillPercent(uint64_t percent, BtreeOptions* btree) {
   if (percent < 10 || percent > 100) {
-    return InvalidArgumentError("not from 10 to 100");
+    return InvalidArgumentError("must be from 10 to 100");
   }
   btree->fill_fraction = static_cast<double>(percent) / 100;
   return Status::Ok();
 }
 
 Status TakeShrinkPercent(uint64_t percent, ShrinkOptions* shrink) {
-  if (percent > 100) return InvalidArgumentError("not from 0 to 100");
+  if (percent > 100) return InvalidArgumentError("must be from 0 to 100");
   shrink->free_fraction = percent == 0 ? 1 : static_cast<double>(percent) / 100;
   return Status::Ok();
 }
@@ -247,54 +250,55 @@ Status TakeShrinkPercent(uint64_t percent, ShrinkOptions* shrink) {
 void AddBtreeFlags(server::NodeOptions* node, line::Flags* flags) {
   BtreeOptions* const btree = &node->btree;
   flags->Add("backend-freelist-sync", &btree->freelist_sync,
-             "Strata's own: store the freelist in each commit, so "
-             "that startup need not scan for free pages.");
-  WithByteUnits(AddChecked(
-      "backend-page-size", btree, "0",
-      "Strata's own: page size of a new file in bytes (0: the system's).",
-      TakePageSize, flags));
+             "Strata only: store the freelist in each commit, so that startup "
+             "need not scan for free pages.");
+  WithByteUnits(AddChecked("backend-page-size", btree, "0",
+                           "Strata only: page size of a new database file in "
+                           "bytes (0: the system's).",
+                           TakePageSize, flags));
   AddChecked("backend-fill-percent", btree, "100",
-             "Strata's own: how full the pages of a split are, 10 to 100.",
+             "Strata only: percentage to which pages are filled when they "
+             "split, 10 to 100.",
              TakeFillPercent, flags);
   flags->AddSize("backend-initial-mmap-size", &btree->initial_mmap_bytes,
-                 "Strata's own: address space reserved for the file to "
-                 "grow into; takes no memory.");
+                 "Strata only: address space reserved for the database file to "
+                 "grow into; uses no memory.");
   flags->AddCustom(
       "backend-mmap-populate", "off",
-      "Strata's own: read the file in at start: on, off, or "
-      "auto, if it is at most half of the free memory.",
+      "Strata only: preload the database file at startup: on, off, or auto (if "
+      "it fits in half of the available memory).",
       line::Store(&btree->mmap_populate,
                   OneOf<MmapPopulate>({{"off", MmapPopulate::kOff},
                                        {"on", MmapPopulate::kOn},
                                        {"auto", MmapPopulate::kAuto}})));
   ShrinkOptions* const shrink = &node->shrink;
   AddChecked("backend-auto-shrink-percent", shrink, "30",
-             "Strata's own: shrink the file when this percentage "
-             "of it is free (0: only on Defragment).",
+             "Strata only: shrink the database file when this percentage of it "
+             "is free (0: only on Defragment).",
              TakeShrinkPercent, flags);
   flags->AddSize("backend-auto-shrink-bytes", &shrink->free_bytes,
-                 "Strata's own: minimum free bytes for an automatic shrink.");
+                 "Strata only: minimum free bytes for an automatic shrink.");
 }
 
 void AddBackendFlags(StratadOptions* options, line::Flags* flags) {
   server::NodeOptions* const node = &options->node;
   flags->Group("Backend");
   flags->Add("backend-batch-interval", &node->batch_interval,
-             "Time after which changes go to the backend.");
+             "Maximum time before changes are flushed to the backend.");
   line::Flag* const batch_limit =
       flags->Add("backend-batch-limit", &node->batch_changes,
-                 "Number of changes that triggers a write to the backend.");
+                 "Number of changes that triggers a flush to the backend.");
   // As in etcd, a negative limit writes after every change.
   batch_limit->set = [exact = batch_limit->set](const std::string& value) {
     const auto number = line::ParseSigned(value);
     return exact(number.ok() && *number < 0 ? "1" : value);
   };
   flags->AddSize("quota-backend-bytes", &node->quota_backend_bytes,
-                 "Live data above this raise the NOSPACE alarm (0: 2 "
-                 "GiB, negative: no limit).");
-  flags->Add("auto-compaction-mode", &options->compaction_mode,
-             "periodic or revision: what auto-compaction-retention "
-             "counts.");
+                 "Raise the NOSPACE alarm when live data exceeds this size (0: "
+                 "2 GiB, negative: no limit).");
+  flags->Add(
+      "auto-compaction-mode", &options->compaction_mode,
+      "How --auto-compaction-retention is interpreted: periodic or revision.");
   flags->Add("auto-compaction-retention", &options->compaction_retention,
              "History that auto-compaction keeps: hours or a duration "
              "(8, 90m), or a number of revisions; 0 keeps all.");
@@ -302,26 +306,25 @@ void AddBackendFlags(StratadOptions* options, line::Flags* flags) {
                            "backend-bbolt-freelist-type"}) {
     AddWord(flag, &node->btree.freelist_type, "map",
             {{"map", FreelistType::kMap}, {"array", FreelistType::kArray}},
-            "How free pages are kept in memory: map or array.",
-            &options->warnings, flags);
+            "In-memory freelist type: map or array.", &options->warnings,
+            flags);
   }
   for (const char* flag : {"experimental-bootstrap-defrag-threshold-megabytes",
                            "bootstrap-defrag-threshold-megabytes"}) {
     flags->Add(flag, &options->defrag_at_start_megabytes,
-               "Shrink the file at startup if this many megabytes "
-               "of it are free (0: never).");
+               "Shrink the database file at startup if at least this many "
+               "megabytes are free (0: never).");
   }
   flags->AddSize("scrub-bytes-per-second", &node->scrub.bytes_per_second,
-                 "Strata's own: how fast the backend's checksums are "
-                 "checked in the background; 0: not at all.");
-  flags->Add(
-      "scrub-pause", &node->scrub.pause,
-      "Strata's own: pause between background checksum passes over the file.");
+                 "Strata only: rate at which the backend's checksums are "
+                 "verified in the background (0: disabled).");
+  flags->Add("scrub-pause", &node->scrub.pause,
+             "Strata only: pause between background checksum passes.");
   AddBtreeFlags(node, flags);
   flags->AddCustom(
       "backend", "btree",
-      "Strata's own: btree, etcd's file format; leveldb, which etcd cannot "
-      "read; or mem, which keeps only the log on disk.",
+      "Strata only: storage backend: btree (etcd's file format), leveldb "
+      "(which etcd cannot read) or mem (only the WAL is on disk).",
       line::Store(&node->backend,
                   OneOf<BackendKind>({{"btree", BackendKind::kBtree},
                                       {"leveldb", BackendKind::kLevelDb},
@@ -332,14 +335,14 @@ void AddClusteringFlags(StratadOptions* options, line::Flags* flags) {
   server::NodeOptions* const node = &options->node;
   flags->Group("Clustering");
   AddUrls("initial-advertise-peer-urls", &node->initial_advertise_peer_urls,
-          "Peer URLs of a new member; they determine its id.", flags);
+          "Peer URLs that a new member advertises; they determine its ID.",
+          flags);
   flags->AddCustom(
       "initial-cluster", "",
       "Initial members, as name=url,...; by default only this member.",
       line::Store(&node->initial_cluster, TidyInitialCluster));
   flags->Add("initial-cluster-token", &node->initial_cluster_token,
-             "Makes the ids of one new cluster differ from "
-             "another's.");
+             "Token that makes a new cluster's cluster and member IDs unique.");
   flags->AddCustom(
       "initial-cluster-state", "new",
       "new, or existing to join a cluster that has added this "
@@ -348,45 +351,44 @@ void AddClusteringFlags(StratadOptions* options, line::Flags* flags) {
                   OneOf<bool>({{"new", false}, {"existing", true}})));
   AddBootstrapFlags(&options->bootstrap, flags);
   AddUrls("advertise-client-urls", &node->advertise_client_urls,
-          "Client URLs that this member tells others.", flags);
+          "Client URLs that this member advertises.", flags);
   AddUrls("listen-peer-urls", &options->listen_peer_urls,
-          "Comma-separated URLs to serve other members on. Without this or "
-          "--initial-cluster, the member runs alone and opens no peer port.",
+          "Comma-separated URLs to listen on for peer traffic. Without this or "
+          "--initial-cluster, the member runs as a single node and opens no "
+          "peer port.",
           flags);
   AddChecked("heartbeat-interval", &node->heartbeat_interval, "100",
              "Milliseconds between a leader's heartbeats.", TakeMilliseconds,
              flags);
   AddChecked("election-timeout", &node->election_timeout, "1000",
-             "Milliseconds without a leader until a member "
-             "campaigns, and up to twice that.",
+             "Milliseconds without a heartbeat before a follower starts an "
+             "election; randomized up to twice this value.",
              TakeMilliseconds, flags);
   flags->Add("initial-election-tick-advance",
              &node->initial_election_tick_advance,
-             "At a start, hold an election soon if there are enough "
-             "members and no leader.");
+             "Shorten the first election timeout at startup if enough members "
+             "are up and there is no leader.");
   flags->Add("pre-vote", &node->pre_vote,
-             "Ask whether an election can be won before holding "
-             "it.");
+             "Run raft's pre-vote phase, so that a rejoining member does not "
+             "disrupt the cluster.");
   flags->Add("strict-reconfig-check", &node->strict_reconfig_check,
-             "Refuse changes of members that could cost the "
-             "quorum.");
+             "Reject membership changes that could cause a loss of quorum.");
   flags->Add("max-learners", &node->max_learners,
              "Maximum number of learners; use the same value on all members.");
   for (const char* flag :
        {"experimental-downgrade-check-time", "downgrade-check-time"}) {
     flags->Add(flag, &node->downgrade_check_period,
-               "How often the leader looks at the members' "
-               "versions.");
+               "Interval at which the leader checks the members' versions.");
   }
   flags->Add("auto-promote-learners", &node->auto_promote_learners,
-             "Strata's own: as the leader, make a learner a voter "
-             "as soon as it has caught up.");
-  flags->AddCustom("etcd-level", "3.5",
-                   "Strata's own: the etcd release whose rules are "
-                   "followed, 3.4, 3.5, 3.6 or 3.7; an existing directory or "
-                   "restored backup has its own, and a new member takes that "
-                   "of its cluster.",
-                   line::Store(&node->level, Level::Parse));
+             "Strata only: as the leader, promote a learner as soon as it has "
+             "caught up.");
+  flags->AddCustom(
+      "etcd-level", "3.5",
+      "Strata only: etcd release to be compatible with: 3.4, 3.5, 3.6 or 3.7. "
+      "If unset, an existing directory or restored backup keeps its level, and "
+      "a new member uses its cluster's.",
+      line::Store(&node->level, Level::Parse));
 }
 
 void AddSecurityFlags(StratadOptions* options, line::Flags* flags) {
@@ -416,11 +418,9 @@ void AddHttpFlags(StratadOptions* options, line::Flags* flags) {
   HttpOptions* const http = &options->http;
   flags->Group("HTTP");
   flags->Add("enable-grpc-gateway", &http->gateway,
-             "Serve the API in JSON too, and a web page at "
-             "/console.");
+             "Serve the JSON API and the web console at /console.");
   flags->Add("console-writes", &http->console_writes,
-             "Let the page at /console change keys and leases, not "
-             "only show them.");
+             "Strata only: allow the web console to change keys and leases.");
   flags->AddCustom("cors", "*",
                    "Comma-separated origins allowed by CORS (* or empty: all).",
                    line::Store(&http->access.origins, ParseNames));
@@ -431,8 +431,8 @@ void AddHttpFlags(StratadOptions* options, line::Flags* flags) {
   flags->Group("Monitoring");
   AddWord("metrics", &options->handling_times, "basic",
           {{"basic", false}, {"extensive", true}},
-          "extensive: /metrics also has the times of calls by "
-          "method, grpc_server_handling_seconds.",
+          "basic, or extensive to add the grpc_server_handling_seconds latency "
+          "histograms to /metrics.",
           &options->warnings, flags);
   for (const char* name :
        {"warning-apply-duration", "experimental-warning-apply-duration"}) {
@@ -447,42 +447,45 @@ void AddHttpFlags(StratadOptions* options, line::Flags* flags) {
 }
 
 void AddSnapshotSendFlags(server::NodeOptions* node, line::Flags* flags) {
-  flags->AddSize(
-      "snapshot-send-bytes-per-second", &node->snapshot_send.bytes_per_second,
-      "Rate limit for sending a snapshot to a member (0: no limit). It is "
-      "exceeded as far as needed for the snapshot to arrive while the leader "
-      "still has the log that follows it.");
+  flags->Group("Snapshot transfer");
+  flags->AddSize("snapshot-send-bytes-per-second",
+                 &node->snapshot_send.bytes_per_second,
+                 "Strata only: rate limit for sending a snapshot to a member "
+                 "(0: no limit). Exceeded if the leader would otherwise "
+                 "compact the log that follows the snapshot.");
   flags->Add("snapshot-send-compressed", &node->snapshot_send.compress,
-             "Compress snapshots to strata members with zstd.");
+             "Strata only: use zstd between Strata members.");
 }
 
 void AddCorruptionFlags(StratadOptions* options, line::Flags* flags) {
+  flags->Group("Corruption checks");
   server::CorruptionCheckOptions* const check = &options->node.corruption_check;
   flags->Add("experimental-initial-corrupt-check",
              &options->initial_corrupt_check,
-             "Compare the keys with the other members' before "
-             "anybody is served; if they differ, do not start.");
+             "Compare the key hash with peers before serving clients, and exit "
+             "if it differs.");
   for (const char* name :
        {"corrupt-check-time", "experimental-corrupt-check-time"}) {
     flags->Add(name, &check->period,
-               "How often the leader compares the keys of all "
+               "Interval at which the leader compares the key hashes of all "
                "members (0: never).");
   }
   flags->Add("experimental-compact-hash-check-enabled", &check->compactions,
-             "The leader compares the keys of all members after "
-             "each compaction.");
+             "As the leader, compare the key hashes of all members after each "
+             "compaction.");
   for (const char* name :
        {"compact-hash-check-time", "experimental-compact-hash-check-time"}) {
     flags->Add(name, &check->compaction_period,
-               "How often the leader looks for new compactions to compare.");
+               "Interval between checks for new compactions.");
   }
 }
 
 void AddLeaseFlags(StratadOptions* options, line::Flags* flags) {
+  flags->Group("Leases");
   flags->Add(
       "experimental-enable-lease-checkpoint", &options->node.lease_checkpoints,
-      "The leader replicates the remaining TTL of long leases every five "
-      "minutes, so that they expire however often the leader changes.");
+      "As the leader, replicate the remaining TTL of long leases every five "
+      "minutes, so that leader changes do not extend them indefinitely.");
   flags->Add("experimental-enable-lease-checkpoint-persist",
              &options->node.persist_lease_checkpoints,
              "Keep lease checkpoints across restarts (always on from level "
@@ -697,15 +700,15 @@ Flags::Flags(StratadOptions* options) {
   AddIgnoredFlags(&options->warnings, &set);
   set.Group("Configuration file");
   set.Add("config-file", &config_file,
-          "YAML or JSON with etcd's keys; all other flags and "
-          "variables are then ignored.");
-  set.Group("Unsafe feature");
+          "YAML or JSON configuration file with etcd's keys; all other flags "
+          "and variables are then ignored.");
+  set.Group("Unsafe features");
   set.Add("force-new-cluster", &options->node.force_new_cluster,
-          "Form a one-member cluster from this member's data when "
-          "the others are lost for good. Removes them, and drops "
-          "log entries not known to be committed.");
+          "Form a one-member cluster from this member's data when the other "
+          "members are permanently lost. Removes them, and drops log entries "
+          "not known to be committed.");
   set.Add("unsafe-no-fsync", &no_fsync,
-          "Do not sync: a power loss loses data.");
+          "Disable fsync; a power loss can lose data.");
 }
 
 // The flags of a configuration file, in place of all others.

@@ -97,13 +97,14 @@ TEST(CommandLineTest, TakesAllFlagsOfEtcd) {
 }
 
 TEST(CommandLineTest, WhatIsNotHereIsSaid) {
-  EXPECT_EQ(Serving({"--enable-pprof", "--enable-v2", "--raft-read-timeout=9s"})
-                .warnings,
-            (std::vector<std::string>{
-                "--enable-pprof=true does nothing: /debug/pprof is not served",
-                "--enable-v2=true does nothing: the v2 API and its proxy are "
-                "not here",
-                "--raft-read-timeout=9s does nothing: it is always 5s"}));
+  EXPECT_EQ(
+      Serving({"--enable-pprof", "--enable-v2", "--raft-read-timeout=9s"})
+          .warnings,
+      (std::vector<std::string>{
+          "--enable-pprof=true has no effect: /debug/pprof is not served",
+          "--enable-v2=true has no effect: the v2 API and its proxy are not "
+          "supported",
+          "--raft-read-timeout=9s has no effect: the timeout is always 5s"}));
   EXPECT_TRUE(Refused({"--discovery=http://h/x"})
                   .starts_with("2: invalid value \"http://h/x\" for flag "
                                "-discovery: v2 discovery"));
@@ -163,14 +164,14 @@ TEST(CommandLineTest, GosNotations) {
 
 TEST(CommandLineTest, BackendFlagsAreChecked) {
   EXPECT_EQ(Refused({"--backend-page-size=5000"}),
-            "2: invalid value \"5000\" for flag -backend-page-size: not 0 or a "
-            "power of two from 1024 to 65536\n");
+            "2: invalid value \"5000\" for flag -backend-page-size: must be 0 "
+            "or a power of two from 1024 to 65536\n");
   EXPECT_EQ(Refused({"--backend-fill-percent=9"}),
-            "2: invalid value \"9\" for flag -backend-fill-percent: not from "
-            "10 to 100\n");
+            "2: invalid value \"9\" for flag -backend-fill-percent: must be "
+            "from 10 to 100\n");
   EXPECT_EQ(Refused({"--backend-auto-shrink-percent=101"}),
             "2: invalid value \"101\" for flag -backend-auto-shrink-percent: "
-            "not from 0 to 100\n");
+            "must be from 0 to 100\n");
   // As in etcd, 0 is the default; and 3.5's name of a flag.
   const StratadOptions options = Serving(
       {"--backend-batch-interval=0s", "--backend-batch-limit=0",
@@ -334,10 +335,11 @@ TEST(CommandLineTest, AsPeopleTypeIt) {
   EXPECT_EQ(options.log.outputs, std::vector<std::string>{"default"});
   EXPECT_EQ(options.node.quota_backend_bytes, 65536);
   EXPECT_EQ(options.node.max_wals, 8U);
-  EXPECT_EQ(options.warnings,
-            (std::vector<std::string>{
-                "--metrics=some is taken for basic",
-                "--backend-bbolt-freelist-type=other is taken for map"}));
+  EXPECT_EQ(
+      options.warnings,
+      (std::vector<std::string>{
+          "--metrics=some is not recognized; using basic",
+          "--backend-bbolt-freelist-type=other is not recognized; using map"}));
 
   EXPECT_TRUE(
       Serving({"--listen-peer-urls=http://127.0.0.1:3", "--listen-peer-urls="})
@@ -366,21 +368,21 @@ TEST(CommandLineTest, NamesOfAnotherEncoding) {
   EXPECT_EQ(options.node.initial_cluster,
             "m\ufffd=http://h:1,\u00fc=http://h:2");
   EXPECT_EQ(options.warnings,
-            std::vector<std::string>{"--name is not in UTF-8: m\ufffd"});
+            std::vector<std::string>{"--name is not valid UTF-8: m\ufffd"});
   EXPECT_NE(Refused({"--advertise-client-urls=http://m\xfc:1"})
-                .find("URL is not in UTF-8: http://m\ufffd:1"),
+                .find("URL is not valid UTF-8: http://m\ufffd:1"),
             std::string::npos);
   EXPECT_EQ(text::ToUtf8("a\u20ac\xe2\x82\xff\U0001f600\x80"),
             "a\u20ac\ufffd\ufffd\ufffd\U0001f600\ufffd");
 }
 
 TEST(CommandLineTest, FlagsThatEtcdHasForgotten) {
-  EXPECT_EQ(Serving({"-v", "--force=x", "--config=/etc/etcd.yml"}).warnings,
-            (std::vector<std::string>{
-                "--v does nothing, in etcd neither",
-                "--force does nothing, in etcd neither",
-                "--config does nothing, in etcd neither; a configuration file "
-                "is --config-file's"}));
+  EXPECT_EQ(
+      Serving({"-v", "--force=x", "--config=/etc/etcd.yml"}).warnings,
+      (std::vector<std::string>{"--v has no effect, as in etcd",
+                                "--force has no effect, as in etcd",
+                                "--config has no effect, as in etcd; use "
+                                "--config-file for a configuration file"}));
   EXPECT_EQ(ParseCommandLine({"--help"}, {}).output.find("--force '"),
             std::string::npos);
 }
@@ -396,9 +398,10 @@ TEST(CommandLineTest, LineEndsInVariables) {
             std::vector<std::string>{"http://h:1"});
   // As with etcd, whose directory would not be found otherwise.
   EXPECT_EQ(options.node.name, "a\r");
-  EXPECT_EQ(options.warnings, std::vector<std::string>{
-                                  "the value of ETCD_NAME is \"a\\r\": it is "
-                                  "from a file with Windows line ends"});
+  EXPECT_EQ(
+      options.warnings,
+      std::vector<std::string>{"the value of ETCD_NAME is \"a\\r\": it comes "
+                               "from a file with Windows line endings"});
 }
 
 TEST(CommandLineTest, VariablesAreForFlagsNotGiven) {
@@ -406,9 +409,10 @@ TEST(CommandLineTest, VariablesAreForFlagsNotGiven) {
   const StratadOptions options = Serving({"--name=flag"}, env);
   EXPECT_EQ(options.node.name, "flag");
   EXPECT_EQ(options.node.max_wals, 7u);
-  EXPECT_EQ(options.warnings,
-            std::vector<std::string>{"environment variable ETCD_NAME does "
-                                     "nothing: --name is given"});
+  EXPECT_EQ(
+      options.warnings,
+      std::vector<std::string>{
+          "environment variable ETCD_NAME is ignored because --name is set"});
   EXPECT_EQ(Serving({}, {{"ETCD_NAME", ""}}).node.name, "default");
 }
 
@@ -468,8 +472,8 @@ TEST(CommandLineTest, ValuesThatCannotBeRead) {
             "2: invalid value \"maybe\" for flag -unsafe-no-fsync: parse "
             "error\n");
   EXPECT_EQ(Refused({"--backend=heap"}),
-            "2: invalid value \"heap\" for flag -backend: invalid value; it is "
-            "one of btree, leveldb, mem\n");
+            "2: invalid value \"heap\" for flag -backend: invalid value; "
+            "expected one of btree, leveldb, mem\n");
   EXPECT_EQ(Refused({"--grpc-threads=0"}),
             "1: --grpc-threads must be at least 1\n");
   EXPECT_EQ(Refused({"--name"}), "2: flag needs an argument: -name\n");
@@ -637,17 +641,17 @@ TEST(CommandLineTest, Tls) {
             "1: unexpected TLS cipher suite \"AES\"\n");
   const std::string only13 = "--cipher-suites=TLS_AES_128_GCM_SHA256";
   EXPECT_TRUE(refused({only13}).starts_with(
-      "1: --cipher-suites has no suite of TLS 1.2 that can be chosen"));
+      "1: --cipher-suites names no usable TLS 1.2 suite"));
   arguments.push_back(only13 +
                       ", TLS_RSA_WITH_3DES_EDE_CBC_SHA,"
                       "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,");
   const StratadOptions chosen = Serving(arguments);
   EXPECT_EQ(chosen.client_tls.options.cipher_suites,
             std::vector<std::string>{"TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"});
-  EXPECT_EQ(chosen.warnings,
-            std::vector<std::string>{
-                "--cipher-suites: TLS_RSA_WITH_3DES_EDE_CBC_SHA is broken, and "
-                "is not offered"});
+  EXPECT_EQ(
+      chosen.warnings,
+      std::vector<std::string>{"--cipher-suites: TLS_RSA_WITH_3DES_EDE_CBC_SHA "
+                               "is insecure and is not offered"});
   EXPECT_EQ(refused({"--auto-tls", "--self-signed-cert-validity=0"}),
             "1: selfSignedCertValidity is invalid,it should be greater than "
             "0\n");

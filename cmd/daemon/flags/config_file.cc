@@ -57,7 +57,7 @@ ConfigValue Read(const std::string& key, const std::string& flag,
                       .problem = value.status().message()};
   if (text::ToUtf8(read.value) != read.value) {
     read.problem = "in line " + std::to_string(node.line) +
-                   " is not in UTF-8: save the file as UTF-8";
+                   " is not valid UTF-8; save the file as UTF-8";
   }
   return read;
 }
@@ -74,8 +74,8 @@ Status ReadSection(const text::YamlFile& file, const text::YamlNode& section,
     const std::string inner = path + Lower(key);
     const Section* const known = FindSection(inner);
     if (known != nullptr && entry.kind == text::YamlNode::Kind::kScalar) {
-      return file.Error(entry.line,
-                        "keys in lines of their own belong below " + key);
+      return file.Error(
+          entry.line, "expected indented keys on separate lines below " + key);
     }
     if (known != nullptr && entry.kind == text::YamlNode::Kind::kMap) {
       RETURN_IF_ERROR(ReadSection(file, entry, inner + "/", shown + key + ": ",

@@ -67,32 +67,33 @@ TEST(ConfigFileTest, EncodingsAndLineEnds) {
   }
   EXPECT_EQ(Flags(utf16), expected);
   // Which letter 0xfc is, nobody can tell; in a comment it does not matter.
-  EXPECT_EQ(Flags("# f\xfcr\nname: m\xfc\n"),
-            "name=m\xfc!in line 2 is not in UTF-8: save the file as UTF-8\n");
+  EXPECT_EQ(
+      Flags("# f\xfcr\nname: m\xfc\n"),
+      "name=m\xfc!in line 2 is not valid UTF-8; save the file as UTF-8\n");
 }
 
 TEST(ConfigFileTest, WhatIsNone) {
   EXPECT_EQ(Flags("just words"),
             "line 1, \"just words\": expected lines of the form key: value");
   EXPECT_EQ(Flags("name: {a: b}"), "name=!is a section, not a value\n");
-  EXPECT_EQ(
-      Flags("a:\n\tname: b\n"),
-      "line 2, \"\\tname: b\": illegal map value; line 2 is indented by a "
-      "tab, where YAML wants spaces");
+  EXPECT_EQ(Flags("a:\n\tname: b\n"),
+            "line 2, \"\\tname: b\": illegal map value; line 2 is indented "
+            "with a tab; YAML requires spaces");
   EXPECT_EQ(Flags("wal-dir: w\nname:a\n"),
-            "line 2, \"name:a\": no colon with a blank behind it");
+            "line 2, \"name:a\": expected a colon followed by a space");
   EXPECT_EQ(Flags("client-transport-security:\n  cert-file: c\n"
                   "  trusted-ca-file:/ca # all: of it"),
-            "line 3, \"  trusted-ca-file:/ca # all: of it\": no colon with a "
-            "blank behind it");
+            "line 3, \"  trusted-ca-file:/ca # all: of it\": expected a colon "
+            "followed by a space");
   EXPECT_EQ(Flags("wal-dir: w\nname:\n"), "wal-dir=w\n");
   EXPECT_EQ(Flags("client-transport-security: none\n"),
-            "line 1, \"client-transport-security: none\": keys in lines of "
-            "their own belong below client-transport-security");
+            "line 1, \"client-transport-security: none\": expected indented "
+            "keys on separate lines below client-transport-security");
   EXPECT_NE(Flags("name:\u00a0a\nwal-dir: b\n").find("line 1 has a no-break "),
             std::string::npos);
-  EXPECT_NE(Flags("// mine\n{\n\"name\": \"a\"}").find("line 1 is no comment"),
-            std::string::npos);
+  EXPECT_NE(
+      Flags("// mine\n{\n\"name\": \"a\"}").find("line 1 is not a comment"),
+      std::string::npos);
   std::vector<std::string> warnings;
   EXPECT_EQ(ReadConfigFile("/nonexistent/file", &warnings).status().code(),
             Code::kNotFound);
@@ -219,17 +220,17 @@ TEST_F(ConfiguredTest, KeysThatEtcdPassesOver) {
       "peer-transport-security:\n  peer-cert-file: p\n");
   ASSERT_TRUE(line.serve) << line.error;
   EXPECT_EQ(line.options.node.name, "abc");
-  const std::string unknown = "the configuration file's key ";
-  EXPECT_EQ(std::vector(line.options.warnings.begin() + 1,
-                        line.options.warnings.end()),
-            (std::vector<std::string>{
-                unknown + "\"Wal-Dri\" is unknown and does nothing; did you "
-                          "mean wal-dir?",
-                unknown + "\"logging\" is unknown and does nothing; did you "
-                          "mean logger?",
-                unknown + "\"peer-transport-security: peer-cert-file\" is "
-                          "unknown and does nothing; did you mean "
-                          "peer-cert-file?"}));
+  const std::string unknown = "ignoring unknown key ";
+  EXPECT_EQ(
+      std::vector(line.options.warnings.begin() + 1,
+                  line.options.warnings.end()),
+      (std::vector<std::string>{
+          unknown +
+              "\"Wal-Dri\" in the configuration file; did you mean wal-dir?",
+          unknown +
+              "\"logging\" in the configuration file; did you mean logger?",
+          unknown + "\"peer-transport-security: peer-cert-file\" in the "
+                    "configuration file; did you mean peer-cert-file?"}));
 }
 
 TEST_F(ConfiguredTest, YamlsOwnNotations) {
@@ -266,8 +267,9 @@ TEST_F(ConfiguredTest, Refusals) {
       << line.error;
   line = Parse("name: [{a: b}]\n");
   EXPECT_EQ(line.exit_code, 1);
-  EXPECT_NE(line.error.find("\"name\" has more in its list than values"),
-            std::string::npos)
+  EXPECT_NE(
+      line.error.find("\"name\" has a list item that is not a plain value"),
+      std::string::npos)
       << line.error;
   EXPECT_EQ(Parse("name: [1").exit_code, 1);
   EXPECT_EQ(ParseCommandLine({"--config-file=/none"}, {}).exit_code, 1);

@@ -19,21 +19,23 @@ struct IdleFlag {
   bool is_switch = false;
 };
 
-constexpr std::string_view kNoTraces = "no traces are sent";
-constexpr std::string_view kNoV2 = "the v2 API and its proxy are not here";
+constexpr std::string_view kNoTraces = "tracing is not supported";
+constexpr std::string_view kNoV2 = "the v2 API and its proxy are not supported";
 constexpr std::string_view kNoProxy =
-    "the v2 proxy is not here; before the members of a cluster go "
-    "'stratad grpc-proxy start' or 'stratad gateway start'";
+    "the v2 proxy is not supported; use 'stratad grpc-proxy start' or 'stratad "
+    "gateway start'";
 constexpr std::string_view kNoV2Discovery =
-    "v2 discovery is not here; --discovery-token and --discovery-endpoints are";
-constexpr std::string_view kOwnPace = "compactions pace themselves";
-constexpr std::string_view kSilence = "it is always 5s";
+    "v2 discovery is not supported; use --discovery-token and "
+    "--discovery-endpoints";
+constexpr std::string_view kOwnPace = "compaction is paced automatically";
+constexpr std::string_view kSilence = "the timeout is always 5s";
 constexpr std::string_view kNoSan =
     "a client's address is never checked against its certificate";
 constexpr std::string_view kNoOld = "only etcd 3.4 has this flag";
 
 constexpr IdleFlag kFlags[] = {
-    {"socket-reuse-address", "false", Say::kNothing, "it is always done", true},
+    {"socket-reuse-address", "false", Say::kNothing,
+     "SO_REUSEADDR is always set", true},
     {"raft-read-timeout", "5s", Say::kWarning, kSilence},
     {"raft-write-timeout", "5s", Say::kWarning, kSilence},
     {"compaction-batch-limit", "1000", Say::kNothing, kOwnPace},
@@ -41,9 +43,9 @@ constexpr IdleFlag kFlags[] = {
     {"compaction-sleep-interval", "10ms", Say::kNothing, kOwnPace},
     {"experimental-compaction-sleep-interval", "10ms", Say::kNothing, kOwnPace},
     {"experimental-txn-mode-write-with-shared-buffer", "true", Say::kNothing,
-     "reads wait for no write", true},
+     "reads never wait for writes", true},
     {"experimental-stop-grpc-service-on-defrag", "false", Say::kNothing,
-     "the service goes on while the file is made shorter", true},
+     "defragmentation does not block requests", true},
     // The key of client-transport-security in a configuration file.
     {"skip-client-san-verification", "false", Say::kNothing, kNoSan, true},
     {"enable-pprof", "false", Say::kWarning, "/debug/pprof is not served",
@@ -77,7 +79,7 @@ constexpr IdleFlag kFlags[] = {
     {"proxy-read-timeout", "0", Say::kNothing, kNoV2},
     {"log-package-levels", "", Say::kNothing, kNoOld},
     {"next-cluster-version-compatible", "false", Say::kNothing,
-     "a directory of 3.5 is opened as one of 3.5", true},
+     "a 3.5 data directory is always opened at level 3.5", true},
 };
 
 // Flags from before 3.4, which etcd still accepts with any value or none.
@@ -110,14 +112,14 @@ Status Take(const IdleFlag& flag, const std::string& value,
     return InvalidArgumentError(std::string(flag.why));
   }
   warnings->push_back("--" + std::string(flag.name) + "=" + value +
-                      " does nothing: " + std::string(flag.why));
+                      " has no effect: " + std::string(flag.why));
   return Status::Ok();
 }
 
 }  // namespace
 
 void AddIgnoredFlags(std::vector<std::string>* warnings, line::Flags* flags) {
-  flags->Group("Taken for etcd's sake, without effect");
+  flags->Group("Ignored flags, accepted for etcd compatibility");
   for (const IdleFlag& flag : kFlags) {
     const auto set = [&flag, warnings](const std::string& value) {
       return Take(flag, value, warnings);
@@ -128,10 +130,10 @@ void AddIgnoredFlags(std::vector<std::string>* warnings, line::Flags* flags) {
   }
   for (const std::string_view name : kRetired) {
     const std::string hint =
-        name == "config" ? "; a configuration file is --config-file's" : "";
+        name == "config" ? "; use --config-file for a configuration file" : "";
     const auto set = [warnings, name, hint](const std::string&) {
       warnings->push_back("--" + std::string(name) +
-                          " does nothing, in etcd neither" + hint);
+                          " has no effect, as in etcd" + hint);
       return Status::Ok();
     };
     flags->AddCustom(std::string(name), "", "", set, line::Kind::kSwitch)

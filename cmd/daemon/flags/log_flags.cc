@@ -46,10 +46,11 @@ void AddLoggingFlags(LogOptions* log, std::string* rotation,
         return OneOf<bool>({{"zap", true}, {"capnslog", true}})(value).status();
       });
   for (const char* flag : {"log-output", "log-outputs"}) {
-    flags->AddCustom(flag, "default",
-                     "Comma-separated: default or stderr (systemd/journal "
-                     "is the same), stdout, files.",
-                     line::Store(&log->outputs, LogOutputs));
+    flags->AddCustom(
+        flag, "default",
+        "Comma-separated log destinations: default, stderr or systemd/journal "
+        "(all mean stderr), stdout, or file paths.",
+        line::Store(&log->outputs, LogOutputs));
   }
   // --debug is how etcd 3.4 enables debug logging.
   auto set_debug = [log](const std::string& value) {
@@ -57,12 +58,14 @@ void AddLoggingFlags(LogOptions* log, std::string* rotation,
     if (debug) log->level = LogLevel::kDebug;
     return Status::Ok();
   };
-  flags->AddCustom("debug", "false", "etcd 3.4's name of --log-level=debug.",
+  flags->AddCustom("debug", "false", "etcd 3.4's name for --log-level=debug.",
                    set_debug, line::Kind::kSwitch);
-  flags->AddCustom("log-level", "info", "debug, info, warn or error.",
+  flags->AddCustom("log-level", "info",
+                   "Log level: debug, info, warn or error.",
                    line::Store(&log->level, ParseLevel));
   flags->AddCustom(
-      "log-format", "json", "json, or console for people.",
+      "log-format", "json",
+      "Log format: json, or console for human-readable lines.",
       line::Store(&log->format,
                   OneOf<LogFormat>({{"json", LogFormat::kJson},
                                     {"console", LogFormat::kConsole}})));

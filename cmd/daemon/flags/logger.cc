@@ -145,12 +145,13 @@ StatusOr<LogRotation> ParseLogRotation(const std::string& json,
                                        std::vector<std::string>* warnings) {
   const Json parsed = Json::parse(json, nullptr, /*allow_exceptions=*/false);
   if (!parsed.is_object()) {
-    return InvalidArgumentError("invalid log rotation config: no JSON object");
+    return InvalidArgumentError(
+        "invalid log rotation config: not a JSON object");
   }
   LogRotation rotation;
   const auto warn = [&](const std::string& key, const std::string& why) {
     warnings->push_back("--log-rotation-config-json: \"" + key +
-                        "\" does nothing" + why);
+                        "\" has no effect" + why);
   };
   for (const auto& [name, value] : parsed.items()) {
     const std::string key = Lower(name);
@@ -160,9 +161,9 @@ StatusOr<LogRotation> ParseLogRotation(const std::string& json,
     } else if (key == "maxbackups" && number) {
       if (value > 0) rotation.max_backups = value.get<size_t>();
     } else if (key == "maxage" && number) {
-      if (value != 0) warn(name, ": no log is removed for its age");
+      if (value != 0) warn(name, ": log files are not removed by age");
     } else if (key == "compress" && value.is_boolean()) {
-      if (value) warn(name, ": no log is compressed");
+      if (value) warn(name, ": log files are not compressed");
     } else if (key == "maxsize" || key == "maxbackups" || key == "maxage" ||
                key == "compress") {
       return InvalidArgumentError("invalid log rotation config: \"" + name +

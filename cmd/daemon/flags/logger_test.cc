@@ -115,11 +115,12 @@ TEST(LoggerTest, RotationAsEtcdAsksForIt) {
                                &warnings)
                   .ok());
   const std::string flag = "--log-rotation-config-json: ";
-  EXPECT_EQ(warnings,
-            (std::vector<std::string>{
-                flag + "\"maxage\" does nothing: no log is removed for its age",
-                flag + "\"compress\" does nothing: no log is compressed",
-                flag + "\"other\" does nothing"}));
+  EXPECT_EQ(
+      warnings,
+      (std::vector<std::string>{
+          flag + "\"maxage\" has no effect: log files are not removed by age",
+          flag + "\"compress\" has no effect: log files are not compressed",
+          flag + "\"other\" has no effect"}));
   LogOptions options;
   options.rotate = true;
   EXPECT_FALSE(CheckLogRotation(options).ok());

@@ -58,7 +58,7 @@ Status SetFlag(line::Flag* flag, const std::string& what,
   flag->has_value = flag->has_value || !value.empty();
   if (flag->kind == line::Kind::kText && value.ends_with('\r')) {
     warnings->push_back("the value of " + what + " is " + text::Quoted(value) +
-                        ": it is from a file with Windows line ends");
+                        ": it comes from a file with Windows line endings");
   }
   return flag->set(flag->Normalized(value));
 }
@@ -118,7 +118,7 @@ FlagError SetFromEnvironment(const std::map<std::string, std::string>& env,
     if (found == env.end() || found->second.empty()) continue;
     if (flag.given) {
       warnings->push_back("environment variable " + variable +
-                          " does nothing: --" + flag.name + " is given");
+                          " is ignored because --" + flag.name + " is set");
       continue;
     }
     const Status status = SetFlag(&flag, variable, found->second, warnings);
@@ -141,15 +141,15 @@ FlagError SetFromConfig(const std::vector<ConfigValue>& values,
   for (const auto& [key, name, value, problem] : values) {
     line::Flag* const flag = flags->Find(name);
     if (flag == nullptr) {
-      warnings->push_back("the configuration file's key " + text::Quoted(key) +
-                          " is unknown and does nothing" +
+      warnings->push_back("ignoring unknown key " + text::Quoted(key) +
+                          " in the configuration file" +
                           text::DidYouMean(name, flags->Names()));
       continue;
     }
     if (!problem.empty()) return Refused(text::Quoted(key) + " " + problem);
     if (flag->given) {
       warnings->push_back("the configuration file has " + text::Quoted(key) +
-                          " more than once; the last one counts");
+                          " more than once; using the last value");
     }
     const Status status = SetFlag(flag, key, FromYaml(value, *flag), warnings);
     // Templates write "" for a word that is not set.

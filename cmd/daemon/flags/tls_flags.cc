@@ -21,10 +21,9 @@ bool IsTls13(const std::string& name) {
 
 void AddSanFlags(TlsFlags* tls, line::Flags* flags) {
   bool* const skip = &tls->skip_client_san_verification;
-  flags->Add(
-      "peer-skip-client-san-verification", skip,
-      "With =false (etcd's default), a member's certificate must be for the "
-      "address that it connects from.");
+  flags->Add("peer-skip-client-san-verification", skip,
+             "Do not check that a peer's certificate matches the address it "
+             "connects from. etcd's default is false.");
   flags->Add("experimental-peer-skip-client-san-verification", skip,
              "Same as --peer-skip-client-san-verification.");
 }
@@ -36,7 +35,7 @@ void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags) {
   const bool peer = !prefix.empty();
   const std::string who = peer ? "members" : "clients";
   flags->Add(prefix + "cert-file", &options->cert_file,
-             "Our certificate for " + who + ", in PEM.");
+             "TLS certificate presented to " + who + ", in PEM.");
   flags->Add(prefix + "key-file", &options->key_file,
              "The certificate's private key.");
   flags->Add(prefix + "client-cert-auth", &options->client_cert_auth,
@@ -48,17 +47,20 @@ void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags) {
   flags->Add(prefix + "trusted-ca-file", &options->trusted_ca_file,
              "CA file for verifying " + who + ".");
   flags->Add(peer ? "peer-crl-file" : "client-crl-file", &options->crl_file,
-             "A list of revoked certificates, in DER or PEM.");
+             "Certificate revocation list, in DER or PEM.");
   AddList(peer ? "peer-cert-allowed-hostname" : "client-cert-allowed-hostname",
           &options->allowed_hostnames,
-          "Comma-separated: a certificate must be for one of these.", flags);
-  AddList(
-      peer ? "peer-cert-allowed-cn" : "client-cert-allowed-cn",
-      &options->allowed_names,
-      std::string(peer ? "" : "Strata's own (etcd has it in files alone): ") +
-          "Comma-separated: a certificate must have one of these common "
-          "names.",
-      flags);
+          "Comma-separated host names; a client certificate must be valid for "
+          "one of them.",
+          flags);
+  AddList(peer ? "peer-cert-allowed-cn" : "client-cert-allowed-cn",
+          &options->allowed_names,
+          std::string(peer ? ""
+                           : "Strata only (etcd accepts it only in a "
+                             "configuration file): ") +
+              "Comma-separated common names; a client certificate must have "
+              "one of them.",
+          flags);
   flags->Add(prefix + "auto-tls", &tls->auto_tls,
              "Generate a self-signed certificate if no files are given.");
   if (peer) AddSanFlags(tls, flags);
@@ -66,11 +68,11 @@ void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags) {
 
 void AddSharedTlsFlags(SharedTlsFlags* shared, line::Flags* flags) {
   flags->Add("self-signed-cert-validity", &shared->self_signed_years,
-             "Years that certificates made by auto-tls last.");
+             "Validity of auto-TLS certificates, in years.");
   AddList("cipher-suites", &shared->cipher_suites,
-          "Comma-separated suites of TLS 1.2, by Go's names; "
-          "those of TLS 1.3 cannot be chosen. The default is Go's, "
-          "without RSA key exchange.",
+          "Comma-separated TLS 1.2 cipher suites, by their Go names; TLS 1.3 "
+          "suites are not configurable. The default is Go's list without RSA "
+          "key exchange.",
           flags);
   flags->Add("tls-min-version", &shared->min_version,
              "Minimum TLS version: TLS1.2 or TLS1.3.");
@@ -91,14 +93,14 @@ Status ChooseCipherSuites(SharedTlsFlags* shared,
       return known;
     } else {
       warnings->push_back("--cipher-suites: " + name +
-                          " is broken, and is not offered");
+                          " is insecure and is not offered");
     }
   }
   if (chosen.empty() && !shared->cipher_suites.empty()) {
     return InvalidArgumentError(
-        "--cipher-suites has no suite of TLS 1.2 that can be chosen, and those "
-        "of TLS 1.3 always can: for TLS 1.3 alone, give "
-        "--tls-min-version=TLS1.3 instead");
+        "--cipher-suites names no usable TLS 1.2 suite, and TLS 1.3 suites are "
+        "always enabled; to allow only TLS 1.3, use --tls-min-version=TLS1.3 "
+        "instead");
   }
   shared->cipher_suites = std::move(chosen);
   return Status::Ok();

@@ -30,7 +30,7 @@ StatusOr<std::string> ParseUrl(std::string_view text) {
   if (IsUnix(scheme)) return url;
   const std::string_view host = text.substr(colon + 3);
   if (text::ToUtf8(host) != host) {
-    return InvalidArgumentError("URL is not in UTF-8: " + text::ToUtf8(url));
+    return InvalidArgumentError("URL is not valid UTF-8: " + text::ToUtf8(url));
   }
   if (host.find_first_of("/?#") != std::string_view::npos) {
     return InvalidArgumentError("URL must not contain a path: " + url);
@@ -132,7 +132,8 @@ StatusOr<server::AutoCompaction> ParseCompaction(
       line::ParseDuration(retention + (plain ? "h" : ""));
   if (!period.ok() || *period < Duration::zero()) {
     return InvalidArgumentError(
-        "auto-compaction-retention " + text::Quoted(retention) + " is no " +
+        "auto-compaction-retention " + text::Quoted(retention) +
+        " is not a valid " +
         (by_revision ? "number of revisions" : "duration"));
   }
   if (!by_revision) {

@@ -28,7 +28,7 @@ auto OneOf(const std::map<std::string, Value>& choices) {
     std::vector<std::string> words;
     words.reserve(choices.size());
     for (const auto& choice : choices) words.push_back(choice.first);
-    return InvalidArgumentError("invalid value; it is one of " +
+    return InvalidArgumentError("invalid value; expected one of " +
                                 text::Joined(words, ", "));
   };
 }
