@@ -21,6 +21,48 @@ FLAG = re.compile(r"(?<![\w-])--[a-z][a-z0-9-]*")
 # Of a table whose second column goes on below itself.
 COLUMN = re.compile(r"^ *\S.*? {2,}(?=\S)")
 
+# The manual section of each program.
+SECTIONS = {"stratactl": 1, "stratad": 8, "stratautl": 8, "strata-adopt": 8, "strata-backup": 8}
+# What each path is, and the programs whose pages list it.
+FILES = {
+    "/etc/default/strata": ("Environment variables of strata.service and strata-backup.service.",
+                            ("stratad", "strata-adopt", "strata-backup")),
+    "/etc/default/strata-NAME": ("Environment variables of strata@NAME.service.", ("stratad",)),
+    "/var/lib/strata/default": ("Data directory of strata.service.", ("stratad", "stratautl", "strata-adopt")),
+    "DATA-DIR/member/snap/db": ("The database.", ("stratad", "stratautl")),
+    "DATA-DIR/member/wal": ("The write-ahead log, unless --wal-dir is set.", ("stratad", "stratautl")),
+    "~/.config/stratactl.yaml": ("Named contexts. STRATACTL_CONFIG overrides the path.", ("stratactl",)),
+    "/etc/default/etcd": ("Environment variables of etcd.service.", ("strata-adopt",)),
+    "/var/lib/strata/adopted": ("The previous settings and directories, for --back.", ("strata-adopt",)),
+    "/var/lib/strata-backup": ("Default directory for backups.", ("strata-backup",)),
+}
+# By program: what each example does, and its command.
+EXAMPLES = {
+    "stratad": {
+        "Run a single member on localhost:2379": "stratad --data-dir /tmp/strata",
+        "Keep one hour of history": "stratad --data-dir /tmp/strata --auto-compaction-retention 1h",
+        "Run a gRPC proxy": "stratad grpc-proxy start --endpoints 10.0.0.1:2379",
+    },
+    "stratactl": {
+        "Write a key": "stratactl put greeting hello",
+        "Read all keys with a prefix": "stratactl get /config/ --prefix",
+        "Show the status of every member": "stratactl endpoint status --cluster -w table",
+        "Save a backup": "stratactl snapshot save backup.db",
+    },
+    "stratautl": {
+        "Verify the database of a stopped member": "stratautl db check --data-dir /var/lib/strata/default",
+        "List the recovery options after damage": "stratautl db advice --data-dir /var/lib/strata/default",
+        "Restore a backup": "stratautl snapshot restore backup.db --data-dir restored",
+    },
+    "strata-adopt": {
+        "Print the migration plan": "strata-adopt --dry-run",
+        "Migrate back to etcd": "strata-adopt --back",
+    },
+    "strata-backup": {
+        "Save a backup in another directory": "strata-backup /srv/backups",
+    },
+}
+
 # Help by command: the program's own is that of ().
 Help = dict[tuple[str, ...], str]
 
@@ -75,6 +117,19 @@ def roff(text: str) -> str:
     return "\n".join(r"\&" + line if line[:1] in (".", "'") else line for line in escaped)
 
 
+def closing_sections(name: str) -> list[str]:
+    """FILES, EXAMPLES and SEE ALSO of a program's page."""
+    parts = [".SH FILES"]
+    for path, (meaning, programs) in FILES.items():
+        if name in programs:
+            parts += [".TP", f".I {roff(path)}", roff(meaning)]
+    parts.append(".SH EXAMPLES")
+    for purpose, command in EXAMPLES[name].items():
+        parts += [".PP", roff(purpose) + ":", ".IP", ".EX", roff(command), ".EE"]
+    others = [f".BR \\%{roff(other)} ({section})" for other, section in SECTIONS.items() if other != name]
+    return [*parts, '.SH "SEE ALSO"', ".ad l", ",\n".join(others)]
+
+
 def man(section: str, program: str) -> str:
     name = pathlib.Path(program).name
     pages = read_help(program)
@@ -86,7 +141,7 @@ def man(section: str, program: str) -> str:
                   ".nf", roff(text), ".fi"]
         if path == ("options",):  # Those of all commands are what it prints.
             parts += [".PP", ".nf", roff(output(program, *path)), ".fi"]
-    return "\n".join(parts)
+    return "\n".join(parts + closing_sections(name))
 
 
 BASH = """# bash completion for {name}

@@ -77,6 +77,23 @@ class InstallTest(unittest.TestCase):
                 text = page.read_text(encoding="utf-8").replace("\\-", "-")
                 self.assertEqual([], [flag for flag in flags if not re.search(rf"{flag}\b", text)])
 
+    def test_pages_end_with_files_examples_and_see_also(self) -> None:
+        pages = sorted(self.root.glob("**/man/man?/*"))
+        self.assertEqual(5, len(pages))
+        for page in pages:
+            with self.subTest(page=page.name):
+                text = page.read_text(encoding="utf-8").replace("\\-", "-")
+                paths, examples, see_also = re.split(r'\n\.SH (?:FILES|EXAMPLES|"SEE ALSO")\n', text)[1:]
+                self.assertIn(".TP\n.I ", paths)
+                self.assertEqual({other.name for other in pages if other != page},
+                                 set(map(".".join, re.findall(r"\.BR \\%(\S+) \((\d)\)", see_also))))
+                commands = re.findall(r"\.EX\n(.*)\n\.EE", examples)
+                self.assertTrue(commands)
+                for command in commands:
+                    self.assertEqual(page.stem, command.split()[0])
+                    for flag in re.findall(r"--[\w-]+", command):
+                        self.assertRegex(text.split(".SH FILES")[0], rf"{flag}(?![\w-])")
+
     def test_pages_are_without_mistakes(self) -> None:
         for page in sorted(self.root.glob("**/man/man?/*")):
             self.assertEqual("", run("groff", "-man", "-Tutf8", "-ww", "-z", page))
