@@ -8,7 +8,7 @@ TESTS ?= //...
 # Where `make run` keeps its data, where it listens, and more flags for stratad.
 DATA ?= data
 LISTEN ?= 127.0.0.1:2379
-# How many `make cluster` has.
+# The size of `make cluster`.
 MEMBERS ?= 3
 ARGS ?=
 # Where `make install` puts the programs; DESTDIR goes before all paths.
@@ -21,17 +21,27 @@ LIBRARY := bazel-bin/packaging/libstrata
 
 CALM := --ui_event_filters=-info,-debug --noshow_loading_progress --show_result=0
 
-.PHONY: help setup programs build install uninstall deb dist image run cluster test bench
+# The quick tier: all small tests except clang-tidy, and the storage layer's model tests.
+QUICK := attr(size, small, tests(//...)) - attr(tags, "manual|tidy", //...) \
+  + //engine:store_model_test + //engine/btree:btree_test + //wal:wal_test
+
+.PHONY: help setup server programs build install uninstall deb dist image run cluster
+.PHONY: check test bench
 .PHONY: asan ubsan tsan coverage compdb format
 
 help: ## This list.
 	@sed -n 's/^\([a-z]*\):.*## \(.*\)/  make \1|\2/p' Makefile | column -t -s '|'
 
-setup: ## Install the missing Debian packages (tools/packages.txt).
+setup: ## Install every missing Debian package (tools/packages.txt).
 	@tools/setup
 
-programs: setup
-	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //cmd/...
+server:
+	@tools/setup programs
+	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //cmd:stratad
+
+programs: ## Build stratad, stratactl and stratautl in bazel-bin/cmd/.
+	@tools/setup programs
+	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //cmd:programs
 
 build: programs ## Build the programs and the C++ library.
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //packaging:libstrata
@@ -39,29 +49,35 @@ build: programs ## Build the programs and the C++ library.
 install: ## Install what was built, with its units: PREFIX=/usr/local DESTDIR=
 	@DESTDIR='$(DESTDIR)' packaging/install '$(PREFIX)' $(PROGRAMS) $(LIBRARY)
 
-uninstall: ## Take just that back: PREFIX=/usr/local DESTDIR=
+uninstall: ## Remove what was installed: PREFIX=/usr/local DESTDIR=
 	@DESTDIR='$(DESTDIR)' packaging/install --remove '$(PREFIX)'
 
 deb: build ## Build, and make Debian packages in dist/.
+	@tools/setup packaging
 	@packaging/deb dist $(PROGRAMS) $(LIBRARY)
 
-dist image: setup
+dist image:
+	@tools/setup programs packaging
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //cmd:static_programs
 	@packaging/$@ dist $(STATIC_PROGRAMS)
 
 dist: ## Build, and make a tarball for any Linux in dist/.
 image: ## Build, and make a container image in dist/.
 
-run: programs ## Build and serve: DATA=data LISTEN=127.0.0.1:2379 ARGS='...'
+run: server ## Build and serve: DATA=data LISTEN=127.0.0.1:2379 ARGS='...'
 	@tools/serve '$(LISTEN)' '$(DATA)' $(ARGS)
 
 cluster: programs ## Build and serve three members: DATA=data MEMBERS=3 ARGS='...'
 	@tools/cluster '$(MEMBERS)' '$(DATA)' $(ARGS)
 
+check: setup ## The quick tests and checks, for the edit loop.
+	@$(BAZEL) test $(CALM) $(FLAGS) --local_test_jobs=4 --jobs=4 \
+	  $$($(BAZEL) query --noshow_progress '$(QUICK)')
+
 test: setup ## Every test and check: TESTS=//... FLAGS='...'
 	@$(BAZEL) test $(CALM) $(FLAGS) $(TESTS)
 
-bench: setup ## The benchmarks, beside etcd and the bare disk: ARGS='--rounds 5'
+bench: setup ## The benchmarks, next to etcd and the bare disk: ARGS='--rounds 5'
 	@$(BAZEL) build $(CALM) $(FLAGS) //cmd:stratad //bench/...
 	@tools/bench $(ARGS)
 

@@ -5,7 +5,6 @@ import tempfile
 import unittest
 
 import ban_check
-import class_check
 import console
 import definition_check
 import docs_check
@@ -79,23 +78,6 @@ class Format(Planted):
 def function_of(lines, name="Long"):
     """A function of so many lines."""
     return f"int {name}() {{\n" + "  Step();\n" * (lines - 2) + "}\n"
-
-
-class Classes(Planted):
-
-    def plant_class(self, methods: int, fields: int) -> None:
-        self.plant("base/a.h", "class Big final : public Base {\n public:\n" + "  int Get() const { return 1; }\n" * methods
-                   + "  std::function<void()> done_ GUARDED_BY(mutex_) = {};\n" * fields + "};\n")
-
-    def test_too_many_methods_or_fields(self) -> None:
-        for methods, fields in ((41, 25), (40, 26)):
-            self.plant_class(methods, fields)
-            self.assert_found(class_check.problems(self.top, {}), f"Big has {methods} methods and {fields} fields")
-            self.assertEqual(class_check.problems(self.top, {"Big": "why"}), [])
-
-    def test_a_reason_that_is_not_needed(self) -> None:
-        self.plant_class(40, 25)
-        self.assert_found(class_check.problems(self.top, {"Big": "why"}), "take its reason out")
 
 
 class Definitions(Planted):

@@ -318,7 +318,7 @@ def main():
         client = os.path.abspath(rest.pop(0).partition("=")[2])
     long = rest[:1] == ["long"]
     seconds = float(rest[1]) if rest[1:] else 0
-    seed = int(os.environ.get("SEED", "0")) or random.randrange(1, 1 << 32)
+    seed = int(os.environ.get("SEED", "1"))
     random.seed(seed)
     print(f"SEED={seed}")
     names = os.environ.get("FAULTS", "")

@@ -39,8 +39,6 @@ def listed(member: cluster.Member) -> list[dict]:
 def add(some: cluster.Cluster, binary: str, name: str, through: cluster.Member) -> cluster.Member:
     """One `member add`, and a start as it says."""
     member = some.new_member(binary, name)
-    if not server.is_ours(through.binary):
-        time.sleep(6)  # until all have been connected for 5 s it refuses
     variables = printed(through.must("member", "add", name, f"--peer-urls={member.peer_url}"))
     check(variables["ETCD_NAME"] == name and variables["ETCD_INITIAL_CLUSTER_STATE"] == "existing", variables)
     check(f"{name}={member.peer_url}" in variables["ETCD_INITIAL_CLUSTER"].split(","), variables)
@@ -223,7 +221,9 @@ def main() -> None:
 
     def guide(level: str, first: str, others: list[str], ctl: str) -> None:
         server.ETCDCTL = ctl
-        with cluster.Cluster([first], level=level) as some:
+        # Otherwise etcd refuses each change until all members have been connected for 5 s.
+        flags = [] if server.is_ours(first) else ["--strict-reconfig-check=false"]
+        with cluster.Cluster([first], flags=flags, level=level) as some:
             grows_and_is_replaced(some, others)
 
     steps = {

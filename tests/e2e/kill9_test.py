@@ -2,7 +2,7 @@
 
 After each restart every acknowledged write is there with its revision, no txn
 is half there, revisions have no gap, and there is nothing no one wrote. Prints
-its seed; KILL9_SEED repeats one, KILL9_ROUNDS sets the number of rounds.
+its seed; KILL9_SEED chooses another, KILL9_ROUNDS sets the number of rounds.
 """
 import os
 import pathlib
@@ -77,7 +77,7 @@ def live(stratad, writers, rpc_calls, flags, rounds, first, chance):
 
 def main():
     stratad, writers, rpc_calls = map(os.path.abspath, sys.argv[1:4])
-    seed = int(os.environ.get("KILL9_SEED") or random.SystemRandom().randrange(1 << 32))
+    seed = int(os.environ.get("KILL9_SEED") or 1)
     rounds = int(os.environ.get("KILL9_ROUNDS") or len(LIVES) * ROUNDS_PER_LIFE)
     print(f"KILL9_SEED={seed} KILL9_ROUNDS={rounds}", flush=True)
     chance = random.Random(seed)

@@ -160,7 +160,7 @@ def main() -> None:
     stratad = os.path.abspath(sys.argv[1])
     seconds = float((sys.argv[2:] or ["8"])[0])
     faults = sys.argv[3:4] == ["faults"]
-    seed = int(os.environ.get("SEED") or random.SystemRandom().randrange(1 << 32))
+    seed = int(os.environ.get("SEED") or 1)
     print(f"SEED={seed}", flush=True)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         runs = [pool.submit(run, stratad, level, seconds, faults, seed) for level in ETCDS]

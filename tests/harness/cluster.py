@@ -87,7 +87,7 @@ def wait(what, condition, timeout_s=20, why=lambda: ""):
         waited = time.monotonic() - began
         if waited > timeout_s:
             raise server.ServerError(f"{what}: not within {timeout_s} s\n{why()}")
-        time.sleep(min(0.05 + waited / 4, 0.5))
+        time.sleep(min(0.02 + waited / 8, 0.25))
 
 
 class Cluster:

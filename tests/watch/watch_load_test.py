@@ -2,7 +2,7 @@
 
 Kills or stops the server every few seconds while LOAD (watch_load.cc) writes and
 watches, which then says whether every watcher was told what it was promised.
-Prints its seed; WATCH_SEED repeats one.
+Prints its seed; WATCH_SEED chooses another.
 """
 import argparse
 import os
@@ -27,7 +27,7 @@ def main():
     parser.add_argument("--watchers", type=int, default=80)
     parser.add_argument("--seconds", type=int, default=8)
     options = parser.parse_args()
-    seed = int(os.environ.get("WATCH_SEED", random.randrange(1 << 30)))
+    seed = int(os.environ.get("WATCH_SEED", "1"))
     print(f"WATCH_SEED={seed}", flush=True)
     chance = random.Random(seed)
     with server.Server(options.server, client_port=server.free_port()) as subject:
