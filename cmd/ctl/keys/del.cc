@@ -43,9 +43,9 @@ line::Outcome Del(Context& context, const DelOptions& options) {
 
 void AddDel(Command* root) {
   const auto options = std::make_shared<DelOptions>();
-  Command* const del =
-      root->Add("del <key> [range_end]",
-                "Deletes a key or the range [key, range_end)", Group::kKeys);
+  Command* const del = root->Add(
+      "del <key> [range_end]",
+      "Deletes a key, or a range that excludes range_end", Group::kKeys);
   AddDelFlags(options.get(), &del->flags);
   del->notes =
       "Examples\n"
