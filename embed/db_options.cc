@@ -1,9 +1,12 @@
 #include "embed/db_options.h"
 
+#include <algorithm>
 #include <cmath>
 #include <cstdint>
 
 #include "base/utf8.h"
+#include "engine/backends/backend_dir.h"
+#include "server/directory/data_dir.h"
 #include "server/replication/local_replicator.h"
 
 namespace strata::embed {
@@ -11,6 +14,8 @@ namespace {
 
 // The address space of a process on 64-bit Linux.
 constexpr uint64_t kMmapBytesMax = uint64_t{1} << 47;
+// An in-memory store returns its free pages to the system from this size on.
+constexpr uint64_t kMemoryShrinkBytes = 1 << 20;
 
 Status Require(bool holds, const std::string& field, const std::string& what) {
   if (holds) return Status::Ok();
@@ -58,21 +63,68 @@ Status CheckDbOptions(const DbOptions& options) {
   RETURN_IF_ERROR(RequireEnum(options.backend, BackendKind::kMem, "backend"));
   RETURN_IF_ERROR(RequireEnum(options.durability.mode, DurabilityMode::kNone,
                               "durability.mode"));
-  return options.backend == BackendKind::kBtree
+  RETURN_IF_ERROR(Require(options.auto_compaction.keep_age >= Duration::zero(),
+                          "auto_compaction.keep_age", "zero or positive"));
+  RETURN_IF_ERROR(Require(options.auto_compaction.keep_revisions >= 0,
+                          "auto_compaction.keep_revisions",
+                          "zero or positive"));
+  RETURN_IF_ERROR(Require(options.create_if_missing || !options.in_memory,
+                          "create_if_missing", "true for an in-memory store"));
+  return options.backend == BackendKind::kBtree || options.in_memory
              ? CheckBtreeOptions(options.btree)
              : Status::Ok();
 }
 
+// The files of an in-memory store are in an Env of its own.
+void KeepInMemory(server::NodeOptions* node) {
+  node->data_dir = "/memory";
+  node->backend = BackendKind::kBtree;
+  node->durability = {};
+  node->fsync = false;
+  node->keep_log = false;
+  node->index_file.write_on_close = false;
+  node->shrink.free_bytes =
+      std::min(node->shrink.free_bytes, kMemoryShrinkBytes);
+}
+
+// A database without a log counts: opening it reports the damage.
+StatusOr<bool> HasStore(Env* env, const server::DataPaths& paths) {
+  const Status listed = env->List(paths.wal).status();
+  if (!listed.ok() && listed.code() != Code::kNotFound) return listed;
+  if (Wal::Exists(env, paths.wal)) return true;
+  ASSIGN_OR_RETURN(const auto backend, engine::FindBackend(env, paths.snap));
+  return backend.has_value();
+}
+
 }  // namespace
+
+Status CheckExistence(Env* env, const server::NodeOptions& node,
+                      const DbOptions& options) {
+  if (options.create_if_missing && !options.error_if_exists) {
+    return Status::Ok();
+  }
+  ASSIGN_OR_RETURN(const bool exists, HasStore(env, server::DataPaths(node)));
+  if (exists && options.error_if_exists) {
+    return Status(Code::kAlreadyExists,
+                  node.data_dir +
+                      " already holds a store, and DbOptions::error_if_exists "
+                      "is set; choose another directory");
+  }
+  if (exists || options.create_if_missing) return Status::Ok();
+  return NotFoundError(node.data_dir +
+                       " holds no store; check the path, or set "
+                       "DbOptions::create_if_missing");
+}
 
 StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
                                             const DbOptions& options) {
-  if (directory.empty() || directory.find('\0') != std::string::npos) {
+  if (!options.in_memory &&
+      (directory.empty() || directory.find('\0') != std::string::npos)) {
     return InvalidArgumentError(
         "the store's directory is empty or has a NUL character");
   }
   RETURN_IF_ERROR(CheckDbOptions(options));
-  return server::NodeOptions{
+  server::NodeOptions node{
       .name = options.name,
       .data_dir = directory,
       .level = options.level,
@@ -91,6 +143,10 @@ StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
       // which a program could not clear, and the memtable's by blocking.
       .quota_backend_bytes = -1,
       .max_memtable_bytes = UINT64_MAX};
+  node.checkpoint_on_stop = true;
+  node.index_file.write_on_close = true;
+  if (options.in_memory) KeepInMemory(&node);
+  return node;
 }
 
 }  // namespace strata::embed

@@ -13,6 +13,10 @@ namespace strata::embed {
 StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
                                             const DbOptions& options);
 
+// Enforces DbOptions::create_if_missing and error_if_exists. Changes nothing.
+Status CheckExistence(Env* env, const server::NodeOptions& node,
+                      const DbOptions& options);
+
 }  // namespace strata::embed
 
 #endif  // STRATA_EMBED_DB_OPTIONS_H_

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/posix/memory_env.h"
 #include "embed/db_options.h"
 #include "embed/read_only_db.h"
+#include "server/directory/data_dir.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::embed {
@@ -13,8 +15,11 @@ namespace strata::embed {
 Status LocalDb::Start(const std::string& directory) {
   ASSIGN_OR_RETURN(const server::NodeOptions node,
                    ToNodeOptions(directory, options_));
+  if (options_.in_memory) memory_env_ = NewMemoryEnv();
+  Env* const env = options_.in_memory ? memory_env_.get() : options_.env;
+  RETURN_IF_ERROR(CheckExistence(env, node, options_));
   const server::NodeWorld world{
-      .env = options_.env,
+      .env = env,
       .loop = &loop_,
       .flusher = flusher_.get(),
       .background = background_.get(),
@@ -26,7 +31,22 @@ Status LocalDb::Start(const std::string& directory) {
       .on_fatal = [this](const Status& status) { OnFatal(status); }};
   ASSIGN_OR_RETURN(node_, server::Node::Open(node, world));
   gate_.Open(node_->store());
+  StartAutoCompaction(env, node);
   return Status::Ok();
+}
+
+void LocalDb::StartAutoCompaction(Env* env, const server::NodeOptions& node) {
+  const AutoCompactionOptions& keep = options_.auto_compaction;
+  if (keep.keep_age == Duration::zero() && keep.keep_revisions == 0) return;
+  auto_compaction_ = std::make_unique<AutoCompaction>(
+      keep, AutoCompaction::Deps{
+                .db = this,
+                .node = node_.get(),
+                .node_loop = &loop_,
+                .compacting = &compacting_,
+                .env = env,
+                .path = JoinPath(server::DataPaths(node).member, "retention"),
+                .logger = options_.logger});
 }
 
 // The log and the backend may each report a failure.
@@ -95,9 +115,13 @@ Status LocalDb::Stop() {
   calls_->Drain();
   readers_.Close();
   pins_->Close();
+  if (auto_compaction_ != nullptr) auto_compaction_->Finish();
   close_status_ = node_->Stop();
-  std::unique_ptr<server::Node>
-      node;  // destroyed after node_mutex_ is released
+  if (auto_compaction_ != nullptr) auto_compaction_->SaveIfFlushed();
+  auto_compaction_.reset();
+  // Both are destroyed after node_mutex_ is released, the node first.
+  const std::unique_ptr<Env> memory = std::move(memory_env_);
+  std::unique_ptr<server::Node> node;
   const MutexLock lock(&node_mutex_);
   last_revision_ = node_->store()->revision();
   node.swap(node_);

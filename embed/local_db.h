@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "base/loop/combining_loop.h"
+#include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
+#include "embed/auto_compaction.h"
 #include "embed/call_gate.h"
 #include "embed/callbacks.h"
 #include "embed/own_result.h"
@@ -78,6 +80,7 @@ class LocalDb : public Db {
   Status Encode(const TxnRequest& txn,
                 etcdserverpb::InternalRaftRequest* proposal) const;
 
+  void StartAutoCompaction(Env* env, const server::NodeOptions& node);
   void OnFatal(const Status& status);
   // Whether the caller is a callback, the logger or the Env, called by us.
   bool InCallback() const {
@@ -86,6 +89,7 @@ class LocalDb : public Db {
   Status Stop();
 
   const DbOptions options_;
+  std::unique_ptr<Env> memory_env_;  // the files of an in-memory store
   // node_ is used only inside a Call or under node_mutex_. Shared with Shrink,
   // which may still be returning when the Db is destroyed.
   const std::shared_ptr<CallGate> calls_ = std::make_shared<CallGate>();
@@ -104,15 +108,16 @@ class LocalDb : public Db {
   mutable Mutex node_mutex_;
   Revision last_revision_ GUARDED_BY(node_mutex_);  // once node_ is null
 
-  CombiningLoop loop_{"strata"};
-  std::unique_ptr<Loop> flusher_ = NewThreadedLoop("strata-flush");
-  std::unique_ptr<Loop> background_ = NewThreadedLoop("strata-log");
+  CombiningLoop loop_{NewLazyLoop("strata")};
+  std::unique_ptr<Loop> flusher_ = NewLazyLoop("strata-flush");
+  std::unique_ptr<Loop> background_ = NewLazyLoop("strata-log");
   std::unique_ptr<Loop> compactor_ = options_.backend == BackendKind::kLevelDb
-                                         ? NewThreadedLoop("strata-compact")
+                                         ? NewLazyLoop("strata-compact")
                                          : nullptr;
-  std::unique_ptr<Loop> watch_feeder_ = NewThreadedLoop("strata-watch");
+  std::unique_ptr<Loop> watch_feeder_ = NewLazyLoop("strata-watch");
   std::unique_ptr<server::Node>
       node_;  // the first to end: it runs on the loops
+  std::unique_ptr<AutoCompaction> auto_compaction_;  // null if off or closed
 };
 
 }  // namespace strata::embed

@@ -45,6 +45,9 @@ struct IndexFileOptions {
   // For a store that writes nothing, with a null `env`: the file that the
   // backend names, already open. May be null.
   std::shared_ptr<const IndexFile> opened = nullptr;
+  // Close writes a file if the next start would otherwise read a fifth of
+  // `changes`, and a hundredth of the keys, from the backend.
+  bool write_on_close = false;
 };
 
 struct StoreOptions {

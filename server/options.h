@@ -160,6 +160,13 @@ struct NodeOptions {
   size_t max_learners = 1;
   // The leader promotes learners as soon as they are ready.
   bool auto_promote_learners = false;
+
+  // Stop takes a raft snapshot if the log is long, so that the next start reads
+  // almost none of it. For a single member.
+  bool checkpoint_on_stop = false;
+  // Off: entries are not written to the log, and the directory cannot be opened
+  // again. For a single member whose Env does not outlive it.
+  bool keep_log = true;
 };
 
 // The world a node lives in; all outlive it.

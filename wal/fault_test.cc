@@ -151,7 +151,9 @@ TEST_F(FaultTest, ASyncThatFailsInTheBackgroundIsTheEnd) {
     ledger_ = Ledger{};
     Create(true);
     ASSERT_TRUE(Append(100).ok());
-    while (!first_segment && wal_->GetStats().segments < 2) {
+    // Zeros are written once the first segment grows.
+    while (first_segment ? wal_->GetStats().last_segment_bytes <= kSegmentBytes
+                         : wal_->GetStats().segments < 2) {
       ASSERT_TRUE(Append(5000).ok());
     }
     ledger_.Append(wal_.get(),
@@ -159,7 +161,7 @@ TEST_F(FaultTest, ASyncThatFailsInTheBackgroundIsTheEnd) {
                              "written, not synced"));
     ASSERT_TRUE(wal_->Write().ok());
     env_.Inject({.operation = DiskOperation::kSync,
-                 .path_part = first_segment ? "wal.tmp" : "/1.tmp"});
+                 .path_part = first_segment ? ".wal" : "/1.tmp"});
     world_.RunFor(std::chrono::seconds(3));
     const Status status = wal_->Sync();
     EXPECT_EQ(status.code(), Code::kDataLoss) << status;
@@ -172,6 +174,7 @@ TEST_F(FaultTest, ASyncThatFailsInTheBackgroundIsTheEnd) {
 // Of a segment that is not yet used: another is made.
 TEST_F(FaultTest, ASegmentThatCannotBeFilledIsNotUsed) {
   Create(true);
+  ASSERT_TRUE(Append(kSegmentBytes / 2).ok());  // its zeros are due now
   env_.Inject({.operation = DiskOperation::kWrite,
                .path_part = "1.tmp",
                .status = ErrnoError("injected", 28)});

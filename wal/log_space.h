@@ -14,6 +14,8 @@ class LogSpace {
     bool has_spare = false;  // the next segment is preallocated
     // A raft snapshot at the last entry would release a segment.
     bool releasable = false;
+    // What the last and the next segment have yet to grow by.
+    uint64_t growth_bytes = 0;
 
     friend bool operator==(const State&, const State&) = default;
   };
@@ -23,7 +25,10 @@ class LogSpace {
   // Whether disk space is low. The log then writes short segments, preallocates
   // little, and keeps no segment that a snapshot covers.
   virtual bool low() const = 0;
-  // Whether a segment of `bytes` may be preallocated. If not, space is low.
+  // The size of the live data. The preallocated segment is the reserve for
+  // freeing it, so the log keeps that segment at least as large.
+  virtual uint64_t data_bytes() const = 0;
+  // Whether `bytes` more may be preallocated. If not, space is low.
   virtual bool MayPreallocate(uint64_t bytes) = 0;
   // A write of `bytes` found the disk full. Returns true if space was freed, so
   // that a retry may succeed.

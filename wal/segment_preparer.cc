@@ -1,15 +1,48 @@
 #include "wal/segment_preparer.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace strata::wal {
 namespace {
+
+constexpr uint64_t kFirstSegmentBytes = 64 << 10;
+
+bool UsesZeros(const WalOptions& options) {
+  return options.background != nullptr && options.fsync;
+}
 
 std::string TemporaryName(uint64_t sequence) {
   return std::to_string(sequence % 2) + ".tmp";
 }
 
 }  // namespace
+
+uint64_t FirstSegmentBytes(const WalOptions& options) {
+  return std::min(kFirstSegmentBytes, options.segment_bytes);
+}
+
+Status WriteSmallSegment(File* file, std::string header,
+                         const WalOptions& options) {
+  const uint64_t bytes = FirstSegmentBytes(options);
+  RETURN_IF_ERROR(file->Allocate(bytes));
+  if (UsesZeros(options) && header.size() < bytes) header.resize(bytes);
+  return file->WriteAt(0, header);
+}
+
+StatusOr<std::shared_ptr<ZeroFill>> StartZeroFill(Env* env,
+                                                  const std::string& path,
+                                                  uint64_t begin, uint64_t end,
+                                                  const WalOptions& options) {
+  std::shared_ptr<ZeroFill> fill;
+  if (!UsesZeros(options)) return fill;
+  ASSIGN_OR_RETURN(auto own, env->Open(path, OpenMode::kReadWrite));
+  fill =
+      std::make_shared<ZeroFill>(std::move(own), begin, end, options.background,
+                                 options.prewrite_bytes_per_second);
+  fill->Start();
+  return fill;
+}
 
 SegmentPreparer::SegmentPreparer(Env* env, std::string directory,
                                  const WalOptions& options, Logger* logger)
@@ -22,7 +55,7 @@ SegmentPreparer::~SegmentPreparer() { Drop(); }
 
 void SegmentPreparer::Drop() {
   const MutexLock lock(&mutex_);
-  has_ready_ = false;
+  ready_bytes_ = 0;
   if (ready_.file != nullptr) Discard(std::exchange(ready_, PreparedSegment{}));
 }
 
@@ -33,69 +66,62 @@ void SegmentPreparer::Discard(PreparedSegment segment) {
   env_->Remove(segment.path).IgnoreError();
 }
 
-StatusOr<std::shared_ptr<ZeroFill>> SegmentPreparer::Fill(
-    Env* env, File* file, uint64_t begin, const WalOptions& options) {
-  RETURN_IF_ERROR(file->Allocate(options.segment_bytes));
-  std::shared_ptr<ZeroFill> fill;
-  if (options.background != nullptr && options.fsync) {
-    ASSIGN_OR_RETURN(auto own, env->Open(file->path(), OpenMode::kReadWrite));
-    fill = std::make_shared<ZeroFill>(std::move(own), begin,
-                                      options.segment_bytes, options.background,
-                                      options.prewrite_bytes_per_second);
-    fill->Start();
+Status SegmentPreparer::Reach(uint64_t sequence, const Goal& goal,
+                              PreparedSegment* segment) {
+  Status status = TryReach(sequence, goal, segment);
+  if (!status.ok() && segment->file != nullptr) {
+    Discard(std::exchange(*segment, PreparedSegment{}));
   }
-  return fill;
+  return status;
 }
 
-StatusOr<PreparedSegment> SegmentPreparer::Make(uint64_t sequence,
-                                                bool allocate) {
-  PreparedSegment segment{.path =
-                              JoinPath(directory_, TemporaryName(sequence))};
-  ASSIGN_OR_RETURN(segment.file,
-                   env_->Open(segment.path, OpenMode::kCreateNew));
-  if (Status status = Prepare(&segment, allocate); !status.ok()) {
-    Discard(std::move(segment));
-    return status;
+Status SegmentPreparer::TryReach(uint64_t sequence, const Goal& goal,
+                                 PreparedSegment* segment) {
+  if (segment->file == nullptr) {
+    segment->path = JoinPath(directory_, TemporaryName(sequence));
+    ASSIGN_OR_RETURN(segment->file,
+                     env_->Open(segment->path, OpenMode::kCreateNew));
+    RETURN_IF_ERROR(segment->file->Lock());
   }
-  return segment;
-}
-
-Status SegmentPreparer::Prepare(PreparedSegment* segment, bool allocate) {
-  RETURN_IF_ERROR(segment->file->Lock());
-  if (!allocate) return Status::Ok();
-  ASSIGN_OR_RETURN(segment->fill, Fill(env_, segment->file.get(), 0, options_));
+  if (goal.bytes > segment->bytes) {
+    RETURN_IF_ERROR(segment->file->Allocate(goal.bytes));
+    segment->bytes = goal.bytes;
+  }
+  if (!goal.filled || segment->fill != nullptr) return Status::Ok();
+  ASSIGN_OR_RETURN(segment->fill,
+                   StartZeroFill(env_, segment->path, 0, goal.bytes, options_));
   return Status::Ok();
 }
 
-void SegmentPreparer::Start(uint64_t sequence) {
-  if (options_.background == nullptr) return;
+void SegmentPreparer::Prepare(uint64_t sequence, const Goal& goal) {
   const MutexLock lock(&mutex_);
-  if (has_ready_) return;
-  StatusOr<PreparedSegment> segment = Make(sequence, /*allocate=*/true);
-  if (segment.ok()) {
-    has_ready_ = true;
-    ready_ = *std::move(segment);
-  } else {
-    logger_->Warn("the next log segment cannot be prepared yet",
-                  {{"directory", directory_}, {"error", segment.status()}});
-  }
+  const Status status = Reach(sequence, goal, &ready_);
+  ready_bytes_ = ready_.bytes;
+  if (status.ok()) return;
+  logger_->Warn("the next log segment cannot be prepared yet",
+                {{"directory", directory_}, {"error", status}});
 }
 
 StatusOr<PreparedSegment> SegmentPreparer::Take(uint64_t sequence) {
   const MutexLock lock(&mutex_);
-  if (!has_ready_.exchange(false)) return Make(sequence, /*allocate=*/true);
-  PreparedSegment ready = std::exchange(ready_, PreparedSegment{});
-  if (ready.fill == nullptr || ready.fill->status().ok()) return ready;
-  // Not this one, at no time: what it has on the disk is not known.
-  logger_->Warn("the next log segment could not be filled: making another",
-                {{"path", ready.path}, {"error", ready.fill->status()}});
-  Discard(std::move(ready));
-  return Make(sequence, /*allocate=*/true);
+  ready_bytes_ = 0;
+  PreparedSegment next = std::exchange(ready_, PreparedSegment{});
+  if (next.fill != nullptr && !next.fill->status().ok()) {
+    // Not this one, at no time: what it has on the disk is not known.
+    logger_->Warn("the next log segment could not be filled: making another",
+                  {{"path", next.path}, {"error", next.fill->status()}});
+    Discard(std::exchange(next, PreparedSegment{}));
+  }
+  RETURN_IF_ERROR(Reach(
+      sequence, {.bytes = options_.segment_bytes, .filled = true}, &next));
+  return next;
 }
 
 StatusOr<PreparedSegment> SegmentPreparer::TakeEmpty(uint64_t sequence) {
   Drop();  // it has the same name
-  return Make(sequence, /*allocate=*/false);
+  PreparedSegment next;
+  RETURN_IF_ERROR(Reach(sequence, Goal{}, &next));
+  return next;
 }
 
 Status SegmentPreparer::RemoveLeftovers(Env* env,

@@ -20,29 +20,56 @@ struct PreparedSegment {
   std::string path = {};
   std::unique_ptr<File> file = {};
   std::shared_ptr<ZeroFill> fill = {};  // may still be running; null if none
+  uint64_t bytes = 0;                   // allocated
 };
 
-// Keeps one segment ready ahead of need, as `0.tmp` or `1.tmp`: allocated at
-// once, so that a full disk shows early, and filled with zeros in the
-// background. Used by the log's thread; any thread may call Drop().
+// The size at which the first segment of a log starts.
+uint64_t FirstSegmentBytes(const WalOptions& options);
+
+// Allocates FirstSegmentBytes in the empty `file` and writes `header`, with
+// zeros behind it if the log uses them. Does not sync.
+Status WriteSmallSegment(File* file, std::string header,
+                         const WalOptions& options);
+
+// Begins to write zeros into [begin, end) of the allocated file at `path`.
+// Returns null if the log uses no zeros.
+StatusOr<std::shared_ptr<ZeroFill>> StartZeroFill(Env* env,
+                                                  const std::string& path,
+                                                  uint64_t begin, uint64_t end,
+                                                  const WalOptions& options);
+
+// Keeps one segment ready ahead of need, as `0.tmp` or `1.tmp`: allocated
+// early, so that a full disk shows early, and filled with zeros in the
+// background once it is about to be used. Used by the log's thread; any thread
+// may call Drop().
 class SegmentPreparer {
  public:
+  // How far the next segment is to be prepared.
+  struct Goal {
+    uint64_t bytes = 0;
+    bool filled = false;  // REQUIRES: `bytes` is the size of a full segment
+
+    friend bool operator==(const Goal&, const Goal&) = default;
+  };
+
   SegmentPreparer(Env* env, std::string directory, const WalOptions& options,
                   Logger* logger);
   // Removes what was prepared.
   ~SegmentPreparer();
 
-  // Prepares the segment `sequence`. After an error Take() makes one.
-  void Start(uint64_t sequence);
+  // Prepares the segment `sequence`, or prepares it further. After an error
+  // there is none, and Take() makes one.
+  void Prepare(uint64_t sequence, const Goal& goal);
 
-  // The one prepared, or one made now. ResourceExhausted leaves nothing behind
-  // and may be tried again.
+  // A segment of full size: the one prepared, or one made now.
+  // ResourceExhausted leaves nothing behind and may be tried again.
   StatusOr<PreparedSegment> Take(uint64_t sequence);
 
   // An empty file for the segment `sequence`, without any space allocated.
   StatusOr<PreparedSegment> TakeEmpty(uint64_t sequence);
 
-  bool ready() const { return has_ready_; }
+  // The size of what is prepared; 0 if there is nothing.
+  uint64_t bytes() const { return ready_bytes_; }
   // Removes what was prepared, to free its space.
   void Drop();
 
@@ -52,22 +79,18 @@ class SegmentPreparer {
   // Removes what an earlier process had prepared.
   static Status RemoveLeftovers(Env* env, const std::string& directory);
 
-  // Allocates `file` and begins to fill it from `begin` on; null if there is no
-  // loop for it.
-  static StatusOr<std::shared_ptr<ZeroFill>> Fill(Env* env, File* file,
-                                                  uint64_t begin,
-                                                  const WalOptions& options);
-
  private:
-  StatusOr<PreparedSegment> Make(uint64_t sequence, bool allocate);
-  Status Prepare(PreparedSegment* segment, bool allocate);
+  // Creates `segment` if it has no file, and grows it. Removes it on failure.
+  Status Reach(uint64_t sequence, const Goal& goal, PreparedSegment* segment);
+  Status TryReach(uint64_t sequence, const Goal& goal,
+                  PreparedSegment* segment);
 
   Env* const env_;
   const std::string directory_;
   const WalOptions options_;
   Logger* const logger_;
 
-  std::atomic<bool> has_ready_{false};  // written with mutex_ held
+  std::atomic<uint64_t> ready_bytes_{0};  // written with mutex_ held
   Mutex mutex_;  // also held while a file is created or removed
   PreparedSegment ready_ GUARDED_BY(mutex_);  // no file: none
 };

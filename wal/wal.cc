@@ -53,6 +53,33 @@ Status SettleRecords(Env* env, const std::string& directory, File* tail,
   return env->SyncDir(DirName(directory));
 }
 
+// Whether the segment follows the entry of `start`, and has the record of that
+// snapshot before any entry. The segment before it is then not needed. The
+// checksums are verified when the segment is read.
+bool BeginsAt(Env* env, const std::string& directory, const SegmentName& name,
+              const WalSnapshot& start) {
+  constexpr uint64_t kHeadBytes = 4096;
+  if (name.first_index != start.index + 1) return false;
+  const auto file =
+      env->Open(JoinPath(directory, name.ToString()), OpenMode::kReadOnly);
+  const StatusOr<uint64_t> size = file.ok() ? (*file)->Size() : file.status();
+  if (!size.ok()) return false;
+  std::string head(std::min(*size, kHeadBytes), '\0');
+  if (!(*file)->ReadAt(0, head.size(), head.data()).ok()) return false;
+  for (uint64_t at = 0;;) {
+    const wal::Frame frame = wal::ParseFrame(head, at);
+    if (frame.kind != wal::Frame::Kind::kRecord ||
+        frame.record.type == wal::RecordType::kEntry) {
+      return false;
+    }
+    if (frame.record.type == wal::RecordType::kSnapshot) {
+      const auto found = wal::DecodeSnapshot(frame.record.data);
+      return found.ok() && found->index == start.index;
+    }
+    at += frame.bytes;
+  }
+}
+
 // Those before the ones that are read, so that they can be released too.
 std::vector<Segment> WithOlder(const std::vector<SegmentName>& names,
                                const std::string& directory,
@@ -87,17 +114,14 @@ StatusOr<std::unique_ptr<Wal>> Wal::Create(Env* env,
                    env->Open(JoinPath(temporary, name), OpenMode::kCreateNew));
   segment.path = JoinPath(directory, name);
   RETURN_IF_ERROR(segment.file->Lock());
-  ASSIGN_OR_RETURN(
-      std::shared_ptr<wal::ZeroFill> fill,
-      SegmentPreparer::Fill(env, segment.file.get(), header.size(), options));
   File* file = segment.file.get();
   std::vector<Segment> segments;
   segments.push_back(std::move(segment));
   auto writer = std::make_unique<Writer>(env, directory, std::string(metadata),
                                          options, logger, std::move(segments),
-                                         header.size(), point, std::move(fill));
+                                         header.size(), point);
 
-  RETURN_IF_ERROR(file->WriteAt(0, header));
+  RETURN_IF_ERROR(wal::WriteSmallSegment(file, header, options));
   if (options.fsync) {
     RETURN_IF_ERROR(file->Sync());
     RETURN_IF_ERROR(env->SyncDir(temporary));
@@ -115,8 +139,11 @@ StatusOr<std::unique_ptr<Wal>> Wal::Open(Env* env, const std::string& directory,
                                          Logger* logger, WalContent* content) {
   ASSIGN_OR_RETURN(const std::vector<SegmentName> names,
                    wal::ListSegments(env, directory));
-  ASSIGN_OR_RETURN(const std::vector<SegmentName> selected,
+  ASSIGN_OR_RETURN(std::vector<SegmentName> selected,
                    wal::SelectSegments(names, directory, start.index));
+  if (selected.size() > 1 && BeginsAt(env, directory, selected[1], start)) {
+    selected.erase(selected.begin());
+  }
   ASSIGN_OR_RETURN(
       std::vector<Segment> segments,
       wal::OpenSegments(env, directory, selected, OpenMode::kReadWrite));
@@ -126,7 +153,10 @@ StatusOr<std::unique_ptr<Wal>> Wal::Open(Env* env, const std::string& directory,
   if (options.accept) RETURN_IF_ERROR(options.accept(image.content));
   File* const tail = image.segments.back().file.get();
   RETURN_IF_ERROR(CutTail(tail, image));
-  if (options.fsync) {
+  const bool durable = options.just_created && image.torn_end == 0 &&
+                       image.last_index == LogIndex(0) &&
+                       image.content.hard_state == raft::HardState{};
+  if (options.fsync && !durable) {
     RETURN_IF_ERROR(
         SettleRecords(env, directory, tail, image, options.max_batch_bytes));
   }
@@ -139,8 +169,7 @@ StatusOr<std::unique_ptr<Wal>> Wal::Open(Env* env, const std::string& directory,
                        .hard_state = image.content.hard_state};
   auto writer = std::make_unique<Writer>(
       env, directory, image.content.metadata, options, logger,
-      WithOlder(names, directory, std::move(image.segments)), image.end, point,
-      nullptr);
+      WithOlder(names, directory, std::move(image.segments)), image.end, point);
   RETURN_IF_ERROR(writer->Init());
   *content = std::move(image.content);
   return writer;

@@ -22,7 +22,8 @@ class LogSpace;  // wal/log_space.h
 struct WalContent;
 
 struct WalOptions {
-  // A segment is closed by the first batch that does not fit into it.
+  // A segment is closed by the first batch that does not fit into it. The first
+  // one starts small and grows to this size.
   uint64_t segment_bytes = limits::kLogSegmentBytes;
   // No more is written before a sync: what lies further on than this proves
   // that the log before it was synced. A log must not be opened with less than
@@ -41,6 +42,9 @@ struct WalOptions {
   // Asked by Open about what it has read, before it changes anything; an error
   // ends the open. Null: all is accepted.
   std::function<Status(const WalContent&)> accept = nullptr;
+  // For Open: Create has just made this log durable. If the log is still empty,
+  // Open does not sync it again.
+  bool just_created = false;
 };
 
 // Where a reader of the log starts: the state machine has everything up to
@@ -99,6 +103,9 @@ class Wal {
       LogIndex durable_index, const WalOptions& options, Logger* logger,
       WalContent* content);
 
+  // A log that stores nothing, for a store that does not outlive its process.
+  static std::unique_ptr<Wal> Discarding();
+
   // Whether `directory` holds a log.
   static bool Exists(Env* env, const std::string& directory);
 
@@ -133,6 +140,11 @@ class Wal {
   // tail from damage by that bound.
   virtual Status Write() = 0;
 
+  // Syncs, and continues in a new segment that starts small. If a snapshot of
+  // the last entry is appended next, an open from it reads no earlier segment.
+  // ResourceExhausted leaves the log usable.
+  virtual Status StartSegment() = 0;
+
   // Removes segments that hold only entries up to `index`, but keeps the newest
   // `keep`; 0: all. REQUIRES: a snapshot record at or after `index` is durable.
   // While disk space is low, removes all segments that the snapshot appended
@@ -147,6 +159,7 @@ class Wal {
     uint64_t bytes_written = 0;
     uint64_t syncs = 0;
     uint64_t segments = 0;
+    uint64_t last_segment_bytes = 0;  // with its unused space
   };
   virtual Stats GetStats() const = 0;
 };

@@ -1,6 +1,7 @@
 #include "wal/writer.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace strata::wal {
@@ -12,20 +13,21 @@ constexpr uint64_t kShortSegmentShare = 16;
 constexpr uint64_t kLeastShortSegmentBytes = 64 << 10;
 constexpr uint64_t kAllocationsPerShortSegment = 4;
 constexpr uint64_t kKeptBufferBytes = 4 * limits::kMaxLogBatchBytes;
+// Enough to delete and compact the keys of a small store on a full disk.
+constexpr uint64_t kLeastNextSegmentBytes = 256 << 10;
 
 }  // namespace
 
 Writer::Writer(Env* env, std::string directory, std::string metadata,
                const WalOptions& options, Logger* logger,
                std::vector<Segment> segments, uint64_t end,
-               const LogPoint& point, std::shared_ptr<ZeroFill> fill)
+               const LogPoint& point)
     : env_(env),
       directory_(std::move(directory)),
       metadata_(std::move(metadata)),
       options_(options),
       logger_(logger),
       segments_(std::move(segments)),
-      fill_(std::move(fill)),
       end_(end),
       written_(point),
       gathered_(point),
@@ -39,7 +41,7 @@ Writer::~Writer() {
 
 Status Writer::Init() {
   ASSIGN_OR_RETURN(allocated_, tail()->Size());
-  preparer_.Start(segments_.back().name.sequence + 1);
+  PrepareNext();
   return Status::Ok();
 }
 
@@ -51,15 +53,30 @@ void Writer::ShareDisk(LogSpace* space) {
   ReportState();
 }
 
+// The next segment is allocated in proportion to the log and the data. Its
+// zeros are written once this process has written as much as the last segment
+// has left, so a start writes none.
+SegmentPreparer::Goal Writer::NextSegmentGoal() const {
+  if (IsLow()) return {};
+  const uint64_t full = options_.segment_bytes;
+  if (end_ + stats_.bytes_written >= full && stats_.bytes_written > 0) {
+    return {.bytes = full, .filled = true};
+  }
+  const uint64_t data = space_ != nullptr ? space_->data_bytes() : 0;
+  const uint64_t bytes = std::max({kLeastNextSegmentBytes, allocated_, data});
+  return {.bytes = std::min(full, std::bit_ceil(bytes))};
+}
+
 void Writer::PrepareNext() {
   if (options_.background == nullptr) return;
-  if (space_ != nullptr && !preparer_.ready() &&
-      !space_->MayPreallocate(options_.segment_bytes)) {
-    return;
-  }
-  preparer_.Start(segments_.back().name.sequence + 1);
+  const SegmentPreparer::Goal goal = NextSegmentGoal();
+  if (std::exchange(next_goal_, goal) == goal) return;
+  if (goal.bytes == 0) return preparer_.Drop();
+  const uint64_t more = goal.bytes - std::min(goal.bytes, preparer_.bytes());
+  if (space_ != nullptr && more > 0 && !space_->MayPreallocate(more)) return;
+  preparer_.Prepare(segments_.back().name.sequence + 1, goal);
   if (space_ == nullptr) return;
-  if (!preparer_.ready()) space_->FreeForLog(options_.segment_bytes);
+  if (preparer_.bytes() == 0) space_->FreeForLog(goal.bytes);
   if (IsLow()) preparer_.Drop();
 }
 
@@ -80,10 +97,13 @@ void Writer::Shorten() {
 
 void Writer::ReportState() {
   if (space_ == nullptr) return;
+  const uint64_t full = options_.segment_bytes;
+  const uint64_t spare = preparer_.bytes();
   space_->SetLogState(
-      {.has_spare = preparer_.ready(),
+      {.has_spare = spare > 0,
        .releasable = segments_.size() > 1 &&
-                     segments_[1].name.first_index <= written_.last_index});
+                     segments_[1].name.first_index <= written_.last_index,
+       .growth_bytes = 2 * full - std::min(full, allocated_) - spare});
 }
 
 void Writer::Gather(RecordType type, std::string_view data) {
@@ -148,6 +168,7 @@ Status Writer::Put(bool sync) {
   stats_.bytes_written += bytes;
   written_ = gathered_;
   ClearBuffers();
+  PrepareNext();
   ReportState();
   return Status::Ok();
 }
@@ -195,12 +216,43 @@ Status Writer::TryMakeRoom() {
   if (end_ + pending_.size() > limit && !fresh_) {
     // Only the last segment may have a torn tail.
     if (unsynced_ > 0) RETURN_IF_ERROR(SyncWhole());
-    RETURN_IF_ERROR(Rotate());
+    RETURN_IF_ERROR(Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kFull));
   }
   const uint64_t end = end_ + pending_.size();
+  if (!short_) RETURN_IF_ERROR(GrowTail(end));
   if (end <= allocated_) return Status::Ok();
   return AllocateTail(
       short_ ? end + ShortSegmentBytes() / kAllocationsPerShortSegment : end);
+}
+
+// Keeps at least half as much allocated behind `end` as there is before it,
+// which gives the zeros time to be written. A full disk is not an error here:
+// the batch itself may still fit.
+Status Writer::GrowTail(uint64_t end) {
+  const uint64_t before = allocated_;
+  const uint64_t bytes =
+      std::min(options_.segment_bytes, std::bit_ceil(end + end / 2));
+  if (end + end / 2 <= before || bytes <= before) return Status::Ok();
+  if (space_ != nullptr && !space_->MayPreallocate(bytes - before)) {
+    return Status::Ok();
+  }
+  if (Status status = AllocateTail(bytes); !status.ok()) {
+    if (status.code() != Code::kResourceExhausted) return status;
+    // A failed allocation may keep some blocks.
+    tail()->Resize(before).IgnoreError();
+    if (space_ != nullptr) space_->FreeForLog(bytes - before);
+    return Status::Ok();
+  }
+  if (fill_ != nullptr) {
+    fill_->Claim(end);
+    fill_->Extend(bytes);
+    return Status::Ok();
+  }
+  // Without the zeros a sync is only slower.
+  auto fill = StartZeroFill(env_, segments_.back().path, std::max(before, end),
+                            bytes, options_);
+  if (fill.ok()) fill_ = *std::move(fill);
+  return Status::Ok();
 }
 
 Status Writer::AllocateTail(uint64_t bytes) {
@@ -275,15 +327,22 @@ Status Writer::SyncDirectory() {
   return env_->SyncDir(directory_);
 }
 
+Status Writer::StartSegment() {
+  RETURN_IF_ERROR(Sync());
+  Status status = Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kSmall);
+  if (status.ok() || status.code() == Code::kResourceExhausted) return status;
+  return Die(status);
+}
+
 // The new segment is whole and durable before it has its name, and has its name
 // durably before a batch goes into it.
-Status Writer::Rotate() {
+Status Writer::Rotate(SegmentKind kind) {
   const SegmentName name{.sequence = segments_.back().name.sequence + 1,
                          .first_index = written_.last_index + 1};
-  const bool low = IsLow();
-  ASSIGN_OR_RETURN(
-      PreparedSegment next,
-      low ? preparer_.TakeEmpty(name.sequence) : preparer_.Take(name.sequence));
+  ASSIGN_OR_RETURN(PreparedSegment next,
+                   kind == SegmentKind::kFull
+                       ? preparer_.Take(name.sequence)
+                       : preparer_.TakeEmpty(name.sequence));
   uint32_t crc = written_.crc;
   std::string header;
   AppendCrcRecord(&header, crc);
@@ -292,8 +351,7 @@ Status Writer::Rotate() {
     AppendRecord(&header, RecordType::kState,
                  raft::EncodeHardState(written_.hard_state), &crc);
   }
-  if (next.fill != nullptr) next.fill->Claim(header.size());
-  Status status = WriteHeader(next.file.get(), header);
+  Status status = WriteHeader(kind, header, &next);
   if (status.ok()) {
     status = env_->Rename(next.path, JoinPath(directory_, name.ToString()));
   }
@@ -301,15 +359,23 @@ Status Writer::Rotate() {
     preparer_.Discard(std::move(next));
     return status;
   }
-  short_ = low;
+  short_ = kind == SegmentKind::kShort;
   Adopt(std::move(next), name, header.size(), crc);
   // The name is there now, durable or not: no way back.
   status = SyncDirectory();
   return status.ok() ? status : Die(status);
 }
 
-Status Writer::WriteHeader(File* file, std::string_view header) {
-  RETURN_IF_ERROR(file->WriteAt(0, header));
+Status Writer::WriteHeader(SegmentKind kind, const std::string& header,
+                           PreparedSegment* next) {
+  File* const file = next->file.get();
+  if (next->fill != nullptr) next->fill->Claim(header.size());
+  if (kind == SegmentKind::kSmall) {
+    RETURN_IF_ERROR(WriteSmallSegment(file, header, options_));
+    next->bytes = FirstSegmentBytes(options_);
+  } else {
+    RETURN_IF_ERROR(file->WriteAt(0, header));
+  }
   return options_.fsync ? file->Sync() : Status::Ok();
 }
 
@@ -321,11 +387,11 @@ void Writer::Adopt(PreparedSegment next, const SegmentName& name,
                               .file = std::move(next.file)});
   fill_ = std::move(next.fill);
   end_ = header_bytes;
-  allocated_ = short_ ? header_bytes : options_.segment_bytes;
+  allocated_ = std::max(header_bytes, next.bytes);
   fresh_ = true;
   written_.crc = crc;
   Reframe();
-  PrepareNext();
+  next_goal_ = {};
 }
 
 // Gives the space behind the last record back. Not needed for anything, so a
@@ -380,6 +446,7 @@ Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
 Wal::Stats Writer::GetStats() const {
   Stats stats = stats_;
   stats.segments = segments_.size();
+  stats.last_segment_bytes = allocated_;
   return stats;
 }
 

@@ -32,11 +32,10 @@ struct LogPoint {
 class Writer final : public Wal {
  public:
   // `segments` are open and locked; the last one ends at `end`, with zeros
-  // behind. `fill` may be filling it.
+  // behind.
   Writer(Env* env, std::string directory, std::string metadata,
          const WalOptions& options, Logger* logger,
-         std::vector<Segment> segments, uint64_t end, const LogPoint& point,
-         std::shared_ptr<ZeroFill> fill);
+         std::vector<Segment> segments, uint64_t end, const LogPoint& point);
   ~Writer() override;
 
   // To be called once, before all others.
@@ -51,6 +50,7 @@ class Writer final : public Wal {
   uint64_t PendingBytes() const override { return pending_.size(); }
   Status Sync() override;
   Status Write() override;
+  Status StartSegment() override;
   Status ReleaseTo(LogIndex index, uint64_t keep) override;
   void ShareDisk(LogSpace* space) override;
   Stats GetStats() const override;
@@ -63,6 +63,7 @@ class Writer final : public Wal {
   Status Flush(bool sync);
   Status MakeRoom();
   Status TryMakeRoom();
+  Status GrowTail(uint64_t end);
   Status AllocateTail(uint64_t bytes);
   Status Die(const Status& status);
   Status WriteBatch(std::string_view batch, bool sync);
@@ -73,8 +74,15 @@ class Writer final : public Wal {
   void DropPending();
   void ClearBuffers();
 
-  Status Rotate();
-  Status WriteHeader(File* file, std::string_view header);
+  // How a new segment starts out.
+  enum class SegmentKind {
+    kFull,   // preallocated at its full size
+    kSmall,  // grows as the first one does
+    kShort,  // disk space is low
+  };
+  Status Rotate(SegmentKind kind);
+  Status WriteHeader(SegmentKind kind, const std::string& header,
+                     PreparedSegment* next);
   void Adopt(PreparedSegment next, const SegmentName& name,
              uint64_t header_bytes, uint32_t crc);
   void TrimLastSegment();
@@ -83,6 +91,7 @@ class Writer final : public Wal {
   bool IsLow() const { return space_ != nullptr && space_->low(); }
   uint64_t ShortSegmentBytes() const;
   void Shorten();
+  SegmentPreparer::Goal NextSegmentGoal() const;
   void PrepareNext();
   void ReportState();
 
@@ -109,6 +118,7 @@ class Writer final : public Wal {
   std::string scratch_;             // one record's data, or pending_ anew
   Status dead_;
   Stats stats_;
+  SegmentPreparer::Goal next_goal_;  // last given to preparer_
   SegmentPreparer preparer_;
   Reclaimer reclaimer_;
 };

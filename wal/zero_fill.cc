@@ -31,16 +31,22 @@ uint64_t RoundUp(uint64_t bytes) {
 
 ZeroFill::ZeroFill(std::unique_ptr<File> file, uint64_t begin, uint64_t end,
                    Loop* loop, uint64_t bytes_per_second)
-    : end_(end),
-      loop_(loop),
+    : loop_(loop),
       pause_(PauseFor(bytes_per_second)),
       zeros_(std::min(kWriteBytes, end), '\0'),
       file_(std::move(file)),
+      end_(end),
       next_(RoundUp(begin)),
       claimed_(begin) {}
 
 void ZeroFill::Start() {
   loop_->Post([self = shared_from_this()] { self->Step(); });
+}
+
+void ZeroFill::Extend(uint64_t end) {
+  MutexLock lock(&claim_mutex_);
+  end_ = std::max(end_, end);
+  if (std::exchange(finished_, false)) Start();
 }
 
 void ZeroFill::Claim(uint64_t end) {
@@ -80,7 +86,8 @@ Duration ZeroFill::Pause() {
 // Under the claim's lock, so that no record is written there meanwhile.
 bool ZeroFill::WritePiece() {
   MutexLock lock(&claim_mutex_);
-  if (next_ >= end_ || !status_.ok()) return false;
+  finished_ = next_ >= end_;
+  if (finished_ || !status_.ok()) return false;
   const uint64_t end = std::min(next_ + kPieceBytes, end_);
   while (next_ < end && status_.ok()) {
     const uint64_t bytes = std::min<uint64_t>(zeros_.size(), end - next_);

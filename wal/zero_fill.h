@@ -30,6 +30,8 @@ class ZeroFill : public std::enable_shared_from_this<ZeroFill> {
            uint64_t bytes_per_second);
 
   void Start();
+  // The file has grown: fills it up to `end` too. REQUIRES: Start was called.
+  void Extend(uint64_t end);
 
   // From here on, nothing is written before `end`.
   void Claim(uint64_t end);
@@ -45,7 +47,6 @@ class ZeroFill : public std::enable_shared_from_this<ZeroFill> {
   bool WritePiece() REQUIRES(step_mutex_);
   Duration Pause();
 
-  const uint64_t end_;
   Loop* const loop_;
   const Duration pause_;     // between two pieces that are needed soon
   const std::string zeros_;  // for one write
@@ -54,7 +55,9 @@ class ZeroFill : public std::enable_shared_from_this<ZeroFill> {
   Mutex step_mutex_ ACQUIRED_BEFORE(claim_mutex_);
   std::unique_ptr<File> file_ GUARDED_BY(step_mutex_);  // null once stopped
   Mutex claim_mutex_;
-  uint64_t next_ GUARDED_BY(claim_mutex_);  // where the next zeros go
+  uint64_t end_ GUARDED_BY(claim_mutex_);
+  bool finished_ GUARDED_BY(claim_mutex_) = false;  // no step is posted
+  uint64_t next_ GUARDED_BY(claim_mutex_);          // where the next zeros go
   uint64_t claimed_ GUARDED_BY(claim_mutex_);
   Status status_ GUARDED_BY(claim_mutex_);
 };

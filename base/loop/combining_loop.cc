@@ -10,9 +10,15 @@ namespace strata {
 CombiningLoop::CombiningLoop(const std::string& name)
     : helper_(NewThreadedLoop(name)) {}
 
+CombiningLoop::CombiningLoop(std::unique_ptr<Loop> helper)
+    : helper_(std::move(helper)) {}
+
 CombiningLoop::~CombiningLoop() {
   CHECK(!InLoop()) << "a loop cannot wait for its own end";
-  helper_->Post([this] { RunRest(); });
+  MutexLock lock(&mutex_);
+  const bool idle = posted_.empty();  // a lazy helper then need not start
+  lock.Unlock();
+  if (!idle) helper_->Post([this] { RunRest(); });
   helper_.reset();
 }
 

@@ -28,6 +28,8 @@ namespace strata {
 class CombiningLoop : public Loop {
  public:
   explicit CombiningLoop(const std::string& name);
+  // Uses `helper`, which has a thread of its own, as the helper.
+  explicit CombiningLoop(std::unique_ptr<Loop> helper);
   ~CombiningLoop() override;
 
   Time Now() const override { return helper_->Now(); }

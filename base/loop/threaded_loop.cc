@@ -1,12 +1,14 @@
 #include <pthread.h>
 #include <sys/resource.h>
 
+#include <atomic>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/loop.h"
+#include "base/loop/lazy_loop.h"
 #include "base/loop/timer_queue.h"
 #include "base/mutex.h"
 
@@ -22,16 +24,15 @@ constexpr int kNice = 5;               // weight 335 of 1,024
 // posters one uncontended lock and no system call.
 class ThreadedLoop : public Loop {
  public:
-  ThreadedLoop(const std::string& name, ThreadPriority priority) {
-    thread_ = std::thread([this, priority] {
-      // On Linux this affects only the calling thread. A failure is harmless.
-      if (priority == ThreadPriority::kLow) setpriority(PRIO_PROCESS, 0, kNice);
-      Run();
-    });
-    pthread_setname_np(thread_.native_handle(),
-                       name.substr(0, kMaxThreadName).c_str());
-  }
+  ThreadedLoop(const std::string& name, ThreadPriority priority)
+      : name_(name.substr(0, kMaxThreadName)), priority_(priority) {}
   ~ThreadedLoop() override;
+
+  // Starts the thread now rather than with the first Post or After.
+  void Start() {
+    const MutexLock lock(&mutex_);
+    StartThread();
+  }
 
   Time Now() const override {
     return std::chrono::steady_clock::now().time_since_epoch();
@@ -44,15 +45,21 @@ class ThreadedLoop : public Loop {
   TimerId After(Duration delay, Function function) override;
   void Cancel(TimerId timer) override;
   bool InLoop() const override {
-    return std::this_thread::get_id() == thread_.get_id();
+    return std::this_thread::get_id() ==
+           thread_id_.load(std::memory_order_relaxed);
   }
 
  private:
+  void StartThread() REQUIRES(mutex_);  // unless it runs
   void Run();
   // Sleeps until something is posted, a timer is due or the loop is to stop.
   void AwaitWork() REQUIRES(mutex_);
   void RunDueTimers() REQUIRES(mutex_);
   void WakeAndUnlock() RELEASE(mutex_);
+
+  const std::string name_;
+  const ThreadPriority priority_;
+  std::atomic<std::thread::id> thread_id_;  // set by the thread itself
 
   Mutex mutex_;
   CondVar wake_;
@@ -60,9 +67,8 @@ class ThreadedLoop : public Loop {
   TimerQueue timers_ GUARDED_BY(mutex_);
   bool sleeping_ GUARDED_BY(mutex_) = false;
   bool stopping_ GUARDED_BY(mutex_) = false;
-
-  // Constructed last, because it uses all of the above.
-  std::thread thread_;
+  bool started_ GUARDED_BY(mutex_) = false;
+  std::thread thread_;  // set with mutex_ held
 };
 
 ThreadedLoop::~ThreadedLoop() {
@@ -70,11 +76,23 @@ ThreadedLoop::~ThreadedLoop() {
   mutex_.Lock();
   stopping_ = true;
   WakeAndUnlock();
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
+}
+
+void ThreadedLoop::StartThread() {
+  if (std::exchange(started_, true)) return;
+  thread_ = std::thread([this] {
+    thread_id_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+    // On Linux this affects only the calling thread. A failure is harmless.
+    if (priority_ == ThreadPriority::kLow) setpriority(PRIO_PROCESS, 0, kNice);
+    Run();
+  });
+  pthread_setname_np(thread_.native_handle(), name_.c_str());
 }
 
 void ThreadedLoop::Post(Function function) {
   mutex_.Lock();
+  StartThread();
   posted_.push_back(std::move(function));
   WakeAndUnlock();
 }
@@ -82,6 +100,7 @@ void ThreadedLoop::Post(Function function) {
 Loop::TimerId ThreadedLoop::After(Duration delay, Function function) {
   const Time due = Now() + BoundedDelay(delay);
   mutex_.Lock();
+  StartThread();
   const TimerId timer = timers_.Add(due, std::move(function));
   // If an earlier timer exists, the thread sees this one when it wakes for
   // that.
@@ -153,7 +172,13 @@ void ThreadedLoop::Run() {
 
 std::unique_ptr<Loop> NewThreadedLoop(const std::string& name,
                                       ThreadPriority priority) {
-  return std::make_unique<ThreadedLoop>(name, priority);
+  auto loop = std::make_unique<ThreadedLoop>(name, priority);
+  loop->Start();
+  return loop;
+}
+
+std::unique_ptr<Loop> NewLazyLoop(const std::string& name) {
+  return std::make_unique<ThreadedLoop>(name, ThreadPriority::kNormal);
 }
 
 }  // namespace strata

@@ -20,6 +20,8 @@ constexpr int kAdoptRest = 4;
 constexpr Duration kRetry = std::chrono::milliseconds(200);
 // A file is written after a hundredth of the keys has changed.
 constexpr uint64_t kShare = 100;
+// Close writes a file after this fraction of the usual number of changes.
+constexpr uint64_t kCloseShare = 5;
 // At this multiple of the changes that justify a file, the rest between files
 // ends: each change holds memory until the next file, and a start redoes it.
 constexpr uint64_t kOverdue = 15;
@@ -137,6 +139,25 @@ void IndexKeeper::TakeStep() {
   if (!status.ok()) return GiveUp(status);
   // In kWait, GoOn() posts the next step after the flush.
   if (phase_ != Phase::kWait) PostStep(kPause);
+}
+
+void IndexKeeper::Close() {
+  if (options_.env == nullptr || !options_.write_on_close) return;
+  if (!flusher_->broken().ok() || Rebuilding() || compactor_->busy()) return;
+  const uint64_t changes = Changes();
+  if (changes < options_.changes / kCloseShare) return;
+  {
+    const ReaderLock lock(&keyspace_->lock);
+    if (changes < keyspace_->index.size() / kShare) return;
+  }
+  awaited_ = false;
+  Status status = Begin();  // replaces a file that is being written
+  while (status.ok() && phase_ == Phase::kPack && !Rebuilding()) {
+    status = Pack();
+  }
+  if (status.ok() && phase_ == Phase::kWait) status = Record();
+  if (!status.ok()) return GiveUp(status);
+  RemoveAllBut(current_);
 }
 
 // --- a file ---

@@ -62,6 +62,9 @@ class IndexKeeper {
   // Whether a compaction at `at` may begin to erase. If not, takes a step
   // towards a new file, and the caller must ask again.
   bool MayCompact(Revision at) REQUIRES(kWork);
+  // Writes a last file in one go: see IndexFileOptions::write_on_close.
+  // REQUIRES: all changes are flushed, and no more work follows.
+  void Close() REQUIRES(kWork);
 
  private:
   enum class Phase { kIdle, kPack, kWait, kAdopt };

@@ -235,6 +235,7 @@ Status StoreImpl::Close() {
   CHECK(!state_.in_entry()) << "Close in the middle of an entry";
   const WorkScope work(&worker_);
   Status status = state_.flusher()->FlushAll();
+  if (status.ok()) index_keeper_.Close();
   worker_.StopAfter();
   state_.flusher()->Close(status);
   shrinker_.Close();

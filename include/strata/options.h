@@ -16,6 +16,24 @@
 
 namespace strata {
 
+// How much history automatic compaction keeps. If both are zero, there is no
+// automatic compaction. If both are set, a revision is kept as long as either
+// one requires it. Neither may be negative.
+//
+// More may be kept for a while: a compaction visits every key, so it waits
+// until there is one revision to discard for every ten keys, or for five
+// minutes. Close() applies the same rule and waits up to five seconds for the
+// space to be freed, so a program that runs only briefly is compacted too,
+// provided that it closes the store. A ReadView or Iterator stays readable.
+struct AutoCompactionOptions {
+  // Keeps every revision that was current within this time, by the system
+  // clock. Time counts while the store is closed. The history from before this
+  // option was first used counts as written then.
+  Duration keep_age = Duration::zero();
+  // Keeps the current revision and this many before it.
+  int64_t keep_revisions = 0;
+};
+
 struct DbOptions {
   // The identity of the member if a server later serves this directory. An
   // existing directory keeps its own.
@@ -88,6 +106,18 @@ struct DbOptions {
   // later. Of the other options only `env`, `logger`, `level` and `max_txn_ops`
   // are used.
   bool read_only = false;
+
+  // If false, Open returns NotFound, and creates nothing, when the directory
+  // holds no store.
+  bool create_if_missing = true;
+  // If true, Open returns AlreadyExists when the directory holds a store.
+  bool error_if_exists = false;
+  // If true, the store is new and empty, lives in memory, and is lost at Close.
+  // It has no log and touches no file, except the one that Snapshot() writes.
+  // Compaction frees its memory. The directory, `backend` and `durability` are
+  // ignored, and the directory may be empty. Requires create_if_missing.
+  bool in_memory = false;
+  AutoCompactionOptions auto_compaction = {};
 };
 
 }  // namespace strata

@@ -391,8 +391,9 @@ Status OpenWal(const NodeOptions& options, const NodeWorld& world,
 }
 
 Status OpenLog(const NodeOptions& options, const NodeWorld& world,
-               const DataPaths& paths, DataDir* dir) {
+               const DataPaths& paths, bool just_created, DataDir* dir) {
   WalOptions wal = MakeWalOptions(options, world);
+  wal.just_created = just_created;
   std::optional<Departure> departure;
   wal.accept = [&](const WalContent& log) {
     return CheckLog(options, world, log, dir, &departure);
@@ -449,9 +450,8 @@ DataPaths::DataPaths(const NodeOptions& options)
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
                               const NodeWorld& world) {
   const DataPaths paths(options);
-  if (!Wal::Exists(world.env, paths.wal)) {
-    RETURN_IF_ERROR(CreateLog(options, world, paths));
-  }
+  const bool is_new = !Wal::Exists(world.env, paths.wal);
+  if (is_new) RETURN_IF_ERROR(CreateLog(options, world, paths));
   DataDir dir;
   // A missing database is created last, after all checks have passed.
   ASSIGN_OR_RETURN(const auto there,
@@ -459,7 +459,8 @@ StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
   if (there.has_value()) {
     RETURN_IF_ERROR(OpenDatabase(options, world, paths, &dir));
   }
-  RETURN_IF_ERROR(OpenLog(options, world, paths, &dir));
+  RETURN_IF_ERROR(OpenLog(options, world, paths, is_new, &dir));
+  if (!options.keep_log) dir.wal = Wal::Discarding();
   if (dir.backend == nullptr) {
     ASSIGN_OR_RETURN(dir.backend, OpenTables(options, world, paths));
   }

@@ -90,6 +90,17 @@ void Snapshotter::Take(Point point) {
   });
 }
 
+void Snapshotter::TakeLast(Wal* wal) {
+  const auto point = std::make_shared<const Point>(
+      Point{applied_, applied_term_, cluster_->membership(),
+            cluster_->conf_state(), cluster_->snapshots_wanted()});
+  Status status = wal->StartSegment();
+  if (status.ok()) status = WriteFile(*point);
+  if (status.ok()) return Record(point);
+  world_.logger->Warn("could not take a raft snapshot",
+                      {{"index", applied_.value()}, {"error", status}});
+}
+
 Status Snapshotter::WriteFile(const Point& point) {
   const Time began = world_.loop->Now();
   const snapshot::RaftSnapshot snapshot = {

@@ -10,6 +10,7 @@
 #include "server/replication/replicator.h"
 #include "server/state/cluster.h"
 #include "server/stats/node_stats.h"
+#include "wal/wal.h"
 
 namespace strata::server {
 
@@ -44,6 +45,12 @@ class Snapshotter {
   // Waits for a running snapshot and starts no more. Blocks, so it must not be
   // called on a loop of the node.
   void Stop();
+
+  // Takes a snapshot of the last applied entry on the caller's thread, and
+  // records it at the start of a new segment of `wal`, the log of a single
+  // member. A failure is only logged. REQUIRES: this object and the replicator
+  // are stopped, and the store has flushed that entry.
+  void TakeLast(Wal* wal);
 
  private:
   struct Point {

@@ -86,6 +86,9 @@ class MemberMachine final : public ReplicatedMachine {
 
   // For the opening of the member.
   Applier* applier() { return &applier_; }
+  // The users and roles were read from the store. No watcher exists yet, so
+  // none has to be checked again.
+  void AuthRestored() { auth_changes_ = auth_->changes(); }
   AppliedPosition* applied() { return &applied_; }
   LeaderDuties* duties() { return &duties_; }
 

@@ -23,6 +23,8 @@ namespace {
 // Extra time that every lease gets when its clock restarts, because its client
 // could not renew it meanwhile. Equals etcd's default election timeout.
 constexpr Duration kLeaseExtension = std::chrono::seconds(1);
+// To read this much of the log takes about as long as a checkpoint does.
+constexpr uint64_t kCheckpointBytes = 256 << 10;
 
 Lessor::Checkpoint MakeCheckpointer(const NodeOptions& options,
                                     OwnRequests* requests) {
@@ -117,6 +119,7 @@ StatusOr<std::unique_ptr<Node>> Node::Open(const NodeOptions& options,
   NodeWorld world = given;
   world.env = space->env();
   ASSIGN_OR_RETURN(DataDir dir, OpenDataDir(options, world));
+  space->reserve()->SetDataBytes(dir.backend->Sizes().in_use_bytes);
   dir.wal->ShareDisk(space->reserve());
   ASSIGN_OR_RETURN(std::unique_ptr<Auth> auth,
                    Auth::New(dir.level, options, world));
@@ -133,6 +136,7 @@ Status NodeImpl::Start(DataDir dir) {
   RETURN_IF_ERROR(member_->cluster.Restore(*store_.store));
   RETURN_IF_ERROR(alarms_.Restore(*store_.store));
   RETURN_IF_ERROR(auth_->mutable_store()->Restore(*store_.store));
+  machine_.AuthRestored();
   RETURN_IF_ERROR(dir.alone ? StartAlone(&dir) : StartMember(&dir));
   member_->space->Start(store_.store.get(), [this] {
     // Raft tells it, once the log has the commit index that a snapshot needs.
@@ -166,6 +170,7 @@ Status NodeImpl::StartAlone(DataDir* dir) {
   LogVersionChange(*member_, version);
   const LogPosition position{.term = opening.term(),
                              .last_index = opening.last_index()};
+  wal_ = dir->wal.get();
   replicators_.OpenAlone(position, std::move(dir->wal));
   applied->Advance(position.last_index, position.term);
   RETURN_IF_ERROR(applied->MendTables());
@@ -337,7 +342,18 @@ Status NodeImpl::Stop() {
   workers_.StopCompactor();
   lessor_.Stop();
   workers_.StopSnapshotter();
-  return store_.store->Close();
+  RETURN_IF_ERROR(store_.store->Close());
+  if (member_->options.checkpoint_on_stop && proposals_.alone()) Checkpoint();
+  return Status::Ok();
+}
+
+// Nothing runs on the loop any more, so this thread may use the log.
+void NodeImpl::Checkpoint() {
+  if (wal_->GetStats().last_segment_bytes <= kCheckpointBytes) return;
+  // Damage may have kept the last entries from being applied.
+  if (store_.store->flushed() != replication().last_index) return;
+  machine_.applied()->TellSnapshotter();
+  workers_.TakeLastSnapshot(wal_);
 }
 
 }  // namespace strata::server

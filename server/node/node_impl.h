@@ -152,6 +152,7 @@ class NodeImpl final : public Node {
   void Submit(etcdserverpb::InternalRaftRequest* request,
               std::optional<bool> sync,
               std::function<void(StatusOr<ApplyResult>)> reply);
+  void Checkpoint();
 
   // In construction order. The replicators are destroyed first, because they
   // call the other parts.
@@ -173,6 +174,8 @@ class NodeImpl final : public Node {
   MemberMachine machine_;
   Workers workers_;
   Replicators replicators_;
+  // The log of a member that has started alone. replicators_ owns it.
+  Wal* wal_ = nullptr;
 };
 
 }  // namespace strata::server

@@ -48,6 +48,10 @@ class Workers {
   void StopSnapshotter() {
     if (snapshotter_ != nullptr) snapshotter_->Stop();
   }
+  // Snapshotter::TakeLast.
+  void TakeLastSnapshot(Wal* wal) {
+    if (snapshotter_ != nullptr) snapshotter_->TakeLast(wal);
+  }
 
  private:
   MemberContext* const member_;

@@ -18,9 +18,10 @@ namespace strata::server {
 // that no other program can take it before.
 //
 // While the disk has plenty of space, the reserve is the log's preallocated
-// next segment, and costs nothing. When space runs low, that segment is removed
-// and a file of zeros takes its place, which can be truncated piece by piece.
-// The file holds no data: it is never synced, and may be lost or deleted.
+// next segment, which grows with the data. When space runs low, that segment is
+// removed and a file of zeros takes its place, which can be truncated piece by
+// piece. The file holds no data: it is never synced, and may be lost or
+// deleted.
 //
 // Thread-safe. DiskSpace decides on the size.
 class DiskReserve final : public LogSpace {
@@ -45,13 +46,16 @@ class DiskReserve final : public LogSpace {
 
   // LogSpace.
   bool low() const override { return low_.load(std::memory_order_relaxed); }
+  uint64_t data_bytes() const override { return data_bytes_; }
   bool MayPreallocate(uint64_t bytes) override;
   bool FreeForLog(uint64_t bytes) override;
   void SetSpareRemover(std::function<void()> remove) override;
   void SetLogState(const State& state) override {
     has_spare_ = state.has_spare;
     releasable_ = state.releasable;
+    growth_bytes_.store(state.growth_bytes, std::memory_order_relaxed);
   }
+  void SetDataBytes(uint64_t bytes) { data_bytes_ = bytes; }
 
   // As FreeForLog, for the database and for snapshots.
   bool FreeForData(uint64_t bytes);
@@ -63,7 +67,9 @@ class DiskReserve final : public LogSpace {
   void Hold(int64_t bytes);
   int64_t held() const { return held_; }
   State log_state() const {
-    return {.has_spare = has_spare_, .releasable = releasable_};
+    return {.has_spare = has_spare_,
+            .releasable = releasable_,
+            .growth_bytes = growth_bytes_};
   }
 
   // As the file system reports them, without held().
@@ -85,6 +91,8 @@ class DiskReserve final : public LogSpace {
 
   std::atomic<bool> has_spare_{false};
   std::atomic<bool> releasable_{false};
+  std::atomic<uint64_t> growth_bytes_{0};
+  std::atomic<uint64_t> data_bytes_{0};
   std::atomic<bool> overstated_{false};
   // The following two are written with mutex_ held.
   std::atomic<bool> low_{false};

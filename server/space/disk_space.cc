@@ -160,8 +160,10 @@ int64_t DiskSpace::Measure() {
     } else if (reserve_.log_state().has_spare) {
       reserve_.Hold(0);
     }
+    const int64_t log_growth =
+        sizes_.log_elsewhere ? 0 : Signed(reserve_.log_state().growth_bytes);
     const int64_t headroom =
-        reserve_.FreeBytes() + reserve_.held() - needed - backlog;
+        reserve_.FreeBytes() + reserve_.held() - needed - backlog - log_growth;
     if (headroom >= kLowUnits * sizes_.unit) return headroom;
     reserve_.BeginLow();
   }
@@ -200,6 +202,7 @@ int64_t DiskSpace::NeededReserve(int64_t backlog) {
   const engine::BackendSizes sizes = store_.load()->Sizes();
   const int64_t live =
       Signed(sizes.in_use_bytes - sizes.pending_bytes) + backlog;
+  reserve_.SetDataBytes(static_cast<uint64_t>(live));
   const int64_t besides_tombstones =
       kReserveUnits * sizes_.unit +
       std::min(sizes_.copied, sizes_.copies * live);

@@ -28,7 +28,8 @@ namespace strata::server {
 // tombstone for every key, the pages that a compaction and a shrink copy, and a
 // few short log segments.
 //
-//   normal  the log preallocates and keeps its segments
+//   normal  the log preallocates and keeps its segments; the space that they
+//           have yet to grow into is not headroom
 //   low     headroom is small: the log is kept short, and the reserve is a file
 //   full    there is no headroom, and none can be won by flushing, releasing
 //           the log or shrinking the database: the gate refuses new data

@@ -1,0 +1,17 @@
+#ifndef STRATA_BASE_LOOP_LAZY_LOOP_H_
+#define STRATA_BASE_LOOP_LAZY_LOOP_H_
+
+#include <memory>
+#include <string>
+
+#include "base/loop.h"
+
+namespace strata {
+
+// Like NewThreadedLoop, but the thread starts with the first Post or After. It
+// inherits the priority and the signal mask of that caller.
+std::unique_ptr<Loop> NewLazyLoop(const std::string& name);
+
+}  // namespace strata
+
+#endif  // STRATA_BASE_LOOP_LAZY_LOOP_H_

@@ -1,0 +1,72 @@
+#ifndef STRATA_EMBED_AUTO_COMPACTION_H_
+#define STRATA_EMBED_AUTO_COMPACTION_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/env.h"
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/loop/combining_loop.h"
+#include "embed/revision_times.h"
+#include "server/node/node.h"
+#include "strata/db.h"
+
+namespace strata::embed {
+
+// Implements AutoCompactionOptions, on a thread of its own. The server's
+// AutoCompactor follows etcd's schedule, which needs a process that runs for
+// minutes or hours and forgets all ages at a restart.
+//
+// The methods are called by the thread that closes the store.
+class AutoCompaction {
+ public:
+  // All outlive this object.
+  struct Deps {
+    const Db* db = nullptr;
+    server::Node* node = nullptr;
+    CombiningLoop* node_loop = nullptr;
+    std::atomic<int64_t>* compacting = nullptr;  // gets each new compaction
+    Env* env = nullptr;
+    std::string path = {};  // of the file with the RevisionTimes
+    Logger* logger = nullptr;
+  };
+
+  AutoCompaction(const AutoCompactionOptions& keep, Deps deps);
+
+  // Stops the thread, compacts if that is due, and waits for the space to be
+  // freed. Call once, before the node is stopped.
+  void Finish();
+  // Writes new samples to the file, unless a power loss could still undo the
+  // revisions that they name. Call after the node is stopped.
+  void SaveIfFlushed();
+
+ private:
+  bool by_age() const { return keep_.keep_age > Duration::zero(); }
+  void Load();
+  void Schedule(Loop* loop);
+  void Tick();
+  void Sample();
+  // The oldest revision to keep; 0 or less: all.
+  Revision OldestToKeep();
+  void CompactIfDue();
+  Status Compact(Revision revision);
+
+  const AutoCompactionOptions keep_;
+  const Deps deps_;
+
+  // Bound to loop_ until Finish.
+  RevisionTimes times_;
+  std::optional<LogIndex> unsaved_;    // the entry of the last unsaved sample
+  Time last_compaction_;               // or the start
+  std::optional<Revision> compacted_;  // by this object
+
+  std::unique_ptr<Loop> loop_;  // destroyed first; null after Finish
+};
+
+}  // namespace strata::embed
+
+#endif  // STRATA_EMBED_AUTO_COMPACTION_H_

@@ -1,0 +1,183 @@
+// What opening and closing a store costs, and the options that control it.
+
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <filesystem>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <system_error>
+#include <thread>
+#include <vector>
+
+#include "base/testing/fake_env.h"
+#include "strata/db.h"
+
+namespace strata::embed {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Of each file, the larger of its length and its allocated size.
+uint64_t DiskBytes(const fs::path& directory) {
+  uint64_t bytes = 0;
+  for (const auto& entry : fs::recursive_directory_iterator(directory)) {
+    struct stat info = {};
+    EXPECT_EQ(stat(entry.path().c_str(), &info), 0);
+    bytes += std::max<uint64_t>(info.st_size, info.st_blocks * 512);
+  }
+  return bytes;
+}
+
+// The size of the anonymous files that this process has open.
+uint64_t MemoryFileBytes() {
+  uint64_t bytes = 0;
+  for (const auto& entry : fs::directory_iterator("/proc/self/fd")) {
+    std::error_code closed;
+    struct stat info = {};
+    if (fs::read_symlink(entry, closed).string().starts_with("/memfd:strata") &&
+        stat(entry.path().c_str(), &info) == 0) {
+      bytes += info.st_blocks * 512;
+    }
+  }
+  return bytes;
+}
+
+int64_t ThreadCount() {
+  return std::distance(fs::directory_iterator("/proc/self/task"), {});
+}
+
+class OpenTest : public testing::Test {
+ protected:
+  OpenTest() {
+    options_.env = &env_;
+    options_.btree.initial_mmap_bytes = 1 << 20;
+  }
+  Code TryOpen() { return Db::Open("db", options_).status().code(); }
+  // Writes keys "0" to `keys` - 1, each with its name and `padding` bytes.
+  static void Fill(Db* db, int keys, size_t padding) {
+    WriteBatch batch;
+    for (int i = 0; i < keys; ++i) {
+      const std::string key = std::to_string(i);
+      batch.Put(key, key + std::string(padding, ' '));
+      if (i % 50 < 49 && i + 1 < keys) continue;
+      ASSERT_TRUE(db->Write(batch).ok());
+      batch = WriteBatch();
+    }
+  }
+
+  FakeEnv env_;
+  DbOptions options_;
+};
+
+TEST_F(OpenTest, AStoreWithOneKeyTakesLittleSpaceAndOneThread) {
+  const std::string directory = testing::TempDir() + "/one_key";
+  std::thread([] {}).join();  // a sanitizer starts its own with the first
+  const int64_t threads = ThreadCount();
+  for (int run = 0; run < 3; ++run) {
+    const auto db = Db::Open(directory).value();
+    ASSERT_TRUE(db->Put("k", "v").ok());
+    ASSERT_TRUE(db->Snapshot(directory + ".snapshot").ok());  // flushes
+    EXPECT_LE(DiskBytes(directory), 1U << 20);
+    if (run == 0) {
+      EXPECT_LE(ThreadCount(), threads + 1);
+    }
+    ASSERT_TRUE(db->Close().ok());
+    EXPECT_LE(DiskBytes(directory), 1U << 20);
+  }
+}
+
+TEST_F(OpenTest, CreateIfMissingAndErrorIfExists) {
+  options_.create_if_missing = false;
+  EXPECT_EQ(TryOpen(), Code::kNotFound);
+  EXPECT_FALSE(env_.Exists("db"));
+  ASSERT_TRUE(env_.MakeDirs("db").ok());
+  EXPECT_EQ(TryOpen(), Code::kNotFound);
+  options_.create_if_missing = options_.error_if_exists = true;
+  EXPECT_EQ(TryOpen(), Code::kOk);
+  EXPECT_EQ(TryOpen(), Code::kAlreadyExists);
+  options_.create_if_missing = options_.error_if_exists = false;
+  EXPECT_EQ(TryOpen(), Code::kOk);
+  ASSERT_TRUE(env_.RemoveAll("db/member/wal").ok());
+  EXPECT_EQ(TryOpen(), Code::kDataLoss);
+}
+
+TEST_F(OpenTest, AfterACloseTheNextOpenReadsLittleOfTheLog) {
+  Fill(Db::Open("db", options_).value().get(), 12'000, 20);
+  EXPECT_EQ(env_.List("db/member/index").value().size(), 1U);
+  env_.Inject({.operation = DiskOperation::kRead,
+               .path_part = "0000000000000000-0000000000000000.wal"});
+  const auto db = Db::Open("db", options_).value();
+  EXPECT_EQ(db->GetStats().value().keys, 12'000);
+  EXPECT_TRUE((**db->Get("11999").value()).value.starts_with("11999 "));
+}
+
+TEST_F(OpenTest, APowerLossAtAnyPointOfACloseLosesNothing) {
+  options_.batch_interval = std::chrono::hours(1);
+  options_.scrub = {};
+  auto db = Db::Open("db", options_).value();
+  Fill(db.get(), 30, 10'000);
+  std::vector<std::unique_ptr<FakeEnv>> images;
+  const std::thread::id closer = std::this_thread::get_id();
+  env_.SetObserver([&](const DiskAccess&) {
+    if (std::this_thread::get_id() != closer) return;
+    images.push_back(env_.AfterPowerLoss(PowerLoss::Random(images.size())));
+  });
+  ASSERT_TRUE(db->Close().ok());
+  env_.SetObserver(nullptr);
+  ASSERT_EQ(env_.List("db/member/wal").value().size(), 2U);
+  for (const auto& image : images) {
+    options_.env = image.get();
+    const auto reopened = Db::Open("db", options_);
+    ASSERT_TRUE(reopened.ok()) << reopened.status();
+    EXPECT_EQ((*reopened)->GetStats().value().keys, 30);
+  }
+}
+
+TEST_F(OpenTest, AnInMemoryStoreTouchesOnlyTheFileOfASnapshot) {
+  std::atomic<int> accesses = 0;
+  env_.SetObserver([&](const DiskAccess&) { ++accesses; });
+  options_.in_memory = true;
+  options_.backend = BackendKind::kLevelDb;
+  options_.durability.mode = DurabilityMode::kInterval;
+  for (const char* directory : {"", "db", "db"}) {
+    const auto db = Db::Open(directory, options_).value();
+    EXPECT_FALSE(db->Get("k").value().has_value());
+    ASSERT_TRUE(db->Put("k", "v").ok());
+    EXPECT_EQ((**db->Get("k").value()).value, "v");
+    EXPECT_TRUE(db->Close().ok());
+    EXPECT_EQ(MemoryFileBytes(), 0U);
+  }
+  EXPECT_EQ(accesses, 0);
+  EXPECT_TRUE(Db::Open("", options_).value()->Snapshot("backup").ok());
+  EXPECT_TRUE(env_.Exists("backup"));
+  env_.SetObserver(nullptr);
+  options_.create_if_missing = false;
+  EXPECT_EQ(TryOpen(), Code::kInvalidArgument);
+}
+
+TEST_F(OpenTest, CompactionFreesTheMemoryOfAnInMemoryStore) {
+  options_.in_memory = true;
+  const auto db = Db::Open("", options_).value();
+  for (int i = 0; i < 20; ++i) {
+    ASSERT_TRUE(db->Put("k", std::string(1 << 20, 'v')).ok());
+  }
+  const auto eventually = [](const auto& holds) {
+    for (int i = 0; i < 3000 && !holds(); ++i) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+    return holds();
+  };
+  ASSERT_TRUE(eventually([] { return MemoryFileBytes() > 20U << 20; }));
+  ASSERT_TRUE(db->Compact(db->revision()).ok());
+  EXPECT_TRUE(eventually([] { return MemoryFileBytes() < 6U << 20; }))
+      << MemoryFileBytes();
+}
+
+}  // namespace
+}  // namespace strata::embed
