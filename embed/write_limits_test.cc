@@ -107,6 +107,7 @@ TEST(WriteLimitsTest, ALargeValueIsReplayedWithDefaultOptions) {
   FakeEnv env;
   // The database cannot be written, so the value is only in the log.
   const auto db = Db::Open("data", {.btree = {.initial_mmap_bytes = 256 << 20},
+                                    .batch_interval = std::chrono::hours(1),
                                     .max_tail_bytes = 1 << 20,
                                     .env = &env,
                                     .on_fatal = [](const Status&) {},
