@@ -258,7 +258,7 @@ class Reading(Console):
     def test_overview(self) -> None:
         self.page.wait_text(".members", "leader")
         self.page.wait_text(".tiles", "of the quota")
-        self.assertRegex(self.page.text(".members"), r"default\s*this one\s+[0-9a-f]{16}\s+leader\s+yes\s+0")
+        self.assertRegex(self.page.text(".members"), r"default\s*this member\s+[0-9a-f]{16}\s+leader\s+yes\s+0")
         self.assertEqual(self.page.text(".problems"), "")
 
     def test_plots_show_the_metrics(self) -> None:
