@@ -11,7 +11,8 @@ void AddDbCheck(Command* db);
 void AddDbStats(Command* db);  // and buckets
 void AddDbPages(Command* db);
 void AddDbPage(Command* db);
-void AddDbKeys(Command* db);  // and get, history
+void AddDbKeys(Command* db);    // and get, history
+void AddDbStatus(Command* db);  // and hash
 void AddDbDump(Command* db);
 void AddDbCompact(Command* db);
 void AddDbConvert(Command* db);

@@ -1,10 +1,17 @@
+#include <algorithm>
+#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "base/bytes.h"
+#include "base/strings.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/reading/db_reader.h"
 #include "cmd/utl/reading/describe.h"
+#include "cmd/utl/reading/live_store.h"
 #include "cmd/utl/reading/output.h"
 #include "cmd/utl/reading/target.h"
 #include "engine/errors.h"
@@ -13,7 +20,7 @@ namespace strata::utl {
 namespace {
 
 struct KeysArguments {
-  Target target;
+  LiveTarget target;
   std::string key;
   std::string prefix;
   std::string from;
@@ -31,10 +38,25 @@ struct KeyState {
   std::string value;  // only for get
 };
 
-StatusOr<std::unique_ptr<DbReader>> OpenReader(const Context& context,
-                                               const Target& target) {
+// The db file, which may be damaged; or, if Strata has that open, the current
+// state of its directory. Exactly one is set.
+struct KeySource {
+  std::unique_ptr<DbReader> file = nullptr;
+  std::shared_ptr<const server::ReadOnlyStore> live = nullptr;
+
+  Status Finish() const { return live ? live->CheckIntact() : file->Finish(); }
+};
+
+StatusOr<KeySource> OpenKeySource(const Context& context,
+                                  const LiveTarget& target) {
   ASSIGN_OR_RETURN(const std::string path, DatabasePath(context.env, target));
-  return DbReader::Open(context, path);
+  auto file = DbReader::Open(context, path);
+  if (file.ok()) return KeySource{.file = *std::move(file)};
+  if (!IsLockHeld(file.status())) return file.status();
+  auto live = OpenLiveStore(context, target);
+  if (live.ok()) return KeySource{.live = *std::move(live)};
+  return UnavailableError(file.status().message() + "; " +
+                          live.status().message());
 }
 
 // In the server's words.
@@ -45,28 +67,51 @@ Status CheckRevision(int64_t revision, Revision compacted, Revision last) {
   return Status::Ok();
 }
 
-// The keys that `wanted` takes, as they were at a revision (0: the last).
+// The keys of a range, as they were at a revision (0: the last).
 class KeysAt {
  public:
   using Keys = std::map<std::string, KeyState, std::less<>>;
 
-  static StatusOr<Keys> Read(
-      DbReader* reader, int64_t revision, bool with_value,
-      const std::function<bool(std::string_view key)>& wanted) {
+  // May return more than `limit` keys; 0 is no limit.
+  static StatusOr<Keys> Read(const KeySource& source, const KeyRange& range,
+                             int64_t revision, uint64_t limit,
+                             bool with_value) {
+    if (source.file)
+      return Walk(source.file.get(), range, revision, with_value);
+    const auto most =
+        static_cast<int64_t>(std::min<uint64_t>(limit, INT64_MAX));
+    ASSIGN_OR_RETURN(const RangeResult found,
+                     source.live->store().Range({.range = range,
+                                                 .limit = most,
+                                                 .revision = Revision(revision),
+                                                 .uncounted = true}));
+    Keys keys;
+    for (const std::string_view encoded : found.kvs) {
+      ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(encoded));
+      Apply({.id = {}, .tombstone = false, .kv = kv}, with_value, &keys);
+    }
+    RETURN_IF_ERROR(source.Finish());
+    return keys;
+  }
+
+ private:
+  static StatusOr<Keys> Walk(DbReader* reader, const KeyRange& range,
+                             int64_t revision, bool with_value) {
     const Revision compacted = reader->CompactRevision();
     Revision last = std::max(Revision(1), compacted);
     Keys keys;
     reader->ForEachChange([&](const ChangeRecord& change) {
       last = std::max(last, change.id.main);
       const bool later = revision > 0 && change.id.main > Revision(revision);
-      if (!later && wanted(change.kv.key)) Apply(change, with_value, &keys);
+      if (!later && range.Contains(change.kv.key)) {
+        Apply(change, with_value, &keys);
+      }
       return true;
     });
     RETURN_IF_ERROR(CheckRevision(revision, compacted, last));
     return keys;
   }
 
- private:
   static void Apply(const ChangeRecord& change, bool with_value, Keys* keys) {
     const auto found = keys->find(change.kv.key);
     if (change.tombstone) {
@@ -91,13 +136,12 @@ Json LeaseCell(LeaseId lease) {
 }
 
 Status ListKeys(const Context& context, const KeysArguments& options) {
-  ASSIGN_OR_RETURN(const auto reader, OpenReader(context, options.target));
-  const auto wanted = [&](std::string_view key) {
-    return key.starts_with(options.prefix) && key >= options.from;
-  };
+  ASSIGN_OR_RETURN(const auto source, OpenKeySource(context, options.target));
+  const std::string begin = std::max(options.prefix, options.from);
+  const std::string end = PrefixEnd(options.prefix);
   ASSIGN_OR_RETURN(const KeysAt::Keys keys,
-                   KeysAt::Read(reader.get(), options.revision,
-                                /*with_value=*/false, wanted));
+                   KeysAt::Read(source, {begin, end}, options.revision,
+                                options.limit, /*with_value=*/false));
   Rows rows(context, {{"key", 32},
                       {"create_revision", 15},
                       {"mod_revision", 12},
@@ -111,15 +155,14 @@ Status ListKeys(const Context& context, const KeysArguments& options) {
               state.version, state.value_bytes, LeaseCell(state.lease)});
   }
   rows.Finish();
-  return reader->Finish();
+  return source.Finish();
 }
 
 Status GetKey(const Context& context, const KeysArguments& options) {
-  ASSIGN_OR_RETURN(const auto reader, OpenReader(context, options.target));
-  ASSIGN_OR_RETURN(
-      const KeysAt::Keys keys,
-      KeysAt::Read(reader.get(), options.revision, /*with_value=*/true,
-                   [&](std::string_view key) { return key == options.key; }));
+  ASSIGN_OR_RETURN(const auto source, OpenKeySource(context, options.target));
+  ASSIGN_OR_RETURN(const KeysAt::Keys keys,
+                   KeysAt::Read(source, {.key = options.key}, options.revision,
+                                /*limit=*/0, /*with_value=*/true));
   for (const auto& [key, state] : keys) {
     if (context.format == Format::kSimple) {
       *context.out << key << "\n" << state.value << "\n";
@@ -132,11 +175,37 @@ Status GetKey(const Context& context, const KeysArguments& options) {
                           {"value", Bytes(context, state.value, 1024)},
                           {"lease", LeaseCell(state.lease)}});
   }
-  return reader->Finish();
+  return source.Finish();
+}
+
+// Visits the changes of each revision that changed `key`, oldest first.
+Status ForEachLiveChange(
+    const engine::Store& store, std::string_view key,
+    const std::function<bool(const ChangeRecord&)>& visit) {
+  // Reports a damaged index, which KeyChanges does not.
+  RETURN_IF_ERROR(store.Range({.range = {.key = key}}).status());
+  std::vector<engine::KeyChange> changes =
+      store.KeyChanges(key, store.revision(), SIZE_MAX);
+  std::ranges::reverse(changes);
+  Revision next;
+  for (const engine::KeyChange& changed : changes) {
+    if (changed.revision < next) continue;
+    next = changed.revision + 1;
+    // The key's value at the compacted revision may be older than that.
+    ASSIGN_OR_RETURN(
+        const engine::ChangeList list,
+        store.ReadChanges(
+            {.from = changed.revision, .end = next, .held = true}));
+    for (const engine::Change& change : list.changes) {
+      ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(change.kv));
+      visit({change.id, change.tombstone, kv});
+    }
+  }
+  return Status::Ok();
 }
 
 Status ShowHistory(const Context& context, const KeysArguments& options) {
-  ASSIGN_OR_RETURN(const auto reader, OpenReader(context, options.target));
+  ASSIGN_OR_RETURN(const auto source, OpenKeySource(context, options.target));
   Rows rows(context, {{"revision", 10},
                       {"change", 6},
                       {"create_revision", 15},
@@ -144,7 +213,7 @@ Status ShowHistory(const Context& context, const KeysArguments& options) {
                       {"lease", 5},
                       {"value_bytes", 11},
                       {"value", 0}});
-  reader->ForEachChange([&](const ChangeRecord& change) {
+  const auto add = [&](const ChangeRecord& change) {
     const KeyValue& kv = change.kv;
     if (kv.key != options.key) return true;
     const std::string revision = RevisionText(change.id, /*tombstone=*/false);
@@ -157,9 +226,14 @@ Status ShowHistory(const Context& context, const KeysArguments& options) {
                 Bytes(context, kv.value)});
     }
     return true;
-  });
+  };
+  if (source.file) {
+    source.file->ForEachChange(add);
+  } else {
+    RETURN_IF_ERROR(ForEachLiveChange(source.live->store(), options.key, add));
+  }
   rows.Finish();
-  return reader->Finish();
+  return source.Finish();
 }
 
 void AddRevision(Command* command, KeysArguments* options) {
@@ -170,7 +244,7 @@ void AddRevision(Command* command, KeysArguments* options) {
 void AddKeys(Command* db) {
   auto options = std::make_shared<KeysArguments>();
   Command* command = db->Add("keys", "List the keys, in order");
-  AddTarget(command, &options->target, "FILE");
+  AddLiveTarget(command, &options->target);
   command->flags.Add("prefix", &options->prefix, "Only keys that begin so");
   command->flags.Add("from", &options->from, "Only keys from this one on");
   command->flags.Add("limit", &options->limit, "So many at most");
@@ -186,7 +260,7 @@ void AddGet(Command* db) {
   auto options = std::make_shared<KeysArguments>();
   Command* command = db->Add("get", "Show a key's value, as etcdctl get does");
   command->positionals.Add("KEY", &options->key, "The key")->required = true;
-  AddTarget(command, &options->target, "FILE");
+  AddLiveTarget(command, &options->target);
   AddRevision(command, options.get());
   command->notes =
       "Prints nothing if there is no such key. Example:\n\n"
@@ -199,7 +273,7 @@ void AddHistory(Command* db) {
   Command* command =
       db->Add("history", "List all changes of a key that are not compacted");
   command->positionals.Add("KEY", &options->key, "The key")->required = true;
-  AddTarget(command, &options->target, "FILE");
+  AddLiveTarget(command, &options->target);
   command->notes =
       "A revision is shown with the place of the change in its transaction.\n"
       "Example:\n\n"

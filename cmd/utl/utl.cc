@@ -10,6 +10,7 @@
 #include "cmd/line/help.h"
 #include "cmd/line/parse.h"
 #include "cmd/utl/commands.h"
+#include "cmd/utl/reading/live_store.h"
 #include "cmd/utl/reading/output.h"
 #include "strata/version.h"
 
@@ -39,6 +40,7 @@ void AddCommands(Command* root) {
   AddDbPages(db);
   AddDbPage(db);
   AddDbKeys(db);
+  AddDbStatus(db);
   AddDbDump(db);
   AddDbAdvice(db);
   AddDbCopy(db);
@@ -85,10 +87,7 @@ line::Outcome RunWhenUnlocked(const Command& command, const Context& context,
   for (bool first = true;; first = false) {
     line::Outcome outcome = command.run(context);
     const Status& status = outcome.status();
-    if (status.code() != Code::kUnavailable ||
-        status.message().find(": held by ") == std::string::npos) {
-      return outcome;
-    }
+    if (!IsLockHeld(status)) return outcome;
     if (timeout != Duration::zero() &&
         std::chrono::steady_clock::now() - start >= timeout) {
       return UnavailableError(
@@ -98,6 +97,15 @@ line::Outcome RunWhenUnlocked(const Command& command, const Context& context,
     if (first) *context.err << "waiting: " << status.message() << std::endl;
     std::this_thread::sleep_for(kLockRetryInterval);
   }
+}
+
+line::Outcome RunOnce(const Command& command, const Context& context) {
+  line::Outcome outcome = command.run(context);
+  if (!IsLockHeld(outcome.status())) return outcome;
+  return UnavailableError(
+      outcome.status().message() +
+      "; stop that process, or wait for it with --timeout (db keys, get, "
+      "history, hash and status work while Strata runs)");
 }
 
 line::Outcome Dispatch(const std::vector<std::string>& words, Context context) {
@@ -128,7 +136,7 @@ line::Outcome Dispatch(const std::vector<std::string>& words, Context context) {
   context.format = ParseFormat(format);
   if (command.group() != kEtcdutlGroup) {
     if (context.format == Format::kUnsupported) return UnsupportedFormat();
-    if (!root.flags.Given("timeout")) return command.run(context);
+    if (!root.flags.Given("timeout")) return RunOnce(command, context);
   }
   return RunWhenUnlocked(command, context, timeout);
 }

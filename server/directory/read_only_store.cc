@@ -79,8 +79,10 @@ Status CheckLayout(const ReadOnlyOptions& options) {
         "it with `stratautl db convert --to btree`");
   }
   if (Wal::Exists(options.env, paths.wal)) return Status::Ok();
-  return NotFoundError(paths.wal + " has no log; a read-only open needs it " +
-                       "there, also if the writer uses --wal-dir (link it)");
+  return NotFoundError(
+      paths.wal +
+      " has no log; if the member uses --wal-dir, pass that flag to "
+      "stratautl, or create a symbolic link at this path");
 }
 
 StatusOr<LogIndex> AppliedIndexOf(const engine::View& view) {

@@ -176,13 +176,30 @@ class UtlTest(unittest.TestCase):
             data = self.root / pathlib.Path(binary).name
             with Server(binary, data) as member:
                 member.must("put", "a", "1")
-                for command in (("db", "check"), ("db", "stats"), ("db", "keys"), ("db", "dump"), ("wal", "dump"),
+                keys = [("db", "keys")] if binary == ETCD else []  # Strata allows readers
+                for command in (("db", "check"), ("db", "stats"), *keys, ("db", "dump"), ("wal", "dump"),
                                 ("wal", "check"), ("hashkv",), ("db", "advice"), ("db", "compact", "--rev=2"), ("defrag",)):
                     done = utl(*command, "--data-dir", data, "--timeout=1ms")
                     self.assertEqual(done.returncode, 1, command)
                     self.assertIn(f"held by process {member.process.pid} ({pathlib.Path(binary).name})", done.stderr, command)
                 member.must("put", "a", "2")
                 member.stop()
+
+    def test_a_running_member_is_read(self):
+        with Server(STRATAD, self.data) as member:
+            for value in ("1", "2"):
+                member.must("put", "a", value)
+                self.assertEqual(self.must("db", "get", "a", "--data-dir", self.data).stdout, f"a\n{value}\n")
+            status = json.loads(self.must("db", "status", "--data-dir", self.data, "-w", "json").stdout)
+            self.assertEqual((status["revision"], status["keys"]), (3, 1))
+            member.stop()
+        with Server(ETCD, self.data) as member:
+            member.must("put", "a", "3")
+            done = utl("db", "status", "--data-dir", self.data)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("is in use by etcd", done.stderr)
+            member.stop()
+        self.assertEqual(json.loads(self.must("db", "status", "--data-dir", self.data, "-w", "json").stdout)["revision"], 4)
 
     def test_damage_is_told_and_nothing_is_changed(self):
         with Server(ETCD, self.data) as member:

@@ -1,0 +1,93 @@
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/testing/fake_env.h"
+#include "cmd/utl/testing/utl_testing.h"
+#include "strata/db.h"
+
+namespace strata::utl {
+namespace {
+
+using Line = std::vector<std::string>;
+
+// A running store, with revisions 2 to 4 in its db file and 5 to 7 in its log.
+class LiveTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    auto db = Db::Open(kData, {.btree = {.initial_mmap_bytes = 0},
+                               .batch_interval = std::chrono::hours(1),
+                               .env = &env_});
+    ASSERT_EQ(db.status(), Status::Ok());
+    db_ = *std::move(db);
+    for (const char* const key : {"a/1", "a/2", "color"}) {
+      ASSERT_TRUE(db_->Put(key, "red").ok());
+    }
+    ASSERT_EQ(db_->Snapshot("backup"), Status::Ok());  // flushes
+    ASSERT_TRUE(db_->Delete("color").ok());
+    ASSERT_TRUE(
+        db_->Write(WriteBatch().Put("b", "1").Put("color", "blue")).ok());
+    ASSERT_TRUE(db_->Put("a/3", "x").ok());
+  }
+
+  std::string Output(const Line& line) {
+    const LineResult result = RunLine(&env_, line);
+    EXPECT_EQ(result.code, 0) << result.err;
+    return result.out;
+  }
+
+  FakeEnv env_;
+  std::unique_ptr<Db> db_;
+};
+
+TEST_F(LiveTest, ARunningStoreReadsLikeAStoppedOne) {
+  EXPECT_EQ(Output({"db", "get", "color", kDb}), "color\nblue\n");
+  const std::vector<Line> lines = {
+      {"db", "keys", "--data-dir", kData},
+      {"db", "keys", "--prefix", "a/", "--from", "a/2", "--limit", "1", kData},
+      {"db", "keys", "--prefix", "a/", "--from", "b", kData},
+      {"db", "keys", "--rev", "5", kDb},
+      {"db", "get", "color", "--rev", "4", "-w", "json", kData},
+      {"db", "history", "color", kData},
+      {"db", "hash", kData}};
+  std::vector<std::string> running;
+  running.reserve(lines.size());
+  for (const Line& line : lines) running.push_back(Output(line));
+  ASSERT_EQ(db_->Close(), Status::Ok());
+  for (size_t i = 0; i < lines.size(); ++i) {
+    EXPECT_EQ(running[i], Output(lines[i])) << i;
+  }
+  const std::string offline = Output({"hashkv", kData});
+  const std::string hash = offline.substr(0, offline.find(','));
+  EXPECT_NE(running.back().find(" " + hash + "\n"), std::string::npos)
+      << running.back() << offline;
+}
+
+TEST_F(LiveTest, HistoryKeepsTheValueAtTheCompactedRevision) {
+  ASSERT_EQ(db_->Compact(Revision(7)), Status::Ok());
+  const std::string history = Output({"db", "history", "color", kData});
+  EXPECT_NE(history.find("blue"), std::string::npos) << history;
+  EXPECT_EQ(history.find("red"), std::string::npos) << history;
+}
+
+TEST_F(LiveTest, StatusIncludesTheLog) {
+  const std::string status = Output({"db", "status", "-w", "json", kData});
+  EXPECT_TRUE(status.starts_with(
+      R"({"revision":7,"compact_revision":0,"keys":5,"leases":0,)"))
+      << status;
+}
+
+TEST_F(LiveTest, OtherCommandsSayWhatToDo) {
+  const LineResult check = RunLine(&env_, {"db", "check", kData});
+  EXPECT_EQ(check.code, 1);
+  EXPECT_NE(check.err.find("stop that process"), std::string::npos)
+      << check.err;
+  EXPECT_EQ(RunLine(&env_, {"hashkv", "--timeout=1ms", kData}).code, 1);
+}
+
+}  // namespace
+}  // namespace strata::utl
