@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
@@ -43,6 +44,10 @@ std::string ValueOf(Readable&& readable, std::string_view key) {
 class ReadOnlyTest : public testing::Test {
  protected:
   ReadOnlyTest() {
+    env_.SetObserver(
+        [this, test = std::this_thread::get_id()](const DiskAccess& access) {
+          if (std::this_thread::get_id() == test && counted_) counted_(access);
+        });
     options_.env = &env_;
     options_.btree.initial_mmap_bytes = 0;
     // Writes stay in the log until Flush.
@@ -85,6 +90,8 @@ class ReadOnlyTest : public testing::Test {
   }
   size_t CountMarks() { return Must(OpenFile(kDatabase)->ReadMarks()).size(); }
 
+  // Sees the disk accesses of the test's own thread.
+  std::function<void(const DiskAccess&)> counted_;
   FakeEnv env_;
   DbOptions options_;
   std::unique_ptr<Db> writer_;
@@ -153,15 +160,14 @@ TEST_F(ReadOnlyTest, ChangesNothingInTheDirectory) {
   Overwrite('a');
   Put("logged", "1");
   std::atomic<int> changes = 0;
-  env_.SetObserver([&, test = std::this_thread::get_id()](const DiskAccess& a) {
-    const bool mine = std::this_thread::get_id() == test;
-    if (mine && a.operation != DiskOperation::kRead) ++changes;
-  });
+  counted_ = [&](const DiskAccess& access) {
+    if (access.operation != DiskOperation::kRead) ++changes;
+  };
   const auto reader = Reader();
   ASSERT_EQ(reader->Refresh(), Status::Ok());
   EXPECT_EQ(ValueOf(*reader, "logged"), "1");
   ASSERT_EQ(reader->Close(), Status::Ok());
-  env_.SetObserver(nullptr);
+  counted_ = nullptr;
   EXPECT_EQ(changes, 0);
 }
 
@@ -310,6 +316,51 @@ TEST_F(ReadOnlyTest, ReportsDamageInTheLogAndDoesNotStopShort) {
   EXPECT_EQ(TryReader().status().code(), Code::kDataLoss);
 }
 
+TEST_F(ReadOnlyTest, ReadsTheLogAfterAPowerLoss) {
+  StartWriter();
+  Put("k", "1");
+  const std::unique_ptr<FakeEnv> after =
+      env_.AfterPowerLoss(PowerLoss::Nothing());
+  const auto reader =
+      Must(Db::Open("/d", {.env = after.get(), .read_only = true}));
+  EXPECT_EQ(ValueOf(*reader, "k"), "1");
+}
+
+TEST_F(ReadOnlyTest, ARefreshWithoutChangesReadsLittle) {
+  StartWriter();
+  Put("k", "1");
+  const auto reader = Reader();
+  std::atomic<uint64_t> bytes = 0;
+  counted_ = [&](const DiskAccess& access) { bytes += access.size; };
+  ASSERT_EQ(reader->Refresh(), Status::Ok());
+  counted_ = nullptr;
+  EXPECT_LT(bytes, 10'000u);
+}
+
+TEST_F(ReadOnlyTest, UsesTheIndexFileInsteadOfReadingEveryKey) {
+  options_.max_txn_ops = options_.max_request_bytes = 10'000'000;
+  StartWriter();
+  Put("first", "needle");
+  WriteBatch batch;
+  for (int i = 0; i < 60'000; ++i) batch.Put(std::to_string(i), "");
+  ASSERT_TRUE(writer_->Write(batch).ok());
+  Flush();
+  const auto database = OpenFile(kDatabase);
+  const auto content = [&] {
+    return Must(ReadFile(&env_, kDatabase, 1 << 30));
+  };
+  for (int i = 0; content().find("strataIndexFile") == std::string::npos; ++i) {
+    ASSERT_LT(i, 1000);
+    std::this_thread::sleep_for(milliseconds(50));
+  }
+  Flush();
+  // Building the index from the database would meet this damage.
+  ASSERT_EQ(database->WriteAt(content().find("needle"), "N"), Status::Ok());
+  const auto reader = Reader();
+  EXPECT_EQ(ValueOf(*reader, "59999"), "");
+  EXPECT_EQ(reader->Get("first").status().code(), Code::kDataLoss);
+}
+
 // Appends to the log of a member of three by hand.
 class ReadOnlyMemberTest : public ReadOnlyTest {
  protected:
@@ -335,6 +386,10 @@ class ReadOnlyMemberTest : public ReadOnlyTest {
     etcdserverpb::InternalRaftRequest request;
     request.mutable_put()->set_key("k");
     request.mutable_put()->set_value(value);
+    Log(index, term, request);
+  }
+  void Log(uint64_t index, uint64_t term,
+           const etcdserverpb::InternalRaftRequest& request) {
     const raft::Entry entry = {.term = Term(term),
                                .index = LogIndex(index),
                                .data = request.SerializeAsString()};
@@ -360,6 +415,18 @@ TEST_F(ReadOnlyMemberTest, ShowsOnlyCommittedEntries) {
   ASSERT_EQ(reader->Refresh(), Status::Ok());
   EXPECT_EQ(ValueOf(*reader, "k"), "replacement");
   EXPECT_EQ(reader->revision(), Revision(3));
+}
+
+TEST_F(ReadOnlyMemberTest, RefusesWhatTheMemberRefusedWhenApplying) {
+  LogPut(4, 2, "before the alarm");
+  etcdserverpb::InternalRaftRequest alarm;
+  alarm.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
+  alarm.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
+  alarm.mutable_alarm()->set_memberid(2);
+  Log(5, 2, alarm);
+  LogPut(6, 2, "refused");
+  Commit(6);
+  EXPECT_EQ(ValueOf(*Reader(), "k"), "before the alarm");
 }
 
 TEST_F(ReadOnlyMemberTest, DoesNotApplyEntriesThatASnapshotReplaces) {

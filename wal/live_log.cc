@@ -1,15 +1,19 @@
 #include "wal/live_log.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <utility>
 
-#include "wal/format.h"
+#include "base/bytes.h"
 #include "wal/reader.h"
 #include "wal/recovery.h"
 
 namespace strata::wal {
 namespace {
+
+// A record's length, type and checksum fit into this many bytes.
+constexpr uint64_t kRecordHeadBytes = 16;
 
 // Collects the records that matter after one entry.
 class LiveCollector {
@@ -96,11 +100,13 @@ StatusOr<LiveLog> ReadLiveLog(Env* env, const std::string& directory,
   ASSIGN_OR_RETURN(names, SelectSegments(names, directory, applied + 1));
   ASSIGN_OR_RETURN(std::vector<Segment> segments,
                    OpenSegments(env, directory, names, OpenMode::kReadOnly));
-  ASSIGN_OR_RETURN(const bool has_writer, segments.back().file->HasWriter());
+  LogEnd end = {.segment = names.back()};
+  ASSIGN_OR_RETURN(end.has_writer, segments.back().file->HasWriter());
   LiveCollector collector(applied, names.front().first_index);
   WalReader reader(std::move(segments));
   uint64_t records_in_segment = 0;
   while (reader.Next()) {
+    end.last_record = reader.offset();
     records_in_segment = reader.offset() == 0 ? 1 : records_in_segment + 1;
     if (Status added = collector.Add(reader.record()); !added.ok()) {
       return added.WithContext(reader.path() + " offset " +
@@ -113,9 +119,29 @@ StatusOr<LiveLog> ReadLiveLog(Env* env, const std::string& directory,
           .status());
   StatusOr<LiveLog> log = collector.Finish();
   if (!log.ok()) return log.status().WithContext(directory);
-  log->crc = reader.crc();
-  log->has_writer = has_writer;
+  end.last_head = reader.segment().substr(end.last_record, kRecordHeadBytes);
+  end.offset = reader.offset();
+  log->end = std::move(end);
   return log;
+}
+
+StatusOr<bool> StillEndsAt(Env* env, const std::string& directory,
+                           const LogEnd& end) {
+  ASSIGN_OR_RETURN(const std::vector<SegmentName> names,
+                   ListSegments(env, directory));
+  if (names.empty() || names.back() != end.segment) return false;
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+                   env->Open(JoinPath(directory, end.segment.ToString()),
+                             OpenMode::kReadOnly));
+  ASSIGN_OR_RETURN(const bool has_writer, file->HasWriter());
+  std::string head(end.last_head.size(), '\0');
+  RETURN_IF_ERROR(file->ReadAt(end.last_record, head.size(), head.data()));
+  if (has_writer != end.has_writer || head != end.last_head) return false;
+  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  if (size == end.offset) return true;
+  std::string next(kLengthBytes, '\0');
+  RETURN_IF_ERROR(file->ReadAt(end.offset, next.size(), next.data()));
+  return AllZero(next);
 }
 
 }  // namespace strata::wal

@@ -9,16 +9,25 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "raft/types.h"
+#include "wal/format.h"
 
 namespace strata::wal {
 
-// The end of a log, as a reader found it.
+// Where a log ended when it was read.
+struct LogEnd {
+  SegmentName segment = {};
+  uint64_t last_record = 0;    // its offset
+  std::string last_head = {};  // its first bytes, with the log's checksum
+  uint64_t offset = 0;         // after it
+  bool has_writer = false;     // the segment was locked
+};
+
+// The last entries of a log.
 struct LiveLog {
   std::string metadata = {};
   LogIndex commit = {};                   // of the last hard state
   std::vector<raft::Entry> entries = {};  // consecutive; perhaps uncommitted
-  uint32_t crc = 0;                       // of all records
-  bool has_writer = false;                // the last segment is locked
+  LogEnd end = {};
 };
 
 // Reads the entries after `applied` from a log that another process may be
@@ -30,6 +39,10 @@ struct LiveLog {
 // middle of a write. So only an error that persists means damage.
 StatusOr<LiveLog> ReadLiveLog(Env* env, const std::string& directory,
                               LogIndex applied);
+
+// Whether ReadLiveLog would find the same end again. Reads only a few bytes.
+StatusOr<bool> StillEndsAt(Env* env, const std::string& directory,
+                           const LogEnd& end);
 
 }  // namespace strata::wal
 

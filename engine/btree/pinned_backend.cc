@@ -38,8 +38,7 @@ Status RememberChecksums(const PageSource& source, const Meta& meta,
   return fault;
 }
 
-}  // namespace
-
+// Publishes a read mark, which lasts until the file is closed.
 StatusOr<FoundMeta> PinNewestState(File* file) {
   ASSIGN_OR_RETURN(FoundMeta found, NewestMeta(*file));
   const Status marked = file->AddReadMark(found.meta.tx);
@@ -65,6 +64,8 @@ StatusOr<FoundMeta> PinNewestState(File* file) {
   }
   return found;
 }
+
+}  // namespace
 
 PinnedBackend::PinnedBackend(std::unique_ptr<File> file)
     : file_(std::move(file)) {}
@@ -109,7 +110,10 @@ Status PinnedBackend::Load(const FoundMeta& found) {
   return Status::Ok();
 }
 
-uint64_t PinnedBackend::transaction() const { return state_->meta().tx; }
+StatusOr<bool> PinnedBackend::IsNewestStateOf(const File& file) const {
+  ASSIGN_OR_RETURN(const FoundMeta newest, NewestMeta(file));
+  return newest.meta.checksum == state_->meta().checksum;
+}
 
 Status PinnedBackend::CheckNoForeignCommit() const {
   for (const char* const page : marked_metas_) {

@@ -4,7 +4,6 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "base/env.h"
@@ -16,26 +15,23 @@ namespace strata::engine::btree {
 
 class State;  // engine/btree/state.h
 
-// Publishes a read mark for the newest state of `file`. Until the file is
-// closed, no Strata writer reuses or truncates a page of that state (format.md,
-// "Readers in other processes"). Aborted if the writer committed meanwhile, and
-// perhaps DataLoss if it was writing a meta: close the file and try again.
-// FailedPrecondition if the writer's lock does not allow readers.
-StatusOr<FoundMeta> PinNewestState(File* file);
-
 // A read-only Backend whose views all show one state of a file, while another
-// process may continue to write to it. Thread-safe.
+// process may continue to write to it. While it lives, no Strata writer reuses
+// or truncates a page of that state (format.md, "Readers in other processes").
+// Thread-safe.
 class PinnedBackend final : public Backend {
  public:
-  // Fails as PinNewestState does. Reads only the metas and the root, unless the
-  // file has pages without checksums: then it reads every page once.
+  // Reads only the metas and the root, unless the file has pages without
+  // checksums: then it reads every page once. Aborted if the writer committed
+  // meanwhile, and perhaps DataLoss if it was writing a meta; try again then.
+  // FailedPrecondition if the writer's lock does not allow readers.
   static StatusOr<std::unique_ptr<PinnedBackend>> Open(Env* env,
                                                        const std::string& path);
   ~PinnedBackend() override;
 
   const File& file() const { return *file_; }
-  // Identifies the state among those of its file.
-  uint64_t transaction() const;
+  // Whether the newest meta of `file` is that of this backend's state.
+  StatusOr<bool> IsNewestStateOf(const File& file) const;
   // FailedPrecondition if a program that ignores read marks, such as etcd, has
   // committed to the file since Open. Makes no system call.
   Status CheckNoForeignCommit() const;

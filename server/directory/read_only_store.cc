@@ -2,6 +2,8 @@
 
 #include <array>
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <utility>
 #include <vector>
 
@@ -19,7 +21,6 @@
 #include "server/directory/stored_cluster.h"
 #include "server/state/applier.h"
 #include "server/state/command.h"
-#include "wal/live_log.h"
 
 namespace strata::server {
 namespace {
@@ -223,7 +224,7 @@ StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
                    wal::ReadLiveLog(options.env, paths.wal, applied));
   // etcd locks the log as Strata does, but the database only with flock.
   ASSIGN_OR_RETURN(const bool knows_readers, files.backend->file().HasWriter());
-  if (files.log.has_writer && !knows_readers) {
+  if (files.log.end.has_writer && !knows_readers) {
     return FailedPreconditionError(
         options.data_dir +
         " is in use by etcd, which does not allow readers; stop it, or read "
@@ -247,7 +248,7 @@ Status ReadOnlyStore::Load(const ReadOnlyOptions& options, Files files) {
   store.batch_changes = store.batch_bytes = UINT64_MAX;
   store.index_file.opened = std::move(files.index);
   backend_ = files.backend.get();
-  log_crc_ = files.log.crc;
+  log_end_ = files.log.end;
   ASSIGN_OR_RETURN(store_, engine::Store::Open(std::move(files.backend), store,
                                                options.logger));
   RETURN_IF_ERROR(ApplyEntries(files.log.entries, files.members, store.level,
@@ -255,9 +256,24 @@ Status ReadOnlyStore::Load(const ReadOnlyOptions& options, Files files) {
   return CheckIntact();
 }
 
+StatusOr<bool> ReadOnlyStore::IsCurrent(const ReadOnlyOptions& options) const {
+  RETURN_IF_ERROR(CheckIntact());
+  const DataPaths paths = PathsOf(options);
+  // Opened again, because the file may have been replaced.
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+                   options.env->Open(paths.database, OpenMode::kReadOnly));
+  ASSIGN_OR_RETURN(const bool same_state, backend_->IsNewestStateOf(*file));
+  if (!same_state) return false;
+  return wal::StillEndsAt(options.env, paths.wal, log_end_);
+}
+
 StatusOr<std::shared_ptr<const ReadOnlyStore>> ReadOnlyStore::Open(
     const ReadOnlyOptions& options,
     std::shared_ptr<const ReadOnlyStore> previous) {
+  if (previous != nullptr) {
+    const StatusOr<bool> current = previous->IsCurrent(options);
+    if (current.ok() && *current) return previous;
+  }
   RETURN_IF_ERROR(CheckLayout(options));
   for (size_t attempt = 0;; ++attempt) {
     StatusOr<Files> files = ReadFiles(options, attempt < kIndexAttempts);
@@ -265,11 +281,6 @@ StatusOr<std::shared_ptr<const ReadOnlyStore>> ReadOnlyStore::Open(
       if (attempt == kPausesMs.size()) return files.status();
       Pause(std::chrono::milliseconds(kPausesMs[attempt]));
       continue;
-    }
-    if (previous != nullptr && previous->log_crc_ == files->log.crc &&
-        previous->backend_->transaction() == files->backend->transaction() &&
-        previous->CheckIntact().ok()) {
-      return previous;
     }
     std::shared_ptr<ReadOnlyStore> opened(new ReadOnlyStore());
     RETURN_IF_ERROR(opened->Load(options, *std::move(files)));

@@ -1,7 +1,6 @@
 #ifndef STRATA_SERVER_DIRECTORY_READ_ONLY_STORE_H_
 #define STRATA_SERVER_DIRECTORY_READ_ONLY_STORE_H_
 
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +12,7 @@
 #include "engine/btree/pinned_backend.h"
 #include "engine/store/store.h"
 #include "strata/level.h"
+#include "wal/live_log.h"
 
 namespace strata::server {
 
@@ -53,11 +53,12 @@ class ReadOnlyStore {
   static StatusOr<Files> ReadFiles(const ReadOnlyOptions& options,
                                    bool needs_index);
   Status Load(const ReadOnlyOptions& options, Files files);
+  StatusOr<bool> IsCurrent(const ReadOnlyOptions& options) const;
 
   std::unique_ptr<Loop> flusher_;  // runs nothing
   std::unique_ptr<engine::Store> store_;
   const engine::btree::PinnedBackend* backend_ = nullptr;  // owned by store_
-  uint32_t log_crc_ = 0;
+  wal::LogEnd log_end_;
 };
 
 }  // namespace strata::server

@@ -1,0 +1,160 @@
+#include "engine/btree/pinned_backend.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/testing/fake_env.h"
+#include "engine/btree/database.h"
+#include "engine/btree/page/checksum.h"
+
+namespace strata::engine::btree {
+namespace {
+
+constexpr char kPinnedPath[] = "/db";
+constexpr int kPinnedKeys = 200;
+
+template <typename T>
+T OrDie(StatusOr<T> result) {
+  CHECK(result.ok()) << result.status();
+  return *std::move(result);
+}
+
+class PinnedBackendTest : public testing::Test {
+ protected:
+  void StartWriter(const SearchOptions& search = {}) {
+    writer_.reset();
+    writer_ = OrDie(OpenDatabase(&env_, kPinnedPath,
+                                 {.page_size = 4096, .initial_mmap_bytes = 0},
+                                 Logger::Null(), search));
+  }
+  void Fill(char letter, size_t bytes = 500) {
+    Batch batch;
+    for (int i = 0; i < kPinnedKeys; ++i) {
+      batch.Put(Table::kKey, std::to_string(i), std::string(bytes, letter));
+    }
+    ASSERT_EQ(writer_->Write(batch), Status::Ok());
+  }
+  static Status Verify(PinnedBackend* reader, char letter) {
+    const auto view = OrDie(reader->NewView());
+    for (int i = 0; i < kPinnedKeys; ++i) {
+      ASSIGN_OR_RETURN(const auto value,
+                       view->Get(Table::kKey, std::to_string(i)));
+      if (value != std::string(500, letter))
+        return InternalError("wrong value");
+    }
+    return Status::Ok();
+  }
+  // Until it is done or blocked.
+  ShrinkProgress Shrink() {
+    for (;;) {
+      const ShrinkProgress progress = OrDie(writer_->ShrinkStep(1 << 20));
+      if (progress.done || progress.blocker) return progress;
+    }
+  }
+
+  FakeEnv env_;
+  std::unique_ptr<Backend> writer_;
+};
+
+TEST_F(PinnedBackendTest, HoldsOnlyItsOwnPages) {
+  StartWriter();
+  Fill('a');
+  const auto reader = OrDie(PinnedBackend::Open(&env_, kPinnedPath));
+  for (int i = 0; i < 5; ++i) Fill('b');
+  const uint64_t bytes = writer_->Sizes().file_bytes;
+  for (int i = 0; i < 20; ++i) Fill('c');
+  EXPECT_EQ(writer_->Sizes().file_bytes, bytes);
+  EXPECT_EQ(Verify(reader.get(), 'a'), Status::Ok());
+}
+
+TEST_F(PinnedBackendTest, SurvivesRestartsAndShrinking) {
+  // Free pages are found by the open, or by a later search.
+  for (const uint64_t walked_bytes : {uint64_t{1} << 30, uint64_t{0}}) {
+    StartWriter();
+    for (int i = 0; i < 3; ++i) Fill('a');
+    auto reader = OrDie(PinnedBackend::Open(&env_, kPinnedPath));
+    for (int life = 0; life < 3; ++life) {
+      for (int i = 0; i < 4; ++i) Fill('b', 10);
+      EXPECT_TRUE(Shrink().blocker.has_value());
+      ASSERT_EQ(Verify(reader.get(), 'a'), Status::Ok()) << life;
+      StartWriter({.walked_bytes = walked_bytes});
+    }
+    reader.reset();
+    EXPECT_LT(Shrink().file_bytes, 100'000u);
+    EXPECT_EQ(writer_->Check([](const std::string& fault) { FAIL() << fault; }),
+              Status::Ok());
+  }
+}
+
+TEST_F(PinnedBackendTest, StartsOverIfTheWriterWasFaster) {
+  std::function<void()> on_second_meta;
+  env_.SetObserver([&](const DiskAccess& access) {
+    if (access.offset != 4096 || access.size != 4096) return;
+    if (on_second_meta) std::exchange(on_second_meta, nullptr)();
+  });
+  StartWriter();
+  Fill('a');
+  // Both metas have been read, and the mark is not yet set.
+  on_second_meta = [this] {
+    for (int i = 0; i < 4; ++i) Fill('b');
+  };
+  EXPECT_EQ(PinnedBackend::Open(&env_, kPinnedPath).status().code(),
+            Code::kAborted);
+}
+
+TEST_F(PinnedBackendTest, DetectsAForeignPageInAFileThatEtcdHasUsed) {
+  StartWriter();
+  Fill('a');
+  writer_.reset();
+  const auto file = OrDie(env_.Open(kPinnedPath, OpenMode::kReadWrite));
+  for (const uint64_t mark_at : {80, 4096 + 80}) {
+    ASSERT_EQ(file->WriteAt(mark_at, std::string(24, '\0')), Status::Ok());
+  }
+  const auto reader = OrDie(PinnedBackend::Open(&env_, kPinnedPath));
+  ASSERT_EQ(Verify(reader.get(), 'a'), Status::Ok());
+  // As bbolt would write the page: other content, and no checksum.
+  const size_t value =
+      OrDie(ReadFile(&env_, kPinnedPath, 1 << 30)).find("aaaaaaaa");
+  ASSERT_EQ(file->WriteAt(value, "b"), Status::Ok());
+  ASSERT_EQ(file->WriteAt(value / 4096 * 4096 + RoomIn(4096),
+                          std::string(kChecksumBytes, '\0')),
+            Status::Ok());
+  EXPECT_EQ(Verify(reader.get(), 'a').code(), Code::kDataLoss);
+}
+
+TEST(ReadMarksTest, TheWriterListsEveryMarkOfARealFile) {
+  Env* const env = Env::Posix();
+  const std::string path = JoinPath(std::getenv("TEST_TMPDIR"), "marks");
+  auto writer = OrDie(env->Open(path, OpenMode::kCreate));
+  ASSERT_EQ(writer->LockAllowingReaders(), Status::Ok());
+  constexpr uint64_t kLast = (uint64_t{1} << 60) - 1;
+  std::vector<std::unique_ptr<File>> readers;
+  for (const uint64_t mark : std::vector<uint64_t>{7, 0, 7, kLast, 3}) {
+    readers.push_back(OrDie(env->Open(path, OpenMode::kReadOnly)));
+    ASSERT_EQ(readers.back()->AddReadMark(mark), Status::Ok());
+  }
+  ASSERT_EQ(readers.back()->AddReadMark(4), Status::Ok());
+  EXPECT_EQ(OrDie(writer->ReadMarks()),
+            (std::vector<uint64_t>{0, 3, 4, 7, kLast}));
+  EXPECT_TRUE(OrDie(readers[0]->HasWriter()));
+  EXPECT_EQ(readers[0]->Lock().code(), Code::kUnavailable);
+  readers.resize(1);
+  EXPECT_EQ(OrDie(writer->ReadMarks()), std::vector<uint64_t>{7});
+
+  writer = OrDie(env->Open(path, OpenMode::kReadWrite));
+  EXPECT_FALSE(OrDie(readers[0]->HasWriter()));
+  EXPECT_EQ(writer->Lock().code(), Code::kUnavailable);
+  readers[0] = OrDie(env->Open(path, OpenMode::kReadOnly));
+  ASSERT_EQ(writer->Lock(), Status::Ok());
+  EXPECT_EQ(readers[0]->AddReadMark(7).code(), Code::kUnavailable);
+}
+
+}  // namespace
+}  // namespace strata::engine::btree
