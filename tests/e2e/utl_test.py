@@ -192,6 +192,8 @@ class UtlTest(unittest.TestCase):
                 self.assertEqual(self.must("db", "get", "a", "--data-dir", self.data).stdout, f"a\n{value}\n")
             status = json.loads(self.must("db", "status", "--data-dir", self.data, "-w", "json").stdout)
             self.assertEqual((status["revision"], status["keys"]), (3, 1))
+            hashed = json.loads(self.must("db", "hash", "--data-dir", self.data, "-w", "json").stdout)
+            self.assertIn(f", {hashed['hash']}", member.must("endpoint", "hashkv"))
             member.stop()
         with Server(ETCD, self.data) as member:
             member.must("put", "a", "3")
@@ -199,7 +201,8 @@ class UtlTest(unittest.TestCase):
             self.assertEqual(done.returncode, 1)
             self.assertIn("is in use by etcd", done.stderr)
             member.stop()
-        self.assertEqual(json.loads(self.must("db", "status", "--data-dir", self.data, "-w", "json").stdout)["revision"], 4)
+        status = json.loads(self.must("db", "status", "--data-dir", self.data, "-w", "json").stdout)
+        self.assertEqual(status["revision"], 4)
 
     def test_damage_is_told_and_nothing_is_changed(self):
         with Server(ETCD, self.data) as member:
