@@ -70,6 +70,9 @@ Status CheckDbOptions(const DbOptions& options) {
                           "zero or positive"));
   RETURN_IF_ERROR(Require(options.create_if_missing || !options.in_memory,
                           "create_if_missing", "true for an in-memory store"));
+  RETURN_IF_ERROR(Require(
+      !options.read_only || !(options.in_memory || options.error_if_exists),
+      "read_only", "false with in_memory or error_if_exists"));
   return options.backend == BackendKind::kBtree || options.in_memory
              ? CheckBtreeOptions(options.btree)
              : Status::Ok();

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "api/txn_shape.h"
+#include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
 #include "embed/call_gate.h"
 #include "embed/db_options.h"
@@ -274,7 +275,7 @@ StatusOr<std::unique_ptr<Db>> OpenReadOnly(const std::string& directory,
                               .level = options.level,
                               .env = options.env,
                               .logger = options.logger,
-                              .clock = NewThreadedLoop("strata-clock")},
+                              .clock = NewLazyLoop("strata-clock")},
       options.max_txn_ops);
   RETURN_IF_ERROR(db->Refresh());
   return db;

@@ -259,6 +259,9 @@ TEST_F(ReadOnlyTest, StopAndCloseEndAWaitingWatch) {
 TEST_F(ReadOnlyTest, RefusesAMissingStoreAndLevelDb) {
   EXPECT_EQ(TryReader().status().code(), Code::kNotFound);
   EXPECT_FALSE(env_.Exists("/d"));
+  DbOptions in_memory = {.read_only = true};
+  in_memory.in_memory = true;
+  EXPECT_EQ(Db::Open("", in_memory).status().code(), Code::kInvalidArgument);
   options_.backend = BackendKind::kLevelDb;
   StartWriter();
   const Status refused = TryReader().status();

@@ -1,7 +1,7 @@
 #include "cmd/utl/reading/live_store.h"
 
 #include "base/logger.h"
-#include "base/loop.h"
+#include "base/loop/lazy_loop.h"
 
 namespace strata::utl {
 
@@ -37,7 +37,7 @@ StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
                                       .level = level,
                                       .env = context.env,
                                       .logger = Logger::Null(),
-                                      .clock = NewThreadedLoop("clock")});
+                                      .clock = NewLazyLoop("clock")});
 }
 
 }  // namespace strata::utl
