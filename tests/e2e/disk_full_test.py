@@ -116,7 +116,8 @@ class DiskFull(unittest.TestCase):
         self.subject = Server(STRATAD, self.disk.root / "data", level="3.5", wrap=self.disk.enter)
         self.addCleanup(self.subject.close)
         self.subject.start()
-        self.disk.fill()  # leaves it the 128 MB that its log has preallocated
+        self.disk.fill()
+        self.disk.run("truncate", "--size=-128M", f"{self.disk.root}/filler")  # for its own data
         self.assertIn("no space left", self.put_until_refused())
         self.until("/health fails", lambda: self.put("k", b"v" * MEGABYTE) and self.probe("/health")[0] == 503)
         self.assertIn("is full", self.probe("/health")[1])

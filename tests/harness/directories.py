@@ -1,6 +1,6 @@
 """Copies of data directories, and whether somebody has written to one.
 
-A segment of the log is 64 MB, of which nearly all are zeros. In a copy those are
+A segment of the log is up to 64 MB, of which most may be zeros. In a copy those are
 holes, so that a test can make one for each case.
 """
 import subprocess
