@@ -105,6 +105,13 @@ class View {
       Table table, std::string_view key) const {
     return Get(table, key);
   }
+  // Like GetUnverified() for each key, but faster, as the searches wait for
+  // memory side by side. May leave any of `values` as it is; the caller then
+  // asks for that key by itself. REQUIRES: values.size() == keys.size()
+  virtual void GetManyUnverified(Table /*table*/,
+                                 std::span<const std::string_view> /*keys*/,
+                                 std::span<std::string_view> /*values*/) const {
+  }
   // A hint that Get() will be called for these keys next. Their searches then
   // wait for memory side by side. More than kWarmKeys gain nothing.
   static constexpr size_t kWarmKeys = 16;

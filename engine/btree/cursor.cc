@@ -84,29 +84,6 @@ StatusOr<std::optional<Item>> Find(const PageSource& source,
   return TooDeep(source, id);
 }
 
-// All searches go down a level before any reads the page that it has asked for.
-// All leaves are on one level, so the first leaf ends the work.
-void WarmSearches(const PageSource& source, const Bucket& bucket,
-                  std::span<const std::string_view> keys) {
-  if (bucket.root == 0 || keys.empty()) return;
-  std::vector<std::pair<Descent, PageId>> searches;
-  searches.reserve(keys.size());
-  for (const std::string_view key : keys)
-    searches.emplace_back(Descent(key), PageId(bucket.root));
-  for (int depth = 0; depth <= kMaxDepth; ++depth) {
-    for (auto& [descent, id] : searches) {
-      const StatusOr<Page> page = source.Read(id);
-      if (!page.ok() || page->is_leaf()) return;
-      const int at = descent.Enter(*page);
-      Item item;
-      if (at < 0 || !page->Get(at, &item) || item.child >= source.high_water())
-        return;
-      id = item.child;
-      descent.Prefetch({source.at(id), source.page_size()});
-    }
-  }
-}
-
 StatusOr<Bucket> FindBucket(const PageSource& source, PageId root,
                             std::string_view name) {
   ASSIGN_OR_RETURN(std::optional<Item> item,

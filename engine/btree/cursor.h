@@ -2,7 +2,6 @@
 #define STRATA_ENGINE_BTREE_CURSOR_H_
 
 #include <optional>
-#include <span>
 #include <string_view>
 #include <vector>
 
@@ -35,11 +34,6 @@ StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
 // The element of exactly this key, with whichever flags.
 StatusOr<std::optional<Item>> Find(const PageSource& source,
                                    const Bucket& bucket, std::string_view key);
-
-// Brings what Find reads for these keys into the processor's caches. Leaves
-// damage for Find to report.
-void WarmSearches(const PageSource& source, const Bucket& bucket,
-                  std::span<const std::string_view> keys);
 
 // The bucket of this name in the bucket of buckets.
 StatusOr<Bucket> FindBucket(const PageSource& source, PageId root,

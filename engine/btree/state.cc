@@ -1,5 +1,9 @@
 #include "engine/btree/state.h"
 
+#include <vector>
+
+#include "engine/btree/find_many.h"
+
 namespace strata::engine::btree {
 namespace {
 
@@ -38,9 +42,16 @@ StatusOr<std::optional<std::string_view>> StateView::GetUnverified(
   return FindValue(state_->source(), state_->table(table), key);
 }
 
+void StateView::GetManyUnverified(Table table,
+                                  std::span<const std::string_view> keys,
+                                  std::span<std::string_view> values) const {
+  FindMany(state_->source(), state_->table(table), keys, values);
+}
+
 void StateView::Warm(Table table,
                      std::span<const std::string_view> keys) const {
-  WarmSearches(state_->source(), state_->table(table), keys);
+  std::vector<std::string_view> values(keys.size());
+  GetManyUnverified(table, keys, values);
 }
 
 std::unique_ptr<View::Iterator> StateView::NewIterator(Table table) const {

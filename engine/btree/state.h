@@ -73,6 +73,8 @@ class StateView : public View {
       Table table, std::string_view key) const override;
   StatusOr<std::optional<std::string_view>> GetUnverified(
       Table table, std::string_view key) const override;
+  void GetManyUnverified(Table table, std::span<const std::string_view> keys,
+                         std::span<std::string_view> values) const override;
   void Warm(Table table, std::span<const std::string_view> keys) const override;
   std::unique_ptr<Iterator> NewIterator(Table table) const override;
 

@@ -106,6 +106,15 @@ StatusOr<const KeyRecord*> KeyIndex::Find(std::string_view key,
   Path path;
   Verifier verifier(this);
   const Leaf* leaf = Descend(key, &path);
+  if (path.depth > 0 && !files_.empty()) {
+    const size_t level = path.depth - 1;
+    auto& hint = path.nodes[level]->packed_hints[path.slots[level]];
+    const PackedLeaf* const hinted = hint.load(std::memory_order_relaxed);
+    if (hinted != nullptr) hinted->WarmHeads();
+    if (hinted != leaf->packed) {
+      hint.store(leaf->packed, std::memory_order_relaxed);
+    }
+  }
   const size_t slot = leaf->Find(key, &verifier);
   const KeyRecord* const record =
       slot == PackedLeaf::kNowhere ? nullptr : leaf->record(slot);

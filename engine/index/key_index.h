@@ -244,11 +244,14 @@ class KeyIndex {
     void Seek(std::string_view key);
     // Moves to a record, or to the end if `leaf` is null, and verifies it.
     void MoveTo(const Leaf* leaf, size_t slot);
+    // Like MoveTo, for a walk: prefetches each leaf once, and the one `ahead`.
+    void Step(const Leaf* leaf, size_t slot, Leaf* Leaf::*ahead);
 
     const KeyIndex* index_ = nullptr;
     ReadAt at_;
     const Leaf* leaf_ = nullptr;  // verified
     size_t slot_ = 0;
+    const Leaf* prefetched_ = nullptr;
     Status status_;
   };
 };

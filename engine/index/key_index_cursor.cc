@@ -1,5 +1,8 @@
 // Walking the key index in key order.
 
+#include <algorithm>
+
+#include "base/memory.h"
 #include "engine/index/key_index_nodes.h"
 
 namespace strata::engine {
@@ -63,15 +66,31 @@ void KeyIndex::Cursor::MoveTo(const Leaf* leaf, size_t slot) {
   if (!verifier.ok()) status_ = verifier.status();
 }
 
+void KeyIndex::Cursor::Step(const Leaf* leaf, size_t slot, Leaf* Leaf::*ahead) {
+  // Of a leaf with long keys or histories, a walk reads only a part.
+  constexpr size_t kPackedBytes = 4 << 10;
+  if (leaf != nullptr && leaf != prefetched_) {
+    prefetched_ = leaf;
+    const bool packed = leaf->packed != nullptr;
+    PrefetchLines(leaf->*ahead, packed ? sizeof(Leaf) : sizeof(OpenLeaf));
+    if (packed) {
+      PrefetchLines(leaf->packed,
+                    std::min<size_t>(leaf->search_bytes, kPackedBytes));
+    }
+    leaf->WarmOwnRecords();
+  }
+  MoveTo(leaf, slot);
+}
+
 void KeyIndex::Cursor::Next() {
-  if (slot_ + 1 < leaf_->size()) return MoveTo(leaf_, slot_ + 1);
-  MoveTo(leaf_->next, 0);
+  if (slot_ + 1 < leaf_->size()) return Step(leaf_, slot_ + 1, &Leaf::next);
+  Step(leaf_->next, 0, &Leaf::next);
 }
 
 void KeyIndex::Cursor::Prev() {
-  if (slot_ > 0) return MoveTo(leaf_, slot_ - 1);
+  if (slot_ > 0) return Step(leaf_, slot_ - 1, &Leaf::prev);
   const Leaf* const before = leaf_->prev;
-  MoveTo(before, before == nullptr ? 0 : before->size() - 1);
+  Step(before, before == nullptr ? 0 : before->size() - 1, &Leaf::prev);
 }
 
 }  // namespace strata::engine

@@ -100,17 +100,7 @@ const void* KeyIndex::PlaceInFile(const Leaf& leaf) const {
 void KeyIndex::ReadAhead(const Leaf& leaf) const {
   const void* const place = PlaceInFile(leaf);
   if (const IndexFile* const file = FileOf(place)) file->ReadAhead(place);
-  // Records on the heap lie anywhere: wait for all of them at once.
-  const auto on_heap = [&leaf](size_t slot) {
-    return leaf.packed == nullptr || leaf.IsPatched(slot);
-  };
-  if (leaf.packed != nullptr && leaf.patched == 0) return;
-  for (size_t i = 0; i < leaf.size(); ++i) {
-    if (on_heap(i)) PrefetchLines(leaf.record(i), 3 * sizeof(KeyRecord));
-  }
-  for (size_t i = 0; i < leaf.size(); ++i) {
-    if (on_heap(i)) leaf.record(i)->history.Prefetch();
-  }
+  leaf.WarmOwnRecords();
 }
 
 Status KeyIndex::damage() const {

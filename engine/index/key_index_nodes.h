@@ -1,6 +1,7 @@
 #ifndef STRATA_ENGINE_INDEX_KEY_INDEX_NODES_H_
 #define STRATA_ENGINE_INDEX_KEY_INDEX_NODES_H_
 
+#include <atomic>
 #include <bit>
 #include <memory>
 #include <new>
@@ -30,6 +31,8 @@ struct KeyIndex::Leaf : Node {
   // returns the record that it will probably find, unverified, or null.
   void WarmHeads() const;
   const KeyRecord* WarmRecord(std::string_view key) const;
+  // Brings the records that are not packed into the CPU caches.
+  void WarmOwnRecords() const;
   bool IsPatched(size_t slot) const { return (patched >> slot & 1) != 0; }
   size_t PatchesBefore(size_t slot) const {
     return std::popcount(patched & ((uint64_t{1} << slot) - 1));
@@ -98,6 +101,9 @@ struct KeyIndex::Inner : Node {
   KeySlots<Separator, kFanout - 1> separators;
   Node* children[kFanout];
   uint64_t live[kFanout];  // existing keys below each child
+  // Leaf::packed of each child, as the last reader found it. Only prefetched,
+  // so it may be stale: it lets a reader wait for a leaf and its file together.
+  std::atomic<const PackedLeaf*> packed_hints[kFanout] = {};
 };
 
 // Verifies the parts of files that one operation uses, and remembers the first
@@ -197,6 +203,8 @@ inline size_t KeyIndex::Leaf::Find(std::string_view key,
     return static_cast<const OpenLeaf*>(this)->records.Find(key, *verifier);
   }
   packed->WarmHeads();
+  // The record may be on the next page, which costs a TLB miss of its own.
+  PrefetchLines(reinterpret_cast<const char*>(packed) + search_bytes - 1, 1);
   return verifier->Header(*this) ? packed->Find(key, *verifier)
                                  : PackedLeaf::kNowhere;
 }

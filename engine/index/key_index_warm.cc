@@ -84,6 +84,20 @@ const KeyRecord* KeyIndex::Leaf::WarmRecord(std::string_view key) const {
   return record(slot);
 }
 
+// They lie anywhere, so it waits for all of them at once.
+void KeyIndex::Leaf::WarmOwnRecords() const {
+  if (packed != nullptr && patched == 0) return;
+  const auto own = [this](size_t slot) {
+    return packed == nullptr || IsPatched(slot);
+  };
+  for (size_t i = 0; i < size(); ++i) {
+    if (own(i)) PrefetchLines(record(i), 3 * sizeof(KeyRecord));
+  }
+  for (size_t i = 0; i < size(); ++i) {
+    if (own(i)) record(i)->history.Prefetch();
+  }
+}
+
 void KeyIndex::Warm(std::span<const std::string_view> keys) const {
   const Leaves leaves = DescendAll(keys);
   for (size_t i = 0; i < keys.size(); ++i) leaves[i]->WarmHeads();

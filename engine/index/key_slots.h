@@ -132,7 +132,8 @@ class KeySlots {
   void WarmHeads() const {
     PrefetchLines(this, sizeof(*this) - sizeof(items_));
   }
-  void WarmItems() const { PrefetchLines(items_, size_ * sizeof(void*)); }
+  // Of all slots, so that it need not wait for size_.
+  void WarmItems() const { PrefetchLines(items_, sizeof(items_)); }
 
   // The number of slots with keys <= `key`. Seldom reads an item.
   size_t UpperBound(std::string_view key) const {

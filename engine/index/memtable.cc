@@ -121,9 +121,32 @@ uint64_t ReadState::memtable_bytes() const {
   return bytes;
 }
 
+ReadState::Located ReadState::Locate(std::span<const KeyState> keys) const {
+  CHECK_LE(keys.size(), kLocateKeys);
+  Located located = {};
+  const Revision end = first_in_memtables();
+  std::vector<RevisionKey> stored;
+  stored.reserve(keys.size());
+  Located names;
+  for (const KeyState& key : keys) {
+    if (key.id.main >= end) continue;
+    stored.emplace_back(key.id, /*tombstone=*/false);
+    names[stored.size() - 1] = stored.back().view();
+  }
+  size_t count = stored.size();
+  view->GetManyUnverified(Table::kKey, std::span(names).first(count),
+                          std::span(located).first(count));
+  // Moves each result to the place of its key.
+  for (size_t i = keys.size(); i > count; --i) {
+    located[i - 1] = keys[i - 1].id.main < end ? located[--count] : "";
+  }
+  return located;
+}
+
 // A record's own checksum costs less than those of the pages that lead to it.
 // Only after a mismatch are the pages verified, to name the damaged one.
-StatusOr<std::string_view> ReadState::Value(const KeyState& key) const {
+StatusOr<std::string_view> ReadState::Value(const KeyState& key,
+                                            std::string_view located) const {
   const ChangeId id = key.id;
   std::optional<std::string_view> value;
   if (const Memtable* const memtable = MemtableOf(id.main)) {
@@ -131,7 +154,10 @@ StatusOr<std::string_view> ReadState::Value(const KeyState& key) const {
     if (value.has_value()) return *value;
   } else {
     const RevisionKey stored(id, /*tombstone=*/false);
-    ASSIGN_OR_RETURN(value, view->GetUnverified(Table::kKey, stored.view()));
+    value = located;
+    if (located.empty()) {
+      ASSIGN_OR_RETURN(value, view->GetUnverified(Table::kKey, stored.view()));
+    }
     if (value && crc32c::Value(*value) == key.checksum) return *value;
     ASSIGN_OR_RETURN(value, view->Get(Table::kKey, stored.view()));
   }

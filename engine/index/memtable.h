@@ -1,10 +1,12 @@
 #ifndef STRATA_ENGINE_INDEX_MEMTABLE_H_
 #define STRATA_ENGINE_INDEX_MEMTABLE_H_
 
+#include <array>
 #include <atomic>
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -171,7 +173,15 @@ struct ReadState {
 
   // The encoded KeyValue of a change that the index has. DataLoss if the
   // backend lacks it, or has other bytes than the index's checksum describes.
-  StatusOr<std::string_view> Value(const KeyState& key) const;
+  // `located`, if not empty, comes from Locate() and saves the search.
+  StatusOr<std::string_view> Value(const KeyState& key,
+                                   std::string_view located = {}) const;
+  // Searches the backend for several changes side by side. The results are not
+  // verified, and may be empty: pass each to Value().
+  // REQUIRES: at most kLocateKeys keys
+  static constexpr size_t kLocateKeys = 64;
+  using Located = std::array<std::string_view, kLocateKeys>;
+  Located Locate(std::span<const KeyState> keys) const;
   StatusOr<std::optional<std::string>> Record(Table table,
                                               std::string_view key) const;
   StatusOr<std::vector<std::pair<std::string, std::string>>> Records(

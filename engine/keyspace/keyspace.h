@@ -44,10 +44,10 @@ struct Keyspace {
     return state;
   }
 
-  // Like from.Value(key), and reports damage.
-  StatusOr<std::string_view> Value(const ReadState& from,
-                                   const KeyState& key) const {
-    StatusOr<std::string_view> value = from.Value(key);
+  // Like from.Value(), and reports damage.
+  StatusOr<std::string_view> Value(const ReadState& from, const KeyState& key,
+                                   std::string_view located = {}) const {
+    StatusOr<std::string_view> value = from.Value(key, located);
     if (!value.ok()) damage->ReportBackend(value.status());
     return value;
   }

@@ -1,8 +1,6 @@
 #include "engine/keyspace/range.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdlib>
 #include <deque>
 #include <span>
 #include <string>
@@ -39,23 +37,6 @@ std::shared_ptr<const void> Both(std::shared_ptr<const void> outer,
   using Pins =
       std::pair<std::shared_ptr<const void>, std::shared_ptr<const void>>;
   return std::make_shared<Pins>(std::move(outer), std::move(inner));
-}
-
-// Keys that follow each other were mostly written far apart, so each value is a
-// search of its own. Those written right after the key before need no hint.
-void WarmValues(const ReadState& state, std::span<const KeyState> next) {
-  next = next.first(std::min(next.size(), View::kWarmKeys));
-  std::vector<RevisionKey> stored;
-  for (size_t i = 1; i < next.size(); ++i) {
-    const ChangeId id = next[i].id;
-    if (id.main >= state.first_in_memtables()) continue;
-    if (std::abs(id.main - next[i - 1].id.main) <= 1) continue;
-    stored.reserve(next.size());
-    stored.emplace_back(id, /*tombstone=*/false);
-  }
-  std::array<std::string_view, View::kWarmKeys> keys;
-  std::ranges::transform(stored, keys.begin(), &RevisionKey::view);
-  state.view->Warm(Table::kKey, std::span(keys).first(stored.size()));
 }
 
 StatusOr<RangeResult> ReadOne(const Keyspace& keyspace,
@@ -109,20 +90,26 @@ StatusOr<bool> RangeScan::Step(size_t* work) {
   if (result_.kvs.empty()) {
     result_.kvs.reserve(std::min(keys_.size() - next_, *work));
   }
-  while (next_ < keys_.size() && *work > 0) {
-    ASSIGN_OR_RETURN(const size_t stored_bytes, LocateNext());
-    *work -= std::min(*work, 1 + stored_bytes / kBytesPerWork);
+  const auto unfinished = [&] { return next_ < keys_.size() && *work > 0; };
+  while (unfinished()) {
+    // Keys that follow each other were mostly written far apart, so each value
+    // is a search of its own.
+    const size_t count =
+        std::min({keys_.size() - next_, *work, ReadState::kLocateKeys});
+    const ReadState::Located located =
+        selection_.state()->Locate(std::span(keys_).subspan(next_, count));
+    for (size_t i = 0; i < count && unfinished(); ++i) {
+      ASSIGN_OR_RETURN(const size_t stored_bytes, AddNext(located[i]));
+      *work -= std::min(*work, 1 + stored_bytes / kBytesPerWork);
+    }
   }
   return next_ == keys_.size();
 }
 
-StatusOr<size_t> RangeScan::LocateNext() {
-  const ReadState& state = *selection_.state();
-  if (next_ % View::kWarmKeys == 0) {
-    WarmValues(state, std::span(keys_).subspan(next_));
-  }
-  ASSIGN_OR_RETURN(const std::string_view stored,
-                   keyspace_.Value(state, keys_[next_++]));
+StatusOr<size_t> RangeScan::AddNext(std::string_view located) {
+  ASSIGN_OR_RETURN(
+      const std::string_view stored,
+      keyspace_.Value(*selection_.state(), keys_[next_++], located));
   std::string_view kv = stored;
   if (request_.keys_only) RETURN_IF_ERROR(DropValue(&kv, &copies_));
   if (view_copies_) copied_bytes_ += stored.size();

@@ -67,8 +67,8 @@ class RangeScan {
  private:
   using Copies = std::deque<std::string>;
 
-  // Returns the stored size of the key-value.
-  StatusOr<size_t> LocateNext();
+  // Adds the next key-value to the result, and returns its stored size.
+  StatusOr<size_t> AddNext(std::string_view located);
 
   const std::shared_ptr<const void> owner_;
   const Keyspace& keyspace_;

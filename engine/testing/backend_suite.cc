@@ -200,6 +200,28 @@ TEST_P(BackendSuite, AnyKeysMayBeAnnounced) {
   EXPECT_EQ(Get(*view, Table::kKey, missing), std::nullopt);
 }
 
+TEST_P(BackendSuite, GetManyReturnsOnlyTheValuesOfItsKeys) {
+  Batch batch;
+  std::vector<std::string> names = {"", "\xff"};
+  for (int i = 0; i < 1000; ++i) {
+    names.push_back(KeyOfRevision(i * 7 % 1000));
+    if (i % 3 == 0) continue;
+    batch.Put(Table::kKey, names.back(),
+              std::string(i % 300 + 1, 'a' + i % 26));
+  }
+  ASSERT_TRUE(backend_->Write(batch).ok());
+  auto view = ViewOf(backend_.get());
+  const std::vector<std::string_view> keys(names.begin(), names.end());
+  std::vector<std::string_view> values(keys.size());
+  view->GetManyUnverified(Table::kKey, keys, values);
+  // A backend finds all that exist, or leaves the search to Get().
+  const bool searches = !values.at(3).empty();
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const std::string stored = Get(*view, Table::kKey, keys[i]).value_or("");
+    EXPECT_EQ(values[i], searches ? stored : "") << i;
+  }
+}
+
 TEST_P(BackendSuite, BinaryKeysSortAsBytes) {
   Batch batch;
   std::vector<std::string> keys = {std::string(1, '\0'),

@@ -58,6 +58,26 @@ TEST(DescentTest, FindsWhatABinarySearchDoes) {
   }
 }
 
+// With revisions of any size, the first element tried is the right one.
+TEST(DescentTest, GuessesTheRowsOfALeafThatSpansTwoRevisions) {
+  const auto row = [](uint64_t main, uint64_t sub) {
+    return NumberedKey(main, "_" + NumberedKey(sub, ""));
+  };
+  std::set<std::string> keys;
+  for (uint64_t sub = 90; sub < 100; ++sub) keys.insert(row(5, sub));
+  for (uint64_t sub = 0; sub < 14; ++sub) keys.insert(row(6, sub));
+  std::string root_bytes, leaf_bytes;
+  const Page root = PageOfKeys({row(5, 90), row(6, 14)}, false, &root_bytes);
+  const Page leaf = PageOfKeys(keys, true, &leaf_bytes);
+  int at = 0;
+  for (const std::string& key : keys) {
+    Descent descent(key);
+    ASSERT_EQ(descent.Enter(root), 0);
+    EXPECT_EQ(descent.Guess(leaf), at);
+    EXPECT_EQ(descent.LowerBound(leaf), at++);
+  }
+}
+
 TEST(DescentTest, ABranchWithoutChildrenLeadsNowhere) {
   std::string bytes;
   EXPECT_EQ(Descent("a").Enter(PageOfKeys({}, false, &bytes)), -1);
