@@ -43,6 +43,7 @@ class LocalView : public ViewSource {
 
   Revision revision() const override { return revision_; }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
+  std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override;
 
  private:
   // Both are shared with the Db, which may be destroyed first.

@@ -1,0 +1,193 @@
+#include "engine/store/range_cursor.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/random.h"
+#include "base/testing/fake_env.h"
+#include "engine/store/pinned_reader.h"
+#include "engine/testing/index_bed.h"
+
+namespace strata::engine {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+using testing::index_bed::Bed;
+using testing::index_bed::kAll;
+using testing::index_bed::kDirectory;
+
+using Model = std::map<std::string, std::string>;
+using Pairs = std::vector<std::pair<std::string, std::string>>;
+
+// A store, and what it held at each revision.
+class RangeCursorTest : public ::testing::Test {
+ protected:
+  Store* store() { return bed_.store(); }
+
+  // One revision that puts, or with an empty value deletes, each key.
+  void Write(const Model& changes) {
+    Model next = models_.rbegin()->second;
+    TxnRequest txn;
+    for (const auto& [key, value] : changes) {
+      if (value.empty()) {
+        txn.success.emplace_back(DeleteRangeRequest{.range = {key, {}}});
+        next.erase(key);
+      } else {
+        txn.success.emplace_back(PutRequest{.key = key, .value = value});
+        next[key] = value;
+      }
+    }
+    models_[store()->Txn(txn).value().revision] = std::move(next);
+    bed_.EndEntry();
+  }
+
+  std::string RandomKey() { return "k" + std::to_string(random_.Below(400)); }
+
+  // Revisions of all sizes, with rows of all sizes.
+  void WriteRandomly() {
+    Model changes;
+    for (uint64_t i = random_.OneIn(2) ? 0 : random_.Below(40); i < 40;
+         i += random_.OneIn(8) ? 40 : 1) {
+      const size_t padding = random_.Below(random_.OneIn(30) ? 3000 : 30);
+      changes[RandomKey()] = random_.OneIn(4) ? ""
+                                              : std::to_string(random_.Next()) +
+                                                    std::string(padding, 'v');
+    }
+    Write(changes);
+  }
+
+  void FlipInIndexFiles() {
+    const auto names = env_.List(kDirectory);
+    if (!names.ok()) return;
+    for (const std::string& name : *names) {
+      const std::string path = JoinPath(kDirectory, name);
+      const size_t size = ReadFile(&env_, path, 1 << 30).value().size();
+      if (size > 0) env_.FlipBit(path, random_.Below(size), 0);
+    }
+  }
+
+  // Reads [begin, end) page by page, and calls `between` after each page.
+  static StatusOr<Pairs> Walk(
+      RangeCursor* cursor, const PinnedReader& reader, std::string begin,
+      std::string end, bool reverse,
+      const std::function<void(const std::vector<KeyValue>&)>& between) {
+    Pairs pairs;
+    std::vector<KeyValue> page;
+    for (bool more = true; more;) {
+      ASSIGN_OR_RETURN(more,
+                       cursor->Read(reader, {begin, end}, reverse, &page));
+      between(page);
+      for (const KeyValue& kv : page) pairs.emplace_back(kv.key, kv.value);
+      if (more && reverse) end = page.back().key;
+      if (more && !reverse) begin = std::string(page.back().key) + '\0';
+    }
+    if (reverse) std::ranges::reverse(pairs);
+    return pairs;
+  }
+
+  StatusOr<Pairs> WalkAll(
+      bool reverse,
+      const std::function<void(const std::vector<KeyValue>&)>& between) {
+    return Walk(&cursor_, *store()->Pin(), "k", std::string(kAll), reverse,
+                between);
+  }
+
+  FakeEnv env_;
+  Bed bed_{&env_, /*index_files=*/true};
+  Random random_{1};
+  std::map<Revision, Model> models_ = {{Revision(1), {}}};
+  RangeCursor cursor_{Revision(), /*keys_only=*/false};
+};
+
+// Between pages the store writes, flushes, replaces its index file, rebuilds a
+// damaged one, compacts past the cursor's revision and shrinks.
+TEST_F(RangeCursorTest, MatchesAModelWhileTheStoreChanges) {
+  const auto disturb = [this](const std::vector<KeyValue>&) {
+    WriteRandomly();
+    if (random_.OneIn(10)) bed_.Compact(static_cast<int64_t>(random_.Below(9)));
+    if (random_.OneIn(20)) store()->Shrink(nullptr, [](const auto&) {});
+    if (random_.OneIn(10)) FlipInIndexFiles();
+    bed_.Work(milliseconds(random_.OneIn(3) ? 110 : 1));
+  };
+  for (int round = 0; round < 80; ++round) {
+    const auto reader = store()->Pin();
+    models_.erase(models_.begin(), models_.lower_bound(reader->compacted()));
+    const auto& [at, model] =
+        *std::next(models_.begin(), random_.Below(models_.size()));
+    const std::string begin = random_.OneIn(2) ? "k" : RandomKey();
+    const std::string end =
+        std::max(begin + "0", random_.OneIn(2) ? "l" : RandomKey());
+    const bool keys_only = random_.OneIn(5);
+    Pairs expected(model.lower_bound(begin), model.lower_bound(end));
+    for (auto& [key, value] : expected) {
+      if (keys_only) value.clear();
+    }
+    RangeCursor cursor(at, keys_only);
+    const auto got =
+        Walk(&cursor, *reader, begin, end, round % 2 == 1, disturb);
+    ASSERT_TRUE(got.ok()) << round << ": " << got.ToString();
+    ASSERT_EQ(*got, expected) << round;
+  }
+  EXPECT_GT(store()->stats().index_rebuilds, 0u);
+  EXPECT_GT(store()->compact_revision(), Revision(1));
+}
+
+TEST_F(RangeCursorTest, PagesGrowToTheirBoundAndRestartShort) {
+  Model keys;
+  for (int i = 0; i < 1500; ++i) keys["k" + std::to_string(i)] = "v";
+  Write(keys);
+  for (const bool reverse : {false, true}) {
+    std::vector<size_t> sizes;
+    cursor_.Restart();
+    const auto got = WalkAll(
+        reverse, [&](const auto& page) { sizes.push_back(page.size()); });
+    EXPECT_EQ(got.value(), Pairs(keys.begin(), keys.end()));
+    EXPECT_THAT(sizes, ::testing::ElementsAre(8, 32, 128, 512, 512, 308));
+  }
+}
+
+TEST_F(RangeCursorTest, MemoryIsOnePageOrOneLargeValue) {
+  Model keys = {{"k", std::string(3 * RangeCursor::kPageBytes, 'v')}};
+  for (int i = 0; i < 40; ++i) {
+    keys["k" + std::to_string(i)] = std::string(30'000, 'v');
+  }
+  Write(keys);
+  const auto got = WalkAll(/*reverse=*/false, [&](const auto& page) {
+    if (page[0].key == "k") {
+      EXPECT_EQ(page.size(), 1u);
+    } else {
+      EXPECT_LE(cursor_.memory_bytes(), RangeCursor::kPageBytes);
+    }
+  });
+  EXPECT_TRUE(got.value() == Pairs(keys.begin(), keys.end()));
+}
+
+TEST_F(RangeCursorTest, ARowThatIsDamagedAfterItsFirstUseIsAnError) {
+  Model keys;
+  for (int i = 0; i < 300; ++i) {
+    keys["k" + std::to_string(i)] = "value of " + std::to_string(i) + ".";
+  }
+  Write(keys);
+  bed_.Work(seconds(1));
+  const auto ignore = [](const auto&) {};
+  ASSERT_TRUE(WalkAll(/*reverse=*/false, ignore).ok());
+  const std::string file = ReadFile(&env_, "db", 1 << 30).value();
+  env_.FlipBit("db", file.find("value of 170."), 0);
+  for (const bool reverse : {false, true}) {
+    const Status status = WalkAll(reverse, ignore).status();
+    EXPECT_EQ(status.code(), Code::kDataLoss);
+    EXPECT_THAT(status.message(), ::testing::HasSubstr("db offset "));
+  }
+}
+
+}  // namespace
+}  // namespace strata::engine
