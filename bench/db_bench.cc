@@ -1,6 +1,8 @@
-// Storage engines side by side on revision-keyed work, as LevelDB's db_bench
-// does it: named workloads, one after the other, the same for every engine.
+// Storage engines side by side, as LevelDB's db_bench does it: named workloads,
+// one after the other, the same for every engine. With --public each store is
+// used through its public API; without, the backends do revision-keyed work.
 //
+//   bazel run -c opt //bench:db_bench -- --public --num=1000000
 //   bazel run -c opt //bench:db_bench -- --num=1000000 --json=/tmp/db.json
 //   python3 bench/plots.py /tmp/db.json --out /tmp/db.html
 
@@ -14,6 +16,7 @@
 #include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <iostream>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -22,6 +25,8 @@
 #include <vector>
 
 #include "bench/db_workloads.h"
+#include "bench/kv_store.h"
+#include "bench/kv_workloads.h"
 #include "bench/process_stat.h"
 
 namespace strata::bench {
@@ -40,13 +45,19 @@ struct Flags {
   std::string label;
   uint64_t cache_bytes = 64 << 20;
   int rounds = 1;
+  bool public_api = false;
 };
 
 // --- the help ---
 
 std::string Introduction() {
   std::string text =
-      "Storage engines side by side on revision-keyed work.\n\n"
+      "Storage engines side by side.\n\n"
+      "With --public, one table compares strata::Db (engine strata-db) with "
+      "LevelDB,\nRocksDB and LMDB, each through its public API: create, "
+      "reopen, put, get and\nscan. Keys then have 16 bytes, values 100, and a "
+      "batch 100 puts by default.\n\n"
+      "Without it, the backends are compared on revision-keyed work.\n"
       "Each record has a 17-byte revision key and an etcd KeyValue as its "
       "value;"
       "\nabove every engine is the same index in memory, from user keys to "
@@ -80,6 +91,7 @@ std::string Introduction() {
 
 constexpr char kExamples[] =
     "Examples:\n"
+    "  db_bench --public --num=1000000                the public APIs\n"
     "  db_bench --num=100000                          all engines, a minute\n"
     "  db_bench --engine=strata-btree,lmdb --workloads=fillrev,readrev\n"
     "  db_bench --num=1000000 --json=db.json && bench/plots.py db.json --out "
@@ -138,7 +150,33 @@ class Progress {
   const bool terminal_ = isatty(STDERR_FILENO) == 1;
 };
 
+KvSizes KvSizesOf(const WorkloadSizes& sizes) {
+  return {.num = sizes.num,
+          .reads = sizes.reads,
+          .key_bytes = sizes.key_bytes,
+          .value_bytes = sizes.value_bytes,
+          .batch = sizes.batch,
+          .seed = sizes.seed};
+}
+
+Json RunPublicApi(const std::string& engine, const Flags& flags) {
+  Json results = Json::array();
+  Progress progress;
+  progress.Show(engine, 0);
+  for (const KvResult& result : RunKvWorkloads(
+           engine, flags.directory + "/" + engine, KvSizesOf(flags.sizes))) {
+    results.push_back({{"engine", engine},
+                       {"workload", result.workload},
+                       {"title", result.title},
+                       {"value", result.value},
+                       {"cpu", result.cpu}});
+  }
+  progress.Clear();
+  return results;
+}
+
 Json RunEngine(const std::string& engine, const Flags& flags) {
+  if (flags.public_api) return RunPublicApi(engine, flags);
   Json results = Json::array();
   Progress progress;
   WorkloadRunner runner(engine, flags.directory + "/" + engine, flags.sizes,
@@ -173,8 +211,8 @@ std::optional<Json> RunApart(const std::string& engine, const Flags& flags) {
   return results;
 }
 
-// Of each engine and workload, the round with the median rate.
-Json Medians(const std::vector<Json>& results) {
+// Of each engine and workload, the round with the median of `field`.
+Json Medians(const std::vector<Json>& results, const char* field) {
   std::vector<std::vector<Json>> groups;
   for (const Json& one : results) {
     auto group = std::ranges::find_if(groups, [&one](const auto& some) {
@@ -185,8 +223,8 @@ Json Medians(const std::vector<Json>& results) {
   }
   Json medians = Json::array();
   for (std::vector<Json>& group : groups) {
-    std::ranges::sort(group, {}, [](const Json& one) {
-      return one["ops_per_s"].get<double>();
+    std::ranges::sort(group, {}, [field](const Json& one) {
+      return one[field].get<double>();
     });
     medians.push_back(group[group.size() / 2]);
   }
@@ -224,6 +262,42 @@ std::vector<std::string> TableRow(const Json& one) {
           Number(number("rss_file_bytes") / kMega)};
 }
 
+// Aligns the columns: those for which `is_text` holds left, the others right.
+void PrintRows(const std::vector<std::vector<std::string>>& rows,
+               const std::function<bool(size_t)>& is_text) {
+  std::vector<size_t> widths(rows[0].size(), 0);
+  for (const auto& row : rows) {
+    for (size_t i = 0; i < row.size(); ++i) {
+      widths[i] = std::max(widths[i], row[i].size());
+    }
+  }
+  for (const auto& row : rows) {
+    for (size_t i = 0; i < row.size(); ++i) {
+      const std::string pad(widths[i] - row[i].size(), ' ');
+      std::cout << "  " << (is_text(i) ? row[i] + pad : pad + row[i]);
+    }
+    std::cout << "\n";
+  }
+  std::cout << "\n";
+}
+
+// `results` has all workloads of one engine, then those of the next.
+void PrintPublicTable(const Flags& flags, const Json& results) {
+  std::vector<std::vector<std::string>> rows = {{""}};
+  size_t row = 0;
+  for (const Json& one : results) {
+    if (one["engine"] != rows[0].back()) {
+      rows[0].push_back(one["engine"]);
+      row = 0;
+    }
+    if (++row == rows.size())
+      rows.emplace_back(1, one["title"].get<std::string>());
+    rows[row].push_back(Number(one["value"].get<double>()));
+  }
+  std::cout << DescribeKvWorkloads(KvSizesOf(flags.sizes)) << "\n";
+  PrintRows(rows, [](size_t column) { return column == 0; });
+}
+
 void PrintTable(const Flags& flags, const Json& results) {
   const std::vector<std::string> head = {
       "engine", "ops/s",  "of",      "p50 us",  "p99 us",  "p99.9 us",
@@ -234,22 +308,8 @@ void PrintTable(const Flags& flags, const Json& results) {
       if (one["workload"] == workload) rows.push_back(TableRow(one));
     }
     if (rows.size() == 1) continue;
-    std::vector<size_t> widths(head.size(), 0);
-    for (const auto& row : rows) {
-      for (size_t i = 0; i < row.size(); ++i) {
-        widths[i] = std::max(widths[i], row[i].size());
-      }
-    }
     std::cout << workload << ": " << WorkloadRunner::Describe(workload) << "\n";
-    for (const auto& row : rows) {
-      for (size_t i = 0; i < row.size(); ++i) {
-        const std::string pad(widths[i] - row[i].size(), ' ');
-        const bool text = i == 0 || i == 2;
-        std::cout << "  " << (text ? row[i] + pad : pad + row[i]);
-      }
-      std::cout << "\n";
-    }
-    std::cout << "\n";
+    PrintRows(rows, [](size_t column) { return column == 0 || column == 2; });
   }
 }
 
@@ -264,7 +324,7 @@ std::string Now() {
 }
 
 Json Heading(const Flags& flags, const std::string& command) {
-  return {{"bench", "db_bench"},
+  return {{"bench", flags.public_api ? "db_bench --public" : "db_bench"},
           {"command", command},
           {"label", flags.label},
           {"date", Now()},
@@ -286,6 +346,9 @@ void AddFlags(CLI::App* app, Flags* flags) {
   WorkloadSizes* const sizes = &flags->sizes;
   std::vector<std::string> engines = EngineNames();
   engines.emplace_back("strata-btree-fl");
+  engines.emplace_back(kStrataDb);
+  app->add_flag("--public", flags->public_api,
+                "Compares the public APIs; implied by --engine=strata-db.");
   app->add_option("--engine", flags->engines, "Engines, in this order.")
       ->delimiter(',')
       ->check(CLI::IsMember(engines))
@@ -339,6 +402,36 @@ void AddFlags(CLI::App* app, Flags* flags) {
   app->add_option("--label", flags->label, "For the JSON: a commit, a note.");
 }
 
+// Applies the defaults of --public. False, with a message, if a flag does not
+// go with it.
+bool CompletePublicFlags(const CLI::App& app, Flags* flags) {
+  if (std::ranges::count(flags->engines, kStrataDb) > 0)
+    flags->public_api = true;
+  if (!flags->public_api) return true;
+  for (const char* const name :
+       {"--workloads", "--compressible", "--sync_batch", "--range", "--threads",
+        "--cache_bytes"}) {
+    if (app.count(name) == 0) continue;
+    std::cerr << "db_bench: " << name << " applies only to the backends; "
+              << "remove it, or --public and strata-db\n";
+    return false;
+  }
+  const std::vector<std::string> stores = KvStoreNames();
+  if (app.count("--engine") == 0) flags->engines = stores;
+  for (const std::string& engine : flags->engines) {
+    if (std::ranges::count(stores, engine) > 0) continue;
+    std::cerr << "db_bench: --engine=" << engine << " has no public API; "
+              << "choose from strata-db, leveldb, rocksdb and lmdb\n";
+    return false;
+  }
+  const KvSizes defaults;
+  WorkloadSizes* const sizes = &flags->sizes;
+  if (app.count("--key_size") == 0) sizes->key_bytes = defaults.key_bytes;
+  if (app.count("--value_size") == 0) sizes->value_bytes = defaults.value_bytes;
+  if (app.count("--batch") == 0) sizes->batch = defaults.batch;
+  return true;
+}
+
 int Run(const Flags& flags, const std::string& command) {
   std::filesystem::create_directories(flags.directory);
   Json all = Heading(flags, command);
@@ -351,9 +444,9 @@ int Run(const Flags& flags, const std::string& command) {
       if (results) found.insert(found.end(), results->begin(), results->end());
     }
   }
-  all["results"] = Medians(found);
+  all["results"] = Medians(found, flags.public_api ? "value" : "ops_per_s");
   std::cout << all["machine"].get<std::string>() << "\n\n";
-  PrintTable(flags, all["results"]);
+  (flags.public_api ? PrintPublicTable : PrintTable)(flags, all["results"]);
   if (!flags.json.empty()) {
     std::ofstream out(flags.json);
     out << all.dump(1) << "\n";
@@ -371,6 +464,7 @@ int main(int argc, char** argv) {
   app.footer(strata::bench::kExamples);
   strata::bench::AddFlags(&app, &flags);
   CLI11_PARSE(app, argc, argv);
+  if (!strata::bench::CompletePublicFlags(app, &flags)) return 2;
   std::string command = "db_bench";
   for (int i = 1; i < argc; ++i) command += std::string(" ") + argv[i];
   return strata::bench::Run(flags, command);
