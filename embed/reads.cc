@@ -4,7 +4,7 @@
 #include "embed/local_db.h"
 #include "embed/views.h"
 #include "engine/errors.h"
-#include "engine/store/range_cursor.h"
+#include "engine/keyspace/range_cursor.h"
 
 namespace strata::embed {
 namespace {
@@ -24,8 +24,11 @@ class CursorPageReader : public PageReader {
     if (!request.continues) cursor_.Restart();
     const KeyRange range = {request.begin,
                             request.end.empty() ? kNoEnd : request.end};
-    ASSIGN_OR_RETURN(
-        page->more, cursor_.Read(*reader_, range, request.reverse, &page->kvs));
+    const auto source = [this](const RangeRequest& keys) {
+      return reader_->Range(keys);
+    };
+    ASSIGN_OR_RETURN(page->more,
+                     cursor_.Read(source, range, request.reverse, &page->kvs));
     return Status::Ok();
   }
 

@@ -1,4 +1,4 @@
-#include "engine/store/range_cursor.h"
+#include "engine/keyspace/range_cursor.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -80,11 +80,12 @@ class RangeCursorTest : public ::testing::Test {
       RangeCursor* cursor, const PinnedReader& reader, std::string begin,
       std::string end, bool reverse,
       const std::function<void(const std::vector<KeyValue>&)>& between) {
+    const auto source = [&](const RangeRequest& r) { return reader.Range(r); };
     Pairs pairs;
     std::vector<KeyValue> page;
     for (bool more = true; more;) {
       ASSIGN_OR_RETURN(more,
-                       cursor->Read(reader, {begin, end}, reverse, &page));
+                       cursor->Read(source, {begin, end}, reverse, &page));
       between(page);
       for (const KeyValue& kv : page) pairs.emplace_back(kv.key, kv.value);
       if (more && reverse) end = page.back().key;

@@ -1,25 +1,23 @@
-#include "engine/store/range_cursor.h"
+#include "engine/keyspace/range_cursor.h"
 
 #include <algorithm>
 #include <string_view>
 
 #include "engine/key_value.h"
-#include "engine/store/pinned_reader.h"
 
 namespace strata::engine {
 
-StatusOr<bool> RangeCursor::Read(const PinnedReader& reader,
-                                 const KeyRange& range, bool reverse,
-                                 std::vector<KeyValue>* page) {
-  ASSIGN_OR_RETURN(const RangeResult result,
-                   reader.Range({.range = range,
-                                 .limit = limit_,
-                                 .revision = revision_,
-                                 .sort_order = reverse ? SortOrder::kDescend
-                                                       : SortOrder::kNone,
-                                 .keys_only = keys_only_,
-                                 .uncounted = true,
-                                 .max_bytes = kPageBytes}));
+StatusOr<bool> RangeCursor::Read(const Source& source, const KeyRange& range,
+                                 bool reverse, std::vector<KeyValue>* page) {
+  ASSIGN_OR_RETURN(
+      const RangeResult result,
+      source({.range = range,
+              .limit = limit_,
+              .revision = revision_,
+              .sort_order = reverse ? SortOrder::kDescend : SortOrder::kNone,
+              .keys_only = keys_only_,
+              .uncounted = true,
+              .max_bytes = kPageBytes}));
   size_t size = 0;
   for (const std::string_view kv : result.kvs) size += kv.size();
   // The memory of one large value is not kept for the pages after it.

@@ -1,8 +1,9 @@
-#ifndef STRATA_ENGINE_STORE_RANGE_CURSOR_H_
-#define STRATA_ENGINE_STORE_RANGE_CURSOR_H_
+#ifndef STRATA_ENGINE_KEYSPACE_RANGE_CURSOR_H_
+#define STRATA_ENGINE_KEYSPACE_RANGE_CURSOR_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "base/status.h"
@@ -10,8 +11,6 @@
 #include "engine/requests.h"
 
 namespace strata::engine {
-
-class PinnedReader;  // engine/store/pinned_reader.h
 
 // Reads one revision in key order, in either direction, a page at a time. A
 // page is a verified copy, so between pages the cursor holds nothing of the
@@ -26,6 +25,9 @@ class RangeCursor {
   static constexpr int64_t kPageKeys = 512;
   static constexpr size_t kPageBytes = 256 << 10;
 
+  // PinnedReader::Range of a reader that holds the cursor's revision.
+  using Source = std::function<StatusOr<RangeResult>(const RangeRequest&)>;
+
   RangeCursor(Revision revision, bool keys_only)
       : revision_(revision), keys_only_(keys_only) {}
 
@@ -36,9 +38,9 @@ class RangeCursor {
   // Replaces `*page` with the first keys of `range` in ascending order or, with
   // `reverse`, its last keys in descending order. Returns whether the range has
   // more. The bytes are valid until the next Read has used `range`, which may
-  // point into them. Errors are those of Store::Range.
-  StatusOr<bool> Read(const PinnedReader& reader, const KeyRange& range,
-                      bool reverse, std::vector<KeyValue>* page);
+  // point into them. Errors are those of `source`.
+  StatusOr<bool> Read(const Source& source, const KeyRange& range, bool reverse,
+                      std::vector<KeyValue>* page);
 
   size_t memory_bytes() const { return bytes_.capacity(); }
 
@@ -54,4 +56,4 @@ class RangeCursor {
 
 }  // namespace strata::engine
 
-#endif  // STRATA_ENGINE_STORE_RANGE_CURSOR_H_
+#endif  // STRATA_ENGINE_KEYSPACE_RANGE_CURSOR_H_
