@@ -19,57 +19,65 @@
 namespace strata {
 namespace {
 
-// The changes exist, so a watch that is silent for this long has no server.
-constexpr Duration kReplayTimeout = std::chrono::seconds(30);
-// History starts again if a compaction overtakes it.
-constexpr int kHistoryAttemptsMax = 8;
+// While its watch is silent, a replay checks the store at this interval, and
+// gives up after this many checks.
+constexpr Duration kReplayCheckInterval = std::chrono::seconds(1);
+constexpr int kReplayChecksMax = 60;
 
-// Replays a watch that is known to have an event at revision `last`.
+// Replays a watch that is known to have an event at revision `span.until`.
 class WatchReplay : public ChangeSource {
  public:
-  WatchReplay(std::unique_ptr<WatchReader> reader, api::KeyBounds keys,
-              Revision last, bool prev_kv)
-      : reader_(std::move(reader)),
-        keys_(std::move(keys)),
-        last_(last),
-        prev_kv_(prev_kv) {}
+  WatchReplay(api::WeakDb db, std::unique_ptr<WatchReader> reader,
+              api::RevisionSpan span, const ChangesOptions& options)
+      : db_(std::move(db)),
+        reader_(std::move(reader)),
+        keys_(api::KeyBounds::Of(options)),
+        left_(span) {}
 
   StatusOr<std::vector<WatchedChange>> Read() override {
     std::vector<WatchedChange> changes;
-    while (changes.empty() && seen_ < last_) {
-      ASSIGN_OR_RETURN(std::optional<WatchedChanges> next,
-                       reader_->Next(kReplayTimeout));
-      if (!next.has_value()) {
-        return UnavailableError("timed out waiting for past changes");
-      }
-      for (WatchedChange& change : next->changes) {
-        seen_ = change.kv->mod_revision;
-        if (seen_ > last_ || !keys_.Contains(change.kv->key)) continue;
-        const bool existed = change.is_delete || change.kv->version > 1;
-        if (prev_kv_ && existed && !change.prev) return errors::Compacted();
-        changes.push_back(std::move(change));
+    while (changes.empty() && !left_.empty()) {
+      ASSIGN_OR_RETURN(WatchedChanges next, Next());
+      for (WatchedChange& change : next.changes) {
+        left_.after = change.kv->mod_revision;
+        if (left_.after > left_.until) break;
+        if (keys_.Contains(change.kv->key))
+          changes.push_back(std::move(change));
       }
     }
     return changes;
   }
 
  private:
+  StatusOr<WatchedChanges> Next() {
+    for (int check = 0; check < kReplayChecksMax; ++check) {
+      ASSIGN_OR_RETURN(std::optional<WatchedChanges> next,
+                       reader_->Next(kReplayCheckInterval));
+      // A watch that a compaction overtakes by exactly one revision reports no
+      // error, but lacks that revision's deletes and previous values.
+      ASSIGN_OR_RETURN(const Db* const db, db_.Get());
+      RETURN_IF_ERROR(api::CheckReadable(*db, keys_.begin, left_.after));
+      if (next.has_value()) return *std::move(next);
+    }
+    return UnavailableError("timed out waiting for past changes");
+  }
+
+  const api::WeakDb db_;
   const std::unique_ptr<WatchReader> reader_;
   const api::KeyBounds keys_;
-  const Revision last_;
-  const bool prev_kv_;
-  Revision seen_;
+  api::RevisionSpan left_;
 };
 
 // A watch does not report that it has caught up, so a replay must know its last
 // event. For one key that exists, that is its mod_revision. Otherwise the
 // replay watches all keys, because every revision changes at least one.
-StatusOr<ChangeIterator> Replay(Db* db, const ChangesOptions& options) {
+StatusOr<ChangeIterator> Replay(Db* db, api::WeakDb weak_db,
+                                const ChangesOptions& options) {
   ASSIGN_OR_RETURN(const Revision current, db->CurrentRevision());
   ASSIGN_OR_RETURN(const auto span, api::RevisionSpan::Of(options, current));
   const api::KeyBounds keys = api::KeyBounds::Of(options);
-  if (span.empty() || keys.empty()) return ChangeIterator(nullptr, span.until);
   RETURN_IF_ERROR(api::CheckReadable(*db, keys.begin, span.after));
+  if (span.empty() || keys.empty()) return ChangeIterator(nullptr, span.until);
 
   KeyRange watched = {api::kZeroKey, api::kZeroKey};
   Revision last = span.until;
@@ -84,14 +92,20 @@ StatusOr<ChangeIterator> Replay(Db* db, const ChangesOptions& options) {
   ASSIGN_OR_RETURN(auto reader, db->Watch({.range = watched,
                                            .start = span.after + 1,
                                            .prev_kv = options.prev_kv}));
-  return ChangeIterator(std::make_unique<WatchReplay>(std::move(reader), keys,
-                                                      last, options.prev_kv),
-                        span.until);
+  auto replay = std::make_unique<WatchReplay>(
+      std::move(weak_db), std::move(reader),
+      api::RevisionSpan{span.after, last}, options);
+  return ChangeIterator(std::move(replay), span.until);
 }
 
-StatusOr<std::vector<WatchedChange>> ReplayHistory(Db* db, std::string_view key,
-                                                   Revision until,
-                                                   int64_t limit) {
+StatusOr<std::vector<WatchedChange>> ReplayHistory(
+    Db* db, std::string_view key, const HistoryOptions& options) {
+  ASSIGN_OR_RETURN(const RangeResult now,
+                   db->Range({.range = {.key = key},
+                              .revision = options.revision,
+                              .count_only = true}));
+  const Revision until =
+      options.revision > Revision() ? options.revision : now.revision;
   ASSIGN_OR_RETURN(const Revision oldest,
                    api::FindOldestRevision(*db, key, until));
   ASSIGN_OR_RETURN(std::optional<Record> first, db->Get(key, oldest));
@@ -104,7 +118,9 @@ StatusOr<std::vector<WatchedChange>> ReplayHistory(Db* db, std::string_view key,
   for (const WatchedChange& change : changes) {
     // A copy, which does not keep the changes of other keys in memory.
     history.push_front({change.is_delete, Record::Copy(*change.kv), {}});
-    if (limit > 0 && std::ssize(history) > limit) history.pop_back();
+    if (options.limit > 0 && std::ssize(history) > options.limit) {
+      history.pop_back();
+    }
   }
   RETURN_IF_ERROR(changes.status());
   return std::vector<WatchedChange>(history.begin(), history.end());
@@ -128,24 +144,15 @@ StatusOr<api::RevisionSpan> api::RevisionSpan::Of(const ChangesOptions& options,
 }
 
 ChangeIterator Db::Changes(const ChangesOptions& options) {
-  StatusOr<ChangeIterator> changes = Replay(this, options);
+  StatusOr<ChangeIterator> changes =
+      Replay(this, {this, lifetime_.token}, options);
   return changes.ok() ? *std::move(changes) : ChangeIterator(changes.status());
 }
 
 StatusOr<std::vector<WatchedChange>> Db::History(
     std::string_view key, const HistoryOptions& options) {
-  for (int attempt = 1;; ++attempt) {
-    ASSIGN_OR_RETURN(const RangeResult now, Range({.range = {.key = key},
-                                                   .revision = options.revision,
-                                                   .count_only = true}));
-    const Revision until =
-        options.revision > Revision() ? options.revision : now.revision;
-    auto history = ReplayHistory(this, key, until, options.limit);
-    if (history.status() != errors::Compacted() ||
-        attempt == kHistoryAttemptsMax) {
-      return history;
-    }
-  }
+  return api::RetryIfOvertaken(
+      [&] { return ReplayHistory(this, key, options); });
 }
 
 ChangeIterator::ChangeIterator(std::unique_ptr<ChangeSource> source,

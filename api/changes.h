@@ -2,6 +2,7 @@
 #define STRATA_API_CHANGES_H_
 
 #include "base/status.h"
+#include "engine/errors.h"
 #include "strata/changes.h"
 
 namespace strata::api {
@@ -16,6 +17,18 @@ struct RevisionSpan {
   Revision after{};
   Revision until{};
 };
+
+// Repeats a read of the current revision if a compaction overtakes it.
+template <typename Read>
+auto RetryIfOvertaken(const Read& read) {
+  constexpr int kAttemptsMax = 8;
+  auto result = read();
+  for (int i = 1; i < kAttemptsMax && result.status() == errors::Compacted();
+       ++i) {
+    result = read();
+  }
+  return result;
+}
 
 }  // namespace strata::api
 

@@ -52,20 +52,17 @@ namespace {
 // Reads a Db at a fixed revision, without holding that revision.
 class UnpinnedView : public ViewSource {
  public:
-  UnpinnedView(const Db* db, std::weak_ptr<const void> alive, Revision revision)
-      : db_(db), alive_(std::move(alive)), revision_(revision) {}
+  UnpinnedView(api::WeakDb db, Revision revision)
+      : db_(std::move(db)), revision_(revision) {}
 
   Revision revision() const override { return revision_; }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
-    if (alive_.expired()) {
-      return Status(Code::kCanceled, "the Db has been destroyed");
-    }
-    return db_->Range(request);
+    ASSIGN_OR_RETURN(const Db* const db, db_.Get());
+    return db->Range(request);
   }
 
  private:
-  const Db* const db_;
-  const std::weak_ptr<const void> alive_;
+  const api::WeakDb db_;
   const Revision revision_;
 };
 
@@ -86,8 +83,8 @@ StatusOr<ReadView> Db::NewView(Revision revision) const {
     const Status status = api::CheckReadable(*this, api::kZeroKey, revision);
     if (status.code() != Code::kPermissionDenied) RETURN_IF_ERROR(status);
   }
-  return ReadView(
-      std::make_shared<UnpinnedView>(this, lifetime_.token, revision));
+  return ReadView(std::make_shared<UnpinnedView>(
+      api::WeakDb{this, lifetime_.token}, revision));
 }
 
 Iterator Db::NewIterator(const IteratorOptions& options) const {

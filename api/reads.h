@@ -1,6 +1,7 @@
 #ifndef STRATA_API_READS_H_
 #define STRATA_API_READS_H_
 
+#include <memory>
 #include <optional>
 #include <string_view>
 
@@ -9,6 +10,18 @@
 
 // Building blocks of the implementations of Db's reads.
 namespace strata::api {
+
+// A pointer to a Db that may have been destroyed since. It does not protect
+// against a destruction that is concurrent with its use.
+struct WeakDb {
+  StatusOr<const Db*> Get() const {
+    if (!alive.expired()) return db;
+    return Status(Code::kCanceled, "the Db has been destroyed");
+  }
+
+  const Db* db = nullptr;
+  std::weak_ptr<const void> alive = {};
+};
 
 // The first KeyValue of `result`, if it has one.
 StatusOr<std::optional<Record>> FirstRecord(RangeResult result);

@@ -52,6 +52,11 @@ class LocalDb : public Db {
   std::vector<LeaseId> Leases() const override;
   StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request) override;
+  StatusOr<std::vector<WatchedChange>> History(
+      std::string_view key, const HistoryOptions& options) override;
+  ChangeIterator Changes(const ChangesOptions& options) override;
+  StatusOr<DbStats> GetStats() const override;
+  StatusOr<Revision> CurrentRevision() const override;
   Status Compact(Revision revision) override;
   Status Snapshot(const std::string& path) override;
   StatusOr<ShrinkProgress> Shrink(

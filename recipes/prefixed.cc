@@ -3,9 +3,11 @@
 #include <string>
 #include <utility>
 
+#include "api/key_bounds.h"
 #include "base/status.h"
 #include "recipes/at_once.h"
 #include "recipes/prefix_codec.h"
+#include "recipes/prefixed_reads.h"
 
 namespace strata {
 namespace {
@@ -20,8 +22,7 @@ class PrefixedReader : public WatchReader {
                      reader_->Next(timeout));
     if (!next.has_value()) return next;
     for (WatchedChange& change : next->changes) {
-      change.kv = Cut(change.kv);
-      if (change.prev.has_value()) change.prev = Cut(*change.prev);
+      CutPrefix(prefix_size_, &change);
     }
     return next;
   }
@@ -31,12 +32,6 @@ class PrefixedReader : public WatchReader {
   void Stop() override { reader_->Stop(); }
 
  private:
-  Record Cut(const Record& record) const {
-    KeyValue kv = *record;
-    kv.key.remove_prefix(prefix_size_);
-    return {kv, std::make_shared<const Record>(record)};
-  }
-
   const size_t prefix_size_;
   const std::unique_ptr<WatchReader> reader_;
 };
@@ -59,6 +54,8 @@ class PrefixedDb : public Db, public AtOnce {
   StatusOr<TxnResult> Txn(const TxnRequest& request) override {
     return Cut(db_->Txn(AddPrefix(prefix_)(request)));
   }
+  StatusOr<WriteResult> Write(const WriteBatch& batch,
+                              const WriteOptions& options) override;
   void TxnAtOnce(const TxnRequest& request, Duration timeout,
                  Answered<TxnResult> done) override {
     // The answer may come when this object is gone.
@@ -68,6 +65,21 @@ class PrefixedDb : public Db, public AtOnce {
                         if (!result.ok()) return done(result.status());
                         done(CutPrefix(size, *std::move(result)));
                       });
+  }
+
+  StatusOr<ReadView> NewView(Revision revision) const override {
+    ASSIGN_OR_RETURN(ReadView view, db_->NewView(revision));
+    return PrefixedView(std::move(view), prefix_);
+  }
+  StatusOr<std::vector<WatchedChange>> History(
+      std::string_view key, const HistoryOptions& options) override {
+    ASSIGN_OR_RETURN(std::vector<WatchedChange> history,
+                     db_->History(AddPrefix(prefix_)(key), options));
+    for (WatchedChange& change : history) CutPrefix(prefix_.size(), &change);
+    return history;
+  }
+  ChangeIterator Changes(const ChangesOptions& options) override {
+    return PrefixedChanges(db_, prefix_, options);
   }
 
   StatusOr<LeaseId> GrantLease(int64_t ttl_seconds, LeaseId id) override {
@@ -82,6 +94,9 @@ class PrefixedDb : public Db, public AtOnce {
   Status RevokeLease(LeaseId id) override { return db_->RevokeLease(id); }
   StatusOr<LeaseStatus> GetLease(LeaseId id) const override;
   std::vector<LeaseId> Leases() const override { return db_->Leases(); }
+  StatusOr<std::vector<LeaseId>> ListLeases() const override {
+    return db_->ListLeases();
+  }
 
   StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request) override {
@@ -101,6 +116,10 @@ class PrefixedDb : public Db, public AtOnce {
   StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress) override {
     return db_->Shrink(std::move(progress));
+  }
+  StatusOr<DbStats> GetStats() const override;
+  StatusOr<Revision> CurrentRevision() const override {
+    return db_->CurrentRevision();
   }
   Revision revision() const override { return db_->revision(); }
   Status Close() override { return Status::Ok(); }
@@ -122,6 +141,30 @@ class PrefixedDb : public Db, public AtOnce {
   Db* const db_;
   const std::string prefix_;
 };
+
+StatusOr<WriteResult> PrefixedDb::Write(const WriteBatch& batch,
+                                        const WriteOptions& options) {
+  WriteBatch stored;
+  batch.ForEach([&](const WriteBatch::Operation& op) {
+    AddPrefix add(prefix_);
+    if (op.kind == WriteBatch::Kind::kPut) {
+      stored.Put(add(op.key), op.value, op.lease);
+    } else {
+      const KeyRange range = add(KeyRange{op.key, op.end});
+      stored.DeleteRange(range.key, range.end);
+    }
+  });
+  return db_->Write(stored, options);
+}
+
+StatusOr<DbStats> PrefixedDb::GetStats() const {
+  ASSIGN_OR_RETURN(DbStats stats, db_->GetStats());
+  ASSIGN_OR_RETURN(
+      const RangeResult all,
+      Range({.range = {api::kZeroKey, api::kZeroKey}, .count_only = true}));
+  stats.keys = all.count;
+  return stats;
+}
 
 StatusOr<LeaseStatus> PrefixedDb::GetLease(LeaseId id) const {
   ASSIGN_OR_RETURN(LeaseStatus status, db_->GetLease(id));

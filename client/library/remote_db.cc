@@ -246,8 +246,20 @@ class RemoteDb : public Base {
     }
     return status;
   }
+  StatusOr<std::vector<LeaseId>> ListLeases() const override {
+    ASSIGN_OR_RETURN(const std::string answer,
+                     Wait("/etcdserverpb.Lease/LeaseLeases", "",
+                          /*is_read=*/true));
+    std::vector<LeaseId> leases;
+    wire::Reader reader(answer);
+    wire::Field field;
+    while (reader.Next(&field)) {
+      if (field.number == 2) leases.emplace_back(NumberIn(field.bytes, 1));
+    }
+    return leases;
+  }
   std::vector<LeaseId> Leases() const override {
-    auto leases = AllLeases();
+    auto leases = ListLeases();
     if (leases.ok()) return std::move(*leases);
     core_->options.logger->Warn("cannot list the leases",
                                 {{"error", leases.status()}});
@@ -291,12 +303,30 @@ class RemoteDb : public Base {
   StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress) override;
 
+  StatusOr<DbStats> GetStats() const override {
+    ASSIGN_OR_RETURN(DbStats stats, Db::GetStats());
+    ASSIGN_OR_RETURN(
+        const std::string status,
+        Wait("/etcdserverpb.Maintenance/Status", "", /*is_read=*/true));
+    stats.file_bytes = static_cast<uint64_t>(NumberIn(status, 3));
+    stats.live_bytes = static_cast<uint64_t>(NumberIn(status, 9));
+    return stats;
+  }
+  StatusOr<Revision> CurrentRevision() const override {
+    StatusOr<Revision> read = Db::CurrentRevision();
+    if (read.status().code() != Code::kPermissionDenied) return read;
+    // An empty transaction needs no permission. etcd would answer it from local
+    // state, but sends a nested one through the log, which is linearizable.
+    TxnRequest nothing;
+    nothing.success.emplace_back(std::make_unique<TxnRequest>());
+    ASSIGN_OR_RETURN(const std::string answer,
+                     Wait(kTxn, client::Encode(nothing, /*serializable=*/false),
+                          /*is_read=*/true));
+    return client::RevisionIn(answer);
+  }
   Revision revision() const override {
-    RangeRequest request;
-    request.range.key = std::string_view("\0", 1);
-    request.count_only = true;
-    const auto now = Range(request);
-    return now.ok() ? now->revision : Revision();
+    const StatusOr<Revision> current = CurrentRevision();
+    return current.ok() ? *current : Revision();
   }
   Status Close() override { return Status::Ok(); }
   bool closed() const override { return core_->closed; }
@@ -306,18 +336,6 @@ class RemoteDb : public Base {
                              bool is_read) const {
     return core_->channel->CallAndWait(method, std::move(request),
                                        core_->Terms(options_, is_read));
-  }
-  StatusOr<std::vector<LeaseId>> AllLeases() const {
-    ASSIGN_OR_RETURN(const std::string answer,
-                     Wait("/etcdserverpb.Lease/LeaseLeases", "",
-                          /*is_read=*/true));
-    std::vector<LeaseId> leases;
-    wire::Reader reader(answer);
-    wire::Field field;
-    while (reader.Next(&field)) {
-      if (field.number == 2) leases.emplace_back(NumberIn(field.bytes, 1));
-    }
-    return leases;
   }
   std::unique_ptr<WatchReader> BeginWatch(const WatchRequest& request,
                                           std::function<void()> on_ready) {
@@ -418,9 +436,6 @@ class ClientImpl : public RemoteDb<Client> {
 
   std::unique_ptr<Db> With(const CallOptions& options) override {
     return std::make_unique<RemoteDb<Db>>(core_, options);
-  }
-  StatusOr<std::vector<LeaseId>> ListLeases() const override {
-    return AllLeases();
   }
   StatusOr<std::vector<ClusterMember>> Members() const override;
   Status SyncEndpoints() override;

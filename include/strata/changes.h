@@ -54,8 +54,9 @@ class ChangeIterator {
 
   // Whether the iterator is at a change. A new iterator is at the first one.
   bool Valid() const { return at_ < page_.size(); }
-  // The first error: OutOfRange if `after` has been compacted, or if `after` or
-  // `until` is a future revision. No change is ever skipped silently.
+  // The first error. OutOfRange: `after` or `until` is a future revision, or a
+  // compaction has removed changes that were not read yet. No change is ever
+  // skipped silently.
   const Status& status() const { return status_; }
   // The last revision that is read.
   Revision until() const { return until_; }

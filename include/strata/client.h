@@ -47,6 +47,12 @@ struct ClusterMember {
 //   it returns Unavailable or DeadlineExceeded, and may have been applied.
 // - A watch that loses its member resumes on another one, without missing or
 //   repeating an event.
+// - History and Changes replay a watch. Unless they concern one key that
+// exists,
+//   they receive the changes of all keys, and need permission to read them all.
+//   So does GetStats.
+// - etcd sorts the whole range for each descending read, so a long reverse scan
+//   first reads the keys once in ascending order. It then takes linear time.
 // - Close, the destructor and WatchReader::Stop end waiting calls immediately.
 //   They may be called from any thread, also in a callback. Calls after Close
 //   return Canceled.

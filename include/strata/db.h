@@ -70,10 +70,11 @@ struct LeaseStatus {
   std::vector<std::string> keys;
 };
 
+// While writes are in progress, the fields may be from different moments.
 struct DbStats {
   Revision revision{};
   Revision oldest_revision{};  // the oldest that is readable; 1 or more
-  int64_t keys = 0;            // at `revision`
+  int64_t keys = 0;
   int64_t leases = 0;
   // The size of the database file, and the part of it that is in use. Neither
   // includes the log. On a Client they describe one member.
@@ -168,7 +169,8 @@ class Db {
   // Read-modify-write: stores edit(current value), and starts again if another
   // writer changed the key in between, so that no update is lost. The key keeps
   // its lease. Returns the key's mod_revision afterwards (0 if it does not
-  // exist), or Aborted after `attempts_max` conflicts.
+  // exist), or Aborted after `attempts_max` conflicts. One writer wins each
+  // round, so allow as many attempts as there are concurrent writers.
   StatusOr<Revision> Update(std::string_view key, const Edit& edit,
                             int attempts_max = kUpdateAttemptsMax);
 

@@ -15,14 +15,14 @@ namespace strata {
 //   zoo->Put("cat", "asleep");  // zoo/cat
 //   zoo->Get("cat");            // cat = asleep
 //
-// The prefix applies to requests, results, transactions, watches and the keys
+// The prefix applies to all reads and writes, to watches, and to the keys
 // of a lease, and so to the recipes too: a lock in `zoo` differs from the lock
 // of the same name in `db`. An open-ended range stops at the end of the prefix.
 // Revisions are those of the whole store.
 //
-// Compact, Snapshot, Shrink and Leases act on the whole store. Close does
-// nothing. The result has no thread and no state, borrows `db`, and is as
-// thread-safe as `db`.
+// Compact, Snapshot, Shrink, Leases and GetStats (except for `keys`) concern
+// the whole store. Close does nothing. The result has no thread and no state,
+// borrows `db`, and is as thread-safe as `db`.
 std::unique_ptr<Db> Prefixed(Db* db, std::string_view prefix);
 
 }  // namespace strata

@@ -1,0 +1,22 @@
+#ifndef STRATA_RECIPES_PREFIXED_READS_H_
+#define STRATA_RECIPES_PREFIXED_READS_H_
+
+#include <cstddef>
+#include <string_view>
+
+#include "strata/db.h"
+
+// The views and changes of a prefixed Db. They wrap those of the underlying Db,
+// so they have the same speed and hold revisions in the same way.
+namespace strata {
+
+ReadView PrefixedView(ReadView view, std::string_view prefix);
+ChangeIterator PrefixedChanges(Db* db, std::string_view prefix,
+                               const ChangesOptions& options);
+
+// Removes the first `size` bytes of the change's keys.
+void CutPrefix(size_t size, WatchedChange* change);
+
+}  // namespace strata
+
+#endif  // STRATA_RECIPES_PREFIXED_READS_H_

@@ -1,0 +1,100 @@
+#include "strata/client.h"
+
+#include <gtest/gtest.h>
+
+#include <future>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/wire.h"
+#include "tests/api/stores.h"
+
+// The calls that only a Client has, and a user with few permissions.
+namespace strata::api_test {
+namespace {
+
+std::string Field(uint32_t number, std::string_view bytes) {
+  std::string message;
+  wire::AppendBytes(&message, number, bytes);
+  return message;
+}
+
+class ClientTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    if (Endpoint() == nullptr) GTEST_SKIP() << "needs a server";
+    store_ = std::make_unique<TestStore>(Access::kDirect);
+    client_ = static_cast<Client*>(store_->db());
+  }
+  static std::unique_ptr<Client> LogIn(const std::string& user) {
+    return Client::Connect(
+               {.endpoints = {Endpoint()}, .user = user, .password = "secret"})
+        .value();
+  }
+  static void Auth(Client* client, const std::string& method,
+                   const std::string& request) {
+    EXPECT_EQ(client->Call("/etcdserverpb.Auth/" + method, request).status(),
+              Status::Ok())
+        << method;
+  }
+
+  std::unique_ptr<TestStore> store_;
+  Client* client_ = nullptr;
+};
+
+TEST_F(ClientTest, SyncEndpointsTakesTheAdvertisedUrls) {
+  const std::vector<ClusterMember> members = client_->Members().value();
+  ASSERT_EQ(members.size(), 1);
+  EXPECT_FALSE(members[0].name.empty());
+  ASSERT_EQ(client_->SyncEndpoints(), Status::Ok());
+  EXPECT_EQ(client_->endpoints(), members[0].client_urls);
+}
+
+TEST_F(ClientTest, ClosingAWrapperClosesNothing) {
+  const std::unique_ptr<Db> local = client_->With({.serializable = true});
+  EXPECT_EQ(local->Close(), Status::Ok());
+  ASSERT_TRUE(client_->Put("a", "1").ok());
+  EXPECT_EQ(Join(local->NewIterator()), "a=1");
+}
+
+TEST_F(ClientTest, ACallbackMayNotBlock) {
+  std::promise<Status> nested;
+  client_->Put({.key = "a"}, [&](const StatusOr<PutResult>&) {
+    nested.set_value(client_->NewIterator().status());
+  });
+  EXPECT_EQ(nested.get_future().get().code(), Code::kFailedPrecondition);
+}
+
+TEST_F(ClientTest, AUserWithOnePrefixCanIterateIt) {
+  ASSERT_TRUE(client_->Put("mine/a", "1").ok());
+  const Revision last = client_->Put("mine/a", "2")->revision;
+  for (const std::string name : {"root", "ann"}) {
+    Auth(client_, "UserAdd", Field(1, name) + Field(2, "secret"));
+    Auth(client_, "RoleAdd", Field(1, name));
+    Auth(client_, "UserGrantRole", Field(1, name) + Field(2, name));
+  }
+  Auth(client_, "RoleGrantPermission",
+       Field(1, "ann") + Field(2, Field(2, "mine/") + Field(3, "mine0")));
+  Auth(client_, "AuthEnable", "");
+
+  const std::unique_ptr<Client> ann = LogIn("ann");
+  EXPECT_EQ(ann->revision(), last);
+  EXPECT_EQ(Join(ann->NewIterator({.prefix = "mine/"})), "mine/a=2");
+  EXPECT_EQ(Join(ann->NewIterator({.prefix = "mine/", .revision = last - 1})),
+            "mine/a=1");
+  const auto history = ann->History("mine/a");
+  EXPECT_EQ(history.ok() ? Join(*history) : history.ToString(),
+            "mine/a=2, mine/a=1");
+  for (const Status& status :
+       {ann->History("mine/none").status(), ann->GetStats().status(),
+        ann->Changes({.prefix = "mine/", .after = last - 1}).status()}) {
+    EXPECT_EQ(status.code(), Code::kPermissionDenied) << status;
+  }
+
+  Auth(LogIn("root").get(), "AuthDisable", "");
+}
+
+}  // namespace
+}  // namespace strata::api_test

@@ -1,0 +1,98 @@
+#include "tests/api/stores.h"
+
+#include <cstdlib>
+#include <utility>
+
+#include "base/check.h"
+#include "strata/prefixed.h"
+
+namespace strata::api_test {
+
+std::string AccessName(const testing::TestParamInfo<Access>& info) {
+  return info.param == Access::kDirect     ? "Direct"
+         : info.param == Access::kPrefixed ? "Prefixed"
+                                           : "Wrapped";
+}
+
+const char* Endpoint() { return std::getenv("STRATA_ENDPOINT"); }
+
+TestStore::TestStore(Access access, DbOptions options)
+    : access_(access), options_(std::move(options)) {
+  options_.btree.initial_mmap_bytes = 1 << 20;
+  options_.on_fatal = [](const Status&) {};
+  Open();
+  if (Endpoint() == nullptr && access != Access::kPrefixed) return;
+  for (const LeaseId id : base_->ListLeases().value()) {
+    base_->RevokeLease(id).IgnoreError();  // it may just have expired
+  }
+  CHECK_OK(base_->Put("p", "so that the delete makes a revision"));
+  CHECK_OK(base_->Write(WriteBatch().DeletePrefix("")));
+  if (access == Access::kPrefixed) {
+    // Neighbors of the prefix, which must stay invisible.
+    CHECK_OK(base_->Write(
+        WriteBatch().Put("p", "below").Put("p/", "at").Put("p0", "above")));
+  }
+  CHECK_OK(base_->Compact(base_->revision()));
+}
+
+void TestStore::Open() {
+  if (Endpoint() != nullptr) {
+    std::unique_ptr<Client> client = Client::Connect(Endpoint()).value();
+    if (access_ == Access::kWrapped) wrapper_ = client->With({});
+    base_ = std::move(client);
+  } else {
+    options_.env = env_.get();
+    base_ = Db::Open("store", options_).value();
+    if (access_ == Access::kWrapped) {
+      wrapper_ = std::make_unique<MinimalDb>(base_.get());
+    }
+  }
+  if (access_ == Access::kPrefixed) wrapper_ = Prefixed(base_.get(), "p/");
+}
+
+void TestStore::Destroy() {
+  wrapper_ = nullptr;
+  base_ = nullptr;
+}
+
+void TestStore::Reopen() {
+  CHECK_OK(Close());
+  Destroy();
+  Open();
+}
+
+void TestStore::ReopenAfter(const PowerLoss& loss) {
+  std::unique_ptr<FakeEnv> after = env_->AfterPowerLoss(loss);
+  Destroy();
+  env_ = std::move(after);
+  Open();
+}
+
+std::string Text(const KeyValue& kv) {
+  return std::string(kv.key).append("=").append(kv.value);
+}
+
+std::string Text(const StatusOr<std::optional<Record>>& record) {
+  if (!record.ok()) return std::string(CodeName(record.status().code()));
+  return record->has_value() ? Text(***record) : "(none)";
+}
+
+std::string Text(const WatchedChange& change) {
+  std::string text = change.is_delete ? std::string(change.kv->key) + " deleted"
+                                      : Text(*change.kv);
+  if (change.prev) text += " (was " + std::string((*change.prev)->value) + ")";
+  return text;
+}
+
+void ApiTest::Fill(int count, std::string_view value) {
+  WriteBatch batch;
+  for (int i = 0; i < count; ++i) {
+    batch.Put(Key(i), value);
+    if (batch.size() == 100 || batch.bytes() > 500'000 || i == count - 1) {
+      CHECK_OK(db_->Write(batch));
+      batch.Clear();
+    }
+  }
+}
+
+}  // namespace strata::api_test
