@@ -24,7 +24,7 @@ StatusOr<DbStats> LocalDb::GetStats() const {
                  .keys = static_cast<int64_t>(store->stats().keys),
                  .leases = static_cast<int64_t>(store->leases().size()),
                  .file_bytes = sizes.file_bytes,
-                 .live_bytes = sizes.in_use_bytes,
+                 .live_bytes = sizes.in_use_bytes - sizes.pending_bytes,
                  .unflushed_bytes = store->memtable_bytes()};
 }
 

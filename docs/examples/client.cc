@@ -1,10 +1,10 @@
-// A program that keeps its settings in a cluster, of Strata or of etcd:
+// A program that keeps its settings in a Strata or etcd cluster:
 //
 //   client http://10.0.0.1:2379 http://10.0.0.2:2379 http://10.0.0.3:2379
+#include <strata/client.h>
+
 #include <chrono>
 #include <iostream>
-
-#include "strata_client.h"
 
 namespace {
 
@@ -28,7 +28,7 @@ int main(int argc, char** argv) {
   if (!color.ok()) return Fail(color.status());
   std::cout << "the color is " << (**color)->value << "\n";
 
-  // Only if nobody has changed it since.
+  // Writes only if the key is unchanged since the put.
   strata::TxnRequest txn;
   txn.compare.push_back({.range = {.key = "settings/color", .end = {}},
                          .target = strata::CompareTarget::kMod,
@@ -38,9 +38,9 @@ int main(int argc, char** argv) {
   const auto changed = (*db)->Txn(txn);
   if (!changed.ok()) return Fail(changed.status());
   std::cout << (changed->succeeded ? "changed it to red\n"
-                                   : "somebody else was faster\n");
+                                   : "another client changed it\n");
 
-  // From the member that is asked, as it knows it: at once, perhaps of before.
+  // A serializable read is answered by one member alone, and may be stale.
   const auto nearby = (*db)->With({.serializable = true});
   const auto seen = nearby->Get("settings/color");
   if (!seen.ok()) return Fail(seen.status());

@@ -1,10 +1,11 @@
 // A durable, revision-keyed store inside a program.
 //
 //   bazel run //docs/examples:embedded -- /tmp/strata-example
-#include <cstdio>
-#include <string>
+#include <strata/db.h>
 
-#include "strata.h"
+#include <cstdio>
+#include <optional>
+#include <string>
 
 namespace {
 
@@ -15,7 +16,7 @@ int Fail(const strata::Status& status) {
 
 void Print(const char* label, const std::optional<strata::Record>& record) {
   const std::string value =
-      record ? std::string((*record)->value) : "(not there)";
+      record ? std::string((*record)->value) : "(missing)";
   std::printf("%-8s %s\n", label, value.c_str());
 }
 
@@ -38,17 +39,13 @@ int Run(const std::string& directory) {
   Print("now", *now);
   Print("before", *before);
 
-  // Change only what nobody else has changed meanwhile.
+  // Compare-and-swap: writes only if the key is unchanged since the last put.
   strata::TxnRequest txn;
-  strata::Compare unchanged;
-  unchanged.range.key = "color";
-  unchanged.target = strata::CompareTarget::kMod;
-  unchanged.number = red->revision.value();
-  txn.compare.push_back(unchanged);
-  strata::PutRequest green;
-  green.key = "color";
-  green.value = "green";
-  txn.success.emplace_back(green);
+  txn.compare.push_back({.range = {.key = "color"},
+                         .target = strata::CompareTarget::kMod,
+                         .number = red->revision.value()});
+  txn.success.emplace_back(
+      strata::PutRequest{.key = "color", .value = "green"});
   auto swapped = db.Txn(txn);
   if (!swapped.ok()) return Fail(swapped.status());
   std::printf("%-8s %s\n", "swapped", swapped->succeeded ? "yes" : "no");

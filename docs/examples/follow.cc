@@ -1,11 +1,11 @@
-// Follows the keys below "jobs/" and never misses one, whatever happens to the
-// members: first all that there are, then each change.
+// Prints the keys under "jobs/" and then each change to them, without missing
+// one, even if members fail.
 //
 //   follow http://10.0.0.1:2379 http://10.0.0.2:2379
+#include <strata/client.h>
+
 #include <chrono>
 #include <iostream>
-
-#include "strata_client.h"
 
 namespace {
 
@@ -14,31 +14,31 @@ using strata::Status;
 
 constexpr strata::KeyRange kJobs = {.key = "jobs/", .end = "jobs0"};
 
-// Returns the revision after which changes are to be watched.
+// Returns the revision that it has read.
 strata::StatusOr<Revision> ReadAll(strata::Db* db) {
-  ASSIGN_OR_RETURN(const auto all, db->Range({.range = kJobs}));
-  ASSIGN_OR_RETURN(const auto jobs, Decode(all));
-  for (const strata::Record& job : jobs) {
-    std::cout << job->key << " is " << job->value << std::endl;
+  strata::Iterator jobs = db->NewIterator({.prefix = "jobs/"});
+  for (const strata::KeyValue& job : jobs) {
+    std::cout << job.key << " is " << job.value << std::endl;
   }
-  return all.revision;
+  STRATA_RETURN_IF_ERROR(jobs.status());
+  return jobs.revision();
 }
 
-// Until the job "jobs/last" comes.
+// Runs until "jobs/last" is written.
 Status Follow(strata::Db* db) {
-  ASSIGN_OR_RETURN(Revision seen, ReadAll(db));
+  STRATA_ASSIGN_OR_RETURN(Revision seen, ReadAll(db));
   for (;;) {
-    ASSIGN_OR_RETURN(const auto watch,
-                     db->Watch({.range = kJobs, .start = seen + 1}));
+    STRATA_ASSIGN_OR_RETURN(const auto watch,
+                            db->Watch({.range = kJobs, .start = seen + 1}));
     for (;;) {
       const auto next = watch->Next(std::chrono::seconds(10));
       if (!next.ok() && watch->compact_revision() > Revision()) {
-        // It was away for so long that what it missed is gone.
-        ASSIGN_OR_RETURN(seen, ReadAll(db));
+        // The next changes have been compacted, so start again.
+        STRATA_ASSIGN_OR_RETURN(seen, ReadAll(db));
         break;
       }
       if (!next.ok()) return next.status();
-      if (!next->has_value()) continue;  // nothing has happened
+      if (!next->has_value()) continue;  // timed out
       for (const strata::WatchedChange& change : (*next)->changes) {
         std::cout << change.kv->key << " became " << change.kv->value
                   << std::endl;

@@ -1,5 +1,5 @@
-// A call with plain gRPC to a cluster with users: the token is a header of each
-// call, and is fetched again when it has become old.
+// Calls a cluster that has authentication enabled, with plain gRPC. Each call
+// carries the token as metadata, and an expired token is replaced.
 //
 //   grpc_token 10.0.0.1:2379 ann secret
 #include <grpcpp/grpcpp.h>
@@ -26,7 +26,7 @@ class Caller {
                    etcdserverpb::PutResponse* response) {
     grpc::Status status = PutOnce(request, response);
     if (status.error_code() != grpc::StatusCode::UNAUTHENTICATED) return status;
-    // Refused for its token, so it has changed nothing.
+    // The token was rejected, so the put was not applied.
     token_.clear();
     return PutOnce(request, response);
   }

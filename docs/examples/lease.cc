@@ -1,11 +1,11 @@
-// Keys that go away with whoever put them there.
+// A key that is deleted when its lease expires.
 //
 //   bazel run //docs/examples:lease -- /tmp/strata-example
+#include <strata/db.h>
+
 #include <chrono>
 #include <cstdio>
 #include <string>
-
-#include "strata.h"
 
 namespace {
 
@@ -19,7 +19,7 @@ int Run(const std::string& directory) {
   if (!opened.ok()) return Fail(opened.status());
   strata::Db& db = **opened;
 
-  // Ends after two seconds, unless KeepLeaseAlive is called before.
+  // Expires after two seconds, unless KeepLeaseAlive is called first.
   auto lease = db.GrantLease(2);
   if (!lease.ok()) return Fail(lease.status());
   auto put = db.Put({.key = "workers/1", .value = "here", .lease = *lease});
@@ -32,15 +32,13 @@ int Run(const std::string& directory) {
   std::printf("%zu key for %d seconds\n", status->keys.size(),
               static_cast<int>(status->ttl_seconds));
 
-  strata::WatchRequest request;
-  request.range.key = "workers/1";
-  auto watch = db.Watch(request);
+  auto watch =
+      db.Watch({.range = {.key = "workers/1"}, .start = put->revision + 1});
   if (!watch.ok()) return Fail(watch.status());
   auto next = (*watch)->Next(std::chrono::seconds(10));
   if (!next.ok()) return Fail(next.status());
   const bool gone = next->has_value() && (*next)->changes.front().is_delete;
   std::printf("%s\n", gone ? "it is gone" : "it is still there");
-  watch->reset();
   if (strata::Status closed = db.Close(); !closed.ok()) return Fail(closed);
   return 0;
 }

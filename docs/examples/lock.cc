@@ -1,7 +1,9 @@
-// One at a time, among threads here and programs on other machines.
+// A lock for threads of one program or, with a Client, for several machines.
 //
 //   bazel run //docs/examples:lock -- /tmp/strata-example
 #include "recipes/lock.h"
+
+#include <strata/db.h>
 
 #include <chrono>
 #include <cstdio>
@@ -9,7 +11,6 @@
 
 #include "recipes/session.h"
 #include "recipes/txn.h"
-#include "strata.h"
 
 namespace {
 
@@ -23,8 +24,7 @@ int Run(const std::string& directory) {
   if (!opened.ok()) return Fail(opened.status());
   strata::Db* const db = opened->get();
 
-  // What a session holds is free again when its program has ended: at once
-  // after Close(), else after ten seconds.
+  // A session's locks are released by Close(), or ten seconds after a crash.
   strata::SessionKeeper keeper;
   auto mine = strata::Session::Open(db, &keeper, {.ttl_seconds = 10});
   if (!mine.ok()) return Fail(mine.status());
@@ -40,7 +40,7 @@ int Run(const std::string& directory) {
   if (!too.ok()) return Fail(too.status());
   std::printf("%s\n", *too ? "both have it" : "one has it");
 
-  // Written only if the lock is still ours, whatever has happened meanwhile.
+  // Fencing: the put is applied only if the lock is still held.
   auto written = strata::Txn()
                      .If(lock.StillHeld())
                      .Then(strata::Put("report", "done"))

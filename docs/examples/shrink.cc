@@ -1,10 +1,10 @@
-// Giving back what deleted data took on the disk, while the store is in use.
+// Returns the disk space of deleted data while the store is in use.
 //
 //   bazel run //docs/examples:shrink -- /tmp/strata-example
+#include <strata/db.h>
+
 #include <cstdio>
 #include <string>
-
-#include "strata.h"
 
 namespace {
 
@@ -22,15 +22,13 @@ int Run(const std::string& directory) {
     auto put = db.Put("big/" + std::to_string(i), value);
     if (!put.ok()) return Fail(put.status());
   }
-  // Deleted keys are still there in the past, until that is compacted.
-  strata::DeleteRangeRequest all;
-  all.range = {"big/", "big0"};
-  auto gone = db.DeleteRange(all);
+  // Deleted keys take space until their history is compacted.
+  auto gone = db.Write(strata::WriteBatch().DeletePrefix("big/"));
   if (!gone.ok()) return Fail(gone.status());
   if (strata::Status status = db.Compact(gone->revision); !status.ok()) {
     return Fail(status);
   }
-  // Called after each step; false would call it off.
+  // The callback runs after each step; returning false cancels the shrink.
   int steps = 0;
   auto reached = db.Shrink([&steps](const strata::ShrinkProgress&) {
     ++steps;

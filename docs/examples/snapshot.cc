@@ -1,10 +1,10 @@
-// A copy of a store while it is in use, for a backup.
+// Backs up a store while it is in use.
 //
 //   bazel run //docs/examples:snapshot -- /tmp/strata-example /tmp/backup.db
+#include <strata/db.h>
+
 #include <cstdio>
 #include <string>
-
-#include "strata.h"
 
 namespace {
 

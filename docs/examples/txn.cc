@@ -1,14 +1,14 @@
-// Changes that happen together or not at all.
+// A conditional transaction and a read-modify-write.
 //
 //   bazel run //docs/examples:txn -- /tmp/strata-example
 #include "recipes/txn.h"
+
+#include <strata/db.h>
 
 #include <cstdio>
 #include <optional>
 #include <string>
 #include <string_view>
-
-#include "strata.h"
 
 namespace {
 
@@ -33,7 +33,7 @@ int Run(const std::string& directory) {
     }
   }
 
-  // From one to the other, if both are as they were when it was worked out.
+  // Transfers 30 if both balances are still the expected ones.
   auto moved = Txn()
                    .If(Value("account/ann") == "100",
                        Value("account/bob") == "100", Version("frozen") == 0)
@@ -43,9 +43,9 @@ int Run(const std::string& directory) {
   if (!moved.ok()) return Fail(moved.status());
   std::printf("%s\n", moved->succeeded ? "moved" : "not moved");
 
-  // Reads, changes and writes, and begins anew if somebody came between.
-  auto paid = strata::Update(
-      db, "account/ann", [](std::optional<std::string_view> now) {
+  // Retries if another writer changes the key in between.
+  auto paid =
+      db->Update("account/ann", [](std::optional<std::string_view> now) {
         return std::to_string(std::stoi(std::string(now.value_or("0"))) + 5);
       });
   if (!paid.ok()) return Fail(paid.status());

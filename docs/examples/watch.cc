@@ -1,12 +1,12 @@
-// Watching a store inside a program: what happened, and what happens.
+// Watches past and new changes of an embedded store.
 //
 //   bazel run //docs/examples:watch -- /tmp/strata-example
+#include <strata/db.h>
+
 #include <chrono>
 #include <cstdio>
 #include <memory>
 #include <string>
-
-#include "strata.h"
 
 namespace {
 
@@ -35,16 +35,13 @@ int Run(const std::string& directory) {
     return Fail(put.status());
   }
 
-  // All keys that begin with "pet/", from the put above on. Without `start` it
-  // would be told of what happens from now on.
-  strata::WatchRequest pets;
-  pets.range = {"pet/", "pet0"};
-  pets.start = db.revision();
-  pets.prev_kv = true;
-  auto watch = db.Watch(pets);
+  // Watches the keys that start with "pet/", beginning with the put above.
+  // Without `start`, the watch reports only new changes.
+  auto watch = db.Watch(
+      {.range = {"pet/", "pet0"}, .start = db.revision(), .prev_kv = true});
   if (!watch.ok()) return Fail(watch.status());
 
-  // Changes may come from any thread; here they are made first.
+  // Any thread may write; here the writes simply come first.
   if (auto put = db.Put("pet/cat", "awake"); !put.ok()) {
     return Fail(put.status());
   }
@@ -59,7 +56,6 @@ int Run(const std::string& directory) {
       ++seen;
     }
   }
-  watch->reset();  // before the store is closed
   if (strata::Status closed = db.Close(); !closed.ok()) return Fail(closed);
   return 0;
 }

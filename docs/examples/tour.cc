@@ -1,0 +1,117 @@
+// The code of docs/embedded.md: one function for each common task.
+//
+//   bazel run //docs/examples:tour -- /tmp/strata-tour
+#include <strata/bulk_loader.h>
+#include <strata/db.h>
+
+#include <iostream>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace {
+
+using strata::Status;
+
+Status PutAndGet(strata::Db* db) {
+  STRATA_ASSIGN_OR_RETURN(auto put, db->Put("pet/cat", "asleep"));
+  STRATA_RETURN_IF_ERROR(db->Put("pet/cat", "awake").status());
+
+  STRATA_ASSIGN_OR_RETURN(auto now, db->Get("pet/cat"));
+  if (now) std::cout << (*now)->value << "\n";  // awake
+  STRATA_ASSIGN_OR_RETURN(auto before, db->Get("pet/cat", put.revision));
+  if (before) std::cout << (*before)->value << "\n";  // asleep
+  return Status::Ok();
+}
+
+Status WriteSeveral(strata::Db* db) {
+  strata::WriteBatch batch;
+  batch.Put("pet/dog", "out").Put("pet/fish", "fed").Delete("pet/cat");
+  STRATA_RETURN_IF_ERROR(db->Write(batch).status());
+  return Status::Ok();
+}
+
+Status Iterate(strata::Db* db) {
+  strata::Iterator it = db->NewIterator({.prefix = "pet/"});
+  for (const strata::KeyValue& kv : it) std::cout << kv.key << "\n";
+  for (const strata::KeyValue& kv : it.Reversed()) std::cout << kv.key << "\n";
+  for (it.Seek("pet/e"); it.Valid(); it.Next()) std::cout << it.value() << "\n";
+  STRATA_RETURN_IF_ERROR(it.status());  // An error also ends a loop.
+  return Status::Ok();
+}
+
+Status ReadOneRevision(strata::Db* db) {
+  STRATA_ASSIGN_OR_RETURN(strata::ReadView view, db->NewView());
+  STRATA_RETURN_IF_ERROR(db->Put("pet/dog", "home").status());
+  STRATA_ASSIGN_OR_RETURN(auto dog, view.Get("pet/dog"));
+  if (dog) std::cout << (*dog)->value << "\n";  // still "out"
+  return Status::Ok();
+}
+
+Status Count(strata::Db* db) {
+  const auto increment = [](std::optional<std::string_view> now) {
+    return std::to_string(std::stoi(std::string(now.value_or("0"))) + 1);
+  };
+  STRATA_RETURN_IF_ERROR(db->Update("visits", increment).status());
+  return Status::Ok();
+}
+
+Status ReadHistory(strata::Db* db) {
+  STRATA_ASSIGN_OR_RETURN(auto history, db->History("pet/cat", {.limit = 2}));
+  for (const strata::WatchedChange& change : history) {  // newest first
+    std::cout << (change.is_delete ? "deleted" : change.kv->value) << "\n";
+  }
+  return Status::Ok();
+}
+
+Status CatchUp(strata::Db* db, strata::Revision last_seen) {
+  strata::ChangeIterator changes = db->Changes({.after = last_seen});
+  for (const strata::WatchedChange& change : changes) {
+    std::cout << change.kv->key << "\n";
+  }
+  STRATA_RETURN_IF_ERROR(changes.status());
+  last_seen = changes.until();
+  return db->Put("last seen", std::to_string(last_seen.value())).status();
+}
+
+Status Load(strata::Db* db) {
+  strata::BulkLoader loader(db);
+  for (int i = 0; i < 1000; ++i) {
+    STRATA_RETURN_IF_ERROR(loader.Put("row/" + std::to_string(i), "data"));
+  }
+  STRATA_RETURN_IF_ERROR(loader.Finish().status());
+  return Status::Ok();
+}
+
+Status Compact(strata::Db* db) {
+  STRATA_ASSIGN_OR_RETURN(strata::DbStats stats, db->GetStats());
+  if (stats.revision - stats.oldest_revision > 10) {
+    STRATA_RETURN_IF_ERROR(db->Compact(stats.revision - 10));
+  }
+  return Status::Ok();
+}
+
+Status Run(const std::string& directory) {
+  STRATA_ASSIGN_OR_RETURN(std::unique_ptr<strata::Db> db,
+                          strata::Db::Open(directory));
+  STRATA_RETURN_IF_ERROR(PutAndGet(db.get()));
+  STRATA_RETURN_IF_ERROR(WriteSeveral(db.get()));
+  STRATA_RETURN_IF_ERROR(Iterate(db.get()));
+  STRATA_RETURN_IF_ERROR(ReadOneRevision(db.get()));
+  STRATA_ASSIGN_OR_RETURN(strata::Revision last_seen, db->CurrentRevision());
+  STRATA_RETURN_IF_ERROR(Count(db.get()));
+  STRATA_RETURN_IF_ERROR(ReadHistory(db.get()));
+  STRATA_RETURN_IF_ERROR(CatchUp(db.get(), last_seen));
+  STRATA_RETURN_IF_ERROR(Load(db.get()));
+  STRATA_RETURN_IF_ERROR(Compact(db.get()));
+  return db->Close();
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  const Status status = Run(argc > 1 ? argv[1] : "strata-tour");
+  if (!status.ok()) std::cerr << status << "\n";
+  return status.ok() ? 0 : 1;
+}
