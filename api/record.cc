@@ -1,5 +1,6 @@
 #include "strata/record.h"
 
+#include <cstddef>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -19,6 +20,12 @@ Record Record::Copy(const KeyValue& kv) {
   copy.key = both.substr(0, kv.key.size());
   copy.value = both.substr(kv.key.size());
   return {copy, std::move(bytes)};
+}
+
+KeyValue RangeResult::operator[](size_t index) const {
+  if (index >= size()) return {};
+  const StatusOr<KeyValue> kv = engine::DecodeKeyValue(kvs[index]);
+  return kv.ok() ? *kv : KeyValue();
 }
 
 StatusOr<std::vector<Record>> Decode(const RangeResult& result) {

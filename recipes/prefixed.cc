@@ -117,6 +117,7 @@ class PrefixedDb : public Db, public AtOnce {
       std::function<bool(const ShrinkProgress&)> progress) override {
     return db_->Shrink(std::move(progress));
   }
+  Status Refresh() override { return db_->Refresh(); }
   StatusOr<DbStats> GetStats() const override;
   StatusOr<Revision> CurrentRevision() const override {
     return db_->CurrentRevision();

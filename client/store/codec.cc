@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/wire.h"
+#include "engine/key_value.h"
 
 namespace strata::client {
 namespace {
@@ -91,14 +92,23 @@ Revision RevisionOf(std::string_view header) {
   return Revision(NumberIn(header, 3));
 }
 
+// Iterating over a result cannot report an error, so it is checked here.
+Status CheckKeyValues(const RangeResult& result) {
+  for (const std::string_view kv : result.kvs) {
+    if (!engine::DecodeKeyValue(kv).ok()) return NoMessage();
+  }
+  return Status::Ok();
+}
+
 Status Read(std::string_view message, const Pin& pin, RangeResult* result) {
   result->pin = pin;
-  return ForEach(message, [&](const wire::Field& field) {
+  RETURN_IF_ERROR(ForEach(message, [&](const wire::Field& field) {
     if (field.number == 1) result->revision = RevisionOf(field.bytes);
     if (field.number == 2) result->kvs.push_back(field.bytes);
     if (field.number == 3) result->more = field.varint != 0;
     if (field.number == 4) result->count = static_cast<int64_t>(field.varint);
-  });
+  }));
+  return CheckKeyValues(*result);
 }
 
 // What was there before a change, which has no header of its own.
@@ -109,19 +119,21 @@ void AddPrev(std::string_view kv, const Pin& pin, RangeResult* prev) {
 }
 
 Status Read(std::string_view message, const Pin& pin, PutResult* result) {
-  return ForEach(message, [&](const wire::Field& field) {
+  RETURN_IF_ERROR(ForEach(message, [&](const wire::Field& field) {
     if (field.number == 1) result->revision = RevisionOf(field.bytes);
     if (field.number == 2) AddPrev(field.bytes, pin, &result->prev);
-  });
+  }));
+  return CheckKeyValues(result->prev);
 }
 
 Status Read(std::string_view message, const Pin& pin,
             DeleteRangeResult* result) {
-  return ForEach(message, [&](const wire::Field& field) {
+  RETURN_IF_ERROR(ForEach(message, [&](const wire::Field& field) {
     if (field.number == 1) result->revision = RevisionOf(field.bytes);
     if (field.number == 2) result->deleted = static_cast<int64_t>(field.varint);
     if (field.number == 3) AddPrev(field.bytes, pin, &result->prev);
-  });
+  }));
+  return CheckKeyValues(result->prev);
 }
 
 Status Read(std::string_view message, const Pin& pin, TxnResult* result);

@@ -102,6 +102,12 @@ TEST(CodecTest, AnswersAreReadWhole) {
       std::get<std::unique_ptr<TxnResult>>(read->responses[3])->succeeded);
 }
 
+TEST(CodecTest, AnInvalidKeyValueIsDataLoss) {
+  EXPECT_EQ(DecodeRange("\x12\x01\xff").status().code(), Code::kDataLoss);
+  EXPECT_EQ(DecodePut("\x12\x01\xff").status().code(), Code::kDataLoss);
+  EXPECT_EQ(DecodeDeleteRange("\x1a\x01\xff").status().code(), Code::kDataLoss);
+}
+
 TEST(CodecTest, WhatIsNoMessageIsSaid) {
   EXPECT_EQ(DecodeRange("\xff\xff").status().code(), Code::kDataLoss);
   EXPECT_EQ(DecodeTxn("\x1a\x02\x7a\x01").status().code(), Code::kDataLoss);

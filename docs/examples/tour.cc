@@ -41,6 +41,13 @@ Status Iterate(strata::Db* db) {
   return Status::Ok();
 }
 
+Status ReadRange(strata::Db* db) {
+  STRATA_ASSIGN_OR_RETURN(auto first,
+                          db->Range({.range = {"pet/a", "pet/z"}, .limit = 1}));
+  for (const strata::KeyValue& kv : first) std::cout << kv.key << "\n";
+  return Status::Ok();
+}
+
 Status ReadOneRevision(strata::Db* db) {
   STRATA_ASSIGN_OR_RETURN(strata::ReadView view, db->NewView());
   STRATA_RETURN_IF_ERROR(db->Put("pet/dog", "home").status());
@@ -92,12 +99,22 @@ Status Compact(strata::Db* db) {
   return Status::Ok();
 }
 
+Status Inspect(const std::string& directory) {
+  STRATA_ASSIGN_OR_RETURN(auto reader,
+                          strata::Db::Open(directory, {.read_only = true}));
+  STRATA_RETURN_IF_ERROR(reader->Refresh());  // Shows the latest writes.
+  STRATA_ASSIGN_OR_RETURN(auto dog, reader->Get("pet/dog"));
+  if (dog) std::cout << (*dog)->value << "\n";
+  return Status::Ok();
+}
+
 Status Run(const std::string& directory) {
   STRATA_ASSIGN_OR_RETURN(std::unique_ptr<strata::Db> db,
                           strata::Db::Open(directory));
   STRATA_RETURN_IF_ERROR(PutAndGet(db.get()));
   STRATA_RETURN_IF_ERROR(WriteSeveral(db.get()));
   STRATA_RETURN_IF_ERROR(Iterate(db.get()));
+  STRATA_RETURN_IF_ERROR(ReadRange(db.get()));
   STRATA_RETURN_IF_ERROR(ReadOneRevision(db.get()));
   STRATA_ASSIGN_OR_RETURN(strata::Revision last_seen, db->CurrentRevision());
   STRATA_RETURN_IF_ERROR(Count(db.get()));
@@ -105,6 +122,7 @@ Status Run(const std::string& directory) {
   STRATA_RETURN_IF_ERROR(CatchUp(db.get(), last_seen));
   STRATA_RETURN_IF_ERROR(Load(db.get()));
   STRATA_RETURN_IF_ERROR(Compact(db.get()));
+  STRATA_RETURN_IF_ERROR(Inspect(directory));
   return db->Close();
 }
 

@@ -29,7 +29,8 @@ class Record {
   std::shared_ptr<const void> bytes_;
 };
 
-// Copies the KeyValues of a result. Returns DataLoss if one cannot be decoded.
+// Copies the KeyValues of a result, so that each can be kept by itself. Returns
+// DataLoss if one is invalid.
 StatusOr<std::vector<Record>> Decode(const RangeResult& result);
 
 // One put or delete, from a watch, Db::Changes or Db::History. Owns its bytes.

@@ -1,6 +1,7 @@
 #ifndef STRATA_INCLUDE_STRATA_REQUESTS_H_
 #define STRATA_INCLUDE_STRATA_REQUESTS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string_view>
@@ -56,14 +57,42 @@ struct RangeRequest {
   uint64_t max_bytes = 0;
 };
 
-// KeyValues in their stored encoding (mvccpb.KeyValue), ready for the wire:
-// DecodeKeyValue (engine/key_value.h) reads them.
+// A sequence of KeyValues:
+//
+//   for (const strata::KeyValue& kv : result) Print(kv.key, kv.value);
+//
+// Keys and values are valid while the result, or a copy of it, exists.
 struct RangeResult {
+  // The position of a range-based for loop.
+  struct Position {
+    using value_type = KeyValue;
+    using difference_type = std::ptrdiff_t;
+
+    KeyValue operator*() const { return (*result)[index]; }
+    Position& operator++() {
+      ++index;
+      return *this;
+    }
+    Position operator++(int) { return {result, index++}; }
+    bool operator==(const Position&) const = default;
+
+    const RangeResult* result = nullptr;
+    size_t index = 0;
+  };
+  Position begin() const { return {this, 0}; }
+  Position end() const { return {this, size()}; }
+  size_t size() const { return kvs.size(); }
+  bool empty() const { return kvs.empty(); }
+  // Returns an empty KeyValue if `index` is not below size().
+  KeyValue operator[](size_t index) const;
+
+  // The KeyValues in their stored encoding (mvccpb.KeyValue). A Db returns
+  // DataLoss rather than one that is invalid.
   std::vector<std::string_view> kvs;
-  bool more = false;
+  bool more = false;                // a limit left out further keys
   int64_t count = 0;                // in the range, before limit and filters
   Revision revision{};              // of the store when the range was read
-  std::shared_ptr<const void> pin;  // keeps what `kvs` points to
+  std::shared_ptr<const void> pin;  // owns the bytes of `kvs`
 };
 
 struct PutRequest {

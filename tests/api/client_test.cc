@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <future>
 #include <memory>
 #include <string>
@@ -65,6 +66,21 @@ TEST_F(ClientTest, ACallbackMayNotBlock) {
     nested.set_value(client_->NewIterator().status());
   });
   EXPECT_EQ(nested.get_future().get().code(), Code::kFailedPrecondition);
+}
+
+TEST_F(ClientTest, OnReadyAnnouncesEachResult) {
+  const Revision start = client_->revision() + 1;
+  const auto calls = std::make_shared<std::atomic<int>>(0);
+  const auto reader =
+      client_->Watch({.range = {"a"}, .start = start}, [calls] { ++*calls; })
+          .value();
+  for (int round = 0; round < 3;) {
+    const int before = *calls;
+    const auto next = reader->Next(Duration::zero()).value();
+    if (next.has_value()) continue;
+    ASSERT_TRUE(client_->Put("a", std::to_string(++round)).ok());
+    ASSERT_TRUE(Eventually([&] { return *calls > before; }));
+  }
 }
 
 TEST_F(ClientTest, AUserWithOnePrefixCanIterateIt) {

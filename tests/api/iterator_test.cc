@@ -241,15 +241,6 @@ TEST_P(IteratorTest, ThreadsShareAViewWhileTheDbChangesAndCloses) {
   two.join();
 }
 
-// Polls for up to a minute.
-template <typename Condition>
-bool Eventually(const Condition& holds) {
-  for (int i = 0; i < 6000 && !holds(); ++i) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
-  return holds();
-}
-
 TEST(EmbeddedViewTest, SpaceIsFreedWhenTheLastUserOfAViewIsGone) {
   if (Endpoint() != nullptr) GTEST_SKIP() << "embedded only";
   const TestStore store(Access::kDirect,

@@ -1,6 +1,6 @@
 // Drives the whole API with seeded random calls, and compares each result with
-// the model's. An embedded store is also reopened and loses power.
-// STRATA_MODEL_SEEDS sets the number of seeds.
+// the model's. An embedded store is also reopened, read through a read-only Db,
+// and loses power. STRATA_MODEL_SEEDS sets the number of seeds.
 
 #include "tests/api/model.h"
 
@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "strata/prefixed.h"
 #include "tests/api/stores.h"
 
 namespace strata::api_test {
@@ -51,7 +52,7 @@ std::string Line(const WatchedChange& change, bool with_prev = true) {
 
 Lines LinesOf(const RangeResult& result) {
   Lines lines;
-  for (const Record& kv : Decode(result).value()) lines.push_back(Line(*kv));
+  for (const KeyValue& kv : result) lines.push_back(Line(kv));
   return lines;
 }
 
@@ -92,6 +93,7 @@ class ModelRun {
       : access_(access),
         random_(seed),
         syncs_(OptionsFor(seed).durability.mode == DurabilityMode::kEachWrite),
+        btree_(OptionsFor(seed).backend == BackendKind::kBtree),
         store_(access, OptionsFor(seed)),
         model_(db()->revision()) {
     if (Endpoint() == nullptr) store_.Reopen();  // makes the setup durable
@@ -100,12 +102,14 @@ class ModelRun {
   void Step() {
     const uint64_t dice = random_.Below(200);
     if (dice < 90) return Write();
-    if (dice < 195 || Endpoint() != nullptr) return Read();
+    if (dice < 191 || Endpoint() != nullptr) return Read();
+    if (dice < 195) return ReadThroughReadOnlyDb();
     if (dice < 196) {
       EXPECT_EQ(db()->Snapshot("backup"), Status::Ok());
       return;
     }
     if (dice < 197) {
+      read_only_ = nullptr;
       store_.Reopen();
       survivors_ = {model_};
       return Recover();
@@ -122,7 +126,7 @@ class ModelRun {
     std::optional<std::string> at = {};
   };
 
-  Db* db() const { return store_.db(); }
+  Db* db() const { return reader_ != nullptr ? reader_.get() : store_.db(); }
 
   std::string_view Key() {
     const bool special = random_.OneIn(3);
@@ -294,6 +298,7 @@ class ModelRun {
 
   void Shrink() {
     if (Endpoint() != nullptr || losing_power_ || !random_.OneIn(4)) return;
+    read_only_ = nullptr;  // its revision would block the shrink
     EXPECT_EQ(db()->Shrink().status(), Status::Ok());
   }
 
@@ -309,6 +314,19 @@ class ModelRun {
     if (dice < 18) return Changes();
     if (dice < 19) return Watch();
     CheckSummary();
+  }
+
+  void ReadThroughReadOnlyDb() {
+    if (!btree_) return;
+    if (read_only_ == nullptr) read_only_ = store_.OpenReadOnly();
+    reader_ =
+        Prefixed(read_only_.get(), access_ == Access::kPrefixed ? kPrefix : "");
+    EXPECT_EQ(reader_->Refresh(), Status::Ok());
+    CheckContents();
+    History();
+    Changes();
+    Watch();
+    reader_ = nullptr;
   }
 
   void Get() {
@@ -510,6 +528,7 @@ class ModelRun {
   // --- Restarts ---
 
   void LosePower() {
+    read_only_ = nullptr;
     store_.env()->PowerOffAt(1 + random_.Below(20));
     losing_power_ = true;
     // Its own generator, because the number of writes depends on timing.
@@ -540,6 +559,10 @@ class ModelRun {
     model_ = *found;
     survivors_ = {model_};
     CheckSummary();
+    CheckContents();
+  }
+
+  void CheckContents() {
     for (const Revision at : {model_.oldest(), model_.revision()}) {
       Lines got;
       Iterator it = db()->NewIterator({.revision = at});
@@ -552,7 +575,10 @@ class ModelRun {
   const std::set<std::string> keys_ = MakeKeys();
   Random random_;
   const bool syncs_;  // writes are durable by default
+  const bool btree_;
   TestStore store_;
+  std::unique_ptr<Db> read_only_;
+  std::unique_ptr<Db> reader_;  // if set, calls go through it to read_only_
   Model model_;
   // The states that a power loss may leave: the last durable one, and each
   // later one.

@@ -47,7 +47,7 @@ void TestStore::Open() {
       wrapper_ = std::make_unique<MinimalDb>(base_.get());
     }
   }
-  if (access_ == Access::kPrefixed) wrapper_ = Prefixed(base_.get(), "p/");
+  if (access_ == Access::kPrefixed) wrapper_ = Prefixed(base_.get(), kPrefix);
 }
 
 void TestStore::Destroy() {
@@ -66,6 +66,10 @@ void TestStore::ReopenAfter(const PowerLoss& loss) {
   Destroy();
   env_ = std::move(after);
   Open();
+}
+
+std::unique_ptr<Db> TestStore::OpenReadOnly() const {
+  return Db::Open("store", {.env = env_.get(), .read_only = true}).value();
 }
 
 std::string Text(const KeyValue& kv) {

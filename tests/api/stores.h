@@ -3,11 +3,14 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/testing/fake_env.h"
@@ -27,6 +30,7 @@ enum class Access {
 };
 inline constexpr Access kAccesses[] = {Access::kDirect, Access::kPrefixed,
                                        Access::kWrapped};
+inline constexpr std::string_view kPrefix = "p/";  // of kPrefixed
 std::string AccessName(const testing::TestParamInfo<Access>& info);
 
 // Null if the tests run on the embedded store.
@@ -99,6 +103,8 @@ class TestStore {
   // These REQUIRE an embedded store.
   void Reopen();
   void ReopenAfter(const PowerLoss& loss);
+  // Destroy the result before the store is reopened.
+  std::unique_ptr<Db> OpenReadOnly() const;
 
  private:
   void Open();
@@ -123,6 +129,15 @@ std::string Join(Range&& range) {
   for (const auto& each : range)
     text += (text.empty() ? "" : ", ") + Text(each);
   return text;
+}
+
+// Polls for up to a minute.
+template <typename Condition>
+bool Eventually(const Condition& holds) {
+  for (int i = 0; i < 6000 && !holds(); ++i) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  return holds();
 }
 
 class ApiTest : public testing::TestWithParam<Access> {
