@@ -9,6 +9,7 @@
 #include "api/changes.h"
 #include "api/key_bounds.h"
 #include "embed/local_db.h"
+#include "embed/store_reads.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
 #include "engine/store/pinned_reader.h"
@@ -79,6 +80,24 @@ class StoredChanges : public ChangeSource {
   api::RevisionSpan left_;
 };
 
+}  // namespace
+
+StatusOr<api::RevisionSpan> ReadableSpan(const engine::Store& store,
+                                         const ChangesOptions& options) {
+  ASSIGN_OR_RETURN(const auto span,
+                   api::RevisionSpan::Of(options, store.revision()));
+  if (span.after < store.compact_revision()) return errors::Compacted();
+  return span;
+}
+
+std::unique_ptr<ChangeSource> NewStoredChanges(std::shared_ptr<CallGate> calls,
+                                               const engine::Store* store,
+                                               api::RevisionSpan span,
+                                               const ChangesOptions& options) {
+  return std::make_unique<StoredChanges>(std::move(calls), store, span,
+                                         options);
+}
+
 StatusOr<std::vector<WatchedChange>> ReadHistory(
     const engine::Store& store, std::string_view key,
     const HistoryOptions& options) {
@@ -119,8 +138,6 @@ StatusOr<std::vector<WatchedChange>> ReadHistory(
   return history;
 }
 
-}  // namespace
-
 StatusOr<std::vector<WatchedChange>> LocalDb::History(
     std::string_view key, const HistoryOptions& options) {
   if (key.empty()) return errors::EmptyKey();
@@ -134,13 +151,9 @@ ChangeIterator LocalDb::Changes(const ChangesOptions& options) {
   const Call call(calls_.get());
   if (call.refused()) return ChangeIterator(errors::Stopped());
   const engine::Store* const store = node_->store();
-  const auto span = api::RevisionSpan::Of(options, store->revision());
+  const auto span = ReadableSpan(*store, options);
   if (!span.ok()) return ChangeIterator(span.status());
-  if (span->after < store->compact_revision()) {
-    return ChangeIterator(errors::Compacted());
-  }
-  return {std::make_unique<StoredChanges>(calls_, store, *span, options),
-          span->until};
+  return {NewStoredChanges(calls_, store, *span, options), span->until};
 }
 
 }  // namespace strata::embed

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string_view>
 #include <tuple>
 #include <utility>
 #include <variant>
@@ -17,6 +18,7 @@
 #include "embed/db_options.h"
 #include "embed/own_result.h"
 #include "embed/read_only_watch.h"
+#include "embed/store_reads.h"
 #include "embed/views.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
@@ -76,6 +78,27 @@ class IntactView final : public ViewSource {
   const WeakStore store_;
 };
 
+// Like IntactView, for changes. `view` keeps their store alive.
+class IntactChanges final : public ChangeSource {
+ public:
+  IntactChanges(std::unique_ptr<ViewSource> view,
+                std::unique_ptr<ChangeSource> changes, WeakStore store)
+      : view_(std::move(view)),
+        changes_(std::move(changes)),
+        store_(std::move(store)) {}
+
+  StatusOr<std::vector<WatchedChange>> Read() override {
+    StatusOr<std::vector<WatchedChange>> read = changes_->Read();
+    RETURN_IF_ERROR(CheckIntact(store_));
+    return read;
+  }
+
+ private:
+  const std::unique_ptr<ViewSource> view_;
+  const std::unique_ptr<ChangeSource> changes_;
+  const WeakStore store_;
+};
+
 bool HasWrite(const TxnRequest& request) {
   const auto writes = [](const Op& op) {
     const auto* nested = std::get_if<std::unique_ptr<TxnRequest>>(&op);
@@ -98,6 +121,10 @@ class ReadOnlyDb final : public Db {
   Status Refresh() override;
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   StatusOr<ReadView> NewView(Revision revision) const override;
+  StatusOr<std::vector<WatchedChange>> History(
+      std::string_view key, const HistoryOptions& options) override;
+  ChangeIterator Changes(const ChangesOptions& options) override;
+  StatusOr<DbStats> GetStats() const override;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
   StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request) override;
@@ -142,6 +169,16 @@ class ReadOnlyDb final : public Db {
     if (closed()) return errors::Stopped();
     return FailedPreconditionError(call + ": " + options_.data_dir +
                                    " was opened with DbOptions::read_only");
+  }
+
+  // Keeps `state` alive until it is destroyed or the Db is closed.
+  // REQUIRES: a Call
+  std::unique_ptr<ViewSource> Hold(const CurrentStore::Pointer& state,
+                                   Revision revision) const {
+    std::shared_ptr<engine::PinnedReader> reader = state->store().Pin();
+    reader->KeepAlive(state);
+    return std::make_unique<LocalView>(calls_, pins_, std::move(reader),
+                                       revision);
   }
 
   // Returns read(current state), which must own its memory.
@@ -190,15 +227,40 @@ StatusOr<RangeResult> ReadOnlyDb::Range(const RangeRequest& request) const {
 StatusOr<ReadView> ReadOnlyDb::NewView(Revision revision) const {
   return Read<ReadView>(
       [&](const CurrentStore::Pointer& state) -> StatusOr<ReadView> {
-        std::shared_ptr<engine::PinnedReader> reader = state->store().Pin();
-        reader->KeepAlive(state);
-        if (revision <= Revision()) revision = reader->revision();
-        if (revision > reader->revision()) return errors::FutureRevision();
-        if (revision < reader->compacted()) return errors::Compacted();
-        auto view = std::make_unique<LocalView>(calls_, pins_,
-                                                std::move(reader), revision);
-        return ReadView(std::make_shared<IntactView>(std::move(view), state));
+        const engine::Store& store = state->store();
+        if (revision <= Revision()) revision = store.revision();
+        if (revision > store.revision()) return errors::FutureRevision();
+        if (revision < store.compact_revision()) return errors::Compacted();
+        return ReadView(
+            std::make_shared<IntactView>(Hold(state, revision), state));
       });
+}
+
+StatusOr<std::vector<WatchedChange>> ReadOnlyDb::History(
+    std::string_view key, const HistoryOptions& options) {
+  if (key.empty()) return errors::EmptyKey();
+  return Read<std::vector<WatchedChange>>(
+      [&](const CurrentStore::Pointer& state) {
+        return ReadHistory(state->store(), key, options);
+      });
+}
+
+ChangeIterator ReadOnlyDb::Changes(const ChangesOptions& options) {
+  const CallGate::Call call(calls_.get());
+  if (call.refused()) return ChangeIterator(errors::Stopped());
+  const CurrentStore::Pointer state = current_->Get();
+  const auto span = ReadableSpan(state->store(), options);
+  if (!span.ok()) return ChangeIterator(span.status());
+  return {std::make_unique<IntactChanges>(
+              Hold(state, state->store().revision()),
+              NewStoredChanges(calls_, &state->store(), *span, options), state),
+          span->until};
+}
+
+StatusOr<DbStats> ReadOnlyDb::GetStats() const {
+  return Read<DbStats>([](const CurrentStore::Pointer& state) {
+    return StatsOf(state->store());
+  });
 }
 
 StatusOr<TxnResult> ReadOnlyDb::Txn(const TxnRequest& request) {

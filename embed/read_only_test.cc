@@ -140,6 +140,21 @@ TEST_F(ReadOnlyTest, ViewsIteratorsAndResultsSurviveARefresh) {
   EXPECT_EQ(record->value, std::string(2000, 'a'));
 }
 
+TEST_F(ReadOnlyTest, AChangeIteratorSurvivesARefreshPastACompaction) {
+  StartWriter();
+  // More than one page of changes.
+  for (int i = 0; i < 40; ++i) Put("k", "v");
+  const auto reader = Reader();
+  EXPECT_GT(Must(reader->GetStats()).file_bytes, 0u);
+  ChangeIterator changes = reader->Changes({.prev_kv = true});
+  Overwrite('a');
+  ASSERT_EQ(reader->Refresh(), Status::Ok());
+  int count = 0;
+  for (; changes.Valid(); changes.Next()) ++count;
+  EXPECT_EQ(changes.status(), Status::Ok());
+  EXPECT_EQ(count, 40);
+}
+
 TEST_F(ReadOnlyTest, AWriterThatStartsLaterKeepsTheReadersPages) {
   StartWriter();
   Overwrite('a');
