@@ -1,3 +1,6 @@
+#include "embed/store_reads.h"
+
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -9,13 +12,12 @@
 #include "api/changes.h"
 #include "api/key_bounds.h"
 #include "embed/local_db.h"
-#include "embed/store_reads.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
+#include "engine/store/lease_table.h"
 #include "engine/store/pinned_reader.h"
 #include "strata/sources.h"
 
-// History and Changes, read directly from the index and the key table.
 namespace strata::embed {
 namespace {
 
@@ -154,6 +156,31 @@ ChangeIterator LocalDb::Changes(const ChangesOptions& options) {
   const auto span = ReadableSpan(*store, options);
   if (!span.ok()) return ChangeIterator(span.status());
   return {NewStoredChanges(calls_, store, *span, options), span->until};
+}
+
+StatusOr<Revision> LocalDb::CurrentRevision() const {
+  const Call call(calls_.get());
+  if (call.refused()) return errors::Stopped();
+  return node_->store()->revision();
+}
+
+StatusOr<DbStats> LocalDb::GetStats() const {
+  const Call call(calls_.get());
+  if (call.refused()) return errors::Stopped();
+  return StatsOf(*node_->store());
+}
+
+DbStats StatsOf(const engine::Store& store) {
+  // Read first, so that it is not greater than the revision.
+  const Revision oldest = std::max(store.compact_revision(), Revision(1));
+  const engine::BackendSizes sizes = store.Sizes();
+  return DbStats{.revision = store.revision(),
+                 .oldest_revision = oldest,
+                 .keys = static_cast<int64_t>(store.stats().keys),
+                 .leases = static_cast<int64_t>(store.leases().size()),
+                 .file_bytes = sizes.file_bytes,
+                 .live_bytes = sizes.in_use_bytes - sizes.pending_bytes,
+                 .unflushed_bytes = store.memtable_bytes()};
 }
 
 }  // namespace strata::embed
