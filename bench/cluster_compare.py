@@ -1,17 +1,17 @@
 #!/usr/bin/env python3
 """Loads three members of stratad and three of etcd in turn, plain and with TLS, each
-on fresh directories, several rounds interleaved; prints the figures (the median of
-the rounds) beside the targets.
+on fresh directories, several rounds interleaved; prints the results (the median of
+the rounds) next to the targets.
 
   bazel build -c opt //cmd:stratad //bench:server_bench
-  bench/cluster_compare.py              # --rounds 3 --seconds 3 for figures of record
-  bench/cluster_compare.py --deaths 10  # and the time without puts after a leader's death
-  bench/cluster_compare.py --join 1000  # alone: a new member gets a store of so many
+  bench/cluster_compare.py              # --rounds 3 --seconds 3 for steadier results
+  bench/cluster_compare.py --deaths 10  # also the failover time after kill -9 of the leader
+  bench/cluster_compare.py --join 1000  # only this: a new member receives this many
                                         # MB under 4,000 puts/s, with and without zstd,
                                         # --rounds of them
 
-CPU is that of all three members, per put. Figures move with the machine's load:
-compare within a run only.
+CPU is that of all three members, per put. Results depend on the machine's load:
+compare them only within one run.
 """
 import argparse
 import base64
@@ -75,13 +75,13 @@ class Run:
         self.load("put", [leader], 64, 8)  # files and caches are there afterwards
         if self.tls:
             return {"put to the leader, 64, TLS": self.load("put", [leader], 64, 8),
-                    "get of all, 64, TLS": self.load("get", self.some.members, 64, 8)}
+                    "get from all, 64, TLS": self.load("get", self.some.members, 64, 8)}
         for outstanding, connections in LOADS:
             found[f"put to the leader, {outstanding}"] = self.load("put", [leader], outstanding, connections)
             if outstanding > 1:
                 found[f"put to all, {outstanding}"] = self.load("put", self.some.members, outstanding, connections)
         for op in ("get", "get-serializable"):
-            found[f"{op} of all, 64"] = self.load(op, self.some.members, 64, 8)
+            found[f"{op} from all, 64"] = self.load(op, self.some.members, 64, 8)
         return found
 
 
@@ -189,7 +189,7 @@ def join(args, compressed):
         some.check_equal(120)
     print(f"join, {'zstd' if compressed else 'plain'}: {args.join} MB in {took:.1f} s, {sent / 1e6:.0f} MB sent to it; "
           f"{JOIN_RATE} puts/s: p50 {before['p50_us']:.0f} -> {during['p50_us']:.0f} us, p99 {before['p99_us']:.0f} -> "
-          f"{during['p99_us']:.0f} us; the leader {'has changed' if changed else 'is the same'}", flush=True)
+          f"{during['p99_us']:.0f} us; the leader {'changed' if changed else 'did not change'}", flush=True)
     return {"changed": changed, "before": before["p99_us"], "during": during["p99_us"]}
 
 
@@ -197,7 +197,7 @@ def joins(args):
     """Whether the targets are kept: the medians of all rounds, as one stall is a round's 99th percentile."""
     found = [join(args, compressed) for _ in range(args.rounds) for compressed in (True, False)]
     before, during = (statistics.median(one[when] for one in found) for when in ("before", "during"))
-    targets = {"no other leader": not any(one["changed"] for one in found),
+    targets = {"no leader change": not any(one["changed"] for one in found),
                f"p99 at most doubled: {before:.0f} -> {during:.0f} us": during <= 2 * before}
     for what, kept in targets.items():
         print("ok    " if kept else "MISSED", what)
@@ -245,8 +245,8 @@ def report(found: dict) -> str:
                for what in found["strata"]]
     verdicts = [(what, f"{ours:.1f}", f"{allowed:.1f}", "PASS" if ours <= allowed else "MISS")
                 for what, ours, allowed in targets(found)]
-    header = ["", "calls/s", "etcd", "p50, us", "etcd", "p99, us", "etcd", "processor time, us", "etcd"]
-    return table(verdicts, ["target", "ours", "allowed", ""]) + "\n\n" + table(figures, header) + "\n"
+    header = ["", "requests/s", "etcd", "p50, us", "etcd", "p99, us", "etcd", "CPU time, us", "etcd"]
+    return table(verdicts, ["target", "measured", "allowed", ""]) + "\n\n" + table(figures, header) + "\n"
 
 
 def main():
@@ -272,14 +272,14 @@ def main():
     print(report(found))
     for name, times in gaps.items():
         if times:
-            print(f"{name:7} without puts after a leader's death: median {statistics.median(times):.2f} s, "
+            print(f"{name:7} failover time: median {statistics.median(times):.2f} s, "
                   f"longest {times[-1]:.2f} s")
     missed = sum(ours > allowed for _, ours, allowed in targets(found))
     if gaps["strata"]:
         ours, theirs = gaps["strata"], gaps["etcd"]
         for what, value, allowed in (("median", statistics.median(ours), 2), ("longest", ours[-1], min(4, theirs[-1]))):
             missed += value > allowed
-            print(f"{'ok    ' if value <= allowed else 'MISSED'} {what} time without puts: {value:.2f} of {allowed:.2f} s")
+            print(f"{'ok    ' if value <= allowed else 'MISSED'} {what} failover time: {value:.2f} of {allowed:.2f} s")
     sys.exit(1 if missed else 0)
 
 

@@ -7,7 +7,7 @@ measures both, prints a table of targets, and writes
   bazel build -c opt //cmd:stratad //bench:server_bench //bench:store_bench
   bench/million.py                   # --keys 100000 for a short one
 
-Figures move with the machine's load: compare within a run only.
+Results depend on the machine's load: compare them only within one run.
 """
 import argparse
 import datetime
@@ -226,14 +226,14 @@ class Run:
     def figures(self):
         names = list(self.found["strata"])
         rows = [(name, *(f"{self.found[server][name]:,.2f}" for server in self.found)) for name in names]
-        return base.table(rows, ["figure", *self.found])
+        return base.table(rows, ["result", *self.found])
 
 
 def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--keys", type=int, default=1_000_000)
-    parser.add_argument("--rate", type=int, default=PUTS_PER_SECOND, help="puts per second beside the work")
-    parser.add_argument("--seconds", type=float, default=10, help="of puts alone")
+    parser.add_argument("--rate", type=int, default=PUTS_PER_SECOND, help="puts per second during the scan and the compaction")
+    parser.add_argument("--seconds", type=float, default=10, help="duration of the puts without other work")
     parser.add_argument("--overwrite", choices=["random", "first"], default="random",
                         help="which keys are written again before the compaction")
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
@@ -271,10 +271,10 @@ def main():
                 for what, ours, allowed in targets]
     text = "\n".join(
         ["# A million keys", "",
-         f"{args.keys:,} keys of {KEY_BYTES} bytes, values of {VALUE_BYTES}; {args.rate:,} puts per second beside "
+         f"{args.keys:,} keys of {KEY_BYTES} bytes, values of {VALUE_BYTES}; {args.rate:,} puts per second during "
          f"scan and compaction; {args.keys // 2:,} revisions superseded ({args.overwrite} keys).", ""]
         + [f"- {name}: {value}" for name, value in about.items()]
-        + ["", base.table(verdicts, ["target", "ours", "allowed", ""]), "", run.figures(), ""])
+        + ["", base.table(verdicts, ["target", "measured", "allowed", ""]), "", run.figures(), ""])
     print(text)
     args.out.mkdir(parents=True, exist_ok=True)
     stem = args.out / (about["date"][:10] + "-million")

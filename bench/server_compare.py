@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
 """Loads stratad, etcd and a bare echo over stratad's HTTP/2 in turn, plain and with
 TLS, each on a fresh directory, several rounds interleaved; then three members of each
-(cluster_compare.py). Prints the figures and the targets, and writes
+(cluster_compare.py). Prints the results and the targets, and writes
 .cache/bench/DATE-server.{md,json}. stratad is loaded by gRPC's own client too, to
-compare that with ours.
+compare it with Strata's client.
 
   bazel build -c opt //cmd:stratad //bench:echo_server //bench:server_bench
   bench/server_compare.py            # --rounds 5 --seconds 3 for a steadier one
 
-Figures move with the machine's load: compare within a run only. Of the rounds
-the median is taken.
+Results depend on the machine's load: compare them only within one run. Each
+is the median of the rounds.
 """
 import argparse
 import datetime
@@ -192,13 +192,13 @@ def figures(comparison):
 def verdicts(comparison):
     rows = [(what, f"{ours:.1f}", f"{allowed:.1f}", f"{ours / allowed:.2f}", "PASS" if ours <= allowed else "MISS")
             for what, ours, allowed in comparison.targets()]
-    return table(rows, ["target", "ours", "allowed", "ratio", ""])
+    return table(rows, ["target", "measured", "allowed", "ratio", ""])
 
 
 def machine():
     with open("/proc/cpuinfo", encoding="utf-8") as lines:
         model = next((line.split(":", 1)[1].strip() for line in lines if line.startswith("model name")), "unknown CPU")
-    return f"{os.cpu_count()} cores, {model}; load average before {os.getloadavg()[0]:.1f}"
+    return f"{os.cpu_count()} cores, {model}; load average at the start: {os.getloadavg()[0]:.1f}"
 
 
 def commit():
@@ -206,8 +206,7 @@ def commit():
                           text=True).stdout.strip() or "unknown"
 
 
-def parse():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+def add_arguments(parser):
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=2)
     parser.add_argument("--keys", type=int, default=100_000)
@@ -218,6 +217,11 @@ def parse():
     parser.add_argument("--scratch", default=None, help="directory on the disk to be measured; default: TMPDIR")
     parser.add_argument("--note", default="", help="what a reader of the results should know")
     parser.add_argument("--out", type=pathlib.Path, default=TOP / ".cache/bench")
+
+
+def parse():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    add_arguments(parser)
     return parser.parse_args()
 
 

@@ -1,4 +1,4 @@
-"""Tables of figures, for a terminal and for docs/figures.md."""
+"""Tables of results, for a terminal and for docs/benchmarks.md."""
 from collections.abc import Iterable, Sequence
 
 

@@ -7,6 +7,8 @@ happens there:
     <!-- test: lost c -->    their processes are killed, and their data is gone
     <!-- test: stop a -->    they are stopped
     <!-- test: full -->      puts until the quota is used
+    <!-- test: serve -->     a single member named "default" starts, as by `make run`
+    <!-- test: failover -->  the leader is killed and restarted; strata.log is its successor's log
 """
 import os
 import pathlib
@@ -28,6 +30,7 @@ import server
 PAGE = pathlib.Path(sys.argv[1])
 ADDRESSES = {name: f"10.0.0.{number}" for number, name in enumerate("abcd", 1)}
 EVENT = re.compile(r"<!-- test: (.*) -->")
+LOCAL = "127.0.0.1:2379"
 QUOTA = 24 << 20
 
 
@@ -49,8 +52,9 @@ class World:
     def __init__(self, *programs: str) -> None:
         self.root = server.scratch("strata-manual-")
         self.running: dict[str, subprocess.Popen[bytes]] = {}  # by name
-        self.places = {"/var/lib/strata": f"{self.root}/data", "/backup": f"{self.root}/backup",
-                       "/etc/strata": f"{self.root}/etc"}
+        # The loopback address comes first, because the others are replaced by it.
+        self.places = {LOCAL: f"127.0.0.1:{server.free_port()}", "/var/lib/strata": f"{self.root}/data",
+                       "/backup": f"{self.root}/backup", "/etc/strata": f"{self.root}/etc"}
         for address in ADDRESSES.values():
             self.places[f"IP:{address}"] = "IP:127.0.0.1"
             for port in (2379, 2380):
@@ -81,7 +85,9 @@ class World:
 
     def start(self, command: str) -> None:
         """A member in the background; one that runs on the directory is stopped before."""
-        words = shlex.split(self.here(command))
+        self.launch(shlex.split(self.here(command)))
+
+    def launch(self, words: list[str]) -> None:
         name = words[words.index("--name") + 1]
         self.end(name, signal.SIGTERM)
         with open(self.root / f"{name}.log", "ab") as log:
@@ -91,7 +97,7 @@ class World:
 
     def run(self, command: str, expected: list[str]) -> str:
         """What was wrong, or nothing. A client is asked again for a while, as people do."""
-        if command.startswith("stratad ") and command.endswith("&"):
+        if command.startswith(("stratad ", "etcd ")) and command.endswith("&"):
             self.start(command.removesuffix("&"))
             return ""
         if command.startswith("export "):
@@ -111,10 +117,31 @@ class World:
         what, *names = event.split()
         if what == "full":
             self.fill()
+        elif what == "serve":
+            self.start(f"stratad --name default --data-dir data --listen-client-urls http://{LOCAL} "
+                       f"--advertise-client-urls http://{LOCAL} --listen-peer-urls http://{ADDRESSES['a']}:2380")
+            self.variables["ETCDCTL_ENDPOINTS"] = self.here(LOCAL)
+        elif what == "failover":
+            self.fail_over()
         for name in names:
             self.end(name, signal.SIGKILL if what == "lost" else signal.SIGTERM)
             if what == "lost":
                 shutil.rmtree(self.root / "data" / name)
+
+    def leader(self) -> str:
+        """The member that won the latest election, according to the logs."""
+        return max((int(term), name) for name in self.running for term in
+                   re.findall(r"became leader at term (\d+)", (self.root / f"{name}.log").read_text()))[1]
+
+    def fail_over(self) -> None:
+        old = self.leader()
+        words = self.running[old].args
+        assert isinstance(words, list)
+        self.end(old, signal.SIGKILL)
+        wrong = self.run("etcdctl put greeting hello", ["OK"])
+        assert not wrong, wrong
+        (self.root / "strata.log").symlink_to(f"{self.leader()}.log")
+        self.launch(words)
 
     def fill(self) -> None:
         for _ in range(2 * QUOTA >> 20):
