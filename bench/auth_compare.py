@@ -113,7 +113,7 @@ class Comparison:
                     logins = pool.submit(log_in, port, users, self.options.seconds + 1)
                     result = self.load(address, pid, "get", *quiet)
                     self.add(name, f"logins/s, {who}", logins.result() / (self.options.seconds + 1))
-                self.add(name, f"get at 500/s beside them, {who}: p99 us", result["p99_us"])
+                self.add(name, f"get at 500/s during logins, {who}: p99 us", result["p99_us"])
 
     def table(self) -> str:
         rows = []

@@ -113,7 +113,7 @@ def cost(member: Any, path: str, body: str) -> float:
 
 
 def report(member: Any, requests: Requests) -> None:
-    print(f"{'path':<28}{'requests':>9}{'answered, ms':>15}{'slowest':>10}{'processor, ms':>15}")
+    print(f"{'path':<28}{'requests':>9}{'latency, ms':>15}{'slowest':>10}{'CPU time, ms':>15}")
     for path, times in sorted(requests.answered.items()):
         if "." in path:
             continue  # a file of the page

@@ -106,7 +106,7 @@ class Store:
         before = so_far()
         result = work()
         self.found[name] = so_far().since(before)
-        print(": {:,.2f} s, {:,.2f} s of processor time".format(*self.found[name]), file=sys.stderr)
+        print(": {:,.2f} s, {:,.2f} s of CPU time".format(*self.found[name]), file=sys.stderr)
         return result
 
     def bench(self, op: str, *flags: str) -> None:
@@ -200,7 +200,7 @@ def parse() -> argparse.Namespace:
 def main() -> int:
     args = parse()
     small, large = measured(args, args.keys // TIMES), measured(args, args.keys)
-    heads = (f"{keys:,} keys, s | processor, s | read, MB" for keys in (args.keys // TIMES, args.keys))
+    heads = (f"{keys:,} keys, s | CPU time, s | read, MB" for keys in (args.keys // TIMES, args.keys))
     print(f"| | {' | '.join(heads)} | grew by | |")
     print(f"|---|{'---:|' * 7}---|")
     faults = 0

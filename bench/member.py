@@ -210,14 +210,14 @@ class Run(million.Run):
         names = list(dict.fromkeys(name for found in self.found.values() for name in found))
         rows = [(name, *(f"{found[name]:,.3f}" if name in found else "" for found in self.found.values()))
                 for name in names]
-        return base.table(rows, ["figure", *self.found])
+        return base.table(rows, ["result", *self.found])
 
 
 def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS)
     parser.add_argument("--scale", type=float, default=1)
-    parser.add_argument("--rate", type=int, default=million.PUTS_PER_SECOND, help="puts per second beside the work")
+    parser.add_argument("--rate", type=int, default=million.PUTS_PER_SECOND, help="puts per second during the work")
     parser.add_argument("--seconds", type=float, default=10, help="of puts alone, and of renewals")
     parser.add_argument("--check-load", choices=["s", "m", "l", "xl"], default="s")
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
@@ -253,7 +253,7 @@ def main():
             if args.only in (None, name):
                 run.measure(part, name, binary, flags)
         separate[part] = run.found
-    text = ["# What a member does beside", "",
+    text = ["# Snapshots and leases under load", "",
             f"{args.keys:,} keys with values of {VALUE_BYTES} bytes; {args.rate:,} puts per second; "
             f"{int(LEASES_ENDING * args.scale):,} leases that end, {int(LEASES_RENEWED * args.scale):,} that are renewed.",
             "", *(f"- {name}: {value}" for name, value in about.items())]
@@ -262,7 +262,7 @@ def main():
         met = list(run.targets()) if "strata" in run.found else []
         targets += met
         verdicts = [(what, f"{ours:.2f}", f"{asked:.2f}", "PASS" if good else "MISS") for what, ours, asked, good in met]
-        text += ["", f"## {part}", "", base.table(verdicts, ["target", "ours", "asked for", ""]), "", run.figures()]
+        text += ["", f"## {part}", "", base.table(verdicts, ["target", "measured", "required", ""]), "", run.figures()]
     text = "\n".join(text) + "\n"
     print(text)
     args.out.mkdir(parents=True, exist_ok=True)
@@ -270,7 +270,7 @@ def main():
     stem.with_suffix(".md").write_text(text, encoding="utf-8")
     figures = {server: {f"{part}: {name}": value for part, found in separate.items()
                         for name, value in found.get(server, {}).items()} for server, _, _ in members}
-    result = {**about, "title": "What a member does beside", "figures": {server: found for server, found in figures.items() if found},
+    result = {**about, "title": "Snapshots and leases under load", "figures": {server: found for server, found in figures.items() if found},
               "targets": [target[:3] for target in targets], "timelines": run.timelines,
               "timeline_step_s": million.TIMELINE_SECONDS, "timeline_title": "Puts while a snapshot is taken",
               "timeline_note": f"The slowest of {args.rate:,} puts a second in each stretch, by the second."}

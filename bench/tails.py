@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The slowest puts, with 512 on their way, beside what else a member does: a file of
+"""The slowest puts, with 512 in flight, during other work of a member: a file of
 the index, a snapshot, a new member, a compaction and a shrinking.
 
   bazel build -c opt //cmd/... //bench:server_bench
@@ -146,12 +146,12 @@ WORK = {"index-file": Tails.index_file, "snapshot": Tails.snapshot, "compaction"
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=3, help="the median of each figure is printed")
+    parser.add_argument("--rounds", type=int, default=3, help="the median of each result is printed")
     parser.add_argument("--megabytes", type=int, default=1000)
     parser.add_argument("--keys", type=int, default=500_000)
     parser.add_argument("--beside", nargs="+", choices=WORK, default=list(WORK))
     parser.add_argument("--new-member-nice", type=int, default=0, metavar="N",
-                        help="19 leaves the processors to the leader, as a member on another machine would")
+                        help="19 leaves the cores to the leader, as a member on another machine would")
     parser.add_argument("--slow", type=float, default=float("inf"), metavar="MS")
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
     parser.add_argument("--bench", default=str(TOP / "bazel-bin/bench/server_bench"))
@@ -173,7 +173,7 @@ def main() -> int:
         median = {what: statistics.median(sample[what] for sample in samples) for what in samples[0]}
         met = median["p99.9"] <= TIMES_P50 * median["p50, ms"] and median["own"] <= OWN_MS
         rows.append([name, *(f"{value:,.1f}" for value in median.values()), "PASS" if met else "MISS"])
-    print(table(rows, ["beside", *median, ""]))
+    print(table(rows, ["during", *median, ""]))
     return int(any(row[-1] == "MISS" for row in rows))
 
 

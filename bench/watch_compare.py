@@ -86,7 +86,7 @@ def main():
     parser.add_argument("--etcd", default=ETCD)
     parser.add_argument("--stratad", default=str(STRATAD))
     parser.add_argument("--cases", nargs="*")
-    parser.add_argument("--json", help="a file for all figures")
+    parser.add_argument("--json", help="a file for all results")
     args = parser.parse_args()
     found, samples = {}, {}
     for case, flags in cases(args.scale).items():
@@ -104,7 +104,7 @@ def main():
                        for name in ("strata", "etcd")]
     rows = [(what, f"{ours:,.0f}", f"{allowed:,.0f}", "PASS" if good else "MISS")
             for what, ours, allowed, good in verdicts(found)]
-    print(table(rows, ["target", "ours", "allowed", ""]))
+    print(table(rows, ["target", "measured", "allowed", ""]))
     sync, echo = map(statistics.median, zip(*(floor() for _ in range(args.rounds))))
     print(f"floor at {RATE:,} puts a second: a sync {sync:.0f} us, an echo {echo:.0f} us; "
           f"{1e6 / (sync + echo):,.0f} of both per CPU second")
