@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures Strata and etcd 3.5 and prints the tables of docs/benchmarks.md.
+"""Measures Strata, etcd 3.5 and other embedded stores, and prints the tables of docs/benchmarks.md.
 
   make bench                  # print the tables
   make bench ARGS=--write     # also write them into the page
@@ -10,11 +10,13 @@ Run it on an idle machine, and compare results only within one run.
 import argparse
 import datetime
 import importlib
+import json
 import os
 import pathlib
 import statistics
 import subprocess
 import sys
+import tempfile
 from typing import Any
 
 from tables import table
@@ -28,6 +30,7 @@ TOP = pathlib.Path(__file__).resolve().parents[1]
 PAGE = TOP / "docs/benchmarks.md"
 QUIET = "--log-level=error"
 LOADS = [(1, 1), (64, 8)]  # requests in flight, connections
+STORES = {"strata-db": "Strata", "leveldb": "LevelDB", "rocksdb": "RocksDB", "lmdb": "LMDB"}
 
 # Server name -> row label -> one result for each round.
 Samples = dict[str, dict[str, list[dict[str, float]]]]
@@ -84,7 +87,7 @@ def failover(args: argparse.Namespace) -> str:
             gaps.append([three.death(cluster) for _ in range(args.failovers)])
     rows = [["Median, s", *(f"{statistics.median(times):.2f}" for times in gaps)],
             ["Longest, s", *(f"{max(times):.2f}" for times in gaps)]]
-    return table(rows, [f"Time without writes, {args.failovers} failovers", *servers(args)])
+    return table(rows, [f"Time without writes (n = {args.failovers})", *servers(args)])
 
 
 def large_store(args: argparse.Namespace) -> str:
@@ -105,13 +108,33 @@ def large_store(args: argparse.Namespace) -> str:
     return table(zip(titles, *columns), [f"{args.large_keys:,} keys", *servers(args)])
 
 
+def embedded(args: argparse.Namespace) -> str:
+    tables = []
+    for keys in (args.large_keys, 10 * args.large_keys):
+        with tempfile.TemporaryDirectory(dir=args.scratch) as folder:
+            output = pathlib.Path(folder, "results.json")
+            subprocess.run([args.db_bench, "--public", f"--num={keys}", f"--dir={folder}/db", f"--json={output}"],
+                           stdout=subprocess.DEVNULL, check=True)
+            results = json.loads(output.read_text(encoding="utf-8"))["results"]
+        values = {(one["title"], one["engine"]): one["value"] for one in results}
+        # db_bench reports a store that failed on standard error, and continues with the others.
+        rows = [[title, *(number(values[title, store]) if (title, store) in values else "failed" for store in STORES)]
+                for title in dict.fromkeys(title for title, _ in values)]
+        tables.append(table(rows, [f"{keys:,} keys", *STORES.values()]))
+    return "\n\n".join(tables)
+
+
+def number(value: float) -> str:
+    return f"{value:,.0f}" if value >= 100 else f"{value:.1f}" if value >= 10 else f"{value:.2f}"
+
+
 def setup(args: argparse.Namespace) -> str:
     machine = single.machine()
     disk = single.Comparison(args)
     disk.disk()
     rows = [("Date", f"{datetime.datetime.now(datetime.timezone.utc):%Y-%m-%d}"), ("Machine", machine),
             ("Disk", f"512-byte write and fdatasync: {disk.median('disk', 'fdatasync', 1, 'p50_us'):,.0f} µs"),
-            ("Load", f"{args.keys:,} keys; {args.rounds} rounds of {args.seconds:g} s")]
+            ("Load", f"{args.keys:,} keys; {args.rounds} × {args.seconds:g} s for each row")]
     if args.etcd:
         version = subprocess.run([args.etcd, "--version"], capture_output=True, text=True, check=True)
         rows.append(("etcd", version.stdout.splitlines()[0].split()[-1]))
@@ -122,7 +145,7 @@ def setup(args: argparse.Namespace) -> str:
 
 # By the name of their markers in the page.
 SECTIONS = {"setup": setup, "one member": one_member, "three members": three_members, "failover": failover,
-            "large store": large_store}
+            "large store": large_store, "embedded": embedded}
 
 
 def replace_section(page: str, name: str, text: str) -> str:
@@ -137,7 +160,9 @@ def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     single.add_arguments(parser)
     parser.set_defaults(seconds=1, keys=10_000)
-    parser.add_argument("--large-keys", type=int, default=1_000_000, help="keys for memory and restart time")
+    parser.add_argument("--large-keys", type=int, default=1_000_000,
+                        help="keys for memory and restart time; the embedded stores get 1 and 10 times as many")
+    parser.add_argument("--db-bench", default=str(TOP / "bazel-bin/bench/db_bench"))
     parser.add_argument("--failovers", type=int, default=3, help="how often the leader is killed")
     parser.add_argument("--skip", action="append", default=[], choices=SECTIONS, help="leave out a section")
     parser.add_argument("--write", action="store_true", help="write the tables into docs/benchmarks.md")
