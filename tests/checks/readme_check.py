@@ -64,8 +64,8 @@ def main():
                 env={**os.environ, "STRATAD": str(stratad)})
         try:
             wait_until_healthy(process, env)
-            found = list(console.problems(
-                "README.md", tree.read(ROOT, "README.md"), ROOT, env))
+            text = tree.read(ROOT, "README.md").replace("127.0.0.1:2379", endpoint)
+            found = list(console.problems("README.md", text, ROOT, env))
             found += hinted_problems(printed.read_text(errors="replace"))
         finally:
             process.send_signal(signal.SIGTERM)
