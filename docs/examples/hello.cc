@@ -1,4 +1,4 @@
-// The README's example: writes a key twice and reads its earlier value.
+// The README's example: writes a key twice and reads both values.
 //
 //   bazel run //docs/examples:hello -- /tmp/strata-hello
 #include <iostream>
@@ -9,17 +9,17 @@
 namespace {
 
 strata::Status Run(const std::string& directory) {
-  auto opened = strata::Db::Open(directory);
-  if (!opened.ok()) return opened.status();
-  strata::Db& db = **opened;
-  auto blue = db.Put("color", "blue");  // Durable when it returns.
-  if (!blue.ok()) return blue.status();
-  auto red = db.Put("color", "red");
-  if (!red.ok()) return red.status();
-  auto old = db.Get("color", blue->revision);  // Read an earlier revision.
-  if (!old.ok()) return old.status();
-  if (old->has_value()) std::cout << old->value()->value << "\n";  // blue
-  return strata::Status::Ok();
+  STRATA_ASSIGN_OR_RETURN(auto db, strata::Db::Open(directory));
+
+  // Each write is durable when it returns, and gets a revision.
+  STRATA_ASSIGN_OR_RETURN(auto first, db->Put("color", "blue"));
+  STRATA_RETURN_IF_ERROR(db->Put("color", "red").status());
+
+  STRATA_ASSIGN_OR_RETURN(auto now, db->Get("color"));
+  STRATA_ASSIGN_OR_RETURN(auto before, db->Get("color", first.revision));
+  if (now) std::cout << (*now)->value << "\n";        // red
+  if (before) std::cout << (*before)->value << "\n";  // blue
+  return db->Close();
 }
 
 }  // namespace
