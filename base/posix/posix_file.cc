@@ -1,11 +1,13 @@
 #include "base/posix/posix_file.h"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <csignal>
 #include <optional>
@@ -69,7 +71,17 @@ class PosixFile : public File {
   PosixFile(std::string path, int descriptor)
       : path_(std::move(path)), descriptor_(descriptor) {}
   // Errors of close are ignored: nothing is promised about unsynced data.
-  ~PosixFile() override { close(descriptor_); }
+  ~PosixFile() override {
+    // A forked child shares the lock. It must neither keep it after the owner
+    // has closed the file, nor release it for the owner.
+    if (lock_owner_ != 0 && lock_owner_ == getpid()) {
+      struct flock whole_file = {};
+      whole_file.l_type = F_UNLCK;
+      fcntl(descriptor_, F_OFD_SETLK, &whole_file);
+      flock(descriptor_, LOCK_UN);
+    }
+    close(descriptor_);
+  }
 
   Status ReadAt(uint64_t offset, size_t size, char* out) const override;
   Status WriteAt(uint64_t offset, std::string_view data) override;
@@ -86,9 +98,9 @@ class PosixFile : public File {
   StatusOr<uint64_t> Size() const override;
   StatusOr<std::unique_ptr<Mapping>> Map(size_t size,
                                          const MapOptions& options) override;
-  Status Lock() override { return LockDescriptor(descriptor_, path_); }
+  Status Lock() override { return OwnLock(LockDescriptor(descriptor_, path_)); }
   Status LockAllowingReaders() override {
-    return LockDescriptorAllowingReaders(descriptor_, path_);
+    return OwnLock(LockDescriptorAllowingReaders(descriptor_, path_));
   }
   Status AddReadMark(uint64_t mark) override {
     return AddDescriptorMark(descriptor_, path_, mark);
@@ -111,9 +123,14 @@ class PosixFile : public File {
     return std::string(operation) + " " + path_;
   }
   Status AppendZeros(uint64_t size);
+  Status OwnLock(Status locked) {
+    if (locked.ok()) lock_owner_ = getpid();
+    return locked;
+  }
 
   const std::string path_;
   const int descriptor_;
+  std::atomic<pid_t> lock_owner_ = 0;  // 0: not locked
 };
 
 Status PosixFile::ReadAt(uint64_t offset, size_t size, char* out) const {
