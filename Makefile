@@ -25,7 +25,7 @@ CALM := --ui_event_filters=-info,-debug --noshow_loading_progress --show_result=
 QUICK := attr(size, small, tests(//...)) - attr(tags, "manual|tidy", //...) \
   + //engine:store_model_test + //engine/btree:btree_test + //wal:wal_test
 
-.PHONY: help setup server programs build install uninstall deb dist image run cluster
+.PHONY: help setup server programs build install uninstall deb wheel dist image run cluster
 .PHONY: check test bench
 .PHONY: asan ubsan tsan coverage compdb format
 
@@ -43,7 +43,8 @@ programs: ## Build stratad, stratactl and stratautl in bazel-bin/cmd/.
 	@tools/setup programs
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //cmd:programs
 
-build: programs ## Build the programs and the C++ library.
+build: programs ## Build the programs and the libraries.
+	@tools/setup library
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //packaging:libstrata
 
 install: ## Install what was built, with its units: PREFIX=/usr/local DESTDIR=
@@ -56,8 +57,13 @@ deb: build ## Build, and make Debian packages in dist/.
 	@tools/setup packaging
 	@packaging/deb dist $(PROGRAMS) $(LIBRARY)
 
+wheel: ## Build the Python wheel in dist/.
+	@tools/setup programs library
+	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //packaging:libstrata
+	@/usr/bin/python3 -B packaging/make_wheel.py dist $(LIBRARY)
+
 dist image:
-	@tools/setup programs packaging
+	@tools/setup programs library packaging
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //cmd:static_programs
 	@packaging/$@ dist $(STATIC_PROGRAMS)
 

@@ -18,13 +18,15 @@ def _installed_library_impl(ctx):
     arguments = ctx.actions.args()
     arguments.add(folder.path)
     arguments.add_all(objects, format_each = "--object=%s")
+    for target, place in ctx.attr.copies.items():
+        arguments.add_all(target.files, format_each = "--copy=%s:" + place)
     arguments.add_all(roots)
     arguments.use_param_file("@%s")
     arguments.set_param_file_format("multiline")
     ctx.actions.run(
         executable = "/usr/bin/python3",
         arguments = ["-B", ctx.file._collect.path, arguments],
-        inputs = objects + headers + [ctx.file._collect],
+        inputs = objects + headers + ctx.files.copies + [ctx.file._collect],
         outputs = [folder],
         mnemonic = "InstalledLibrary",
         progress_message = "Collecting the library",
@@ -35,6 +37,7 @@ installed_library = rule(
     doc = """A folder with libstrata.a, of all that `deps` are made of, and include/.""",
     implementation = _installed_library_impl,
     attrs = {
+        "copies": attr.label_keyed_string_dict(allow_files = True, doc = "More files, and the subfolder for each."),
         "deps": attr.label_list(providers = [CcInfo]),
         "_collect": attr.label(default = "//packaging:library/collect.py", allow_single_file = True),
     },

@@ -1,5 +1,6 @@
 # find_package(Strata) gives Strata::strata, the store within a program, and
 # Strata::client, for clusters. Both are libstrata.a, and link what they need.
+# Strata::c is the C API, a shared library.
 get_filename_component(_strata_prefix "${CMAKE_CURRENT_LIST_DIR}/../../.." ABSOLUTE)
 
 function(_strata_target name)
@@ -18,3 +19,11 @@ endfunction()
 
 _strata_target(strata protobuf leveldb crypto crypt)
 _strata_target(client nghttp2 ssl crypto z)
+
+if(NOT TARGET Strata::c)
+  add_library(Strata::c SHARED IMPORTED)
+  set_target_properties(Strata::c PROPERTIES
+    IMPORTED_LOCATION "${_strata_prefix}/lib/libstrata-c.so.1"
+    IMPORTED_SONAME libstrata-c.so.1
+    INTERFACE_INCLUDE_DIRECTORIES "${_strata_prefix}/include")
+endif()

@@ -1,6 +1,6 @@
 """Collects the C++ library for installation: libstrata.a and include/.
 
-collect.py FOLDER --object=FILE... HEADER...
+collect.py FOLDER --object=FILE... [--copy=FILE:SUBFOLDER]... HEADER...
 
 FOLDER/include becomes PREFIX/include/strata. It gets the public headers, and the
 older ones (strata.h, recipes/) with everything that they include. All include each
@@ -10,6 +10,7 @@ import argparse
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 INCLUDE = re.compile(r'^(#include ")([^"]+)(")', re.MULTILINE)
@@ -43,12 +44,16 @@ def main() -> None:
     parser = argparse.ArgumentParser(fromfile_prefix_chars="@")
     parser.add_argument("folder", type=pathlib.Path)
     parser.add_argument("--object", action="append", dest="objects")
+    parser.add_argument("--copy", action="append", dest="copies", default=[])
     parser.add_argument("headers", nargs="+")
     given = parser.parse_args()
     for name, text in closure(given.headers).items():
         header = given.folder / "include" / name
         header.parent.mkdir(parents=True, exist_ok=True)
         header.write_text(with_relative_includes(name, text), encoding="utf-8")
+    for file, subfolder in (copy.split(":") for copy in given.copies):
+        (given.folder / subfolder).mkdir(parents=True, exist_ok=True)
+        shutil.copy(file, given.folder / subfolder)
     # q: objects with the same name do not replace each other. D: no timestamps.
     subprocess.run(["/usr/bin/ar", "qcsD", given.folder / "libstrata.a", *given.objects], check=True)
 

@@ -4,7 +4,7 @@
   a file in a comment of our code.
 - A command in a `sh` block is a target of the Makefile, a script of ours, or
   one of the few tools a newcomer needs before there is anything of ours.
-- A `cpp` block stands, but for its indentation, in a file of docs/examples,
+- A `c`, `cpp` or `python` block stands, but for its indentation, in a file of docs/examples,
   which is compiled and run.
 - A `console` block is run by readme_test, or by manual_test of tests/operate.
 """
@@ -21,7 +21,7 @@ _COMMENT = re.compile(r"^\s*(?://|#(?!include)).*$", re.MULTILINE)
 _COMMENT_PATH = re.compile(r"(?<![\w/.])((?:[\w-]+/)+[\w.-]+\.(?:md|h|cc|py|txt|sh))\b")
 NEWCOMERS_TOOLS = ("sudo", "apt-get", "git", "cd")
 CODE = (".cc", ".h", ".py", ".bzl", ".bazel", ".sh", ".proto")
-LANGUAGES = ("", "sh", "console", "cpp", "text")
+LANGUAGES = ("", "sh", "console", "c", "cpp", "python", "text")
 
 
 def documents(top):
@@ -118,8 +118,8 @@ def block_problems(top, name, text):
                 why = command_problem(top, command)
                 if why:
                     yield f"{name}:{line}: {command.strip()}: {why}"
-        if language == "cpp" and not any(flush_left(content) in example
-                                         for example in examples):
+        if language in ("c", "cpp", "python") and not any(
+                flush_left(content) in example for example in examples):
             yield f"{name}:{line}: this code is not in docs/examples"
 
 

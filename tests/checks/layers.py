@@ -23,6 +23,7 @@ MAY_INCLUDE = {
     "embed": _NODE + ["api/"],
     "rpc": _NODE,
     "client": _NODE + ["api/", "rpc/"],
+    "bindings": ["base/", "engine/errors.h"],
     "console": _NODE + ["rpc/"],
     "discovery": _NODE + ["rpc/", "client/"],
     "proxy": _NODE + ["rpc/", "client/", "discovery/"],
@@ -48,6 +49,7 @@ FOLDERS = {
     "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
             "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc", "rpc/client"],
     "client": ["client", "client/store", "client/library"],
+    "bindings": ["bindings/c"],
     "console": ["console"],
     "discovery": ["discovery"],
     "proxy": ["proxy/cluster", "proxy/watch", "proxy"],
@@ -70,7 +72,7 @@ SEE_ALL = ("cmd", "bench", "tests", "docs", "tools")
 LIBRARIES = {
     "grpc/": [],
     "grpcpp/": [],
-    "google/protobuf/": ["server", "rpc", "console", "proxy"],
+    "google/protobuf/": ["server", "rpc", "console", "proxy", "bindings"],
     "absl/": ["rpc"],
     # Sockets and HTTP; HTTP/2; TLS.
     "boost/": ["rpc", "client", "console", "discovery", "proxy"],

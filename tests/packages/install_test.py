@@ -171,14 +171,27 @@ class DebTest(unittest.TestCase):
             # In the order of the Makefile, whose first program is not stratad.
             run(DEB, folder, *sorted(PROGRAMS), LIBRARY)
             version = run(STRATAD, "--version").split()[2]
-            names = ("libstrata-dev", "strata-client", "strata-server")
-            self.assertEqual({f"{name}_{version}_amd64.deb" for name in names},
+            names = ("libstrata-c1", "libstrata-dev", "strata-client", "strata-server")
+            self.assertEqual({f"{name}_{version}_amd64.deb" for name in names} | {f"python3-strata_{version}_all.deb"},
                              {path.name for path in pathlib.Path(folder).iterdir()})
             listed = "".join(run("dpkg-deb", "--contents", path) for path in pathlib.Path(folder).iterdir())
+            self.assertIn("/usr/lib/libstrata-c.so -> libstrata-c.so.1\n", listed)
+            self.check_python_package(pathlib.Path(folder), version)
             for program in PROGRAMS:
                 self.assertRegex(listed, rf"/usr/bin/{program.name}\n")
                 self.assertRegex(listed, rf"/usr/share/man/man\d/{program.name}\.\d\.gz\n")
                 self.assertRegex(listed, rf"/usr/share/bash-completion/completions/{program.name}\n")
+
+    def check_python_package(self, folder: pathlib.Path, version: str) -> None:
+        """It works with the runtime package alone."""
+        root = folder / "root"
+        for name in (f"libstrata-c1_{version}_amd64.deb", f"python3-strata_{version}_all.deb"):
+            run("dpkg-deb", "--extract", folder / name, root)
+        if re.search(r"__(a|t|ub)san_", run("nm", "--dynamic", root / "usr/lib/libstrata-c.so.1")):
+            return  # Python cannot load a sanitized library
+        printed = run("python3", "-c", "import strata; print(strata.__version__)",
+                      PYTHONPATH=f"{root}/usr/lib/python3/dist-packages", LD_LIBRARY_PATH=f"{root}/usr/lib")
+        self.assertEqual(version, printed.strip())
 
 
 if __name__ == "__main__":

@@ -125,10 +125,10 @@ step "purge leaves etcd alone"
 apt purge strata-server strata-client
 is "$(value later)" strata
 step "a program is built with libstrata-dev, and keeps its data"
-apt install /packages/libstrata-dev_*.deb g++ pkg-config
+apt install /packages/libstrata-{c1,dev}_*.deb g++ pkg-config
 # shellcheck disable=SC2046
 g++ -std=c++20 /packages/embedded.cc -o /tmp/embedded $(pkg-config --cflags --libs strata)
 /tmp/embedded /tmp/embedded.data | grep -x "before   blue"
-apt purge libstrata-dev
+apt purge libstrata-dev libstrata-c1
 [[ ! -e /usr/include/strata ]]
 echo "all steps done"

@@ -1,0 +1,6 @@
+STRATA_1 {
+  global:
+    strata_*;
+  local:
+    *;
+};

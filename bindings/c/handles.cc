@@ -1,0 +1,162 @@
+#include "bindings/c/handles.h"
+
+#include <pthread.h>
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <new>
+#include <unordered_map>
+
+#include "base/mutex.h"
+#include "engine/errors.h"
+#include "strata/version.h"
+
+namespace strata::c {
+namespace {
+
+class Registry {
+ public:
+  // Never destroyed: other threads may still be in a call when the program
+  // exits.
+  static Registry* Get() {
+    static Registry* const registry = [] {
+      pthread_atfork(nullptr, nullptr, [] { Get()->ForgetParent(); });
+      return new Registry;
+    }();
+    return registry;
+  }
+
+  // Handles are odd, so they differ from the address of any struct.
+  uintptr_t NextHandle() { return next_handle_.fetch_add(2); }
+  bool IsInherited(uintptr_t key) const {
+    return key % 2 == 1 && key >= kFirstHandle && key < first_own_handle_;
+  }
+
+  void Add(uintptr_t key, std::shared_ptr<Object> object) {
+    Shard& shard = ShardOf(key);
+    const MutexLock lock(&shard.mutex);
+    shard.objects.emplace(key, std::move(object));
+  }
+  std::shared_ptr<Object> Find(uintptr_t key) {
+    Shard& shard = ShardOf(key);
+    const MutexLock lock(&shard.mutex);
+    const auto found = shard.objects.find(key);
+    return found == shard.objects.end() ? nullptr : found->second;
+  }
+  std::shared_ptr<Object> Remove(uintptr_t key) {
+    Shard& shard = ShardOf(key);
+    const MutexLock lock(&shard.mutex);
+    auto node = shard.objects.extract(key);
+    return node.empty() ? nullptr : std::move(node.mapped());
+  }
+
+ private:
+  static constexpr uintptr_t kFirstHandle = 0x10001;
+
+  struct Shard {
+    Mutex mutex;
+    std::unordered_map<uintptr_t, std::shared_ptr<Object>> objects
+        GUARDED_BY(mutex);
+  };
+
+  Shard& ShardOf(uintptr_t key) { return shards_[key % shards_.size()]; }
+
+  // Runs in the child, which has one thread. A thread of the parent may have
+  // held a mutex, so the shards are overwritten without being destroyed.
+  void ForgetParent() {
+    for (Shard& shard : shards_) new (&shard) Shard;
+    first_own_handle_ = next_handle_;
+  }
+
+  std::array<Shard, 31> shards_;  // a prime, so aligned addresses spread out
+  std::atomic<uintptr_t> next_handle_ = kFirstHandle;
+  uintptr_t first_own_handle_ = kFirstHandle;
+};
+
+uintptr_t KeyOf(const void* pointer) {
+  return reinterpret_cast<uintptr_t>(pointer);
+}
+
+constexpr strata_error kOutOfMemory = {STRATA_NO_MEMORY, "out of memory"};
+
+struct Error : Object {
+  std::string message;
+  strata_error error = {};
+};
+
+const strata_error* NewError(int code, std::string_view message) noexcept {
+  try {
+    auto object = std::make_shared<Error>();
+    object->message = message;
+    object->error = {code, object->message.c_str()};
+    return Publish(&object->error, object);
+  } catch (const std::bad_alloc&) {
+    return &kOutOfMemory;
+  }
+}
+
+}  // namespace
+
+void* RegisterHandle(std::shared_ptr<Object> object) {
+  const uintptr_t handle = Registry::Get()->NextHandle();
+  Registry::Get()->Add(handle, std::move(object));
+  return reinterpret_cast<void*>(handle);
+}
+
+void RegisterStruct(const void* address, std::shared_ptr<Object> object) {
+  Registry::Get()->Add(KeyOf(address), std::move(object));
+}
+
+std::shared_ptr<Object> Lookup(const void* handle) {
+  return Registry::Get()->Find(KeyOf(handle));
+}
+
+Status BadHandle(const void* handle, std::string_view type) {
+  const std::string what = "the " + std::string(type) + " handle ";
+  if (handle == nullptr) return InvalidArgumentError(what + "is NULL");
+  if (Registry::Get()->IsInherited(KeyOf(handle))) {
+    return Status(Code{STRATA_FORKED},
+                  what +
+                      "was inherited through fork() and works only in the "
+                      "parent; open or connect again in this process");
+  }
+  return InvalidArgumentError(what + "was freed, or has another type");
+}
+
+const strata_error* ToError(const Status& status) noexcept {
+  if (status.ok()) return nullptr;
+  try {
+    const bool compacted =
+        status.code() == Code::kOutOfRange &&
+        status.message().find(errors::Compacted().message()) !=
+            std::string::npos;
+    return NewError(
+        compacted ? STRATA_COMPACTED : static_cast<int>(status.code()),
+        status.message());
+  } catch (const std::bad_alloc&) {
+    return &kOutOfMemory;
+  }
+}
+
+const strata_error* ToError(const std::exception& exception) noexcept {
+  if (dynamic_cast<const std::bad_alloc*>(&exception) != nullptr) {
+    return &kOutOfMemory;
+  }
+  return NewError(STRATA_INTERNAL, exception.what());
+}
+
+}  // namespace strata::c
+
+const char* strata_version() { return strata::kVersion; }
+
+void strata_free(const void* object) {
+  if (object == nullptr) return;
+  try {
+    const auto removed =
+        strata::c::Registry::Get()->Remove(strata::c::KeyOf(object));
+    if (removed != nullptr) removed->OnFree();
+  } catch (const std::exception&) {
+    // Like an error of closing, this cannot be reported here.
+  }
+}

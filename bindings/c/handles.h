@@ -1,0 +1,91 @@
+#ifndef STRATA_BINDINGS_C_HANDLES_H_
+#define STRATA_BINDINGS_C_HANDLES_H_
+
+#include <exception>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/status.h"
+#include "strata/c.h"
+
+// What keeps the C API safe from misuse. Every object that a C program holds is
+// registered here under the pointer that the program received. A pointer is
+// looked up, never dereferenced, so a null, freed or mistyped one is an error.
+// A call shares ownership of the objects that it uses, so another thread may
+// free them concurrently. All functions are thread-safe.
+//
+// A forked child starts with an empty registry. The inherited objects are never
+// destroyed there: their threads do not exist, and their files are the
+// parent's.
+namespace strata::c {
+
+class Object {
+ public:
+  virtual ~Object() = default;
+  // Called by strata_free, possibly while other threads use the object.
+  virtual void OnFree() {}
+};
+
+// Returns a new opaque handle. Handles are never reused.
+void* RegisterHandle(std::shared_ptr<Object> object);
+void RegisterStruct(const void* address, std::shared_ptr<Object> object);
+
+// Publishes a struct; `object` keeps it and what it points to alive.
+template <typename T>
+const T* Publish(const T* published, std::shared_ptr<Object> object) {
+  RegisterStruct(published, std::move(object));
+  return published;
+}
+
+// Null if `handle` is not registered.
+std::shared_ptr<Object> Lookup(const void* handle);
+// Explains why `handle` is not a valid handle of `type`.
+Status BadHandle(const void* handle, std::string_view type);
+
+template <typename T>
+StatusOr<std::shared_ptr<T>> Find(const typename T::Handle* handle) {
+  auto object = std::dynamic_pointer_cast<T>(Lookup(handle));
+  if (object == nullptr) return BadHandle(handle, T::kType);
+  return object;
+}
+
+template <typename T, typename... Args>
+typename T::Handle* NewHandle(Args&&... args) {
+  return static_cast<typename T::Handle*>(
+      RegisterHandle(std::make_shared<T>(std::forward<Args>(args)...)));
+}
+
+// Null for OK. Both return a static error if memory is exhausted.
+const strata_error* ToError(const Status& status) noexcept;
+const strata_error* ToError(const std::exception& exception) noexcept;
+
+// Runs the body of an exported function, which returns a Status.
+template <typename Body>
+const strata_error* Guard(const Body& body) {
+  try {
+    return ToError(body());
+  } catch (const std::exception& exception) {
+    return ToError(exception);
+  }
+}
+
+inline Status NullError(std::string_view argument) {
+  return InvalidArgumentError(std::string(argument) + " is NULL");
+}
+
+// Runs an exported function that creates a handle from no other handle.
+template <typename Handle, typename Body>
+const strata_error* Create(Handle** output, const Body& body) {
+  return Guard([&]() -> Status {
+    if (output == nullptr) return NullError("the output argument");
+    *output = nullptr;
+    ASSIGN_OR_RETURN(*output, body());
+    return Status::Ok();
+  });
+}
+
+}  // namespace strata::c
+
+#endif  // STRATA_BINDINGS_C_HANDLES_H_

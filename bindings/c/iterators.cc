@@ -1,0 +1,293 @@
+// The exported functions for views, iterators and past changes.
+#include <memory>
+#include <new>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/mutex.h"
+#include "bindings/c/requests.h"
+#include "bindings/c/results.h"
+#include "bindings/c/store.h"
+
+namespace strata::c {
+namespace {
+
+// A page ends with the record that reaches this size.
+constexpr size_t kPageBytes = size_t{1} << 20;
+
+struct View : StoreUser {
+  using Handle = strata_view;
+  static constexpr std::string_view kType = "strata_view";
+
+  View(StorePtr store, ReadView read_view)
+      : StoreUser(std::move(store)), view(std::move(read_view)) {}
+
+  const ReadView view;
+};
+
+struct KeyCursor : StoreUser {
+  using Handle = strata_iterator;
+  static constexpr std::string_view kType = "strata_iterator";
+
+  KeyCursor(StorePtr store, Iterator keys)
+      : StoreUser(std::move(store)),
+        revision(keys.revision()),
+        iterator(std::move(keys)) {}
+
+  const Revision revision;
+  Mutex mutex;
+  Iterator iterator GUARDED_BY(mutex);
+  bool positioned GUARDED_BY(mutex) = false;
+};
+
+struct ChangeCursor : StoreUser {
+  using Handle = strata_changes;
+  static constexpr std::string_view kType = "strata_changes";
+
+  ChangeCursor(StorePtr store, ChangeIterator changes)
+      : StoreUser(std::move(store)),
+        until(changes.until()),
+        iterator(std::move(changes)) {}
+
+  const Revision until;
+  Mutex mutex;
+  ChangeIterator iterator GUARDED_BY(mutex);
+};
+
+using ViewPtr = std::shared_ptr<View>;
+using KeyCursorPtr = std::shared_ptr<KeyCursor>;
+using ChangeCursorPtr = std::shared_ptr<ChangeCursor>;
+
+// `flag` is the only one that the caller accepts.
+StatusOr<IteratorOptions> ToIteratorOptions(const strata_scan* scan,
+                                            unsigned flag) {
+  IteratorOptions options;
+  if (scan == nullptr) return options;
+  RETURN_IF_ERROR(CheckReserved(scan->reserved));
+  RETURN_IF_ERROR(CheckFlags(scan->flags, flag));
+  ASSIGN_OR_RETURN(options.prefix, ToView(scan->prefix, "prefix"));
+  ASSIGN_OR_RETURN(options.begin, ToView(scan->begin, "begin"));
+  ASSIGN_OR_RETURN(options.end, ToView(scan->end, "end"));
+  options.revision = Revision(scan->revision);
+  options.keys_only = (scan->flags & STRATA_KEYS_ONLY) != 0;
+  return options;
+}
+
+// `source` is a Db or a ReadView.
+template <typename Source>
+StatusOr<strata_iterator*> NewKeyCursor(StorePtr store, const Source& source,
+                                        const strata_scan* scan) {
+  ASSIGN_OR_RETURN(const IteratorOptions options,
+                   ToIteratorOptions(scan, STRATA_KEYS_ONLY));
+  Iterator iterator = source.NewIterator(options);
+  RETURN_IF_ERROR(iterator.status());
+  return NewHandle<KeyCursor>(std::move(store), std::move(iterator));
+}
+
+size_t SizeOf(const KeyValue& kv) { return kv.key.size() + kv.value.size(); }
+
+// These add the current record to the page, and return its size.
+size_t AddTo(Result* page, const KeyValue& kv) {
+  page->Add(Record::Copy(kv));
+  return SizeOf(kv);
+}
+size_t AddTo(Result* page, const WatchedChange& change) {
+  page->Add(change);
+  return SizeOf(*change.kv) + (change.prev ? SizeOf(**change.prev) : 0);
+}
+
+// An error that follows some records is left for the next page.
+template <typename It>
+ResultOr ReadPage(It* iterator, void (It::*advance)(), Revision revision,
+                  size_t limit) {
+  if (limit == 0) return InvalidArgumentError("limit must be at least 1");
+  RETURN_IF_ERROR(iterator->status());
+  const auto page = std::make_shared<Result>();
+  page->set_revision(revision);
+  size_t bytes = 0;
+  try {
+    while (iterator->Valid() && page->size() < limit && bytes < kPageBytes) {
+      bytes += sizeof(strata_record) + AddTo(page.get(), **iterator);
+      (iterator->*advance)();
+    }
+    return Publish(page);
+  } catch (const std::bad_alloc&) {
+    // The page is lost, so continuing would skip its records.
+    *iterator = It(Status(Code{STRATA_NO_MEMORY}, "out of memory"));
+    return iterator->status();
+  }
+}
+
+const strata_error* ReadKeys(strata_iterator* handle, size_t limit,
+                             bool reverse, const strata_result** result) {
+  return With<KeyCursor>(handle, result, [&](const KeyCursorPtr& cursor) {
+    const MutexLock lock(&cursor->mutex);
+    if (!std::exchange(cursor->positioned, true)) {
+      reverse ? cursor->iterator.SeekToLast() : cursor->iterator.SeekToFirst();
+    }
+    return ReadPage(&cursor->iterator,
+                    reverse ? &Iterator::Prev : &Iterator::Next,
+                    cursor->revision, limit);
+  });
+}
+
+const strata_error* SeekKey(strata_iterator* handle, strata_bytes key,
+                            void (Iterator::*seek)(std::string_view)) {
+  return With<KeyCursor>(handle, [&](const KeyCursorPtr& cursor) -> Status {
+    ASSIGN_OR_RETURN(const std::string_view target, ToView(key, "key"));
+    const MutexLock lock(&cursor->mutex);
+    cursor->positioned = true;
+    (cursor->iterator.*seek)(target);
+    return cursor->iterator.status();
+  });
+}
+
+}  // namespace
+
+extern "C" {
+
+const strata_error* strata_view_new(strata_db* db, int64_t revision,
+                                    strata_view** view) {
+  return With<Store>(
+      db, view, [&](const StorePtr& store) -> StatusOr<strata_view*> {
+        ASSIGN_OR_RETURN(ReadView created,
+                         store->db()->NewView(Revision(revision)));
+        return NewHandle<View>(store, std::move(created));
+      });
+}
+
+const strata_error* strata_view_revision(strata_view* view, int64_t* revision) {
+  return With<View>(view, revision, [](const ViewPtr& found) {
+    return StatusOr<int64_t>(found->view.revision().value());
+  });
+}
+
+const strata_error* strata_view_get(strata_view* view, strata_bytes key,
+                                    const strata_result** result) {
+  return With<View>(view, result, [&](const ViewPtr& found) -> ResultOr {
+    ASSIGN_OR_RETURN(const std::string_view name, ToView(key, "key"));
+    return PublishRecord(found->view.Get(name));
+  });
+}
+
+const strata_error* strata_view_range(strata_view* view, const strata_op* op,
+                                      const strata_result** result) {
+  return With<View>(view, result, [&](const ViewPtr& found) -> ResultOr {
+    if (op == nullptr) return NullError("op");
+    if (op->type != STRATA_RANGE) {
+      return InvalidArgumentError("a view can run only a STRATA_RANGE");
+    }
+    RequestBuilder builder;
+    ASSIGN_OR_RETURN(const Op range, builder.ToOp(*op));
+    return PublishResponse(found->view.Range(std::get<RangeRequest>(range)));
+  });
+}
+
+const strata_error* strata_iterator_new(strata_db* db, const strata_scan* scan,
+                                        strata_iterator** iterator) {
+  return With<Store>(db, iterator, [&](const StorePtr& store) {
+    return NewKeyCursor(store, *store->db(), scan);
+  });
+}
+
+const strata_error* strata_view_iterator(strata_view* view,
+                                         const strata_scan* scan,
+                                         strata_iterator** iterator) {
+  return With<View>(view, iterator, [&](const ViewPtr& found) {
+    return NewKeyCursor(found->store(), found->view, scan);
+  });
+}
+
+const strata_error* strata_iterator_revision(strata_iterator* iterator,
+                                             int64_t* revision) {
+  return With<KeyCursor>(iterator, revision, [](const KeyCursorPtr& cursor) {
+    return StatusOr<int64_t>(cursor->revision.value());
+  });
+}
+
+const strata_error* strata_iterator_seek(strata_iterator* iterator,
+                                         strata_bytes key) {
+  return SeekKey(iterator, key, &Iterator::Seek);
+}
+
+const strata_error* strata_iterator_seek_for_prev(strata_iterator* iterator,
+                                                  strata_bytes key) {
+  return SeekKey(iterator, key, &Iterator::SeekForPrev);
+}
+
+const strata_error* strata_iterator_rewind(strata_iterator* iterator) {
+  return With<KeyCursor>(iterator, [](const KeyCursorPtr& cursor) {
+    const MutexLock lock(&cursor->mutex);
+    cursor->positioned = false;
+    return Status::Ok();
+  });
+}
+
+const strata_error* strata_iterator_next(strata_iterator* iterator,
+                                         size_t limit,
+                                         const strata_result** result) {
+  return ReadKeys(iterator, limit, /*reverse=*/false, result);
+}
+
+const strata_error* strata_iterator_prev(strata_iterator* iterator,
+                                         size_t limit,
+                                         const strata_result** result) {
+  return ReadKeys(iterator, limit, /*reverse=*/true, result);
+}
+
+const strata_error* strata_history(strata_db* db, strata_bytes key,
+                                   int64_t revision, int64_t limit,
+                                   const strata_result** result) {
+  return With<Store>(db, result, [&](const StorePtr& store) -> ResultOr {
+    ASSIGN_OR_RETURN(const std::string_view name, ToView(key, "key"));
+    const HistoryOptions options{.limit = limit,
+                                 .revision = Revision(revision)};
+    ASSIGN_OR_RETURN(const std::vector<WatchedChange> changes,
+                     store->db()->History(name, options));
+    const auto history = std::make_shared<Result>();
+    for (const WatchedChange& change : changes) history->Add(change);
+    return Publish(history);
+  });
+}
+
+const strata_error* strata_changes_new(strata_db* db, const strata_scan* scan,
+                                       int64_t after,
+                                       strata_changes** changes) {
+  return With<Store>(
+      db, changes, [&](const StorePtr& store) -> StatusOr<strata_changes*> {
+        ASSIGN_OR_RETURN(const IteratorOptions keys,
+                         ToIteratorOptions(scan, STRATA_PREVIOUS));
+        ChangeIterator iterator = store->db()->Changes(
+            {.prefix = keys.prefix,
+             .begin = keys.begin,
+             .end = keys.end,
+             .after = Revision(after),
+             .until = keys.revision,
+             .prev_kv = scan != nullptr && scan->flags == STRATA_PREVIOUS});
+        RETURN_IF_ERROR(iterator.status());
+        return NewHandle<ChangeCursor>(store, std::move(iterator));
+      });
+}
+
+const strata_error* strata_changes_until(strata_changes* changes,
+                                         int64_t* revision) {
+  return With<ChangeCursor>(changes, revision,
+                            [](const ChangeCursorPtr& cursor) {
+                              return StatusOr<int64_t>(cursor->until.value());
+                            });
+}
+
+const strata_error* strata_changes_next(strata_changes* changes, size_t limit,
+                                        const strata_result** result) {
+  return With<ChangeCursor>(
+      changes, result, [&](const ChangeCursorPtr& cursor) {
+        const MutexLock lock(&cursor->mutex);
+        return ReadPage(&cursor->iterator, &ChangeIterator::Next, cursor->until,
+                        limit);
+      });
+}
+
+}  // extern "C"
+}  // namespace strata::c

@@ -1,0 +1,202 @@
+// The exported functions for single keys, operations and batches.
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "base/mutex.h"
+#include "bindings/c/requests.h"
+#include "bindings/c/results.h"
+#include "bindings/c/store.h"
+
+namespace strata::c {
+namespace {
+
+struct Batch : Object {
+  using Handle = strata_batch;
+  static constexpr std::string_view kType = "strata_batch";
+
+  Mutex mutex;
+  WriteBatch operations GUARDED_BY(mutex);
+  // Memory ran out while an operation was added, so part of it may be there.
+  bool incomplete GUARDED_BY(mutex) = false;
+};
+
+// Runs `body` on the operations of a complete batch.
+template <typename Body>
+Status WithBatch(const strata_batch* handle, const Body& body) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<Batch> batch, Find<Batch>(handle));
+  const MutexLock lock(&batch->mutex);
+  if (batch->incomplete) {
+    return FailedPreconditionError(
+        "an earlier call on the batch ran out of memory; clear the batch");
+  }
+  batch->incomplete = true;  // remains set if `body` throws
+  Status status = body(batch->operations);
+  batch->incomplete = false;
+  return status;
+}
+
+// Runs an operation, and publishes its result unless `result` is null.
+struct Executor {
+  Status operator()(const RangeRequest& range) const {
+    return Return(db->Range(range));
+  }
+  Status operator()(const PutRequest& put) const {
+    return Return(db->Put(put));
+  }
+  Status operator()(const DeleteRangeRequest& range) const {
+    return Return(db->DeleteRange(range));
+  }
+  Status operator()(const std::unique_ptr<TxnRequest>& txn) const {
+    return Return(db->Txn(*txn));
+  }
+
+  template <typename Response>
+  Status Return(const StatusOr<Response>& response) const {
+    if (result == nullptr) return response.status();
+    ASSIGN_OR_RETURN(*result, PublishResponse(response));
+    return Status::Ok();
+  }
+
+  Db* db;
+  const strata_result** result;
+};
+
+Status UpdateKey(Db* db, std::string_view key, strata_edit edit,
+                 void* context) {
+  Status invalid_value;
+  const auto call_edit = [&](std::optional<std::string_view> now) {
+    strata_bytes current = {"", 0};
+    if (now.has_value() && !now->empty()) current = {now->data(), now->size()};
+    strata_bytes value = {};
+    std::optional<std::string> edited;
+    if (edit(context, now.has_value() ? &current : nullptr, &value) != 0) {
+      const StatusOr<std::string_view> view = ToView(value, "value");
+      invalid_value = view.status();
+      if (view.ok()) edited.emplace(*view);
+    }
+    return edited;
+  };
+  RETURN_IF_ERROR(db->Update(key, call_edit).status());
+  return invalid_value;
+}
+
+StatusOr<WriteOptions> ToWriteOptions(unsigned flags) {
+  RETURN_IF_ERROR(CheckFlags(flags, STRATA_SYNC | STRATA_NO_SYNC));
+  if (flags == (STRATA_SYNC | STRATA_NO_SYNC)) {
+    return InvalidArgumentError(
+        "STRATA_SYNC and STRATA_NO_SYNC exclude each other");
+  }
+  WriteOptions options;
+  if (flags != 0) options.sync = flags == STRATA_SYNC;
+  return options;
+}
+
+}  // namespace
+
+extern "C" {
+
+const strata_error* strata_get(strata_db* db, strata_bytes key,
+                               int64_t revision, const strata_result** result) {
+  return With<Store>(db, result, [&](const StorePtr& store) -> ResultOr {
+    ASSIGN_OR_RETURN(const std::string_view name, ToView(key, "key"));
+    return PublishRecord(store->db()->Get(name, Revision(revision)));
+  });
+}
+
+const strata_error* strata_put(strata_db* db, strata_bytes key,
+                               strata_bytes value) {
+  strata_op op = {};
+  op.type = STRATA_PUT;
+  op.key = key;
+  op.value = value;
+  return strata_execute(db, &op, nullptr);
+}
+
+const strata_error* strata_delete(strata_db* db, strata_bytes key) {
+  strata_op op = {};
+  op.type = STRATA_DELETE;
+  op.key = key;
+  return strata_execute(db, &op, nullptr);
+}
+
+const strata_error* strata_update(strata_db* db, strata_bytes key,
+                                  strata_edit edit, void* context) {
+  return With<Store>(db, [&](const StorePtr& store) -> Status {
+    if (edit == nullptr) return NullError("edit");
+    ASSIGN_OR_RETURN(const std::string_view name, ToView(key, "key"));
+    return UpdateKey(store->db(), name, edit, context);
+  });
+}
+
+const strata_error* strata_execute(strata_db* db, const strata_op* op,
+                                   const strata_result** result) {
+  if (result != nullptr) *result = nullptr;
+  return With<Store>(db, [&](const StorePtr& store) -> Status {
+    if (op == nullptr) return NullError("op");
+    RequestBuilder builder;
+    ASSIGN_OR_RETURN(const Op request, builder.ToOp(*op));
+    return std::visit(Executor{store->db(), result}, request);
+  });
+}
+
+const strata_error* strata_batch_new(strata_batch** batch) {
+  return Create(batch,
+                []() -> StatusOr<strata_batch*> { return NewHandle<Batch>(); });
+}
+
+const strata_error* strata_batch_put(strata_batch* batch, strata_bytes key,
+                                     strata_bytes value, int64_t lease) {
+  const auto put = [&](WriteBatch& operations) -> Status {
+    ASSIGN_OR_RETURN(const std::string_view name, ToView(key, "key"));
+    ASSIGN_OR_RETURN(const std::string_view bytes, ToView(value, "value"));
+    operations.Put(name, bytes, LeaseId(lease));
+    return Status::Ok();
+  };
+  return Guard([&] { return WithBatch(batch, put); });
+}
+
+const strata_error* strata_batch_delete(strata_batch* batch, strata_bytes key,
+                                        strata_bytes end, unsigned flags) {
+  const auto remove = [&](WriteBatch& operations) -> Status {
+    RETURN_IF_ERROR(CheckFlags(flags, STRATA_PREFIX));
+    RequestBuilder builder;
+    ASSIGN_OR_RETURN(const KeyRange keys, builder.ToKeys(key, end, flags));
+    if (keys.single()) {
+      operations.Delete(keys.key);
+    } else {
+      operations.DeleteRange(keys.key, keys.end);
+    }
+    return Status::Ok();
+  };
+  return Guard([&] { return WithBatch(batch, remove); });
+}
+
+const strata_error* strata_batch_clear(strata_batch* batch) {
+  return Guard([&]() -> Status {
+    ASSIGN_OR_RETURN(const std::shared_ptr<Batch> found, Find<Batch>(batch));
+    const MutexLock lock(&found->mutex);
+    found->operations.Clear();
+    found->incomplete = false;
+    return Status::Ok();
+  });
+}
+
+const strata_error* strata_write(strata_db* db, strata_batch* batch,
+                                 unsigned flags, int64_t* revision) {
+  if (revision != nullptr) *revision = 0;
+  return With<Store>(db, [&](const StorePtr& store) {
+    return WithBatch(batch, [&](const WriteBatch& operations) -> Status {
+      ASSIGN_OR_RETURN(const WriteOptions options, ToWriteOptions(flags));
+      ASSIGN_OR_RETURN(const WriteResult written,
+                       store->db()->Write(operations, options));
+      if (revision != nullptr) *revision = written.revision.value();
+      return Status::Ok();
+    });
+  });
+}
+
+}  // extern "C"
+}  // namespace strata::c

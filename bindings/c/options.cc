@@ -1,0 +1,176 @@
+#include "bindings/c/options.h"
+
+#include <charconv>
+#include <chrono>
+#include <concepts>
+#include <functional>
+#include <initializer_list>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "base/status.h"
+
+namespace strata::c {
+namespace {
+
+// About 30 years; far below what overflows a Duration.
+constexpr double kSecondsMax = 1e9;
+
+// Each Parse returns InvalidArgument with what the value must be.
+
+template <typename Number>
+bool ParseNumber(std::string_view text, Number* number) {
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, *number);
+  return error == std::errc() && stop == end;
+}
+
+template <typename T>
+Status ParseChoice(
+    std::string_view text, T* field,
+    std::initializer_list<std::pair<std::string_view, T>> choices) {
+  std::string names;
+  for (const auto& [name, value] : choices) {
+    if (name == text) {
+      *field = value;
+      return Status::Ok();
+    }
+    names.append(names.empty() ? "" : " or ").append(name);
+  }
+  return InvalidArgumentError(names);
+}
+
+Status Parse(std::string_view text, std::string* field) {
+  *field = text;
+  return Status::Ok();
+}
+
+Status Parse(std::string_view text, bool* field) {
+  return ParseChoice(text, field, {{"true", true}, {"false", false}});
+}
+
+template <std::integral T>
+Status Parse(std::string_view text, T* field) {
+  if (ParseNumber(text, field)) return Status::Ok();
+  return InvalidArgumentError(std::signed_integral<T> ? "an integer"
+                                                      : "an integer >= 0");
+}
+
+Status Parse(std::string_view text, Duration* field) {
+  double seconds = 0;
+  if (!ParseNumber(text, &seconds) ||
+      !(seconds >= 0 && seconds <= kSecondsMax)) {
+    return InvalidArgumentError("a number of seconds from 0 to 1e9");
+  }
+  *field = std::chrono::ceil<Duration>(std::chrono::duration<double>(seconds));
+  return Status::Ok();
+}
+
+Status Parse(std::string_view text, DurabilityMode* field) {
+  return ParseChoice(text, field,
+                     {{"each_write", DurabilityMode::kEachWrite},
+                      {"interval", DurabilityMode::kInterval},
+                      {"none", DurabilityMode::kNone}});
+}
+
+Status Parse(std::string_view text, BackendKind* field) {
+  return ParseChoice(
+      text, field,
+      {{"btree", BackendKind::kBtree}, {"leveldb", BackendKind::kLevelDb}});
+}
+
+Status Parse(std::string_view text, std::optional<Level>* field) {
+  const StatusOr<Level> level = Level::Parse(text);
+  if (!level.ok()) return InvalidArgumentError("an etcd version such as 3.5");
+  *field = *level;
+  return Status::Ok();
+}
+
+// Parses a value into the field that it was constructed with.
+struct Setter {
+  template <typename T>
+  Setter(T* field)  // NOLINT: implicit, for the tables below
+      : set([field](std::string_view text) { return Parse(text, field); }) {}
+
+  std::function<Status(std::string_view)> set;
+};
+using Setters = std::map<std::string_view, Setter>;
+
+Status UnknownOption(const std::string& name, const Setters& setters) {
+  std::string message = "unknown option \"" + name + "\"; the options are:";
+  for (const auto& setter : setters) message.append(" ").append(setter.first);
+  return InvalidArgumentError(message);
+}
+
+Status Apply(const char* const* settings, const Setters& setters) {
+  for (int i = 0; settings != nullptr && settings[i] != nullptr; ++i) {
+    const std::string_view setting = settings[i];
+    const size_t equals = setting.find('=');
+    if (equals == std::string_view::npos) {
+      // Not quoted: it could be a password.
+      return InvalidArgumentError("options[" + std::to_string(i) +
+                                  "] must have the form name=value");
+    }
+    const std::string name(setting.substr(0, equals));
+    const std::string value(setting.substr(equals + 1));
+    const auto setter = setters.find(name);
+    if (setter == setters.end()) return UnknownOption(name, setters);
+    if (const Status set = setter->second.set(value); !set.ok()) {
+      return InvalidArgumentError("option " + name + " must be " +
+                                  set.message() + ", not \"" + value + "\"");
+    }
+  }
+  return Status::Ok();
+}
+
+}  // namespace
+
+StatusOr<DbOptions> ParseDbOptions(const char* const* settings) {
+  DbOptions db;
+  const Setters setters = {
+      {"backend", &db.backend},
+      {"create_if_missing", &db.create_if_missing},
+      {"durability", &db.durability.mode},
+      {"error_if_exists", &db.error_if_exists},
+      {"in_memory", &db.in_memory},
+      {"keep_age", &db.auto_compaction.keep_age},
+      {"keep_revisions", &db.auto_compaction.keep_revisions},
+      {"level", &db.level},
+      {"max_request_bytes", &db.max_request_bytes},
+      {"max_tail_bytes", &db.max_tail_bytes},
+      {"max_txn_ops", &db.max_txn_ops},
+      {"quota_bytes", &db.quota_bytes},
+      {"read_only", &db.read_only},
+      {"sync_interval", &db.durability.interval},
+  };
+  RETURN_IF_ERROR(Apply(settings, setters));
+  return db;
+}
+
+StatusOr<ClientOptions> ParseClientOptions(const char* const* settings) {
+  ClientOptions client;
+  const Setters setters = {
+      {"ca_file", &client.tls.ca_file},
+      {"call_timeout", &client.call_timeout},
+      {"cert_file", &client.tls.cert_file},
+      {"connect_timeout", &client.connect_timeout},
+      {"connections", &client.connections},
+      {"keepalive_time", &client.keepalive_time},
+      {"keepalive_timeout", &client.keepalive_timeout},
+      {"key_file", &client.tls.key_file},
+      {"max_answer_bytes", &client.max_answer_bytes},
+      {"password", &client.password},
+      {"server_name", &client.tls.server_name},
+      {"token", &client.token},
+      {"trust_any_server", &client.tls.trust_any_server},
+      {"user", &client.user},
+  };
+  RETURN_IF_ERROR(Apply(settings, setters));
+  return client;
+}
+
+}  // namespace strata::c

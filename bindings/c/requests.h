@@ -1,0 +1,46 @@
+#ifndef STRATA_BINDINGS_C_REQUESTS_H_
+#define STRATA_BINDINGS_C_REQUESTS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <forward_list>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "strata/c.h"
+#include "strata/requests.h"
+
+// Validates the arguments of C calls and converts them to C++ requests.
+namespace strata::c {
+
+// `name` is the argument's, for the error.
+StatusOr<std::string_view> ToView(strata_bytes bytes, std::string_view name);
+Status CheckFlags(unsigned flags, unsigned allowed);
+Status CheckReserved(std::span<const int64_t> reserved);
+
+// The requests borrow from the arguments and from this object. Use one for each
+// call.
+class RequestBuilder {
+ public:
+  // Applies STRATA_PREFIX.
+  StatusOr<KeyRange> ToKeys(strata_bytes key, strata_bytes end, unsigned flags);
+  StatusOr<Op> ToOp(const strata_op& op, int depth = 0);
+
+ private:
+  StatusOr<Op> ToRange(const strata_op& op);
+  StatusOr<Op> ToTxn(const strata_op& op, int depth);
+  StatusOr<Compare> ToCompare(const strata_compare& compare);
+  StatusOr<std::vector<Op>> ToOps(const strata_op* ops, size_t count,
+                                  int depth);
+  Status CountElements(const void* array, size_t count);
+
+  std::forward_list<std::string> prefix_ends_;
+  size_t elements_ = 0;  // operations and compares so far
+};
+
+}  // namespace strata::c
+
+#endif  // STRATA_BINDINGS_C_REQUESTS_H_

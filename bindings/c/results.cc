@@ -1,0 +1,95 @@
+#include "bindings/c/results.h"
+
+#include <variant>
+
+namespace strata::c {
+namespace {
+
+strata_record ToRecord(const KeyValue& kv) {
+  // An empty view may be null, which memcpy and printf do not accept.
+  const auto bytes = [](std::string_view view) {
+    return strata_bytes{view.empty() ? "" : view.data(), view.size()};
+  };
+  return {.key = bytes(kv.key),
+          .value = bytes(kv.value),
+          .create_revision = kv.create_revision.value(),
+          .mod_revision = kv.mod_revision.value(),
+          .version = kv.version,
+          .lease = kv.lease.value(),
+          .deleted = 0,
+          .previous = nullptr};
+}
+
+}  // namespace
+
+Status Result::Set(const RangeResult& range) {
+  result_.type = STRATA_RANGE;
+  result_.revision = range.revision.value();
+  result_.count = range.count;
+  result_.more = range.more;
+  return AddAll(range);
+}
+
+Status Result::Set(const PutResult& put) {
+  result_.type = STRATA_PUT;
+  result_.revision = put.revision.value();
+  return AddAll(put.prev);
+}
+
+Status Result::Set(const DeleteRangeResult& deleted) {
+  result_.type = STRATA_DELETE;
+  result_.revision = deleted.revision.value();
+  result_.count = deleted.deleted;
+  return AddAll(deleted.prev);
+}
+
+Status Result::Set(const TxnResult& txn) {
+  result_.type = STRATA_TXN;
+  result_.revision = txn.revision.value();
+  result_.succeeded = txn.succeeded;
+  for (const OpResult& response : txn.responses) {
+    Result& nested = *nested_.emplace_back(std::make_unique<Result>());
+    RETURN_IF_ERROR(std::visit(
+        [&nested](const auto& each) { return nested.Set(each); }, response));
+    responses_.push_back(nested.Finish());
+  }
+  return Status::Ok();
+}
+
+Status Result::AddAll(const RangeResult& range) {
+  ASSIGN_OR_RETURN(owners_, Decode(range));
+  records_.reserve(owners_.size());
+  for (const Record& record : owners_) records_.push_back(ToRecord(*record));
+  return Status::Ok();
+}
+
+void Result::Add(const Record& record) {
+  owners_.push_back(record);
+  records_.push_back(ToRecord(*record));
+}
+
+void Result::Add(const WatchedChange& change) {
+  Add(change.kv);
+  records_.back().deleted = change.is_delete;
+  if (!change.prev.has_value()) return;
+  owners_.push_back(*change.prev);
+  previous_.push_back(std::make_unique<strata_record>(ToRecord(**change.prev)));
+  records_.back().previous = previous_.back().get();
+}
+
+const strata_result* Result::Finish() {
+  result_.records = records_.data();
+  result_.record_count = records_.size();
+  result_.responses = responses_.data();
+  result_.response_count = responses_.size();
+  return &result_;
+}
+
+ResultOr PublishRecord(const StatusOr<std::optional<Record>>& record) {
+  RETURN_IF_ERROR(record.status());
+  const auto result = std::make_shared<Result>();
+  if (record->has_value()) result->Add(**record);
+  return Publish(result);
+}
+
+}  // namespace strata::c

@@ -1,0 +1,62 @@
+#ifndef STRATA_BINDINGS_C_RESULTS_H_
+#define STRATA_BINDINGS_C_RESULTS_H_
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "bindings/c/handles.h"
+#include "strata/c.h"
+#include "strata/db.h"
+
+namespace strata::c {
+
+// A strata_result and the memory that it points to. One thread builds it; it is
+// immutable after Finish.
+class Result : public Object {
+ public:
+  Status Set(const RangeResult& range);
+  Status Set(const PutResult& put);
+  Status Set(const DeleteRangeResult& deleted);
+  Status Set(const TxnResult& txn);
+
+  void Add(const Record& record);
+  void Add(const WatchedChange& change);
+  size_t size() const { return records_.size(); }
+  void set_revision(Revision revision) { result_.revision = revision.value(); }
+
+  // Call last.
+  const strata_result* Finish();
+
+ private:
+  Status Set(const std::unique_ptr<TxnResult>& txn) { return Set(*txn); }
+  Status AddAll(const RangeResult& range);
+
+  strata_result result_ = {};
+  std::vector<strata_record> records_;
+  std::vector<std::unique_ptr<strata_record>> previous_;
+  std::vector<Record> owners_;  // of the bytes of both
+  std::vector<std::unique_ptr<Result>> nested_;
+  std::vector<const strata_result*> responses_;
+};
+
+using ResultOr = StatusOr<const strata_result*>;
+
+// These hand a result to the C program, which frees it.
+inline const strata_result* Publish(const std::shared_ptr<Result>& result) {
+  return Publish(result->Finish(), result);
+}
+ResultOr PublishRecord(const StatusOr<std::optional<Record>>& record);
+
+template <typename Response>
+ResultOr PublishResponse(const StatusOr<Response>& response) {
+  RETURN_IF_ERROR(response.status());
+  const auto result = std::make_shared<Result>();
+  RETURN_IF_ERROR(result->Set(*response));
+  return Publish(result);
+}
+
+}  // namespace strata::c
+
+#endif  // STRATA_BINDINGS_C_RESULTS_H_

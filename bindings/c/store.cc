@@ -1,0 +1,99 @@
+// The exported functions that open, close and maintain a store.
+#include "bindings/c/store.h"
+
+#include "base/strings.h"
+#include "bindings/c/options.h"
+#include "strata/client.h"
+
+namespace strata::c {
+namespace {
+
+struct Stats : Object {
+  strata_stats stats = {};
+};
+
+StatusOr<const strata_stats*> GetStoreStats(const StorePtr& store) {
+  ASSIGN_OR_RETURN(const DbStats stats, store->db()->GetStats());
+  const auto object = std::make_shared<Stats>();
+  object->stats = {.revision = stats.revision.value(),
+                   .oldest_revision = stats.oldest_revision.value(),
+                   .keys = stats.keys,
+                   .leases = stats.leases,
+                   .file_bytes = stats.file_bytes,
+                   .live_bytes = stats.live_bytes,
+                   .unflushed_bytes = stats.unflushed_bytes};
+  return Publish(&object->stats, object);
+}
+
+}  // namespace
+
+extern "C" {
+
+const strata_error* strata_open(const char* directory,
+                                const char* const* options, strata_db** db) {
+  return Create(db, [&]() -> StatusOr<strata_db*> {
+    if (directory == nullptr) return NullError("directory");
+    ASSIGN_OR_RETURN(DbOptions parsed, ParseDbOptions(options));
+    // Without a callback the store would abort. Later writes return the error.
+    parsed.on_fatal = [](const Status&) {};
+    ASSIGN_OR_RETURN(auto opened, Db::Open(directory, std::move(parsed)));
+    return NewHandle<Store>(std::move(opened));
+  });
+}
+
+const strata_error* strata_connect(const char* endpoints,
+                                   const char* const* options, strata_db** db) {
+  return Create(db, [&]() -> StatusOr<strata_db*> {
+    if (endpoints == nullptr) return NullError("endpoints");
+    ASSIGN_OR_RETURN(ClientOptions parsed, ParseClientOptions(options));
+    parsed.endpoints = SplitCommas(endpoints);
+    ASSIGN_OR_RETURN(auto client, Client::Connect(parsed));
+    return NewHandle<Store>(std::move(client));
+  });
+}
+
+const strata_error* strata_close(strata_db* db) {
+  return Guard([&]() -> Status {
+    ASSIGN_OR_RETURN(const StorePtr store, Find<Store>(db));
+    return store->Close();
+  });
+}
+
+const strata_error* strata_get_stats(strata_db* db,
+                                     const strata_stats** stats) {
+  return With<Store>(db, stats, GetStoreStats);
+}
+
+const strata_error* strata_revision(strata_db* db, int64_t* revision) {
+  return With<Store>(
+      db, revision, [](const StorePtr& store) -> StatusOr<int64_t> {
+        ASSIGN_OR_RETURN(const Revision now, store->db()->CurrentRevision());
+        return now.value();
+      });
+}
+
+const strata_error* strata_compact(strata_db* db, int64_t revision) {
+  return With<Store>(db, [&](const StorePtr& store) {
+    return store->db()->Compact(Revision(revision));
+  });
+}
+
+const strata_error* strata_snapshot(strata_db* db, const char* path) {
+  return With<Store>(db, [&](const StorePtr& store) {
+    return path == nullptr ? NullError("path") : store->db()->Snapshot(path);
+  });
+}
+
+const strata_error* strata_shrink(strata_db* db) {
+  return With<Store>(db, [](const StorePtr& store) -> Status {
+    return store->db()->Shrink().status();
+  });
+}
+
+const strata_error* strata_refresh(strata_db* db) {
+  return With<Store>(
+      db, [](const StorePtr& store) { return store->db()->Refresh(); });
+}
+
+}  // extern "C"
+}  // namespace strata::c

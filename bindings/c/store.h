@@ -1,0 +1,89 @@
+#ifndef STRATA_BINDINGS_C_STORE_H_
+#define STRATA_BINDINGS_C_STORE_H_
+
+#include <atomic>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "bindings/c/handles.h"
+#include "strata/c.h"
+#include "strata/db.h"
+
+namespace strata::c {
+
+// The object behind a strata_db. Its views, iterators and watches share it, so
+// that they can be freed in any order. Thread-safe.
+class Store : public Object {
+ public:
+  using Handle = strata_db;
+  static constexpr std::string_view kType = "strata_db";
+
+  explicit Store(std::unique_ptr<Db> db) : db_(std::move(db)) {}
+
+  Db* db() const { return db_.get(); }
+  Status Close() {
+    closed_ = true;
+    return db_->Close();
+  }
+  void OnFree() override { Close().IgnoreError(); }
+
+  // Runs `call` unless the store is closed. The embedded store, the client and
+  // their watches each report Close differently; this returns STRATA_CLOSED.
+  template <typename Call>
+  Status WhileOpen(const Call& call) const {
+    if (!closed_) {
+      Status status = call();
+      if (status.ok() || !closed_) return status;
+    }
+    return Status(Code{STRATA_CLOSED}, "the store is closed");
+  }
+
+ private:
+  const std::unique_ptr<Db> db_;
+  std::atomic<bool> closed_ = false;
+};
+
+// An object that belongs to a store, and fails once that is closed.
+class StoreUser : public Object {
+ public:
+  explicit StoreUser(std::shared_ptr<Store> store) : store_(std::move(store)) {}
+
+  const std::shared_ptr<Store>& store() const { return store_; }
+  template <typename Call>
+  Status WhileOpen(const Call& call) const {
+    return store_->WhileOpen(call);
+  }
+
+ private:
+  const std::shared_ptr<Store> store_;
+};
+
+// Runs an exported function whose handle is a Store or a StoreUser. `body`
+// takes a shared_ptr<T> and returns a Status.
+template <typename T, typename Body>
+const strata_error* With(const typename T::Handle* handle, const Body& body) {
+  return Guard([&]() -> Status {
+    ASSIGN_OR_RETURN(const std::shared_ptr<T> object, Find<T>(handle));
+    return object->WhileOpen([&]() -> Status { return body(object); });
+  });
+}
+
+// The same for a function with a required output. `body` returns its value, in
+// a StatusOr.
+template <typename T, typename Output, typename Body>
+const strata_error* With(const typename T::Handle* handle, Output* output,
+                         const Body& body) {
+  if (output != nullptr) *output = Output();
+  return With<T>(handle, [&](const std::shared_ptr<T>& object) -> Status {
+    if (output == nullptr) return NullError("the output argument");
+    ASSIGN_OR_RETURN(*output, body(object));
+    return Status::Ok();
+  });
+}
+
+using StorePtr = std::shared_ptr<Store>;
+
+}  // namespace strata::c
+
+#endif  // STRATA_BINDINGS_C_STORE_H_

@@ -1,0 +1,110 @@
+// The exported functions for watches.
+#include <atomic>
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "bindings/c/requests.h"
+#include "bindings/c/results.h"
+#include "bindings/c/store.h"
+
+namespace strata::c {
+namespace {
+
+// Thread-safe.
+class Watch : public StoreUser {
+ public:
+  using Handle = strata_watch;
+  static constexpr std::string_view kType = "strata_watch";
+
+  Watch(StorePtr store, std::unique_ptr<WatchReader> reader)
+      : StoreUser(std::move(store)), reader_(std::move(reader)) {}
+
+  // A second reader is refused: waiting for the first would exceed its timeout.
+  ResultOr Next(Duration timeout) {
+    if (reading_.exchange(true)) {
+      return FailedPreconditionError("another thread is reading this watch");
+    }
+    const auto release = [](Watch* watch) { watch->reading_ = false; };
+    const std::unique_ptr<Watch, decltype(release)> reading(this, release);
+    return Read(timeout);
+  }
+
+  void Stop() {
+    stopped_ = true;
+    reader_->Stop();
+  }
+  void OnFree() override { Stop(); }
+
+ private:
+  ResultOr Read(Duration timeout) {
+    const StatusOr<std::optional<WatchedChanges>> next = reader_->Next(timeout);
+    if (next.status().code() == Code::kOutOfRange) {
+      return next.status().WithContext(
+          "the watch can resume at revision " +
+          std::to_string(reader_->compact_revision().value()));
+    }
+    RETURN_IF_ERROR(next.status());
+    if (!next->has_value()) {
+      if (stopped_) return Status(Code::kCanceled, "the watch is stopped");
+      return ResultOr(static_cast<const strata_result*>(nullptr));
+    }
+    const auto result = std::make_shared<Result>();
+    result->set_revision((*next)->revision);
+    for (const WatchedChange& change : (*next)->changes) result->Add(change);
+    return Publish(result);
+  }
+
+  const std::unique_ptr<WatchReader> reader_;
+  std::atomic<bool> reading_ = false;
+  std::atomic<bool> stopped_ = false;
+};
+
+Duration ToTimeout(int64_t milliseconds) {
+  constexpr int64_t kMax = Duration::max() / std::chrono::milliseconds(1);
+  if (milliseconds < 0 || milliseconds >= kMax) return Duration::max();
+  return std::chrono::milliseconds(milliseconds);
+}
+
+}  // namespace
+
+extern "C" {
+
+const strata_error* strata_watch_new(strata_db* db, strata_bytes key,
+                                     strata_bytes end, int64_t start,
+                                     unsigned flags, strata_watch** watch) {
+  return With<Store>(
+      db, watch, [&](const StorePtr& store) -> StatusOr<strata_watch*> {
+        RETURN_IF_ERROR(CheckFlags(flags, STRATA_PREFIX | STRATA_PREVIOUS |
+                                              STRATA_NO_PUTS |
+                                              STRATA_NO_DELETES));
+        WatchRequest request{.start = Revision(start),
+                             .prev_kv = (flags & STRATA_PREVIOUS) != 0,
+                             .no_put = (flags & STRATA_NO_PUTS) != 0,
+                             .no_delete = (flags & STRATA_NO_DELETES) != 0};
+        RequestBuilder builder;
+        ASSIGN_OR_RETURN(request.range, builder.ToKeys(key, end, flags));
+        ASSIGN_OR_RETURN(auto reader, store->db()->Watch(request));
+        return NewHandle<Watch>(store, std::move(reader));
+      });
+}
+
+const strata_error* strata_watch_next(strata_watch* watch, int64_t timeout_ms,
+                                      const strata_result** result) {
+  return With<Watch>(watch, result, [&](const std::shared_ptr<Watch>& found) {
+    return found->Next(ToTimeout(timeout_ms));
+  });
+}
+
+const strata_error* strata_watch_stop(strata_watch* watch) {
+  return With<Watch>(watch, [](const std::shared_ptr<Watch>& found) {
+    found->Stop();
+    return Status::Ok();
+  });
+}
+
+}  // extern "C"
+}  // namespace strata::c

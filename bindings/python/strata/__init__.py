@@ -1,0 +1,33 @@
+"""An ordered key-value store with history, watches and leases: embedded, or a Strata or etcd cluster.
+
+    with strata.open("data") as db:  # or strata.connect("http://127.0.0.1:2379")
+        db.put(b"color", b"blue")
+        print(db.get(b"color").value)
+
+docs/python.md is the manual.
+"""
+from . import _native
+from ._batch import Batch
+from ._db import Db
+from ._iterators import Changes, Iterator, Watch
+from ._lease import Lease
+from ._open import connect, open
+from ._operations import Compare, Delete, Operation, Put, Range, Txn
+from ._results import Change, DeleteResult, LeaseInfo, PutResult, RangeResult, Record, Response, Stats, TxnResult
+from ._view import View
+from .errors import (AbortedError, AlreadyExistsError, CanceledError, ClosedError, CompactedError, DataLossError,
+                     DeadlineExceededError, Error, FailedPreconditionError, ForkedError, InternalError,
+                     InvalidArgumentError, NotFoundError, OutOfMemoryError, OutOfRangeError, PermissionDeniedError,
+                     ResourceExhaustedError, UnauthenticatedError, UnavailableError, UnimplementedError)
+
+__version__: str = _native.ffi.string(_native.lib.strata_version()).decode()
+
+__all__ = [
+    "open", "connect", "Db", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
+    "Compare", "Operation", "Put", "Delete", "Range", "Txn",
+    "Record", "Change", "Response", "PutResult", "DeleteResult", "RangeResult", "TxnResult", "LeaseInfo", "Stats",
+    "Error", "AbortedError", "AlreadyExistsError", "CanceledError", "ClosedError", "CompactedError", "DataLossError",
+    "DeadlineExceededError", "FailedPreconditionError", "ForkedError", "InternalError", "InvalidArgumentError",
+    "NotFoundError", "OutOfMemoryError", "OutOfRangeError", "PermissionDeniedError", "ResourceExhaustedError",
+    "UnauthenticatedError", "UnavailableError", "UnimplementedError",
+]

@@ -1,0 +1,203 @@
+"""The store."""
+import contextlib
+import dataclasses
+import functools
+from collections.abc import Callable, Generator, Iterable
+from typing import Any, SupportsIndex, cast
+
+from . import errors
+from ._batch import Batch
+from ._blocking import Runner, interruptibly
+from ._iterators import Changes, Watch
+from ._keys import Scan, select
+from ._lease import Lease
+from ._native import Bytes, Path, c_bytes, c_string, check, integer, lib, owned, to_int
+from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
+from ._results import Change, DeleteResult, PutResult, Record, Response, Stats, TxnResult, to_changes, to_record
+from ._view import Reader, View
+
+# A bulk load passes this much at a time to its Runner, which may switch threads for each call.
+_CHUNK_BYTES = 1 << 16
+
+
+def _chunks(pairs: Iterable[tuple[Bytes, Bytes]]) -> Generator[list[Any], None, None]:
+    chunk, size = [], 0
+    for key, value in pairs:
+        pair = c_bytes(key, "key"), c_bytes(value, "value")
+        chunk.append(pair)
+        size += 1 + pair[0][1] + pair[1][1]
+        if size >= _CHUNK_BYTES:
+            yield chunk
+            chunk, size = [], 0
+    yield chunk
+
+
+def _load_chunk(loader: Any, chunk: list[Any]) -> None:
+    for key, value in chunk:
+        check(lib.strata_loader_put(loader, key, value))
+
+
+class Db(Reader):
+    """An embedded store (strata.open) or a connection to a cluster (strata.connect). Thread-safe."""
+
+    def __init__(self, handle: Any, run: Runner) -> None:
+        super().__init__(handle, run, lib.strata_execute, lib.strata_iterator_new)
+
+    def close(self) -> None:
+        """Flushes and closes the store. Waiting calls and watches raise ClosedError. May be called again."""
+        if self._closed:
+            return
+        try:
+            with contextlib.suppress(errors.ForkedError):
+                check(lib.strata_close(self._owned))
+        finally:
+            self._closed = True  # the handle is freed by the collector, as other threads may be using it
+
+    # Reads
+
+    def get(self, key: Bytes, *, revision: int = 0) -> Record | None:
+        """Returns the key's record at `revision`, or None if it did not exist."""
+        name, at = c_bytes(key, "key"), to_int(revision, "revision")
+        return to_record(self._run(lambda: owned("strata_result", lib.strata_get, self._handle, name, at)))
+
+    def view(self, revision: int = 0) -> View:
+        """Returns the store at one revision, for several reads that must agree."""
+        at = to_int(revision, "revision")
+        return View(self._run(lambda: owned("strata_view", lib.strata_view_new, self._handle, at)), self)
+
+    def history(self, key: Bytes, *, revision: int = 0, limit: int = 0) -> list[Change]:
+        """Returns the key's changes up to `revision`, newest first."""
+        arguments = c_bytes(key, "key"), to_int(revision, "revision"), to_int(limit, "limit")
+        return to_changes(self._run(lambda: owned("strata_result", lib.strata_history, self._handle, *arguments)))
+
+    def changes(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
+                after: int = 0, until: int = 0, previous: bool = False) -> Changes:
+        """Iterates over the changes after revision `after`, up to and including `until`."""
+        scan = Scan(prefix, begin, end, to_int(until, "until"), to_flags(previous=previous))
+        first = to_int(after, "after")
+        handle = self._run(lambda: owned("strata_changes", lib.strata_changes_new, self._handle, scan.pointer, first))
+        return Changes(handle, self, self._run)
+
+    def watch(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
+              end: Bytes | None = None, start_revision: int = 0, previous: bool = False, puts: bool = True,
+              deletes: bool = True) -> Watch:
+        """Watches a key or a range from `start_revision`, or from this call on."""
+        keys = select(key, prefix, begin, end)
+        arguments = (keys["key"], keys["end"], to_int(start_revision, "start_revision"),
+                     to_flags(previous=previous, no_puts=not puts, no_deletes=not deletes))
+        return Watch(self._run(lambda: owned("strata_watch", lib.strata_watch_new, self._handle, *arguments)), self)
+
+    # Writes
+
+    def put(self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None, previous: bool = False,
+            sync: bool | None = None) -> PutResult:
+        """Sets a key. `sync` is as in write(), and excludes `previous`."""
+        if sync is None:
+            return cast(PutResult, self._execute(Put(key, value, lease=lease, previous=previous)))
+        if previous:
+            raise TypeError("put() accepts either sync or previous, not both")
+        return PutResult(self.write(Batch().put(key, value, lease=lease), sync=sync), None)
+
+    def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
+               end: Bytes | None = None, previous: bool = False) -> DeleteResult:
+        """Deletes a key or a range."""
+        return cast(DeleteResult, self._execute(Delete(key, prefix=prefix, begin=begin, end=end, previous=previous)))
+
+    def write(self, batch: Batch, *, sync: bool | None = None) -> int:
+        """Applies a batch atomically, and returns the revision.
+
+        `sync` overrides the option `durability`: whether this call waits for the disk. A cluster ignores it.
+        """
+        if not isinstance(batch, Batch):
+            raise TypeError(f"batch must be a strata.Batch, not {type(batch).__name__}")
+        operations, flags = batch._handle, 0 if sync is None else to_flags(sync=sync, no_sync=not sync)
+        return self._run(lambda: integer(lib.strata_write, self._handle, operations, flags))
+
+    @contextlib.contextmanager
+    def batch(self, *, sync: bool | None = None) -> Generator[Batch, None, None]:
+        """A batch that is written at the end of the `with` block, unless the block raises."""
+        batch = Batch()
+        yield batch
+        self.write(batch, sync=sync)
+
+    def load(self, pairs: Iterable[tuple[Bytes, Bytes]], *, batch_puts: int = 0, batch_bytes: int = 0) -> int:
+        """Puts any number of keys in bounded memory, waits for the disk once, and returns the revision.
+
+        It is not atomic: after an error the store has the pairs up to some point. A limit of 0 is the default.
+        """
+        limits = to_int(batch_puts, "batch_puts"), to_int(batch_bytes, "batch_bytes")
+        loader = owned("strata_loader", lib.strata_loader_new, self._handle, *limits)
+        for chunk in _chunks(pairs):
+            self._run(functools.partial(_load_chunk, loader, chunk))
+        return self._run(lambda: integer(lib.strata_loader_finish, loader))
+
+    def txn(self, when: Iterable[Compare] = (), then: Iterable[Operation] = (),
+            otherwise: Iterable[Operation] = ()) -> TxnResult:
+        """Atomically runs `then` if every compare in `when` holds, and `otherwise` if not."""
+        return cast(TxnResult, self._execute(Txn(when, then, otherwise)))
+
+    def execute(self, operation: Operation) -> Response:
+        """Runs one Put, Delete, Range or Txn, with any of its options."""
+        if not isinstance(operation, Operation):
+            raise TypeError(f"operation must be a Put, Delete, Range or Txn, not {type(operation).__name__}")
+        return self._execute(operation)
+
+    def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None], *, attempts: int = 1000) -> int:
+        """Stores edit(current value), and starts again if another writer changed the key.
+
+        `edit` gets None for a missing key, and returns None to change nothing. The key keeps its lease.
+        Returns its mod_revision, or raises AbortedError after `attempts` conflicts.
+        """
+        for _ in range(attempts):
+            current = self.get(key)
+            seen = current.mod_revision if current else 0
+            value = edit(current.value if current else None)
+            if value is None:
+                return seen
+            put = Put(key, value, keep_lease=current is not None)
+            if result := self.txn([Compare(key, "mod_revision", "==", seen)], [put]):
+                return result.revision
+        raise errors.AbortedError(f"another writer changed the key in each of {attempts} attempts")
+
+    # Leases
+
+    def lease(self, ttl: int, *, id: int = 0) -> Lease:
+        """Grants a lease for `ttl` seconds. If `id` is 0, the store chooses one."""
+        arguments = to_int(ttl, "ttl"), to_int(id, "id")
+        return self.get_lease(self._run(lambda: integer(lib.strata_lease_grant, self._handle, *arguments)))
+
+    def get_lease(self, id: int) -> Lease:
+        """Returns the object for a lease id, without checking that the lease exists."""
+        return Lease(self, self._run, to_int(id, "id"))
+
+    def leases(self) -> list[Lease]:
+        found = self._run(lambda: owned("strata_lease_list", lib.strata_leases, self._handle))
+        return [self.get_lease(found.ids[i]) for i in range(found.count)]
+
+    # Maintenance
+
+    def revision(self) -> int:
+        """Returns the current revision."""
+        return self._run(lambda: integer(lib.strata_revision, self._handle))
+
+    def stats(self) -> Stats:
+        found = self._run(lambda: owned("strata_stats", lib.strata_get_stats, self._handle))
+        return Stats(*(getattr(found, field.name) for field in dataclasses.fields(Stats)))
+
+    def compact(self, revision: int) -> None:
+        """Discards the history before `revision`."""
+        at = to_int(revision, "revision")
+        self._run(lambda: check(lib.strata_compact(self._handle, at)))
+
+    def snapshot(self, path: Path) -> None:
+        """Writes a backup in the format of `etcdctl snapshot save`."""
+        name = c_string(path, "path")
+        interruptibly(lambda: check(lib.strata_snapshot(self._handle, name)))
+
+    def shrink(self) -> None:
+        """Returns the free space in the database file to the file system."""
+        interruptibly(lambda: check(lib.strata_shrink(self._handle)))
+
+    def refresh(self) -> None:
+        """Moves a store that was opened with read_only=True to the writer's latest revision."""
+        self._run(lambda: check(lib.strata_refresh(self._handle)))

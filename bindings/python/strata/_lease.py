@@ -1,0 +1,85 @@
+"""Leases."""
+import threading
+import time
+from types import TracebackType
+from typing import Self
+
+from . import errors
+from ._blocking import Runner
+from ._native import Resource, check, from_c_bytes, integer, lib, owned
+from ._results import LeaseInfo
+
+_RENEWALS_PER_TTL = 3
+_RETRY_SECONDS = 0.2
+
+
+class Lease:
+    """Keys that are put with a lease are deleted when it expires or is revoked.
+
+    In a `with` block a thread keeps the lease alive, and leaving the block revokes it.
+    """
+
+    def __init__(self, store: Resource, run: Runner, id: int) -> None:
+        self.id = id
+        self._store = store
+        self._run = run
+        self._ended = False
+        self._safe_until: float | None = None  # monotonic; None until the first renewal
+        self._stop_renewing = threading.Event()
+
+    def __index__(self) -> int:
+        return self.id
+
+    def __repr__(self) -> str:
+        return f"<strata.Lease {self.id:x}>"
+
+    @property
+    def lost(self) -> bool:
+        """Whether it has ended, or may have because the last renewal is older than the TTL."""
+        return self._ended or (self._safe_until is not None and time.monotonic() >= self._safe_until)
+
+    def keep_alive(self) -> int:
+        """Resets the TTL and returns it, in seconds. Raises NotFoundError if the lease has ended."""
+        sent = time.monotonic()
+        try:
+            ttl = self._run(lambda: integer(lib.strata_lease_keep_alive, self._store._handle, self.id))
+        except errors.NotFoundError:
+            self._ended = True
+            raise
+        self._safe_until = sent + ttl
+        return ttl
+
+    def revoke(self) -> None:
+        """Ends the lease and deletes its keys."""
+        self._stop_renewing.set()
+        self._run(lambda: check(lib.strata_lease_revoke(self._store._handle, self.id)))
+        self._ended = True
+
+    def info(self) -> LeaseInfo:
+        c = self._run(lambda: owned("strata_lease_info", lib.strata_lease_get, self._store._handle, self.id))
+        return LeaseInfo(c.ttl_seconds, c.remaining_ms / 1000, [from_c_bytes(c.keys[i]) for i in range(c.key_count)])
+
+    def __enter__(self) -> Self:
+        threading.Thread(target=self._renew, args=(self.keep_alive(),), name="strata-lease", daemon=True).start()
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, exception: BaseException | None,
+                 traceback: TracebackType | None) -> None:
+        try:
+            self.revoke()
+        except (errors.NotFoundError, errors.ClosedError, errors.ForkedError):
+            pass
+        except errors.Error:
+            # The lease will expire, so this error must not hide the block's own.
+            if exception is None:
+                raise
+
+    def _renew(self, ttl: int) -> None:
+        delay = ttl / _RENEWALS_PER_TTL
+        while not self._stop_renewing.wait(min(delay, threading.TIMEOUT_MAX)):
+            try:
+                delay = self.keep_alive() / _RENEWALS_PER_TTL
+            except (errors.NotFoundError, errors.ClosedError):
+                return
+            except errors.Error:
+                delay = _RETRY_SECONDS

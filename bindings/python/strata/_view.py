@@ -1,0 +1,59 @@
+"""The reads that a store and a view have in common, and views."""
+import abc
+from typing import Any, cast
+
+from ._blocking import Runner
+from ._iterators import Iterator
+from ._keys import Scan
+from ._native import Bytes, Resource, c_bytes, integer, lib, owned
+from ._operations import Operation, Range, SortField, to_flags
+from ._results import RangeResult, Record, Response, to_record, to_response
+
+
+class Reader(Resource, abc.ABC):
+    """A range is the keys that start with `prefix` and are in [begin, end). Revision 0 is the current one."""
+
+    def __init__(self, handle: Any, run: Runner, execute: Any, new_iterator: Any) -> None:
+        super().__init__(handle)
+        self._run = run
+        self._c_execute = execute
+        self._c_new_iterator = new_iterator
+
+    @abc.abstractmethod
+    def get(self, key: Bytes) -> Record | None:
+        """Returns the key's record, or None if it does not exist."""
+
+    def __contains__(self, key: Bytes) -> bool:
+        return self.get(key) is not None
+
+    def range(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
+              revision: int = 0, limit: int = 0, reverse: bool = False, sort_by: SortField = "key",
+              keys_only: bool = False, count_only: bool = False) -> RangeResult:
+        """Reads a range into memory. For a large range, use iterator()."""
+        return cast(RangeResult, self._execute(Range(
+            prefix=prefix, begin=begin, end=end, revision=revision, limit=limit, reverse=reverse, sort_by=sort_by,
+            keys_only=keys_only, count_only=count_only)))
+
+    def iterator(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
+                 revision: int = 0, reverse: bool = False, keys_only: bool = False) -> Iterator:
+        """Iterates over a range at one revision. Later writes are not visible."""
+        scan = Scan(prefix, begin, end, revision, to_flags(keys_only=keys_only))
+        handle = self._run(lambda: owned("strata_iterator", self._c_new_iterator, self._handle, scan.pointer))
+        return Iterator(handle, self, self._run, reverse)
+
+    def _execute(self, operation: Operation) -> Response:
+        return to_response(self._run(
+            lambda: owned("strata_result", self._c_execute, self._handle, operation._to_c())))
+
+
+class View(Reader):
+    """The store at one revision. In an embedded store it stays readable after a compaction."""
+
+    def __init__(self, handle: Any, store: Reader) -> None:
+        super().__init__(handle, store._run, lib.strata_view_range, lib.strata_view_iterator)
+        self._store = store  # the collector would close it
+        self.revision = integer(lib.strata_view_revision, handle)
+
+    def get(self, key: Bytes) -> Record | None:
+        name = c_bytes(key, "key")
+        return to_record(self._run(lambda: owned("strata_result", lib.strata_view_get, self._handle, name)))

@@ -1,0 +1,382 @@
+#ifndef STRATA_INCLUDE_STRATA_C_H_
+#define STRATA_INCLUDE_STRATA_C_H_
+
+#include <stddef.h>
+#include <stdint.h>
+
+// The C API (C99), for the embedded store and for clusters. docs/c.md is the
+// manual. Each call has the semantics of its counterpart in <strata/db.h>.
+//
+// Errors. A function returns NULL on success and an error otherwise. After an
+// error its outputs are NULL or 0. A NULL, freed or mistyped handle is
+// STRATA_INVALID_ARGUMENT.
+//
+// Memory. Inputs are borrowed for the duration of the call. Pass each error,
+// result and handle to strata_free, in any order. A result stays valid until
+// then, even after its store is closed.
+//
+// Threads. Any thread may use or free any handle at any time.
+//
+// fork(). In the child, every call on an inherited handle returns
+// STRATA_FORKED, and strata_free ignores it. The parent is not affected. The
+// child may open other stores and connections.
+//
+// Compatibility. Zero-initialize input structs: later versions will give the
+// `reserved` fields a meaning, and until then they must be 0.
+
+// A string literal as strata_bytes. C only.
+#define STRATA_LITERAL(text) ((strata_bytes){"" text, sizeof(text) - 1})
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+typedef struct strata_db strata_db;
+typedef struct strata_view strata_view;
+typedef struct strata_iterator strata_iterator;
+typedef struct strata_changes strata_changes;
+typedef struct strata_watch strata_watch;
+typedef struct strata_batch strata_batch;
+typedef struct strata_loader strata_loader;
+
+// Any bytes, without a terminating NUL. `data` may be NULL if `size` is 0.
+typedef struct strata_bytes {
+  const char* data;
+  size_t size;
+} strata_bytes;
+
+// Codes below 100 are gRPC's, as in <strata/status.h>.
+enum {
+  STRATA_CANCELED = 1,
+  STRATA_UNKNOWN = 2,
+  STRATA_INVALID_ARGUMENT = 3,
+  STRATA_DEADLINE_EXCEEDED = 4,
+  STRATA_NOT_FOUND = 5,
+  STRATA_ALREADY_EXISTS = 6,
+  STRATA_PERMISSION_DENIED = 7,
+  STRATA_RESOURCE_EXHAUSTED = 8,
+  STRATA_FAILED_PRECONDITION = 9,
+  STRATA_ABORTED = 10,
+  STRATA_OUT_OF_RANGE = 11,
+  STRATA_UNIMPLEMENTED = 12,
+  STRATA_INTERNAL = 13,
+  STRATA_UNAVAILABLE = 14,
+  STRATA_DATA_LOSS = 15,
+  STRATA_UNAUTHENTICATED = 16,
+  STRATA_CLOSED = 100,     // the store has been closed
+  STRATA_FORKED = 101,     // the handle belongs to the parent process
+  STRATA_COMPACTED = 102,  // the revision is no longer readable
+  STRATA_NO_MEMORY = 103
+};
+
+typedef struct strata_error {
+  int code;
+  const char* message;
+} strata_error;
+
+// Flags. A flag that does not apply to a call is STRATA_INVALID_ARGUMENT.
+enum {
+  STRATA_PREFIX = 0x1,         // `key` is a prefix; `end` must be empty
+  STRATA_PREVIOUS = 0x2,       // also return the previous records
+  STRATA_KEYS_ONLY = 0x4,      // range, iterator: leave values empty
+  STRATA_COUNT_ONLY = 0x8,     // range: return only `count`
+  STRATA_DESCENDING = 0x10,    // range: reverse the order
+  STRATA_IGNORE_VALUE = 0x20,  // put: keep the key's value
+  STRATA_IGNORE_LEASE = 0x40,  // put: keep the key's lease
+  STRATA_NO_PUTS = 0x80,       // watch: omit puts
+  STRATA_NO_DELETES = 0x100,   // watch: omit deletes
+  STRATA_SYNC = 0x200,         // batch: wait for the disk
+  STRATA_NO_SYNC = 0x400       // batch: do not wait for the disk
+};
+
+// A key at one revision, or a change to it.
+typedef struct strata_record {
+  strata_bytes key;
+  strata_bytes value;
+  int64_t create_revision;
+  int64_t mod_revision;
+  int64_t version;
+  int64_t lease;  // 0: none
+  int deleted;    // of a change: the key was deleted at mod_revision
+  // Of a change, with STRATA_PREVIOUS: the record that it replaced, or NULL.
+  const struct strata_record* previous;
+} strata_record;
+
+// Types of operations.
+enum { STRATA_RANGE = 1, STRATA_PUT = 2, STRATA_DELETE = 3, STRATA_TXN = 4 };
+
+typedef struct strata_result {
+  int type;  // of the operation; 0 if the result is not an operation's
+  int64_t revision;
+  // The records that were read, or that a put or delete replaced.
+  const strata_record* records;
+  size_t record_count;
+  int64_t count;  // keys in the range regardless of `limit`, or keys deleted
+  int more;       // `limit` cut the range short
+  int succeeded;  // every compare of the transaction held
+  // One for each operation of the branch that ran. Freed with this result.
+  const struct strata_result* const* responses;
+  size_t response_count;
+} strata_result;
+
+// Returns a static string such as "0.1.0".
+const char* strata_version(void);
+
+// Frees an error, a result or a handle. NULL and freed handles are ignored.
+// Freeing a strata_db closes it, and freeing a strata_watch stops it.
+void strata_free(const void* object);
+
+// --- Opening and closing. `options` is NULL, or a NULL-terminated array of
+// "name=value" strings; docs/c.md lists them. ---
+
+// If the disk fails, writes return an error; the process is not aborted.
+const strata_error* strata_open(const char* directory,
+                                const char* const* options, strata_db** db);
+// `endpoints` is a comma-separated list of URLs. Does not wait for the cluster.
+const strata_error* strata_connect(const char* endpoints,
+                                   const char* const* options, strata_db** db);
+// Calls that are waiting for a cluster or a watch, and all later calls on the
+// store and its views, iterators and watches, return STRATA_CLOSED. May be
+// called again. The handle must still be freed.
+const strata_error* strata_close(strata_db* db);
+
+// --- Single keys. A `revision` of 0 is the current one. ---
+
+// The result has one record, or none if the key does not exist.
+const strata_error* strata_get(strata_db* db, strata_bytes key,
+                               int64_t revision, const strata_result** result);
+const strata_error* strata_put(strata_db* db, strata_bytes key,
+                               strata_bytes value);
+const strata_error* strata_delete(strata_db* db, strata_bytes key);
+
+// Sets `*value` and returns nonzero, or returns 0 to leave the key unchanged.
+// `current` is NULL if the key does not exist. The bytes of `*value` are copied
+// after the function returns, so they must not be on its stack.
+typedef int (*strata_edit)(void* context, const strata_bytes* current,
+                           strata_bytes* value);
+// Read-modify-write. Calls `edit` again if another writer changed the key.
+const strata_error* strata_update(strata_db* db, strata_bytes key,
+                                  strata_edit edit, void* context);
+
+// --- Operations and transactions. `key` and `end` select [key, end). An empty
+// `end` selects only `key`, and "\0" selects every key from `key` on. ---
+
+// Fields of a record, to compare or to sort by.
+enum {
+  STRATA_KEY = 0,  // sorting only
+  STRATA_VERSION = 1,
+  STRATA_CREATE_REVISION = 2,
+  STRATA_MOD_REVISION = 3,
+  STRATA_VALUE = 4,
+  STRATA_LEASE = 5  // comparing only
+};
+enum {
+  STRATA_EQUAL = 0,
+  STRATA_GREATER = 1,
+  STRATA_LESS = 2,
+  STRATA_NOT_EQUAL = 3
+};
+
+typedef struct strata_compare {
+  strata_bytes key;
+  strata_bytes end;
+  unsigned flags;  // STRATA_PREFIX
+  int field;
+  int relation;
+  int64_t number;      // the operand, unless `field` is STRATA_VALUE
+  strata_bytes value;  // the operand of STRATA_VALUE
+} strata_compare;
+
+typedef struct strata_op {
+  int type;
+  unsigned flags;
+  strata_bytes key;
+  strata_bytes end;
+  // STRATA_PUT
+  strata_bytes value;
+  int64_t lease;
+  // STRATA_RANGE. 0 means the current revision, no limit, and no bound.
+  int64_t revision;
+  int64_t limit;
+  int sort_by;
+  int64_t min_mod_revision;
+  int64_t max_mod_revision;
+  int64_t min_create_revision;
+  int64_t max_create_revision;
+  // STRATA_TXN: runs `success` if every compare holds, and otherwise `failure`.
+  const strata_compare* compares;
+  size_t compare_count;
+  const struct strata_op* success;
+  size_t success_count;
+  const struct strata_op* failure;
+  size_t failure_count;
+  int64_t reserved[4];
+} strata_op;
+
+// Runs one operation atomically. `result` may be NULL.
+const strata_error* strata_execute(strata_db* db, const strata_op* op,
+                                   const strata_result** result);
+
+// --- Batches. A batch copies its arguments, and belongs to no store. ---
+
+const strata_error* strata_batch_new(strata_batch** batch);
+const strata_error* strata_batch_put(strata_batch* batch, strata_bytes key,
+                                     strata_bytes value, int64_t lease);
+// `flags`: STRATA_PREFIX.
+const strata_error* strata_batch_delete(strata_batch* batch, strata_bytes key,
+                                        strata_bytes end, unsigned flags);
+const strata_error* strata_batch_clear(strata_batch* batch);
+// Applies the batch in one revision. `flags`: STRATA_SYNC or STRATA_NO_SYNC, to
+// override the option `durability`. `revision` may be NULL.
+const strata_error* strata_write(strata_db* db, strata_batch* batch,
+                                 unsigned flags, int64_t* revision);
+
+// --- Bulk loads, as in <strata/bulk_loader.h>: many batches, and one wait for
+// the disk. A load is not atomic. ---
+
+// The limits of each batch; 0 is the default.
+const strata_error* strata_loader_new(strata_db* db, uint64_t batch_puts,
+                                      uint64_t batch_bytes,
+                                      strata_loader** loader);
+const strata_error* strata_loader_put(strata_loader* loader, strata_bytes key,
+                                      strata_bytes value);
+// Writes the rest and makes the load durable. `revision` may be NULL.
+const strata_error* strata_loader_finish(strata_loader* loader,
+                                         int64_t* revision);
+// How many puts are known to be in the store.
+const strata_error* strata_loader_written(strata_loader* loader,
+                                          uint64_t* puts);
+
+// --- Views: several reads at one revision. ---
+
+const strata_error* strata_view_new(strata_db* db, int64_t revision,
+                                    strata_view** view);
+const strata_error* strata_view_revision(strata_view* view, int64_t* revision);
+const strata_error* strata_view_get(strata_view* view, strata_bytes key,
+                                    const strata_result** result);
+// `op` must be a STRATA_RANGE.
+const strata_error* strata_view_range(strata_view* view, const strata_op* op,
+                                      const strata_result** result);
+
+// --- Iterators ---
+
+// Selects the keys that start with `prefix` and are in [begin, end). An empty
+// field is no restriction, and a NULL strata_scan selects all keys.
+typedef struct strata_scan {
+  strata_bytes prefix;
+  strata_bytes begin;
+  strata_bytes end;
+  int64_t revision;  // to read at, or the last one of strata_changes_new
+  unsigned flags;    // STRATA_KEYS_ONLY, or STRATA_PREVIOUS for changes
+  int64_t reserved[4];
+} strata_scan;
+
+const strata_error* strata_iterator_new(strata_db* db, const strata_scan* scan,
+                                        strata_iterator** iterator);
+const strata_error* strata_view_iterator(strata_view* view,
+                                         const strata_scan* scan,
+                                         strata_iterator** iterator);
+const strata_error* strata_iterator_revision(strata_iterator* iterator,
+                                             int64_t* revision);
+// Positions the iterator at the first key >= `key`.
+const strata_error* strata_iterator_seek(strata_iterator* iterator,
+                                         strata_bytes key);
+// Positions it at the last key <= `key`.
+const strata_error* strata_iterator_seek_for_prev(strata_iterator* iterator,
+                                                  strata_bytes key);
+// Returns the iterator to its initial state, in which _next starts at the first
+// key and _prev at the last.
+const strata_error* strata_iterator_rewind(strata_iterator* iterator);
+// These return up to `limit` records, starting at the current position, and
+// move past them. They stop early after about 1 MiB, so only a result without
+// records marks the end.
+const strata_error* strata_iterator_next(strata_iterator* iterator,
+                                         size_t limit,
+                                         const strata_result** result);
+const strata_error* strata_iterator_prev(strata_iterator* iterator,
+                                         size_t limit,
+                                         const strata_result** result);
+
+// --- History and watches ---
+
+// Returns the changes of `key` up to `revision`, newest first. A `limit` of 0
+// returns all.
+const strata_error* strata_history(strata_db* db, strata_bytes key,
+                                   int64_t revision, int64_t limit,
+                                   const strata_result** result);
+
+// Reads the past changes after revision `after`, oldest first.
+const strata_error* strata_changes_new(strata_db* db, const strata_scan* scan,
+                                       int64_t after, strata_changes** changes);
+// The last revision that is read.
+const strata_error* strata_changes_until(strata_changes* changes,
+                                         int64_t* revision);
+// Works like strata_iterator_next.
+const strata_error* strata_changes_next(strata_changes* changes, size_t limit,
+                                        const strata_result** result);
+
+// Watches from revision `start`, or from now on if that is 0. `flags`:
+// STRATA_PREFIX, STRATA_PREVIOUS, STRATA_NO_PUTS, STRATA_NO_DELETES.
+const strata_error* strata_watch_new(strata_db* db, strata_bytes key,
+                                     strata_bytes end, int64_t start,
+                                     unsigned flags, strata_watch** watch);
+// Waits for the changes of one or more whole revisions. On timeout, succeeds
+// and sets `*result` to NULL. A negative timeout waits without limit. Returns
+// STRATA_FAILED_PRECONDITION if another thread is in this call.
+const strata_error* strata_watch_next(strata_watch* watch, int64_t timeout_ms,
+                                      const strata_result** result);
+// Makes a waiting strata_watch_next, and later ones, return STRATA_CANCELED.
+const strata_error* strata_watch_stop(strata_watch* watch);
+
+// --- Leases ---
+
+typedef struct strata_lease_info {
+  int64_t ttl_seconds;  // as granted
+  int64_t remaining_ms;
+  const strata_bytes* keys;
+  size_t key_count;
+} strata_lease_info;
+
+typedef struct strata_lease_list {
+  const int64_t* ids;
+  size_t count;
+} strata_lease_list;
+
+// If `requested_id` is 0, the store chooses the id.
+const strata_error* strata_lease_grant(strata_db* db, int64_t ttl_seconds,
+                                       int64_t requested_id, int64_t* id);
+// Resets the TTL. `ttl_seconds` may be NULL.
+const strata_error* strata_lease_keep_alive(strata_db* db, int64_t id,
+                                            int64_t* ttl_seconds);
+const strata_error* strata_lease_revoke(strata_db* db, int64_t id);
+const strata_error* strata_lease_get(strata_db* db, int64_t id,
+                                     const strata_lease_info** info);
+const strata_error* strata_leases(strata_db* db,
+                                  const strata_lease_list** list);
+
+// --- Maintenance ---
+
+// The fields of strata::DbStats.
+typedef struct strata_stats {
+  int64_t revision;
+  int64_t oldest_revision;
+  int64_t keys;
+  int64_t leases;
+  uint64_t file_bytes;
+  uint64_t live_bytes;
+  uint64_t unflushed_bytes;
+} strata_stats;
+
+const strata_error* strata_get_stats(strata_db* db, const strata_stats** stats);
+const strata_error* strata_revision(strata_db* db, int64_t* revision);
+const strata_error* strata_compact(strata_db* db, int64_t revision);
+const strata_error* strata_snapshot(strata_db* db, const char* path);
+const strata_error* strata_shrink(strata_db* db);
+// Moves a store that was opened with read_only=true to the latest revision.
+const strata_error* strata_refresh(strata_db* db);
+
+#ifdef __cplusplus
+}  // extern "C"
+#endif
+
+#endif  // STRATA_INCLUDE_STRATA_C_H_

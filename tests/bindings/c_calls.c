@@ -1,0 +1,304 @@
+// The C API, used correctly. The Python tests cover the same functions on a
+// cluster.
+#include <string.h>
+#include <unistd.h>
+
+#include "tests/bindings/c_check.h"
+
+static const strata_bytes kNone = {NULL, 0};
+
+// Revisions 2 to 4.
+static void put_three(strata_db* db) {
+  OK(strata_put(db, B("a"), B("3")));
+  OK(strata_put(db, B("b1"), B("2")));
+  OK(strata_put(db, B("b2"), B("1")));
+}
+
+static void single_keys(strata_db* db) {
+  const strata_result* r;
+  OK(strata_put(db, B("k\0y"), kNone));
+  OK(strata_put(db, B("k\0y"), B("v\0w")));
+  OK(strata_get(db, B("k\0y"), 0, &r));
+  EXPECT(r->record_count == 1 && r->records->key.size == 3);
+  EXPECT(memcmp(r->records->value.data, "v\0w", 3) == 0);
+  EXPECT(r->records->create_revision == 2 && r->records->mod_revision == 3);
+  EXPECT(r->records->version == 2 && r->records->lease == 0);
+  strata_free(r);
+  OK(strata_delete(db, B("k\0y")));
+  OK(strata_get(db, B("k\0y"), 0, &r));
+  RECORDS("", r);
+  OK(strata_get(db, B("k\0y"), 2, &r));
+  EXPECT(r->records->value.data != NULL);
+  RECORDS("k= ", r);
+  FAILS(STRATA_OUT_OF_RANGE, strata_get(db, B("k"), 99, &r));
+  EXPECT(r == NULL);
+}
+
+// On its first call with a value, it changes the key behind the caller's back.
+static int edit_with_conflict(void* db, const strata_bytes* current,
+                              strata_bytes* value) {
+  if (current == NULL) {
+    *value = B("new");
+    return 1;
+  }
+  if (current->size == 3) OK(strata_put(db, B("k"), B("other")));
+  *value = current->size == 3 ? B("lost") : B("retried");
+  return current->size != 7;
+}
+
+static void update(strata_db* db) {
+  const strata_result* r;
+  for (int i = 0; i < 3; ++i) {
+    OK(strata_update(db, B("k"), edit_with_conflict, db));
+  }
+  OK(strata_history(db, B("k"), 0, 0, &r));
+  RECORDS("k=retried k=other k=new ", r);
+  OK(strata_history(db, B("k"), 3, 1, &r));
+  RECORDS("k=other ", r);
+}
+
+static void ranges(strata_db* db) {
+  const strata_result* r;
+  put_three(db);
+  strata_op op = {.type = STRATA_RANGE, .flags = STRATA_PREFIX, .limit = 2};
+  OK(strata_execute(db, &op, &r));
+  EXPECT(r->type == STRATA_RANGE && r->revision == 4);
+  EXPECT(r->count == 3 && r->more);
+  RECORDS("a=3 b1=2 ", r);
+  op.sort_by = STRATA_VALUE;
+  OK(strata_execute(db, &op, &r));
+  RECORDS("b2=1 b1=2 ", r);
+  op = (strata_op){.type = STRATA_RANGE,
+                   .flags = STRATA_DESCENDING | STRATA_KEYS_ONLY,
+                   .key = B("b"),
+                   .end = B("\0")};
+  OK(strata_execute(db, &op, &r));
+  RECORDS("b2= b1= ", r);
+  op = (strata_op){.type = STRATA_DELETE,
+                   .flags = STRATA_PREFIX | STRATA_PREVIOUS,
+                   .key = B("b")};
+  OK(strata_execute(db, &op, &r));
+  EXPECT(r->count == 2 && r->revision == 5);
+  RECORDS("b1=2 b2=1 ", r);
+}
+
+static void transactions(strata_db* db) {
+  const strata_result* r;
+  put_three(db);
+  const strata_compare young = {.key = B("b"),
+                                .flags = STRATA_PREFIX,
+                                .field = STRATA_MOD_REVISION,
+                                .relation = STRATA_LESS,
+                                .number = 5};
+  const strata_op put = {.type = STRATA_PUT, .key = B("b1"), .value = B("x")};
+  const strata_op get = {.type = STRATA_RANGE, .key = B("b1")};
+  const strata_op nested = {
+      .type = STRATA_TXN, .success = &get, .success_count = 1};
+  const strata_op txn = {.type = STRATA_TXN,
+                         .compares = &young,
+                         .compare_count = 1,
+                         .success = &put,
+                         .success_count = 1,
+                         .failure = &nested,
+                         .failure_count = 1};
+  OK(strata_execute(db, &txn, &r));
+  EXPECT(r->succeeded && r->revision == 5 && r->response_count == 1);
+  EXPECT(r->responses[0]->type == STRATA_PUT);
+  strata_free(r);
+  OK(strata_execute(db, &txn, &r));
+  EXPECT(!r->succeeded && r->responses[0]->type == STRATA_TXN);
+  RECORDS("b1=x ", r->responses[0]->responses[0]);  // this free is ignored
+  strata_free(r);
+}
+
+static void batches(strata_db* db) {
+  const strata_result* r;
+  strata_batch* batch;
+  int64_t revision;
+  char value[] = "new";
+  put_three(db);
+  OK(strata_batch_new(&batch));
+  OK(strata_batch_delete(batch, B("a"), kNone, 0));
+  OK(strata_batch_clear(batch));
+  OK(strata_batch_delete(batch, B("b"), kNone, STRATA_PREFIX));
+  OK(strata_batch_put(batch, B("c"), (strata_bytes){value, 3}, 0));
+  value[0] = 'X';
+  OK(strata_write(db, batch, STRATA_SYNC, &revision));
+  EXPECT(revision == 5);
+  OK(strata_write(db, batch, STRATA_NO_SYNC, NULL));
+  strata_free(batch);
+  const strata_op all = {.type = STRATA_RANGE, .flags = STRATA_PREFIX};
+  OK(strata_execute(db, &all, &r));
+  RECORDS("a=3 c=new ", r);
+}
+
+static void bulk_load(strata_db* db) {
+  strata_loader* loader;
+  uint64_t written;
+  int64_t revision;
+  OK(strata_loader_new(db, 2, 0, &loader));
+  for (char key = 'a'; key < 'f'; ++key) {
+    OK(strata_loader_put(loader, (strata_bytes){&key, 1}, B("v")));
+  }
+  OK(strata_loader_written(loader, &written));
+  OK(strata_loader_finish(loader, &revision));
+  EXPECT(written == 4 && revision == 4);
+  FAILS(STRATA_FAILED_PRECONDITION, strata_loader_finish(loader, NULL));
+  strata_free(db);
+  FAILS(STRATA_CLOSED, strata_loader_put(loader, B("k"), B("v")));
+  strata_free(loader);
+  INVALID(strata_loader_put(loader, B("k"), B("v")));
+}
+
+static void iterators(strata_db* db) {
+  const strata_result* r;
+  strata_iterator* it;
+  int64_t revision;
+  put_three(db);
+  OK(strata_iterator_new(db, NULL, &it));
+  OK(strata_put(db, B("later"), B("")));
+  OK(strata_iterator_revision(it, &revision));
+  EXPECT(revision == 4);
+  OK(strata_iterator_next(it, 2, &r));
+  RECORDS("a=3 b1=2 ", r);
+  OK(strata_iterator_prev(it, 9, &r));
+  RECORDS("b2=1 b1=2 a=3 ", r);
+  OK(strata_iterator_next(it, 9, &r));
+  RECORDS("", r);
+  OK(strata_iterator_seek(it, B("b")));
+  OK(strata_iterator_next(it, 1, &r));
+  RECORDS("b1=2 ", r);
+  OK(strata_iterator_seek_for_prev(it, B("b")));
+  OK(strata_iterator_next(it, 1, &r));
+  RECORDS("a=3 ", r);
+  OK(strata_iterator_rewind(it));
+  OK(strata_iterator_prev(it, 1, &r));
+  RECORDS("b2=1 ", r);
+  strata_free(it);
+}
+
+static void pages_are_bounded(strata_db* db) {
+  static char large[600 << 10];
+  const strata_result* r;
+  strata_iterator* it;
+  for (char key = 'a'; key < 'd'; ++key) {
+    OK(strata_put(db, (strata_bytes){&key, 1},
+                  (strata_bytes){large, sizeof large}));
+  }
+  OK(strata_iterator_new(db, NULL, &it));
+  OK(strata_iterator_next(it, SIZE_MAX, &r));
+  RECORDS("a= b= ", r);
+  OK(strata_iterator_next(it, SIZE_MAX, &r));
+  RECORDS("c= ", r);
+  strata_free(it);
+}
+
+static void views(strata_db* db) {
+  const strata_result* r;
+  strata_view* view;
+  strata_iterator* it;
+  int64_t revision;
+  put_three(db);
+  OK(strata_view_new(db, 3, &view));
+  OK(strata_put(db, B("a"), B("later")));
+  OK(strata_compact(db, 5));
+  FAILS(STRATA_COMPACTED, strata_get(db, B("a"), 3, &r));
+  OK(strata_view_revision(view, &revision));
+  EXPECT(revision == 3);
+  OK(strata_view_get(view, B("a"), &r));
+  RECORDS("a=3 ", r);
+  const strata_op all = {.type = STRATA_RANGE, .flags = STRATA_PREFIX};
+  OK(strata_view_range(view, &all, &r));
+  RECORDS("a=3 b1=2 ", r);
+  const strata_scan scan = {.prefix = B("b"), .flags = STRATA_KEYS_ONLY};
+  OK(strata_view_iterator(view, &scan, &it));
+  strata_free(view);
+  OK(strata_iterator_next(it, 9, &r));
+  RECORDS("b1= ", r);
+  strata_free(it);
+}
+
+static void changes_and_watches(strata_db* db) {
+  const strata_result* r;
+  strata_changes* changes;
+  strata_watch* watch;
+  int64_t until;
+  put_three(db);
+  OK(strata_watch_new(db, B("b"), kNone, 0, STRATA_PREFIX, &watch));
+  OK(strata_watch_next(watch, 1, &r));
+  EXPECT(r == NULL);
+  OK(strata_delete(db, B("b1")));
+  OK(strata_watch_next(watch, -1, &r));
+  EXPECT(r->revision == 5 && r->records->previous == NULL);
+  RECORDS("b1- ", r);
+  OK(strata_watch_stop(watch));
+  FAILS(STRATA_CANCELED, strata_watch_next(watch, INT64_MAX, &r));
+  strata_free(watch);
+
+  const strata_scan scan = {.begin = B("b"), .flags = STRATA_PREVIOUS};
+  OK(strata_changes_new(db, &scan, 3, &changes));
+  OK(strata_changes_until(changes, &until));
+  OK(strata_changes_next(changes, 9, &r));
+  EXPECT(until == 5 && r->records[1].previous->mod_revision == 3);
+  RECORDS("b2=1 b1- ", r);
+  OK(strata_changes_next(changes, 9, &r));
+  RECORDS("", r);
+  strata_free(changes);
+}
+
+static void leases(strata_db* db) {
+  const strata_lease_info* info;
+  const strata_lease_list* list;
+  int64_t id, ttl;
+  OK(strata_lease_grant(db, 600, 7, &id));
+  const strata_op put = {.type = STRATA_PUT, .key = B("k"), .lease = id};
+  OK(strata_execute(db, &put, NULL));
+  OK(strata_lease_keep_alive(db, id, &ttl));
+  OK(strata_lease_keep_alive(db, id, NULL));
+  OK(strata_lease_get(db, id, &info));
+  EXPECT(ttl == 600 && info->ttl_seconds == 600 && info->remaining_ms > 1000);
+  EXPECT(info->key_count == 1 && info->keys->data[0] == 'k');
+  strata_free(info);
+  OK(strata_leases(db, &list));
+  EXPECT(list->count == 1 && list->ids[0] == 7);
+  strata_free(list);
+  OK(strata_lease_revoke(db, id));
+  FAILS(STRATA_NOT_FOUND, strata_lease_get(db, id, &info));
+}
+
+static void maintenance(strata_db* db) {
+  const char* const read_only[] = {"read_only=true", NULL};
+  const strata_stats* stats;
+  strata_db* reader;
+  int64_t revision;
+  OK(strata_open(test_path("db"), read_only, &reader));
+  put_three(db);
+  OK(strata_refresh(reader));
+  OK(strata_revision(reader, &revision));
+  EXPECT(revision == 4);
+  strata_free(reader);
+  OK(strata_compact(db, 3));
+  OK(strata_shrink(db));
+  OK(strata_snapshot(db, test_path("backup")));
+  EXPECT(access(test_path("backup"), R_OK) == 0);
+  OK(strata_get_stats(db, &stats));
+  EXPECT(stats->revision == 4 && stats->oldest_revision == 3);
+  EXPECT(stats->keys == 3 && stats->leases == 0 && stats->file_bytes > 0);
+  strata_free(stats);
+  EXPECT(strchr(strata_version(), '.') != NULL);
+}
+
+void run_call_tests(void) {
+  RUN(single_keys);
+  RUN(update);
+  RUN(ranges);
+  RUN(transactions);
+  RUN(batches);
+  RUN(bulk_load);
+  RUN(iterators);
+  RUN(pages_are_bounded);
+  RUN(views);
+  RUN(changes_and_watches);
+  RUN(leases);
+  RUN(maintenance);
+}

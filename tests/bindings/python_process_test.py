@@ -1,0 +1,143 @@
+"""The Python module and its process: signals, the GIL, fork(), exit, and other libraries."""
+import re
+import signal
+import subprocess
+import sys
+import textwrap
+
+import stores  # sets sys.path
+
+import server
+from strata._native import lib
+
+LIBRARY = f"{stores.PACKAGE_PATH}/strata/libstrata-c.so.1"
+
+# `interrupt(call)` sends SIGINT from another thread, which can run only if the call has released the GIL.
+PRELUDE = f"""
+import os, signal, sys, threading
+sys.path.insert(0, {stores.PACKAGE_PATH!r})
+signal.signal(signal.SIGINT, signal.default_int_handler)
+
+def interrupt(call):
+    try:
+        threading.Timer(0.2, os.kill, (os.getpid(), signal.SIGINT)).start()
+        call()
+    except KeyboardInterrupt:
+        return
+    raise AssertionError("not interrupted")
+"""
+
+
+class ProcessTest(stores.Case):
+
+    def run_script(self, script, *arguments):
+        """It must exit cleanly, and print no warning."""
+        done = subprocess.run([sys.executable, "-B", "-c", PRELUDE + textwrap.dedent(script), *arguments],
+                              cwd=self.folder, capture_output=True, text=True, timeout=stores.PATIENCE)
+        self.assertEqual((0, ""), (done.returncode, done.stderr))
+
+    def test_ctrl_c_interrupts_a_watch_which_stays_usable(self):
+        self.run_script("""
+            import strata
+            with strata.open("db") as db, db.watch(b"k") as watch:
+                interrupt(lambda: next(watch))
+                db.put(b"k", b"v")
+                assert next(watch).value == b"v"
+            """)
+
+    def test_ctrl_c_interrupts_calls_to_an_unreachable_cluster(self):
+        """The last call is still waiting when the interpreter exits."""
+        self.run_script("""
+            import strata
+            endpoint = f"unix://{os.getcwd()}/none"
+            with strata.connect(endpoint, call_timeout=0) as db:
+                for call in (lambda: db.get(b"k"), lambda: db.put(b"k", b""), lambda: db.watch(b"k"), db.iterator,
+                             lambda: db.lease(5), lambda: db.write(strata.Batch().delete(b"k"))):
+                    interrupt(call)
+            interrupt(strata.connect(endpoint, call_timeout=0).stats)
+            """)
+
+    def test_an_interrupted_iterator_skips_nothing(self):
+        with server.Server(stores.STRATAD) as one:
+            try:
+                self.run_script("""
+                    import strata
+                    db = strata.connect(sys.argv[1], call_timeout=0)
+                    db.put(b"k", b"v")
+                    iterator = db.iterator()
+                    os.kill(int(sys.argv[2]), signal.SIGSTOP)
+                    os.system(f"until grep -q stopped /proc/{sys.argv[2]}/status; do sleep 0.01; done")
+                    interrupt(lambda: next(iterator))
+                    os.kill(int(sys.argv[2]), signal.SIGCONT)
+                    assert db.get(b"k").value == b"v"
+                    try:
+                        sys.exit(f"it continued with {list(iterator)}")
+                    except strata.AbortedError:
+                        pass
+                    """, one.endpoint, str(one.process.pid))
+            finally:
+                one.process.send_signal(signal.SIGCONT)
+
+    def test_fork(self):
+        self.run_script("""
+            import strata
+            with strata.open("db") as db, db.lease(60) as lease:
+                db.put(b"k", b"v", lease=lease)
+                if os.fork() == 0:
+                    try:
+                        sys.exit(f"the child read {db.get(b'k')}")
+                    except strata.ForkedError:
+                        strata.open("own").put(b"k", b"child")
+                        sys.exit(0)  # leaves both blocks
+                assert os.wait()[1] == 0
+                assert db.get(b"k").value == b"v"
+                db.put(b"k", b"parent")
+            assert strata.open("db").get(b"k").value == b"parent"
+            """)
+
+    def test_exit_with_everything_open(self):
+        self.run_script("""
+            import atexit, strata
+            db = strata.open("db", durability="none")
+            db.lease(60).__enter__()
+            threading.Thread(target=list, args=(db.watch(b"other"),), daemon=True).start()
+            atexit.register(db.snapshot, "backup")
+            db.put(b"k", b"v")
+            """)
+        self.assertTrue((self.folder / "backup").exists())
+        self.run_script("import strata; assert strata.open('db').get(b'k').value == b'v'")
+
+    def test_it_loads_next_to_protobuf_and_other_etcd_messages(self):
+        for modules in ("etcd3, strata", "strata, etcd3"):
+            self.run_script(f"""
+                sys.setdlopenflags(os.RTLD_NOW | os.RTLD_GLOBAL)
+                import {modules}
+                from etcd3.etcdrpc import PutRequest
+                message = PutRequest(key=b"k").SerializeToString()
+                assert "libprotobuf" in open("/proc/self/maps").read()
+                with strata.open("db") as db:
+                    db.put(b"k", message)
+                    assert PutRequest.FromString(db.get(b"k").value).key == b"k"
+                """)
+
+
+class LibraryTest(stores.Case):
+
+    def read(self, *command):
+        return subprocess.run([*command, LIBRARY], check=True, stdout=subprocess.PIPE, text=True).stdout
+
+    def test_it_exports_exactly_the_functions_of_the_header(self):
+        declared = {f"{name}@@STRATA_1" for name in dir(lib) if name.startswith("strata_")}
+        self.assertGreater(len(declared), 40)
+        exported = set(self.read("nm", "--dynamic", "--defined-only", "--extern-only", "--just-symbols").split())
+        self.assertEqual(declared, exported - {"STRATA_1"})
+
+    def test_it_imports_no_cpp_symbol(self):
+        self.assertEqual([], re.findall(r" U (_Z\S+)", self.read("nm", "--dynamic", "--undefined-only")))
+        dynamic = self.read("readelf", "--dynamic")
+        self.assertIn("[libstrata-c.so.1]", dynamic)
+        self.assertNotRegex(dynamic, "protobuf|leveldb|snappy|nghttp2|grpc")
+
+
+if __name__ == "__main__":
+    stores.main()
