@@ -98,8 +98,8 @@ TEST_F(StrataTest, AnotherBackend) {
   const DbOptions options{.backend = BackendKind::kLevelDb};
   const auto refused = Db::Open(directory_, options);
   EXPECT_EQ(refused.status().code(), Code::kFailedPrecondition);
-  EXPECT_NE(refused.ToString().find("member/snap/db is there: the backend is "
-                                    "btree, not leveldb"),
+  EXPECT_NE(refused.ToString().find(
+                "member/snap/db exists: the backend is btree, not leveldb"),
             std::string::npos)
       << refused.ToString();
   const auto converted = engine::ConvertBackend(

@@ -54,17 +54,19 @@ Status CheckBatch(const Batch& batch) {
   for (const Batch::Change& change : batch.changes()) {
     if (change.key.empty()) {
       return InvalidArgumentError(
-          "table " + std::string(TableName(change.table)) + ": an empty key");
+          "table " + std::string(TableName(change.table)) + ": empty key");
     }
     if (change.key.size() > kMaxBackendKeyBytes) {
       return InvalidArgumentError(
-          "table " + std::string(TableName(change.table)) + ": a key of " +
-          std::to_string(change.key.size()) + " bytes");
+          "table " + std::string(TableName(change.table)) +
+          ": key is too large: " + std::to_string(change.key.size()) +
+          " bytes");
     }
     if (change.value.size() > kMaxBackendValueBytes) {
       return InvalidArgumentError(
-          "table " + std::string(TableName(change.table)) + ": a value of " +
-          std::to_string(change.value.size()) + " bytes");
+          "table " + std::string(TableName(change.table)) +
+          ": value is too large: " + std::to_string(change.value.size()) +
+          " bytes");
     }
   }
   return Status::Ok();

@@ -125,7 +125,8 @@ StatusOr<KeyValue> DecodeKeyValue(std::string_view bytes) {
   bool known = true;
   while (known && reader.Next(&field)) known = StoreField(field, &kv);
   if (!known || !reader.ok()) {
-    return DataLossError("a stored value is no KeyValue: " + Printable(bytes));
+    return DataLossError("a stored value is not a valid KeyValue: " +
+                         Printable(bytes));
   }
   return kv;
 }

@@ -8,8 +8,8 @@ StatusOr<Level> Level::Parse(std::string_view text) {
   for (const Level level : {V3_4(), V3_5(), V3_6(), V3_7()}) {
     if (text == level.ToString()) return level;
   }
-  return InvalidArgumentError("no etcd level " + std::string(text) +
-                              ": it is 3.4, 3.5, 3.6 or 3.7");
+  return InvalidArgumentError("invalid etcd level " + std::string(text) +
+                              ": expected 3.4, 3.5, 3.6 or 3.7");
 }
 
 StatusOr<Level> Level::OfClusterVersion(std::string_view version) {
@@ -23,13 +23,14 @@ StatusOr<Level> Level::OfClusterVersion(std::string_view version) {
     parsed.ec = std::errc::invalid_argument;
   }
   if (parsed.ec != std::errc()) {
-    return InvalidArgumentError("no cluster version: " + std::string(version));
+    return InvalidArgumentError("invalid cluster version: " +
+                                std::string(version));
   }
   if (major < 3 || (major == 3 && minor < 4)) return V3_4();
   if (major == 3 && minor <= V3_7().minor_) return Level(minor);
   return FailedPreconditionError("the cluster is at version " +
                                  std::string(version) +
-                                 ", the latest known here is 3.7");
+                                 ", but the latest supported version is 3.7");
 }
 
 std::string Level::ToString() const { return "3." + std::to_string(minor_); }

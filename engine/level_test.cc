@@ -13,9 +13,9 @@ TEST(LevelTest, NamesItself) {
     EXPECT_EQ(level->ClusterVersion(), text + ".0");
     EXPECT_TRUE(level->ServerVersion().starts_with(text + "."));
   }
-  EXPECT_EQ(
-      Level::Parse("3.8").status(),
-      InvalidArgumentError("no etcd level 3.8: it is 3.4, 3.5, 3.6 or 3.7"));
+  EXPECT_EQ(Level::Parse("3.8").status(),
+            InvalidArgumentError(
+                "invalid etcd level 3.8: expected 3.4, 3.5, 3.6 or 3.7"));
   EXPECT_LT(Level::V3_4(), Level::V3_5());
   EXPECT_LT(Level::V3_5(), Level::V3_6());
   EXPECT_LT(Level::V3_6(), Level::V3_7());

@@ -65,7 +65,8 @@ StatusOr<Configuration> LeaveJoint(Configuration next) {
 StatusOr<Configuration> EnterJoint(Configuration next,
                                    const ConfChangeV2& change) {
   if (next.voters.incoming.empty()) {
-    return FailedPreconditionError("raft: no voters to be joined by others");
+    return FailedPreconditionError(
+        "raft: cannot enter a joint configuration without voters");
   }
   next.voters.outgoing = next.voters.incoming;
   next.auto_leave = change.transition != ConfChangeTransition::kJointExplicit;
@@ -108,7 +109,8 @@ StatusOr<Configuration> ChangedBy(const Configuration& now,
   }
   ASSIGN_OR_RETURN(Configuration next, ApplyAll(now, change));
   if (MemberSet::Difference(now.voters.incoming, next.voters.incoming) > 1) {
-    return FailedPreconditionError("raft: more than one voter in one step");
+    return FailedPreconditionError(
+        "raft: more than one voter changed without a joint configuration");
   }
   return next;
 }

@@ -10,7 +10,7 @@ namespace strata::raft {
 Status Raft::HearLeader(Message message) {
   if (is_leader()) {
     return InvalidArgumentError("raft: " + HexId(message.from.value()) +
-                                " also leads in our term");
+                                " is also the leader in this term");
   }
   // A candidate has lost; a follower may have learned its leader.
   if (follower() == nullptr || follower()->leader != message.from) {
@@ -31,7 +31,7 @@ Status Raft::HandleAppend(Message message) {
           message.log_term) {
     return DataLossError("raft: the leader's entry " +
                          std::to_string(message.index.value()) +
-                         " is not the one that was committed here");
+                         " conflicts with a committed local entry");
   }
   if (message.index < log_.committed()) {
     SendAccepted(log_.committed());
@@ -75,9 +75,9 @@ void Raft::SendRefusal(const Message& message) {
 
 Status Raft::HandleHeartbeat(const Message& message) {
   if (message.commit > log_.last_index()) {
-    return DataLossError("raft: the leader knows entries of this log up to " +
+    return DataLossError("raft: the leader's commit index is " +
                          std::to_string(message.commit.value()) +
-                         ", it ends at " +
+                         ", but the local log ends at " +
                          std::to_string(log_.last_index().value()));
   }
   log_.CommitTo(message.commit);

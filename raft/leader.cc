@@ -82,11 +82,11 @@ bool Raft::TakesProposals() const {
 // One that is larger than the whole bound is let through alone.
 Status Raft::AdmitProposal(uint64_t bytes) const {
   if (!TakesProposals()) {
-    return UnavailableError("raft: the leader is handing over");
+    return UnavailableError("raft: leadership transfer in progress");
   }
   const uint64_t before = std::get<Leader>(role_).uncommitted.bytes();
   if (before > 0 && before + bytes > options_.max_uncommitted_bytes) {
-    return ResourceExhaustedError("raft: too much is not yet committed");
+    return ResourceExhaustedError("raft: too many uncommitted entries");
   }
   return Status::Ok();
 }

@@ -105,7 +105,7 @@ Status Log::Merge(std::vector<Entry> entries) {
   if (conflict <= committed_) {
     return DataLossError("raft: the leader's entry " +
                          std::to_string(conflict.value()) +
-                         " is not the one that was committed here");
+                         " conflicts with a committed local entry");
   }
   if (conflict <= last_index()) CutFrom(conflict);
   for (; known < entries.size(); ++known) Append(std::move(entries[known]));

@@ -25,7 +25,7 @@ enum MessageField : uint32_t {
 using wire::Field;
 using wire::Type;
 
-Status NoMessage() { return DataLossError("the bytes are no raftpb.Message"); }
+Status NoMessage() { return DataLossError("invalid raftpb.Message"); }
 
 bool Travels(uint64_t type) {
   return !MessageTypeName(static_cast<MessageType>(type)).empty();

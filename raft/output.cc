@@ -29,7 +29,7 @@ void Output::Clear() {
 
 Status Raft::ReadIndex(ReadId id) {
   if (!local_reads_.Add(id)) {
-    return ResourceExhaustedError("raft: too many reads wait");
+    return ResourceExhaustedError("raft: too many pending reads");
   }
   return Status::Ok();
 }

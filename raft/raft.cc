@@ -110,9 +110,9 @@ Status Raft::CheckMessage(const Message& message) const {
         HexId(message.from.value()) + " " + std::string(what));
   };
   if (message.to != options_.id) return wrong("is for another member");
-  if (message.from == MemberId()) return wrong("is from nobody");
+  if (message.from == MemberId()) return wrong("has no sender");
   if ((message.term == Term()) != TravelsWithoutTerm(message.type)) {
-    return wrong("has a wrong term");
+    return wrong("has an invalid term");
   }
   if (message.type == MessageType::kSnapshot &&
       (!message.snapshot || message.snapshot->metadata.index == LogIndex())) {

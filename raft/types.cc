@@ -57,7 +57,7 @@ using wire::Field;
 using wire::Type;
 
 Status NoSuchMessage(std::string_view name) {
-  return DataLossError("the bytes are no raftpb." + std::string(name));
+  return DataLossError("invalid raftpb." + std::string(name));
 }
 
 void AppendMembers(std::string* out, uint32_t field,

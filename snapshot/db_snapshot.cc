@@ -79,7 +79,7 @@ StatusOr<uint64_t> VerifyDbSnapshotFile(Env* env, const std::string& path) {
                    env->Open(path, OpenMode::kReadOnly));
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   if (size % kSmallestPageBytes != kSha256Bytes) {
-    return DataLossError(path + ": no snapshot with its SHA-256: " +
+    return DataLossError(path + ": not a snapshot with a SHA-256 trailer: " +
                          std::to_string(size) + " bytes");
   }
   const uint64_t database_bytes = size - kSha256Bytes;

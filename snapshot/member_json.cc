@@ -46,7 +46,7 @@ Status ReadMemberFields(const OrderedJson& json, MemberRecord* member) {
       ReadStrings(FindField(json, "peerURLs"), &member->peer_urls) &&
       ReadStrings(FindField(json, "clientURLs"), &member->client_urls) &&
       ReadString(FindField(json, "name"), &member->name);
-  if (!good) return DataLossError("the JSON is no member's");
+  if (!good) return DataLossError("invalid member JSON");
   if (id != nullptr) member->id = MemberId(id->get<uint64_t>());
   if (learner != nullptr) member->is_learner = learner->get<bool>();
   if (voter != nullptr) member->becomes_voter = voter->get<bool>();
@@ -88,7 +88,7 @@ StatusOr<raft::ConfState> DecodeConfStateJson(std::string_view text) {
                     ReadIds(json, "voters_outgoing", &state.voters_outgoing) &&
                     ReadIds(json, "learners_next", &state.learners_next) &&
                     (auto_leave == nullptr || auto_leave->is_boolean());
-  if (!good) return DataLossError("the JSON is no configuration of raft's");
+  if (!good) return DataLossError("invalid raft configuration JSON");
   state.auto_leave = auto_leave != nullptr && auto_leave->get<bool>();
   return state;
 }

@@ -86,7 +86,7 @@ Status DecodeMetadata(std::string_view bytes, RaftSnapshot* snapshot) {
     }
   }
   if (!reader.ok() || snapshot->index == LogIndex(0)) {
-    return DataLossError("the metadata are damaged");
+    return DataLossError("the metadata is damaged");
   }
   return Status::Ok();
 }
@@ -102,7 +102,7 @@ StatusOr<std::string_view> Unwrap(std::string_view file) {
     if (field.number == kWrapped) message = field.bytes;
   }
   if (!reader.ok() || message.empty()) {
-    return DataLossError("the bytes are no snapshot");
+    return DataLossError("invalid snapshot");
   }
   if (crc != crc32c::Value(message)) return DataLossError("crc mismatch");
   return message;
@@ -119,7 +119,7 @@ StatusOr<RaftSnapshot> Decode(std::string_view file) {
     if (field.number == kData) snapshot.data.assign(field.bytes);
     if (field.number == kMetadata) metadata = field.bytes;
   }
-  if (!reader.ok()) return DataLossError("the bytes are no snapshot");
+  if (!reader.ok()) return DataLossError("invalid snapshot");
   RETURN_IF_ERROR(DecodeMetadata(metadata, &snapshot));
   return snapshot;
 }
@@ -159,7 +159,8 @@ StatusOr<std::optional<RaftSnapshot>> LoadNewestSnapFile(
     damaged->push_back(
         {.path = path,
          .error = snapshot.ok()
-                      ? DataLossError(path + ": it is of another entry")
+                      ? DataLossError(path + ": the snapshot's index or term "
+                                             "does not match the file name")
                       : snapshot.status()});
   }
   return std::optional<RaftSnapshot>();

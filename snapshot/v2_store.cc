@@ -215,7 +215,7 @@ StatusOr<Membership> DecodeV2Store(std::string_view json) {
   };
   const OrderedJson store = OrderedJson::parse(json, keep, false);
   const OrderedJson* root = FindField(store, "Root");
-  if (root == nullptr) return DataLossError("the bytes are no v2 store");
+  if (root == nullptr) return DataLossError("invalid v2 store");
   TreeReader reader;
   RETURN_IF_ERROR(reader.Walk(*root, ""));
   return reader.Result();

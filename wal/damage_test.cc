@@ -235,7 +235,7 @@ TEST_F(DamageTest, AMissingSegment) {
   ASSERT_TRUE(env_.Remove(JoinPath(kDirectory, second->first)).ok());
   const Status status = Open(&env_, 0).status();
   EXPECT_EQ(status.code(), Code::kDataLoss);
-  EXPECT_NE(status.message().find("the segment before it is missing"),
+  EXPECT_NE(status.message().find("the preceding segment is missing"),
             std::string::npos)
       << status;
 }
@@ -271,7 +271,7 @@ TEST_F(DamageTest, ForeignFiles) {
     const std::string path = JoinPath(kDirectory, name);
     ASSERT_TRUE(WriteFileAtomically(&env_, path, "x").ok());
     EXPECT_EQ(Open(&env_, 0).status(),
-              DataLossError(path + ": no name of a log segment"));
+              DataLossError(path + ": invalid log segment name"));
     ASSERT_TRUE(env_.Remove(path).ok());
   }
 }
@@ -328,7 +328,7 @@ TEST_F(MeaningTest, ACommittedEntryAgain) {
   AddEntry(MakeEntry(1, "a"));
   Add(RecordType::kState, raft::EncodeHardState(MakeState(1, 1)));
   AddEntry(MakeEntry(1, "b"));
-  ExpectError("entry 1 comes again");
+  ExpectError("entry 1 is overwritten");
 }
 
 TEST_F(MeaningTest, AFallingTerm) {

@@ -98,20 +98,21 @@ Frame ParseFrame(std::string_view segment, uint64_t offset) {
   CHECK_EQ(offset % kLengthBytes, 0U);
   if (offset >= segment.size()) return Frame{};
   const uint64_t rest = segment.size() - offset;
-  if (rest < kLengthBytes) return Broken("the file ends in a length", rest);
+  if (rest < kLengthBytes)
+    return Broken("the file ends inside a length field", rest);
   const uint64_t length = LoadLittle64(segment.data() + offset);
   if (length == 0) return Frame{};
   const uint64_t body_bytes = length & kLengthMask;
   if (length != LengthField(body_bytes) || body_bytes > kMaxBodyBytes) {
-    return Broken("no such length", kLengthBytes);
+    return Broken("invalid record length", kLengthBytes);
   }
   const uint64_t bytes = kLengthBytes + body_bytes + PadBytes(body_bytes);
-  if (bytes > rest) return Broken("the file ends in a record", bytes);
+  if (bytes > rest) return Broken("the file ends inside a record", bytes);
   Frame frame;
   frame.bytes = bytes;
   if (!ParseBody(segment.substr(offset + kLengthBytes, body_bytes),
                  &frame.record)) {
-    return Broken("the bytes are no record", bytes);
+    return Broken("invalid record", bytes);
   }
   frame.kind = Frame::Kind::kRecord;
   return frame;
@@ -162,13 +163,13 @@ StatusOr<WalSnapshot> DecodeSnapshot(std::string_view bytes) {
     } else if (field.number == kConfState && field.type == wire::Type::kBytes) {
       ASSIGN_OR_RETURN(snapshot.conf_state, raft::DecodeConfState(field.bytes));
     } else {
-      return DataLossError("the bytes are no walpb.Snapshot");
+      return DataLossError("invalid walpb.Snapshot");
     }
     seen |= 1U << field.number;
   }
   constexpr uint32_t kNeeded = 1U << kIndex | 1U << kTerm;
   if (!reader.ok() || (seen & kNeeded) != kNeeded) {
-    return DataLossError("the bytes are no walpb.Snapshot");
+    return DataLossError("invalid walpb.Snapshot");
   }
   return snapshot;
 }

@@ -33,7 +33,7 @@ StatusOr<std::vector<SegmentName>> ListSegments(Env* env,
     const std::optional<SegmentName> name = SegmentName::Parse(file);
     if (!name.has_value()) {
       return DataLossError(JoinPath(directory, file) +
-                           ": no name of a log segment");
+                           ": invalid log segment name");
     }
     names.push_back(*name);
   }
@@ -55,7 +55,7 @@ StatusOr<std::vector<SegmentName>> SelectSegments(
     if (selected[i].sequence != selected[i - 1].sequence + 1) {
       return DataLossError(
           JoinPath(directory, selected[i].ToString()) +
-          ": the segment before it is missing, there is only " +
+          ": the preceding segment is missing; the previous file is " +
           selected[i - 1].ToString());
     }
   }
@@ -113,8 +113,8 @@ Status WalReader::LoadSegment() {
   frame_ = Frame{};
   if (content_bytes_ == 0) return Fault("the segment is empty");
   if (content_bytes_ > kMaxSegmentBytes) {
-    return Fault("the segment is larger than any: " +
-                 std::to_string(content_bytes_) + " bytes");
+    return Fault("the segment is too large: " + std::to_string(content_bytes_) +
+                 " bytes");
   }
   content_.reset();
   mapped_.reset();
@@ -128,7 +128,8 @@ Status WalReader::LoadSegment() {
     }
   }
   content_ = NewLargeBuffer(content_bytes_);
-  if (content_ == nullptr) return Fault("no memory to read the segment");
+  if (content_ == nullptr)
+    return Fault("not enough memory to read the segment");
   return segment.file->ReadAt(0, content_bytes_, content_.get());
 }
 
@@ -151,7 +152,7 @@ bool WalReader::Next() {
     if (offset_ == 0) return Stop(Fault("the segment has no header"));
     if (in_last_segment()) return Stop(Status::Ok());
     if (offset_ < content_bytes_ && !AllZero(segment().substr(offset_))) {
-      return Stop(Fault("no record, but bytes after it"));
+      return Stop(Fault("unexpected data after the last record"));
     }
     loaded_ = false;
     ++current_;
@@ -162,7 +163,7 @@ Status WalReader::CheckRecord() {
   const Record& record = frame_.record;
   if ((record.type == RecordType::kCrc) != (offset_ == 0)) {
     return Fault(offset_ == 0 ? "the segment does not start with a crc record"
-                              : "a crc record inside a segment");
+                              : "unexpected crc record inside a segment");
   }
   if (record.type == RecordType::kCrc) return CheckCrcRecord();
   const uint32_t crc = crc32c::Extend(*chain_, record.data);
@@ -178,12 +179,12 @@ Status WalReader::CheckRecord() {
 // for its next record proves it.
 Status WalReader::CheckCrcRecord() {
   const Record& record = frame_.record;
-  if (!record.data.empty()) return Fault("a crc record with data");
+  if (!record.data.empty()) return Fault("a crc record contains data");
   if (chain_.has_value() && *chain_ != record.crc) {
-    return Fault("crc mismatch with the segment before");
+    return Fault("crc mismatch with the previous segment");
   }
   if (segments_[current_].name.sequence == 0 && record.crc != 0) {
-    return Fault("crc mismatch: the first segment starts with 0");
+    return Fault("crc mismatch: the first segment must start with 0");
   }
   chain_ = record.crc;
   return Status::Ok();

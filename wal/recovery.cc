@@ -42,7 +42,7 @@ Status Replay::Add(const Record& record) {
 
 Status Replay::AddMetadata(std::string_view data) {
   if (has_metadata_ && content_.metadata != data) {
-    return DataLossError("the metadata differ from those of the first segment");
+    return DataLossError("the metadata differs from that of the first segment");
   }
   has_metadata_ = true;
   content_.metadata.assign(data);
@@ -55,7 +55,8 @@ Status Replay::CheckEntry(const raft::Entry& entry) const {
                          Number(last_index_));
   }
   if (entry.index <= last_index_ && entry.index <= content_.hard_state.commit) {
-    return DataLossError("entry " + Number(entry.index) + " comes again, but " +
+    return DataLossError("entry " + Number(entry.index) +
+                         " is overwritten, but " +
                          Number(content_.hard_state.commit) + " is committed");
   }
   if (entry.term == Term(0) || entry.term > kMaxTerm) {
@@ -64,7 +65,7 @@ Status Replay::CheckEntry(const raft::Entry& entry) const {
   }
   if (entry.type == raft::EntryType::kConfChange && entry.data.empty()) {
     return DataLossError("entry " + Number(entry.index) +
-                         " changes the members without saying how");
+                         " is an invalid membership change");
   }
   return Status::Ok();
 }
@@ -82,10 +83,10 @@ Status Replay::AddEntry(std::string_view data) {
   }
   const uint64_t place = entry.index - start_.index - 1;
   if (place > entries.size()) {
-    return DataLossError("entry " + Number(entry.index) +
-                         " follows a snapshot later than the one to start "
-                         "from, " +
-                         Number(start_.index));
+    return DataLossError(
+        "entry " + Number(entry.index) +
+        " follows a snapshot newer than the starting snapshot, " +
+        Number(start_.index));
   }
   entries.resize(place);
   if (place > 0 && entries.back().term > entry.term) {
@@ -99,7 +100,7 @@ Status Replay::AddEntry(std::string_view data) {
 Status Replay::AddState(std::string_view data) {
   ASSIGN_OR_RETURN(const raft::HardState state, raft::DecodeHardState(data));
   if (state.term < content_.hard_state.term) {
-    return DataLossError("the term falls from " +
+    return DataLossError("the term decreases from " +
                          std::to_string(content_.hard_state.term.value()) +
                          " to " + std::to_string(state.term.value()));
   }
@@ -167,7 +168,8 @@ StatusOr<uint64_t> JudgeTail(const WalReader& reader,
       (reader.status().ok() || reader.status().code() == Code::kDataLoss);
   if (!may_be_torn) {
     return reader.status().ok()
-               ? DataLossError(Place(reader) + ": the header ends here")
+               ? DataLossError(Place(reader) +
+                               ": the segment header is truncated")
                : reader.status();
   }
   const Tail tail =
@@ -175,7 +177,7 @@ StatusOr<uint64_t> JudgeTail(const WalReader& reader,
   if (tail.kind == Tail::Kind::kTorn) return tail.end;
   if (tail.kind == Tail::Kind::kClean && reader.status().ok()) return 0;
   const Status found = reader.status().ok()
-                           ? DataLossError(Place(reader) + ": no record")
+                           ? DataLossError(Place(reader) + ": invalid record")
                            : reader.status();
   return Status(found.code(), found.message() + " (" + tail.why + ")");
 }
@@ -208,7 +210,7 @@ StatusOr<LogImage> ReadLog(std::vector<Segment> segments,
   if (torn_end != 0) {
     image.content.cut_tail = Place(reader) + ": " +
                              std::to_string(torn_end - image.end) +
-                             " bytes of a write that was cut short";
+                             " bytes of a torn write";
   }
   image.segments = reader.TakeSegments();
   return image;

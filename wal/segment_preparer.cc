@@ -98,7 +98,7 @@ void SegmentPreparer::Prepare(uint64_t sequence, const Goal& goal) {
   const Status status = Reach(sequence, goal, &ready_);
   ready_bytes_ = ready_.bytes;
   if (status.ok()) return;
-  logger_->Warn("the next log segment cannot be prepared yet",
+  logger_->Warn("cannot preallocate the next log segment yet",
                 {{"directory", directory_}, {"error", status}});
 }
 
@@ -108,8 +108,9 @@ StatusOr<PreparedSegment> SegmentPreparer::Take(uint64_t sequence) {
   PreparedSegment next = std::exchange(ready_, PreparedSegment{});
   if (next.fill != nullptr && !next.fill->status().ok()) {
     // Not this one, at no time: what it has on the disk is not known.
-    logger_->Warn("the next log segment could not be filled: making another",
-                  {{"path", next.path}, {"error", next.fill->status()}});
+    logger_->Warn(
+        "failed to preallocate the next log segment; creating another",
+        {{"path", next.path}, {"error", next.fill->status()}});
     Discard(std::exchange(next, PreparedSegment{}));
   }
   RETURN_IF_ERROR(Reach(

@@ -121,7 +121,7 @@ Tail ExamineTail(std::string_view segment, uint64_t offset,
   }
   if (!LooksTorn(segment, offset)) {
     tail.kind = Tail::Kind::kDamaged;
-    tail.why = "all sectors of the record are there";
+    tail.why = "all sectors of the record were written";
     return tail;
   }
   // A record that is larger than a batch may hold anything, even another log.
@@ -135,7 +135,7 @@ Tail ExamineTail(std::string_view segment, uint64_t offset,
     return tail;
   }
   tail.kind = Tail::Kind::kTorn;
-  tail.why = "a write was cut short";
+  tail.why = "torn write";
   return tail;
 }
 

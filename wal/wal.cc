@@ -35,7 +35,9 @@ Status CheckFree(Env* env, const std::string& directory) {
   ASSIGN_OR_RETURN(const std::vector<std::string> files, env->List(directory));
   if (files.empty()) return Status::Ok();
   return Status(Code::kAlreadyExists,
-                directory + ": cannot make a log where there is " + files[0]);
+                directory +
+                    ": cannot create a log: the directory already contains " +
+                    files[0]);
 }
 
 // Makes what was read durable: it may be in memory only, left by a process that
@@ -187,7 +189,7 @@ StatusOr<std::vector<WalSnapshot>> Wal::ReadSnapshots(
     Env* env, const std::string& directory, LogIndex from) {
   ASSIGN_OR_RETURN(std::vector<SegmentName> names,
                    wal::ListSegments(env, directory));
-  if (names.empty()) return NotFoundError(directory + ": no log");
+  if (names.empty()) return NotFoundError(directory + ": no log found");
   if (from > LogIndex(0)) {
     ASSIGN_OR_RETURN(names, wal::SelectSegments(names, directory, from));
   } else {

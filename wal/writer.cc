@@ -399,7 +399,7 @@ void Writer::Adopt(PreparedSegment next, const SegmentName& name,
 void Writer::TrimLastSegment() {
   if (fill_ != nullptr) fill_->Stop();
   if (Status status = tail()->Resize(end_); !status.ok()) {
-    logger_->Warn("a full log segment keeps its unused space",
+    logger_->Warn("cannot release the unused space of a full log segment",
                   {{"path", segments_.back().path}, {"error", status}});
   }
 }

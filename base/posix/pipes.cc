@@ -18,7 +18,7 @@ StatusOr<std::string> ReadPipe(const std::string& path, uint64_t max_bytes) {
   std::string content;
   for (char byte = 0; pipe.get(byte); content += byte) {
     if (content.size() < max_bytes) continue;
-    return InvalidArgumentError(path + ": has more than " +
+    return InvalidArgumentError(path + ": is larger than " +
                                 std::to_string(max_bytes) + " bytes");
   }
   return content;

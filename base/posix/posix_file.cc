@@ -216,7 +216,8 @@ bool PosixFile::IsLastReference() const {
 
 StatusOr<std::unique_ptr<Mapping>> PosixFile::Map(size_t size,
                                                   const MapOptions& options) {
-  if (size == 0) return InvalidArgumentError(What("map") + ": no bytes");
+  if (size == 0)
+    return InvalidArgumentError(What("map") + ": the size is zero");
   void* memory = mmap(nullptr, size, PROT_READ, MAP_SHARED, descriptor_, 0);
   if (memory == MAP_FAILED) return ErrnoError(What("map", size), errno);
   auto* data = static_cast<char*>(memory);

@@ -171,7 +171,8 @@ StatusOr<std::unique_ptr<Mapping>> FakeFile::Map(size_t size,
                                                  const MapOptions&) {
   const Guard guard(env_->mutex_);
   RETURN_IF_ERROR(CheckUsable().WithContext(What("map")));
-  if (size == 0) return InvalidArgumentError(What("map") + ": no bytes");
+  if (size == 0)
+    return InvalidArgumentError(What("map") + ": the size is zero");
   if (size > content().bytes_max()) {
     return ErrnoError(What("map", size), ENOMEM);
   }

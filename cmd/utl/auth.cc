@@ -81,8 +81,8 @@ Status ListUsers(const Context& context, const AuthArguments& options) {
   }
   rows.Finish();
   if (!tables.enabled && context.format == Format::kSimple) {
-    *context.out << "authentication is not enabled: everybody may do "
-                    "everything\n";
+    *context.out
+        << "authentication is not enabled: all clients have full access\n";
   }
   return Status::Ok();
 }
@@ -96,7 +96,7 @@ std::string TypeText(const authpb::Permission& permission) {
     case authpb::Permission::READWRITE:
       return "read and write";
     default:
-      return "nothing known";
+      return "unknown";
   }
 }
 
@@ -141,11 +141,12 @@ Status ListRoles(const Context& context, const AuthArguments& options) {
 // What --name says has no place among the arguments: the first is the file.
 Status PlaceArguments(AuthArguments* options) {
   if (options->name.empty()) {
-    return options->user.empty() ? InvalidArgumentError("which user? Name one")
-                                 : Status::Ok();
+    return options->user.empty()
+               ? InvalidArgumentError("a user name is required")
+               : Status::Ok();
   }
   if (!options->target.file.empty()) {
-    return InvalidArgumentError("a USER and --name: only one can be shown");
+    return InvalidArgumentError("specify either USER or --name, not both");
   }
   options->target.file = std::exchange(options->user, options->name);
   return Status::Ok();
@@ -173,14 +174,14 @@ Status ShowUser(const Context& context, const AuthArguments& given) {
 
 void AddAuth(Command* root) {
   Command* const auth =
-      root->Add("auth <command>", "Users, roles, and what they may do");
+      root->Add("auth <command>", "Show users, roles and permissions");
   auth->notes = "Example:\n\n  stratautl auth users --data-dir data";
   const struct {
     const char* name;
     const char* about;
     Status (*run)(const Context&, const AuthArguments&);
-  } lists[] = {{"users", "All users and their roles", ListUsers},
-               {"roles", "All roles and their permissions", ListRoles}};
+  } lists[] = {{"users", "List all users and their roles", ListUsers},
+               {"roles", "List all roles and their permissions", ListRoles}};
   for (const auto& [name, about, run] : lists) {
     auto options = std::make_shared<AuthArguments>();
     Command* const command = auth->Add(name, about);
@@ -191,10 +192,10 @@ void AddAuth(Command* root) {
   }
   auto options = std::make_shared<AuthArguments>();
   Command* const command =
-      auth->Add("user", "What one user may do, role by role");
-  command->positionals.Add("USER", &options->user, "The user");
+      auth->Add("user", "Show one user's permissions, by role");
+  command->positionals.Add("USER", &options->user, "User name");
   AddTarget(command, &options->target, "FILE");
-  command->flags.Add("name", &options->name, "The user, instead of USER");
+  command->flags.Add("name", &options->name, "User name, instead of USER");
   command->notes = "Example:\n\n  stratautl auth user ann --data-dir data";
   SetRun(command, options, ShowUser);
 }

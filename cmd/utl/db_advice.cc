@@ -272,12 +272,12 @@ void Print(const Context& context, const Facts& facts,
   PrintFields(context, json);
   if (facts.whole()) {
     *context.out << (facts.has_data_dir
-                         ? "\nNothing is damaged: nothing needs to be done.\n"
+                         ? "\nNo damage found; no action is needed.\n"
                          : "\nThis file is intact. To check the log too, name "
                            "the data directory.\n");
     return;
   }
-  *context.out << "\nWhat can be done without changing what is there:\n";
+  *context.out << "\nRecovery options, least data loss first:\n";
   int number = 0;
   for (const Advice& one : advice) {
     *context.out << ++number << ". " << one.action
@@ -285,8 +285,8 @@ void Print(const Context& context, const Facts& facts,
                  << "\n";
   }
   if (advice.empty()) {
-    *context.out << "nothing is left that could be read; look for snapshots "
-                    "with --snapshots\n";
+    *context.out
+        << "no readable data is left; use --snapshots to search for backups\n";
   }
 }
 
@@ -340,7 +340,7 @@ Status GiveAdvice(const Context& context, const AdviceArguments& options) {
 void AddDbAdvice(Command* db) {
   auto options = std::make_shared<AdviceArguments>();
   Command* command =
-      db->Add("advice", "What can be done about damage, without surgery");
+      db->Add("advice", "Diagnose damage and suggest how to recover");
   AddTarget(command, &options->target, "FILE");
   command->flags.Add("wal-dir", &options->wal_dir,
                      "The member's --wal-dir, if it has one");
@@ -348,9 +348,9 @@ void AddDbAdvice(Command* db) {
                      "A directory of saved snapshots to choose from");
   command->notes =
       "Checks the db file and, in a data directory, the log and the .snap\n"
-      "files, and tries a start without writing. Lists the ways to recover,\n"
-      "the one that loses least first. It changes nothing. Exit code: 0 if\n"
-      "nothing is damaged. Example:\n\n"
+      "files, and simulates a start. Lists the recovery options, least data\n"
+      "loss first. Changes nothing. Exits with 0 if nothing is damaged.\n"
+      "Example:\n\n"
       "  stratautl db advice --data-dir data --snapshots /backup";
   SetRun(command, options, GiveAdvice);
 }

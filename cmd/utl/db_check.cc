@@ -70,21 +70,20 @@ void Check::LookAtChange(const engine::btree::PageSource& source,
   engine::ChangeId id;
   bool tombstone = false;
   if (!engine::ParseRevisionKey(item.key, &id, &tombstone)) {
-    fault("key " + Printable(item.key) + " is no revision");
+    fault("key " + Printable(item.key) + " is not a revision");
     return;
   }
   revision_ = std::max(revision_, id.main.value());
   const StatusOr<KeyValue> kv = engine::DecodeKeyValue(item.value);
   if (!kv.ok()) {
-    fault("the value is no KeyValue");
+    fault("the value is not a valid KeyValue");
   } else if (!tombstone && kv->mod_revision != id.main) {
-    fault("the value says revision " +
-          std::to_string(kv->mod_revision.value()) + ", the key " +
-          std::to_string(id.main.value()));
+    fault("the value has revision " + std::to_string(kv->mod_revision.value()) +
+          ", but the key has " + std::to_string(id.main.value()));
   } else if (!tombstone &&
              (kv->create_revision > kv->mod_revision ||
               kv->create_revision < Revision(1) || kv->version < 1)) {
-    fault("no KeyValue has such revisions or version");
+    fault("the KeyValue has invalid revisions or an invalid version");
   }
 }
 
@@ -142,14 +141,15 @@ Status CheckFile(const Context& context, const Target& target) {
 
 void AddDbCheck(Command* db) {
   auto target = std::make_shared<Target>();
-  Command* command = db->Add("check", "Check a db file from end to end");
+  Command* command = db->Add("check", "Verify the integrity of a db file");
   AddTarget(command, target.get(), "FILE");
   command->notes =
-      "Both metas, every page and element of the newest state, order and\n"
-      "bounds, the free pages, and that each record of the key table is one.\n"
-      "Exit code: 0 if the file is whole; 1 if it is damaged, or cannot be\n"
-      "checked because it is in use, missing or cannot be read. Each fault is\n"
-      "told with file and offset. Example:\n\n"
+      "Checks both meta pages, every page and element of the newest state,\n"
+      "key order and bounds, the free pages, and each record of the key "
+      "table.\n"
+      "Exits with 0 if the file is intact, and with 1 if it is damaged, in\n"
+      "use, missing or unreadable. Each fault is reported with its file and\n"
+      "offset. Example:\n\n"
       "  stratautl db check --data-dir /var/lib/etcd/default";
   SetRun(command, target, CheckFile);
 }

@@ -32,17 +32,17 @@ Status Compact(const Context& context, const CompactOptions& options) {
 void AddDbCompact(Command* db) {
   auto options = std::make_shared<CompactOptions>();
   Command* command = db->Add(
-      "compact", "CHANGES THE FILE: forget what is older than a revision");
+      "compact", "CHANGES THE FILE: discard the history before a revision");
   AddTarget(command, &options->target, "FILE");
-  command->flags.Add("rev", &options->revision, "What stays readable")
+  command->flags.Add("rev", &options->revision, "Oldest revision to keep")
       ->required = true;
-  command->flags.Add("etcd-level", &options->level,
-                     "3.4, 3.5, 3.6 or 3.7: whose rules (default: as the file "
-                     "looks)");
+  command->flags.Add(
+      "etcd-level", &options->level,
+      "etcd level: 3.4, 3.5, 3.6 or 3.7 (default: detected from the file)");
   command->notes =
-      "As `etcdctl compaction` does on a server, but the other members do not\n"
-      "hear of it: for a cluster's members use that. The space becomes free\n"
-      "inside the file; `stratautl defrag` gives it back. Example:\n\n"
+      "Like `etcdctl compaction`, but offline and not replicated: use etcdctl\n"
+      "for members of a cluster. The space becomes free inside the file;\n"
+      "`stratautl defrag` returns it to the file system. Example:\n\n"
       "  stratautl db compact --rev 700 --data-dir /var/lib/etcd/default";
   SetRun(command, options, Compact);
 }

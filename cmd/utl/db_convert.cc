@@ -39,19 +39,22 @@ Status Convert(const Context& context, const ConvertArguments& options) {
 void AddDbConvert(Command* db) {
   auto options = std::make_shared<ConvertArguments>();
   Command* command =
-      db->Add("convert", "CHANGES THE DIRECTORY: keep the store another way");
-  command->flags.Add("data-dir", &options->data_dir, "Not in use by a server")
+      db->Add("convert", "CHANGES THE DIRECTORY: convert to another backend");
+  command->flags
+      .Add("data-dir", &options->data_dir,
+           "Data directory, not in use by a server")
       ->required = true;
   command->flags
-      .AddChoice("to", &options->to, {"btree", "leveldb"},
-                 "btree is etcd's file; leveldb is Strata's alone")
+      .AddChoice(
+          "to", &options->to, {"btree", "leveldb"},
+          "Target backend: btree (etcd's format) or leveldb (Strata only)")
       ->required = true;
   command->flags.Add("keep-old", &options->keep_old,
-                     "Leave the old one beside it, under another name");
+                     "Keep the old backend under another name");
   command->notes =
-      "The copy is read back against the original before it takes its place;\n"
-      "at every moment of a crash one of them is there, whole. Run it again\n"
-      "if it was cut off. Example:\n\n"
+      "The copy is verified against the original before it replaces it, so\n"
+      "a crash always leaves one of them intact. If the conversion is\n"
+      "interrupted, run it again. Example:\n\n"
       "  stratautl db convert --to leveldb --data-dir /var/lib/strata";
   SetRun(command, options, Convert);
 }

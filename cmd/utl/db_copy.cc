@@ -44,7 +44,7 @@ Status CheckCopyable(const engine::btree::Inspection& file) {
     if (bucket.empty() || IsTable(bucket)) continue;
     return FailedPreconditionError(file.path() + ": bucket '" +
                                    Printable(bucket) +
-                                   "' is not etcd's; it would be lost");
+                                   "' is not an etcd bucket and would be lost");
   }
   return Status::Ok();
 }
@@ -144,13 +144,14 @@ Status Defrag(const Context& context, const CopyArguments& options) {
 void AddDbCopy(Command* db) {
   auto options = std::make_shared<CopyArguments>();
   Command* command =
-      db->Add("copy", "Write what a db file has to a new file, packed");
+      db->Add("copy", "Copy a db file to a new file without free space");
   AddTarget(command, &options->target, "FILE");
-  command->flags.Add("out", &options->out, "The new file; must not be there")
+  command->flags
+      .Add("out", &options->out, "The new file, which must not exist")
       ->required = true;
   command->notes =
-      "The file itself stays as it is. If one of its metas is damaged, the\n"
-      "state of the other is copied (see `db advice`). Takes memory for the\n"
+      "The original is not changed. If one of its meta pages is damaged, the\n"
+      "other one's state is copied (see `db advice`). Needs memory for the\n"
       "whole store. Example:\n\n"
       "  stratautl db copy --out new.db data/member/snap/db";
   SetRun(command, options, CopyFile);
@@ -159,14 +160,15 @@ void AddDbCopy(Command* db) {
 void AddDefrag(Command* root) {
   auto options = std::make_shared<CopyArguments>();
   Command* command = root->Add(
-      "defrag", "CHANGES THE FILE: write the db file anew, without free space",
+      "defrag", "CHANGES THE FILE: rewrite the db file without free space",
       kEtcdutlGroup);
   command->flags
-      .Add("data-dir", &options->target.data_dir, "Not in use by a server")
+      .Add("data-dir", &options->target.data_dir,
+           "Data directory, not in use by a server")
       ->required = true;
   command->notes =
-      "The old file stays until the new one is whole on disk. A damaged file\n"
-      "is left alone. Takes memory for the whole store. Example:\n\n"
+      "The old file is kept until the new one is durable. A damaged file is\n"
+      "not changed. Needs memory for the whole store. Example:\n\n"
       "  stratautl defrag --data-dir /var/lib/etcd/default";
   SetRun(command, options, Defrag);
 }

@@ -88,15 +88,14 @@ Status DumpFile(const Context& context, const DumpArguments& options) {
 
 void AddDbDump(Command* db) {
   auto options = std::make_shared<DumpArguments>();
-  Command* command = db->Add(
-      "dump", "Print every record: changes, leases, members, and the rest");
+  Command* command = db->Add("dump", "Print every record of every bucket");
   AddTarget(command, &options->target, "FILE");
-  command->flags.Add("bucket", &options->bucket, "Only those of this bucket");
+  command->flags.Add("bucket", &options->bucket, "Print only this bucket");
   command->flags.Add("secrets", &options->secrets,
-                     "Also the hashes of passwords, in JSON");
+                     "Include password hashes in JSON output");
   command->notes =
-      "In JSON keys and values are whole, in base64, one record per line.\n"
-      "Example, what the server remembers of itself:\n\n"
+      "JSON output has one record per line, with full keys and values in\n"
+      "base64. Example, the server's metadata:\n\n"
       "  stratautl db dump --bucket meta data/member/snap/db";
   SetRun(command, options, DumpFile);
 }

@@ -238,16 +238,17 @@ Status ShowHistory(const Context& context, const KeysArguments& options) {
 
 void AddRevision(Command* command, KeysArguments* options) {
   command->flags.Add("rev", &options->revision,
-                     "As it was at this revision (default: the last)");
+                     "Read at this revision (default: the latest)");
 }
 
 void AddKeys(Command* db) {
   auto options = std::make_shared<KeysArguments>();
   Command* command = db->Add("keys", "List the keys, in order");
   AddLiveTarget(command, &options->target);
-  command->flags.Add("prefix", &options->prefix, "Only keys that begin so");
-  command->flags.Add("from", &options->from, "Only keys from this one on");
-  command->flags.Add("limit", &options->limit, "So many at most");
+  command->flags.Add("prefix", &options->prefix,
+                     "List only keys with this prefix");
+  command->flags.Add("from", &options->from, "Start at this key");
+  command->flags.Add("limit", &options->limit, "Maximum number of keys");
   AddRevision(command, options.get());
   command->notes =
       "Keys are base64 in JSON, as etcdctl's are. Example, the first ten\n"
@@ -271,11 +272,11 @@ void AddGet(Command* db) {
 void AddHistory(Command* db) {
   auto options = std::make_shared<KeysArguments>();
   Command* command =
-      db->Add("history", "List all changes of a key that are not compacted");
+      db->Add("history", "List a key's changes since the last compaction");
   command->positionals.Add("KEY", &options->key, "The key")->required = true;
   AddLiveTarget(command, &options->target);
   command->notes =
-      "A revision is shown with the place of the change in its transaction.\n"
+      "Each revision is shown with the change's position in its transaction.\n"
       "Example:\n\n"
       "  stratautl db history color --data-dir /var/lib/etcd/default";
   SetRun(command, options, ShowHistory);

@@ -28,7 +28,7 @@ std::string RoleText(const engine::btree::PageMap& map, uint64_t asked,
                      uint64_t first) {
   const PageUse& use = map.pages[first];
   std::string text = PageRoleName(use.role);
-  if (use.role == PageRole::kFree) text += ", with what was there before";
+  if (use.role == PageRole::kFree) text += ", with its previous content";
   if (asked != first) {
     text = "overflow " + std::to_string(asked - first) + " of page " +
            std::to_string(first) + ", a " + text;
@@ -37,11 +37,10 @@ std::string RoleText(const engine::btree::PageMap& map, uint64_t asked,
       use.role == PageRole::kDamaged) {
     const std::string& bucket = map.buckets[use.bucket];
     if (use.role != PageRole::kDamaged) {
-      text +=
-          bucket.empty() ? " of the bucket of buckets" : " of bucket " + bucket;
+      text += bucket.empty() ? " of the root bucket" : " of bucket " + bucket;
     }
     if (use.parent != engine::btree::PageId()) {
-      text += ", below page " + std::to_string(use.parent.value());
+      text += ", child of page " + std::to_string(use.parent.value());
     }
   }
   return text;
@@ -74,7 +73,7 @@ Whole FindWhole(const Context& context, const engine::btree::Inspection& file,
                 uint64_t page, FaultLog* faults) {
   const int newest = file.metas().Newest();
   if (newest < 0) {
-    return {page, 1, GuessBucket(file, page), "unknown: no meta is sound"};
+    return {page, 1, GuessBucket(file, page), "unknown: no valid meta page"};
   }
   const engine::btree::Tree tree = file.TreeOf(newest);
   if (page >= tree.meta.high_water) {
@@ -121,8 +120,8 @@ Status ShowPage(const Context& context, const PageArguments& options) {
   if (options.page >= file->pages()) {
     return OutOfRangeError(
         path + " offset " + std::to_string(file->file_bytes()) +
-        ": there is no page " + std::to_string(options.page) + ", it has " +
-        std::to_string(file->pages()));
+        ": there is no page " + std::to_string(options.page) +
+        "; the page count is " + std::to_string(file->pages()));
   }
   const Whole whole = FindWhole(context, *file, options.page, &faults);
   const uint64_t offset = whole.first * file->page_size();
@@ -141,13 +140,12 @@ Status ShowPage(const Context& context, const PageArguments& options) {
 void AddDbPage(Command* db) {
   auto options = std::make_shared<PageArguments>();
   Command* command = db->Add("page", "Explain every byte of one page");
-  command->positionals.Add("N", &options->page, "The page's number")->required =
-      true;
+  command->positionals.Add("N", &options->page, "Page number")->required = true;
   AddTarget(command, &options->target, "FILE");
-  command->flags.Add("hex", &options->hex, "The bytes themselves, too");
+  command->flags.Add("hex", &options->hex, "Also print a hex dump");
   command->notes =
-      "A page that continues another is shown with all of it. Example, the\n"
-      "newest or the older meta page:\n\n"
+      "An overflow page is shown with the whole page that it belongs to.\n"
+      "Example, one of the two meta pages:\n\n"
       "  stratautl db page 0 data/member/snap/db";
   SetRun(command, options, ShowPage);
 }

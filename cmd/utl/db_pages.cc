@@ -58,13 +58,12 @@ Status ListPages(const Context& context, const Target& target) {
 void AddDbPages(Command* db) {
   auto target = std::make_shared<Target>();
   Command* command = db->Add(
-      "pages", "List all pages: kind, elements, use, and whose they are");
+      "pages", "List all pages with their type, elements, usage and bucket");
   AddTarget(command, target.get(), "FILE");
   command->notes =
-      "`parent` is the page whose element leads here or, for an overflow, the\n"
-      "page that it continues. Example, the pages that are full to less than "
-      "a\n"
-      "quarter:\n\n"
+      "`parent` is the page that points to this one or, for an overflow page,\n"
+      "the page that it continues. Example, the pages that are less than a\n"
+      "quarter full:\n\n"
       "  stratautl db pages data/member/snap/db -w json | jq -c "
       "'select(.used_percent < 25)'";
   SetRun(command, target, ListPages);

@@ -221,19 +221,20 @@ void AddOne(Command* db, bool only_buckets) {
   auto options = std::make_shared<StatsArguments>();
   options->only_buckets = only_buckets;
   Command* command =
-      only_buckets
-          ? db->Add("buckets", "List the buckets and their sizes")
-          : db->Add("stats", "How the space is used, bucket by bucket");
+      only_buckets ? db->Add("buckets", "List the buckets and their sizes")
+                   : db->Add("stats", "Show space usage by bucket");
   AddTarget(command, &options->target, "FILE");
   if (only_buckets) {
     command->notes = "Example:\n\n  stratautl db buckets data/member/snap/db";
   } else {
     command->flags.Add("top", &options->top,
-                       "Of each bucket, so many of its largest values");
+                       "Number of largest values to list per bucket");
     command->notes =
-        "Live bytes are those of headers, elements, keys and values; bytes in\n"
-        "use are all pages that are not free. `pages by tenths full` counts a\n"
-        "bucket's pages: up to a tenth full, up to two tenths, and so on.\n"
+        "Live bytes count headers, elements, keys and values; bytes in use "
+        "count\n"
+        "all pages that are not free. `pages by tenths full` is a histogram of "
+        "a\n"
+        "bucket's pages: up to 10% full, up to 20%, and so on.\n"
         "Example:\n\n"
         "  stratautl db stats --data-dir /var/lib/etcd/default";
   }

@@ -34,18 +34,18 @@ line::Outcome ShowHash(const Context& context, const HashArguments& options) {
 void AddHashKv(Command* root) {
   auto options = std::make_shared<HashArguments>();
   Command* command = root->Add(
-      "hashkv", "The hash of the key-value history, as members compare it",
-      kEtcdutlGroup);
+      "hashkv", "Print the hash of the key-value history", kEtcdutlGroup);
   AddTarget(command, &options->target, "FILE");
   command->flags.Add("rev", &options->revision,
-                     "Up to this revision (default: the last)");
-  command->flags.Add("etcd-level", &options->level,
-                     "3.4, 3.5, 3.6 or 3.7: whose rules (default: as the file "
-                     "looks)");
+                     "Hash up to this revision (default: the latest)");
+  command->flags.Add(
+      "etcd-level", &options->level,
+      "etcd level: 3.4, 3.5, 3.6 or 3.7 (default: detected from the file)");
   command->notes =
-      "Prints hash, hash revision and compact revision; the same numbers as\n"
-      "`etcdctl endpoint hashkv` once all is in the db file. Example, whether\n"
-      "two stopped members agree:\n\n"
+      "Prints the hash, hash revision and compact revision. They match\n"
+      "`etcdctl endpoint hashkv` once all changes are in the db file. "
+      "Example,\n"
+      "comparing two stopped members:\n\n"
       "  stratautl hashkv --data-dir a --rev 700\n"
       "  stratautl hashkv --data-dir b --rev 700";
   SetRun(command, options, ShowHash);

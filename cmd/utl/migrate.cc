@@ -190,12 +190,15 @@ line::Outcome Migrate(const Context& context, const MigrateArguments& options) {
 
 void AddMigrate(Command* root) {
   auto options = std::make_shared<MigrateArguments>();
-  Command* command = root->Add(
-      "migrate", "CHANGES THE FILE: set the storage version for another etcd",
-      kEtcdutlGroup);
+  Command* command =
+      root->Add("migrate",
+                "CHANGES THE FILE: set the storage version for an etcd release",
+                kEtcdutlGroup);
   command->dialect = line::Dialect::kCobra;
   line::Flags* const flags = &command->flags;
-  flags->Add("data-dir", &options->data_dir, "Not in use by a server")
+  flags
+      ->Add("data-dir", &options->data_dir,
+            "Data directory, not in use by a server")
       ->required = true;
   flags
       ->Add("target-version", &options->target, {"3.5", "3.6", "3.7"},

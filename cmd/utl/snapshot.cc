@@ -137,17 +137,17 @@ StatusOr<SnapshotStatus> ReadSnapshotStatus(const Context& context,
 }
 
 void AddSnapshot(Command* root) {
-  Command* snapshot =
-      root->Add("snapshot <command>", "Snapshots of the db file: look, restore",
-                kEtcdutlGroup);
+  Command* snapshot = root->Add("snapshot <command>",
+                                "Inspect and restore snapshots", kEtcdutlGroup);
   snapshot->notes = "Example:\n\n  stratautl snapshot status backup.db";
   auto release = std::make_shared<std::string>("3.7");
-  Command* status = snapshot->Add(
-      "status FILE", "Hash, revision, keys, size and version of a snapshot");
+  Command* status =
+      snapshot->Add("status FILE",
+                    "Show a snapshot's hash, revision, keys, size and version");
   status->flags.AddChoice("etcdutl-release", release.get(),
                           {"3.5", "3.6", "3.7"},
-                          "Print as this release of etcdutl; 3.5 counts all "
-                          "records as keys, and omits the version");
+                          "Match the output of this etcdutl release; 3.5 "
+                          "counts all records as keys, and omits the version");
   status->notes =
       "FILE is a snapshot or a db file. It is checked first, and so is its\n"
       "SHA-256 if it has one. The version is the storage version, which is\n"

@@ -29,38 +29,38 @@ line::Outcome Restore(const Context& context, RestoreArguments options) {
 }
 
 constexpr char kNotes[] =
-    "etcdutl's flags. Each member of the new cluster is made from the same\n"
-    "file, on its own machine; the members of before are forgotten, and no\n"
-    "member of them can take part by mistake. Then start stratad or etcd on\n"
-    "the directory, with the same --name. Example:\n\n"
+    "The flags are etcdutl's. Restore every member of the new cluster from\n"
+    "the same file, on its own machine. The old membership is discarded, so\n"
+    "old members cannot join by mistake. Then start stratad or etcd on the\n"
+    "directory, with the same --name. Example:\n\n"
     "  stratautl snapshot restore backup.db --name m1 --data-dir m1.etcd \\\n"
     "    --initial-cluster m1=http://h1:2380,m2=http://h2:2380 \\\n"
     "    --initial-advertise-peer-urls http://h1:2380\n\n"
-    "Watchers and caches that have seen revisions after the snapshot was\n"
-    "taken would miss changes: --bump-revision 1000000000 --mark-compacted\n"
-    "makes them start anew.";
+    "Watchers and caches that have seen revisions newer than the snapshot\n"
+    "would miss changes: --bump-revision 1000000000 --mark-compacted forces\n"
+    "them to resynchronize.";
 
 }  // namespace
 
 void AddRestoreFlags(RestoreArguments* options, line::Flags* flags) {
   server::RestoreOptions* const restore = &options->restore;
   flags->Add("data-dir", &restore->data_dir,
-             "The new directory; <name>.etcd if not given");
+             "Data directory to create (default: <name>.etcd)");
   flags->Add("wal-dir", &restore->wal_dir,
-             "The log's directory, if it is to be elsewhere");
+             "WAL directory, if not inside the data directory");
   flags->Add("name", &restore->name, "This member's name");
   flags->Add("initial-cluster", &restore->initial_cluster,
              "name=url,... of all members of the new cluster");
   flags->Add("initial-cluster-token", &restore->initial_cluster_token,
-             "Makes the new ids differ");
+             "Token that makes the new cluster's IDs unique");
   flags->Add("initial-advertise-peer-urls",
              &restore->initial_advertise_peer_urls, "Peer URLs of this member");
   flags->Add("skip-hash-check", &restore->skip_hash_check,
-             "The file is a copy of a db file and has no SHA-256");
+             "Skip the SHA-256 check; required for a copy of a db file");
   flags->AddSize("initial-memory-map-size", &options->initial_mmap_bytes,
                  "Accepted for compatibility; has no effect");
   flags->Add("bump-revision", &restore->bump_revision,
-             "Add this to the last revision");
+             "Increase the latest revision by this amount");
   flags->Add("mark-compacted", &restore->mark_compacted,
              "Treat earlier revisions as compacted; required with "
              "--bump-revision, and allowed only then");
@@ -68,8 +68,8 @@ void AddRestoreFlags(RestoreArguments* options, line::Flags* flags) {
 
 void AddSnapshotRestore(Command* snapshot) {
   auto options = std::make_shared<RestoreArguments>();
-  Command* command =
-      snapshot->Add("restore FILE", "Make a data directory from a snapshot");
+  Command* command = snapshot->Add(
+      "restore FILE", "Restore a snapshot to a new data directory");
   AddRestoreFlags(options.get(), &command->flags);
   command->notes = kNotes;
   SetRun(command, options, Restore);

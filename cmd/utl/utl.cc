@@ -18,15 +18,14 @@ namespace strata::utl {
 namespace {
 
 constexpr char kAbout[] =
-    "stratautl: looks at the files of a data directory that no server has "
-    "open, Strata's or etcd's, and explains every byte of them. Nothing is "
-    "changed unless a command says so.";
+    "stratautl: inspects, verifies and restores Strata and etcd data "
+    "directories offline. A command changes nothing unless its help says so.";
 
 constexpr char kFooter[] =
-    "Exit status: 0, or 1 for damage (reported with file and offset), a file\n"
-    "in use (with the process that holds it) or a wrong command line. The\n"
-    "commands of etcdutl also use its statuses 4 for an unsupported format\n"
-    "and 128 for wrong arguments. Example:\n\n"
+    "Exit status: 0 on success; 1 for damage (reported with file and offset),\n"
+    "a file in use (with the process that holds it) or an invalid command\n"
+    "line. As in etcdutl, its commands also use 4 for an unsupported format\n"
+    "and 128 for invalid arguments. Example:\n\n"
     "  stratautl db check --data-dir /var/lib/etcd/default";
 
 constexpr Duration kLockRetryInterval = std::chrono::milliseconds(100);
@@ -56,8 +55,8 @@ void AddCommands(Command* root) {
   AddSnapshot(root);
   AddDefrag(root);
   AddMigrate(root);
-  Command* version = root->Add(
-      "version", "The version, and etcd's that it is for", kEtcdutlGroup);
+  Command* version =
+      root->Add("version", "Print the program and API versions", kEtcdutlGroup);
   version->notes = "Example:\n\n  stratautl version";
   version->print = [](const auto& /*arguments*/) {
     return std::string("stratautl version: ") + kVersion +

@@ -212,7 +212,7 @@ TEST_F(UtlTest, ConvertThereAndBack) {
   ASSERT_EQ(there.code, 0) << there.err;
   const LineResult check = RunLine(&env_, {"db", "check", "--data-dir", kData});
   EXPECT_EQ(check.code, 1);
-  EXPECT_NE(check.err.find("keeps its store in LevelDB"), std::string::npos);
+  EXPECT_NE(check.err.find("uses the LevelDB backend"), std::string::npos);
   const LineResult back =
       RunLine(&env_, {"db", "convert", "--to", "btree", "--data-dir", kData});
   ASSERT_EQ(back.code, 0) << back.err;

@@ -15,7 +15,7 @@ StatusOr<LogIndex> AppliedBeside(const Context& context,
   if (data_dir.empty() || !context.env->Exists(path)) return LogIndex();
   const auto reader = DbReader::Open(context, path);
   if (reader.status().code() == Code::kDataLoss) {
-    *context.err << "not asked what it has applied: "
+    *context.err << "cannot read the db file's applied index: "
                  << reader.status().message() << "\n";
     return LogIndex();
   }
@@ -64,16 +64,17 @@ Status CheckWal(const Context& context, const Target& target) {
 
 void AddWalCheck(Command* wal) {
   auto target = std::make_shared<Target>();
-  Command* command =
-      wal->Add("check", "Check a log from end to end, as a start would");
+  Command* command = wal->Add(
+      "check", "Verify a write-ahead log as the server does at startup");
   AddTarget(command, target.get(), "DIRECTORY");
   command->notes =
-      "Sums, order, meaning, and whether the tail is a torn write or damage;\n"
-      "for a data directory also that the log reaches what the db file has.\n"
-      "Exit code: 0 if the log is whole, a torn tail included, for a start\n"
-      "cuts it and loses nothing that was acknowledged; 1 if it is damaged, "
-      "or\n"
-      "cannot be checked because it is in use, missing or cannot be read.\n"
+      "Checks checksums, order and content, and whether the tail is a torn\n"
+      "write or damage. For a data directory, also checks that the log "
+      "reaches\n"
+      "the db file's applied index. Exits with 0 if the log is intact, and "
+      "with\n"
+      "1 if it is damaged, in use, missing or unreadable. A torn tail is not\n"
+      "damage: the server truncates it and loses no acknowledged write.\n"
       "Example:\n\n"
       "  stratautl wal check --data-dir /var/lib/etcd/default";
   SetRun(command, target, CheckWal);

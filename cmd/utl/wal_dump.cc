@@ -88,11 +88,11 @@ Parts RecordParts(const wal::Record& record) {
     case wal::RecordType::kState:
       return StateParts(record.data);
     case wal::RecordType::kCrc:
-      return {nullptr, nullptr, "the sum of the segments before"};
+      return {nullptr, nullptr, "checksum of the previous segments"};
     case wal::RecordType::kSnapshot:
       return SnapshotParts(record.data);
   }
-  return {nullptr, nullptr, "of no known type"};
+  return {nullptr, nullptr, "unknown type"};
 }
 
 class Dumper {
@@ -117,7 +117,7 @@ class Dumper {
       AddRow(piece, "zeros", nullptr, {.meaning = "not used yet"});
     } else if (piece.kind == Kind::kTorn) {
       AddRow(piece, "torn", nullptr,
-             {.meaning = "a write that was cut short; a start cuts it off"});
+             {.meaning = "a torn write; the server truncates it at startup"});
     } else {
       AddRow(piece, "damaged", nullptr, {.meaning = piece.fault.message()});
     }
@@ -172,18 +172,18 @@ Status DumpLog(const Context& context, const WalDumpArguments& options) {
 void AddWalDump(Command* wal) {
   auto options = std::make_shared<WalDumpArguments>();
   Command* command =
-      wal->Add("dump", "Print every record: where it is and what it says");
+      wal->Add("dump", "Print every record with its position and content");
   AddTarget(command, &options->target, "DIRECTORY");
   command->flags.AddChoice("type", &options->type,
                            {"metadata", "entry", "state", "crc", "snapshot"},
                            "Only records of this type");
   command->flags.Add("from", &options->from,
                      "Only entries and snapshots from this index on");
-  command->flags.Add("limit", &options->limit, "So many records at most");
+  command->flags.Add("limit", &options->limit, "Maximum number of records");
   command->notes =
-      "DIRECTORY is member/wal or a data directory. Behind the last record it\n"
-      "says whether zeros follow, a torn write, or damage. Example, the\n"
-      "requests from entry 100 on:\n\n"
+      "DIRECTORY is member/wal or a data directory. The last line shows\n"
+      "whether zeros, a torn write or damage follow the last record. Example,\n"
+      "the requests from entry 100 on:\n\n"
       "  stratautl wal dump --type entry --from 100 --data-dir data";
   SetRun(command, options, DumpLog);
 }

@@ -68,10 +68,10 @@ class Conversion {
 
   Status NothingToConvert() const {
     if (Exists(env_, snap_, to_.kind)) {
-      return FailedPreconditionError(NewPath() + " is there already, and no " +
-                                     OldPath());
+      return FailedPreconditionError(
+          NewPath() + " already exists, and there is no " + OldPath());
     }
-    return NotFoundError("no backend in " + snap_);
+    return NotFoundError("no database found in " + snap_);
   }
 
   // Leaves two equal backends there, both closed.
@@ -133,7 +133,7 @@ class Conversion {
         return FailedPreconditionError(
             OldPath() + " and " + path + " differ in table " +
             std::string(TableName(table)) +
-            ": neither is touched; move away the one that is out of date");
+            "; neither was changed. Move the outdated one away");
       }
     }
     result_.new_bytes = copy->Sizes().file_bytes;
@@ -181,7 +181,7 @@ std::string_view BackendName(BackendKind kind) {
 }
 
 std::string BackendPath(const std::string& snap, BackendKind kind) {
-  CHECK(kind != BackendKind::kMem) << "mem is nowhere";
+  CHECK(kind != BackendKind::kMem) << "the mem backend has no path";
   return JoinPath(snap, kind == BackendKind::kBtree ? "db" : "leveldb");
 }
 
@@ -209,9 +209,9 @@ StatusOr<std::unique_ptr<Backend>> OpenBackend(Env* env,
   if (found.has_value() && *found != options.kind) {
     const std::string there(BackendName(*found));
     const std::string wanted(BackendName(options.kind));
-    std::string text = BackendPath(snap, *found) +
-                       " is there: the backend is " + there + ", not " +
-                       wanted + "; start with --backend=" + there;
+    std::string text = BackendPath(snap, *found) + " exists: the backend is " +
+                       there + ", not " + wanted +
+                       "; start with --backend=" + there;
     if (options.kind != BackendKind::kMem) {
       text += ", or convert it: stratautl db convert --to " + wanted;
     }

@@ -90,7 +90,7 @@ TEST_P(BackendDirTest, TheWrongKindIsRefusedByName) {
   EXPECT_EQ(opened.status().code(), Code::kFailedPrecondition);
   const std::string text = opened.ToString();
   const std::string there(BackendName(GetParam()));
-  EXPECT_NE(text.find(BackendPath(kSnap, GetParam()) + " is there"),
+  EXPECT_NE(text.find(BackendPath(kSnap, GetParam()) + " exists"),
             std::string::npos)
       << text;
   EXPECT_NE(text.find("--backend=" + there), std::string::npos) << text;

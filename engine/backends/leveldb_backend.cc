@@ -246,15 +246,16 @@ Status LeveldbBackend::Start() {
   if (!format.has_value()) {
     rows->SeekToFirst();
     if (rows->Valid()) {
-      return FailedPreconditionError("a LevelDB, but not of Strata's making");
+      return FailedPreconditionError(
+          "this LevelDB database was not created by Strata");
     }
     leveldb::WriteBatch first;
     first.Put(SliceOf(kFormatKey), SliceOf(kFormat));
     return Apply(&first, /*sync=*/true);
   }
   if (*format != kFormat) {
-    return FailedPreconditionError("its format is \"" + Printable(*format) +
-                                   "\", which this version does not know");
+    return FailedPreconditionError("unsupported format \"" +
+                                   Printable(*format) + "\"");
   }
   ASSIGN_OR_RETURN(const auto live, Read(kLiveKey));
   if (live.has_value()) {
@@ -445,7 +446,7 @@ Status LeveldbBackend::CheckRows(
     before = key;
     if (key == kFormatKey || key == kLiveKey) continue;
     if (key.size() < 2 || key[0] < 1 || key[0] > kTableCount) {
-      report("a row of no table: " + Printable(key));
+      report("a row belongs to no table: " + Printable(key));
       continue;
     }
     live += key.size() - 1 + rows->value().size();
@@ -453,8 +454,8 @@ Status LeveldbBackend::CheckRows(
   if (!rows->status().ok()) {
     report(FromLeveldb(rows->status()).ToString());
   } else if (live != live_bytes_.load()) {
-    report("rows of " + std::to_string(live) + " bytes, but " +
-           std::to_string(live_bytes_.load()) + " are counted");
+    report("the rows total " + std::to_string(live) + " bytes, but " +
+           std::to_string(live_bytes_.load()) + " are recorded");
   }
   return Status::Ok();
 }

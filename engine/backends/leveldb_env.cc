@@ -70,12 +70,12 @@ class LeveldbEnv::TableFile : public leveldb::RandomAccessFile {
   leveldb::Status Read(uint64_t offset, size_t bytes, leveldb::Slice* result,
                        char*) const override {
     if (offset > size_ || bytes > size_ - offset) {
-      return Bad(offset, "the file ends before its block");
+      return Bad(offset, "the file ends before the end of a block");
     }
     const char* const data = mapping_->data() + offset;
     const bool footer = offset + bytes == size_;
     if (!footer && !IsSound(std::string_view(data, bytes))) {
-      return Bad(offset, "a block's checksum does not match");
+      return Bad(offset, "block checksum mismatch");
     }
     *result = leveldb::Slice(data, bytes);
     return leveldb::Status::OK();
@@ -231,7 +231,7 @@ strata::Status LeveldbEnv::CheckNames(const std::vector<std::string>& names) {
     if (IsLog(name) || IsTable(name) ||
         (IsManifest(name) && name != kFirstManifest)) {
       return DataLossError(JoinPath(directory_, kCurrent) +
-                           " is missing, but there is " + name);
+                           " is missing, but the directory contains " + name);
     }
   }
   return strata::Status::Ok();
@@ -247,7 +247,7 @@ strata::Status LeveldbEnv::MeasureLogs() {
     if (extent.records > 0 && !torn.ok()) return torn;
     if (extent.torn) {
       torn = TornError(*file, extent.sound_bytes,
-                       "a damaged record, and a later log goes on");
+                       "damaged record, followed by records in a later log");
     }
     extents_[name] = extent;
   }
@@ -271,11 +271,11 @@ StatusOr<uint64_t> LeveldbEnv::SoundBytes(const std::string& name,
                    }));
   if (extent.sound_after > 0) {
     return TornError(file, extent.sound_bytes,
-                     "a damaged record, and sound ones after it");
+                     "damaged record, followed by valid records");
   }
   if (extent.torn && log > 0 && !HasLog(log)) {
     return TornError(file, extent.sound_bytes,
-                     "a damaged record, and no log " + std::to_string(log));
+                     "damaged record, and missing log " + std::to_string(log));
   }
   return extent.sound_bytes;
 }
@@ -287,7 +287,7 @@ strata::Status LeveldbEnv::CheckLog(const std::string& name) const {
   // The compactor may be in the middle of adding to the manifest.
   const bool growing = IsManifest(name) && !inline_work();
   if (growing ? extent.sound_after > 0 : extent.torn) {
-    return TornError(*file, extent.sound_bytes, "a damaged record");
+    return TornError(*file, extent.sound_bytes, "damaged record");
   }
   return strata::Status::Ok();
 }
@@ -342,8 +342,8 @@ strata::Status LeveldbEnv::Fail(const strata::Status& status) {
   if (!failure_.ok()) return failure_;
   failure_ = status;
   if (status.code() == Code::kResourceExhausted) {
-    failure_ = UnavailableError(status.message() +
-                                ": LevelDB does not go on without a restart");
+    failure_ = UnavailableError(
+        status.message() + ": LevelDB accepts no more writes until a restart");
   }
   return failure_;
 }

@@ -55,7 +55,7 @@ void Checker::WalkPage(PageId id, const Bounds& bounds, int depth) {
   Show(id, *page, /*is_inline=*/false, depth);
   if (page->is_leaf()) {
     if (leaf_depth_ < 0) leaf_depth_ = depth;
-    if (leaf_depth_ != depth) Fault(id, "a leaf beside a branch");
+    if (leaf_depth_ != depth) Fault(id, "a leaf and a branch are siblings");
     WalkLeaf(id, *page, bounds, depth);
   } else {
     WalkBranch(id, *page, bounds, depth);
@@ -66,7 +66,7 @@ void Checker::WalkBranch(PageId id, const Page& page, const Bounds& bounds,
                          int depth) {
   std::vector<Item> items;
   const int least = depth_ == CheckDepth::kStrict ? 2 : 1;
-  if (page.count() < least) Fault(id, "a branch with too few children");
+  if (page.count() < least) Fault(id, "a branch has too few children");
   if (!CheckItems(id, page, bounds, &items)) return;
   for (size_t i = 0; i < items.size() && !stopped_; ++i) {
     Bounds inner = {items[i].key, bounds.high};
@@ -105,7 +105,7 @@ void Checker::WalkBucket(PageId id, std::string_view value, int depth) {
   } else if (auto header =
                  Load<PageHeader>(value.data() + sizeof(BucketHeader));
              header.id != 0 || header.overflow != 0) {
-    Fault(id, "inline bucket: holds a page's number");
+    Fault(id, "inline bucket: has a page number");
   } else {
     Show(id, bucket->leaf, /*is_inline=*/true, depth + 1);
     WalkLeaf(id, bucket->leaf, {}, depth + 1);
@@ -119,7 +119,7 @@ void Checker::WalkBranchesOf(PageId root) {
   if (levels == right) {
     WalkBranchLevel(root, {}, levels);
   } else {
-    Fault(root, "its leaves are not all at one depth");
+    Fault(root, "the leaves are not all at the same depth");
   }
 }
 
@@ -134,7 +134,7 @@ int Checker::LevelsBelow(PageId root, bool left) {
     if (page->is_leaf()) return levels;
     Item edge;
     if (page->count() == 0 || !page->Get(left ? 0 : page->count() - 1, &edge)) {
-      Fault(id, "a branch without child");
+      Fault(id, "a branch has no children");
       return -1;
     }
     id = edge.child;
@@ -157,7 +157,7 @@ void Checker::WalkBranchLevel(PageId id, const Bounds& bounds,
     return;
   }
   if (page->is_leaf()) {
-    Fault(id, "a leaf where a branch should be");
+    Fault(id, "expected a branch, found a leaf");
     return;
   }
   std::vector<Item> items;
@@ -177,31 +177,35 @@ bool Checker::CheckItems(PageId id, const Page& page, const Bounds& bounds,
     const auto where = [i] { return "element " + std::to_string(i) + ": "; };
     Item item;
     if (!page.Get(i, &item))
-      return Fault(id, where() + "leads outside the page");
+      return Fault(id, where() + "points outside the page");
     if (item.flags > kBucketFlag) return Fault(id, where() + "unknown flags");
-    if (item.key.empty()) return Fault(id, where() + "an empty key");
+    if (item.key.empty()) return Fault(id, where() + "empty key");
     if (page.PositionOf(item) != next) {
-      return Fault(id, where() + "not behind the one before");
+      return Fault(id,
+                   where() + "does not directly follow the previous element");
     }
     next += item.key.size() + item.value.size();
     if (i > 0 && item.key <= last) {
       return Fault(id, where() + "key " + Printable(item.key) +
-                           " is not above the one before");
+                           " is not greater than the previous key");
     }
     if (i == 0 && item.key < bounds.low) {
       return Fault(id, where() + "key " + Printable(item.key) +
-                           " is below the branch's " + Printable(bounds.low));
+                           " is less than the parent's key " +
+                           Printable(bounds.low));
     }
     if (i == 0 && depth_ == CheckDepth::kStrict && !bounds.low.empty() &&
         item.key != bounds.low) {
       return Fault(id, where() + "key " + Printable(item.key) +
-                           " is not the branch's " + Printable(bounds.low));
+                           " differs from the parent's key " +
+                           Printable(bounds.low));
     }
     last = item.key;
     items->push_back(item);
   }
   if (!items->empty() && bounds.high && last >= *bounds.high) {
-    return Fault(id, "key " + Printable(last) + " is above the branch's next " +
+    return Fault(id, "key " + Printable(last) +
+                         " is not less than the parent's next key " +
                          Printable(*bounds.high));
   }
   return true;
@@ -239,7 +243,8 @@ void Checker::ExpectUnreached(const std::vector<PageRun>& free) {
 bool Checker::Reach(PageId first, uint64_t count) {
   heads_[first.value()] = true;
   for (uint64_t i = 0; i < count; ++i) {
-    if (reached_[(first + i).value()]) return Fault(first + i, "reached twice");
+    if (reached_[(first + i).value()])
+      return Fault(first + i, "referenced twice");
     reached_[(first + i).value()] = true;
   }
   return true;

@@ -40,7 +40,7 @@ Status TooDeep(const PageSource& source, PageId id) {
 StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
                              std::string_view value) {
   if (value.size() < sizeof(BucketHeader)) {
-    return source.Damaged(where, "a bucket without header");
+    return source.Damaged(where, "a bucket has no header");
   }
   auto header = Load<BucketHeader>(value.data());
   Bucket bucket;
@@ -50,7 +50,8 @@ StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
   bucket.where = where;
   if (header.root != 0) {
     if (value.size() != sizeof(BucketHeader)) {
-      return source.Damaged(where, "a bucket with both root and inline page");
+      return source.Damaged(where,
+                            "a bucket has both a root and an inline page");
     }
     return bucket;
   }
@@ -60,7 +61,7 @@ StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
     return source.Damaged(where, std::string("inline bucket: ") + reason);
   }
   if (!bucket.leaf.is_leaf()) {
-    return source.Damaged(where, "inline bucket: a branch");
+    return source.Damaged(where, "inline bucket: is a branch page");
   }
   return bucket;
 }
@@ -90,7 +91,7 @@ StatusOr<Bucket> FindBucket(const PageSource& source, PageId root,
                    Find(source, Bucket::AtRoot(root), name));
   if (!item) return Bucket();
   if (item->flags != kBucketFlag) {
-    return source.Damaged(root, "'" + std::string(name) + "' is no bucket");
+    return source.Damaged(root, "'" + std::string(name) + "' is not a bucket");
   }
   return ParseBucket(source, root, item->value);
 }
@@ -144,7 +145,7 @@ void Cursor::Descend(PageId id, Page page, const std::string_view* key) {
     path_.push_back({id, page, at});
     if (page.is_leaf()) return;
     if (page.count() == 0) {
-      return Fail(source_->Damaged(id, "a branch without child"));
+      return Fail(source_->Damaged(id, "a branch has no children"));
     }
     StatusOr<PageId> child = ChildAt(*source_, id, page, at);
     if (!child.ok()) return Fail(child.status());

@@ -184,7 +184,7 @@ uint64_t Database::SearchFreePages(uint64_t pages) {
     AddFreePages(unreached, TxId(search_->meta().tx));
     search_.reset();
   } else {
-    logger_->Error("the backend is damaged: its free pages stay unused",
+    logger_->Error("the database is damaged; its free pages will not be reused",
                    {{"fault", search_->faults().front()}});
   }
   return read;
@@ -527,7 +527,8 @@ Status Database::Check(const std::function<void(const std::string&)>& report) {
     }
   };
   std::vector<PageRun> free;
-  if (!freelist_.All(&free)) report(file_->path() + ": a page is free twice");
+  if (!freelist_.All(&free))
+    report(file_->path() + ": a page is listed as free twice");
   compare(free);
   if (current.meta().freelist != kNoFreelist) {
     auto stored = Freelist::Decode(source, PageId(current.meta().freelist));
@@ -545,7 +546,7 @@ Status Database::Check(const std::function<void(const std::string&)>& report) {
   if (used != current.mark().used_pages) {
     report(file_->path() + ": " + std::to_string(used) +
            " pages are in use, but " +
-           std::to_string(current.mark().used_pages) + " are counted");
+           std::to_string(current.mark().used_pages) + " are recorded");
   }
   return Status::Ok();
 }
@@ -622,7 +623,7 @@ StatusOr<std::unique_ptr<Backend>> OpenDatabase(Env* env,
                                                 const SearchOptions& search) {
   if (!options.read_only && !env->Exists(path)) {
     RETURN_IF_ERROR(PageFile::Create(env, path, options));
-    logger->Info("created a database", {{"path", path}});
+    logger->Info("created a new database", {{"path", path}});
   }
   ASSIGN_OR_RETURN(auto file, PageFile::Open(env, path, options));
   auto backend =

@@ -358,7 +358,7 @@ TEST_F(DamagedTest, APageThatIsReachedTwice) {
   Open();
   const std::vector<std::string> faults = Scrub();
   ASSERT_FALSE(faults.empty());
-  EXPECT_EQ(faults[0], PlaceOf(twice_) + "reached twice");
+  EXPECT_EQ(faults[0], PlaceOf(twice_) + "referenced twice");
   ExpectNothingIsWrittenOver();
   EXPECT_EQ(backend_->ShrinkStep(10000).status().message(), faults[0]);
 }

@@ -175,7 +175,7 @@ Status Inspection::Load() {
   const int newest = metas_.Newest();
   page_size_ = newest < 0 ? kUsualPageSize : metas_.metas[newest].page_size;
   if (newest >= 0 && metas_.metas[newest].high_water > pages()) {
-    AddFault(file_bytes_, "the file ends here, but it has " +
+    AddFault(file_bytes_, "the file is truncated; expected " +
                               std::to_string(metas_.metas[newest].high_water) +
                               " pages of " + std::to_string(page_size_) +
                               " bytes");

@@ -129,7 +129,7 @@ StatusOr<bool> LeafPass::NextParent(const PageSource& source,
   }
   ASSIGN_OR_RETURN(const Path below, Descend(source, child.child, ""));
   if (below.empty()) {
-    return source.Damaged(child.child, "a leaf beside a branch");
+    return source.Damaged(child.child, "a leaf and a branch are siblings");
   }
   path->insert(path->end(), below.begin(), below.end());
   return true;

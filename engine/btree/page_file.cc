@@ -59,7 +59,7 @@ Status WriteNew(Env* env, const std::string& path, uint32_t page_size) {
 StatusOr<std::unique_ptr<PageFile>> PageFile::Open(
     Env* env, const std::string& path, const BtreeOptions& options) {
   if (options.fill_fraction < 0.1 || options.fill_fraction > 1) {
-    return InvalidArgumentError("fill fraction " +
+    return InvalidArgumentError("invalid fill fraction " +
                                 std::to_string(options.fill_fraction));
   }
   ASSIGN_OR_RETURN(auto file,
@@ -75,7 +75,8 @@ Status PageFile::Create(Env* env, const std::string& path,
   const uint32_t page_size = PageSizeFor(options);
   if (!std::has_single_bit(page_size) || page_size < kMinPageSize ||
       page_size > kMaxPageSize) {
-    return InvalidArgumentError("page size " + std::to_string(page_size));
+    return InvalidArgumentError("invalid page size " +
+                                std::to_string(page_size));
   }
   const std::string temporary = path + ".tmp";
   RETURN_IF_ERROR(WriteNew(env, temporary, page_size));
@@ -92,7 +93,7 @@ StatusOr<FoundMeta> PageFile::Load() {
   const uint64_t pages = file_bytes_ / meta.page_size;
   if (pages < meta.high_water) {
     return DataLossError(path() + " offset " + std::to_string(file_bytes_) +
-                         ": the file ends here, but it has " +
+                         ": the file is truncated; expected " +
                          std::to_string(meta.high_water) + " pages of " +
                          std::to_string(meta.page_size) + " bytes");
   }

@@ -43,8 +43,8 @@ void Prefetch(const PageSource& source, PageId id) {
 Status KindMismatch(const Change& change) {
   return FailedPreconditionError(
       change.flags != 0
-          ? "a value is where bucket " + Printable(change.key) + " should be"
-          : "a bucket is at key " + Printable(change.key));
+          ? "expected bucket " + Printable(change.key) + ", found a value"
+          : "expected a value, found a bucket at key " + Printable(change.key));
 }
 
 }  // namespace
@@ -169,7 +169,8 @@ StatusOr<std::optional<Node>> TreeMerge::MergeBranch(
 // A child has the changes before the next one's first key.
 StatusOr<std::vector<TreeMerge::Part>> TreeMerge::Divide(
     PageId id, const Page& page, std::span<const Change> changes) {
-  if (page.count() == 0) return source_->Damaged(id, "a branch without child");
+  if (page.count() == 0)
+    return source_->Damaged(id, "a branch has no children");
   std::vector<Part> parts;
   while (!changes.empty()) {
     const int child = page.ChildFor(changes.front().key);
@@ -186,7 +187,7 @@ StatusOr<std::vector<TreeMerge::Part>> TreeMerge::Divide(
       }
     }
     if (count == 0 || (!parts.empty() && child <= parts.back().child)) {
-      return source_->Damaged(id, "its keys are not in order");
+      return source_->Damaged(id, "keys are out of order");
     }
     parts.push_back({child, item.child, changes.first(count)});
     changes = changes.subspan(count);
@@ -270,7 +271,7 @@ bool TreeMerge::TooSmall(const Node& node) const {
 
 StatusOr<Node> TreeMerge::JoinNodes(Node left, Node right) {
   if (left.leaf != right.leaf) {
-    return source_->Damaged(PageId(0), "its tree has a leaf beside a branch");
+    return source_->Damaged(PageId(0), "a leaf and a branch are siblings");
   }
   left.shrunk |= right.shrunk;
   left.grown |= right.grown;
@@ -331,7 +332,7 @@ bool TreeMerge::IsOnePiece(const Node& node) const {
 }
 
 Status TreeMerge::WritePieces(const Node& node, std::vector<Item>* items) {
-  CHECK(node.leaf || node.items.size() >= 2) << "a branch with one child";
+  CHECK(node.leaf || node.items.size() >= 2) << "a branch has only one child";
   for (const Piece& piece : Pieces(node)) {
     ASSIGN_OR_RETURN(PageId id, sink_->WritePiece(piece));
     items->push_back(ChildItem(piece.items[0].key, id));

@@ -59,18 +59,19 @@ bool IsSound(const IndexFileFooter& footer, uint64_t content_bytes) {
 StatusOr<uint64_t> ReadFooter(File* file, IndexFileFooter* footer) {
   const std::string& path = file->path();
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  if (size < sizeof(*footer)) return Useless(path, "it is cut off");
+  if (size < sizeof(*footer)) return Useless(path, "the file is truncated");
   const uint64_t content_bytes = size - sizeof(*footer);
   RETURN_IF_ERROR(file->ReadAt(content_bytes, sizeof(*footer),
                                reinterpret_cast<char*>(footer)));
   if (footer->magic != IndexFileFooter::kMagic ||
       footer->own_checksum != OwnChecksum(*footer)) {
-    return Useless(path, "it has no whole footer");
+    return Useless(path, "the footer is incomplete");
   }
   if (footer->version != IndexFileFooter::kVersion) {
-    return Useless(path, "it is of version " + std::to_string(footer->version));
+    return Useless(path,
+                   "unsupported version " + std::to_string(footer->version));
   }
-  if (!IsSound(*footer, content_bytes)) return Useless(path, "bad footer");
+  if (!IsSound(*footer, content_bytes)) return Useless(path, "invalid footer");
   return content_bytes;
 }
 
@@ -93,8 +94,7 @@ Status IndexFileOpener::Begin(Env* env, Loop* helper) {
 StatusOr<std::shared_ptr<const IndexFile>> IndexFileOpener::Finish() {
   RETURN_IF_ERROR(begun_);
   ASSIGN_OR_RETURN(const uint32_t checksum, checksum_->Finish());
-  if (checksum != footer_.checksum)
-    return Useless(path_, "its checksum is wrong");
+  if (checksum != footer_.checksum) return Useless(path_, "checksum mismatch");
   return IndexFile::Map(file_.get(), footer_);
 }
 
@@ -155,8 +155,9 @@ Status IndexFile::ReadDirectory() {
   }
   end_last_leaf(footer_.notes_place);
   if (leaves_.size() == footer_.leaves) return Status::Ok();
-  return Useless(path_, "its directory has " + std::to_string(leaves_.size()) +
-                            " leaves, not " + std::to_string(footer_.leaves));
+  return Useless(path_, "the directory has " + std::to_string(leaves_.size()) +
+                            " leaves, expected " +
+                            std::to_string(footer_.leaves));
 }
 
 Status IndexFile::Damaged(const void* address) const {

@@ -434,7 +434,7 @@ TEST(IndexFileTest, TwoThreadsFindDamageInEitherHalf) {
     EXPECT_TRUE(IndexFile::Open(&env, "index", helper.get()).ok());
     env.FlipBit("index", offset, 0);
     EXPECT_EQ(IndexFile::Open(&env, "index", helper.get()).status().message(),
-              "index: its checksum is wrong");
+              "index: checksum mismatch");
     env.FlipBit("index", offset, 0);
   }
 }

@@ -162,8 +162,8 @@ StatusOr<std::string_view> ReadState::Value(const KeyState& key,
     ASSIGN_OR_RETURN(value, view->Get(Table::kKey, stored.view()));
   }
   return DataLossError(
-      std::string(value ? "the key table has other bytes than were written for"
-                        : "the key table lacks") +
+      std::string(value ? "the key table has a checksum mismatch at"
+                        : "the key table is missing") +
       " revision " + std::to_string(id.main.value()) + "." +
       std::to_string(id.sub));
 }

@@ -37,7 +37,7 @@ StatusOr<bool> CompactionHash::Add(const View& view, Revision end,
     ChangeId id;
     bool tombstone;
     if (!ParseRevisionKey(at->key(), &id, &tombstone)) {
-      return DataLossError("the key table has a key that is no revision");
+      return DataLossError("the key table has a key that is not a revision");
     }
     if (id.main > end) break;
     part->next = id;

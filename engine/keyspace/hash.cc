@@ -62,7 +62,7 @@ Status AddView(const View& view, Revision at, Hasher* hasher) {
     ChangeId id;
     bool tombstone;
     if (!ParseRevisionKey(iterator->key(), &id, &tombstone)) {
-      return DataLossError("the key table has a key that is no revision: " +
+      return DataLossError("the key table has a key that is not a revision: " +
                            Printable(iterator->key()));
     }
     if (id.main > at) return Status::Ok();

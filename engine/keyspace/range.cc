@@ -20,7 +20,8 @@ using Copies = std::deque<std::string>;
 Status DropValue(std::string_view* bytes, std::shared_ptr<Copies>* copies) {
   std::string_view before, after;
   if (!SplitAtValue(*bytes, &before, &after)) {
-    return DataLossError("a stored value is no KeyValue: " + Printable(*bytes));
+    return DataLossError("a stored value is not a valid KeyValue: " +
+                         Printable(*bytes));
   }
   *bytes = before;
   if (after.empty()) return Status::Ok();

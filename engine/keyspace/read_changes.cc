@@ -52,7 +52,7 @@ Status ReadStored(const ChangeRequest& request, const View& view, Revision end,
        iterator->Valid(); iterator->Next()) {
     Change change;
     if (!ParseRevisionKey(iterator->key(), &change.id, &change.tombstone)) {
-      return DataLossError("the key table has a key that is no revision: " +
+      return DataLossError("the key table has a key that is not a revision: " +
                            Printable(iterator->key()));
     }
     const Revision main = change.id.main;

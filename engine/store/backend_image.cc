@@ -21,7 +21,7 @@ StatusOr<std::shared_ptr<const StoreImage>> BackendImage::Make(
   damage->ReportBackend(read.status());
   ASSIGN_OR_RETURN(const auto index, read);
   if (!index || index->size() != sizeof(uint64_t)) {
-    return DataLossError("the backend does not say what it has");
+    return DataLossError("the database has no valid consistent index");
   }
   const LogIndex applied(LoadBig64(index->data()));
   return std::shared_ptr<const StoreImage>(std::make_shared<BackendImage>(

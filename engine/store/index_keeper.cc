@@ -246,7 +246,7 @@ void IndexKeeper::Adopt() {
 }
 
 void IndexKeeper::GiveUp(const Status& why) {
-  logger_->Warn("the key index is not written to a file; will try again",
+  logger_->Warn("cannot write the key index to a file; will try again",
                 {{"error", why}});
   writer_ = nullptr;
   phase_ = Phase::kIdle;

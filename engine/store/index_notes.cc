@@ -98,7 +98,7 @@ StatusOr<IndexNotes> DecodeNotes(std::string_view notes) {
     }
   }
   if (reader.ok()) return found;
-  return DataLossError("the notes of an index file are cut off");
+  return DataLossError("the index file's metadata is truncated");
 }
 
 }  // namespace strata::engine

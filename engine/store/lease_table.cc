@@ -39,7 +39,7 @@ StatusOr<LeaseRecord> DecodeLeaseRecord(std::string_view bytes) {
     if (field.number == kRemainingTtl) record.remaining_seconds = number;
   }
   if (!reader.ok() || record.id == LeaseId(0)) {
-    return DataLossError("a record of the lease table is no lease: " +
+    return DataLossError("the lease table has an invalid record: " +
                          Printable(bytes));
   }
   return record;

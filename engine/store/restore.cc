@@ -40,7 +40,7 @@ StatusOr<Revision> ReadCompaction(const View& view, std::string_view name) {
   bool tombstone;
   if (!ParseRevisionKey(*bytes, &id, &tombstone)) {
     return DataLossError("meta record " + std::string(name) +
-                         " is no revision: " + Printable(*bytes));
+                         " is not a revision: " + Printable(*bytes));
   }
   return id.main;
 }
@@ -53,7 +53,7 @@ Status RestoreLeases(const View& view, LeaseTable* leases) {
     if (iterator->key() != LeaseRecordKey(lease.id)) {
       return DataLossError("the lease table has lease " +
                            std::to_string(lease.id.value()) +
-                           " under another name");
+                           " under the wrong key");
     }
     leases->Grant(lease);
   }
@@ -73,7 +73,7 @@ std::shared_ptr<const IndexFile> FindIndexFile(const StoreOptions& options,
     return nullptr;
   };
   if (compacted > record.revision) {
-    return useless("a compaction has erased changes after it");
+    return useless("a later compaction has removed changes");
   }
   // A snapshot's database may have replaced the one that the opener was for.
   IndexFileOpener* const opener = options.index_opener;
@@ -85,7 +85,7 @@ std::shared_ptr<const IndexFile> FindIndexFile(const StoreOptions& options,
   }
   if (!file.ok()) return useless(file.status().message());
   if ((*file)->id() != record.id || (*file)->revision() != record.revision) {
-    return useless("it is another one");
+    return useless("the file does not belong to this database");
   }
   return *std::move(file);
 }
@@ -97,16 +97,15 @@ std::shared_ptr<const IndexFile> MakeIndexFile(const View& view,
                                                LeaseTable* leases,
                                                Logger* logger) {
   const IndexFileOptions& files = options.index_file;
-  logger->Info("sorts the keys on the disk, as they may not fit into memory",
+  logger->Info("sorting keys on disk because they may not fit in memory",
                {{"directory", files.directory}});
   const auto wall = static_cast<uint64_t>(options.flusher->WallNow());
   Time told = options.flusher->Now();
   const auto tell = [&](const IndexBuildProgress& progress) {
     if (options.flusher->Now() - told < kTellEvery) return;
     told = options.flusher->Now();
-    logger->Info("still sorts the keys",
-                 {{"changes-read", progress.read},
-                  {"changes-written", progress.written}});
+    logger->Info("still sorting keys", {{"changes-read", progress.read},
+                                        {"changes-written", progress.written}});
   };
   const auto record = BuildIndexFile(
       view, files, Random(wall ^ files.owner).Next(), compacted, leases, tell);
@@ -115,7 +114,7 @@ std::shared_ptr<const IndexFile> MakeIndexFile(const View& view,
                                                            record->FileName()))
                   : record.status();
   if (file.ok()) return *std::move(file);
-  logger->Warn("makes the key index in memory after all",
+  logger->Warn("cannot sort keys on disk; building the key index in memory",
                {{"error", file.status()}});
   return nullptr;
 }

@@ -26,7 +26,7 @@ StatusOr<RestoreBatch::Row> Decode(std::string_view key,
   ChangeId id;
   bool tombstone;
   if (!ParseRevisionKey(key, &id, &tombstone)) {
-    return DataLossError("the key table has a key that is no revision: " +
+    return DataLossError("the key table has a key that is not a revision: " +
                          Printable(key));
   }
   return RestoreBatch::RowOf(id, tombstone, value);

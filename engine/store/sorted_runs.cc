@@ -74,7 +74,7 @@ class SortedRuns::Reader {
     RETURN_IF_ERROR(file_->ReadAt(block.place, block.bytes, bytes_.data()));
     if (crc32c::Value(bytes_) == block.checksum) return Status::Ok();
     return DataLossError(file_->path() + " offset " +
-                         std::to_string(block.place) + ": wrong checksum");
+                         std::to_string(block.place) + ": checksum mismatch");
   }
 
   const File* file_;

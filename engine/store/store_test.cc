@@ -429,7 +429,7 @@ TEST_F(StoreDiskTest, DamageInTheTablesIsNamed) {
   options_.flusher = loop.get();
   EXPECT_EQ(
       Store::Open(disk_.Open(), options_, Logger::Null()).status(),
-      DataLossError("the key table has a key that is no revision: short"));
+      DataLossError("the key table has a key that is not a revision: short"));
 }
 
 TEST(StoreSnapshotTest, HasTheTailToo) {

@@ -245,7 +245,7 @@ TEST(WatchHubTest, DamageEndsTheWatch) {
   const auto taken = world.TakeAll("past");
   ASSERT_EQ(taken.size(), 2u);
   EXPECT_TRUE(taken[1].canceled);
-  EXPECT_TRUE(taken[1].cancel_reason.starts_with("a stored value is no"))
+  EXPECT_TRUE(taken[1].cancel_reason.starts_with("a stored value is not"))
       << taken[1].cancel_reason;
   world.Put("k", "v");
   EXPECT_EQ(world.TakeAll("now").size(), 1u);

@@ -31,7 +31,8 @@ bool CompactionHasher::AfterAll(const Keyspace& keyspace, Logger* logger) {
 // Damage only drops the hash; the scrub and readers of the data report it.
 bool CompactionHasher::Added(const StatusOr<bool>& added, Logger* logger) {
   if (added.ok()) return *added;
-  logger->Warn("a compaction leaves no hash", {{"error", added.status()}});
+  logger->Warn("cannot compute the compaction hash",
+               {{"error", added.status()}});
   hash_.reset();
   return true;
 }

@@ -245,7 +245,7 @@ Status Compactor::EraseBatch(Compaction* job) {
 // True at the end of the last stage.
 bool Compactor::EndStage(Compaction* job) {
   if (job->removed.size() > 0) return false;
-  logger_->Debug("a stage of a compaction is done",
+  logger_->Debug("finished a compaction stage",
                  {{"revision", job->stage.value()},
                   {"of", job->at.value()},
                   {"removed", job->erased}});

@@ -206,14 +206,15 @@ void MemtableFlusher::TellWaiters(uint64_t sequence, const Status& status) {
 
 bool MemtableFlusher::Survives(const Status& status) {
   if (status.code() == Code::kResourceExhausted) {
-    logger_->Warn("the backend has no room; will try again",
+    logger_->Warn("no space to write to the backend; will try again",
                   {{"error", status}});
     return true;
   }
   const MutexLock lock(&mutex_);
   if (!broken_.ok()) return false;
   broken_ = status;
-  logger_->Error("the backend refuses writes for good", {{"error", status}});
+  logger_->Error("the backend failed permanently and accepts no more writes",
+                 {{"error", status}});
   TellWaiters(UINT64_MAX, status);
   if (options_.on_damage != nullptr && backend_->IsDamage(status)) {
     worker_->CallAfter([on_damage = options_.on_damage, status] {

@@ -82,7 +82,7 @@ void ShrinkScheduler::MaybeBegin() {
       static_cast<double>(free) / static_cast<double>(sizes.file_bytes + 1);
   if (free < options_.free_bytes || share < options_.free_fraction) return;
   if (worker_->loop()->Now() < next_unasked_) return;
-  logger_->Info("much of the backend's file is free; making it shorter",
+  logger_->Info("the database file has much free space; shrinking it",
                 {{"file-bytes", sizes.file_bytes}, {"free-bytes", free}});
   unasked_ = true;
   Post();
@@ -95,7 +95,7 @@ bool ShrinkScheduler::GoesOn() {
   std::erase_if(requests_, [this](const auto& request) REQUIRES(kWork) {
     if (!request->called_off) return false;
     worker_->CallAfter([request] {
-      request->done(Status(Code::kCanceled, "the shrinking was called off"));
+      request->done(Status(Code::kCanceled, "shrinking was canceled"));
     });
     return true;
   });
@@ -149,12 +149,12 @@ void ShrinkScheduler::End(const StatusOr<ShrinkProgress>& end) {
   StatusOr<ShrinkProgress> result = end;
   if (end.ok() && !end->done) result = BlockedError(*end);
   if (result.ok()) {
-    logger_->Info("made the backend's file shorter",
+    logger_->Info("shrank the database file",
                   {{"file-bytes", end->file_bytes},
                    {"live-bytes", end->live_bytes},
                    {"written-bytes", end->written_bytes}});
   } else {
-    logger_->Warn("could not make the backend's file shorter",
+    logger_->Warn("failed to shrink the database file",
                   {{"error", result.status()}});
   }
   backend_->EndShrink();
@@ -192,7 +192,7 @@ void ShrinkScheduler::WatchReaders() {
     }
     reader.pinned_bytes = view.pinned_bytes;
     if (now >= reader.report_at) {
-      logger_->Warn("a reader keeps an old state of the backend",
+      logger_->Warn("a long-running reader prevents reuse of free pages",
                     {{"state", view.id},
                      {"seconds", Seconds(now - reader.since)},
                      {"pinned-bytes", view.pinned_bytes}});

@@ -33,9 +33,8 @@ Status ReadRecords(const engine::Store& store, engine::Table table,
   ASSIGN_OR_RETURN(const auto read, store.List(table));
   for (const auto& [key, value] : read) {
     if (!(*records)[key].ParseFromString(value)) {
-      return DataLossError(
-          "the auth tables have a record that cannot be read: " +
-          Printable(key));
+      return DataLossError("cannot decode a record in the auth tables: " +
+                           Printable(key));
     }
   }
   return Status::Ok();

@@ -98,7 +98,7 @@ std::string WhyNoKey(std::string_view text) {
            "DER`";
   }
   if (has("----- ") || has("-----\\n")) {
-    return ": its line ends were replaced by spaces or \\n";
+    return ": its line breaks were replaced by spaces or \\n";
   }
   return has("-----END") ? "" : ": it has no -----END line";
 }
@@ -122,7 +122,7 @@ StatusOr<std::unique_ptr<const JwtKey>> JwtKey::New(
     const bool known = key->kind_ != Kind::kEcdsa || family == "ES";
     if (!known || key->digest_ == nullptr) {
       return InvalidArgumentError(
-          "sign-method is one of HS, RS, PS and ES with 256, 384 or 512, or "
+          "sign-method must be HS, RS, PS or ES with 256, 384 or 512, or "
           "EdDSA, not \"" +
           std::string(method) + "\"");
     }
@@ -169,7 +169,7 @@ Status JwtKey::Load(const std::string& public_text,
   Pkey shared =
       public_text.empty() ? nullptr : Read(public_text, EVP_PKEY_PUBLIC_KEY);
   if (!public_text.empty() && shared == nullptr) {
-    return InvalidArgumentError("pub-key is no public key in PEM" +
+    return InvalidArgumentError("pub-key is not a PEM public key" +
                                 WhyNoKey(public_text));
   }
   if (private_text.empty()) {
@@ -178,11 +178,11 @@ Status JwtKey::Load(const std::string& public_text,
   }
   key_ = Read(private_text, EVP_PKEY_KEYPAIR);
   if (key_ == nullptr) {
-    return InvalidArgumentError("priv-key is no private key in PEM" +
+    return InvalidArgumentError("priv-key is not a PEM private key" +
                                 WhyNoKey(private_text));
   }
   if (shared != nullptr && EVP_PKEY_eq(key_.get(), shared.get()) != 1) {
-    return InvalidArgumentError("pub-key and priv-key are not of one pair");
+    return InvalidArgumentError("pub-key does not match priv-key");
   }
   may_sign_ = true;
   return CheckKind();
@@ -193,14 +193,14 @@ Status JwtKey::CheckKind() const {
                            : kind_ == Kind::kEdDsa ? "ED25519"
                                                    : "RSA";
   if (EVP_PKEY_is_a(key_.get(), kind) != 1) {
-    return InvalidArgumentError(method_ + " needs a key of " + kind);
+    return InvalidArgumentError(method_ + " needs a key of type " + kind);
   }
   if (kind_ != Kind::kEcdsa) return Status::Ok();
   // P-256, P-384 and P-521.
   const int bits = EVP_PKEY_get_bits(key_.get());
   const int digest_bits = 8 * EVP_MD_get_size(digest_);
   if (bits == (digest_bits == 512 ? 521 : digest_bits)) return Status::Ok();
-  return InvalidArgumentError(method_ + " does not go with a curve of " +
+  return InvalidArgumentError(method_ + " cannot be used with a curve of " +
                               std::to_string(bits) + " bits");
 }
 

@@ -65,8 +65,9 @@ StatusOr<std::shared_ptr<const JwtKey>> JwtTokens::ReadKey() {
       (secret.ends_with("\r\n") || secret.starts_with("\xef\xbb\xbf") ||
        secret.starts_with("\xff\xfe") || secret.starts_with("\xfe\xff"))) {
     logger_->Warn(
-        "the JWT secret has a Windows line end or a byte order mark; as in "
-        "etcd these bytes are part of it, so all members need the same file",
+        "the JWT secret has a Windows line ending or a byte order mark; as in "
+        "etcd, these bytes are part of the secret, so all members need the "
+        "same file",
         {{"file", options_.private_key_file}});
   }
   ASSIGN_OR_RETURN(std::unique_ptr<const JwtKey> key,
@@ -86,13 +87,12 @@ std::shared_ptr<const JwtKey> JwtTokens::Key() {
   auto read = ReadKey();
   if (!read.ok()) {
     logger_->Warn(
-        "the key files of --auth-token are of no use; those of "
-        "before hold",
+        "cannot load the --auth-token key files; keeping the previous keys",
         {{"error", read.status()}});
     return key;
   }
   if (*read == key) return key;
-  logger_->Info("the key files of --auth-token have changed");
+  logger_->Info("reloaded the --auth-token key files");
   const MutexLock lock(&mutex_);
   key_ = *read;
   seen_.clear();

@@ -132,8 +132,9 @@ TEST_F(LoginsTest, TakesHashesOfGo) {
 TEST_F(LoginsTest, RefusesWhatBcryptWouldCutOff) {
   EXPECT_EQ(HashOf(std::string(73, 'x')),
             "Unknown: bcrypt: password length exceeds 72 bytes");
-  EXPECT_EQ(HashOf(std::string("a\0b", 3)),
-            "InvalidArgument: etcdserver: a password has no zero byte");
+  EXPECT_EQ(
+      HashOf(std::string("a\0b", 3)),
+      "InvalidArgument: etcdserver: a password must not contain a zero byte");
   EXPECT_TRUE(HashOf(std::string(72, 'x')).starts_with("$2a$"));
 }
 

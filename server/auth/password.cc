@@ -37,7 +37,8 @@ StatusOr<std::string> HashPassword(std::string_view password, int cost,
     return Status(Code::kUnknown, "bcrypt: password length exceeds 72 bytes");
   }
   if (HasZero(password)) {
-    return InvalidArgumentError("etcdserver: a password has no zero byte");
+    return InvalidArgumentError(
+        "etcdserver: a password must not contain a zero byte");
   }
   std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> setting = {};
   const char* const made =
@@ -46,8 +47,9 @@ StatusOr<std::string> HashPassword(std::string_view password, int cost,
                        setting.data(), static_cast<int>(setting.size()));
   std::string hash = made == nullptr ? "" : Crypt(password, made);
   if (hash.size() <= kPrefixBytes) {
-    return InternalError("the system's crypt library has no bcrypt of cost " +
-                         std::to_string(cost));
+    return InternalError(
+        "the system's crypt library does not support bcrypt with cost " +
+        std::to_string(cost));
   }
   return hash.replace(0, kPrefixBytes, kStored);
 }

@@ -34,7 +34,7 @@ StatusOr<Level> LevelOf(const std::string& version, std::optional<Level> wanted,
     return FailedPreconditionError(
         "--etcd-level " + wanted->ToString() +
         " is more than one release above the cluster version " + version +
-        ": all members have to be at " + found.Next().ToString() + " first");
+        ": upgrade all members to " + found.Next().ToString() + " first");
   }
   return *wanted;
 }
@@ -49,8 +49,8 @@ Status CheckMembers(const NodeWorld& world, const Cluster& cluster,
   if (membership.members.empty() || dir->alone) return Status::Ok();
   if (world.transport == nullptr) {
     return FailedPreconditionError(
-        "the directory belongs to a cluster of several members, and there is "
-        "no way to the others");
+        "the data directory belongs to a multi-member cluster, but no peer "
+        "transport is configured");
   }
   const auto& removed = membership.removed;
   if (std::find(removed.begin(), removed.end(), dir->member) != removed.end()) {

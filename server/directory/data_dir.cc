@@ -63,7 +63,7 @@ Status InstallDatabase(const NodeOptions& options, const NodeWorld& world,
   dir->backend.reset();
   RETURN_IF_ERROR(world.env->Rename(came, paths.database));
   RETURN_IF_ERROR(world.env->SyncDir(paths.snap));
-  world.logger->Info("installed the database of a snapshot",
+  world.logger->Info("installed the database from a snapshot",
                      {{"index", index.value()}});
   return OpenDatabase(options, world, paths, dir);
 }
@@ -76,9 +76,9 @@ Status CatchUpDatabase(const NodeOptions& options, const NodeWorld& world,
   }
   if (dir->applied >= index) return Status::Ok();
   return DataLossError(
-      paths.database + " has the log up to entry " +
-      std::to_string(dir->applied.value()) + ", but the raft snapshot says " +
-      std::to_string(index.value()) + ": it is too old or lost");
+      paths.database + " is at log entry " +
+      std::to_string(dir->applied.value()) + ", but the raft snapshot is at " +
+      std::to_string(index.value()) + ": the database is outdated or was lost");
 }
 
 // The log is to be read from this raft snapshot on.
@@ -141,7 +141,7 @@ Status Depart(Departure departure, const NodeWorld& world, DataDir* dir) {
   std::erase_if(dir->entries, [&](const raft::Entry& entry) {
     return entry.index > departure.last;
   });
-  world.logger->Warn("forcing a new cluster of this member alone",
+  world.logger->Warn("forcing a new single-member cluster",
                      {{"member-id", HexId(dir->member.value())},
                       {"last-index", departure.last.value()},
                       {"entries-cut", had - dir->entries.size()},
@@ -178,7 +178,7 @@ StatusOr<Flags> ReadFlags(const NodeOptions& options, const NodeWorld& world) {
   if (flags.members.size() > 1 && world.transport == nullptr) {
     return UnimplementedError("--initial-cluster names " +
                               std::to_string(flags.members.size()) +
-                              " members, and there is no way to the others");
+                              " members, but no peer transport is configured");
   }
   std::vector<MemberId> ids;
   for (const snapshot::MemberRecord& member : flags.members)
@@ -193,7 +193,7 @@ Status CreateLog(const NodeOptions& options, const NodeWorld& world,
                    engine::FindBackend(world.env, paths.snap));
   if (there.has_value()) {
     return DataLossError(engine::BackendPath(paths.snap, *there) +
-                         " is there, but there is no log in " + paths.wal);
+                         " exists, but there is no log in " + paths.wal);
   }
   std::string metadata;
   if (options.join) {
@@ -303,7 +303,7 @@ StatusOr<snapshot::RaftSnapshot> SnapshotOfTables(const WalSnapshot& record,
     if (entry.type != raft::EntryType::kNormal) counted.reset();
   }
   if (!counted) counted = dir.stored_conf_state;
-  if (!counted) return DataLossError("the database does not say who votes");
+  if (!counted) return DataLossError("the database has no raft configuration");
   ASSIGN_OR_RETURN(const auto view, dir.backend->NewView());
   ASSIGN_OR_RETURN(snapshot::Membership membership,
                    StoredMembership([&](engine::Table table) {
@@ -412,7 +412,7 @@ Status OpenLog(const NodeOptions& options, const NodeWorld& world,
     ASSIGN_OR_RETURN(Flags flags, ReadFlags(options, world));
     if (flags.self.id != dir->member) {
       return FailedPreconditionError(
-          paths.wal + " was made for member " + HexId(dir->member.value()) +
+          paths.wal + " was created for member " + HexId(dir->member.value()) +
           ", but the flags describe " + HexId(flags.self.id.value()));
     }
     dir->alone = flags.members.size() == 1;

@@ -66,9 +66,8 @@ StatusOr<std::vector<raft::Entry>> RemoveOthers(
   const auto here = membership.members.find(self);
   if (here == membership.members.end()) {
     return FailedPreconditionError(
-        "member " + HexId(self.value()) +
-        " is no member of the cluster in its log: it cannot be the one that is "
-        "left");
+        "cannot force a new cluster: member " + HexId(self.value()) +
+        " is not in the cluster that its log describes");
   }
   std::vector<raft::Entry> entries;
   // Promote `self` first: a cluster must always have a voter.

@@ -84,7 +84,7 @@ void Snapshotter::Take(Point point) {
       world_.loop->Post([this, shared] { Record(shared); });
       return;
     }
-    world_.logger->Warn("could not take a raft snapshot",
+    world_.logger->Warn("failed to take a raft snapshot",
                         {{"index", shared->index.value()}, {"error", status}});
     world_.loop->Post([this] { Failed(); });
   });
@@ -134,12 +134,10 @@ void Snapshotter::Record(const std::shared_ptr<const Point>& point) {
 
 void Snapshotter::Recorded(const Point& point, const Status& status) {
   if (!status.ok()) {
-    world_.logger->Warn("could not record a raft snapshot",
+    world_.logger->Warn("failed to record a raft snapshot",
                         {{"index", point.index.value()}, {"error", status}});
     return Failed();
   }
-  world_.logger->Info("took a raft snapshot", {{"index", point.index.value()}});
-  // The same event in etcd's words. Scripts wait for either line.
   world_.logger->Info("saved snapshot to disk",
                       {{"snapshot-index", point.index.value()}});
   taken_ = point.wanted;

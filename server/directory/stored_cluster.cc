@@ -16,7 +16,8 @@ StatusOr<MemberId> ParseId(const std::string& hex) {
       std::string(16 - std::min<size_t>(16, hex.size()), '0') + hex;
   std::string bytes;
   if (padded.size() != 16 || !FromHex(padded, &bytes)) {
-    return DataLossError("the members table has the key " + Printable(hex));
+    return DataLossError("the members table has an invalid key " +
+                         Printable(hex));
   }
   return MemberId(LoadBig64(bytes.data()));
 }

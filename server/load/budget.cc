@@ -18,7 +18,7 @@ constexpr uint64_t kMaxResponseBytes = INT32_MAX;
 
 Status OutOfMemoryError() {
   return ResourceExhaustedError(
-      "etcdserver: too many requests (--grpc-memory-bytes is used up)");
+      "etcdserver: too many requests (--grpc-memory-bytes is exhausted)");
 }
 
 uint64_t Budget::CeilingFor(uint64_t held) const {
@@ -82,7 +82,7 @@ Status CallBudget::CheckSize(uint64_t bytes) const {
   if (bytes <= max) return Status::Ok();
   return ResourceExhaustedError(
       "etcdserver: response is too large (it needs more than " +
-      std::to_string(max) + " bytes of memory): ask for fewer keys at a time" +
+      std::to_string(max) + " bytes of memory): request fewer keys at a time" +
       (max < kMaxResponseBytes ? ", or raise --grpc-memory-bytes" : ""));
 }
 

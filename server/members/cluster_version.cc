@@ -114,14 +114,15 @@ bool ClusterVersion::EndsAMember(const Releases& others) {
   const MemberId id = ends == others.end() ? MemberId() : ends->first;
   if (std::exchange(holds_version_, id) != id && id != MemberId()) {
     member_->world.logger->Warn(
-        "the downgrade waits for a member that it would end: replace it first",
+        "the downgrade is blocked by a member that would exit at the lower "
+        "version; replace that member first",
         {{"member-id", HexId(id.value())}, {"version", ends->second->version}});
   }
   return id != MemberId();
 }
 
 void ClusterVersion::ProposeVersion(const std::string& version) {
-  member_->world.logger->Info("setting the cluster's version",
+  member_->world.logger->Info("setting the cluster version",
                               {{"version", version}});
   consensus_->ProposeOwn(std::make_shared<etcdserverpb::InternalRaftRequest>(
                              ClusterVersionRequest(member_->level, version)),

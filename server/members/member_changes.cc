@@ -108,19 +108,19 @@ void MemberChanges::LookAtNewVoter(const snapshot::MemberRecord& record,
                                    std::function<void()> done) {
   LeaderClient* const client = member_->world.leader_client;
   if (client == nullptr) return done();
-  client->LookAt(
-      record.peer_urls, [logger = member_->world.logger, record,
-                         done = std::move(done)](const Status& status) {
-        if (!status.ok()) {
-          logger->Warn(
-              "a new voter does not answer yet: until it does, the quorum has "
-              "one member less to spare",
-              {{"member-id", HexId(record.id.value())},
-               {"peer-urls", JoinCommas(record.peer_urls)},
-               {"error", status}});
-        }
-        done();
-      });
+  client->LookAt(record.peer_urls,
+                 [logger = member_->world.logger, record,
+                  done = std::move(done)](const Status& status) {
+                   if (!status.ok()) {
+                     logger->Warn(
+                         "a new voting member is not responding yet; until it "
+                         "does, the cluster tolerates one failure fewer",
+                         {{"member-id", HexId(record.id.value())},
+                          {"peer-urls", JoinCommas(record.peer_urls)},
+                          {"error", status}});
+                   }
+                   done();
+                 });
 }
 
 // --- other changes ---

@@ -42,7 +42,7 @@ struct MemberContext {
 
   // The member cannot go on: logs why, and has the process stopped. Any thread.
   void Fail(const Status& status) const {
-    world.logger->Error("cannot go on", {{"error", status}});
+    world.logger->Error("cannot continue", {{"error", status}});
     world.on_fatal(status);
   }
 
@@ -50,8 +50,8 @@ struct MemberContext {
   Status CheckTransport() const {
     if (world.transport != nullptr) return Status::Ok();
     return UnimplementedError(
-        "others can be added to a single member only if it was started with "
-        "--listen-peer-urls or --initial-cluster");
+        "members can be added to a single-node cluster only if it was started "
+        "with --listen-peer-urls or --initial-cluster");
   }
 
   // Whether this member is a learner that does not become a voter by itself.

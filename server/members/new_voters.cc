@@ -68,10 +68,10 @@ void NewVoters::WarnOfSilence(const snapshot::MemberRecord& learner) {
   client->LookAt(learner.peer_urls, [logger = member_->world.logger,
                                      learner](const Status& status) {
     logger->Warn(
-        "a new member is not there: it votes as soon as it has caught up",
+        "a new member is unreachable; it becomes a voter once it has caught up",
         {{"member-id", HexId(learner.id.value())},
          {"peer-urls", JoinCommas(learner.peer_urls)},
-         {"why", status.ok() ? "who answers there is not this member"
+         {"why", status.ok() ? "a different member responds at these URLs"
                              : status.ToString()}});
   });
 }

@@ -66,9 +66,8 @@ Status AppliedPosition::MendTables() {
                                 member_->cluster.conf_state(), store_));
   if (wrong == 0) return Status::Ok();
   store_->EndEntry(index_, term_);
-  member_->world.logger->Info(
-      "the members in the database are now those of the log",
-      {{"records", wrong}});
+  member_->world.logger->Info("repaired the members table from the log",
+                              {{"records", wrong}});
   return Status::Ok();
 }
 

@@ -21,11 +21,12 @@ namespace {
 std::vector<SlowLog::Step> StepsOf(const Proposal& proposal, Time applying,
                                    Time applied) {
   if (proposal.logged == Time()) {  // a quorum has logged it
-    return {{"agreed on", applying - proposal.proposed},
+    return {{"committed by raft", applying - proposal.proposed},
             {"applied", applied - applying}};
   }
   return {
-      {"waited for the batch before", proposal.batch_began - proposal.proposed},
+      {"waited for the previous batch",
+       proposal.batch_began - proposal.proposed},
       {"written to the log and synced", proposal.logged - proposal.batch_began},
       {"waited for the rest of its batch", applying - proposal.logged},
       {"applied", applied - applying}};

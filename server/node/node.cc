@@ -268,8 +268,9 @@ Status NodeImpl::CheckMembers() const {
   if (raft == nullptr || raft->members().joint()) return Status::Ok();
   const auto given = raft::Configuration::From(member_->cluster.conf_state());
   if (raft->members() == given) return Status::Ok();
-  return InternalError("raft counts " + raft::ToString(raft->members()) +
-                       ", the applied entries give " + raft::ToString(given));
+  return InternalError(
+      "raft's configuration is " + raft::ToString(raft->members()) +
+      ", but the applied entries give " + raft::ToString(given));
 }
 
 void NodeImpl::DescribeFollowers(

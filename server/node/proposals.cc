@@ -125,7 +125,7 @@ void Proposals::RaiseNoSpace(std::function<void(Status)> done) {
   request->mutable_alarm()->set_memberid(self.value());
   request->mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
   member_->world.logger->Warn(
-      "the quota is exceeded: raising the NOSPACE alarm",
+      "backend quota exceeded; raising the NOSPACE alarm",
       {{"in-use-bytes", store_->Sizes().in_use_bytes}});
   ProposeOwn(request, Term(), std::move(done));
 }

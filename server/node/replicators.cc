@@ -11,9 +11,9 @@ namespace strata::server {
 Status Replicators::CheckBackend(const NodeOptions& options) {
   if (options.backend == BackendKind::kBtree) return Status::Ok();
   return UnimplementedError(
-      "members of a cluster keep their data in a btree: --backend " +
+      "cluster members require the btree backend: --backend " +
       std::string(engine::BackendName(options.backend)) +
-      " is for single members");
+      " is for a single node only");
 }
 
 void Replicators::Use(std::unique_ptr<Replicator> replicator) {
@@ -100,7 +100,8 @@ Status Replicators::GrowNow() {
         return grown_.get();
       }));
   proposals_->UseRaft(grown_.get());
-  member_->world.logger->Info("from now on others can be added to this member");
+  member_->world.logger->Info(
+      "switched to raft replication; members can now be added");
   start_raft_();
   return Status::Ok();
 }

@@ -66,8 +66,8 @@ StatusOr<std::unique_ptr<engine::Store>> SnapshotInstaller::Open(
       auto store, engine::Store::Open(std::move(backend),
                                       MakeStoreOptions(member_), world.logger));
   if (store->applied() < index) {
-    return DataLossError(paths.database + " came with the snapshot of entry " +
-                         std::to_string(index.value()) + ", but has entry " +
+    return DataLossError(paths.database + " came with the snapshot at entry " +
+                         std::to_string(index.value()) + ", but is at entry " +
                          std::to_string(store->applied().value()));
   }
   if (snapshot->data.empty()) {

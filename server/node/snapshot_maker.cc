@@ -18,7 +18,7 @@ StatusOr<raft::ConfState> ConfStateOf(const engine::StoreImage& image) {
     if (key == engine::meta::kConfState)
       return snapshot::DecodeConfStateJson(json);
   }
-  return InternalError("the database does not say who votes");
+  return InternalError("the database has no raft configuration");
 }
 
 }  // namespace
@@ -42,7 +42,9 @@ StatusOr<OutgoingSnapshot> SnapshotMaker::Complete(
     raft::Message message, std::shared_ptr<const engine::StoreImage> image) {
   const LogIndex index = image->applied();
   const std::optional<Term> term = consensus_->TermAt(index);
-  if (!term) return OutOfRangeError("the log has gone on meanwhile");
+  if (!term)
+    return OutOfRangeError(
+        "the log advanced while the snapshot was being created");
   ASSIGN_OR_RETURN(const snapshot::Membership membership,
                    StoredMembership([&](engine::Table table) {
                      return image->List(table);

@@ -39,7 +39,7 @@ void LeaderSnapshots::Hand(MemberId to, Term term,
                            StatusOr<OutgoingSnapshot> snapshot) {
   if (stopped_ || !LeadsIn(term)) return;
   if (!snapshot.ok()) {
-    world_.logger->Warn("could not make a snapshot to send",
+    world_.logger->Warn("failed to create a snapshot to send",
                         {{"error", snapshot.status()}});
     return Postpone(to);
   }

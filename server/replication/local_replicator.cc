@@ -144,7 +144,7 @@ Status LocalReplicator::WriteLog(Batch batch) {
   Status synced = WriteOrSync(batch);
   if (synced.ok()) return synced;
   if (synced.code() == Code::kResourceExhausted) {
-    logger_->Warn("refused writes: the log's disk is full",
+    logger_->Warn("rejected writes: the WAL disk is full",
                   {{"error", synced}, {"requests", batch.size()}});
     return ResourceExhaustedError("etcdserver: no space left for the log: " +
                                   synced.message());

@@ -156,7 +156,7 @@ void LogWriter::AppendState(LogIndex end) {
 // On a full disk the WAL drops the whole write, so all of it is retried.
 void LogWriter::TryAgain(const Status& status) {
   if (status.code() != Code::kResourceExhausted) return Fail(status);
-  options_.logger->Warn("the log's disk is full; will try again",
+  options_.logger->Warn("the WAL disk is full; will try again",
                         {{"error", status}});
   SetBlocked(true);
   retrying_ = true;
@@ -182,7 +182,7 @@ void LogWriter::SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
     Run();  // a commit index may be queued
     Status status = failed_;
     if (status.ok() && !writing_.empty()) {
-      status = ResourceExhaustedError("the log's disk is full");
+      status = ResourceExhaustedError("the WAL disk is full");
     }
     if (status.ok()) {
       wal_->AppendSnapshot(snapshot);

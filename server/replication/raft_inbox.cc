@@ -132,7 +132,8 @@ bool RaftReceiver::Receive(raft::Message message) {
 
 StatusOr<std::unique_ptr<IncomingSnapshot>> RaftReceiver::ReceiveSnapshot(
     raft::Message message) {
-  if (!message.snapshot) return InvalidArgumentError("it has no snapshot");
+  if (!message.snapshot)
+    return InvalidArgumentError("the message has no snapshot");
   const LogIndex index = message.snapshot->metadata.index;
   // It owns world_.env, and the transport may destroy the file after the node.
   const auto space =

@@ -227,13 +227,15 @@ void RaftReplicator::LeaderChanged(const raft::SoftState& now) {
   if (leader_ != MemberId() && leader_ != now.leader) {
     leader_lost_at_ = world_.loop->Now();
   }
+  // LogLeaderChange reports the outcome of an election.
+  if (now.role != raft::RoleName::kLeader &&
+      (now.role != raft::RoleName::kFollower || leader_ == options_.self)) {
+    world_.logger->Info(HexId(options_.self.value()) + " became " +
+                        std::string(raft::ToString(now.role)) + " at term " +
+                        std::to_string(now.term.value()));
+  }
   leader_ = now.leader;
   heartbeat_at_.reset();
-  world_.logger->Info("leadership",
-                      {{"member-id", HexId(options_.self.value())},
-                       {"role", std::string(raft::ToString(now.role))},
-                       {"term", now.term.value()},
-                       {"leader", HexId(now.leader.value())}});
   machine_->LeaderChanged(now);
   transfer_.Check(raft().leader(), world_.loop->Now());
   // Retry parked proposals, but from the loop: raft must not be re-entered
@@ -287,7 +289,7 @@ void RaftReplicator::CheckDisk() {
   const MemberId to = BestSuccessor();
   if (to == MemberId()) return;
   disk_.HandedOver(now);
-  world_.logger->Warn("the disk is slow or full: handing over",
+  world_.logger->Warn("the disk is slow or full; transferring leadership",
                       {{"to", HexId(to.value())}});
   shell_.raft()->TransferLeadership(to);
 }

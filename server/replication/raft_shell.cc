@@ -95,7 +95,7 @@ void RaftShell::Step(raft::Message message) {
   const Status status = raft_.Step(std::move(message));
   if (status.code() == Code::kDataLoss) return Fail(status);
   if (!status.ok()) {
-    world_.logger->Debug("a message was not understood",
+    world_.logger->Debug("dropped an invalid raft message",
                          {{"from", HexId(from.value())}, {"error", status}});
   }
 }
@@ -291,7 +291,7 @@ void RaftShell::Stop() {
 
 void RaftShell::StopLog() {
   if (const Status status = writer_.Stop(); !status.ok()) {
-    world_.logger->Warn("the end of the log was not written",
+    world_.logger->Warn("failed to write the last log entries",
                         {{"error", status}});
   }
 }

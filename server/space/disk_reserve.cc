@@ -50,8 +50,8 @@ void DiskReserve::BeginLow() {
 bool DiskReserve::MakeLow() {
   if (low_.exchange(true)) return false;
   options_.logger->Warn(
-      "disk space is low: keeping less of the log, and a reserve for freeing "
-      "space",
+      "disk space is low; retaining less of the log and reserving space for "
+      "recovery",
       {{"directory", options_.directory}});
   if (remove_spare_ != nullptr) remove_spare_();
   has_spare_ = false;

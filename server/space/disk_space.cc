@@ -262,15 +262,15 @@ bool DiskSpace::IsFull(int64_t headroom, bool may_improve) {
   }
   if (gate_->locally_full()) {
     if (headroom < kRecoveredUnits * sizes_.unit) return true;
-    logger_->Info("the disk has space again: accepting puts",
+    logger_->Info("disk space is available again; accepting puts",
                   {{"headroom-bytes", headroom}});
     return false;
   }
   if (headroom > 0) return false;
   if (may_improve && now - *exhausted_since_ < kImprovePatience) return false;
   logger_->Error(
-      "the disk is full: refusing puts; delete keys and compact, or free other "
-      "space on the disk",
+      "the disk is full; rejecting puts. Delete keys and compact, or free "
+      "other space on the disk",
       {{"reserve-bytes", reserve_.held()}});
   return true;
 }

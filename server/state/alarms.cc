@@ -55,7 +55,7 @@ Status Alarms::Restore(const engine::Store& store) {
   for (const auto& [key, value] : records) {
     etcdserverpb::AlarmMember message;
     if (!message.ParseFromString(key)) {
-      return DataLossError("the alarm table has a key that is no alarm: " +
+      return DataLossError("the alarm table has an invalid key: " +
                            Printable(key));
     }
     raised_.insert({MemberId(message.memberid()), message.alarm()});

@@ -36,7 +36,7 @@ bool IsVersion(std::string_view text) {
 
 Status CheckVersion(const std::string& version) {
   if (IsVersion(version)) return Status::Ok();
-  return InvalidArgumentError("no version: " + Printable(version));
+  return InvalidArgumentError("invalid version: " + Printable(version));
 }
 
 // Members of a cluster at this version propose v2 requests.

@@ -55,7 +55,7 @@ Status Cluster::CheckLocked(const raft::ConfChange& change) const {
       return CheckUrls(member);
     }
   }
-  return InvalidArgumentError("a change of members of no known kind");
+  return InvalidArgumentError("unknown type of membership change");
 }
 
 Status Cluster::CheckAdd(const raft::ConfChange& change) const {

@@ -186,11 +186,10 @@ Status CheckRequest(const InternalRaftRequest& request) {
       request.GetReflection()->GetUnknownFields(request).empty()) {
     return Status::Ok();
   }
-  return UnimplementedError("cannot be applied: it is " +
-                            (kinds.empty()
-                                 ? "of a kind this version does not know"
-                                 : kinds.front()->name()) +
-                            ", which this version of strata does not have yet");
+  return UnimplementedError(
+      "cannot be applied: it is " +
+      (kinds.empty() ? "an unknown request type" : kinds.front()->name()) +
+      ", which this version of strata does not support");
 }
 
 // Decodes a ConfChangeV2 of one member, which neither etcd nor strata writes.
@@ -203,7 +202,7 @@ StatusOr<raft::ConfChange> DecodeSingleChange(std::string_view data) {
       change.changes.size() != 1) {
     return UnimplementedError(
         "is a joint membership change, which this version of strata does not "
-        "have yet");
+        "support");
   }
   return raft::ConfChange{.type = change.changes.front().type,
                           .node = change.changes.front().node,

@@ -78,7 +78,7 @@ void CorruptionChecker::State::Hash(
             self->world_.store->HashKv(revision);
         if (hash.ok())
           return self->OnLoop([then, hash = *hash] { then(hash); });
-        self->world_.logger->Warn("cannot compute the hash of the keys",
+        self->world_.logger->Warn("cannot compute the key hash",
                                   {{"error", hash.status()}});
       });
 }
@@ -133,21 +133,22 @@ void CorruptionChecker::State::Compare(const engine::HashKvResult& before,
   if (before.current == after.current &&
       before.compact_revision == after.compact_revision &&
       before.hash != after.hash) {
-    return Raise(world_.self, "the leader's own keys have changed");
+    return Raise(world_.self, "the leader's hash changed at the same revision");
   }
   size_t checked = 0;
   for (const Answer& answer : answers) {
     if (!answer.hash.ok()) continue;
     ++checked;
     if (answer.hash->current > after.current) {
-      return Raise(answer.member, "it is ahead of the leader");
+      return Raise(answer.member, "its revision is ahead of the leader's");
     }
     if (answer.hash->compact_revision > after.compact_revision) {
-      return Raise(answer.member, "its compactions are ahead of the leader's");
+      return Raise(answer.member,
+                   "its compact revision is ahead of the leader's");
     }
     if (answer.hash->compact_revision == before.compact_revision &&
         answer.hash->hash != before.hash) {
-      return Raise(answer.member, "its keys differ from the leader's");
+      return Raise(answer.member, "its hash differs from the leader's");
     }
   }
   world_.logger->Info("finished peer corruption check",
@@ -230,18 +231,19 @@ bool CorruptionChecker::State::CompareCompaction(
     for (const auto& [other, wrong] : members) {
       if (other == hash) continue;
       for (const MemberId member : wrong) {
-        Raise(member, "its keys differ from the majority's");
+        Raise(member, "its hash differs from the majority's");
       }
     }
     return true;
   }
-  world_.logger->Warn("members have different keys, none of them a majority");
+  world_.logger->Warn(
+      "members have different hashes, and no hash has a majority");
   world_.raise(MemberId(0));
   return true;
 }
 
 void CorruptionChecker::State::Raise(MemberId member, const std::string& why) {
-  world_.logger->Error("a member has wrong keys: raising the CORRUPT alarm",
+  world_.logger->Error("found data inconsistency; raising the CORRUPT alarm",
                        {{"member-id", HexId(member.value())}, {"why", why}});
   world_.raise(member);
 }

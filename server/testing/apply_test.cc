@@ -117,9 +117,8 @@ TEST(ApplyTest, WhatALaterReleaseAsksIsNamed) {
   wire::AppendBytes(&data, 9000, "");
   EXPECT_EQ(Check({.index = LogIndex(7), .data = data}),
             UnimplementedError(
-                "log entry 7: cannot be applied: it is of a kind this version "
-                "does not know, which this version of strata does not have "
-                "yet"));
+                "log entry 7: cannot be applied: it is an unknown request "
+                "type, which this version of strata does not support"));
 }
 
 }  // namespace

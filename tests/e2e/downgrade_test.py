@@ -134,7 +134,8 @@ def through_the_gateway(some):
 
 def snapshot_index(member):
     """Of its last raft snapshot."""
-    taken = [json.loads(line)["index"] for line in member.log().splitlines() if "took a raft snapshot" in line]
+    taken = [json.loads(line)["snapshot-index"] for line in member.log().splitlines()
+             if "saved snapshot to disk" in line]
     return max(taken, default=0)
 
 
@@ -166,7 +167,7 @@ def beside_etcd_3_5():
             cluster.wait("a leader of ours", lambda: some.leader() is not etcd)
         leader = some.leader()
         equal(call(leader, "ENABLE", "3.4"), "ok 3.5.0")
-        leader.wait("a warning", lambda: "the downgrade waits for a member that it would end" in leader.log())
+        leader.wait("a warning", lambda: "is blocked by a member that would exit" in leader.log())
         some.check_equal()
         check(etcd.running(), etcd.log_tail())
         equal(versions(some), {"3.5.0"})

@@ -99,7 +99,7 @@ def wrong_address(stratad: str) -> None:
         variables = printed(first.must("member", "add", "fresh", f"--peer-urls={dead}"))
         first.must("put", "still", "there")
         first.wait("a warning", lambda: any(
-            dead in line and "Connection refused" in line and "a new member is not there" in line
+            dead in line and "Connection refused" in line and "a new member is unreachable" in line
             for line in first.log().splitlines()), 20)
         # It comes at another address than it was added with: nobody reaches it.
         fresh.initial, fresh.state = variables["ETCD_INITIAL_CLUSTER"], "existing"

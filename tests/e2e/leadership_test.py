@@ -36,7 +36,7 @@ def one_that_is_stopped_hands_over(stratad):
         leader.must("put", "before", "x")
         check(leader.stop() == 0, "it did not end well")
         last = leader.log().split("received signal")[1]
-        check('"role":"follower"' in last, f"it led to its end: {last}")
+        check("became follower" in last, f"it led to its end: {last}")
         began = time.monotonic()
         others[0].put("after", "x")  # not by etcdctl, whose own start would be timed too
         check(time.monotonic() - began < 1, "a put waited, for an election timeout?")

@@ -103,7 +103,7 @@ def check_no_alarm(some: cluster.Cluster) -> None:
         if answer.get("alarms"):
             lines = [f"{one.name}: {line}" for one in some.members for line in one.log().splitlines()
                      if any(sign in line for sign in
-                            ("mismatch", "hashes must match", "wrong keys", "failed comp"))]
+                            ("mismatch", "hashes must match", "data inconsistency", "failed comp"))]
             raise AssertionError(f"{member.name} ({member.binary}): {answer}\n" + "\n".join(lines[:10]))
 
 

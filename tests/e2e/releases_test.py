@@ -114,7 +114,7 @@ class ReleasesTest(unittest.TestCase):
             ours.stop()
         self.assertTrue(self.v2_requests(data))
         with Server(STRATAD, data, level="3.7") as ours:
-            cluster.wait("a raft snapshot", lambda: "took a raft snapshot" in ours.log())
+            cluster.wait("a raft snapshot", lambda: "saved snapshot to disk" in ours.log())
             ours.must("put", "from", "strata")
             ours.stop()
         self.assertEqual(self.v2_requests(data), [])

@@ -151,7 +151,7 @@ class UtlTest(unittest.TestCase):
             'put "one", value of 7 bytes',
             'put "two words", value of 0 bytes',
             'delete "one"',
-            "txn of 1 compares, 1 operations if they hold, 2 if not",
+            "txn of 1 compares, 1 operations on success, 2 on failure",
             f'put "held", value of 1 bytes, lease {lease}',
             "compact at 3",
         ])
@@ -308,7 +308,7 @@ class UtlTest(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         first = json.loads(done.stdout)["advice"][0]
         self.assertEqual(first["loses"], "nothing")
-        self.assertIn(f"meta {1 - newest} names", first["why"])
+        self.assertIn(f"meta {1 - newest} points to", first["why"])
         copy = self.root / "copy"
         self.must("db", "copy", "--out", copy, "--data-dir", self.data)
         copy.replace(database(self.data))

@@ -256,13 +256,13 @@ class ServerFilesTest(unittest.TestCase):
         saving.check_all(self, key.decode(), read, "serves", WIDE)
         for data, cause in [(generate("-outform", "DER"), "DER"),
                             (generate("-aes128", "-pass", "pass:abcd"), "encrypted"),
-                            (key.replace(b"\n", b"\\n"), "line ends"), (key[:60], "no -----END line")]:
+                            (key.replace(b"\n", b"\\n"), "line breaks"), (key[:60], "no -----END line")]:
             self.assertIn(cause, read(data))
 
     def test_an_hmac_secret_is_taken_byte_for_byte(self):
         secret = b"\xef\xbb\xbf secret \r\n"
         self.assertTrue(self.start(secret, f"--auth-token=jwt,sign-method=HS256,priv-key={self.file}"))
-        self.assertIn("Windows line end or a byte order mark", self.member.log())
+        self.assertIn("Windows line ending or a byte order mark", self.member.log())
         for command in ("user add root:secret", "user grant-role root root", "auth enable"):
             self.member.must(*command.split())
         token = self.member.ask("auth/authenticate", {"name": "root", "password": "secret"})["token"]

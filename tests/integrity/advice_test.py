@@ -118,7 +118,7 @@ class Advice(unittest.TestCase):
         self.assertEqual(self.advice(restored), [])
         files(restored, "db")[0].unlink()
         done = subprocess.run([STRATAUTL, "db", "advice", restored], capture_output=True, text=True)
-        self.assertIn("look for snapshots", done.stdout)
+        self.assertIn("use --snapshots to search", done.stdout)
 
     def test_a_damaged_log_beside_leveldb(self) -> None:
         self.fill(8, flags=("--backend=leveldb",))

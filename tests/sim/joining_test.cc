@@ -242,7 +242,7 @@ TEST_F(OldLevelTest, ALevelIsRaisedOneReleaseAtATime) {
   member->options().level = Level::V3_6();
   EXPECT_EQ(member->Start().message(),
             "--etcd-level 3.6 is more than one release above the cluster "
-            "version 3.4.0: all members have to be at 3.5 first");
+            "version 3.4.0: upgrade all members to 3.5 first");
   for (const Level level : {Level::V3_5(), Level::V3_6()}) {
     for (size_t i = 0; i < cluster_.size(); ++i) {
       cluster_.member(i).Kill();

@@ -13,9 +13,9 @@ std::string Decimal(Revision revision) {
 }
 
 std::string StateText(int slot, const StateFacts& state) {
-  return "meta " + std::to_string(slot) + " names transaction " +
-         std::to_string(state.transaction) + ", a whole tree: revision " +
-         Decimal(state.revision) + ", the log applied up to entry " +
+  return "meta " + std::to_string(slot) + " points to transaction " +
+         std::to_string(state.transaction) + ", an intact tree at revision " +
+         Decimal(state.revision) + ", with the log applied up to entry " +
          Decimal(state.applied);
 }
 
@@ -25,16 +25,16 @@ void AdviseState(const Facts& facts, int slot, std::vector<Advice>* all) {
   if (facts.db.whole() || !state.whole() || slot != facts.db.newest) return;
   Advice advice;
   advice.action = "stratautl db copy --out NEW " + facts.db.path +
-                  ", then put NEW in its place";
+                  ", then replace the file with NEW";
   advice.why = StateText(slot, state);
   if (facts.log.GoesOnFrom(state.applied)) {
-    advice.why += "; the log has all that follows, up to entry " +
+    advice.why += "; the log has all later changes, up to entry " +
                   Decimal(facts.log.last_index);
     advice.loses = "nothing";
     all->insert(all->begin(), std::move(advice));
     return;
   }
-  advice.loses = "what came after that revision, if anything did";
+  advice.loses = "any changes after that revision";
   all->push_back(std::move(advice));
 }
 
@@ -47,7 +47,7 @@ void AdviseStart(const Facts& facts, std::vector<Advice>* all) {
   }
   all->push_back(
       {.action = (files.empty() ? "" : files + ", then ") + "start the member",
-       .why = "a trial start succeeded: it needs nothing that is damaged",
+       .why = "a trial start succeeded without the damaged data",
        .loses = "nothing"});
 }
 
@@ -65,7 +65,7 @@ void AdviseReplay(const Facts& facts, std::vector<Advice>* all) {
   all->push_back({.action = "move away " + files + ", then start the member",
                   .why = "the log has every entry from the first to " +
                          Decimal(facts.log.last_index) +
-                         ": a start makes the db file from it",
+                         ", so the member rebuilds the db file at startup",
                   .loses = "nothing"});
 }
 
@@ -79,7 +79,8 @@ void AdviseOtherMembers(const Facts& facts, std::vector<Advice>* all) {
   }
   const bool known = facts.self != MemberId();
   const std::string add =
-      "member add it again, and start it with an empty data directory";
+      "add the member again with member add, and start it with an empty data "
+      "directory";
   const auto other_voters =
       std::ranges::count(facts.others, false,
                          &snapshot::MemberRecord::is_learner) -
@@ -89,9 +90,10 @@ void AdviseOtherMembers(const Facts& facts, std::vector<Advice>* all) {
           "etcdctl member remove " +
           (known ? HexId(facts.self.value()) : "ID (see etcdctl member list)") +
           ", " + add,
-      .why = "it then gets everything from the leader; the " +
+      .why = "the member then receives all data from the leader; the " +
              std::string(known ? "others" : "members") + " are " + names,
-      .loses = "nothing, while a majority of the others runs"};
+      .loses =
+          "nothing, provided that a majority of the other members is running"};
   if (other_voters < 1) return;  // learners cannot elect a leader
   if (other_voters == 1) {
     advice.action +=
@@ -113,22 +115,24 @@ void AdviseDbAlone(const Facts& facts, std::vector<Advice>* all) {
       {.action = std::string(facts.others.empty()
                                  ? ""
                                  : "only if the other members are lost too, "
-                                   "because it makes a new cluster: ") +
+                                   "because it creates a new cluster: ") +
                  "cp " + facts.db.path +
                  " COPY, then etcdctl snapshot restore COPY "
                  "--skip-hash-check --data-dir NEW",
-       .why = "the db file is whole: revision " + Decimal(state.revision) +
-              ", the log applied up to entry " + Decimal(state.applied),
-       .loses = "what the log had after entry " + Decimal(state.applied)});
+       .why = "the db file is intact at revision " + Decimal(state.revision) +
+              ", with the log applied up to entry " + Decimal(state.applied),
+       .loses =
+           "the changes in the log after entry " + Decimal(state.applied)});
 }
 
 // A LevelDB cannot be restored from until it is a db file.
 void AdviseConvert(const Facts& facts, std::vector<Advice>* all) {
   if (!facts.db.is_leveldb) return;
-  all->push_back({.action = "copy the data directory, run stratautl db convert "
-                            "--to btree on the copy, and ask again about that",
-                  .why = facts.db.path + " has not been examined",
-                  .loses = "nothing yet"});
+  all->push_back(
+      {.action = "copy the data directory, run stratautl db convert --to btree "
+                 "on the copy, and run db advice on the result",
+       .why = facts.db.path + " has not been examined",
+       .loses = "nothing yet"});
 }
 
 void AdviseBackups(const Facts& facts, std::vector<Advice>* all) {
@@ -144,9 +148,9 @@ void AdviseBackups(const Facts& facts, std::vector<Advice>* all) {
       {.action = "stratautl snapshot restore " + best.path +
                  " --data-dir NEW --bump-revision 1000000000 --mark-compacted, "
                  "with each member's --name and --initial flags",
-       .why = "it is whole and the newest of " + std::to_string(good.size()) +
-              " whole ones, at revision " + std::to_string(best.revision),
-       .loses = "what came after revision " + std::to_string(best.revision)});
+       .why = "it is the newest of " + std::to_string(good.size()) +
+              " intact snapshots, at revision " + std::to_string(best.revision),
+       .loses = "all changes after revision " + std::to_string(best.revision)});
 }
 
 // The last resort: dump the records that are still readable.
@@ -156,7 +160,7 @@ void AdviseDump(const Facts& facts, std::vector<Advice>* all) {
   if (state.faults == 0) return;
   all->push_back(
       {.action = "stratautl db dump -w json " + facts.db.path +
-                 ", and put back what is in it",
+                 ", and write the recovered records to a new store",
        .why = std::to_string(state.records) + " records can still be read",
        .loses = "the records on damaged pages, and all history"});
 }

@@ -54,7 +54,7 @@ TEST(AdviceTest, TheOtherMetaAndTheLogLoseNothing) {
   const auto advice = Advise(facts);
   ASSERT_EQ(advice.size(), 1);
   EXPECT_TRUE(Says(advice[0], "db copy"));
-  EXPECT_TRUE(Says(advice[0], "meta 1 names transaction 6"));
+  EXPECT_TRUE(Says(advice[0], "meta 1 points to transaction 6"));
   EXPECT_TRUE(Says(advice[0], "revision 8"));
   EXPECT_EQ(advice[0].loses, "nothing");
 }

@@ -11,7 +11,7 @@ namespace strata::utl {
 using Command = line::CommandOf<const Context>;
 
 // The help's heading for the commands that etcdutl has too.
-inline constexpr char kEtcdutlGroup[] = "Commands of etcdutl";
+inline constexpr char kEtcdutlGroup[] = "etcdutl commands";
 
 // Makes `command` call `run` with the options that its flags have set.
 template <typename Options, typename Function>

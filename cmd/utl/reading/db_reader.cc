@@ -44,7 +44,7 @@ Status FaultLog::Result(const std::string& path) const {
   if (count_ == 0) return Status::Ok();
   return DataLossError(path + " is damaged: " + std::to_string(count_) +
                        (count_ == 1 ? " fault" : " faults") +
-                       "; what is shown is what could be read");
+                       "; only the readable data is shown");
 }
 
 engine::btree::PageMap MapTree(const Context& context,
@@ -78,7 +78,7 @@ StatusOr<std::unique_ptr<DbReader>> DbReader::Open(const Context& context,
   ASSIGN_OR_RETURN(auto file, OpenInspection(context, path, &faults));
   const int newest = file->metas().Newest();
   if (newest < 0) {
-    return DataLossError(path + ": no meta page is left to read it by");
+    return DataLossError(path + ": no valid meta page");
   }
   const engine::btree::Tree tree = file->TreeOf(newest);
   return std::unique_ptr<DbReader>(
@@ -156,7 +156,7 @@ void DbReader::ForEachChange(
     if (!engine::ParseRevisionKey(record.key, &change.id, &change.tombstone)) {
       faults_.Add(tree_.source.Damaged(
           record.page,
-          where + "key " + Printable(record.key) + " is no revision"));
+          where + "key " + Printable(record.key) + " is not a revision"));
       return true;
     }
     const StatusOr<KeyValue> kv = engine::DecodeKeyValue(record.value);

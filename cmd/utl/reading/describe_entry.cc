@@ -39,8 +39,8 @@ std::string PutText(const etcdserverpb::PutRequest& put) {
 
 std::string TxnText(const etcdserverpb::TxnRequest& txn) {
   return "txn of " + Count(txn.compare_size(), "compares, ") +
-         Count(txn.success_size(), "operations if they hold, ") +
-         Count(txn.failure_size(), "if not");
+         Count(txn.success_size(), "operations on success, ") +
+         Count(txn.failure_size(), "on failure");
 }
 
 std::string V2Text(const etcdserverpb::Request& request) {
@@ -75,7 +75,7 @@ std::string FieldsText(const InternalRaftRequest& request) {
   rest.clear_id();
   HideSecrets(&rest);
   const std::string text = Printable(rest.ShortDebugString(), 4 * kShown);
-  return text.empty() ? "a request that is not known" : text;
+  return text.empty() ? "unknown request" : text;
 }
 
 std::string RequestText(const InternalRaftRequest& request) {

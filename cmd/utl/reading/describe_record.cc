@@ -15,7 +15,8 @@ std::string QuotedField(std::string_view bytes) {
 
 std::string DescribeKeyValue(std::string_view value) {
   const StatusOr<KeyValue> kv = engine::DecodeKeyValue(value);
-  if (!kv.ok()) return "no KeyValue: " + Printable(value, kFieldBytesShown);
+  if (!kv.ok())
+    return "invalid KeyValue: " + Printable(value, kFieldBytesShown);
   std::string text = QuotedField(kv->key);
   if (kv->mod_revision == Revision()) return text + " deleted";
   text += " = " + QuotedField(kv->value) + " (" +
@@ -41,7 +42,8 @@ std::string DescribeLease(std::string_view value) {
     if (field.number == 3)
       text += ", remaining " + std::to_string(field.varint) + " s";
   }
-  return reader.ok() ? text : "no lease: " + Printable(value, kFieldBytesShown);
+  return reader.ok() ? text
+                     : "invalid lease: " + Printable(value, kFieldBytesShown);
 }
 
 // authpb.User: 1 name, 2 the password's hash, which is not shown, 3 roles.
@@ -53,7 +55,7 @@ std::string DescribeUser(std::string_view value) {
     if (field.number == 1) text += " " + QuotedField(field.bytes);
     if (field.number == 3) text += ", role " + QuotedField(field.bytes);
   }
-  return reader.ok() ? text : "no user";
+  return reader.ok() ? text : "invalid user";
 }
 
 std::string DescribeMetaValue(std::string_view key, std::string_view value) {

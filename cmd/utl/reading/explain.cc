@@ -33,7 +33,7 @@ std::string FlagsText(uint16_t flags) {
     case engine::btree::kFreelistPage:
       return "16, freelist";
     default:
-      return Number(flags) + ", no kind of page";
+      return Number(flags) + ", unknown page type";
   }
 }
 
@@ -87,7 +87,7 @@ void PageExplainer::AddHeader(uint64_t at, const std::string& label,
                               uint64_t page_id) {
   const auto header = Load<PageHeader>(bytes_.data() + at);
   std::string id = Number(header.id);
-  if (header.id != page_id) id += ": not its own, which is " + Number(page_id);
+  if (header.id != page_id) id += ": wrong, expected " + Number(page_id);
   Add(at, 8, label + "page id", id);
   Add(at + 8, 2, label + "flags", FlagsText(header.flags));
   Add(at + 10, 2, label + "count", Number(header.count));
@@ -112,13 +112,13 @@ void PageExplainer::AddMeta() {
       {4, "flags", Number(meta.flags)},
       {8, "root", "page " + Number(meta.root.root)},
       {8, "sequence", Number(meta.root.sequence)},
-      {8, "freelist",
-       no_list ? "none is stored" : "page " + Number(meta.freelist)},
+      {8, "freelist", no_list ? "not stored" : "page " + Number(meta.freelist)},
       {8, "high water", Number(meta.high_water) + " pages"},
       {8, "transaction", Number(meta.tx)},
       {8, "checksum",
-       HexId(meta.checksum) +
-           (meta.checksum == sum ? ", right" : ": wrong, it is " + HexId(sum))},
+       HexId(meta.checksum) + (meta.checksum == sum
+                                   ? ", valid"
+                                   : ": wrong, expected " + HexId(sum))},
   };
   uint64_t at = kHeaderBytes;
   for (const Field& field : fields) {
@@ -132,7 +132,7 @@ void PageExplainer::AddChecksum() {
   if (sum == engine::btree::ChecksumState::kNone) return;
   Add(bytes_.size() - engine::btree::kChecksumBytes,
       engine::btree::kChecksumBytes, "page checksum",
-      sum == engine::btree::ChecksumState::kRight ? "right" : "wrong");
+      sum == engine::btree::ChecksumState::kRight ? "valid" : "wrong");
 }
 
 void PageExplainer::AddMark() {
@@ -142,7 +142,7 @@ void PageExplainer::AddMark() {
   Add(at, engine::btree::kChecksumBytes, "mark",
       mark == engine::btree::ChecksumState::kRight
           ? "every page of this state has a checksum"
-          : "no mark, or a byte behind it is wrong");
+          : "no mark, or an invalid byte after it");
   if (mark != engine::btree::ChecksumState::kRight) return;
   const auto counts = Load<engine::btree::Mark>(bytes_.data() + at +
                                                 engine::btree::kChecksumBytes);
@@ -181,7 +181,7 @@ void PageExplainer::AddElements(uint64_t at, uint64_t end,
     Item item;
     if (!page.Get(i, &item)) {
       Add(element, kElementBytes, label + "element " + number,
-          "leads outside the page");
+          "points outside the page");
       continue;
     }
     const uint64_t key_at = item.key.data() - bytes_.data();
@@ -262,13 +262,13 @@ std::vector<ByteRange> PageExplainer::Covered() {
     if (end <= at) return;
     const std::string_view gap = bytes_.substr(at, end - at);
     const bool zero = gap.find_first_not_of('\0') == std::string_view::npos;
-    covered.push_back({offset_ + at, end - at, "unused",
-                       zero ? "zeros" : "left from before"});
+    covered.push_back(
+        {offset_ + at, end - at, "unused", zero ? "zeros" : "stale data"});
   };
   for (ByteRange& range : ranges_) {
     const uint64_t start = range.offset - offset_;
     fill(start);
-    if (start < at) range.field += " (overlaps what is before it)";
+    if (start < at) range.field += " (overlaps the previous field)";
     at = std::max(at, start + range.bytes);
     covered.push_back(std::move(range));
   }

@@ -83,7 +83,7 @@ void RunWalk::ShowEnd(const wal::WalReader& reader) {
   Status fault = reader.status();
   if (fault.ok() && tail.kind == wal::Tail::Kind::kDamaged) {
     fault = DataLossError(reader.path() + " offset " + std::to_string(end_) +
-                          ": no record, but bytes after it");
+                          ": unexpected data after the last record");
   }
   if (fault.ok()) {
     ShowZeros();
@@ -171,7 +171,7 @@ Status WalkLog(const Context& context, const std::string& directory,
     first += done;
     if (first == end && end < names.size() && missing.ok()) {
       missing = DataLossError(JoinPath(directory, names[end].ToString()) +
-                              ": the segment before it is missing");
+                              ": the preceding segment is missing");
     }
   }
   return missing;

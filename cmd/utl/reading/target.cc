@@ -16,18 +16,18 @@ StatusOr<std::string> DatabaseFileIn(Env* env, const std::string& data_dir) {
                                 SnapIn(data_dir), BackendKind::kLevelDb))) {
     return FailedPreconditionError(
         data_dir +
-        " keeps its store in LevelDB, not in a db file; to have one: stratautl "
-        "db convert --to btree");
+        " uses the LevelDB backend and has no db file; to convert it, run "
+        "stratautl db convert --to btree");
   }
   return path;
 }
 
 Status CheckOne(const Target& target, const std::string& what) {
   if (target.file.empty() == target.data_dir.empty()) {
-    return InvalidArgumentError(
-        target.file.empty()
-            ? "which " + what + "? Name it, or its --data-dir"
-            : "a " + what + " and --data-dir: only one can be looked at");
+    return InvalidArgumentError(target.file.empty()
+                                    ? "specify a " + what + " or --data-dir"
+                                    : "specify either a " + what +
+                                          " or --data-dir, not both");
   }
   return Status::Ok();
 }
@@ -35,7 +35,7 @@ Status CheckOne(const Target& target, const std::string& what) {
 }  // namespace
 
 void AddTarget(Command* command, Target* target, const std::string& what) {
-  command->positionals.Add(what, &target->file, "What to look at");
+  command->positionals.Add(what, &target->file, "Path to inspect");
   command->flags.Add("data-dir", &target->data_dir,
                      "A data directory, not in use, instead of " + what);
 }

@@ -150,10 +150,10 @@ StatusOr<std::vector<PageRun>> Freelist::Decode(const PageSource& source,
     count = LoadLittle64(in);
     in += sizeof count;
     if (count < kCountInFirst || count > room - 1) {
-      return source.Damaged(id, "more free ids than fit");
+      return source.Damaged(id, "the freelist count exceeds the page size");
     }
   } else if (count > room) {
-    return source.Damaged(id, "more free ids than fit");
+    return source.Damaged(id, "the freelist count exceeds the page size");
   }
   const PageRun own = {id, uint64_t{header.overflow} + 1};
   std::vector<PageRun> runs = {
@@ -172,7 +172,8 @@ StatusOr<std::vector<PageRun>> Freelist::Decode(const PageSource& source,
     }
   }
   std::vector<PageRun> all = runs;
-  if (!Normalize(&all)) return source.Damaged(id, "a page is free twice");
+  if (!Normalize(&all))
+    return source.Damaged(id, "a page is listed as free twice");
   runs.erase(runs.begin());
   return runs;
 }

@@ -287,13 +287,17 @@ TEST_P(ChecksumTest, PartlyForeign) {
     backend_ = std::move(opened).value();
     EXPECT_EQ(Get(50).status().code(), Code::kDataLoss);
     EXPECT_EQ(Get(150).status(), Status::Ok());
-    EXPECT_EQ(Faults(),
-              (std::vector<std::string>{
-                  PlaceOf(bare) + "no checksum, but every page had one"}));
+    EXPECT_EQ(
+        Faults(),
+        (std::vector<std::string>{
+            PlaceOf(bare) +
+            "checksum is missing, although every page was written with one"}));
   } else {
     EXPECT_FALSE(GetParam());
-    EXPECT_EQ(opened.status().message(),
-              PlaceOf(bare) + "no checksum, but every page had one");
+    EXPECT_EQ(
+        opened.status().message(),
+        PlaceOf(bare) +
+            "checksum is missing, although every page was written with one");
   }
   ClearMark(&file, layout, layout.slot);  // the other one's does not count
   ReplaceFile(file);

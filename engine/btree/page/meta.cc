@@ -19,14 +19,16 @@ Status Bad(const File& file, uint64_t offset, const std::string& what) {
 }
 
 std::string FieldFault(const Meta& meta) {
-  if (meta.flags != 0) return "meta with flags " + std::to_string(meta.flags);
-  if (meta.high_water < 3) return "meta without pages";
+  if (meta.flags != 0)
+    return "meta page has invalid flags " + std::to_string(meta.flags);
+  if (meta.high_water < 3) return "meta page has an invalid page count";
   if (meta.root.root < 2 || meta.root.root >= meta.high_water) {
-    return "meta whose root is page " + std::to_string(meta.root.root);
+    return "meta page has invalid root page " + std::to_string(meta.root.root);
   }
   if (meta.freelist != kNoFreelist &&
       (meta.freelist < 2 || meta.freelist >= meta.high_water)) {
-    return "meta whose freelist is page " + std::to_string(meta.freelist);
+    return "meta page has invalid freelist page " +
+           std::to_string(meta.freelist);
   }
   return "";
 }
@@ -64,19 +66,20 @@ std::string DecodeMeta(const char* bytes, int slot, Meta* meta) {
   auto header = Load<PageHeader>(bytes);
   *meta = Load<Meta>(bytes + kHeaderBytes);
   if (meta->magic != kMagic) {
-    return "no bbolt file: magic " + HexId(meta->magic);
+    return "not a bbolt file: magic " + HexId(meta->magic);
   }
   if (meta->version != kVersion) {
-    return "version " + std::to_string(meta->version) + " of the file format";
+    return "unsupported version " + std::to_string(meta->version) +
+           " of the file format";
   }
   if (meta->checksum != MetaChecksum(*meta)) return "meta checksum mismatch";
   if (header.id != static_cast<uint64_t>(slot) || header.flags != kMetaPage ||
       header.count != 0 || header.overflow != 0) {
-    return "no header of a meta page";
+    return "invalid meta page header";
   }
   if (!std::has_single_bit(meta->page_size) || meta->page_size < kMinPageSize ||
       meta->page_size > kMaxPageSize) {
-    return "page size " + std::to_string(meta->page_size);
+    return "invalid page size " + std::to_string(meta->page_size);
   }
   return FieldFault(*meta);
 }
@@ -110,7 +113,8 @@ Status ReadMeta(const File& file, uint64_t file_bytes, int slot,
     pair->marks[slot] = Load<Mark>(page.data() + kMetaBytes + kChecksumBytes);
   }
   if (mark == ChecksumState::kWrong) {
-    fault = "behind the meta are neither zeros nor a sound mark";
+    fault =
+        "the bytes after the meta are neither zeros nor a valid checksum mark";
   }
   return Status::Ok();
 }
@@ -127,7 +131,7 @@ Status FindMeta1(const File& file, uint64_t file_bytes, MetaPair* pair) {
     }
   }
   pair->offsets[1] = 0;
-  pair->faults[1] = "no meta page at any page size";
+  pair->faults[1] = "no valid meta page at any page size";
   return Status::Ok();
 }
 

@@ -34,8 +34,11 @@ Status PageSource::VerifyChecksum(PageId id) const {
                        !notes_->MatchesFirstRead(id, crc32c::Value(run));
   if (checksum == ChecksumState::kWrong || missing || changed) {
     notes_->SetDamaged(id);
-    return Damaged(id, missing ? "no checksum, but every page had one"
-                               : "checksum mismatch");
+    return Damaged(
+        id,
+        missing
+            ? "checksum is missing, although every page was written with one"
+            : "checksum mismatch");
   }
   notes_->SetSound(id, /*bare=*/checksum == ChecksumState::kNone);
   return Status::Ok();

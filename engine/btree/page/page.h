@@ -65,7 +65,7 @@ inline constexpr uint32_t kMaxPageSize = 64 << 10;
 // A deeper tree is damaged: it has a cycle.
 inline constexpr int kMaxDepth = 48;
 // The damage that every reader of elements looks for.
-inline constexpr char kOutside[] = "an element leads outside the page";
+inline constexpr char kOutside[] = "an element points outside the page";
 inline constexpr char kUnreadable[] =
     "cannot be read: the file was truncated, or the disk has failed";
 
@@ -106,7 +106,7 @@ class Page {
   // header is not that of a branch or leaf that fits.
   static bool Parse(std::string_view bytes, Page* page, const char** reason) {
     if (bytes.size() < kHeaderBytes) {
-      *reason = "a page of less than its header";
+      *reason = "the page is smaller than its header";
       return false;
     }
     auto header = Load<PageHeader>(bytes.data());
@@ -115,7 +115,7 @@ class Page {
       return false;
     }
     if (kHeaderBytes + header.count * kElementBytes > bytes.size()) {
-      *reason = "more elements than fit";
+      *reason = "the element count exceeds the page size";
       return false;
     }
     page->data_ = bytes.data();
@@ -271,9 +271,9 @@ class PageSource {
     if (id >= high_water_) return "beyond the last page";
     if (!IsReadable(at(id))) return kUnreadable;
     PageHeader head = header(id);
-    if (head.id != id.value()) return "holds another page's number";
+    if (head.id != id.value()) return "the header has the wrong page number";
     if (head.overflow >= high_water_ - id) {
-      return "reaches beyond the last page";
+      return "extends beyond the last page";
     }
     return nullptr;
   }
