@@ -10,12 +10,12 @@
 
 #include "strata/types.h"
 
-// What the store is asked and what it answers, as plain values. Requests borrow
-// their bytes from the caller; results borrow theirs from what `pin` keeps.
+// Requests and results, as plain values. A request points into the caller's
+// memory; a result points into memory that its `pin` keeps alive.
 namespace strata {
 
-// etcd's rule for ranges: an empty `end` is the one key; "\0" is all from `key`
-// on; otherwise [key, end).
+// A range as in etcd: an empty `end` selects only `key`, "\0" selects all keys
+// >= `key`, and any other value selects [key, end).
 struct KeyRange {
   std::string_view key{};
   std::string_view end{};
@@ -42,18 +42,19 @@ enum class SortTarget { kKey, kVersion, kCreate, kMod, kValue };
 
 struct RangeRequest {
   KeyRange range{};
-  int64_t limit = 0;    // 0: all
-  Revision revision{};  // <= 0: the current one
+  int64_t limit = 0;    // 0: no limit
+  Revision revision{};  // <= 0: the current revision
   SortOrder sort_order = SortOrder::kNone;
   SortTarget sort_target = SortTarget::kKey;
   bool keys_only = false;
   bool count_only = false;
-  // 0: no bound; inclusive.
+  // Inclusive bounds; 0 means no bound.
   Revision min_mod_revision{}, max_mod_revision{};
   Revision min_create_revision{}, max_create_revision{};
-  // For one that is read in pieces, each from the last key of the one before:
-  bool uncounted = false;  // `count` is not wanted: it may need all the keys
-  // Of key-values; fewer are `more`, but at least one comes. 0: no bound.
+  // For reading a range in pages, each continuing after the previous one:
+  bool uncounted = false;  // skip `count`, which may scan the whole range
+  // Limit on the total size of the key-values returned (0: none). Sets `more`
+  // if it cuts the result short. At least one key-value is returned.
   uint64_t max_bytes = 0;
 };
 
@@ -100,13 +101,13 @@ struct PutRequest {
   std::string_view value{};
   LeaseId lease{};
   bool prev_kv = false;
-  bool ignore_value = false;  // keep the value, which must exist
+  bool ignore_value = false;  // keep the value; the key must exist
   bool ignore_lease = false;  // keep the lease
 };
 
 struct PutResult {
   Revision revision{};
-  RangeResult prev;  // one or none; only if asked for
+  RangeResult prev;  // the previous key-value, if any; needs prev_kv
 };
 
 struct DeleteRangeRequest {
@@ -117,15 +118,15 @@ struct DeleteRangeRequest {
 struct DeleteRangeResult {
   Revision revision{};  // unchanged if nothing was deleted
   int64_t deleted = 0;
-  RangeResult prev;  // only if asked for
+  RangeResult prev;  // the deleted key-values; needs prev_kv
 };
 
 enum class CompareResult { kEqual, kGreater, kLess, kNotEqual };
 enum class CompareTarget { kVersion, kCreate, kMod, kValue, kLease };
 
-// Holds if it holds for every key of the range. Where there is no key, be it a
-// missing one or an empty range, version, create, mod and lease compare as 0,
-// and a compare of the value fails whatever it asks.
+// Succeeds if the comparison is true for every key in the range. If the range
+// contains no key, version, create, mod and lease compare as 0, and a value
+// comparison always fails.
 struct Compare {
   KeyRange range{};
   CompareResult result = CompareResult::kEqual;
@@ -147,26 +148,26 @@ struct TxnResult;
 using OpResult = std::variant<RangeResult, PutResult, DeleteRangeResult,
                               std::unique_ptr<TxnResult>>;
 struct TxnResult {
-  Revision revision{};  // 0 in a nested one, as etcd leaves it
+  Revision revision{};  // 0 in a nested transaction, as in etcd
   bool succeeded = false;
   std::vector<OpResult> responses;
 };
 
-// The id by which a client names one of the watchers on its stream.
+// Identifies a watcher within its stream.
 using WatchId = TaggedInt<struct WatchIdTag, int64_t>;
-// Stands for all watchers of a stream, or for none.
+// Refers to no particular watcher: to all watchers of a stream, or to none.
 inline constexpr WatchId kNoWatchId(-1);
 
 struct WatchRequest {
-  KeyRange range{};  // an empty key means the smallest one
-  // The first revision whose events are wanted, past or future; 0: from now on.
+  KeyRange range{};  // an empty key means the smallest key
+  // The first revision to deliver, past or future; 0: the next revision.
   Revision start{};
-  WatchId id{};  // 0: the smallest one not given out yet
+  WatchId id{};  // 0: assign the next unused ID
   bool prev_kv = false;
-  bool progress_notify = false;  // be told of the revision when nothing happens
-  bool no_put = false;           // leave out such events
+  bool progress_notify = false;  // report the revision while idle
+  bool no_put = false;           // omit put events
   bool no_delete = false;
-  bool fragment = false;  // for the caller, which encodes the responses
+  bool fragment = false;  // used by the caller that encodes the responses
 };
 
 }  // namespace strata

@@ -9,48 +9,47 @@
 
 namespace strata {
 
-// Where a member's `snap` directory keeps the tables:
+// The storage backend, and its location in the data directory's `member`:
 //
-//   kBtree    snap/db        etcd's file
-//   kLevelDb  snap/leveldb/  a directory that only Strata knows
-//   kMem      nothing
+//   kBtree    snap/db        etcd's file format
+//   kLevelDb  snap/leveldb/  a directory that etcd cannot read
+//   kMem      in memory only
 enum class BackendKind { kBtree, kLevelDb, kMem };
 
-// How the list of free pages is kept in memory; the file is the same
-// (engine/btree/free/free_runs.h says what they do).
+// The in-memory representation of the free pages. It does not affect the file.
 enum class FreelistType { kArray, kMap };
 
-// Whether the file is read into memory when it is mapped: an open takes longer,
-// and no read after it waits for the disk.
+// Whether to preload the file when it is mapped. Opening takes longer, but
+// later reads do not wait for the disk.
 enum class MmapPopulate {
   kOff,
   kOn,
-  kAuto,  // if the file is at most half of the memory that is available
+  kAuto,  // if the file is at most half of the available memory
 };
 
 struct BtreeOptions {
-  // 0: the size found in the file, and the system's page size for a new one.
+  // 0: an existing file's page size, or the system's for a new file.
   uint32_t page_size = 0;
   FreelistType freelist_type = FreelistType::kMap;
-  // Off: the list of free pages is not written, which is etcd's default on
-  // Linux. A file of etcd's, or of at most 16 MiB, is scanned for them when it
-  // is opened, and any other one while it is in use.
+  // If false, the freelist is not stored (etcd's default on Linux), and free
+  // pages are found by a scan: at open for a file written by etcd or of at most
+  // 16 MiB, and in the background otherwise.
   bool freelist_sync = false;
-  // Address space reserved at open, so that growing needs no remapping. Takes
-  // no memory.
+  // Address space reserved at open, so that the file can grow without
+  // remapping. Uses no memory.
   uint64_t initial_mmap_bytes = uint64_t{10} << 30;
   MmapPopulate mmap_populate = MmapPopulate::kOff;
-  // Keeps the file's pages in memory; fails to open beyond RLIMIT_MEMLOCK.
+  // Locks the file's pages in memory. Opening fails above RLIMIT_MEMLOCK.
   bool mlock = false;
-  // Pages of a split at the end are filled to this share, 0.1 to 1. Revision
-  // keys only grow: no page but the last needs room. (etcd takes 0.9.)
+  // How full to leave pages when the last page splits, 0.1 to 1. Revisions only
+  // increase, so only the last page needs free space. etcd uses 0.9.
   double fill_fraction = 1;
-  // Off: nothing survives a power loss. For tests and throw-away data.
+  // If false, a power loss can destroy all data. For tests and temporary data.
   bool fsync = true;
   bool read_only = false;
-  // A file with one damaged meta page is refused, as that page may have named
-  // the last commit. On: the other meta's state is opened. For offline tools
-  // that ask before; the next Write() replaces the damaged one.
+  // By default a file with a damaged meta page is rejected, because that page
+  // may have held the last commit. If true, the other meta page is used, and
+  // the next write replaces the damaged one. For offline recovery tools.
   bool accept_one_meta = false;
 };
 
@@ -60,71 +59,72 @@ struct LeveldbOptions {
   // Bytes buffered in memory before they become a table file. Opening reads at
   // most about twice this much of the log.
   uint64_t write_buffer_bytes = 16 << 20;
-  // Decompressed blocks kept in memory.
+  // Size of the cache of decompressed blocks.
   uint64_t block_cache_bytes = 8 << 20;
-  // Snappy. Blocks that it would not shorten by an eighth stay as they are.
+  // Compress blocks with Snappy, unless that saves less than an eighth.
   bool compress = true;
   // The loop that merges table files. It must be running and outlive the
   // backend, and the backend must not be destroyed on it. If null, Write() does
   // pending merges before it returns, so that a simulator sees one thread.
   Loop* compactor = nullptr;
-  // Off: nothing survives a power loss. For tests and throw-away data.
+  // If false, a power loss can destroy all data. For tests and temporary data.
   bool fsync = true;
 };
 
-// What a scrub reads if nothing else is asked for: 8 GB in 35 minutes.
+// The default scrub rate: 8 GB in 35 minutes.
 inline constexpr uint64_t kScrubBytesPerSecond = 4 << 20;
 
-// The backend's own check of its checksums, in the background.
+// Background verification of the backend's checksums.
 struct ScrubOptions {
-  uint64_t bytes_per_second = 0;  // 0: there is none
-  // From one pass through the file to the next.
+  uint64_t bytes_per_second = 0;  // 0: disabled
+  // The pause between passes over the file.
   Duration pause = std::chrono::hours(24);
 };
 
-// When the backend's file is made shorter without being asked, and how.
+// Automatic shrinking of the database file.
 struct ShrinkOptions {
-  // It begins when this share of the file is free, and so many bytes are. From
-  // 1 on: never.
+  // Shrinking starts when both this fraction of the file and free_bytes are
+  // free. A fraction of 1 or more disables it.
   double free_fraction = 0.3;
   uint64_t free_bytes = uint64_t{64} << 20;
-  // Written in one step. The flusher pauses after a step for as long as it
-  // took, so that at most half of its time goes into this.
+  // Bytes written per step. Each step is followed by an equally long pause, so
+  // shrinking uses at most half of the flusher's time.
   uint64_t step_bytes = uint64_t{1} << 20;
 };
 
-// A state that is no longer the newest, but that views still show.
+// An older state of the database that readers still use.
 struct OldView {
-  uint64_t id = 0;            // of the state: older ones have smaller ids
-  uint64_t pinned_bytes = 0;  // that could be used again but for it
+  uint64_t id = 0;            // older states have smaller IDs
+  uint64_t pinned_bytes = 0;  // free space that it keeps from being reused
 };
 
-// How far a shrinking is.
+// The progress of a shrink operation.
 struct ShrinkProgress {
-  bool done = false;           // the file is as short as it gets
-  uint64_t file_bytes = 0;     // the file's length now
-  uint64_t live_bytes = 0;     // of it, what the newest state uses
-  uint64_t written_bytes = 0;  // pages moved since it began
-  // This step could do nothing: the oldest view that is in the way.
+  bool done = false;           // the file cannot shrink further
+  uint64_t file_bytes = 0;     // the current file size
+  uint64_t live_bytes = 0;     // bytes that the newest state uses
+  uint64_t written_bytes = 0;  // bytes moved so far
+  // If this step made no progress, the oldest view that blocks it.
   std::optional<OldView> blocker = std::nullopt;
 };
 
-// What an acknowledged change has survived. In every mode the end of the
-// process takes nothing, a power loss leaves a directory that opens, and what
-// it has then is all changes up to some one and none after it.
+// The durability of an acknowledged write. In every mode, a process crash loses
+// nothing, and after a power loss the directory opens and contains a prefix of
+// the writes, without gaps.
 enum class DurabilityMode {
-  // A power loss takes nothing that was acknowledged.
+  // A power loss loses no acknowledged write.
   kEachWrite,
-  // It takes at most what was acknowledged in the last interval (and while a
-  // sync then took its time).
+  // A power loss loses at most the writes acknowledged during the last interval
+  // plus the duration of one sync.
   kInterval,
-  // It takes what it takes; nothing waits for the disk.
+  // A power loss can lose any number of recent writes. No write waits for a
+  // sync.
   kNone,
 };
 
 struct Durability {
   DurabilityMode mode = DurabilityMode::kEachWrite;
-  Duration interval = std::chrono::milliseconds(100);  // of kInterval
+  Duration interval = std::chrono::milliseconds(100);  // for kInterval
 };
 
 }  // namespace strata
