@@ -1,5 +1,6 @@
 #include "rpc/front.h"
 
+#include <algorithm>
 #include <array>
 #include <functional>
 #include <map>
@@ -9,10 +10,27 @@
 #include "base/check.h"
 #include "rpc/address_check.h"
 #include "rpc/net/tls_stream.h"
-#include "rpc/preface.h"
 
 namespace strata::rpc {
 namespace {
+
+// HTTP/2 begins with fixed bytes and then a SETTINGS frame (RFC 9113, 3.4).
+constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+constexpr size_t kHttp2FrameHeadBytes = 9;
+// Enough to be sure that the client speaks HTTP/2.
+constexpr size_t kHttp2FirstBytes = kHttp2Preface.size() + kHttp2FrameHeadBytes;
+
+enum class Protocol { kUnknown, kHttp1, kHttp2 };
+
+// Detects the protocol from the first bytes; kUnknown if more are needed.
+Protocol ProtocolOf(std::string_view bytes) {
+  const size_t size = std::min(bytes.size(), kHttp2Preface.size());
+  if (bytes.substr(0, size) != kHttp2Preface.substr(0, size)) {
+    return Protocol::kHttp1;
+  }
+  return bytes.size() < kHttp2FirstBytes ? Protocol::kUnknown
+                                         : Protocol::kHttp2;
+}
 
 // While a connection's first bytes are some, and not enough, they are looked at
 // again after this, and after twice as long each time.

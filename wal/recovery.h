@@ -27,7 +27,6 @@ class Replay {
 
   // That of the last entry, or of a snapshot beyond it.
   LogIndex last_index() const { return last_index_; }
-  bool has_metadata() const { return has_metadata_; }
   WalContent& content() { return content_; }
 
  private:

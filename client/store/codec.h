@@ -33,7 +33,8 @@ StatusOr<TxnResult> DecodeTxn(std::string answer);
 int64_t NumberIn(std::string_view message, uint32_t field);
 // A message or text in it; the last one, empty if there is none.
 std::string_view BytesIn(std::string_view message, uint32_t field);
-// The revision in an answer's header.
+
+// The revision in a response's header.
 Revision RevisionIn(std::string_view answer);
 
 }  // namespace strata::client

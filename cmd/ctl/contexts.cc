@@ -10,6 +10,7 @@
 #include <string_view>
 #include <system_error>
 
+#include "base/text.h"
 #include "cmd/text/encoding.h"
 #include "cmd/text/strings.h"
 #include "cmd/text/yaml.h"
@@ -65,7 +66,7 @@ class ContextsReader {
         entries.push_back(&entry);
       } else {
         Warn("line " + std::to_string(entry.line) + " repeats the key " +
-             text::Quoted(entry.key) + "; using the first value");
+             Quoted(entry.key) + "; using the first value");
       }
     }
     return entries;
@@ -82,7 +83,7 @@ class ContextsReader {
     }
     if (!entry.has_anchor) {
       Warn("line " + std::to_string(entry.line) + ": the key " +
-           text::Quoted(entry.key) +
+           Quoted(entry.key) +
            " is unknown and ignored; the keys are current and contexts");
     }
     return Status::Ok();
@@ -158,7 +159,7 @@ std::string NameText(const std::string& name, bool json) {
           std::string::npos;
   return plain && !json && lower != "null" && !text::YamlBoolean(name)
              ? name
-             : text::Quoted(name);
+             : Quoted(name);
 }
 
 // Replaces `size` bytes at `offset` of YamlFile::text.
@@ -318,7 +319,7 @@ Status UseContext(Env* env, const ContextsFile& file, const std::string& name) {
   if (!OnlyCurrentChanged(std::move(yaml), bytes, name)) {
     return FailedPreconditionError(
         file.path + " was not changed, because its key current cannot be " +
-        "edited safely; set it to " + text::Quoted(name) + " by hand");
+        "edited safely; set it to " + Quoted(name) + " by hand");
   }
   return ReplaceFile(env, file.path, bytes);
 }

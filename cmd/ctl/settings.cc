@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "client/login.h"
 #include "cmd/text/strings.h"
 #include "proxy/discovery.h"
@@ -116,7 +117,7 @@ Status SetFromContext(const ContextsFile& file, const std::string& name,
     Flag* const flag = flags->Find(key);
     if (flag == nullptr || key == "context") {
       return InvalidArgumentError(
-          where + text::Quoted(key) + " is not a valid option" +
+          where + Quoted(key) + " is not a valid option" +
           (flag ? "" : text::DidYouMean(Lower(key), flags->Names())));
     }
     if (flag->given) continue;

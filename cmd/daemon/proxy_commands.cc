@@ -2,6 +2,7 @@
 
 #include <iostream>
 
+#include "base/text.h"
 #include "cmd/daemon/flags/command_line.h"
 #include "cmd/line/parse.h"
 #include "cmd/text/strings.h"
@@ -35,12 +36,11 @@ line::Outcome RunProxyLine(const std::vector<std::string>& words,
   }
   if (const auto handled = HandleUsage(parsed, &std::cout)) return *handled;
   for (const std::string& word : parsed.arguments) {
-    std::cerr << "Warning: ignoring the argument " << text::Quoted(word)
-              << "\n";
+    std::cerr << "Warning: ignoring the argument " << Quoted(word) << "\n";
   }
   for (const std::string& word : words) {
     if (!word.ends_with('\r')) continue;
-    std::cerr << "Warning: " << text::Quoted(word)
+    std::cerr << "Warning: " << Quoted(word)
               << " comes from a file with Windows line endings\n";
   }
   return static_cast<const ProxyCommand*>(parsed.command)->run(process);

@@ -5,6 +5,7 @@
 #include <type_traits>
 
 #include "base/strings.h"
+#include "base/text.h"
 #include "cmd/line/numbers.h"
 #include "cmd/text/byte_size.h"
 #include "cmd/text/strings.h"
@@ -37,10 +38,10 @@ Status Flag::SetAsPflag(const std::string& value) {
                        status.message() == "value out of range");
   }
   if (kind != Kind::kDuration) return status;
-  return InvalidArgumentError(
-      ParseDuration(value + "s").ok()
-          ? "time: missing unit in duration " + text::Quoted(value)
-          : "time: invalid duration " + text::Quoted(value));
+  return InvalidArgumentError(ParseDuration(value + "s").ok()
+                                  ? "time: missing unit in duration " +
+                                        Quoted(value)
+                                  : "time: invalid duration " + Quoted(value));
 }
 
 std::string Flag::Normalized(const std::string& value) const {

@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/text.h"
 #include "cmd/text/strings.h"
 
 namespace strata::line {
@@ -126,30 +127,6 @@ StatusOr<Duration> ParseDuration(std::string_view text) {
   return Duration(static_cast<int64_t>(negative ? -nanoseconds : nanoseconds));
 }
 
-std::string DurationText(Duration duration) {
-  const int64_t all = duration.count();
-  if (all < 0) return "-" + DurationText(-duration);
-  // The largest unit of which there is one, or seconds behind minutes.
-  constexpr std::pair<int64_t, const char*> kUnits[] = {
-      {1'000'000'000, "s"}, {1'000'000, "ms"}, {1'000, "\u00b5s"}, {1, "ns"}};
-  if (all == 0) return "0s";
-  std::string text;
-  const int64_t minutes = all / 60'000'000'000;
-  if (minutes >= 60) text += std::to_string(minutes / 60) + "h";
-  if (minutes > 0) text += std::to_string(minutes % 60) + "m";
-  const int64_t rest = all % 60'000'000'000;
-  const auto* unit = kUnits;
-  while (minutes == 0 && rest < unit->first) ++unit;
-  text += std::to_string(rest / unit->first);
-  if (rest % unit->first != 0) {
-    // The part below one, as digits behind a point: those of 1.xyz.
-    std::string digits = std::to_string(unit->first + rest % unit->first);
-    digits.erase(digits.find_last_not_of('0') + 1);
-    text += "." + digits.substr(1);
-  }
-  return text + unit->second;
-}
-
 StatusOr<int64_t> ParseInt(const std::string& text, int base) {
   // Go takes a plus too.
   const bool plus = text.starts_with('+') && !text.starts_with("+-");
@@ -163,7 +140,7 @@ StatusOr<uint64_t> ParseUint(const std::string& text, int base) {
 Status NumberError(const std::string& function, const std::string& text,
                    bool out_of_range) {
   return InvalidArgumentError(
-      "strconv." + function + ": parsing " + text::Quoted(text) + ": " +
+      "strconv." + function + ": parsing " + Quoted(text) + ": " +
       (out_of_range ? "value out of range" : "invalid syntax"));
 }
 

@@ -21,9 +21,6 @@ StatusOr<int64_t> ParseSigned(std::string_view text);
 // "5s", "1h30m", "1.5ms", "-5s", "0"; a number needs its unit.
 StatusOr<Duration> ParseDuration(std::string_view text);
 
-// "12.760322ms", "1m0.5s"
-std::string DurationText(Duration duration);
-
 // Arguments of commands. `base` is 10 or 16, without a prefix. Errors are those
 // of Go's strconv, which etcdctl prints.
 StatusOr<int64_t> ParseInt(const std::string& text, int base);

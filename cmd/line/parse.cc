@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text.h"
 #include "cmd/line/help.h"
 #include "cmd/line/numbers.h"
 #include "cmd/text/strings.h"
@@ -111,9 +112,9 @@ class Parser {
 
   Status UnknownCommand(const std::string& word) const {
     const auto names = line_.command->SubcommandNames();
-    return InvalidArgumentError(
-        "unknown command " + text::Quoted(word) + " for " +
-        text::Quoted(FullName(*line_.command)) + Suggestions(word, names, ""));
+    return InvalidArgumentError("unknown command " + Quoted(word) + " for " +
+                                Quoted(FullName(*line_.command)) +
+                                Suggestions(word, names, ""));
   }
 
   std::string FlagSuggestions(const std::string& name) const {
@@ -206,8 +207,7 @@ class Parser {
   Status Set(Flag* flag, const std::string& value,
              const std::string& what) const {
     return flag->SetAsPflag(Respelled(dialect(), *flag, value))
-        .WithContext("invalid argument " + text::Quoted(value) + " for " +
-                     what);
+        .WithContext("invalid argument " + Quoted(value) + " for " + what);
   }
 
   Status SetPositionals() {
@@ -216,8 +216,7 @@ class Parser {
          ++i) {
       const std::string& word = line_.arguments[i];
       if (i == positionals.size()) {
-        return InvalidArgumentError("unexpected argument " +
-                                    text::Quoted(word));
+        return InvalidArgumentError("unexpected argument " + Quoted(word));
       }
       RETURN_IF_ERROR(Set(&positionals[i], word, positionals[i].name));
     }
@@ -238,7 +237,7 @@ Status CheckRequired(const Command& command) {
   std::string missing;
   for (const Flag* flag : command.AllFlags()) {
     if (!flag->required || flag->given) continue;
-    missing += (missing.empty() ? "" : ", ") + text::Quoted(flag->name);
+    missing += (missing.empty() ? "" : ", ") + Quoted(flag->name);
   }
   if (missing.empty()) return Status::Ok();
   return InvalidArgumentError("required flag(s) " + missing + " not set");

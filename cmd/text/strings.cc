@@ -1,7 +1,6 @@
 #include "cmd/text/strings.h"
 
 #include <algorithm>
-#include <bit>
 #include <numeric>
 #include <utility>
 
@@ -33,42 +32,6 @@ std::vector<std::string> ParseList(std::string_view text) {
     }
   }
   return parts;
-}
-
-std::string ToUtf8(std::string_view text) {
-  std::string valid;
-  while (!text.empty()) {
-    // The first byte gives the length; the others are 10xxxxxx.
-    const int ones = std::countl_one(static_cast<unsigned char>(text[0]));
-    const std::string_view character = text.substr(0, std::max(ones, 1));
-    const bool whole =
-        ones == 0 ||
-        (ones >= 2 && ones <= 4 && character.size() == size_t(ones) &&
-         std::ranges::all_of(character.substr(1), [](char c) {
-           return std::countl_one(static_cast<unsigned char>(c)) == 1;
-         }));
-    valid += whole ? character : "\ufffd";
-    text.remove_prefix(whole ? character.size() : 1);
-  }
-  return valid;
-}
-
-std::string Quoted(std::string_view text) {
-  static constexpr std::string_view kHex = "0123456789abcdef";
-  std::string quoted = "\"";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      quoted += {'\\', c};
-    } else if (c == '\r' || c == '\n' || c == '\t') {
-      quoted += {'\\', c == '\r' ? 'r' : c == '\n' ? 'n' : 't'};
-    } else if (byte < 0x20 || byte == 0x7f) {
-      quoted += {'\\', 'x', kHex[byte / 16], kHex[byte % 16]};
-    } else {
-      quoted += c;
-    }
-  }
-  return quoted + "\"";
 }
 
 std::string Nearest(std::string_view name,

@@ -10,12 +10,6 @@
 
 namespace strata::text {
 
-// Replaces each byte that is not part of a UTF-8 character with U+FFFD, as Go
-// does.
-std::string ToUtf8(std::string_view text);
-// Quotes and escapes `text`, so that a Windows line end shows as "a\r".
-std::string Quoted(std::string_view text);
-
 // "a, b," is {"a", "b"}.
 std::vector<std::string> ParseList(std::string_view text);
 

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "base/text.h"
 #include "cmd/text/encoding.h"
 #include "cmd/text/strings.h"
 

@@ -43,7 +43,6 @@ class StoreScript {
   explicit StoreScript(engine::Store* store) : store_(store) {}
 
   std::string Run(const TranscriptCommand& command);
-  void set_store(engine::Store* store) { store_ = store; }
 
  private:
   // A transaction that is still being parsed.

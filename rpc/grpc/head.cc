@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/text.h"
 #include "rpc/api/unary.h"
 #include "rpc/grpc/shared.h"
 
@@ -28,10 +29,6 @@ bool IsAllowed(std::string_view name, std::string_view value) {
   };
   return nghttp2_check_header_name(bytes(name), name.size()) != 0 &&
          nghttp2_check_header_value(bytes(value), value.size()) != 0;
-}
-
-std::string Quoted(std::string_view text) {
-  return "\"" + std::string(text) + "\"";
 }
 
 std::optional<Duration> UnitOf(char letter) {

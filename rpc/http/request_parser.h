@@ -42,7 +42,6 @@ class RequestParser : private boost::beast::http::basic_parser<true> {
   bool expects_continue() const;
   // Whether something has come of it.
   bool begun() const { return got_some(); }
-  bool head_done() const { return head_seen_; }
 
  private:
   using Base = boost::beast::http::basic_parser<true>;

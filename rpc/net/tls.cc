@@ -361,7 +361,7 @@ Status ReadTo(Env* env, const std::string& path, std::string* content) {
   return Status::Ok();
 }
 
-Status Quoted(const std::string& what, const TlsOptions& options) {
+Status BothNeeded(const std::string& what, const TlsOptions& options) {
   return InvalidArgumentError(what +
                               " must both be present[key: " + options.key_file +
                               ", cert: " + options.cert_file + "]");
@@ -381,7 +381,7 @@ StatusOr<std::unique_ptr<TlsContext>> TlsContext::Make(
     const TlsOptions& options, Env* env, Logger* logger) {
   if ((options.cert_file.empty() || options.key_file.empty()) &&
       !(options.client_only && options.empty())) {
-    return Quoted("KeyFile and CertFile", options);
+    return BothNeeded("KeyFile and CertFile", options);
   }
   if (options.client_cert_file.empty() != options.client_key_file.empty()) {
     return InvalidArgumentError(

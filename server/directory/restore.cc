@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/text.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
@@ -50,9 +51,6 @@ StatusOr<NewMember> Describe(const RestoreOptions& options) {
   made.cluster = MakeClusterId(std::move(ids));
   return made;
 }
-
-// As Go prints text and bytes.
-std::string Quoted(const std::string& text) { return '"' + text + '"'; }
 
 std::string ByteList(const std::string& bytes) {
   std::string list;

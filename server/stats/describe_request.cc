@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/text.h"
 
 namespace strata::server {
 namespace {
@@ -13,19 +14,19 @@ namespace {
 constexpr size_t kMaxBytes = 1024;
 constexpr int kMaxOps = 8;
 
-std::string Quoted(std::string_view name, std::string_view bytes) {
-  return std::string(name) + ":\"" + Printable(bytes) + "\" ";
+std::string KeyField(std::string_view name, std::string_view bytes) {
+  return std::string(name) + ":" + QuotedShort(bytes) + " ";
 }
 
 std::string Describe(const etcdserverpb::PutRequest& put) {
-  return "put:<" + Quoted("key", put.key()) +
+  return "put:<" + KeyField("key", put.key()) +
          "value_size:" + std::to_string(put.value().size()) + " >";
 }
 
 std::string Describe(const etcdserverpb::DeleteRangeRequest& erase) {
-  std::string text = "delete_range:<" + Quoted("key", erase.key());
+  std::string text = "delete_range:<" + KeyField("key", erase.key());
   if (!erase.range_end().empty()) {
-    text += Quoted("range_end", erase.range_end());
+    text += KeyField("range_end", erase.range_end());
   }
   return text + ">";
 }
@@ -72,9 +73,9 @@ std::string_view AuthKind(const etcdserverpb::InternalRaftRequest& request) {
 }  // namespace
 
 std::string DescribeRange(const etcdserverpb::RangeRequest& request) {
-  std::string text = Quoted("key", request.key());
+  std::string text = KeyField("key", request.key());
   if (!request.range_end().empty()) {
-    text += Quoted("range_end", request.range_end());
+    text += KeyField("range_end", request.range_end());
   }
   if (request.limit() != 0) {
     text += "limit:" + std::to_string(request.limit()) + " ";

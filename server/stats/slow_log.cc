@@ -5,6 +5,8 @@
 #include <cstdio>
 #include <utility>
 
+#include "base/text.h"
+
 namespace strata::server {
 namespace {
 
@@ -35,8 +37,8 @@ void SlowLog::ApplyTook(Duration took, std::string_view prefix,
   uint64_t left_out = 0;
   if (!logger_->Enabled(LogLevel::kWarn) || !Take(&left_out)) return;
   logger_->Warn("apply request took too long",
-                {{"took", GoDuration(took)},
-                 {"expected-duration", GoDuration(expected_)},
+                {{"took", DurationText(took)},
+                 {"expected-duration", DurationText(expected_)},
                  {"prefix", prefix},
                  {"request", describe()},
                  {"error", status.ok() ? "" : status.message()},
@@ -50,9 +52,9 @@ void SlowLog::RequestTook(Duration took, const std::vector<Step>& steps,
   std::string text;
   for (const Step& step : steps) {
     text += (text.empty() ? "" : "; ") + std::string(step.name) + " " +
-            GoDuration(step.took);
+            DurationText(step.took);
   }
-  logger_->Info("slow request", {{"duration", GoDuration(took)},
+  logger_->Info("slow request", {{"duration", DurationText(took)},
                                  {"request", describe()},
                                  {"steps", text},
                                  {"lines-left-out", left_out}});
@@ -64,25 +66,12 @@ void SlowLog::CallTook(Duration took, std::string_view method,
   uint64_t left_out = 0;
   if (!logger_->Enabled(LogLevel::kWarn) || !Take(&left_out)) return;
   logger_->Warn("request stats",
-                {{"time spent", GoDuration(took)},
+                {{"time spent", DurationText(took)},
                  {"response type", method},
                  {"request size", request_bytes},
                  {"response size", response_bytes},
                  {"error", status.ok() ? "" : status.message()},
                  {"lines-left-out", left_out}});
-}
-
-std::string GoDuration(Duration duration) {
-  const double seconds = std::chrono::duration<double>(duration).count();
-  std::array<char, 32> text;
-  const bool whole = seconds >= 1;
-  const int size =
-      whole ? std::snprintf(text.data(), text.size(), "%.9f", seconds)
-            : std::snprintf(text.data(), text.size(), "%.6f", seconds * 1000);
-  std::string digits(text.data(), static_cast<size_t>(size));
-  digits.erase(digits.find_last_not_of('0') + 1);
-  if (digits.ends_with('.')) digits.pop_back();
-  return digits + (whole ? "s" : "ms");
 }
 
 }  // namespace strata::server

@@ -65,9 +65,6 @@ class SlowLog {
   uint64_t left_out_ GUARDED_BY(mutex_) = 0;
 };
 
-// As Go prints a duration: "1.5ms", "2.1s".
-std::string GoDuration(Duration duration);
-
 }  // namespace strata::server
 
 #endif  // STRATA_SERVER_STATS_SLOW_LOG_H_

@@ -77,13 +77,6 @@ TEST(SlowLogTest, NothingIsSlow) {
   EXPECT_FALSE(log.IsSlow(std::chrono::hours(1)));
 }
 
-TEST(GoDurationTest, AsGoPrintsIt) {
-  EXPECT_EQ(GoDuration(milliseconds(100)), "100ms");
-  EXPECT_EQ(GoDuration(std::chrono::microseconds(1500)), "1.5ms");
-  EXPECT_EQ(GoDuration(milliseconds(2100)), "2.1s");
-  EXPECT_EQ(GoDuration(Duration::zero()), "0ms");
-}
-
 TEST(DescribeRequestTest, NeverTheValues) {
   etcdserverpb::InternalRaftRequest request;
   request.mutable_header()->set_id(7);

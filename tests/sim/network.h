@@ -67,9 +67,6 @@ class Network {
   void Hold(MemberId from, MemberId to) { holds_.insert({from, to}); }
   void ReleaseHeld(Duration time);
   void Heal() { cuts_.clear(); }
-  bool IsCut(MemberId from, MemberId to) const {
-    return cuts_.contains({from, to});
-  }
   bool Reaches(MemberId from, MemberId to) const;
 
   uint64_t delivered() const { return delivered_; }

@@ -27,7 +27,7 @@ std::string Ms(Time time) {
   return text.str();
 }
 
-std::string Quoted(const std::string& text) {
+std::string JsonString(const std::string& text) {
   std::string quoted = "\"";
   for (const char c : text) {
     if (c == '"' || c == '\\') quoted += '\\';
@@ -97,14 +97,14 @@ std::string Timeline::Html(const std::string& title) const {
   for (const auto& [id, lane] : lanes_) by_name.emplace(lane.name, id);
   std::map<MemberId, size_t> numbers;
   std::ostringstream data;
-  data << "const run = {title: " << Quoted(title) << ", end: " << Ms(end_)
+  data << "const run = {title: " << JsonString(title) << ", end: " << Ms(end_)
        << ",\nmembers: [";
   for (const auto& [name, id] : by_name) {
     const Lane& lane = lanes_.at(id);
     numbers.emplace(id, numbers.size());
-    data << "{name: " << Quoted(name) << ", states: [";
+    data << "{name: " << JsonString(name) << ", states: [";
     for (const Was& was : lane.states) {
-      data << '[' << Ms(was.since) << ',' << Quoted(was.state) << ','
+      data << '[' << Ms(was.since) << ',' << JsonString(was.state) << ','
            << was.term << "],";
     }
     data << "]},\n";
@@ -117,17 +117,17 @@ std::string Timeline::Html(const std::string& title) const {
     data << '[' << Ms(sent.sent) << ',' << Ms(sent.received) << ','
          << from->second << ',' << to->second << ','
          << static_cast<uint64_t>(sent.type) << ',' << sent.term << ','
-         << Quoted(sent.text) << "],\n";
+         << JsonString(sent.text) << "],\n";
   }
   data << "],\noperations: [";
   for (const Workload::Operation& operation : operations_) {
     data << '[' << Ms(operation.start) << ',' << Ms(operation.end) << ','
-         << (operation.ok ? 1 : 0) << ',' << Quoted(operation.ToString())
+         << (operation.ok ? 1 : 0) << ',' << JsonString(operation.ToString())
          << "],\n";
   }
   data << "],\nfaults: [";
   for (const auto& [time, line] : faults_) {
-    data << '[' << Ms(time) << ',' << Quoted(line) << "],\n";
+    data << '[' << Ms(time) << ',' << JsonString(line) << "],\n";
   }
   data << "]};\n";
   return std::string(kPageBegin) + data.str() + std::string(kPageEnd);

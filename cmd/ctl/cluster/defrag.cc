@@ -2,6 +2,7 @@
 #include <memory>
 #include <string>
 
+#include "base/text.h"
 #include "cmd/ctl/cluster/endpoints.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -22,8 +23,8 @@ line::Outcome Defrag(Context& context, bool cluster) {
         etcdserverpb::DefragmentRequest(), {.endpoint = endpoint});
     std::string member = " etcd member[" + endpoint + "]";
     if (with_time) {
-      member += ". took " +
-                line::DurationText(std::chrono::steady_clock::now() - start);
+      member +=
+          ". took " + DurationText(std::chrono::steady_clock::now() - start);
     }
     if (answer.ok()) {
       context.output->Say("Finished defragmenting" + member);

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/text.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/line/numbers.h"
 
@@ -52,7 +53,7 @@ class Checkup {
     channel_->Call("/etcdserverpb.KV/Range", request.SerializeAsString(),
                    Terms(), [this, start](const StatusOr<std::string>& answer) {
                      finding_.health.took =
-                         line::DurationText(steady_clock::now() - start);
+                         DurationText(steady_clock::now() - start);
                      OnRead(answer.status());
                    });
   }

@@ -1,6 +1,7 @@
 #include <memory>
 
 #include "base/strings.h"
+#include "base/text.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/output/text.h"

@@ -2,6 +2,7 @@
 #include <memory>
 #include <thread>
 
+#include "base/text.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
@@ -19,8 +20,8 @@ void WarnOfRange(const Context& context) {
                     "seconds to provide the user time to verify range.\n";
     return;
   }
-  *context.err << "Warning: Keys between " << text::Quoted(context.arguments[0])
-               << " and " << text::Quoted(context.arguments[1])
+  *context.err << "Warning: Keys between " << Quoted(context.arguments[0])
+               << " and " << Quoted(context.arguments[1])
                << " will be deleted. Please interrupt the command within next "
                   "2 seconds to cancel. You can provide `--range` flag to "
                   "avoid the delay.\n"

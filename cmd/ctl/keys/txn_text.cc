@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "base/text.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/line.h"
 #include "cmd/line/numbers.h"
@@ -223,9 +224,8 @@ StatusOr<Compare> ParseCompare(const std::string& line) {
   const auto value = TakeOperand(
       &rest, name == "lease" ? "0123456789abcdefABCDEF" : "-0123456789");
   if (operation.empty() || !value.ok() || !(rest.empty() || IsComment(rest))) {
-    return Malformed(
-        line, "; expected one comparison with a quoted value: " + name + "(" +
-                  text::Quoted(*key) + ") = \"value\"");
+    return Malformed(line, "; expected one comparison with a quoted value: " +
+                               name + "(" + Quoted(*key) + ") = \"value\"");
   }
   Compare compare;
   compare.set_key(*key);

@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/text.h"
 #include "cmd/text/strings.h"
 
 namespace strata::ctl {
@@ -78,7 +79,7 @@ line::Outcome RunProgram(
     const bool path = words[0].find('/') != std::string::npos;
     return path ? NotFoundError("fork/exec " + words[0] +
                                 ": no such file or directory")
-                : NotFoundError("exec: " + text::Quoted(words[0]) +
+                : NotFoundError("exec: " + Quoted(words[0]) +
                                 ": executable file not found in $PATH");
   }
   if (error != 0) return ErrnoError("fork/exec " + words[0], error);

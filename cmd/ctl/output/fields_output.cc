@@ -1,4 +1,5 @@
 #include "base/bytes.h"
+#include "base/text.h"
 #include "cmd/ctl/output/formats.h"
 #include "cmd/ctl/output/generic_output.h"
 #include "cmd/ctl/output/text.h"

@@ -71,13 +71,10 @@ struct EndpointHashKv {
 
 // One function for each answer. They give OK, or, where the format has no such
 // answer, a Status with etcdctl's words ("table not supported as output
-// format"); refused() is then true, and the program ends with kExitBadFeature.
+// format"); refused() is then true, and the program exits with status 4.
 // Used by one thread.
 class Output {
  public:
-  // etcdctl's exit code after a refusal.
-  static constexpr int kExitBadFeature = 4;
-
   static std::unique_ptr<Output> New(const OutputOptions& options);
   virtual ~Output() = default;
   Output(const Output&) = delete;

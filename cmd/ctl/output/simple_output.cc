@@ -1,4 +1,5 @@
 #include "base/bytes.h"
+#include "base/text.h"
 #include "cmd/ctl/output/formats.h"
 #include "cmd/ctl/output/permissions.h"
 #include "cmd/ctl/output/rows.h"

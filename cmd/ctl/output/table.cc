@@ -6,6 +6,7 @@
 #include <limits>
 #include <string_view>
 
+#include "base/text.h"
 #include "cmd/ctl/output/text.h"
 
 namespace strata::ctl {

@@ -10,20 +10,10 @@
 // Values as etcdctl, a program in Go, writes them.
 namespace strata::ctl {
 
-// In quotes, with what cannot be seen escaped: "a\tb\x00". Characters that
-// Unicode has not assigned yet stay, as newer releases know more of them.
-std::string Quoted(std::string_view bytes);
-
-// Every byte as "\x66".
-std::string HexEscaped(std::string_view bytes);
-
 // Hexadecimal, 16 wide: filled with zeros for leases, "-000000000000001" for
 // -1; with spaces for members and clusters.
 std::string LeaseText(int64_t lease);
 std::string PaddedId(uint64_t id);
-
-// In columns of a terminal.
-size_t DisplayWidth(std::string_view text);
 
 // "25 kB"
 std::string HumanBytes(uint64_t bytes);

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/text.h"
 #include "cmd/ctl/output/json_writer.h"
 #include "cmd/ctl/output/table.h"
 #include "cmd/line/numbers.h"
@@ -39,13 +40,12 @@ TEST(TextTest, HumanBytes) {
 }
 
 TEST(TextTest, Durations) {
-  EXPECT_EQ(line::DurationText(nanoseconds(0)), "0s");
-  EXPECT_EQ(line::DurationText(nanoseconds(7)), "7ns");
-  EXPECT_EQ(line::DurationText(nanoseconds(1'500)), "1.5\u00b5s");
-  EXPECT_EQ(line::DurationText(nanoseconds(12'760'322)), "12.760322ms");
-  EXPECT_EQ(line::DurationText(seconds(5)), "5s");
-  EXPECT_EQ(line::DurationText(seconds(3600) + nanoseconds(50'000'000)),
-            "1h0m0.05s");
+  EXPECT_EQ(DurationText(nanoseconds(0)), "0s");
+  EXPECT_EQ(DurationText(nanoseconds(7)), "7ns");
+  EXPECT_EQ(DurationText(nanoseconds(1'500)), "1.5\u00b5s");
+  EXPECT_EQ(DurationText(nanoseconds(12'760'322)), "12.760322ms");
+  EXPECT_EQ(DurationText(seconds(5)), "5s");
+  EXPECT_EQ(DurationText(seconds(3600) + nanoseconds(50'000'000)), "1h0m0.05s");
 }
 
 TEST(TextTest, Json) {

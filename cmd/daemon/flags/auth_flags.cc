@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/text.h"
 #include "cmd/daemon/flags/values.h"
 #include "server/auth/password.h"
 
@@ -20,7 +21,7 @@ StatusOr<Options> SplitOptions(const std::vector<std::string>& parts) {
     const size_t equals = parts[i].find('=');
     if (equals == std::string::npos) {
       return InvalidArgumentError("each option must be NAME=VALUE, not " +
-                                  text::Quoted(parts[i]));
+                                  Quoted(parts[i]));
     }
     const std::string name = Trimmed(parts[i].substr(0, equals));
     if (!options.emplace(name, Trimmed(parts[i].substr(equals + 1))).second) {
@@ -63,7 +64,7 @@ Status ParseToken(const std::string& value, server::AuthOptions* auth,
   if (kind == "simple") return Status::Ok();
   if (kind != "jwt") {
     return InvalidArgumentError("expected simple or jwt,..., not " +
-                                text::Quoted(kind));
+                                Quoted(kind));
   }
   ASSIGN_OR_RETURN(Options options, SplitOptions(parts));
   ASSIGN_OR_RETURN(auth->jwt, ParseJwt(std::move(options), warnings));

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "base/posix/cpu_quota.h"
 #include "base/strings.h"
+#include "base/text.h"
 #include "cmd/daemon/flags/auth_flags.h"
 #include "cmd/daemon/flags/config_file.h"
 #include "cmd/daemon/flags/feature_gates.h"
@@ -106,7 +107,7 @@ void AddName(StratadOptions* options, line::Flags* flags) {
   std::string* const name = &options->node.name;
   flags->Add("name", name, "Human-readable name of this member.")->set =
       [=](const std::string& value) {
-        *name = text::ToUtf8(value);
+        *name = ToUtf8(value);
         if (*name != value) {
           options->warnings.push_back("--name is not valid UTF-8: " + *name);
         }

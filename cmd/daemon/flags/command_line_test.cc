@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "cmd/daemon/flags/feature_gates.h"
 #include "cmd/daemon/flags/values.h"
 
@@ -372,7 +373,7 @@ TEST(CommandLineTest, NamesOfAnotherEncoding) {
   EXPECT_NE(Refused({"--advertise-client-urls=http://m\xfc:1"})
                 .find("URL is not valid UTF-8: http://m\ufffd:1"),
             std::string::npos);
-  EXPECT_EQ(text::ToUtf8("a\u20ac\xe2\x82\xff\U0001f600\x80"),
+  EXPECT_EQ(ToUtf8("a\u20ac\xe2\x82\xff\U0001f600\x80"),
             "a\u20ac\ufffd\ufffd\ufffd\U0001f600\ufffd");
 }
 

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string_view>
 
+#include "base/text.h"
 #include "cmd/text/strings.h"
 #include "cmd/text/yaml.h"
 
@@ -55,7 +56,7 @@ ConfigValue Read(const std::string& key, const std::string& flag,
                       .flag = flag,
                       .value = value.ok() ? *value : "",
                       .problem = value.status().message()};
-  if (text::ToUtf8(read.value) != read.value) {
+  if (ToUtf8(read.value) != read.value) {
     read.problem = "in line " + std::to_string(node.line) +
                    " is not valid UTF-8; save the file as UTF-8";
   }

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text.h"
 #include "cmd/line/numbers.h"
 #include "cmd/text/strings.h"
 
@@ -21,7 +22,7 @@ FlagError Refused(std::string text) { return {1, std::move(text)}; }
 
 std::string InvalidValue(const std::string& value, const std::string& what,
                          const Status& status) {
-  return "invalid value " + text::Quoted(value) + " for " + what + ": " +
+  return "invalid value " + Quoted(value) + " for " + what + ": " +
          status.message();
 }
 
@@ -57,7 +58,7 @@ Status SetFlag(line::Flag* flag, const std::string& what,
   flag->given = true;
   flag->has_value = flag->has_value || !value.empty();
   if (flag->kind == line::Kind::kText && value.ends_with('\r')) {
-    warnings->push_back("the value of " + what + " is " + text::Quoted(value) +
+    warnings->push_back("the value of " + what + " is " + Quoted(value) +
                         ": it comes from a file with Windows line endings");
   }
   return flag->set(flag->Normalized(value));
@@ -141,14 +142,14 @@ FlagError SetFromConfig(const std::vector<ConfigValue>& values,
   for (const auto& [key, name, value, problem] : values) {
     line::Flag* const flag = flags->Find(name);
     if (flag == nullptr) {
-      warnings->push_back("ignoring unknown key " + text::Quoted(key) +
+      warnings->push_back("ignoring unknown key " + Quoted(key) +
                           " in the configuration file" +
                           text::DidYouMean(name, flags->Names()));
       continue;
     }
-    if (!problem.empty()) return Refused(text::Quoted(key) + " " + problem);
+    if (!problem.empty()) return Refused(Quoted(key) + " " + problem);
     if (flag->given) {
-      warnings->push_back("the configuration file has " + text::Quoted(key) +
+      warnings->push_back("the configuration file has " + Quoted(key) +
                           " more than once; using the last value");
     }
     const Status status = SetFlag(flag, key, FromYaml(value, *flag), warnings);

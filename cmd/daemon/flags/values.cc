@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "base/text.h"
 #include "rpc/x509/identity.h"
 
 namespace strata::daemon {
@@ -29,8 +30,8 @@ StatusOr<std::string> ParseUrl(std::string_view text) {
   const std::string url = scheme + std::string(text.substr(colon));
   if (IsUnix(scheme)) return url;
   const std::string_view host = text.substr(colon + 3);
-  if (text::ToUtf8(host) != host) {
-    return InvalidArgumentError("URL is not valid UTF-8: " + text::ToUtf8(url));
+  if (ToUtf8(host) != host) {
+    return InvalidArgumentError("URL is not valid UTF-8: " + ToUtf8(url));
   }
   if (host.find_first_of("/?#") != std::string_view::npos) {
     return InvalidArgumentError("URL must not contain a path: " + url);
@@ -64,7 +65,7 @@ StatusOr<std::vector<std::string>> ParseUrls(std::string_view text) {
 }
 
 std::string TidyInitialCluster(std::string_view text) {
-  std::vector<std::string> pairs = text::ParseList(text::ToUtf8(text));
+  std::vector<std::string> pairs = text::ParseList(ToUtf8(text));
   for (std::string& pair : pairs) {
     const size_t equals = pair.find('=');
     if (equals == std::string::npos) continue;
@@ -114,8 +115,7 @@ StatusOr<server::AutoCompaction> ParseCompaction(
     const std::string& mode, const std::string& retention,
     std::vector<std::string>* warnings) {
   if (!mode.empty() && mode != "periodic" && mode != "revision") {
-    return InvalidArgumentError("unknown auto-compaction-mode " +
-                                text::Quoted(mode));
+    return InvalidArgumentError("unknown auto-compaction-mode " + Quoted(mode));
   }
   server::AutoCompaction keep;
   if (retention.empty()) return keep;
@@ -132,8 +132,7 @@ StatusOr<server::AutoCompaction> ParseCompaction(
       line::ParseDuration(retention + (plain ? "h" : ""));
   if (!period.ok() || *period < Duration::zero()) {
     return InvalidArgumentError(
-        "auto-compaction-retention " + text::Quoted(retention) +
-        " is not a valid " +
+        "auto-compaction-retention " + Quoted(retention) + " is not a valid " +
         (by_revision ? "number of revisions" : "duration"));
   }
   if (!by_revision) {
@@ -142,7 +141,7 @@ StatusOr<server::AutoCompaction> ParseCompaction(
   }
   // etcd counts as many revisions as the duration has nanoseconds.
   keep.revisions = period->count();
-  warnings->push_back("auto-compaction-retention " + text::Quoted(retention) +
+  warnings->push_back("auto-compaction-retention " + Quoted(retention) +
                       " keeps " + std::to_string(keep.revisions) +
                       " revisions, so nothing is compacted: a duration needs "
                       "--auto-compaction-mode=periodic");

@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "base/text.h"
 #include "cmd/utl/reading/describe.h"
 #include "server/state/command.h"
 
@@ -13,23 +14,19 @@ using etcdserverpb::InternalRaftRequest;
 
 constexpr size_t kShown = 64;
 
-std::string Quoted(std::string_view bytes) {
-  return '"' + Printable(bytes, kShown) + '"';
-}
-
 std::string Count(int count, const std::string& what) {
   return std::to_string(count) + " " + what;
 }
 
 // Formats a range: "a" to "b". In etcd, an end of "\0" means unbounded.
 std::string RangeText(const std::string& key, const std::string& end) {
-  if (end.empty()) return Quoted(key);
-  if (end == std::string(1, '\0')) return "from " + Quoted(key);
-  return Quoted(key) + " to " + Quoted(end);
+  if (end.empty()) return QuotedShort(key);
+  if (end == std::string(1, '\0')) return "from " + QuotedShort(key);
+  return QuotedShort(key) + " to " + QuotedShort(end);
 }
 
 std::string PutText(const etcdserverpb::PutRequest& put) {
-  std::string text = "put " + Quoted(put.key()) + ", value of " +
+  std::string text = "put " + QuotedShort(put.key()) + ", value of " +
                      std::to_string(put.value().size()) + " bytes";
   if (put.lease() != 0) {
     text += ", lease " + HexId(static_cast<uint64_t>(put.lease()));

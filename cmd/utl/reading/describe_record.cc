@@ -1,4 +1,5 @@
 #include "base/bytes.h"
+#include "base/text.h"
 #include "base/wire.h"
 #include "cmd/utl/reading/describe.h"
 #include "engine/backend.h"
@@ -10,7 +11,7 @@ namespace {
 constexpr size_t kFieldBytesShown = 32;
 
 std::string QuotedField(std::string_view bytes) {
-  return '"' + Printable(bytes, kFieldBytesShown) + '"';
+  return QuotedShort(bytes, kFieldBytesShown);
 }
 
 std::string DescribeKeyValue(std::string_view value) {
