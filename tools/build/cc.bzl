@@ -1,7 +1,7 @@
 """Bazel's rules for C++, with the files of a target compiled as one unit (unit.py).
 
-With --config=apart each file is compiled alone: slower for a whole build, quicker after
-a change to one file, and it shows an include that a file lacks.
+With --config=apart each file is compiled separately, without a precompiled header. That is
+slower for a whole build and quicker after a change to one file, and it finds missing includes.
 """
 
 _APART = "//tools/build:apart"
@@ -29,11 +29,24 @@ def _sources(name, srcs):
         "//conditions:default": [name + "_unit"] + [src for src in srcs if src not in files],
     })
 
-def cc_library(name, srcs = [], **kwargs):
-    native.cc_library(name = name, srcs = _sources(name, srcs), copts = _COPTS, **kwargs)
+def _with_precompiled(srcs, deps):
+    """The attributes `copts` and `deps` of a target that uses a precompiled header."""
+    if not [src for src in srcs if src.endswith(".cc")]:
+        return {"deps": deps}
+    package = "proto" if type(deps) == "list" and "//proto:messages_cc" in deps else "tools/build"
+    return {
+        "copts": _COPTS + select({
+            _APART: [],
+            "//conditions:default": ["-include", package + "/precompiled.h", "-fpch-deps"],
+        }),
+        "deps": deps + ["//{}:precompiled".format(package)],
+    }
 
-def cc_binary(name, srcs, **kwargs):
-    native.cc_binary(name = name, srcs = _sources(name, srcs), copts = _COPTS, **kwargs)
+def cc_library(name, srcs = [], deps = [], **kwargs):
+    native.cc_library(name = name, srcs = _sources(name, srcs), **dict(kwargs, **_with_precompiled(srcs, deps)))
+
+def cc_binary(name, srcs, deps = [], **kwargs):
+    native.cc_binary(name = name, srcs = _sources(name, srcs), **dict(kwargs, **_with_precompiled(srcs, deps)))
 
 def cc_test(name, srcs, size = "medium", **kwargs):
     # Optimizing a test's own code takes longer than it saves. What it tests is as shipped.

@@ -36,12 +36,13 @@ def _generate(name, srcs, protos, flags, suffix):
     )
     return hdrs, ccs
 
-def cc_proto_gen(name, srcs, deps = [], visibility = None):
+def cc_proto_gen(name, srcs, together = [], deps = [], visibility = None):
     """Generates and compiles the messages of `srcs`.
 
     Args:
       name: a cc_library; `name`_protos is the filegroup of the sources.
       srcs: .proto files of this package, imported as strata/PACKAGE/NAME.
+      together: those of `srcs` that are compiled, and so linked, as one unit.
       deps: other cc_proto_gen targets whose files these import, as "//pkg:name".
       visibility: of the library and of the filegroup.
     """
@@ -51,6 +52,18 @@ def cc_proto_gen(name, srcs, deps = [], visibility = None):
         visibility = visibility,
     )
     hdrs, ccs = _generate(name, srcs, [":" + name + "_protos"], "--cpp_out=", ".pb")
+    joined = [src.replace(".proto", ".pb.cc") for src in together]
+    if joined:
+        # Each file has two static arrays with these names.
+        native.genrule(
+            name = name + "_unit",
+            srcs = joined,
+            outs = [name + ".unit.cc"],
+            cmd = r"""for file in $(SRCS); do
+                sed -E "s/\b(schemas|file_default_instances)\b/&_$$(basename $$file .pb.cc)/g" $$file
+            done >$@""",
+        )
+        ccs = [name + "_unit"] + [cc for cc in ccs if cc not in joined]
     native.cc_library(
         name = name,
         srcs = ccs,
