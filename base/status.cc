@@ -29,34 +29,58 @@ std::string_view CodeName(Code code) {
   return i < kNames.size() ? kNames[i] : "Code(?)";
 }
 
+struct Status::Text {
+  std::string message;
+  std::string hint;
+};
+
+namespace {
+
+const std::string& Empty() {
+  static const auto* const kEmpty = new std::string;
+  return *kEmpty;
+}
+
+}  // namespace
+
 Status::Status(Code code, std::string message) : code_(code) {
   if (message.empty()) return;
   CHECK(code != Code::kOk) << "OK has no message";
-  message_.reset(new std::string(std::move(message)));
+  message_.reset(new Text{std::move(message), {}});
 }
 
-void Status::DeleteMessage::operator()(const std::string* message) const {
-  delete message;
-}
+void Status::DeleteMessage::operator()(const Text* text) const { delete text; }
 
 Status::Message Status::CopyMessage() const {
-  return Message(new std::string(*message_));
+  return Message(new Text(*message_));
 }
 
 const std::string& Status::message() const {
-  static const auto* const kEmpty = new std::string;
-  return message_ == nullptr ? *kEmpty : *message_;
+  return message_ == nullptr ? Empty() : message_->message;
+}
+
+const std::string& Status::hint() const {
+  return message_ == nullptr ? Empty() : message_->hint;
+}
+
+Status Status::WithHint(std::string hint) const {
+  if (ok() || hint == this->hint()) return *this;
+  Status hinted(code_, "");
+  hinted.message_.reset(new Text{message(), std::move(hint)});
+  return hinted;
 }
 
 std::string Status::ToString() const {
   std::string text(CodeName(code_));
-  if (message_ != nullptr) text.append(": ").append(*message_);
+  if (!message().empty()) text.append(": ").append(message());
+  if (!hint().empty()) text.append(": ").append(hint());
   return text;
 }
 
 Status Status::WithContext(std::string_view context) const {
   if (ok()) return *this;
-  return Status(code_, std::string(context) + ": " + message());
+  return Status(code_, std::string(context) + ": " + message())
+      .WithHint(hint());
 }
 
 std::ostream& operator<<(std::ostream& out, const Status& status) {

@@ -118,6 +118,17 @@ TEST(StatusOr, ATemporaryCanBeWalked) {
   EXPECT_EQ(6, sum);
 }
 
+TEST(StatusTest, AHintIsPrintedButNotCompared) {
+  const Status plain = InvalidArgumentError("too large");
+  const Status hinted = plain.WithHint("raise the limit");
+  EXPECT_EQ(hinted, plain);
+  EXPECT_EQ(hinted.message(), "too large");
+  EXPECT_EQ(Status(hinted).hint(), "raise the limit");
+  EXPECT_EQ(hinted.WithContext("put").ToString(),
+            "InvalidArgument: put: too large: raise the limit");
+  EXPECT_EQ(Status::Ok().WithHint("none").ToString(), "OK");
+}
+
 TEST(StatusDeathTest, OurMistakesAbort) {
   EXPECT_DEATH(Half(1).value(), "CHECK failed.*InvalidArgument: odd");
   EXPECT_DEATH((void)StatusOr<int>{Status::Ok()}, "needs an error");

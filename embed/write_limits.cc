@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "base/limits.h"
 #include "server/errors.h"
 #include "server/state/validate.h"
 
@@ -12,33 +11,23 @@ Status NameLimit(const Status& error,
                  const etcdserverpb::InternalRaftRequest& request,
                  const DbOptions& options) {
   if (error == errors::RequestTooLarge()) {
-    return InvalidArgumentError(error.message() + ": it has " +
-                                std::to_string(request.ByteSizeLong()) +
-                                " bytes, and DbOptions::max_request_bytes is " +
-                                std::to_string(options.max_request_bytes) +
-                                "; raise the option, or write less at a time");
+    return error.WithHint("it has " + std::to_string(request.ByteSizeLong()) +
+                          " bytes, and DbOptions::max_request_bytes is " +
+                          std::to_string(options.max_request_bytes) +
+                          "; raise the option, or write less at a time");
   }
   if (error == errors::TooManyOps()) {
-    return InvalidArgumentError(
-        error.message() + ": DbOptions::max_txn_ops is " +
-        std::to_string(options.max_txn_ops) +
-        ", and transactions nest at most " +
-        std::to_string(server::kMaxTxnDepth) +
-        " deep; raise the option, or write less at a time");
+    return error.WithHint("DbOptions::max_txn_ops is " +
+                          std::to_string(options.max_txn_ops) +
+                          ", and transactions nest at most " +
+                          std::to_string(server::kMaxTxnDepth) +
+                          " deep; raise the option, or write less at a time");
   }
-  return error;
-}
-
-Status NameChangedLimit(const Status& error,
-                        const etcdserverpb::InternalRaftRequest& request,
-                        const DbOptions& options) {
-  Status named = NameLimit(error, request, options);
-  const bool changed =
-      error == errors::TooManyOps()
-          ? options.max_txn_ops != limits::kMaxTxnOps
-          : options.max_request_bytes != limits::kMaxRequestBytes;
-  if (changed || named == error) return named;
-  options.logger->Warn("refused a write", {{"error", named}});
+  if (error == errors::NoSpace()) {
+    return error.WithHint(
+        "the store has reached DbOptions::quota_bytes, or its disk is full; "
+        "delete keys and compact, or raise the option");
+  }
   return error;
 }
 

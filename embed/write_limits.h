@@ -7,19 +7,11 @@
 
 namespace strata::embed {
 
-// If `error` is etcd's error for a request that is too large or has too many
-// operations, appends the limit and the option that sets it. Returns any other
-// error unchanged.
+// If `error` is etcd's error for an exceeded limit, adds a hint that names the
+// limit and the option that sets it. Returns any other error unchanged.
 Status NameLimit(const Status& error,
                  const etcdserverpb::InternalRaftRequest& request,
                  const DbOptions& options);
-
-// Like NameLimit, for the calls whose errors programs compare with etcd's.
-// While the limit has its default, the text stays etcd's, and the longer one
-// goes to the log.
-Status NameChangedLimit(const Status& error,
-                        const etcdserverpb::InternalRaftRequest& request,
-                        const DbOptions& options);
 
 }  // namespace strata::embed
 

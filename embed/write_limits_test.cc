@@ -45,7 +45,7 @@ TxnRequest TxnOfReads(size_t count) {
 
 bool Mentions(const Status& status, const std::string& text) {
   return status.code() == Code::kInvalidArgument &&
-         status.message().find(text) != std::string::npos;
+         status.ToString().find(text) != std::string::npos;
 }
 
 TEST(WriteLimitsTest, TheDefaultsAreEtcdsAndSoAreTheOlderCallsErrors) {
@@ -58,6 +58,9 @@ TEST(WriteLimitsTest, TheDefaultsAreEtcdsAndSoAreTheOlderCallsErrors) {
   EXPECT_EQ(
       db->Txn(TxnOfReads(129)).status(),
       InvalidArgumentError("etcdserver: too many operations in txn request"));
+
+  EXPECT_PRED2(Mentions, db->Put("k", large).status(),
+               "DbOptions::max_request_bytes is 1572864");
 
   WriteBatch batch;
   batch.Put("k", large);
@@ -180,6 +183,11 @@ TEST(WriteLimitsTest, ALargeWriteThatCannotFitIsRefusedWhole) {
                       .value();
   EXPECT_EQ(db->Put("k", std::string(61 << 20, 'v')).status().message(),
             "etcdserver: mvcc: database space exceeded");
+  EXPECT_NE(db->Put("k", std::string(61 << 20, 'v'))
+                .status()
+                .hint()
+                .find("DbOptions::quota_bytes"),
+            std::string::npos);
   // The log could take it, but then the database could not.
   EXPECT_EQ(db->Put("k", std::string(55 << 20, 'v')).status().code(),
             Code::kResourceExhausted);

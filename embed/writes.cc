@@ -102,7 +102,7 @@ template <typename Result>
 StatusOr<Result> LocalDb::WriteFor(InternalRaftRequest* request) {
   StatusOr<server::ApplyResult> applied = Write(request);
   if (!applied.ok()) {
-    return NameChangedLimit(applied.status(), *request, options_);
+    return NameLimit(applied.status(), *request, options_);
   }
   Result& result = std::get<Result>(*applied);
   OwnBytes(&result);
@@ -143,7 +143,7 @@ StatusOr<TxnResult> LocalDb::Txn(const TxnRequest& request) {
   RETURN_IF_ERROR(CheckTxnShape(request));
   ReusedRequest proposal(&txn_request_);
   if (const Status valid = Encode(request, proposal.get()); !valid.ok()) {
-    return NameChangedLimit(valid, *proposal.get(), options_);
+    return NameLimit(valid, *proposal.get(), options_);
   }
   StatusOr<TxnResult> result = WriteFor<TxnResult>(proposal.get());
   if (result.ok()) proposal.Keep();

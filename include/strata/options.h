@@ -81,9 +81,8 @@ struct DbOptions {
   // operations in a batch or transaction; at least 1. The defaults are etcd's.
   // A directory opens with any limits, whatever those were when it was written.
   //
-  // A write beyond a limit is InvalidArgument, with etcd's text followed by the
-  // name and value of the option. While a limit has its default, Put, Delete
-  // and Txn return etcd's text alone.
+  // A write beyond a limit is InvalidArgument, with etcd's message. Its hint,
+  // which ToString() includes, gives the name and value of the option.
   uint64_t max_request_bytes = 1536 << 10;
   uint64_t max_txn_ops = 128;
 

@@ -53,7 +53,14 @@ class [[nodiscard]] Status {
   Code code() const { return code_; }
   const std::string& message() const;
 
-  // "DataLoss: member/wal/0.wal offset 512: crc mismatch", or "OK".
+  // Advice that is kept apart from the message, so that an error can still
+  // equal etcd's. Usually empty. It does not count in comparisons.
+  const std::string& hint() const;
+  // The same error with a hint. OK stays OK.
+  Status WithHint(std::string hint) const;
+
+  // The code, the message and the hint, as in "DataLoss: member/wal/0.wal
+  // offset 512: crc mismatch"; or "OK".
   std::string ToString() const;
 
   // The same code, the message prefixed by `context` and ": ". OK stays OK.
@@ -68,10 +75,11 @@ class [[nodiscard]] Status {
 
  private:
   // Nearly every Status is OK, so the code for errors is not inline.
+  struct Text;
   struct DeleteMessage {
-    void operator()(const std::string* message) const;
+    void operator()(const Text* text) const;
   };
-  using Message = std::unique_ptr<const std::string, DeleteMessage>;
+  using Message = std::unique_ptr<const Text, DeleteMessage>;
   Message CopyMessage() const;
 
   Code code_ = Code::kOk;
