@@ -133,7 +133,8 @@ const strata_error* ToError(const Status& status) noexcept {
             std::string::npos;
     return NewError(
         compacted ? STRATA_COMPACTED : static_cast<int>(status.code()),
-        status.message());
+        status.hint().empty() ? status.message()
+                              : status.message() + ": " + status.hint());
   } catch (const std::bad_alloc&) {
     return &kOutOfMemory;
   }

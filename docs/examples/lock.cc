@@ -1,16 +1,14 @@
 // A lock for threads of one program or, with a Client, for several machines.
 //
 //   bazel run //docs/examples:lock -- /tmp/strata-example
-#include "recipes/lock.h"
-
 #include <strata/db.h>
+#include <strata/lock.h>
+#include <strata/session.h>
+#include <strata/txn.h>
 
 #include <chrono>
 #include <cstdio>
 #include <string>
-
-#include "recipes/session.h"
-#include "recipes/txn.h"
 
 namespace {
 
