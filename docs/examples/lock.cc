@@ -1,14 +1,16 @@
 // A lock for threads of one program or, with a Client, for several machines.
 //
 //   bazel run //docs/examples:lock -- /tmp/strata-example
+#include "strata/lock.h"
+
 #include <strata/db.h>
-#include <strata/lock.h>
-#include <strata/session.h>
-#include <strata/txn.h>
 
 #include <chrono>
 #include <cstdio>
 #include <string>
+
+#include "strata/session.h"
+#include "strata/txn.h"
 
 namespace {
 

@@ -1,8 +1,9 @@
 // A conditional transaction and a read-modify-write.
 //
 //   bazel run //docs/examples:txn -- /tmp/strata-example
+#include "strata/txn.h"
+
 #include <strata/db.h>
-#include <strata/txn.h>
 
 #include <cstdio>
 #include <optional>
