@@ -101,7 +101,7 @@ std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request) {
   } else {
     text += request.ShortDebugString();
   }
-  if (text.size() > kMaxBytes) text = text.substr(0, kMaxBytes) + "...";
+  if (text.size() > kMaxBytes) text.replace(kMaxBytes, text.npos, "...");
   return text;
 }
 

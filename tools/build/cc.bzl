@@ -33,13 +33,13 @@ def _with_precompiled(srcs, deps):
     """The attributes `copts` and `deps` of a target that uses a precompiled header."""
     if not [src for src in srcs if src.endswith(".cc")]:
         return {"deps": deps}
-    package = "proto" if type(deps) == "list" and "//proto:messages_cc" in deps else "tools/build"
+    header = "protobuf" if type(deps) == "list" and "//proto:messages_cc" in deps else "standard"
     return {
         "copts": _COPTS + select({
             _APART: [],
-            "//conditions:default": ["-include", package + "/precompiled.h", "-fpch-deps"],
+            "//conditions:default": ["-include", "tools/build/{}.h".format(header)],
         }),
-        "deps": deps + ["//{}:precompiled".format(package)],
+        "deps": deps + ["//tools/build:" + header],
     }
 
 def cc_library(name, srcs = [], deps = [], **kwargs):

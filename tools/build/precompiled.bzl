@@ -1,24 +1,17 @@
-"""Headers that gcc parses once, instead of once for each translation unit.
+"""System headers that gcc parses once, instead of once for each translation unit.
 
 gcc uses NAME.h.gch when its flags match, and otherwise reads NAME.h, so the result
-is the same either way. With clang the header is empty.
+is the same either way. With clang the header is empty. Never list a header of this
+repository: gcc would not report it to Bazel as an input, and a change would go unnoticed.
 """
 
-STANDARD_HEADERS = ["<{}>".format(name) for name in """
-    algorithm array atomic charconv chrono condition_variable deque functional future map
-    memory mutex optional set span sstream string string_view unordered_map variant vector
-""".replace("\n", " ").split(" ") if name]
-
-def _precompile(ctx, toolchain, header, context):
+def _precompile(ctx, toolchain, header):
     output = ctx.actions.declare_file(header.basename + ".gch")
     features = cc_common.configure_features(ctx = ctx, cc_toolchain = toolchain)
     variables = cc_common.create_compile_variables(
         feature_configuration = features,
         cc_toolchain = toolchain,
-        # -MD records the includes, which -fpch-deps reports to Bazel later.
-        user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts +
-                             ["-x", "c++-header", "-MD", "-MF", "/dev/null"],
-        quote_include_directories = context.quote_includes,
+        user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts + ["-x", "c++-header"],
         source_file = header.path,
         output_file = output.path,
         use_pic = True,
@@ -30,7 +23,7 @@ def _precompile(ctx, toolchain, header, context):
             action_name = "c++-compile",
             variables = variables,
         ),
-        inputs = depset([header], transitive = [context.headers, toolchain.all_files]),
+        inputs = depset([header], transitive = [toolchain.all_files]),
         outputs = [output],
         use_default_shell_env = True,
         progress_message = "Precompiling " + header.short_path,
@@ -41,11 +34,8 @@ def _precompiled_header_impl(ctx):
     toolchain = ctx.attr._cc_toolchain[cc_common.CcToolchainInfo]
     is_gcc = "clang" not in toolchain.compiler_executable
     header = ctx.actions.declare_file(ctx.label.name + ".h")
-    ctx.actions.write(header, "".join(["#include {}\n".format(name) for name in ctx.attr.includes if is_gcc]))
-    files = [header]
-    if is_gcc:
-        info = cc_common.merge_cc_infos(cc_infos = [dep[CcInfo] for dep in ctx.attr.deps])
-        files.append(_precompile(ctx, toolchain, header, info.compilation_context))
+    ctx.actions.write(header, "".join(["#include <{}>\n".format(name) for name in ctx.attr.includes if is_gcc]))
+    files = [header, _precompile(ctx, toolchain, header)] if is_gcc else [header]
     root = "/".join([part for part in [ctx.bin_dir.path, ctx.label.workspace_root] if part])
     return [CcInfo(compilation_context = cc_common.create_compilation_context(
         headers = depset(files),
@@ -58,7 +48,6 @@ precompiled_header = rule(
     fragments = ["cpp"],
     attrs = {
         "includes": attr.string_list(),
-        "deps": attr.label_list(providers = [CcInfo]),
         "_cc_toolchain": attr.label(default = "@bazel_tools//tools/cpp:current_cc_toolchain"),
     },
 )
