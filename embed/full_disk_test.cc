@@ -49,10 +49,13 @@ class EmbeddedFullDiskTest : public testing::TestWithParam<BackendKind> {
 TEST_P(EmbeddedFullDiskTest, IsFreedAfterAReopen) {
   Open();
   Status refusal;
-  for (int i = 0; refusal.ok(); ++i) {
-    refusal = PutPatiently("k" + std::to_string(i));
-  }
+  uint64_t puts = 0;
+  while (refusal.ok()) refusal = PutPatiently("k" + std::to_string(puts++));
   EXPECT_EQ(refusal.code(), Code::kResourceExhausted) << refusal;
+  if (GetParam() == BackendKind::kLevelDb) {
+    // These are only a few flushes, so one merge may copy nearly all of them.
+    EXPECT_LE(puts * value_.size(), kDiskBytes / 2);
+  }
   EXPECT_EQ(db_->Close(), Status::Ok());
   ASSERT_NO_FATAL_FAILURE(Open());
   EXPECT_TRUE(db_->Get("k0").value().has_value());

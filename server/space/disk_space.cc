@@ -27,10 +27,10 @@ constexpr int64_t kRecoveredUnits = 3;
 constexpr int64_t kScarceUnits = 256;
 
 // A commit copies a leaf of up to four values, and the copies of two commits
-// before are not free yet. LevelDB merges up to this many write buffers.
+// before are not free yet. LevelDB merges up to this many new table files.
 constexpr uint64_t kCopiedValues = 8;
 constexpr int64_t kCommitsInUse = 3;
-constexpr uint64_t kMergedBuffers = 6;
+constexpr uint64_t kMergedTables = 6;
 constexpr int64_t kTombstoneOverhead = 48;
 constexpr int64_t kSampledKeys = 64;
 
@@ -62,10 +62,14 @@ int64_t MeanKeyBytes(const engine::Store& store) {
 DiskSpace::Sizes DiskSpace::SizesOf(const NodeOptions& options) {
   const int64_t segment = Signed(options.wal_segment_bytes);
   const bool leveldb = options.backend == BackendKind::kLevelDb;
+  const uint64_t request =
+      std::min(options.max_request_bytes, limits::kMaxLogRecordBytes);
+  // LevelDB does not split a write, so a whole flush may go into a write buffer
+  // that is nearly full.
+  const uint64_t table =
+      options.leveldb.write_buffer_bytes + limits::kMemtableBytes + request;
   const uint64_t copied =
-      leveldb ? kMergedBuffers * options.leveldb.write_buffer_bytes
-              : kCopiedValues * std::min(options.max_request_bytes,
-                                         limits::kMaxLogRecordBytes);
+      leveldb ? kMergedTables * table : kCopiedValues * request;
   return {.segment = segment,
           .unit = std::max(segment / kUnitsPerSegment, kLeastUnitBytes),
           .copied = Signed(copied),
