@@ -9,6 +9,7 @@
 
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
+#include "wal/format.h"
 #include "wal/wal.h"
 #include "wal/wal_suite.h"
 
@@ -98,6 +99,25 @@ TEST_F(GrowthTest, WithoutSpaceToDoubleABatchThatFitsIsAccepted) {
   ASSERT_TRUE(Append(50 << 10).ok());
   WriteZeros();
   Reopen();
+}
+
+TEST_F(GrowthTest, ARefusedBatchKeepsNoSpace) {
+  constexpr uint64_t kPartBytes = 200 << 10;
+  const uint64_t used = env_.UsedBytes();
+  env_.SetCapacity(used + kPartBytes);
+  const auto segment =
+      env_.Open(JoinPath(kLog, SegmentName{}.ToString()), OpenMode::kReadWrite)
+          .value();
+  // As on ext4, an allocation that fails keeps the blocks that it got.
+  env_.SetObserver([&](const DiskAccess& access) {
+    if (access.operation == DiskOperation::kAllocate &&
+        access.size > kPartBytes) {
+      EXPECT_EQ(segment->Allocate(kPartBytes), Status::Ok());
+    }
+  });
+  EXPECT_EQ(Append(1 << 20).code(), Code::kResourceExhausted);
+  env_.SetObserver(nullptr);
+  EXPECT_EQ(env_.UsedBytes(), used);
 }
 
 TEST_F(GrowthTest, APowerLossDuringAGrowthLeavesATornTail) {

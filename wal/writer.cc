@@ -238,8 +238,6 @@ Status Writer::GrowTail(uint64_t end) {
   }
   if (Status status = AllocateTail(bytes); !status.ok()) {
     if (status.code() != Code::kResourceExhausted) return status;
-    // A failed allocation may keep some blocks.
-    tail()->Resize(before).IgnoreError();
     if (space_ != nullptr) space_->FreeForLog(bytes - before);
     return Status::Ok();
   }
@@ -257,9 +255,13 @@ Status Writer::GrowTail(uint64_t end) {
 
 Status Writer::AllocateTail(uint64_t bytes) {
   if (bytes <= allocated_) return Status::Ok();
-  RETURN_IF_ERROR(tail()->Allocate(bytes));
-  allocated_ = bytes;
-  return Status::Ok();
+  Status status = tail()->Allocate(bytes);
+  if (status.ok()) allocated_ = bytes;
+  if (status.code() == Code::kResourceExhausted) {
+    // A failed allocation may keep all the blocks that were free.
+    tail()->Resize(allocated_).IgnoreError();
+  }
+  return status;
 }
 
 // A disk found full only now may not be tried again either.
