@@ -72,6 +72,19 @@ TEST(WriteLimitsTest, TheDefaultsAreEtcdsAndSoAreTheOlderCallsErrors) {
                "DbOptions::max_txn_ops is 128");
 }
 
+TEST(WriteLimitsTest, ADeletedRangeIsOneOperationWhateverFollowsIt) {
+  const auto db = Db::Open(LimitsPath("replace")).value();
+  ASSERT_EQ(db->Put("k5old", "v").status(), Status::Ok());
+  WriteBatch batch;
+  batch.DeletePrefix("k");
+  while (batch.size() < 128) batch.Put("k" + std::to_string(batch.size()), "v");
+  ASSERT_EQ(db->Write(batch).status(), Status::Ok());
+  EXPECT_FALSE(db->Get("k5old").value().has_value());
+  EXPECT_TRUE(db->Get("k5").value().has_value());
+  EXPECT_PRED2(Mentions, db->Write(batch.Put("k128", "v")).status(),
+               "DbOptions::max_txn_ops is 128");
+}
+
 TEST(WriteLimitsTest, EveryCallNamesALimitThatWasChanged) {
   const auto db = Db::Open(LimitsPath("changed"), {.quota_bytes = 1 << 20,
                                                    .max_request_bytes = 2000,

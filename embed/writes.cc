@@ -163,8 +163,11 @@ StatusOr<WriteResult> LocalDb::Write(const WriteBatch& batch,
   if (const TxnRequest txn = api::TxnOf(batch);
       std::ranges::any_of(txn.success, DeletesRange) ||
       !Encode(txn, proposal.get()).ok()) {
-    const Status valid =
-        Encode(api::TxnOf(batch.WithoutOverlaps()), proposal.get());
+    Status valid = Encode(api::TxnOf(batch.WithoutOverlaps()), proposal.get());
+    // The parts into which a deleted range was split count as one operation.
+    if (valid == errors::TooManyOps() && batch.size() <= options_.max_txn_ops) {
+      valid = server::CheckTxn(proposal->txn(), INT64_MAX);
+    }
     if (!valid.ok()) return NameLimit(valid, *proposal.get(), options_);
   }
   const auto applied = Write(proposal.get(), options.sync);
