@@ -2,18 +2,23 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "base/check.h"
 #include "base/env.h"
+#include "base/loop/lazy_loop.h"
 #include "base/testing/fake_env.h"
 #include "engine/backends/btree_backend.h"
+#include "engine/store/pinned_reader.h"
 #include "proto/raft_internal.pb.h"
 #include "server/directory/first_log.h"
+#include "server/directory/read_only_store.h"
 #include "strata/db.h"
 #include "wal/wal.h"
 
@@ -377,6 +382,68 @@ TEST_F(ReadOnlyTest, UsesTheIndexFileInsteadOfReadingEveryKey) {
   const auto reader = Reader();
   EXPECT_EQ(ValueOf(*reader, "59999"), "");
   EXPECT_EQ(reader->Get("first").status().code(), Code::kDataLoss);
+}
+
+TEST_F(ReadOnlyTest, AScanOfKeysKeepsNoValues) {
+  StartWriter();
+  Overwrite('a');
+  Put("large", std::string(200'000, 'v'));
+  Flush();
+  const auto state =
+      Must(server::ReadOnlyStore::Open({.data_dir = "/d",
+                                        .env = &env_,
+                                        .logger = Logger::Null(),
+                                        .clock = NewLazyLoop("clock")}));
+  const auto reader = state->store().Pin();
+  const auto scan =
+      reader->Scan({.range = {"k", "m"}, .keys_only = true}, std::nullopt);
+  size_t work = SIZE_MAX;
+  ASSERT_TRUE(Must(scan->Step(&work)));
+  EXPECT_LT(scan->memory_bytes(), 100'000u);
+  const RangeResult keys = scan->Take();
+  ASSERT_EQ(keys.size(), 101u);
+  EXPECT_EQ(keys[0].key, "k0");
+  EXPECT_EQ(keys[100].key, "large");
+}
+
+TEST_F(ReadOnlyTest, StaysWhereItWasAfterAFailedRefresh) {
+  StartWriter();
+  const Revision shown = Put("k", "1");
+  const auto reader = Reader();
+  Put("k", "needle");
+  Put("k", "later");
+  env_.FlipBit(kSegment,
+               Must(ReadFile(&env_, kSegment, 1 << 30)).find("needle"), 0);
+  EXPECT_EQ(reader->Refresh().code(), Code::kDataLoss);
+  EXPECT_EQ(reader->revision(), shown);
+  EXPECT_EQ(ValueOf(*reader, "k"), "1");
+}
+
+TEST_F(ReadOnlyTest, MaxTxnOpsApplies) {
+  StartWriter();
+  const auto reader =
+      Must(Db::Open("/d", {.env = &env_, .max_txn_ops = 1, .read_only = true}));
+  TxnRequest txn;
+  txn.success.emplace_back(RangeRequest{.range = {.key = "a"}});
+  EXPECT_EQ(reader->Txn(txn).status(), Status::Ok());
+  txn.success.emplace_back(RangeRequest{.range = {.key = "b"}});
+  EXPECT_EQ(reader->Txn(txn).status().code(), Code::kInvalidArgument);
+}
+
+TEST_F(ReadOnlyTest, IteratorsWatchesAndChangesOutliveTheDb) {
+  StartWriter();
+  for (int i = 0; i < 40; ++i) Put("k", "v");
+  auto reader = Reader();
+  Iterator keys = reader->NewIterator();
+  ChangeIterator changes = reader->Changes({.prev_kv = true});
+  const auto watch = Must(reader->Watch({.range = {.key = "k"}}));
+  reader.reset();
+  EXPECT_EQ(CountMarks(), 0u);
+  keys.SeekToFirst();
+  EXPECT_EQ(keys.status().code(), Code::kUnavailable);
+  for (const WatchedChange& change : changes) EXPECT_EQ(change.kv->value, "v");
+  EXPECT_EQ(changes.status().code(), Code::kUnavailable);
+  EXPECT_EQ(watch->Next(Duration::max()).status().code(), Code::kCanceled);
 }
 
 // Appends to the log of a member of three by hand.

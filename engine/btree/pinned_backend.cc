@@ -5,6 +5,7 @@
 
 #include "base/posix/mapping_faults.h"
 #include "engine/btree/checker.h"
+#include "engine/btree/copying_view.h"
 #include "engine/btree/page/checksum.h"
 #include "engine/btree/state.h"
 
@@ -127,8 +128,7 @@ Status PinnedBackend::CheckNoForeignCommit() const {
 }
 
 StatusOr<std::shared_ptr<const View>> PinnedBackend::NewView() {
-  state_->Pin();
-  return std::make_shared<const StateView>(state_.get());
+  return NewCopyingView(state_.get());
 }
 
 BackendSizes PinnedBackend::Sizes() const {

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -127,6 +128,39 @@ TEST_F(PinnedBackendTest, DetectsAForeignPageInAFileThatEtcdHasUsed) {
                           std::string(kChecksumBytes, '\0')),
             Status::Ok());
   EXPECT_EQ(Verify(reader.get(), 'a').code(), Code::kDataLoss);
+}
+
+TEST_F(PinnedBackendTest, BytesOverwrittenDuringAReadAreNeverReturned) {
+  StartWriter();
+  Fill('a');
+  writer_.reset();
+  const std::string expected(500, 'a');
+  const auto reader = OrDie(PinnedBackend::Open(&env_, kPinnedPath));
+  const auto view = OrDie(reader->NewView());
+  const auto rows = view->NewIterator(Table::kKey);
+  int count = 0;
+  for (rows->SeekToFirst(); rows->Valid(); rows->Next()) ++count;
+  EXPECT_EQ(rows->status(), Status::Ok());
+  EXPECT_EQ(count, kPinnedKeys);
+
+  const std::string_view keys[] = {"1"};
+  std::string_view located[1];
+  view->GetManyUnverified(Table::kKey, keys, located);
+  const auto verified = OrDie(view->Get(Table::kKey, "1"));
+  const auto unverified = OrDie(view->GetUnverified(Table::kKey, "1"));
+  rows->SeekToFirst();
+
+  const auto file = OrDie(env_.Open(kPinnedPath, OpenMode::kReadWrite));
+  const std::string bytes = OrDie(ReadFile(&env_, kPinnedPath, 1 << 30));
+  for (size_t at = bytes.find(expected); at != std::string::npos;
+       at = bytes.find(expected, at + expected.size())) {
+    ASSERT_EQ(file->WriteAt(at, "b"), Status::Ok());
+  }
+  EXPECT_TRUE(located[0] == expected);
+  EXPECT_TRUE(verified == expected);
+  EXPECT_TRUE(unverified == expected);
+  for (; rows->Valid(); rows->Next()) ASSERT_TRUE(rows->value() == expected);
+  EXPECT_EQ(rows->status().code(), Code::kDataLoss);
 }
 
 TEST(ReadMarksTest, TheWriterListsEveryMarkOfARealFile) {

@@ -15,6 +15,11 @@ namespace {
 
 using Copies = std::deque<std::string>;
 
+std::string_view Keep(std::string bytes, std::shared_ptr<Copies>* copies) {
+  if (*copies == nullptr) *copies = std::make_shared<Copies>();
+  return (*copies)->emplace_back(std::move(bytes));
+}
+
 // Removes the value from an encoded KeyValue. That needs a copy, in `*copies`,
 // only if a field follows the value.
 Status DropValue(std::string_view* bytes, std::shared_ptr<Copies>* copies) {
@@ -25,9 +30,7 @@ Status DropValue(std::string_view* bytes, std::shared_ptr<Copies>* copies) {
   }
   *bytes = before;
   if (after.empty()) return Status::Ok();
-  if (*copies == nullptr) *copies = std::make_shared<Copies>();
-  (*copies)->push_back(std::string(before).append(after));
-  *bytes = (*copies)->back();
+  *bytes = Keep(std::string(before).append(after), copies);
   return Status::Ok();
 }
 
@@ -97,8 +100,10 @@ StatusOr<bool> RangeScan::Step(size_t* work) {
     // is a search of its own.
     const size_t count =
         std::min({keys_.size() - next_, *work, ReadState::kLocateKeys});
+    const auto state = request_.keys_only ? ForOneRange(selection_.state())
+                                          : selection_.state();
     const ReadState::Located located =
-        selection_.state()->Locate(std::span(keys_).subspan(next_, count));
+        state->Locate(std::span(keys_).subspan(next_, count));
     for (size_t i = 0; i < count && unfinished(); ++i) {
       ASSIGN_OR_RETURN(const size_t stored_bytes, AddNext(located[i]));
       *work -= std::min(*work, 1 + stored_bytes / kBytesPerWork);
@@ -108,12 +113,20 @@ StatusOr<bool> RangeScan::Step(size_t* work) {
 }
 
 StatusOr<size_t> RangeScan::AddNext(std::string_view located) {
-  ASSIGN_OR_RETURN(
-      const std::string_view stored,
-      keyspace_.Value(*selection_.state(), keys_[next_++], located));
+  // A view that copies values keeps them, so those that are dropped are read
+  // through short-lived views.
+  const bool transient = view_copies_ && request_.keys_only;
+  const std::shared_ptr<const ReadState> own =
+      transient && located.empty() ? ForOneRange(selection_.state()) : nullptr;
+  const ReadState& state = own != nullptr ? *own : *selection_.state();
+  ASSIGN_OR_RETURN(const std::string_view stored,
+                   keyspace_.Value(state, keys_[next_++], located));
   std::string_view kv = stored;
   if (request_.keys_only) RETURN_IF_ERROR(DropValue(&kv, &copies_));
-  if (view_copies_) copied_bytes_ += stored.size();
+  if (transient && kv.data() == stored.data()) {
+    kv = Keep(std::string(kv), &copies_);
+  }
+  if (view_copies_ && !transient) copied_bytes_ += stored.size();
   if (kv.data() != stored.data()) {
     copied_bytes_ += sizeof(std::string) + kv.size();
   }
