@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -13,6 +14,7 @@
 
 #include "base/random.h"
 #include "base/testing/fake_env.h"
+#include "base/testing/sim_loop.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/testing/index_bed.h"
 
@@ -188,6 +190,32 @@ TEST_F(RangeCursorTest, ARowThatIsDamagedAfterItsFirstUseIsAnError) {
     EXPECT_EQ(status.code(), Code::kDataLoss);
     EXPECT_THAT(status.message(), ::testing::HasSubstr("db offset "));
   }
+}
+
+TEST(PinnedReaderTest, ACompactionThatItBlocksSeldomWakesUp) {
+  FakeEnv env;
+  SimWorld world;
+  const auto flusher = world.NewLoop("flusher");
+  StoreOptions options;
+  options.flusher = flusher.get();
+  const auto store =
+      Store::Open(Bed::OpenDatabase(&env).value(), options, Logger::Null())
+          .value();
+  auto reader = store->Pin();
+  bool done = false;
+  ASSERT_TRUE(store->Put({.key = "k", .value = "v"}).ok());
+  store->EndEntry(LogIndex(1), Term(1));
+  ASSERT_TRUE(store->Compact(store->revision(), [&] { done = true; }).ok());
+  store->EndEntry(LogIndex(2), Term(1));
+  world.RunFor(seconds(60));
+  const uint64_t steps = world.steps();
+  world.RunFor(seconds(60));
+  EXPECT_LT(world.steps() - steps, 200u);
+  EXPECT_FALSE(done);
+  reader = nullptr;
+  world.RunFor(seconds(2));
+  EXPECT_TRUE(done);
+  flusher->Halt();
 }
 
 }  // namespace

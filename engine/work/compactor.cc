@@ -22,8 +22,11 @@ constexpr int kMaxNoSpace = 8;
 // The minimum pause between steps. A pause also lasts at least half as long as
 // its step, so that the disk is free for the log a third of the time.
 constexpr Duration kStepPause = std::chrono::milliseconds(1);
-// The pause before asking may_begin_ again.
-constexpr Duration kBeginPause = std::chrono::milliseconds(10);
+// The pause before asking may_begin_ again is a fraction of the time waited so
+// far, within these bounds: a view may block a compaction for hours.
+constexpr Duration kBeginPauseMin = std::chrono::milliseconds(10);
+constexpr Duration kBeginPauseMax = std::chrono::seconds(1);
+constexpr int kBeginPauseShare = 8;
 
 // etcd's histogram buckets.
 constexpr auto kTotalBounds = DoublingBounds<14>(100);
@@ -121,8 +124,11 @@ void Compactor::Step() {
     if (Held(*job)) return PostStep(kStepPause);
   }
   if (!job->began && !may_begin_(job->at)) {
+    const Duration pause = std::clamp(job->waited / kBeginPauseShare,
+                                      kBeginPauseMin, kBeginPauseMax);
+    job->waited += pause;
     const MutexLock lock(&mutex_);
-    return PostStep(kBeginPause);
+    return PostStep(pause);
   }
   const Time began = worker_->loop()->Now();
   if (!job->began) job->began = began;

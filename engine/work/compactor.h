@@ -106,6 +106,7 @@ class Compactor {
     std::vector<Callback> done;
     CompactionHasher hasher;
     std::optional<Time> began = std::nullopt;
+    Duration waited = Duration::zero();  // for may_begin_
 
     // The last revision of the current stage.
     Revision stage;
