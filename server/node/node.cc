@@ -143,13 +143,15 @@ Status NodeImpl::Start(DataDir dir) {
     if (proposals_.alone()) machine_.applied()->TellSnapshotter();
     workers_.TakeSnapshot();
   });
+  // Raft reports its term only once it has started.
+  const Term term = dir.alone ? replication().term : dir.hard_state.term;
   member_->world.logger->Info(
       "opened the data directory",
       {{"data-dir", member_->options.data_dir},
        {"member-id", HexId(member_->self.value())},
        {"cluster-id", HexId(member_->cluster_id.value())},
        {"etcd-level", member_->level.ToString()},
-       {"raft-term", replication().term.value()},
+       {"raft-term", term.value()},
        {"revision", store_.store->revision().value()}});
   return Status::Ok();
 }

@@ -49,6 +49,8 @@ def an_alarm_holds_for_all(stratad):
         full.stop()
         full.flags = ["--quota-backend-bytes=300000"]
         full.start()
+        opened = [line for line in full.log().splitlines() if "opened the data directory" in line][-1]
+        check(json.loads(opened)["raft-term"] > 0, opened)
         for number in range(4):
             full.ctl("put", f"big{number}", "v" * 100_000)
         expected = "etcdserver: mvcc: database space exceeded"
