@@ -1,4 +1,4 @@
-// stratautl: explains and checks the files of a data directory, offline.
+// stratautl: explains and checks the files of a data directory.
 
 #include <unistd.h>
 

@@ -19,7 +19,9 @@ namespace {
 
 constexpr char kAbout[] =
     "stratautl: inspects, verifies and restores Strata and etcd data "
-    "directories offline. A command changes nothing unless its help says so.";
+    "directories. db keys, get, history, hash and status also work while "
+    "Strata has the directory open. A command changes nothing unless its help "
+    "says so.";
 
 constexpr char kFooter[] =
     "Exit status: 0 on success; 1 for damage (reported with file and offset),\n"
