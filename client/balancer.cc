@@ -314,7 +314,9 @@ void Balancer::LoggedIn(const Status& status) {
 
 Status Balancer::ExpiredError(const Task& task) const {
   const auto seconds =
-      std::chrono::duration<double>(task.terms.timeout).count();
+      std::chrono::duration<double>(
+          std::chrono::round<std::chrono::milliseconds>(task.terms.timeout))
+          .count();
   std::string time = std::to_string(seconds);
   time.erase(time.find_last_not_of('0') + 1);
   if (time.ends_with('.')) time.pop_back();

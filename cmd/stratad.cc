@@ -92,7 +92,7 @@ int Run(const strata::daemon::StratadOptions& options) {
       });
   if (status.ok()) return EXIT_SUCCESS;
   if (strata::server::IsMemberRemoved(status)) return EndRemoved(log);
-  log->Error("failed", {{"error", status}});
+  log->Error("cannot serve; exiting", {{"error", status}});
   if (status.code() == strata::Code::kDataLoss) {
     log->Info(
         "to see how to recover, run `stratautl db advice --data-dir DIR`");

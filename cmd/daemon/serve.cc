@@ -19,6 +19,7 @@
 #include "rpc/net/tls.h"
 #include "rpc/services.h"
 #include "server/node/node.h"
+#include "strata/version.h"
 
 namespace strata::daemon {
 namespace {
@@ -29,7 +30,8 @@ constexpr Duration kGrace = std::chrono::seconds(10);
 void LogStart(const StratadOptions& options, Logger* logger) {
   for (const std::string& warning : options.warnings) logger->Warn(warning);
   logger->Info("starting strata",
-               {{"name", options.node.name},
+               {{"version", kVersion},
+                {"name", options.node.name},
                 {"data-dir", options.node.data_dir},
                 {"listen-client-urls", JoinCommas(options.listen_client_urls)},
                 {"advertise-client-urls",

@@ -164,17 +164,18 @@ void AddDurations(const server::RequestTimes& times, const CallObserver* calls,
 
 void AddKeys(const engine::StoreStats& store, server::Node* node,
              Families* out) {
-  const std::pair<const char*, uint64_t> counts[] = {
-      {"range_total", store.ranges},
-      {"put_total", store.puts},
-      {"delete_total", store.deletes},
-      {"txn_total", store.txns}};
+  const std::pair<const char*, uint64_t> counts[] = {{"range", store.ranges},
+                                                     {"put", store.puts},
+                                                     {"delete", store.deletes},
+                                                     {"txn", store.txns}};
   for (const auto& [name, value] : counts) {
     for (const std::string prefix : {"etcd_mvcc_", "etcd_debugging_mvcc_"}) {
-      out->Counter((prefix + name).c_str(),
-                   "Number of requests of this type; only requests with "
-                   "several operations count as a txn.",
-                   value);
+      out->Counter(
+          (prefix + name + "_total").c_str(),
+          ("Number of " + std::string(name) +
+           " requests. Only a request with several operations counts as a txn.")
+              .c_str(),
+          value);
     }
   }
   out->Gauge("etcd_debugging_mvcc_total_put_size_in_bytes",

@@ -324,8 +324,8 @@ Status TlsConfig::CheckChain(x509_store_ctx_st* store, bool as_server) const {
     verdict.why +=
         options_.trusted_ca_file.empty()
             ? "; no CA file is configured, and the system does not trust it"
-            : "; add it to " + options_.trusted_ca_file +
-                  ", or append missing intermediates to the certificate";
+            : "; the issuer is not in " + options_.trusted_ca_file +
+                  ", or the certificate lacks an intermediate";
   }
   return UnavailableError(verdict.why).WithContext(kUnverified);
 }

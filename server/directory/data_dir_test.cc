@@ -48,8 +48,7 @@ class DataDirTest : public testing::Test {
     node_.options().level = level;
     CHECK_OK(node_.Open());
     for (int i = 0; i < puts; ++i) {
-      CHECK_OK(
-          node_.Put("k" + std::to_string(i), std::string(999, 'v')).status());
+      CHECK_OK(node_.Put("k" + std::to_string(i), std::string(999, 'v')));
     }
     node_.RunFor(seconds(1));
     node_.Kill();
@@ -59,15 +58,14 @@ class DataDirTest : public testing::Test {
   void Restore(const std::string& others = "") {
     node_.Kill();
     CHECK_OK(env_.RemoveAll("restored"));
-    CHECK_OK(RestoreSnapshot(&env_,
-                             {.snapshot = "data/member/snap/db",
-                              .data_dir = "restored",
-                              .initial_cluster =
-                                  std::string("default=") + kSelfUrl + others,
-                              .initial_advertise_peer_urls = {kSelfUrl},
-                              .skip_hash_check = true},
-                             Logger::Null())
-                 .status());
+    CHECK_OK(RestoreSnapshot(
+        &env_,
+        {.snapshot = "data/member/snap/db",
+         .data_dir = "restored",
+         .initial_cluster = std::string("default=") + kSelfUrl + others,
+         .initial_advertise_peer_urls = {kSelfUrl},
+         .skip_hash_check = true},
+        Logger::Null()));
     node_.options().data_dir = "restored";
   }
   void ChangeDatabase(const engine::Batch& batch) {

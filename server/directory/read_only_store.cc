@@ -68,7 +68,7 @@ Status CheckLayout(const ReadOnlyOptions& options) {
   // Unlike FindBackend, reports a directory that may not be read.
   if (const auto names = options.env->List(paths.snap); !names.ok()) {
     return names.status().WithContext(options.data_dir +
-                                      " has no store that can be read");
+                                      " is not a readable data directory");
   }
   ASSIGN_OR_RETURN(const std::optional<BackendKind> kind,
                    engine::FindBackend(options.env, paths.snap));

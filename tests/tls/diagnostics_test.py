@@ -109,7 +109,7 @@ class DiagnosticsTest(unittest.TestCase):
         member = self.start(pki.TlsServer(STRATAD, self.good))
         url = f"https://localhost:{member.client_port}"
         for cert, cause in (
-            (self.stranger, f'unknown authority "CN=stranger"; add it to {self.root.path}'),
+            (self.stranger, f'unknown authority "CN=stranger"; the issuer is not in {self.root.path}'),
             (self.pki.leaf(self.root, days=-1), 'has expired or is not yet valid: "CN=node" expired at 20'),
             (self.pki.leaf(self.root, extendedKeyUsage="clientAuth"), "lacks extendedKeyUsage=serverAuth"),
             (self.pki.leaf(self.root, subjectAltName="DNS:a,DNS:b"), "certificate is valid for a, b, not localhost"),

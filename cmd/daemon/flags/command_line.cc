@@ -157,7 +157,7 @@ void AddMemberFlags(StratadOptions* options, line::Flags* flags) {
           "URLs that serve only HTTP; the client URLs then serve only gRPC.",
           flags);
   AddUrls("listen-metrics-urls", &options->listen_metrics_urls,
-          "Additional URLs that serve only /metrics and /health.", flags);
+          "Additional URLs for /metrics and the health checks only.", flags);
   flags->Add("max-snapshots", &node->max_snapshots,
              "Maximum number of snapshot files to keep (0: no limit).");
   flags->Add("max-wals", &node->max_wals,

@@ -39,7 +39,8 @@ void AddTlsFlags(const std::string& prefix, TlsFlags* tls, line::Flags* flags) {
   flags->Add(prefix + "key-file", &options->key_file,
              "The certificate's private key.");
   flags->Add(prefix + "client-cert-auth", &options->client_cert_auth,
-             "Require a client certificate.");
+             "Require a certificate from " + who + ". Without --" + prefix +
+                 "trusted-ca-file, the system's CAs are trusted.");
   flags->Add(prefix + "client-cert-file", &options->client_cert_file,
              "Separate certificate for outgoing connections, if any.");
   flags->Add(prefix + "client-key-file", &options->client_key_file,
