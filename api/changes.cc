@@ -143,12 +143,14 @@ StatusOr<api::RevisionSpan> api::RevisionSpan::Of(const ChangesOptions& options,
   return span;
 }
 
+// NOLINTNEXTLINE(google-default-arguments): see db.h
 ChangeIterator Db::Changes(const ChangesOptions& options) {
   StatusOr<ChangeIterator> changes =
       Replay(this, {this, lifetime_.token}, options);
   return changes.ok() ? *std::move(changes) : ChangeIterator(changes.status());
 }
 
+// NOLINTNEXTLINE(google-default-arguments): see db.h
 StatusOr<std::vector<WatchedChange>> Db::History(
     std::string_view key, const HistoryOptions& options) {
   return api::RetryIfOvertaken(

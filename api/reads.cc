@@ -68,6 +68,7 @@ class UnpinnedView : public ViewSource {
 
 }  // namespace
 
+// NOLINTNEXTLINE(google-default-arguments): see db.h
 StatusOr<std::optional<Record>> Db::Get(std::string_view key,
                                         Revision revision) {
   ASSIGN_OR_RETURN(RangeResult result,
@@ -75,6 +76,7 @@ StatusOr<std::optional<Record>> Db::Get(std::string_view key,
   return api::FirstRecord(std::move(result));
 }
 
+// NOLINTNEXTLINE(google-default-arguments): see db.h
 StatusOr<ReadView> Db::NewView(Revision revision) const {
   if (revision <= Revision()) {
     ASSIGN_OR_RETURN(revision, CurrentRevision());

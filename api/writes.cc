@@ -19,6 +19,7 @@ StatusOr<PutResult> Db::Put(std::string_view key, std::string_view value,
   return PutResult{.revision = written.revision, .prev = {}};
 }
 
+// NOLINTNEXTLINE(google-default-arguments): see db.h
 StatusOr<WriteResult> Db::Write(const WriteBatch& batch, const WriteOptions&) {
   // A transaction may not write a key twice.
   const WriteBatch disjoint = batch.WithoutOverlaps();

@@ -89,7 +89,7 @@ class CurrentStoreWatch final : public WatchReader {
     const CallGate::Call call(calls_.get());
     if (call.refused()) return Status(Code::kCanceled, "the store is closed");
     const CurrentStore::Pointer state = current_->Get();
-    const Status read = ReadFrom(state->store(), found);
+    Status read = ReadFrom(state->store(), found);
     RETURN_IF_ERROR(state->CheckIntact());
     if (read == errors::Compacted()) {
       compact_revision_ = state->store().compact_revision();

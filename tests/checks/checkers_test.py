@@ -401,7 +401,8 @@ int x = 1;
         self.assert_found(self.found("```cpp\nint y;\n```\n"), "docs/examples")
 
     def test_block_that_nothing_checks(self):
-        self.assert_found(self.found("```python\nx\n```\n"), "python")
+        self.assert_found(self.found("```ruby\nx\n```\n"), "ruby")
+        self.assert_found(self.found("```python\nx = unheard_of\n```\n"), "not in docs/examples")
 
     def console(self, block):
         return list(console.problems(
