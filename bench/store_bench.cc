@@ -41,7 +41,7 @@ std::unique_ptr<engine::Backend> OpenBackend(BackendKind kind) {
   BtreeOptions options;
   options.fsync = false;
   auto backend = engine::OpenBtreeBackend(
-      Env::Posix(), std::string(kDirectory) + "/db", options, Logger::Null());
+      Env::Posix(), JoinPath(kDirectory, "db"), options, Logger::Null());
   CHECK_OK(backend);
   return std::move(*backend);
 }

@@ -257,7 +257,7 @@ TEST(IndexFileTest, NoByteThatFlipsAfterTheOpenChangesARead) {
   for (int i = 0; i < 100; ++i) {
     const ChangeId id{Revision(++now), 0};
     CHECK_OK(i == 30 ? plain.Delete("hot", id)
-                     : plain.Put("hot", id, checksum));
+                     : plain.Put("hot", id, checksum).status());
   }
   const std::vector<std::string> keys = {"a", "hot", "long/prefix/1",
                                          "long/prefix/2"};
