@@ -110,7 +110,7 @@ def large_store(args: argparse.Namespace) -> str:
 
 def embedded(args: argparse.Namespace) -> str:
     tables = []
-    for keys in (args.large_keys, 10 * args.large_keys):
+    for keys in args.embedded_keys or (args.large_keys, 10 * args.large_keys):
         with tempfile.TemporaryDirectory(dir=args.scratch) as folder:
             output = pathlib.Path(folder, "results.json")
             subprocess.run([args.db_bench, "--public", f"--num={keys}", f"--dir={folder}/db", f"--json={output}"],
@@ -162,6 +162,8 @@ def parse() -> argparse.Namespace:
     parser.set_defaults(seconds=1, keys=10_000)
     parser.add_argument("--large-keys", type=int, default=1_000_000,
                         help="keys for memory and restart time; the embedded stores get 1 and 10 times as many")
+    parser.add_argument("--embedded-keys", type=int, action="append",
+                        help="the size of an embedded table; by default --large-keys and ten times that")
     parser.add_argument("--db-bench", default=str(TOP / "bazel-bin/bench/db_bench"))
     parser.add_argument("--failovers", type=int, default=3, help="how often the leader is killed")
     parser.add_argument("--skip", action="append", default=[], choices=SECTIONS, help="leave out a section")

@@ -95,6 +95,19 @@ class ProcessTest(stores.Case):
             assert strata.open("db").get(b"k").value == b"parent"
             """)
 
+    def test_a_store_stays_in_its_directory_after_chdir(self):
+        self.run_script("""
+            import strata
+            for name in (b"a", b"b"):
+                with strata.open(name + b"/db") as db:
+                    db.put(b"who", name)
+            os.chdir("a")
+            with strata.open("db", read_only=True) as reader:
+                os.chdir("../b")
+                reader.refresh()
+                assert reader.get(b"who").value == b"a"
+            """)
+
     def test_exit_with_everything_open(self):
         self.run_script("""
             import atexit, strata

@@ -32,8 +32,8 @@ MAY_INCLUDE = {
 # The folders inside a module, the lowest first: each may include those before
 # it, so there is no cycle. Tests and folders named testing/ may include all.
 FOLDERS = {
-    "base": ["base", "base/loop", "base/posix"],
-    "engine": ["engine", "engine/btree/page", "engine/btree/free", "engine/btree",
+    "base": ["base", "base/cpu", "base/loop", "base/posix"],
+    "engine": ["engine", "engine/btree/page", "engine/btree/free", "engine/btree", "engine/btree/reader",
                "engine/backends", "engine/index", "engine/keyspace", "engine/work",
                "engine/store", "engine/watch"],
     "raft": ["raft"],

@@ -39,7 +39,11 @@ def open(path: Path = "", *,
     """Opens the store in the directory `path`, which in_memory=True does not need. None is an option's default."""
     options = dict(locals())
     del options["path"]
-    return Db(_new_handle(lib.strata_open, c_string(path, "path"), options), directly)
+    directory = c_string(path, "path")
+    if directory and not os.path.isabs(directory):
+        # The store opens files later too, perhaps after the program has changed its working directory.
+        directory = os.path.join(os.getcwdb(), directory)
+    return Db(_new_handle(lib.strata_open, directory, options), directly)
 
 
 def connect(endpoints: str | Iterable[str], *,

@@ -5,8 +5,8 @@
 
 #include "base/posix/mapping_faults.h"
 #include "engine/btree/checker.h"
-#include "engine/btree/copying_view.h"
 #include "engine/btree/page/checksum.h"
+#include "engine/btree/reader/copying_view.h"
 #include "engine/btree/state.h"
 
 namespace strata::engine::btree {

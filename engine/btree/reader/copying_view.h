@@ -1,5 +1,5 @@
-#ifndef STRATA_ENGINE_BTREE_COPYING_VIEW_H_
-#define STRATA_ENGINE_BTREE_COPYING_VIEW_H_
+#ifndef STRATA_ENGINE_BTREE_READER_COPYING_VIEW_H_
+#define STRATA_ENGINE_BTREE_READER_COPYING_VIEW_H_
 
 #include <memory>
 
@@ -15,4 +15,4 @@ std::shared_ptr<const View> NewCopyingView(State* state);
 
 }  // namespace strata::engine::btree
 
-#endif  // STRATA_ENGINE_BTREE_COPYING_VIEW_H_
+#endif  // STRATA_ENGINE_BTREE_READER_COPYING_VIEW_H_

@@ -1,4 +1,4 @@
-#include "engine/btree/copying_view.h"
+#include "engine/btree/reader/copying_view.h"
 
 #include <cstddef>
 #include <forward_list>
