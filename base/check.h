@@ -36,6 +36,14 @@ struct Voidify {
   void operator&(std::ostream&) const {}
 };
 
+// A function, so that temporaries in the macro's argument outlive the check.
+template <typename Result>
+void CheckOk(const Result& result, const char* file, int line,
+             const char* expression) {
+  if (result.ok()) return;
+  CheckFailure(file, line, expression).stream() << result.ToString();
+}
+
 }  // namespace strata::internal
 
 #define CHECK(condition)                                                     \
@@ -51,10 +59,7 @@ struct Voidify {
 #define CHECK_LT(a, b) CHECK((a) < (b)) << (a) << " vs " << (b) << " "
 #define CHECK_GE(a, b) CHECK((a) >= (b)) << (a) << " vs " << (b) << " "
 #define CHECK_GT(a, b) CHECK((a) > (b)) << (a) << " vs " << (b) << " "
-#define CHECK_OK(expression)                                   \
-  do {                                                         \
-    const auto& strata_check_ok = (expression);                \
-    CHECK(strata_check_ok.ok()) << strata_check_ok.ToString(); \
-  } while (false)
+#define CHECK_OK(expression) \
+  ::strata::internal::CheckOk((expression), __FILE__, __LINE__, #expression)
 
 #endif  // STRATA_BASE_CHECK_H_

@@ -23,6 +23,10 @@ StatusOr<std::string> ReadFile(Env* env, const std::string& path,
 Status WriteFileAtomically(Env* env, const std::string& path,
                            std::string_view content);
 
+// `path` in a form that a later change of the working directory does not
+// affect. Only Env::Posix() is known to have a working directory.
+StatusOr<std::string> AbsolutePath(const Env* env, const std::string& path);
+
 }  // namespace strata
 
 #endif  // STRATA_BASE_ENV_H_

@@ -23,8 +23,11 @@ LargeBuffer NewLargeBuffer(size_t size);
 // does no harm if they are not mapped.
 inline void PrefetchLines(const void* begin, size_t bytes) {
   constexpr size_t kLineBytes = 64;
+  const auto address = reinterpret_cast<uintptr_t>(begin);
   for (size_t at = 0; at < bytes; at += kLineBytes) {
-    __builtin_prefetch(static_cast<const char*>(begin) + at);
+    // Added as integers, because `begin` may be null.
+    // NOLINTNEXTLINE(performance-no-int-to-ptr)
+    __builtin_prefetch(reinterpret_cast<const void*>(address + at));
     // Without this gcc takes a function that only prefetches for one without
     // effect, and removes the calls to it.
     asm volatile("");

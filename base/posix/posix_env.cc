@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <string_view>
 
@@ -141,6 +142,16 @@ StatusOr<uint64_t> PosixEnv::FreeBytes(const std::string& path) {
 }
 
 }  // namespace
+
+StatusOr<std::string> AbsolutePath(const Env* env, const std::string& path) {
+  if (env != Env::Posix() || path.empty() || path.front() == '/') return path;
+  const std::unique_ptr<char, void (*)(void*)> current(getcwd(nullptr, 0),
+                                                       std::free);
+  if (current == nullptr) {
+    return ErrnoError("find the working directory for " + path, errno);
+  }
+  return JoinPath(current.get(), path);
+}
 
 Env* Env::Posix() {
   static PosixEnv env;
