@@ -21,6 +21,10 @@
 #include "strata/level.h"
 #include "strata/storage_options.h"
 
+namespace strata {
+class Replication;  // strata/replication.h
+}
+
 namespace strata::server {
 
 class LeaderClient;  // server/members/leader_client.h
@@ -167,6 +171,12 @@ struct NodeOptions {
   // Off: entries are not written to the log, and the directory cannot be opened
   // again. For a single member whose Env does not outlive it.
   bool keep_log = true;
+
+  // This member hands the leadership to another voter whenever it can.
+  bool avoid_leadership = false;
+  // This member replaces itself if it loses its data, and as the leader it lets
+  // others do so.
+  bool auto_rejoin = false;
 };
 
 // The world a node lives in; all outlive it.
@@ -197,6 +207,8 @@ struct NodeWorld {
   std::function<void(const Status&)> after_flush = nullptr;
   // The node can not go on (a failed sync): stop the process, exit code 1.
   std::function<void(const Status&)> on_fatal;
+  // A shared log that orders the changes, in place of raft and the local log.
+  Replication* replication = nullptr;
 };
 
 }  // namespace strata::server

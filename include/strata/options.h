@@ -4,12 +4,14 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "strata/env.h"
 #include "strata/level.h"
 #include "strata/logger.h"
+#include "strata/replication.h"
 #include "strata/status.h"
 #include "strata/storage_options.h"
 #include "strata/types.h"
@@ -117,6 +119,10 @@ struct DbOptions {
   // ignored, and the directory may be empty. Requires create_if_missing.
   bool in_memory = false;
   AutoCompactionOptions auto_compaction = {};
+
+  // If set, writes are ordered by this shared log, and the directory is a local
+  // copy of the state. Each Db needs its own object, and stops it at Close.
+  std::shared_ptr<Replication> replication = nullptr;
 };
 
 }  // namespace strata
