@@ -57,6 +57,16 @@ TEST(CommandLineTest, Defaults) {
   EXPECT_TRUE(options.warnings.empty());
 }
 
+TEST(CommandLineTest, AutoRejoinAndAvoidLeadership) {
+  EXPECT_FALSE(Serving({}).node.auto_rejoin);
+  EXPECT_FALSE(Serving({}).node.avoid_leadership);
+  EXPECT_TRUE(Serving({"--auto-rejoin"}).node.auto_rejoin);
+  EXPECT_TRUE(Serving({"--avoid-leadership"}).node.avoid_leadership);
+  EXPECT_TRUE(Serving({}, {{"ETCD_AUTO_REJOIN", "true"}}).node.auto_rejoin);
+  EXPECT_TRUE(
+      Serving({}, {{"ETCD_AVOID_LEADERSHIP", "true"}}).node.avoid_leadership);
+}
+
 // Of any release of etcd, as each writes it when it says what it was told.
 TEST(CommandLineTest, TakesAllFlagsOfEtcd) {
   const StratadOptions options =

@@ -53,6 +53,16 @@ void AddList(const std::string& name, std::vector<std::string>* target,
   flags->AddCustom(name, "", help, line::Store(target, text::ParseList));
 }
 
+void AddUrls(const std::string& name, std::vector<std::string>* target,
+             const std::string& help, line::Flags* flags) {
+  const auto set = [target](const std::string& value) {
+    ASSIGN_OR_RETURN(std::vector<std::string> urls, ParseUrls(value));
+    if (!urls.empty()) *target = std::move(urls);
+    return Status::Ok();
+  };
+  flags->AddCustom(name, target->empty() ? "" : target->front(), help, set);
+}
+
 StatusOr<std::vector<std::string>> ParseUrls(std::string_view text) {
   std::vector<std::string> urls;
   for (const std::string& part : text::ParseList(text)) {

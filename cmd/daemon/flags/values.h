@@ -1,6 +1,7 @@
 #ifndef STRATA_CMD_DAEMON_FLAGS_VALUES_H_
 #define STRATA_CMD_DAEMON_FLAGS_VALUES_H_
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -32,6 +33,39 @@ auto OneOf(const std::map<std::string, Value>& choices) {
                                 text::Joined(words, ", "));
   };
 }
+
+// Like OneOf, but as in etcd an unknown word selects the default, `usual`.
+template <typename Value>
+void AddWord(const std::string& name, Value* target, const std::string& usual,
+             const std::map<std::string, Value>& choices,
+             const std::string& help, std::vector<std::string>* warnings,
+             line::Flags* flags) {
+  flags->AddCustom(name, usual, help, [=](const std::string& value) {
+    const bool known = choices.contains(value);
+    *target = choices.at(known ? value : usual);
+    if (!known && !value.empty()) {
+      warnings->push_back("--" + name + "=" + value +
+                          " is not recognized; using " + usual);
+    }
+    return Status::Ok();
+  });
+}
+
+// A numeric flag whose value `take` validates and stores in `target`.
+template <typename Target>
+line::Flag* AddChecked(const std::string& name, Target* target,
+                       const std::string& shown, const std::string& help,
+                       Status (*take)(uint64_t, Target*), line::Flags* flags) {
+  const auto set = [target, take](const std::string& value) {
+    ASSIGN_OR_RETURN(const uint64_t number, line::ParseUnsigned(value));
+    return take(number, target);
+  };
+  return flags->AddCustom(name, shown, help, set, line::Kind::kNumber);
+}
+
+// Adds a list of URLs. An empty value leaves the default.
+void AddUrls(const std::string& name, std::vector<std::string>* target,
+             const std::string& help, line::Flags* flags);
 
 // Parses comma-separated URLs as etcd does: http or https with only a host and
 // port, or unix or unixs with a socket path. The result is sorted and

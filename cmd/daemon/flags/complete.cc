@@ -1,0 +1,176 @@
+#include "cmd/daemon/flags/complete.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/strings.h"
+#include "base/text.h"
+#include "cmd/daemon/flags/tls_flags.h"
+#include "cmd/daemon/flags/values.h"
+
+namespace strata::daemon {
+namespace {
+
+// As etcd.
+constexpr Duration kMinWatchProgressInterval = std::chrono::milliseconds(100);
+
+// As in Go's gRPC server.
+constexpr Duration kMinPingInterval = std::chrono::seconds(1);
+
+// As etcd.
+constexpr int64_t kElectionTimeoutMaxMs = 50'000;
+constexpr int64_t kHeartbeatsPerElection = 5;
+
+Status CheckTimeouts(const server::NodeOptions& node) {
+  using std::chrono::milliseconds;
+  const auto in_ms = [](Duration duration) {
+    return std::chrono::duration_cast<milliseconds>(duration).count();
+  };
+  const int64_t heartbeat = in_ms(node.heartbeat_interval);
+  const int64_t election = in_ms(node.election_timeout);
+  const auto text = [](int64_t ms) { return std::to_string(ms) + "ms"; };
+  if (heartbeat == 0) {
+    return InvalidArgumentError("--heartbeat-interval must be >0 (set to 0ms)");
+  }
+  if (election == 0) {
+    return InvalidArgumentError("--election-timeout must be >0 (set to 0ms)");
+  }
+  if (kHeartbeatsPerElection * heartbeat > election) {
+    return InvalidArgumentError(
+        "--election-timeout[" + text(election) +
+        "] should be at least as 5 times as --heartbeat-interval[" +
+        text(heartbeat) + "]");
+  }
+  if (election > kElectionTimeoutMaxMs) {
+    return InvalidArgumentError(
+        "--election-timeout[" + text(election) +
+        "] is too long, and should be set less than 50000ms");
+  }
+  return Status::Ok();
+}
+
+// Completes and validates the clustering options.
+Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
+  server::NodeOptions* const node = &options->node;
+  RETURN_IF_ERROR(CheckTimeouts(*node));
+  // As in etcd, rounded to whole ticks and then to whole seconds.
+  const int64_t ticks = node->election_timeout / node->heartbeat_interval;
+  node->min_lease_ttl_seconds = std::chrono::ceil<std::chrono::seconds>(
+                                    3 * ticks / 2 * node->heartbeat_interval)
+                                    .count();
+  options->serve_peers = HasValue(flags, "listen-peer-urls") ||
+                         !node->initial_cluster.empty() ||
+                         options->bootstrap.any() || options->join_existing;
+  RETURN_IF_ERROR(
+      CheckBootstrap(options->bootstrap, !node->initial_cluster.empty()));
+  if (HasValue(flags, "listen-peer-urls") &&
+      !HasValue(flags, "initial-advertise-peer-urls") &&
+      node->initial_cluster.empty()) {
+    node->initial_advertise_peer_urls = options->listen_peer_urls;
+  }
+  ASSIGN_OR_RETURN(options->peer_urls,
+                   ParseListenUrls(options->listen_peer_urls));
+  RETURN_IF_ERROR(CompleteTls(options->tls, &options->peer_tls));
+  if (!options->serve_peers) return Status::Ok();
+  for (const ListenUrl& url : options->peer_urls) {
+    RETURN_IF_ERROR(CheckTlsFor(url, options->peer_tls, &options->warnings));
+  }
+  return Status::Ok();
+}
+
+Status CompleteClientTls(StratadOptions* options) {
+  RETURN_IF_ERROR(ChooseCipherSuites(&options->tls, &options->warnings));
+  RETURN_IF_ERROR(CompleteTls(options->tls, &options->client_tls));
+  for (const auto* urls : {&options->client_urls, &options->client_http_urls}) {
+    for (const ListenUrl& url : *urls) {
+      RETURN_IF_ERROR(
+          CheckTlsFor(url, options->client_tls, &options->warnings));
+    }
+  }
+  const TlsFlags& tls = options->client_tls;
+  for (const ListenUrl& url : options->metrics_urls) {
+    if (!url.tls || tls.auto_tls || !tls.options.empty()) continue;
+    return InvalidArgumentError(
+        "client TLS key/cert (--cert-file, --key-file) must be provided for "
+        "metrics secure url " +
+        url.url);
+  }
+  return Status::Ok();
+}
+
+// Runs after all flags are parsed. As in etcd, 0 means the default or no limit.
+void TakeDefaults(StratadOptions* options) {
+  server::NodeOptions* const node = &options->node;
+  if (node->batch_interval == Duration::zero()) {
+    node->batch_interval = server::NodeOptions().batch_interval;
+  }
+  if (node->batch_changes == 0) {
+    node->batch_changes = server::NodeOptions().batch_changes;
+  }
+  if (options->grpc.max_concurrent_streams == 0) {
+    options->grpc.max_concurrent_streams = UINT32_MAX;
+  }
+  // In a configuration file, a number without a unit means nanoseconds.
+  Duration* const ping = &options->grpc.keepalive_interval;
+  if (*ping > Duration::zero()) *ping = std::max(*ping, kMinPingInterval);
+}
+
+// Normalizes origins as browsers do: "HTTP://a/" becomes "http://a".
+void TidyOrigins(std::set<std::string>* origins) {
+  std::set<std::string> tidy;
+  for (const std::string& origin : *origins) {
+    tidy.insert(Lower(origin.substr(0, origin.size() - origin.ends_with('/'))));
+  }
+  *origins = std::move(tidy);
+}
+
+}  // namespace
+
+bool HasValue(const line::Flags& flags, std::string_view name) {
+  return flags.Find(name)->has_value;
+}
+
+Status CompleteOptions(const line::Flags& flags, StratadOptions* options) {
+  server::NodeOptions* const node = &options->node;
+  if (options->grpc.threads < 1) {
+    return InvalidArgumentError("--grpc-threads must be at least 1");
+  }
+  if (node->data_dir.empty()) node->data_dir = node->name + ".etcd";
+  node->max_request_bytes = options->grpc.max_request_bytes;
+  options->grpc.certificates_name_users =
+      options->client_tls.options.client_cert_auth;
+  if (node->downgrade_check_period <= Duration::zero()) {
+    return InvalidArgumentError("--downgrade-check-time must be >0");
+  }
+  if (node->persist_lease_checkpoints && !node->lease_checkpoints) {
+    return InvalidArgumentError(
+        "setting experimental-enable-lease-checkpoint-persist requires "
+        "experimental-enable-lease-checkpoint");
+  }
+  TidyOrigins(&options->http.access.origins);
+  if (node->watch_progress_interval < kMinWatchProgressInterval) {
+    node->watch_progress_interval = kMinWatchProgressInterval;
+    options->warnings.push_back(
+        "adjusting watch progress notify interval to minimum period");
+  }
+  TakeDefaults(options);
+  ASSIGN_OR_RETURN(node->auto_compaction,
+                   ParseCompaction(Trimmed(options->compaction_mode),
+                                   Trimmed(options->compaction_retention),
+                                   &options->warnings));
+  ASSIGN_OR_RETURN(options->client_urls,
+                   ParseListenUrls(options->listen_client_urls));
+  ASSIGN_OR_RETURN(options->client_http_urls,
+                   ParseListenUrls(options->listen_client_http_urls));
+  ASSIGN_OR_RETURN(options->metrics_urls,
+                   ParseListenUrls(options->listen_metrics_urls));
+  RETURN_IF_ERROR(CompleteClientTls(options));
+  RETURN_IF_ERROR(CompleteCluster(flags, options));
+  return Status::Ok();
+}
+
+}  // namespace strata::daemon

@@ -1,0 +1,21 @@
+#ifndef STRATA_CMD_DAEMON_FLAGS_COMPLETE_H_
+#define STRATA_CMD_DAEMON_FLAGS_COMPLETE_H_
+
+#include <string_view>
+
+#include "base/status.h"
+#include "cmd/daemon/flags/command_line.h"
+#include "cmd/line/flags.h"
+
+namespace strata::daemon {
+
+// Whether the flag `name`, which must exist, was given a non-empty value.
+bool HasValue(const line::Flags& flags, std::string_view name);
+
+// Runs once all flags are set: derives the options that depend on others, and
+// rejects invalid combinations. Reads no file.
+Status CompleteOptions(const line::Flags& flags, StratadOptions* options);
+
+}  // namespace strata::daemon
+
+#endif  // STRATA_CMD_DAEMON_FLAGS_COMPLETE_H_

@@ -1,0 +1,30 @@
+#ifndef STRATA_CMD_DAEMON_FLAGS_FLAG_GROUPS_H_
+#define STRATA_CMD_DAEMON_FLAGS_FLAG_GROUPS_H_
+
+#include "cmd/daemon/flags/command_line.h"
+#include "cmd/line/flags.h"
+
+// Each function adds one section of `stratad --help`. The options must outlive
+// the flags, and hold the defaults when the function is called.
+namespace strata::daemon {
+
+// member_flags.cc
+void AddMemberFlags(StratadOptions* options, line::Flags* flags);
+
+// backend_flags.cc
+void AddBackendFlags(StratadOptions* options, line::Flags* flags);
+
+// cluster_flags.cc
+void AddClusteringFlags(StratadOptions* options, line::Flags* flags);
+void AddSnapshotSendFlags(server::NodeOptions* node, line::Flags* flags);
+void AddCorruptionFlags(StratadOptions* options, line::Flags* flags);
+void AddLeaseFlags(StratadOptions* options, line::Flags* flags);
+
+// service_flags.cc. AddGrpcFlags continues the current section.
+void AddGrpcFlags(rpc::GrpcServerOptions* grpc, line::Flags* flags);
+void AddSecurityFlags(StratadOptions* options, line::Flags* flags);
+void AddHttpFlags(StratadOptions* options, line::Flags* flags);
+
+}  // namespace strata::daemon
+
+#endif  // STRATA_CMD_DAEMON_FLAGS_FLAG_GROUPS_H_
