@@ -96,6 +96,20 @@ const strata_error* NewError(int code, std::string_view message) noexcept {
   }
 }
 
+// The C++ library names an option by its struct and field; the C API and Python
+// use the field alone.
+std::string WithOptionNames(std::string message) {
+  for (const std::string_view qualifier :
+       {"DbOptions::auto_compaction.",
+        "DbOptions::", "ClientOptions::", "ChangesOptions::"}) {
+    for (size_t at = message.find(qualifier); at != std::string::npos;
+         at = message.find(qualifier, at)) {
+      message.erase(at, qualifier.size());
+    }
+  }
+  return message;
+}
+
 }  // namespace
 
 void* RegisterHandle(std::shared_ptr<Object> object) {
@@ -133,8 +147,9 @@ const strata_error* ToError(const Status& status) noexcept {
             std::string::npos;
     return NewError(
         compacted ? STRATA_COMPACTED : static_cast<int>(status.code()),
-        status.hint().empty() ? status.message()
-                              : status.message() + ": " + status.hint());
+        WithOptionNames(status.hint().empty()
+                            ? status.message()
+                            : status.message() + ": " + status.hint()));
   } catch (const std::bad_alloc&) {
     return &kOutOfMemory;
   }

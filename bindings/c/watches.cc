@@ -87,6 +87,10 @@ const strata_error* strata_watch_new(strata_db* db, strata_bytes key,
                              .no_delete = (flags & STRATA_NO_DELETES) != 0};
         RequestBuilder builder;
         ASSIGN_OR_RETURN(request.range, builder.ToKeys(key, end, flags));
+        // etcd would watch the key "\0" instead.
+        if (request.range.key.empty()) {
+          return InvalidArgumentError("etcdserver: key is not provided");
+        }
         ASSIGN_OR_RETURN(auto reader, store->db()->Watch(request));
         return NewHandle<Watch>(store, std::move(reader));
       });

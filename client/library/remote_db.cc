@@ -6,6 +6,7 @@
 #include "api/txn_shape.h"
 #include "base/wire.h"
 #include "client/channel.h"
+#include "client/refusals.h"
 #include "client/store/codec.h"
 #include "client/store/download.h"
 #include "client/store/renewals.h"
@@ -93,6 +94,29 @@ Status CheckClientOptions(const ClientOptions& options) {
                                 std::to_string(kConnectionsMax));
   }
   return Status::Ok();
+}
+
+// Adds the name of the limit to an error that reports one as exceeded. gRPC has
+// one message for a request and a response that is too large.
+Status NameLimit(const Status& error, uint64_t max_answer_bytes) {
+  const bool by_grpc = client::Mentions(error, "message larger than max");
+  if (by_grpc && error.message().ends_with(
+                     " vs. " + std::to_string(max_answer_bytes) + ")")) {
+    return error.WithHint(
+        "the response exceeds ClientOptions::max_answer_bytes; raise the "
+        "option, or read less at a time");
+  }
+  if (by_grpc || client::Mentions(error, "request is too large")) {
+    return error.WithHint(
+        "the request exceeds the server's --max-request-bytes (1.5 MiB by "
+        "default); raise that flag, or write less at a time");
+  }
+  if (client::Mentions(error, "too many operations in txn request")) {
+    return error.WithHint(
+        "the request exceeds the server's --max-txn-ops (128 by default); "
+        "raise that flag, or write less at a time");
+  }
+  return error;
 }
 
 StatusOr<WatchedChange> ToChange(const WatchUpdate::Event& event,
@@ -334,8 +358,10 @@ class RemoteDb : public Base {
  protected:
   StatusOr<std::string> Wait(std::string_view method, std::string request,
                              bool is_read) const {
-    return core_->channel->CallAndWait(method, std::move(request),
-                                       core_->Terms(options_, is_read));
+    StatusOr<std::string> answer = core_->channel->CallAndWait(
+        method, std::move(request), core_->Terms(options_, is_read));
+    if (answer.ok()) return answer;
+    return NameLimit(answer.status(), core_->options.max_answer_bytes);
   }
   std::unique_ptr<WatchReader> BeginWatch(const WatchRequest& request,
                                           std::function<void()> on_ready) {
@@ -457,12 +483,15 @@ class ClientImpl : public RemoteDb<Client> {
   void Begin(std::string_view method, std::string&& request,
              const CallTerms& terms, StatusOr<Result> (*decode)(std::string),
              Done<Result> done) const {
-    core_->channel->Call(method, std::move(request), terms,
-                         [decode, done = OrIgnore(std::move(done))](
-                             StatusOr<std::string> answer) {
-                           if (!answer.ok()) return done(answer.status());
-                           done(decode(std::move(*answer)));
-                         });
+    core_->channel->Call(
+        method, std::move(request), terms,
+        [decode, limit = core_->options.max_answer_bytes,
+         done = OrIgnore(std::move(done))](StatusOr<std::string> answer) {
+          if (!answer.ok()) {
+            return done(NameLimit(answer.status(), limit));
+          }
+          done(decode(std::move(*answer)));
+        });
   }
 };
 

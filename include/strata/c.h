@@ -316,7 +316,8 @@ const strata_error* strata_changes_next(strata_changes* changes, size_t limit,
                                         const strata_result** result);
 
 // Watches from revision `start`, or from now on if that is 0. `flags`:
-// STRATA_PREFIX, STRATA_PREVIOUS, STRATA_NO_PUTS, STRATA_NO_DELETES.
+// STRATA_PREFIX, STRATA_PREVIOUS, STRATA_NO_PUTS, STRATA_NO_DELETES. `key` may
+// be empty only with STRATA_PREFIX.
 const strata_error* strata_watch_new(strata_db* db, strata_bytes key,
                                      strata_bytes end, int64_t start,
                                      unsigned flags, strata_watch** watch);

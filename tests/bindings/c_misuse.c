@@ -155,6 +155,7 @@ static void invalid_arguments(strata_db* db) {
   INVALID(strata_iterator_new(db, &(strata_scan){.reserved = {0, 1}}, &it));
   INVALID(strata_iterator_new(db, &(strata_scan){.flags = STRATA_SYNC}, &it));
   INVALID(strata_watch_new(db, B("k"), kNone, 0, STRATA_KEYS_ONLY, &watch));
+  INVALID(strata_watch_new(db, kNone, kNone, 0, 0, &watch));
   INVALID(strata_view_range(h.view, &(strata_op){.type = STRATA_PUT}, &r));
   OK(strata_batch_new(&batch));
   INVALID(strata_write(db, batch, STRATA_SYNC | STRATA_NO_SYNC, NULL));

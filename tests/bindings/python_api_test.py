@@ -1,4 +1,5 @@
 """The Python interface. The tests of AnyStore run on an embedded store and on a server."""
+import collections.abc
 import concurrent.futures
 import gc
 import pickle
@@ -66,6 +67,7 @@ class AnyStore:
         found = self.db.range(limit=2, reverse=True, keys_only=True)
         self.assertEqual(([b"c", b"b"], [b"", b""], 3, True),
                          (keys(found.records), values(found.records), found.count, found.more))
+        self.assertEqual((2, [b"c", b"b"], b"b"), (len(found), keys(found), found[-1].key))
         self.assertEqual([b"b", b"c", b"a"], keys(self.db.range(sort_by="mod_revision").records))
         counted = self.db.range(revision=revisions[1], count_only=True)
         self.assertEqual((2, []), (counted.count, counted.records))
@@ -161,6 +163,22 @@ class AnyStore:
         self.assertEqual([], list(watch))
         self.assertEqual(b"2", next(self.db.watch(b"w", start_revision=first + 1, deletes=False)).value)
 
+    def test_a_watch_is_a_generator(self):
+        def relay(watch):
+            yield from watch
+
+        closed, thrown = self.db.watch(b"k"), self.db.watch(prefix=b"")
+        self.assertIsInstance(closed, collections.abc.Generator)
+        self.fill(b"k", b"k")
+        self.assertEqual(b"0", thrown.send(None).value)
+        self.assertRaisesRegex(KeyError, "why", thrown.throw, KeyError("why"))
+        self.assertRaisesRegex(KeyError, "why", thrown.throw, KeyError, "why")
+        self.assertRaises(KeyError, thrown.throw, KeyError)
+        outer = relay(closed)
+        self.assertEqual(b"0", next(outer).value)
+        outer.close()
+        self.assertEqual(([], []), (list(closed), list(thrown)))
+
     def test_closing_ends_a_waiting_watch(self):
         closed, orphaned = self.db.watch(b"k"), self.db.watch(b"k")
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
@@ -190,10 +208,28 @@ class AnyStore:
     def test_a_lease_lives_for_its_block(self):
         with self.db.lease(3) as lease:
             self.db.put(b"kept", b"", lease=lease)
-            self.db.put(b"dropped", b"", lease=self.db.lease(4))
+            dropped = self.db.lease(4)
+            self.db.put(b"dropped", b"", lease=dropped)
             self.wait_until(lambda: b"dropped" not in self.db)
             self.assertEqual((True, False), (b"kept" in self.db, lease.lost))
-        self.assertEqual((False, True), (b"kept" in self.db, lease.lost))
+        self.assertEqual((False, True, True), (b"kept" in self.db, lease.lost, dropped.lost))
+
+    def test_lost_outside_a_block_queries_the_store(self):
+        revoked, kept = self.db.lease(600), self.db.lease(600)
+        unknown = self.db.get_lease(kept.id)
+        self.assertEqual((False, False), (revoked.lost, unknown.lost))
+        self.db.get_lease(revoked.id).revoke()
+        self.assertTrue(revoked.lost)
+        kept.revoke()
+        granted = self.db.lease(600)
+        self.db.get_lease(granted.id).revoke()
+        self.db.close()  # from here on only the TTL of a grant or a renewal counts
+        self.assertEqual((False, True), (granted.lost, unknown.lost))
+
+    def test_errors_name_the_limit(self):
+        for size in (1600 << 10, 2 << 20):
+            self.assertRaisesRegex(strata.Error, " (--)?max.request.bytes", self.db.put, b"k", bytes(size))
+        self.assertRaisesRegex(strata.Error, " (--)?max.txn.ops", self.db.txn, then=[Range(b"k")] * 129)
 
     def test_maintenance(self):
         first, last = self.fill(b"k", b"k")
@@ -212,6 +248,9 @@ class AnyStore:
         db = self.db
         self.assertRaisesRegex(strata.OutOfRangeError, "future revision", db.get, b"k", revision=10**9)
         self.assertRaisesRegex(strata.InvalidArgumentError, "key is not provided", db.put, b"", b"v")
+        self.assertRaisesRegex(strata.InvalidArgumentError, "key is not provided", db.watch, b"")
+        first, last = self.fill(b"k", b"k")
+        self.assertRaisesRegex(ValueError, "^after must not be greater than until", db.changes, after=last, until=first)
         self.assertRaises(strata.NotFoundError, db.put, b"k", b"v", lease=12345)
         self.assertRaisesRegex(ValueError, "relation must be one of", Compare, b"k", "value", ">=", b"")
         for message, call in {
@@ -249,6 +288,11 @@ class RemoteTest(AnyStore, stores.Case):
         db = strata.connect([self.server.endpoint], call_timeout=stores.PATIENCE)
         db.delete(prefix=b"")
         return db
+
+    def test_a_response_that_is_too_large_names_the_option(self):
+        self.db.put(b"k", bytes(2000))
+        with strata.connect(self.server.endpoint, max_answer_bytes=1000, call_timeout=stores.PATIENCE) as db:
+            self.assertRaisesRegex(strata.ResourceExhaustedError, "exceeds max_answer_bytes", db.get, b"k")
 
 
 class OpenTest(stores.Case):
@@ -299,6 +343,7 @@ class OpenTest(stores.Case):
 
     def test_invalid_options(self):
         self.assertRaisesRegex(ValueError, "durability must be each_write or", strata.open, self.folder, durability="x")
+        self.assertRaisesRegex(ValueError, "^keep_revisions must be", strata.open, self.folder, keep_revisions=-1)
         self.assertRaisesRegex(TypeError, "quota_bytes must be", strata.open, self.folder, quota_bytes=[1])
         self.assertRaisesRegex(TypeError, "path must be", strata.open, 5)
         self.assertRaisesRegex(ValueError, "NUL", strata.open, f"{self.folder}\0x")

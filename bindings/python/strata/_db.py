@@ -2,6 +2,7 @@
 import contextlib
 import dataclasses
 import functools
+import time
 from collections.abc import Callable, Generator, Iterable
 from typing import Any, SupportsIndex, cast
 
@@ -164,7 +165,9 @@ class Db(Reader):
     def lease(self, ttl: int, *, id: int = 0) -> Lease:
         """Grants a lease for `ttl` seconds. If `id` is 0, the store chooses one."""
         arguments = to_int(ttl, "ttl"), to_int(id, "id")
-        return self.get_lease(self._run(lambda: integer(lib.strata_lease_grant, self._handle, *arguments)))
+        sent = time.monotonic()
+        granted = self._run(lambda: integer(lib.strata_lease_grant, self._handle, *arguments))
+        return Lease(self, self._run, granted, safe_until=sent + arguments[0])
 
     def get_lease(self, id: int) -> Lease:
         """Returns the object for a lease id, without checking that the lease exists."""

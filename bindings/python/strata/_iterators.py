@@ -2,8 +2,9 @@
 import collections
 import math
 import time
-from collections.abc import Callable
-from typing import Any, Generic, Self, TypeVar
+from collections.abc import Callable, Generator
+from types import TracebackType
+from typing import Any, Generic, NoReturn, Self, TypeVar, cast
 
 from . import errors
 from ._blocking import SIGNAL_CHECK_SECONDS, Runner
@@ -89,8 +90,8 @@ class Changes(_Pages[Change]):
         self.until = integer(lib.strata_changes_until, handle)
 
 
-class Watch(Resource):
-    """Yields changes as they happen. Any thread may close it, which ends a loop over it."""
+class Watch(Resource, Generator[Change, None, None]):
+    """A generator of changes as they happen. Any thread may close it, which ends a loop over it."""
 
     def __init__(self, handle: Any, store: object) -> None:
         super().__init__(handle)
@@ -99,10 +100,8 @@ class Watch(Resource):
         # The C call writes here, so its result survives an interrupt that is raised when it returns.
         self._received = ffi.new("strata_result**")
 
-    def __iter__(self) -> Self:
-        return self
-
-    def __next__(self) -> Change:
+    def send(self, value: None) -> Change:
+        """The same as next()."""
         try:
             while (change := self.poll()) is None:
                 pass
@@ -111,6 +110,13 @@ class Watch(Resource):
                 raise StopIteration from None
             raise
         return change
+
+    def throw(self, kind: type[BaseException] | BaseException, value: object = None,
+              traceback: TracebackType | None = None, /) -> NoReturn:
+        """Closes the watch and raises the exception, as a generator that does not catch it does."""
+        self.close()
+        error = kind if value is None else value if isinstance(value, BaseException) else cast(Any, kind)(value)
+        raise (error() if isinstance(error, type) else error).with_traceback(traceback)
 
     def poll(self, timeout: float | None = None) -> Change | None:
         """Returns the next change, or None after `timeout` seconds."""

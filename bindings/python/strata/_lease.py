@@ -1,11 +1,13 @@
 """Leases."""
+import contextlib
 import threading
 import time
+from collections.abc import Callable
 from types import TracebackType
 from typing import Self
 
 from . import errors
-from ._blocking import Runner
+from ._blocking import Runner, T
 from ._native import Resource, check, from_c_bytes, integer, lib, owned
 from ._results import LeaseInfo
 
@@ -19,12 +21,13 @@ class Lease:
     In a `with` block a thread keeps the lease alive, and leaving the block revokes it.
     """
 
-    def __init__(self, store: Resource, run: Runner, id: int) -> None:
+    def __init__(self, store: Resource, run: Runner, id: int, safe_until: float = 0) -> None:
         self.id = id
         self._store = store
         self._run = run
         self._ended = False
-        self._safe_until: float | None = None  # monotonic; None until the first renewal
+        self._safe_until = safe_until  # monotonic; the lease cannot expire before this
+        self._in_block = False
         self._stop_renewing = threading.Event()
 
     def __index__(self) -> int:
@@ -35,36 +38,41 @@ class Lease:
 
     @property
     def lost(self) -> bool:
-        """Whether it has ended, or may have because the last renewal is older than the TTL."""
-        return self._ended or (self._safe_until is not None and time.monotonic() >= self._safe_until)
+        """Whether it has ended, or may have because the store could not be reached within the TTL.
+
+        In a `with` block this follows the renewals and never blocks. Outside one it queries the store.
+        """
+        if not self._ended and not self._in_block:
+            with contextlib.suppress(errors.Error):
+                self.info()
+                return False
+        return self._ended or time.monotonic() >= self._safe_until
 
     def keep_alive(self) -> int:
         """Resets the TTL and returns it, in seconds. Raises NotFoundError if the lease has ended."""
         sent = time.monotonic()
-        try:
-            ttl = self._run(lambda: integer(lib.strata_lease_keep_alive, self._store._handle, self.id))
-        except errors.NotFoundError:
-            self._ended = True
-            raise
+        ttl = self._call(lambda: integer(lib.strata_lease_keep_alive, self._store._handle, self.id))
         self._safe_until = sent + ttl
         return ttl
 
     def revoke(self) -> None:
         """Ends the lease and deletes its keys."""
         self._stop_renewing.set()
-        self._run(lambda: check(lib.strata_lease_revoke(self._store._handle, self.id)))
+        self._call(lambda: check(lib.strata_lease_revoke(self._store._handle, self.id)))
         self._ended = True
 
     def info(self) -> LeaseInfo:
-        c = self._run(lambda: owned("strata_lease_info", lib.strata_lease_get, self._store._handle, self.id))
+        c = self._call(lambda: owned("strata_lease_info", lib.strata_lease_get, self._store._handle, self.id))
         return LeaseInfo(c.ttl_seconds, c.remaining_ms / 1000, [from_c_bytes(c.keys[i]) for i in range(c.key_count)])
 
     def __enter__(self) -> Self:
         threading.Thread(target=self._renew, args=(self.keep_alive(),), name="strata-lease", daemon=True).start()
+        self._in_block = True
         return self
 
     def __exit__(self, kind: type[BaseException] | None, exception: BaseException | None,
                  traceback: TracebackType | None) -> None:
+        self._in_block = False
         try:
             self.revoke()
         except (errors.NotFoundError, errors.ClosedError, errors.ForkedError):
@@ -73,6 +81,13 @@ class Lease:
             # The lease will expire, so this error must not hide the block's own.
             if exception is None:
                 raise
+
+    def _call(self, call: Callable[[], T]) -> T:
+        try:
+            return self._run(call)
+        except errors.NotFoundError:
+            self._ended = True
+            raise
 
     def _renew(self, ttl: int) -> None:
         delay = ttl / _RENEWALS_PER_TTL

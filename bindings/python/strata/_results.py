@@ -1,5 +1,6 @@
 """The values that a store returns. They own their bytes."""
 import dataclasses
+from collections.abc import Iterator
 from typing import Any, NamedTuple, Union
 
 from ._native import from_c_bytes, lib
@@ -52,10 +53,21 @@ class DeleteResult:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class RangeResult:
+    """Iteration, len() and indexing refer to `records`."""
+
     revision: int
     records: list[Record]
     count: int  # keys in the range, regardless of `limit`
     more: bool  # `limit` cut the range short
+
+    def __iter__(self) -> Iterator[Record]:
+        return iter(self.records)
+
+    def __len__(self) -> int:
+        return len(self.records)
+
+    def __getitem__(self, index: int) -> Record:
+        return self.records[index]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
