@@ -5,9 +5,9 @@
 #include "base/random.h"
 #include "base/strings.h"
 #include "cmd/daemon/flags/logger.h"
+#include "cmd/daemon/notify.h"
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
-#include "cmd/daemon/readiness.h"
 #include "proxy/tcp_gateway.h"
 
 namespace strata::daemon {

@@ -14,9 +14,9 @@
 #include "client/login.h"
 #include "cmd/daemon/flags/logger.h"
 #include "cmd/daemon/flags/tls_flags.h"
+#include "cmd/daemon/notify.h"
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
-#include "cmd/daemon/readiness.h"
 #include "proxy/grpc_proxy.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
@@ -239,9 +239,9 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
   ASSIGN_OR_RETURN(const std::vector<ListenUrl> urls, ListenUrls(*flags));
   const auto clock = NewThreadedLoop("clock");
   ASSIGN_OR_RETURN(const std::unique_ptr<rpc::TlsContext> tls,
-                   OpenTls(flags->tls, flags->shared_tls, urls,
-                           JoinPath(flags->data_dir, "fixtures/proxy"),
-                           Env::Posix(), clock->WallNow(), logger));
+                   member::OpenTls(flags->tls, flags->shared_tls, urls,
+                                   JoinPath(flags->data_dir, "fixtures/proxy"),
+                                   Env::Posix(), clock->WallNow(), logger));
   ASSIGN_OR_RETURN(
       const std::unique_ptr<rpc::TlsContext> member_tls,
       rpc::TlsContext::Make(client::ToTlsOptions(options->cluster.tls),

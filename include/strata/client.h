@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "strata/client_options.h"
+#include "strata/cluster_member.h"
 #include "strata/db.h"
 
 // The Db interface over the network, for a cluster of Strata or of etcd 3.4 or
@@ -30,14 +31,6 @@ struct CallOptions {
   // The member that receives a read answers it from its local state, without
   // contacting the leader. The result may be stale.
   bool serializable = false;
-};
-
-struct ClusterMember {
-  MemberId id{};
-  std::string name = {};  // empty until the member has started
-  std::vector<std::string> peer_urls = {};
-  std::vector<std::string> client_urls = {};
-  bool is_learner = false;
 };
 
 // Thread-safe. The contract of Db applies, and in addition:

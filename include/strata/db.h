@@ -129,6 +129,9 @@ class Db {
   // Errors are reported by Iterator::status().
   Iterator NewIterator(const IteratorOptions& options = {}) const;
   virtual StatusOr<ReadView> NewView(Revision revision = Revision()) const;
+  // Like NewView, but a replicated store (a Member, DbOptions::replication)
+  // returns its local copy, which may be stale. That works without the network.
+  virtual StatusOr<ReadView> NewLocalView() const { return NewView(); }
 
   // Returns the puts and deletes of `key`, newest first. After a compaction the
   // oldest entry is the value that the key had at the compacted revision, if

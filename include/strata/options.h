@@ -123,6 +123,10 @@ struct DbOptions {
   // If set, writes are ordered by this shared log, and the directory is a local
   // copy of the state. Each Db needs its own object, and stops it at Close.
   std::shared_ptr<Replication> replication = nullptr;
+  // For a replicated store (`replication`, or a Member). If true, reads use the
+  // local copy without checking that it is current, so they may be stale.
+  // Transactions and GetLease are not affected.
+  bool local_reads = false;
 };
 
 }  // namespace strata

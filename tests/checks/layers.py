@@ -26,6 +26,7 @@ MAY_INCLUDE = {
     "bindings": ["base/", "engine/errors.h"],
     "console": _NODE + ["rpc/"],
     "discovery": _NODE + ["rpc/", "client/"],
+    "member": _NODE + ["api/", "embed/", "rpc/", "console/", "discovery/"],
     "proxy": _NODE + ["rpc/", "client/", "discovery/"],
     ROOT: ["base/", "engine/", "server/durability.h", "rpc/client/options.h", "strata.h", "strata_version.h"],
 }
@@ -52,6 +53,7 @@ FOLDERS = {
     "bindings": ["bindings/c"],
     "console": ["console"],
     "discovery": ["discovery"],
+    "member": ["member"],
     "proxy": ["proxy/cluster", "proxy/watch", "proxy"],
     "cmd": ["cmd/text",
             "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/utl/reading", "cmd/utl",

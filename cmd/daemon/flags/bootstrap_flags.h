@@ -6,20 +6,11 @@
 
 #include "base/status.h"
 #include "cmd/line/flags.h"
-#include "discovery/discovery.h"
+#include "member/options.h"
 
 namespace strata::daemon {
 
-// How a new member finds its cluster, other than by --initial-cluster.
-struct BootstrapFlags {
-  std::string srv_domain = {};  // --discovery-srv; empty: not by DNS
-  std::string srv_name = {};
-  std::string dns_servers = {};  // empty: the system's
-  discovery::DiscoveryOptions discovery = {};
-
-  bool by_discovery() const { return !discovery.endpoints.empty(); }
-  bool any() const { return !srv_domain.empty() || by_discovery(); }
-};
+using BootstrapFlags = member::BootstrapOptions;
 
 void AddBootstrapFlags(BootstrapFlags* target, line::Flags* flags);
 

@@ -5,8 +5,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/memory.h"
-#include "base/posix/cpu_quota.h"
 #include "cmd/daemon/flags/complete.h"
 #include "cmd/daemon/flags/config_file.h"
 #include "cmd/daemon/flags/flag_groups.h"
@@ -97,19 +95,7 @@ Flags::Flags(StratadOptions* options) {
   *options = StratadOptions();
   options->listen_client_urls = {"http://localhost:2379"};
   options->listen_peer_urls = {"http://localhost:2380"};
-  options->grpc.threads = std::max(1, UsableCores() / 2);
-  const uint64_t memory = AvailableMemoryBytes();
-  options->grpc.memory_bytes = memory / 4;
-  if (server::NodeOptions& node = options->node; memory > 0) {  // 0: unknown
-    node.max_memtable_bytes = std::min(node.max_memtable_bytes, memory / 8);
-    // A start holds the log since the last snapshot in memory.
-    node.snapshot_bytes = std::min(node.snapshot_bytes, memory / 4);
-    node.max_log_bytes = std::min(node.max_log_bytes, memory / 8);
-  }
-  // At times there are two files, and the database wants memory too.
-  options->node.index_file.resident_bytes = memory / 4;
-  // A range that waits holds up the other calls of its poller.
-  options->node.index_file.rebuild_wait_bytes = 64 << 20;
+  member::FitToMachine(options);
   options->node.scrub.bytes_per_second = kScrubBytesPerSecond;
   options->node.advertise_client_urls = {"http://localhost:2379"};
   options->node.initial_advertise_peer_urls = {"http://localhost:2380"};

@@ -57,11 +57,7 @@ Status CheckTimeouts(const server::NodeOptions& node) {
 Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
   server::NodeOptions* const node = &options->node;
   RETURN_IF_ERROR(CheckTimeouts(*node));
-  // As in etcd, rounded to whole ticks and then to whole seconds.
-  const int64_t ticks = node->election_timeout / node->heartbeat_interval;
-  node->min_lease_ttl_seconds = std::chrono::ceil<std::chrono::seconds>(
-                                    3 * ticks / 2 * node->heartbeat_interval)
-                                    .count();
+  node->min_lease_ttl_seconds = member::MinLeaseTtlSeconds(*node);
   options->serve_peers = HasValue(flags, "listen-peer-urls") ||
                          !node->initial_cluster.empty() ||
                          options->bootstrap.any() || options->join_existing;

@@ -6,47 +6,8 @@
 
 #include "base/strings.h"
 #include "base/text.h"
-#include "rpc/x509/identity.h"
 
 namespace strata::daemon {
-namespace {
-
-bool IsUnix(std::string_view scheme) {
-  return scheme == "unix" || scheme == "unixs";
-}
-
-bool IsScheme(std::string_view scheme) {
-  return scheme == "http" || scheme == "https" || IsUnix(scheme);
-}
-
-// Validates a URL by etcd's rules and returns its normalized form.
-StatusOr<std::string> ParseUrl(std::string_view text) {
-  const size_t colon = text.find("://");
-  const std::string scheme = Lower(text.substr(0, colon));
-  if (colon == std::string_view::npos || !IsScheme(scheme)) {
-    return InvalidArgumentError(
-        "URL scheme must be http, https, unix, or unixs: " + std::string(text));
-  }
-  const std::string url = scheme + std::string(text.substr(colon));
-  if (IsUnix(scheme)) return url;
-  const std::string_view host = text.substr(colon + 3);
-  if (ToUtf8(host) != host) {
-    return InvalidArgumentError("URL is not valid UTF-8: " + ToUtf8(url));
-  }
-  if (host.find_first_of("/?#") != std::string_view::npos) {
-    return InvalidArgumentError("URL must not contain a path: " + url);
-  }
-  const size_t port = host.rfind(':');
-  const auto number = line::ParseUint(std::string(host.substr(port + 1)), 10);
-  if (port == std::string_view::npos || port == 0 || !number.ok() ||
-      *number > UINT16_MAX) {
-    return InvalidArgumentError(
-        "URL address does not have the form \"host:port\": " + url);
-  }
-  return url;
-}
-
-}  // namespace
 
 void AddList(const std::string& name, std::vector<std::string>* target,
              const std::string& help, line::Flags* flags) {
@@ -66,7 +27,7 @@ void AddUrls(const std::string& name, std::vector<std::string>* target,
 StatusOr<std::vector<std::string>> ParseUrls(std::string_view text) {
   std::vector<std::string> urls;
   for (const std::string& part : text::ParseList(text)) {
-    ASSIGN_OR_RETURN(std::string url, ParseUrl(part));
+    ASSIGN_OR_RETURN(std::string url, member::ParseUrl(part));
     urls.push_back(std::move(url));
   }
   std::ranges::sort(urls);
@@ -79,46 +40,10 @@ std::string TidyInitialCluster(std::string_view text) {
   for (std::string& pair : pairs) {
     const size_t equals = pair.find('=');
     if (equals == std::string::npos) continue;
-    const auto url = ParseUrl(Trimmed(pair.substr(equals + 1)));
+    const auto url = member::ParseUrl(Trimmed(pair.substr(equals + 1)));
     if (url.ok()) pair = Trimmed(pair.substr(0, equals)) + "=" + *url;
   }
   return JoinCommas(pairs);
-}
-
-std::string HostOf(const std::string& address) {
-  const std::string host = address.substr(0, address.rfind(':'));
-  const bool bracketed = host.starts_with('[') && host.ends_with(']');
-  return bracketed ? host.substr(1, host.size() - 2) : host;
-}
-
-StatusOr<ListenUrl> ParseListenUrl(const std::string& url) {
-  const size_t end = url.find("://");
-  const std::string scheme = url.substr(0, end);
-  const std::string rest = url.substr(end + 3);
-  const bool tls = scheme == "https" || scheme == "unixs";
-  if (IsUnix(scheme)) {
-    return ListenUrl{.url = url, .address = "unix:" + rest, .tls = tls};
-  }
-  const size_t colon = rest.rfind(':');
-  const std::string host = rest.substr(0, colon);
-  if (host != "localhost" &&
-      rpc::x509::CanonicalAddress(HostOf(rest)).empty()) {
-    return InvalidArgumentError("expected IP in URL for binding (" + url + ")");
-  }
-  return ListenUrl{.url = url,
-                   .address = (host == "localhost" ? "127.0.0.1" : host) +
-                              rest.substr(colon),
-                   .tls = tls};
-}
-
-StatusOr<std::vector<ListenUrl>> ParseListenUrls(
-    const std::vector<std::string>& urls) {
-  std::vector<ListenUrl> parsed;
-  for (const std::string& url : urls) {
-    ASSIGN_OR_RETURN(ListenUrl one, ParseListenUrl(url));
-    parsed.push_back(std::move(one));
-  }
-  return parsed;
 }
 
 StatusOr<server::AutoCompaction> ParseCompaction(

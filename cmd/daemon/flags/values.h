@@ -11,6 +11,7 @@
 #include "cmd/line/flags.h"
 #include "cmd/line/numbers.h"
 #include "cmd/text/strings.h"
+#include "member/urls.h"
 #include "server/state/auto_compactor.h"
 
 // The values that etcd's flags take, in Go's notation and with etcd's words for
@@ -77,19 +78,9 @@ StatusOr<std::vector<std::string>> ParseUrls(std::string_view text);
 // data ignores the flag.
 std::string TidyInitialCluster(std::string_view text);
 
-// "127.0.0.1" of "127.0.0.1:2379", "::1" of "[::1]:2379".
-std::string HostOf(const std::string& address);
-
-// A URL and the address to bind for it.
-struct ListenUrl {
-  std::string url;
-  std::string address;  // as rpc/net/listener.h takes it
-  bool tls = false;
-};
-// The host must be an IP address or localhost.
-StatusOr<ListenUrl> ParseListenUrl(const std::string& url);
-StatusOr<std::vector<ListenUrl>> ParseListenUrls(
-    const std::vector<std::string>& urls);
+using member::ListenUrl;
+using member::ParseListenUrl;
+using member::ParseListenUrls;
 
 // --auto-compaction-mode and -retention: a plain number is hours, or revisions.
 // Empty ones are the defaults. Warns of a duration that counts revisions.

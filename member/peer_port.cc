@@ -1,11 +1,10 @@
-#include "cmd/daemon/peer_port.h"
+#include "member/peer_port.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/env.h"
 #include "base/random.h"
-#include "cmd/daemon/flags/values.h"
 #include "rpc/members/join.h"
 #include "rpc/members/leader_client.h"
 #include "rpc/members/member_routes.h"
@@ -14,7 +13,7 @@
 #include "wal/reader.h"
 #include "wal/wal.h"
 
-namespace strata::daemon {
+namespace strata::member {
 namespace {
 
 // A member that reads nothing for this long is disconnected, and dials again.
@@ -26,17 +25,17 @@ constexpr Duration kBodyTimeout = std::chrono::seconds(60);
 // Whether the member has joined a cluster but received nothing yet, so that its
 // log has neither the peers' URLs nor the level. Read errors are left for the
 // node to report.
-bool KnowsNothing(const std::string& directory) {
-  const auto names = wal::ListSegments(Env::Posix(), directory);
+bool KnowsNothing(Env* env, const std::string& directory) {
+  const auto names = wal::ListSegments(env, directory);
   if (!names.ok() || names->size() != 1) return false;
   auto segments =
-      wal::OpenSegments(Env::Posix(), directory, *names, OpenMode::kReadOnly);
+      wal::OpenSegments(env, directory, *names, OpenMode::kReadOnly);
   if (!segments.ok()) return false;
   wal::WalReader reader(std::move(*segments));
   while (reader.Next()) {
     if (reader.record().type == wal::RecordType::kEntry) return false;
   }
-  const auto snapshots = Wal::ReadSnapshots(Env::Posix(), directory);
+  const auto snapshots = Wal::ReadSnapshots(env, directory);
   return snapshots.ok() && std::ranges::none_of(*snapshots, [](const auto& s) {
            return s.index > LogIndex();
          });
@@ -89,7 +88,7 @@ PeerPort::PeerPort(std::unique_ptr<rpc::TlsContext> tls,
 
 PeerPort::~PeerPort() { Shutdown(); }
 
-Status PeerPort::CheckFree(const StratadOptions& options) {
+Status PeerPort::CheckFree(const ServerOptions& options) {
   std::vector<std::string> addresses;
   for (const ListenUrl& url : options.peer_urls) {
     addresses.push_back(url.address);
@@ -100,9 +99,9 @@ Status PeerPort::CheckFree(const StratadOptions& options) {
 }
 
 StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
-    const StratadOptions& options, const discovery::Pause& pause,
+    const ServerOptions& options, const discovery::Pause& pause,
     CombiningLoop* node_loop, server::NodeOptions* node, Logger* logger) {
-  TlsFlags flags = options.peer_tls;
+  PortTls flags = options.peer_tls;
   const auto open_tls = [&] {
     return OpenTls(flags, options.tls, options.peer_urls,
                    JoinPath(options.node.data_dir, "fixtures/peer"),
@@ -111,8 +110,8 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
   // Load TLS first, so that a member with unusable files is never announced.
   ASSIGN_OR_RETURN(std::unique_ptr<rpc::TlsContext> tls, open_tls());
   const std::string log = server::DataPaths(*node).wal;
-  const bool is_new = !Env::Posix()->Exists(log) ||
-                      (options.join_existing && KnowsNothing(log));
+  const bool is_new = !options.env->Exists(log) ||
+                      (options.join_existing && KnowsNothing(options.env, log));
   if (is_new) {
     RETURN_IF_ERROR(FindCluster(options.bootstrap, pause, node, logger));
     flags.options.server_name =
@@ -190,4 +189,4 @@ void PeerPort::Shutdown() {
   server_ = nullptr;
 }
 
-}  // namespace strata::daemon
+}  // namespace strata::member

@@ -1,5 +1,5 @@
-#ifndef STRATA_CMD_DAEMON_READINESS_H_
-#define STRATA_CMD_DAEMON_READINESS_H_
+#ifndef STRATA_MEMBER_READINESS_H_
+#define STRATA_MEMBER_READINESS_H_
 
 #include <functional>
 #include <memory>
@@ -7,13 +7,16 @@
 #include <vector>
 
 #include "base/loop.h"
-#include "base/status.h"
 #include "server/node/node.h"
 
-namespace strata::daemon {
+namespace strata::member {
 
-// Waits until a member that listens can serve all calls: it knows a leader, and
-// the cluster knows where clients find it.
+// Whether a member that listens can serve all calls: it knows a leader, and the
+// cluster knows where clients find it.
+bool IsReady(const server::Node& node,
+             const std::vector<std::string>& client_urls);
+
+// Waits until IsReady.
 class Readiness {
  public:
   // `ready` is called once, on `loop`. `node`, `loop` and whatever `ready` uses
@@ -29,10 +32,6 @@ class Readiness {
   const std::shared_ptr<State> state_;
 };
 
-// Tells systemd that a unit of Type=notify has started. `socket` is the value
-// of NOTIFY_SOCKET; does nothing if it is empty.
-Status NotifyReady(const std::string& socket);
+}  // namespace strata::member
 
-}  // namespace strata::daemon
-
-#endif  // STRATA_CMD_DAEMON_READINESS_H_
+#endif  // STRATA_MEMBER_READINESS_H_

@@ -1,13 +1,13 @@
-#ifndef STRATA_CMD_DAEMON_PEER_PORT_H_
-#define STRATA_CMD_DAEMON_PEER_PORT_H_
+#ifndef STRATA_MEMBER_PEER_PORT_H_
+#define STRATA_MEMBER_PEER_PORT_H_
 
 #include <memory>
 #include <vector>
 
 #include "base/loop.h"
 #include "base/loop/combining_loop.h"
-#include "cmd/daemon/bootstrap.h"
-#include "cmd/daemon/flags/command_line.h"
+#include "member/bootstrap.h"
+#include "member/options.h"
 #include "rpc/front.h"
 #include "rpc/http/server.h"
 #include "rpc/net/io_thread.h"
@@ -15,7 +15,7 @@
 #include "rpc/peer/transport.h"
 #include "server/node/node.h"
 
-namespace strata::daemon {
+namespace strata::member {
 
 // Connects a member to its cluster: the transport to the other members and the
 // port that they dial. Created before the node, serves once the node is open,
@@ -24,12 +24,12 @@ class PeerPort {
  public:
   // Checks that the peer URLs can be bound, then releases them. Until the node
   // can respond, a refused connection tells peers more than a long wait.
-  static Status CheckFree(const StratadOptions& options);
+  static Status CheckFree(const ServerOptions& options);
   // A new member first finds its cluster, fetches the member list if it is
   // joining, and stores the results in `node`. Blocks; `pause` says when to
   // give up. `node_loop` must outlive the port.
   static StatusOr<std::unique_ptr<PeerPort>> Prepare(
-      const StratadOptions& options, const discovery::Pause& pause,
+      const ServerOptions& options, const discovery::Pause& pause,
       CombiningLoop* node_loop, server::NodeOptions* node, Logger* logger);
   ~PeerPort();
 
@@ -70,6 +70,6 @@ class PeerPort {
   std::unique_ptr<rpc::Front> front_;
 };
 
-}  // namespace strata::daemon
+}  // namespace strata::member
 
-#endif  // STRATA_CMD_DAEMON_PEER_PORT_H_
+#endif  // STRATA_MEMBER_PEER_PORT_H_

@@ -1,4 +1,4 @@
-#include "cmd/daemon/bootstrap.h"
+#include "member/bootstrap.h"
 
 #include <algorithm>
 #include <memory>
@@ -9,13 +9,13 @@
 #include "discovery/srv_cluster.h"
 #include "server/directory/identity.h"
 
-namespace strata::daemon {
+namespace strata::member {
 namespace {
 
 // Timeout of one query to one DNS server.
 constexpr Duration kDnsTimeout = std::chrono::seconds(2);
 
-Status FindByDns(const BootstrapFlags& flags, server::NodeOptions* options,
+Status FindByDns(const BootstrapOptions& flags, server::NodeOptions* options,
                  Logger* logger) {
   ASSIGN_OR_RETURN(const auto dns,
                    discovery::Dns::New(flags.dns_servers, kDnsTimeout));
@@ -65,18 +65,18 @@ Status FindByDiscovery(const discovery::DiscoveryOptions& discovery,
 
 }  // namespace
 
-Status FindCluster(const BootstrapFlags& flags, const discovery::Pause& pause,
+Status FindCluster(const BootstrapOptions& flags, const discovery::Pause& pause,
                    server::NodeOptions* options, Logger* logger) {
   if (!flags.srv_domain.empty()) return FindByDns(flags, options, logger);
   if (!flags.by_discovery()) return Status::Ok();
   return FindByDiscovery(flags.discovery, pause, options, logger);
 }
 
-std::string PeerServerName(const BootstrapFlags& flags,
+std::string PeerServerName(const BootstrapOptions& flags,
                            const std::string& initial_cluster,
                            const rpc::TlsOptions& tls) {
   const bool https = initial_cluster.find("https://") != std::string::npos;
   return https && tls.trusted_ca_file.empty() ? flags.srv_domain : "";
 }
 
-}  // namespace strata::daemon
+}  // namespace strata::member

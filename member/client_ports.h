@@ -1,5 +1,5 @@
-#ifndef STRATA_CMD_DAEMON_CLIENT_PORTS_H_
-#define STRATA_CMD_DAEMON_CLIENT_PORTS_H_
+#ifndef STRATA_MEMBER_CLIENT_PORTS_H_
+#define STRATA_MEMBER_CLIENT_PORTS_H_
 
 #include <memory>
 #include <string>
@@ -8,7 +8,7 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
-#include "cmd/daemon/flags/command_line.h"
+#include "member/options.h"
 #include "rpc/front.h"
 #include "rpc/gateway/leader_streams.h"
 #include "rpc/grpc/grpc_server.h"
@@ -26,7 +26,7 @@
 #include "rpc/services.h"
 #include "server/node/node.h"
 
-namespace strata::daemon {
+namespace strata::member {
 
 // Everything that clients connect to: the gRPC and HTTP servers, and the
 // listeners in front of them.
@@ -47,11 +47,11 @@ class ClientPorts {
   };
 
   // Binds the ports. Clients that connect wait until Open serves them.
-  static StatusOr<rpc::Listeners> Listen(const StratadOptions& options,
+  static StatusOr<rpc::Listeners> Listen(const ServerOptions& options,
                                          Logger* logger);
   // Starts serving. `listeners` must come from Listen with the same options.
   static StatusOr<std::unique_ptr<ClientPorts>> Open(
-      const StratadOptions& options, const Parts& parts,
+      const ServerOptions& options, const Parts& parts,
       rpc::Listeners listeners);
   ~ClientPorts();  // REQUIRES: Shutdown has returned
 
@@ -59,11 +59,11 @@ class ClientPorts {
   void Shutdown(Duration grace);
 
  private:
-  ClientPorts(const StratadOptions& options, const Parts& parts);
+  ClientPorts(const ServerOptions& options, const Parts& parts);
 
-  Status Start(const StratadOptions& options, rpc::Listeners listeners);
-  std::vector<rpc::FrontAddress> Addresses(const StratadOptions& options) const;
-  void LogServing(const StratadOptions& options) const;
+  Status Start(const ServerOptions& options, rpc::Listeners listeners);
+  std::vector<rpc::FrontAddress> Addresses(const ServerOptions& options) const;
+  void LogServing(const ServerOptions& options) const;
 
   std::string MetricsPage() const;
 
@@ -82,6 +82,6 @@ class ClientPorts {
   std::unique_ptr<rpc::LeaderMonitor> monitor_;
 };
 
-}  // namespace strata::daemon
+}  // namespace strata::member
 
-#endif  // STRATA_CMD_DAEMON_CLIENT_PORTS_H_
+#endif  // STRATA_MEMBER_CLIENT_PORTS_H_

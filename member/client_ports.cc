@@ -1,4 +1,4 @@
-#include "cmd/daemon/client_ports.h"
+#include "member/client_ports.h"
 
 #include <sys/resource.h>
 
@@ -10,14 +10,13 @@
 
 #include "base/env.h"
 #include "base/limits.h"
-#include "cmd/daemon/flags/feature_gates.h"
 #include "console/console.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/http/access.h"
 #include "rpc/monitor/metrics.h"
 #include "server/errors.h"
 
-namespace strata::daemon {
+namespace strata::member {
 namespace {
 
 uint64_t FileLimit() {
@@ -28,7 +27,7 @@ uint64_t FileLimit() {
 
 // The plain HTTP routes, plus the gateway and the console if enabled.
 std::vector<rpc::HttpRoute> ClientRoutes(
-    const StratadOptions& options, const rpc::GatewayOptions& gateway,
+    const ServerOptions& options, const rpc::GatewayOptions& gateway,
     const console::ConsoleOptions& console,
     const std::vector<rpc::UnaryMethod>& methods,
     const std::vector<rpc::StreamMethod>& streams, rpc::PlainHttp* plain) {
@@ -50,7 +49,7 @@ void LogUrl(const ListenUrl& url, std::string_view what, Logger* logger) {
                {{"traffic", what}, {"address", url.address}});
 }
 
-rpc::ListenOptions ListenOptionsOf(const StratadOptions& options,
+rpc::ListenOptions ListenOptionsOf(const ServerOptions& options,
                                    Logger* logger) {
   return {
       .env = Env::Posix(), .logger = logger, .reuse_port = options.reuse_port};
@@ -58,10 +57,10 @@ rpc::ListenOptions ListenOptionsOf(const StratadOptions& options,
 
 }  // namespace
 
-ClientPorts::ClientPorts(const StratadOptions& options, const Parts& parts)
+ClientPorts::ClientPorts(const ServerOptions& options, const Parts& parts)
     : parts_(parts),
       features_(parts.node->level() >= Level::V3_6()
-                    ? FeatureGatesOf(options)
+                    ? options.features
                     : std::vector<rpc::FeatureGate>()),
       handling_times_(options.handling_times),
       calls_(options.warning_unary_duration, parts.timer, parts.logger,
@@ -75,7 +74,7 @@ ClientPorts::ClientPorts(const StratadOptions& options, const Parts& parts)
 
 ClientPorts::~ClientPorts() = default;
 
-StatusOr<rpc::Listeners> ClientPorts::Listen(const StratadOptions& options,
+StatusOr<rpc::Listeners> ClientPorts::Listen(const ServerOptions& options,
                                              Logger* logger) {
   std::vector<std::string> addresses;
   std::set<std::string> seen;
@@ -89,7 +88,7 @@ StatusOr<rpc::Listeners> ClientPorts::Listen(const StratadOptions& options,
 }
 
 StatusOr<std::unique_ptr<ClientPorts>> ClientPorts::Open(
-    const StratadOptions& options, const Parts& parts,
+    const ServerOptions& options, const Parts& parts,
     rpc::Listeners listeners) {
   std::unique_ptr<ClientPorts> ports(new ClientPorts(options, parts));
   const Status started = ports->Start(options, std::move(listeners));
@@ -100,7 +99,7 @@ StatusOr<std::unique_ptr<ClientPorts>> ClientPorts::Open(
   return ports;
 }
 
-Status ClientPorts::Start(const StratadOptions& options,
+Status ClientPorts::Start(const ServerOptions& options,
                           rpc::Listeners listeners) {
   server::Node* const node = parts_.node;
   const std::vector<rpc::UnaryMethod> methods =
@@ -167,7 +166,7 @@ Status ClientPorts::Start(const StratadOptions& options,
   return Status::Ok();
 }
 
-void ClientPorts::LogServing(const StratadOptions& options) const {
+void ClientPorts::LogServing(const ServerOptions& options) const {
   const bool split = !options.client_http_urls.empty();
   for (const ListenUrl& url : options.client_urls) {
     LogUrl(url, split ? "grpc" : "grpc+http", parts_.logger);
@@ -181,7 +180,7 @@ void ClientPorts::LogServing(const StratadOptions& options) const {
 }
 
 std::vector<rpc::FrontAddress> ClientPorts::Addresses(
-    const StratadOptions& options) const {
+    const ServerOptions& options) const {
   std::vector<rpc::FrontAddress> addresses;
   const auto add = [&](const ListenUrl& url, rpc::GrpcServer* grpc,
                        rpc::HttpServer* http) {
@@ -230,4 +229,4 @@ void ClientPorts::Shutdown(Duration grace) {
   if (metrics_ != nullptr) metrics_->Shutdown(grace);
 }
 
-}  // namespace strata::daemon
+}  // namespace strata::member

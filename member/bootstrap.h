@@ -1,30 +1,30 @@
-#ifndef STRATA_CMD_DAEMON_BOOTSTRAP_H_
-#define STRATA_CMD_DAEMON_BOOTSTRAP_H_
+#ifndef STRATA_MEMBER_BOOTSTRAP_H_
+#define STRATA_MEMBER_BOOTSTRAP_H_
 
 #include <string>
 
 #include "base/logger.h"
 #include "base/status.h"
-#include "cmd/daemon/flags/bootstrap_flags.h"
+#include "member/options.h"
 #include "rpc/net/tls.h"
 #include "server/node/node.h"
 
-namespace strata::daemon {
+namespace strata::member {
 
 // Finds a new member's cluster as the flags direct, and stores the initial
 // cluster (with discovery, its token too) in `options`. Blocks until the other
 // members have registered; `pause` says when to give up.
-Status FindCluster(const BootstrapFlags& flags, const discovery::Pause& pause,
+Status FindCluster(const BootstrapOptions& flags, const discovery::Pause& pause,
                    server::NodeOptions* options, Logger* logger);
 
 // The name that other members' certificates must match. As in etcd, it is the
 // --discovery-srv domain while that cluster bootstraps, if the cluster uses
 // https and --peer-trusted-ca-file is not set. If empty, certificates must
 // match the hosts of the members' URLs, as after a restart.
-std::string PeerServerName(const BootstrapFlags& flags,
+std::string PeerServerName(const BootstrapOptions& flags,
                            const std::string& initial_cluster,
                            const rpc::TlsOptions& tls);
 
-}  // namespace strata::daemon
+}  // namespace strata::member
 
-#endif  // STRATA_CMD_DAEMON_BOOTSTRAP_H_
+#endif  // STRATA_MEMBER_BOOTSTRAP_H_

@@ -1,0 +1,76 @@
+#ifndef STRATA_MEMBER_OPTIONS_H_
+#define STRATA_MEMBER_OPTIONS_H_
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/env.h"
+#include "discovery/discovery.h"
+#include "member/tls.h"
+#include "member/urls.h"
+#include "rpc/grpc/grpc_server.h"
+#include "rpc/http/access.h"
+#include "rpc/monitor/metrics.h"
+#include "rpc/services.h"
+#include "server/options.h"
+
+namespace strata::member {
+
+struct HttpOptions {
+  bool gateway = true;  // the JSON API and the console
+  bool console_writes = false;
+  rpc::HttpAccess access = {};
+};
+
+// How a new member finds its cluster, other than by a list of members.
+struct BootstrapOptions {
+  std::string srv_domain = {};  // --discovery-srv; empty: not by DNS
+  std::string srv_name = {};
+  std::string dns_servers = {};  // empty: the system's
+  discovery::DiscoveryOptions discovery = {};
+
+  bool by_discovery() const { return !discovery.endpoints.empty(); }
+  bool any() const { return !srv_domain.empty() || by_discovery(); }
+};
+
+// The configuration of a Server, from stratad's flags or from MemberOptions.
+struct ServerOptions {
+  server::NodeOptions node;
+  Env* env = Env::Posix();  // of the data directory
+  rpc::KvOptions kv;
+  rpc::GrpcServerOptions grpc;
+  HttpOptions http;
+  std::vector<std::string> command_line = {};   // verbatim, for /debug/vars
+  std::vector<rpc::FeatureGate> features = {};  // for /metrics
+  Duration warning_unary_duration = std::chrono::milliseconds(300);
+  std::vector<ListenUrl> client_urls = {};
+  // If set, client_urls serve only gRPC.
+  std::vector<ListenUrl> client_http_urls = {};
+  std::vector<ListenUrl> metrics_urls = {};
+  bool handling_times = false;  // in /metrics: --metrics=extensive
+  PortTls client_tls = {};
+  SharedTls tls = {};
+  // Compare hashes with the other members before serving.
+  bool initial_corrupt_check = false;
+  bool serve_peers = false;  // listen for other members, at peer_urls
+  std::vector<ListenUrl> peer_urls = {};
+  PortTls peer_tls = {};
+  bool reuse_port = false;  // --socket-reuse-port
+  // Shrink the file at startup if that frees this many megabytes; 0: never.
+  uint64_t defrag_at_start_megabytes = 0;
+  bool join_existing = false;  // --initial-cluster-state=existing
+  BootstrapOptions bootstrap = {};
+};
+
+// Sets the thread counts and memory limits for this machine or container.
+void FitToMachine(ServerOptions* options);
+
+// One and a half election timeouts. As in etcd, rounded to whole ticks and then
+// to whole seconds.
+int64_t MinLeaseTtlSeconds(const server::NodeOptions& node);
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_OPTIONS_H_

@@ -1,0 +1,266 @@
+#include "member/server.h"
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/env.h"
+#include "base/posix/cpu_quota.h"
+#include "member/client_ports.h"
+#include "member/peer_port.h"
+#include "member/readiness.h"
+#include "rpc/monitor/certificate_monitor.h"
+#include "rpc/net/tls.h"
+#include "rpc/services.h"
+
+namespace strata::member {
+namespace {
+
+// Calls that have not ended this long after Stop are cut off.
+constexpr Duration kGrace = std::chrono::seconds(10);
+
+// Runs before the data directory is opened, so a bad TLS file changes nothing.
+StatusOr<std::unique_ptr<rpc::TlsContext>> OpenClientTls(
+    const ServerOptions& options, int64_t wall_now, Logger* logger) {
+  std::vector<ListenUrl> urls = options.client_urls;
+  urls.insert(urls.end(), options.client_http_urls.begin(),
+              options.client_http_urls.end());
+  urls.insert(urls.end(), options.metrics_urls.begin(),
+              options.metrics_urls.end());
+  return OpenTls(options.client_tls, options.tls, urls,
+                 JoinPath(options.node.data_dir, "fixtures/client"),
+                 Env::Posix(), wall_now, logger);
+}
+
+// Implements --bootstrap-defrag-threshold-megabytes, in the background.
+void ShrinkAtStart(const ServerOptions& options, server::Node* node,
+                   Logger* logger) {
+  const engine::BackendSizes sizes = node->store()->Sizes();
+  const uint64_t least = options.defrag_at_start_megabytes << 20;
+  if (least == 0) return;
+  const bool skip = sizes.file_bytes < sizes.in_use_bytes + least;
+  logger->Info(skip ? "Skipping defragmentation" : "defragmenting",
+               {{"current-db-size-bytes", sizes.file_bytes},
+                {"current-db-size-in-use-bytes", sizes.in_use_bytes}});
+  if (skip) return;
+  node->store()->Shrink(nullptr, [logger](const auto& progress) {
+    if (progress.ok()) return;
+    logger->Warn("failed to defragment", {{"error", progress.status()}});
+  });
+}
+
+std::unique_ptr<Loop> NewCompactor(BackendKind backend) {
+  return backend == BackendKind::kLevelDb ? NewThreadedLoop("compactor")
+                                          : nullptr;
+}
+
+// Password hashing is slow by design, so it may use every idle core.
+std::vector<std::unique_ptr<Loop>> AddLoginThreads(server::NodeWorld* world) {
+  std::vector<std::unique_ptr<Loop>> threads(
+      static_cast<size_t>(UsableCores()));
+  for (std::unique_ptr<Loop>& thread : threads) {
+    thread = NewThreadedLoop("login", ThreadPriority::kLow);
+    world->logins.push_back(thread.get());
+  }
+  return threads;
+}
+
+// Long reads get half of the cores that the process may use, so that they
+// cannot exhaust its CPU quota. `loops` has one worker already.
+std::vector<std::unique_ptr<Loop>> AddWorkerThreads(rpc::ServiceLoops* loops) {
+  std::vector<std::unique_ptr<Loop>> threads;
+  for (int more = UsableCores() / 2 - 1; more > 0; --more) {
+    threads.push_back(NewThreadedLoop("worker", ThreadPriority::kLow));
+    loops->more_workers.push_back(threads.back().get());
+  }
+  return threads;
+}
+
+class RunningServer final : public Server {
+ public:
+  RunningServer(ServerOptions options, ServerHooks hooks)
+      : options_(std::move(options)), hooks_(std::move(hooks)) {}
+  ~RunningServer() override { Stop().IgnoreError(); }
+
+  Status Open();
+  Status Stop() override;
+
+ private:
+  Status OpenDirectory(const server::NodeOptions& node);
+  Status ServePeers();
+  Status ServeClients(rpc::Listeners listeners);
+  void ReportReady() const;
+  void StopClients();
+
+  const ServerOptions options_;
+  const ServerHooks hooks_;
+  Logger* const logger_ = hooks_.logger;
+
+  // In the order of their creation; each may use those before it.
+  CombiningLoop loop_{"node"};
+  CombiningLoop watch_feeder_{"watch-feeder"};
+  std::unique_ptr<rpc::TlsContext> tls_;
+  std::unique_ptr<PeerPort> peers_;  // null: single-node
+  std::unique_ptr<Loop> flusher_;
+  std::unique_ptr<Loop> background_;
+  // Long reads and hashes delay neither each other nor short calls.
+  std::unique_ptr<Loop> worker_;
+  std::unique_ptr<Loop> hasher_;
+  std::unique_ptr<Loop> compactor_;
+  std::vector<std::unique_ptr<Loop>> logins_;
+  std::unique_ptr<server::Node> node_;  // null: not open, or stopped
+  std::unique_ptr<Loop> copier_;
+  std::unique_ptr<Loop> claims_;
+  std::vector<std::unique_ptr<Loop>> more_workers_;
+  std::optional<rpc::Services> services_;
+  std::optional<rpc::CertificateMonitor> certificates_;
+  std::unique_ptr<ClientPorts> ports_;
+  std::optional<Readiness> readiness_;
+};
+
+Status RunningServer::Open() {
+  // Bind the ports first, so that a failure here leaves nothing behind.
+  ASSIGN_OR_RETURN(rpc::Listeners listeners,
+                   ClientPorts::Listen(options_, logger_));
+  if (options_.serve_peers) RETURN_IF_ERROR(PeerPort::CheckFree(options_));
+  ASSIGN_OR_RETURN(tls_, OpenClientTls(options_, loop_.WallNow(), logger_));
+  server::NodeOptions node = options_.node;
+  if (options_.serve_peers) {
+    ASSIGN_OR_RETURN(peers_, PeerPort::Prepare(options_, hooks_.pause, &loop_,
+                                               &node, logger_));
+  }
+  RETURN_IF_ERROR(OpenDirectory(node));
+  if (hooks_.on_open != nullptr) {
+    RETURN_IF_ERROR(hooks_.on_open({.node = node_.get(),
+                                    .loop = &loop_,
+                                    .flusher = flusher_.get(),
+                                    .watch_feeder = &watch_feeder_}));
+  }
+  ShrinkAtStart(options_, node_.get(), logger_);
+  copier_ = NewThreadedLoop("copier", ThreadPriority::kLow);
+  claims_ = NewThreadedLoop("claims");
+  RETURN_IF_ERROR(ServePeers());
+  RETURN_IF_ERROR(ServeClients(std::move(listeners)));
+  readiness_.emplace(node_.get(), options_.node.advertise_client_urls,
+                     claims_.get(), [this] { ReportReady(); });
+  return Status::Ok();
+}
+
+Status RunningServer::OpenDirectory(const server::NodeOptions& node) {
+  flusher_ = NewThreadedLoop("flusher");
+  background_ = NewThreadedLoop("background");
+  worker_ = NewThreadedLoop("worker", ThreadPriority::kLow);
+  hasher_ = NewThreadedLoop("hasher", ThreadPriority::kLow);
+  compactor_ = NewCompactor(node.backend);
+  server::NodeWorld world = {.env = options_.env,
+                             .loop = &loop_,
+                             .flusher = flusher_.get(),
+                             .background = background_.get(),
+                             .compactor = compactor_.get(),
+                             .helper = hasher_.get(),
+                             .watch_feeder = &watch_feeder_,
+                             .logger = logger_,
+                             .after_flush = hooks_.after_flush,
+                             .on_fatal = hooks_.on_fatal};
+  logins_ = AddLoginThreads(&world);
+  if (peers_ != nullptr) peers_->AddTo(&world);
+  ASSIGN_OR_RETURN(node_, server::Node::Open(node, world));
+  return Status::Ok();
+}
+
+Status RunningServer::ServePeers() {
+  if (peers_ == nullptr) return Status::Ok();
+  if (options_.initial_corrupt_check) {
+    RETURN_IF_ERROR(peers_->CheckHashes(node_.get()));
+  }
+  return peers_->Serve(options_.peer_urls, node_.get(), hasher_.get());
+}
+
+Status RunningServer::ServeClients(rpc::Listeners listeners) {
+  PeerPort* const peers = peers_.get();
+  certificates_.emplace(
+      worker_.get(),
+      std::vector<rpc::TlsContext*>{tls_.get(),
+                                    peers == nullptr ? nullptr : peers->tls()},
+      logger_);
+  if (options_.client_urls.empty() && options_.client_http_urls.empty() &&
+      options_.metrics_urls.empty()) {
+    return Status::Ok();
+  }
+  rpc::ServiceLoops loops = {.worker = worker_.get(),
+                             .hasher = hasher_.get(),
+                             .copier = copier_.get(),
+                             .claims = claims_.get()};
+  more_workers_ = AddWorkerThreads(&loops);
+  services_.emplace(node_.get(), loops, options_.kv,
+                    rpc::WatchServiceOptions{
+                        .max_request_bytes = options_.grpc.max_request_bytes},
+                    logger_);
+  ClientPorts::Parts parts = {
+      .node = node_.get(),
+      .loops = {.node = &loop_,
+                .log = peers == nullptr ? nullptr : peers->log(),
+                .feeder = &watch_feeder_},
+      .services = &*services_,
+      .timer = claims_.get(),
+      .worker = worker_.get(),
+      .tls = tls_.get(),
+      .certificates = &*certificates_,
+      .logger = logger_};
+  if (peers != nullptr) parts.peers = [peers] { return peers->Stats(); };
+  ASSIGN_OR_RETURN(ports_,
+                   ClientPorts::Open(options_, parts, std::move(listeners)));
+  return Status::Ok();
+}
+
+void RunningServer::ReportReady() const {
+  logger_->Info("published local member to cluster through raft",
+                {{"local-member-id", HexId(node_->member_id().value())},
+                 {"cluster-id", HexId(node_->cluster_id().value())}});
+  logger_->Info("ready to serve client requests");
+  if (hooks_.on_ready != nullptr) hooks_.on_ready();
+}
+
+void RunningServer::StopClients() {
+  readiness_.reset();
+  if (ports_ != nullptr) {
+    logger_->Info("stopping; waiting for requests in flight");
+    ports_->Shutdown(kGrace);
+  }
+  ports_.reset();
+  certificates_.reset();
+  services_.reset();
+  more_workers_.clear();
+}
+
+Status RunningServer::Stop() {
+  if (node_ == nullptr) return Status::Ok();
+  StopClients();
+  if (hooks_.on_close != nullptr) hooks_.on_close();
+  Status stopped = node_->Stop();
+  if (peers_ != nullptr) peers_->Shutdown();
+  // Tasks left on these loops call the stopped node, which rejects them.
+  logins_.clear();
+  claims_.reset();
+  copier_.reset();
+  worker_.reset();
+  hasher_.reset();
+  logger_->Info("stopped", {{"data-dir", options_.node.data_dir}});
+  node_.reset();
+  return stopped;
+}
+
+}  // namespace
+
+StatusOr<std::unique_ptr<Server>> Server::Start(ServerOptions options,
+                                                ServerHooks hooks) {
+  auto server =
+      std::make_unique<RunningServer>(std::move(options), std::move(hooks));
+  RETURN_IF_ERROR(server->Open());
+  return server;
+}
+
+}  // namespace strata::member

@@ -1,0 +1,60 @@
+#ifndef STRATA_MEMBER_SERVER_H_
+#define STRATA_MEMBER_SERVER_H_
+
+#include <functional>
+#include <memory>
+
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/loop/combining_loop.h"
+#include "base/status.h"
+#include "member/options.h"
+#include "server/node/node.h"
+
+namespace strata::member {
+
+// An open node, and the loops that it runs on.
+struct OpenNode {
+  server::Node* node = nullptr;
+  CombiningLoop* loop = nullptr;
+  Loop* flusher = nullptr;
+  Loop* watch_feeder = nullptr;
+};
+
+// How a Server reports to its owner. The first three are required.
+struct ServerHooks {
+  Logger* logger = Logger::Null();
+  // Sleeps while Start waits for other members; returns true to give up.
+  std::function<bool(Duration)> pause = nullptr;
+  // The node cannot continue. Called on any thread, perhaps more than once. It
+  // must not block or call Stop.
+  std::function<void(const Status&)> on_fatal = nullptr;
+  // Called by Start before any port is served. An error fails the start.
+  std::function<Status(const OpenNode&)> on_open = nullptr;
+  // Called after each on_open, before the node is stopped. The node must not be
+  // used once it returns.
+  std::function<void()> on_close = nullptr;
+  // Called once, on any thread, when the member can serve all calls.
+  std::function<void()> on_ready = nullptr;
+  std::function<void(const Status&)> after_flush = nullptr;  // see NodeWorld
+};
+
+// One running member: its node, threads, peer port and client ports. Both
+// stratad and strata::Member run it. It has no global state, so a process may
+// run several, or start another on the directory and ports of a stopped one.
+// Used by one thread at a time.
+class Server {
+ public:
+  // Opens the directory, and returns once all ports listen.
+  static StatusOr<std::unique_ptr<Server>> Start(ServerOptions options,
+                                                 ServerHooks hooks);
+  virtual ~Server() = default;  // stops
+
+  // Lets requests in flight finish, and releases the ports and the directory.
+  // Later calls do nothing. Must not be called from a hook.
+  virtual Status Stop() = 0;
+};
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_SERVER_H_
