@@ -44,6 +44,11 @@ Status DamageAlarms::HaltedError(Code code) const {
                 "this member's database is damaged: " + damage_.message());
 }
 
+Status DamageAlarms::damage() const {
+  const MutexLock lock(&mutex_);
+  return damage_;
+}
+
 bool DamageAlarms::IsDamaged(MemberId member) const {
   const MutexLock lock(&mutex_);
   if (member == self_) return !damage_.ok();

@@ -42,6 +42,8 @@ class DamageAlarms {
   bool halted() const { return halted_.load(std::memory_order_acquire); }
   // The error for requests that a halted member cannot serve.
   Status HaltedError(Code code) const;
+  // The damage that this member has reported, or OK.
+  Status damage() const;
   bool IsDamaged(MemberId member) const;
   // Adds the alarm of this member, or those of all members, unless present.
   void AddOwn(std::vector<AlarmRecord>* alarms) const;

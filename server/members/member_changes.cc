@@ -50,6 +50,21 @@ void MemberChanges::AddMember(const std::vector<std::string>& peer_urls,
   });
 }
 
+void MemberChanges::AddLearner(const snapshot::MemberRecord& learner,
+                               MembersReply reply) {
+  Status status = member_->CheckTransport();
+  if (status.ok() && !AreUrls(learner.peer_urls)) {
+    status = errors::BadMemberUrls();
+  }
+  raft::ConfChange change{
+      .type = raft::ConfChangeType::kAddLearnerNode,
+      .node = learner.id,
+      .context = EncodeNewMember(learner, /*among_ours=*/false)};
+  if (status.ok()) status = member_->cluster.Check(change);
+  if (!status.ok()) return reply(status);
+  Propose(std::move(change), std::move(reply));
+}
+
 // An id is made of the URLs and the time in seconds. A member that is removed
 // and added again within a second must not get its old id, which is removed for
 // good: it gets that of a later second.

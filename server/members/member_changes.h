@@ -29,6 +29,7 @@ class MemberChanges {
 
   void AddMember(const std::vector<std::string>& peer_urls, bool is_learner,
                  AddReply reply);
+  void AddLearner(const snapshot::MemberRecord& learner, MembersReply reply);
   void RemoveMember(MemberId id, MembersReply reply);
   void UpdateMember(MemberId id, const std::vector<std::string>& peer_urls,
                     MembersReply reply);

@@ -105,6 +105,9 @@ class Node {
   virtual void AddMember(
       const std::vector<std::string>& peer_urls, bool is_learner,
       std::function<void(StatusOr<snapshot::MemberRecord>)> reply) = 0;
+  // Adds `learner` under its own id, which no member may have had before.
+  virtual void AddLearner(const snapshot::MemberRecord& learner,
+                          MembersReply reply) = 0;
   virtual void RemoveMember(MemberId id, MembersReply reply) = 0;
   virtual void UpdateMember(MemberId id,
                             const std::vector<std::string>& peer_urls,
@@ -136,6 +139,9 @@ class Node {
   virtual Downgrade downgrade() const = 0;
 
   virtual std::vector<AlarmRecord> alarms() const = 0;  // any thread
+
+  // The damage that this member has found in its database, or OK. Any thread.
+  virtual Status CheckDamage() const = 0;
 
   // The error that puts get because of a full disk, here or on so many members
   // that the others are no quorum; OK if there is none. Any thread.

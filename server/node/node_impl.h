@@ -93,6 +93,10 @@ class NodeImpl final : public Node {
       std::function<void(StatusOr<snapshot::MemberRecord>)> reply) override {
     changes_.AddMember(peer_urls, is_learner, std::move(reply));
   }
+  void AddLearner(const snapshot::MemberRecord& learner,
+                  MembersReply reply) override {
+    changes_.AddLearner(learner, std::move(reply));
+  }
   void RemoveMember(MemberId id, MembersReply reply) override {
     changes_.RemoveMember(id, std::move(reply));
   }
@@ -122,6 +126,7 @@ class NodeImpl final : public Node {
   }
   Downgrade downgrade() const override { return member_->cluster.downgrade(); }
   std::vector<AlarmRecord> alarms() const override;
+  Status CheckDamage() const override { return member_->damage.damage(); }
   Status CheckDiskSpace() const override {
     return member_->space->gate()->Check();
   }
