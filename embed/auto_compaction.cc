@@ -107,6 +107,8 @@ Revision AutoCompaction::OldestToKeep() {
 }
 
 void AutoCompaction::CompactIfDue() {
+  // In a replicated store, the leader compacts for all.
+  if (deps_.node->replication().leader != deps_.node->member_id()) return;
   const engine::Store* const store = deps_.node->store();
   const Revision keep = OldestToKeep();
   const Revision oldest = std::max(store->compact_revision(), Revision(1));

@@ -11,11 +11,11 @@
 
 #include "api/changes.h"
 #include "api/key_bounds.h"
-#include "embed/local_db.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/pinned_reader.h"
+#include "server/errors.h"
 #include "strata/sources.h"
 
 namespace strata::embed {
@@ -138,36 +138,6 @@ StatusOr<std::vector<WatchedChange>> ReadHistory(
     if (is_last) break;
   }
   return history;
-}
-
-StatusOr<std::vector<WatchedChange>> LocalDb::History(
-    std::string_view key, const HistoryOptions& options) {
-  if (key.empty()) return errors::EmptyKey();
-  const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
-  return api::RetryIfOvertaken(
-      [&] { return ReadHistory(*node_->store(), key, options); });
-}
-
-ChangeIterator LocalDb::Changes(const ChangesOptions& options) {
-  const Call call(calls_.get());
-  if (call.refused()) return ChangeIterator(errors::Stopped());
-  const engine::Store* const store = node_->store();
-  const auto span = ReadableSpan(*store, options);
-  if (!span.ok()) return ChangeIterator(span.status());
-  return {NewStoredChanges(calls_, store, *span, options), span->until};
-}
-
-StatusOr<Revision> LocalDb::CurrentRevision() const {
-  const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
-  return node_->store()->revision();
-}
-
-StatusOr<DbStats> LocalDb::GetStats() const {
-  const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
-  return StatsOf(*node_->store());
 }
 
 DbStats StatsOf(const engine::Store& store) {

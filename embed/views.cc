@@ -1,14 +1,52 @@
 #include "embed/views.h"
 
 #include <memory>
+#include <string_view>
 #include <utility>
 
-#include "embed/local_db.h"
 #include "embed/own_result.h"
 #include "engine/errors.h"
+#include "engine/keyspace/range_cursor.h"
 #include "server/errors.h"
 
 namespace strata::embed {
+namespace {
+
+// Reads an iterator's pages from the engine. Between pages it holds no call, so
+// Close does not wait for an iterator.
+class CursorPageReader : public PageReader {
+ public:
+  CursorPageReader(CallGate* calls, const engine::PinnedReader* reader,
+                   Revision revision, bool keys_only)
+      : calls_(calls), reader_(reader), cursor_(revision, keys_only) {}
+
+  Status Read(const Request& request, Page* page) override {
+    constexpr std::string_view kNoEnd("\0", 1);
+    const CallGate::Call call(calls_);
+    if (call.refused()) return errors::Stopped();
+    if (!request.continues) cursor_.Restart();
+    const KeyRange range = {request.begin,
+                            request.end.empty() ? kNoEnd : request.end};
+    const auto source = [this](const RangeRequest& keys) {
+      return reader_->Range(keys);
+    };
+    ASSIGN_OR_RETURN(page->more,
+                     cursor_.Read(source, range, request.reverse, &page->kvs));
+    return Status::Ok();
+  }
+
+ private:
+  CallGate* const calls_;
+  const engine::PinnedReader* const reader_;  // valid only inside a Call
+  engine::RangeCursor cursor_;
+};
+
+}  // namespace
+
+std::unique_ptr<PageReader> LocalView::NewPageReader(bool keys_only) const {
+  return std::make_unique<CursorPageReader>(calls_.get(), reader_, revision_,
+                                            keys_only);
+}
 
 const engine::PinnedReader* ViewPins::Add(
     std::shared_ptr<engine::PinnedReader> reader) {
@@ -46,17 +84,6 @@ StatusOr<RangeResult> LocalView::Range(const RangeRequest& request) const {
   StatusOr<RangeResult> result = reader_->Range(request);
   if (result.ok()) OwnBytes(&*result);
   return result;
-}
-
-StatusOr<ReadView> LocalDb::NewView(Revision revision) const {
-  const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
-  std::shared_ptr<engine::PinnedReader> reader = node_->store()->Pin();
-  if (revision <= Revision()) revision = reader->revision();
-  if (revision > reader->revision()) return errors::FutureRevision();
-  if (revision < reader->compacted()) return errors::Compacted();
-  return ReadView(
-      std::make_shared<LocalView>(calls_, pins_, std::move(reader), revision));
 }
 
 }  // namespace strata::embed

@@ -60,7 +60,8 @@ Status WriteGate::Wait() {
           MutexLock flushed(&mutex_);
           asked_ = false;
         }
-        Tried(status);
+        // Unavailable: a snapshot has replaced the store, and its memtable.
+        Tried(status.code() == Code::kUnavailable ? Status::Ok() : status);
       });
     }
     changed_.Wait(&mutex_);

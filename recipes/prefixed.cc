@@ -71,6 +71,10 @@ class PrefixedDb : public Db, public AtOnce {
     ASSIGN_OR_RETURN(ReadView view, db_->NewView(revision));
     return PrefixedView(std::move(view), prefix_);
   }
+  StatusOr<ReadView> NewLocalView() const override {
+    ASSIGN_OR_RETURN(ReadView view, db_->NewLocalView());
+    return PrefixedView(std::move(view), prefix_);
+  }
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override {
     ASSIGN_OR_RETURN(std::vector<WatchedChange> history,

@@ -46,7 +46,7 @@ FOLDERS = {
                "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/members", "server/node"],
-    "embed": ["embed"],
+    "embed": ["embed", "embed/db"],
     "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
             "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc", "rpc/client"],
     "client": ["client", "client/store", "client/library"],

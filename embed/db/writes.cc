@@ -2,12 +2,13 @@
 #include <chrono>
 #include <cstdint>
 #include <future>
+#include <memory>
 #include <optional>
 #include <variant>
 
 #include "api/batch_txn.h"
 #include "api/txn_shape.h"
-#include "embed/local_db.h"
+#include "embed/db/node_db.h"
 #include "embed/write_limits.h"
 #include "engine/errors.h"
 #include "server/node/quota_room.h"
@@ -24,6 +25,8 @@ namespace {
 // How long a write that exceeds the quota waits for a compaction in progress.
 constexpr Duration kCompactionWait = std::chrono::seconds(5);
 
+constexpr int kAuthAttempts = 10;
+
 bool DeletesRange(const Op& op) {
   const auto* const erase = std::get_if<DeleteRangeRequest>(&op);
   return erase != nullptr && !erase->range.single();
@@ -31,25 +34,35 @@ bool DeletesRange(const Op& op) {
 
 }  // namespace
 
-StatusOr<server::ApplyResult> LocalDb::Write(InternalRaftRequest* request,
-                                             std::optional<bool> sync) {
+StatusOr<server::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
+                                            std::optional<bool> sync) {
   RETURN_IF_ERROR(CheckQuota(*request));
   StatusOr<server::ApplyResult> result = Propose(request, sync);
   if (result.ok() || result.status() != errors::NoSpace()) return result;
-  // The request fits, so this is an alarm that the directory has kept from a
-  // server or an earlier release. Nobody else could clear it.
+  // The request fits, so the alarm is outdated: a server, a client or an
+  // earlier release has left it.
+  RETURN_IF_ERROR(ClearSpaceAlarms());
+  return Propose(request, sync);
+}
+
+Status NodeDb::ClearSpaceAlarms() {
+  const snapshot::Membership membership = node_->membership();
   for (const server::AlarmRecord& alarm : node_->alarms()) {
     if (alarm.type != etcdserverpb::NOSPACE) continue;
+    if (alarm.member != node_->member_id() &&
+        membership.members.contains(alarm.member)) {
+      continue;
+    }
     InternalRaftRequest clear;
     clear.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
     clear.mutable_alarm()->set_memberid(alarm.member.value());
     clear.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
     RETURN_IF_ERROR(Propose(&clear).status());
   }
-  return Propose(request, sync);
+  return Status::Ok();
 }
 
-Status LocalDb::CheckQuota(const InternalRaftRequest& request) {
+Status NodeDb::CheckQuota(const InternalRaftRequest& request) {
   const uint64_t cost = server::QuotaCost(request);
   const auto fits = [&] {
     const engine::Store* const store = node_->store();
@@ -72,21 +85,24 @@ Status LocalDb::CheckQuota(const InternalRaftRequest& request) {
   return fits() ? Status::Ok() : errors::NoSpace();
 }
 
-StatusOr<server::ApplyResult> LocalDb::Propose(InternalRaftRequest* request,
-                                               std::optional<bool> sync) {
+StatusOr<server::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
+                                              std::optional<bool> sync) {
   // Whoever has the directory may do everything.
   node_->auth()->NameRoot(request);
   const uint64_t bytes = request->ByteSizeLong();
   // The flusher cannot wait for itself, nor the log for the flusher.
-  const bool on_loop = loop_.InLoop();
+  const bool on_loop = loop_->InLoop();
   RETURN_IF_ERROR(
       gate_.Enter(bytes, /*may_wait=*/!on_loop && !flusher_->InLoop()));
   bool done = false;
   StatusOr<server::ApplyResult> result = server::ApplyResult();
   if (on_loop) {
     result = WouldDeadlock("a write");
+  } else if (replicated_) {
+    result = ProposeReplicated(*request, sync);
   } else {
-    loop_.RunUntilDone(&done, [&] {
+    // The caller's thread does the work if no other does.
+    loop_->RunUntilDone(&done, [&] {
       node_->ProposeWithSync(request, sync,
                              [&](StatusOr<server::ApplyResult> reply) {
                                result = std::move(reply);
@@ -98,8 +114,32 @@ StatusOr<server::ApplyResult> LocalDb::Propose(InternalRaftRequest* request,
   return result;
 }
 
+StatusOr<server::ApplyResult> NodeDb::ProposeReplicated(
+    const InternalRaftRequest& request, std::optional<bool> sync) {
+  for (int attempt = 1;; ++attempt) {
+    // The node borrows the request until it replies, which may be after Close
+    // has ended this call.
+    const auto copy = std::make_shared<InternalRaftRequest>(request);
+    node_->auth()->NameRoot(copy.get());
+    auto result =
+        Await<StatusOr<server::ApplyResult>>("a write", [&](auto reply) {
+          node_->ProposeWithSync(
+              copy.get(), sync,
+              [copy, reply](StatusOr<server::ApplyResult> applied) {
+                reply(std::move(applied));
+              });
+        });
+    // An earlier entry had changed the users, so the request had no effect. The
+    // node has applied that entry by now.
+    const bool outdated =
+        !result.ok() && (result.status() == errors::UserEmpty() ||
+                         result.status() == errors::AuthOldRevision());
+    if (!outdated || attempt == kAuthAttempts) return result;
+  }
+}
+
 template <typename Result>
-StatusOr<Result> LocalDb::WriteFor(InternalRaftRequest* request) {
+StatusOr<Result> NodeDb::WriteFor(InternalRaftRequest* request) {
   StatusOr<server::ApplyResult> applied = Write(request);
   if (!applied.ok()) {
     return NameLimit(applied.status(), *request, options_);
@@ -109,7 +149,7 @@ StatusOr<Result> LocalDb::WriteFor(InternalRaftRequest* request) {
   return std::move(result);
 }
 
-StatusOr<PutResult> LocalDb::Put(const PutRequest& request) {
+StatusOr<PutResult> NodeDb::Put(const PutRequest& request) {
   const Call call(calls_.get());
   if (call.refused()) return errors::Stopped();
   ReusedRequest proposal(&put_request_);
@@ -120,7 +160,7 @@ StatusOr<PutResult> LocalDb::Put(const PutRequest& request) {
   return result;
 }
 
-StatusOr<DeleteRangeResult> LocalDb::DeleteRange(
+StatusOr<DeleteRangeResult> NodeDb::DeleteRange(
     const DeleteRangeRequest& request) {
   const Call call(calls_.get());
   if (call.refused()) return errors::Stopped();
@@ -130,14 +170,14 @@ StatusOr<DeleteRangeResult> LocalDb::DeleteRange(
   return WriteFor<DeleteRangeResult>(&proposal);
 }
 
-Status LocalDb::Encode(const TxnRequest& txn,
-                       InternalRaftRequest* proposal) const {
+Status NodeDb::Encode(const TxnRequest& txn,
+                      InternalRaftRequest* proposal) const {
   server::ToProto(txn, proposal->mutable_txn());
   const uint64_t max_ops = std::min<uint64_t>(options_.max_txn_ops, INT64_MAX);
   return server::CheckTxn(proposal->txn(), static_cast<int64_t>(max_ops));
 }
 
-StatusOr<TxnResult> LocalDb::Txn(const TxnRequest& request) {
+StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
   const Call call(calls_.get());
   if (call.refused()) return errors::Stopped();
   RETURN_IF_ERROR(CheckTxnShape(request));
@@ -150,11 +190,12 @@ StatusOr<TxnResult> LocalDb::Txn(const TxnRequest& request) {
   return result;
 }
 
-StatusOr<WriteResult> LocalDb::Write(const WriteBatch& batch,
-                                     const WriteOptions& options) {
+StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
+                                    const WriteOptions& options) {
   const Call call(calls_.get());
   if (call.refused()) return errors::Stopped();
   if (batch.empty() && !options.sync.value_or(false)) {
+    RETURN_IF_ERROR(BeforeRead());
     return WriteResult{.revision = node_->store()->revision()};
   }
   ReusedRequest proposal(&txn_request_);
@@ -178,7 +219,7 @@ StatusOr<WriteResult> LocalDb::Write(const WriteBatch& batch,
   return WriteResult{.revision = std::get<TxnResult>(*applied).revision};
 }
 
-Status LocalDb::Compact(Revision revision) {
+Status NodeDb::Compact(Revision revision) {
   const Call call(calls_.get());
   if (call.refused()) return errors::Stopped();
   InternalRaftRequest proposal;

@@ -1,0 +1,91 @@
+#include "embed/db/local_db.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "base/posix/memory_env.h"
+#include "embed/db_options.h"
+#include "embed/read_only_db.h"
+#include "server/directory/data_dir.h"
+
+namespace strata::embed {
+
+Status LocalDb::Start(const std::string& directory) {
+  ASSIGN_OR_RETURN(const server::NodeOptions node,
+                   ToNodeOptions(directory, options()));
+  if (options().in_memory) memory_env_ = NewMemoryEnv();
+  Env* const env = options().in_memory ? memory_env_.get() : options().env;
+  RETURN_IF_ERROR(CheckExistence(env, node, options()));
+  const server::NodeWorld world{
+      .env = env,
+      .loop = &node_loop_,
+      .flusher = flush_loop_.get(),
+      .background = log_loop_.get(),
+      .compactor = compaction_loop_.get(),
+      .helper = flush_loop_.get(),
+      .watch_feeder = watch_loop_.get(),
+      .logger = options().logger,
+      .after_flush = [this](const Status& status) { OnFlush(status); },
+      .on_fatal = [this](const Status& status) { OnFatal(status); },
+      .replication = options().replication.get()};
+  StatusOr<std::unique_ptr<server::Node>> opened =
+      server::Node::Open(node, world);
+  if (!opened.ok()) {
+    return HintIfClusterDirectory(
+        opened.status(),
+        "open " + directory +
+            " with strata::Member::Start or with DbOptions::read_only, or "
+            "remove the other members first");
+  }
+  own_node_ = *std::move(opened);
+  Attach({.node = own_node_.get(),
+          .loop = &node_loop_,
+          .flusher = flush_loop_.get(),
+          .watch_feeder = watch_loop_.get(),
+          .env = env,
+          .member_dir = server::DataPaths(node).member,
+          .replicated = options().replication != nullptr});
+  return Status::Ok();
+}
+
+// The log and the backend may each report a failure.
+void LocalDb::OnFatal(const Status& status) {
+  CHECK(options().on_fatal != nullptr) << status.ToString();
+  Fail(status);
+  if (failed_.exchange(true)) return;
+  const CallbackScope scope(this);
+  options().on_fatal(status);
+}
+
+Status LocalDb::Close() {
+  if (CallbackScope::Inside(this) || node_loop_.InLoop() ||
+      flush_loop_->InLoop() || log_loop_->InLoop() || watch_loop_->InLoop()) {
+    return WouldDeadlock("Close");
+  }
+  return Stop();
+}
+
+Status LocalDb::Stop() {
+  const MutexLock closing(&close_mutex_);
+  if (own_node_ == nullptr) return close_status_;
+  Detach();
+  close_status_ = own_node_->Stop();
+  Release();
+  own_node_.reset();
+  memory_env_.reset();
+  return close_status_;
+}
+
+}  // namespace strata::embed
+
+namespace strata {
+
+StatusOr<std::unique_ptr<Db>> Db::Open(const std::string& directory,
+                                       DbOptions options) {
+  if (options.read_only) return embed::OpenReadOnly(directory, options);
+  auto db = std::make_unique<embed::LocalDb>(std::move(options));
+  RETURN_IF_ERROR(db->Start(directory));
+  return db;
+}
+
+}  // namespace strata

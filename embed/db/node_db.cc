@@ -1,0 +1,108 @@
+#include "embed/db/node_db.h"
+
+#include <future>
+#include <utility>
+
+#include "snapshot/db_snapshot.h"
+
+namespace strata::embed {
+
+void NodeDb::Attach(const Deps& deps) {
+  node_ = deps.node;
+  loop_ = deps.loop;
+  flusher_ = deps.flusher;
+  watch_feeder_ = deps.watch_feeder;
+  replicated_ = deps.replicated;
+  gate_.Open(node_->store());
+  const AutoCompactionOptions& keep = options_.auto_compaction;
+  if (keep.keep_age == Duration::zero() && keep.keep_revisions == 0) return;
+  auto_compaction_ = std::make_unique<AutoCompaction>(
+      keep, AutoCompaction::Deps{.db = this,
+                                 .node = node_,
+                                 .node_loop = loop_,
+                                 .compacting = &compacting_,
+                                 .env = deps.env,
+                                 .path = JoinPath(deps.member_dir, "retention"),
+                                 .logger = options_.logger});
+}
+
+void NodeDb::Fail(const Status& error) {
+  gate_.Tried(error);
+  if (replicated_) pending_.Abort(error);
+}
+
+void NodeDb::Detach() {
+  calls_->Close();
+  pending_.Abort(errors::Stopped());
+  gate_.Close();
+  calls_->Drain();
+  readers_.Close();
+  pins_->Close();
+  if (auto_compaction_ != nullptr) auto_compaction_->Finish();
+}
+
+void NodeDb::Release() {
+  if (auto_compaction_ != nullptr) auto_compaction_->SaveIfFlushed();
+  auto_compaction_.reset();
+  const MutexLock lock(&node_mutex_);
+  last_revision_ = node_->store()->revision();
+  node_ = nullptr;
+}
+
+Status NodeDb::CatchUp(Duration timeout) const {
+  return Await<Status>(
+      "a linearizable read", [this](auto reply) { node_->ReadIndex(reply); },
+      timeout);
+}
+
+Status NodeDb::Snapshot(const std::string& path) {
+  const Call call(calls_.get());
+  if (call.refused()) return errors::Stopped();
+  RETURN_IF_ERROR(BeforeRead());
+  // Another snapshot may hold the mutex while it waits for this thread.
+  if (InCallback()) {
+    if (loop_->InLoop() || !snapshot_mutex_.TryLock()) {
+      return WouldDeadlock("Snapshot");
+    }
+  } else {
+    snapshot_mutex_.Lock();
+  }
+  Status written = snapshot::WriteDbSnapshotFile(
+      options_.env, path, [this](const snapshot::ByteSink& sink) {
+        return node_->store()->WriteSnapshot(sink);
+      });
+  snapshot_mutex_.Unlock();
+  return written;
+}
+
+// Close does not wait for a shrink, which may be retrying on a full disk, but
+// ends it. It does wait for `progress`, which may use the caller's stack.
+StatusOr<ShrinkProgress> NodeDb::Shrink(
+    std::function<bool(const ShrinkProgress&)> progress) {
+  const std::shared_ptr<CallGate> calls = calls_;
+  std::future<StatusOr<ShrinkProgress>> reached;
+  {
+    const Call call(calls.get());
+    if (call.refused()) return errors::Stopped();
+    if (InCallback()) return WouldDeadlock("Shrink");
+    node_->store()->Shrink(
+        [calls, progress = std::move(progress)](const ShrinkProgress& step) {
+          const Call reporting(calls.get());
+          return !reporting.refused() &&
+                 (progress == nullptr || progress(step));
+        },
+        LateReply<ShrinkProgress>::To(&reached));
+  }
+  StatusOr<ShrinkProgress> result = reached.get();
+  if (!result.ok() && calls->closed()) return errors::Stopped();
+  return result;
+}
+
+Status HintIfClusterDirectory(const Status& error, const std::string& hint) {
+  const bool is_cluster =
+      error.message().find("belongs to a multi-member cluster") !=
+      std::string::npos;
+  return is_cluster ? error.WithHint(hint) : error;
+}
+
+}  // namespace strata::embed
