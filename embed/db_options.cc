@@ -7,7 +7,7 @@
 #include "base/utf8.h"
 #include "engine/backends/backend_dir.h"
 #include "server/directory/data_dir.h"
-#include "server/replication/local_replicator.h"
+#include "server/replication/replicator.h"
 
 namespace strata::embed {
 namespace {
@@ -53,10 +53,10 @@ Status CheckDbOptions(const DbOptions& options) {
   RETURN_IF_ERROR(Require(options.max_tail_bytes > 0, "max_tail_bytes",
                           "positive, or every write would wait forever"));
   // The lower bound leaves space for the store's own requests.
-  RETURN_IF_ERROR(Require(options.max_request_bytes >= 1024 &&
-                              options.max_request_bytes <=
-                                  server::LocalReplicator::kMaxProposalBytes,
-                          "max_request_bytes", "from 1 KiB to 512 MiB"));
+  RETURN_IF_ERROR(
+      Require(options.max_request_bytes >= 1024 &&
+                  options.max_request_bytes <= server::kMaxProposalBytes,
+              "max_request_bytes", "from 1 KiB to 512 MiB"));
   RETURN_IF_ERROR(Require(options.max_txn_ops > 0, "max_txn_ops", "positive"));
   RETURN_IF_ERROR(Require(!std::isnan(options.shrink.free_fraction),
                           "shrink.free_fraction", "a number"));

@@ -177,6 +177,9 @@ struct NodeOptions {
   // This member replaces itself if it loses its data, and as the leader it lets
   // others do so.
   bool auto_rejoin = false;
+
+  // How long a request waits for NodeWorld::replication.
+  Duration replication_timeout = std::chrono::seconds(5);
 };
 
 // The world a node lives in; all outlive it.

@@ -50,7 +50,7 @@ void ClusterVersion::Watch() {
 
 void ClusterVersion::Look() {
   const Term term = member_->ReignTerm();
-  if (!consensus_->alone() && term == Term()) return;
+  if (consensus_->elects_leader() && term == Term()) return;
   AskReleases(member_, [this, term](const Releases& others) {
     // If this member now leads in another term, it has already asked again.
     if (member_->timers.stopped() || member_->ReignTerm() != term) return;

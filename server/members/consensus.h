@@ -12,8 +12,8 @@
 
 namespace strata::server {
 
-// The interface through which the parts of a member use raft, or the local log
-// if the member is alone. Tests use server/testing/fake_member.h.
+// The interface through which the parts of a member use its replicator.
+// Tests use server/testing/fake_member.h.
 class Consensus {
  public:
   using Request = std::shared_ptr<etcdserverpb::InternalRaftRequest>;
@@ -22,8 +22,9 @@ class Consensus {
 
   // --- any thread ---
 
-  // Whether this member is the only one and decides by itself.
-  virtual bool alone() const = 0;
+  // Whether the leader can change. Otherwise this member always leads, and has
+  // no MemberContext::ReignTerm.
+  virtual bool elects_leader() const = 0;
   // The leader as far as it is known here; 0: there is none.
   virtual MemberId leader() const = 0;
   // Proposes a request that no client has made. With a term in `only_in` this
@@ -37,19 +38,18 @@ class Consensus {
                              std::function<void(const Status&)> done) = 0;
   // As Node::ReadIndex.
   virtual void ReadIndex(std::function<void(const Status&)> done) = 0;
-  // Hands the leadership over to `to`. REQUIRES: this member is not alone.
+  // Hands the leadership over to `to`.
   virtual void HandOverTo(MemberId to,
                           std::function<void(const Status&)> done) = 0;
 
   // --- bound to the member's loop ---
 
   // How much of the log `member` is known to have. Nothing if this member does
-  // not lead, is alone, or does not know `member`.
+  // not lead or does not know `member`.
   virtual std::optional<LogIndex> MatchOf(MemberId member) const = 0;
-  // The last entry of the log. REQUIRES: this member is not alone.
+  // The last entry of the log.
   virtual LogIndex last_index() const = 0;
   // The term of an entry; nothing if the log does not have the entry any more.
-  // REQUIRES: this member is not alone.
   virtual std::optional<Term> TermAt(LogIndex index) const = 0;
 };
 

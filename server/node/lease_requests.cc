@@ -12,7 +12,8 @@
 namespace strata::server {
 
 void LeaseRequests::RenewLease(LeaseId id, RenewReply reply) {
-  if (consensus_->alone()) return lessor_->Renew(id, std::move(reply));
+  if (keeper() != nullptr) return keeper()->RenewLease(id, std::move(reply));
+  if (!consensus_->elects_leader()) return lessor_->Renew(id, std::move(reply));
   const Term term = member_->ReignTerm();
   if (term != Term()) return RenewAsLeader(id, term, std::move(reply));
   AskToRenew(id, std::move(reply));
@@ -45,6 +46,7 @@ void LeaseRequests::RenewAsLeader(LeaseId id, Term term, RenewReply reply) {
 }
 
 StatusOr<Duration> LeaseRequests::LeaseTimeLeft(LeaseId id) const {
+  if (keeper() != nullptr) return keeper()->LeaseTimeLeft(id);
   if (!lessor_->leading()) return errors::NotLeader();
   const std::optional<Duration> left = lessor_->Remaining(id);
   if (!left.has_value()) return errors::LeaseNotFound();
@@ -53,7 +55,9 @@ StatusOr<Duration> LeaseRequests::LeaseTimeLeft(LeaseId id) const {
 
 void LeaseRequests::DescribeLease(LeaseId id, bool with_keys,
                                   DescribeReply reply) {
-  if (consensus_->alone()) return DescribeAsLeader(id, with_keys, reply);
+  if (!consensus_->elects_leader() || keeper() != nullptr) {
+    return DescribeAsLeader(id, with_keys, reply);
+  }
   questions_.Ask<LeaseDescription>(
       [this, id, with_keys](MemberId leader, Duration timeout,
                             DescribeReply answer) {
@@ -86,6 +90,7 @@ void LeaseRequests::DescribeAsLeader(LeaseId id, bool with_keys,
 }
 
 std::vector<LeaseId> LeaseRequests::Leases() const {
+  if (keeper() != nullptr) return keeper()->Leases();
   if (lessor_->leading()) return lessor_->List();
   std::vector<LeaseId> ids;
   for (const engine::LeaseRecord& lease : store_->leases().List()) {

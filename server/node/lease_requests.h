@@ -13,12 +13,14 @@
 #include "server/members/leader_client.h"
 #include "server/members/member_context.h"
 #include "server/node/leader_questions.h"
+#include "server/replication/replicator.h"
 #include "server/state/lessor.h"
 
 namespace strata::server {
 
 // Serves the lease requests that bypass the log. Only the leader knows how much
-// time a lease has left, so other members ask the leader.
+// time a lease has left, so other members ask the leader, unless the replicator
+// has a LeaseKeeper.
 // Node's methods of the same names say what each does. Any thread.
 class LeaseRequests {
  public:
@@ -41,6 +43,7 @@ class LeaseRequests {
   using RenewReply = LeaderQuestions::Reply<int64_t>;
   using DescribeReply = LeaderQuestions::Reply<LeaseDescription>;
 
+  LeaseKeeper* keeper() const { return member_->log.load()->lease_keeper(); }
   void RenewAsLeader(LeaseId id, Term term, RenewReply reply);
   void AskToRenew(LeaseId id, RenewReply reply);
   void DescribeAsLeader(LeaseId id, bool with_keys, const DescribeReply& reply);

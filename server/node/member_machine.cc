@@ -214,7 +214,7 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
       request->has_v2() ? request->v2().id() : request->header().id();
   StatusOr<ApplyResult> result = ApplyRequest(
       *request, entry.index, entry.term,
-      proposals_->raft()->Awaits(id) ? Waiter::kClient : Waiter::kNone);
+      proposals_->replicator()->Awaits(id) ? Waiter::kClient : Waiter::kNone);
   apply_began_ = loop_->Now();
   const Duration took = apply_began_ - began;
   times_->AddApplied(*request, Counts(result.status()), took);
@@ -223,7 +223,7 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
                         [&] { return DescribeRequest(*request); });
   }
   Answer(had_room, std::move(result), [this, id](auto answer) {
-    proposals_->raft()->Reply(id, std::move(answer), apply_began_);
+    proposals_->replicator()->Reply(id, std::move(answer), apply_began_);
   });
 }
 
@@ -271,10 +271,11 @@ void MemberMachine::ApplyConfChange(const raft::Entry& entry,
   applied_.MendTablesOrFail();
   applied_.TellSnapshotter();
   if (admitted.ok()) peers_->Apply(change);
-  proposals_->raft()->Reply(change.id,
-                            admitted.ok() ? StatusOr<ApplyResult>(ApplyResult())
-                                          : StatusOr<ApplyResult>(admitted),
-                            loop_->Now());
+  proposals_->replicator()->Reply(change.id,
+                                  admitted.ok()
+                                      ? StatusOr<ApplyResult>(ApplyResult())
+                                      : StatusOr<ApplyResult>(admitted),
+                                  loop_->Now());
 }
 
 void MemberMachine::InstallSnapshot(const raft::Snapshot& snapshot,

@@ -24,7 +24,7 @@
 #include "server/node/quota_room.h"
 #include "server/node/snapshot_installer.h"
 #include "server/node/snapshot_maker.h"
-#include "server/replication/raft_replicator.h"
+#include "server/replication/replicated_machine.h"
 #include "server/state/applier.h"
 #include "server/state/command.h"
 #include "server/stats/slow_log.h"

@@ -1,9 +1,7 @@
 #include "server/node/node.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
-#include <future>
 #include <memory>
 #include <string>
 #include <utility>
@@ -11,20 +9,12 @@
 
 #include "base/bytes.h"
 #include "engine/store/lease_table.h"
-#include "server/directory/opening.h"
 #include "server/load/txn_reads.h"
-#include "server/members/event_log.h"
 #include "server/node/node_impl.h"
 #include "server/state/convert.h"
 
 namespace strata::server {
 namespace {
-
-// Extra time that every lease gets when its clock restarts, because its client
-// could not renew it meanwhile. Equals etcd's default election timeout.
-constexpr Duration kLeaseExtension = std::chrono::seconds(1);
-// To read this much of the log takes about as long as a checkpoint does.
-constexpr uint64_t kCheckpointBytes = 256 << 10;
 
 Lessor::Checkpoint MakeCheckpointer(const NodeOptions& options,
                                     OwnRequests* requests) {
@@ -49,7 +39,7 @@ std::unique_ptr<engine::WatchHub> MakeWatchHub(const MemberContext& member,
 
 // Whether damage keeps the member from following its cluster.
 bool IsCutOff(const MemberContext& member, const Proposals& proposals) {
-  return member.damage.halted() && !proposals.alone();
+  return member.damage.halted() && proposals.capabilities().shares_log;
 }
 
 // Does the deferred reads of `request` in one go.
@@ -101,13 +91,15 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
                                .version = &version_,
                                .new_voters = &new_voters_}),
       workers_(member_.get(), store_.store.get(), &proposals_, &own_requests_),
-      replicators_(member_.get(), &machine_, &proposals_, [this] {
-        machine_.duties()->KeepLeases();
-        workers_.MakeChecker();
-        proposals_.raft()->Start();
-        version_.Watch();
-        workers_.StartChecker();
-      }) {}
+      replicators_(member_.get(), {.store = store_.store.get(),
+                                   .auth = auth_.get(),
+                                   .machine = &machine_,
+                                   .proposals = &proposals_,
+                                   .publisher = &publisher_,
+                                   .lessor = &lessor_,
+                                   .version = &version_,
+                                   .peers = &peers_,
+                                   .workers = &workers_}) {}
 
 StatusOr<std::unique_ptr<Node>> Node::Open(const NodeOptions& options,
                                            const NodeWorld& given) {
@@ -137,14 +129,17 @@ Status NodeImpl::Start(DataDir dir) {
   RETURN_IF_ERROR(alarms_.Restore(*store_.store));
   RETURN_IF_ERROR(auth_->mutable_store()->Restore(*store_.store));
   machine_.AuthRestored();
-  RETURN_IF_ERROR(dir.alone ? StartAlone(&dir) : StartMember(&dir));
+  RETURN_IF_ERROR(replicators_.Start(&dir));
   member_->space->Start(store_.store.get(), [this] {
-    // Raft tells it, once the log has the commit index that a snapshot needs.
-    if (proposals_.alone()) machine_.applied()->TellSnapshotter();
+    // With others, the log may not yet have the commit index that a snapshot
+    // needs. The replicator then tells the snapshotter later.
+    if (!proposals_.capabilities().shares_log) {
+      machine_.applied()->TellSnapshotter();
+    }
     workers_.TakeSnapshot();
   });
-  // Raft reports its term only once it has started.
-  const Term term = dir.alone ? replication().term : dir.hard_state.term;
+  // A replicator may report its term only once it has started.
+  const Term term = std::max(replication().term, dir.hard_state.term);
   member_->world.logger->Info(
       "opened the data directory",
       {{"data-dir", member_->options.data_dir},
@@ -153,56 +148,6 @@ Status NodeImpl::Start(DataDir dir) {
        {"etcd-level", member_->level.ToString()},
        {"raft-term", term.value()},
        {"revision", store_.store->revision().value()}});
-  return Status::Ok();
-}
-
-// A member that is alone has decided everything in its log, so all of it is
-// applied here.
-Status NodeImpl::StartAlone(DataDir* dir) {
-  AppliedPosition* const applied = machine_.applied();
-  RETURN_IF_ERROR(applied->Replay(*dir, machine_.applier()));
-  Opening opening(member_->options, *dir, member_->cluster.membership(),
-                  proposals_.ids());
-  RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
-  LogLeaderChange(*member_, MemberId(), member_->self, opening.term());
-  const std::string version = member_->cluster.membership().cluster_version;
-  for (const raft::Entry& entry : opening.entries()) {
-    RETURN_IF_ERROR(machine_.applier()->Replay(entry));
-  }
-  LogVersionChange(*member_, version);
-  const LogPosition position{.term = opening.term(),
-                             .last_index = opening.last_index()};
-  wal_ = dir->wal.get();
-  replicators_.OpenAlone(position, std::move(dir->wal));
-  applied->Advance(position.last_index, position.term);
-  RETURN_IF_ERROR(applied->MendTables());
-  workers_.Start(dir->snapshot_index, applied);
-  if (member_->cluster.snapshots_wanted() > 0) {
-    member_->world.loop->Post([applied] { applied->TellSnapshotter(); });
-  }
-  lessor_.Promote(store_.store->leases().List(), kLeaseExtension);
-  return Status::Ok();
-}
-
-// With raft, only the entries that the store has are known to be committed.
-// Raft delivers the rest once they are.
-Status NodeImpl::StartMember(DataDir* dir) {
-  RETURN_IF_ERROR(Replicators::CheckBackend(member_->options));
-  const LogIndex applied = dir->applied;
-  RETURN_IF_ERROR(machine_.applied()->ReplayMembers(*dir, applied));
-  peers_.Start();
-  RETURN_IF_ERROR(machine_.applied()->MendTables());
-  replicators_.OpenRaft(dir, applied);
-  workers_.Start(dir->snapshot_index, machine_.applied());
-  workers_.MakeChecker();
-  publisher_.HoldRequests();
-  // What is committed is applied on the loop, soon and not before this returns.
-  member_->world.loop->Post([this] {
-    proposals_.raft()->Start();
-    publisher_.Publish();
-    version_.Watch();
-    workers_.StartChecker();
-  });
   return Status::Ok();
 }
 
@@ -263,16 +208,8 @@ void NodeImpl::ProposeWithSync(
          });
 }
 
-// Skips joint configurations: strata never creates them, and the cluster's
-// state does not say which voters belong to which half.
 Status NodeImpl::CheckMembers() const {
-  const RaftReplicator* const raft = proposals_.raft();
-  if (raft == nullptr || raft->members().joint()) return Status::Ok();
-  const auto given = raft::Configuration::From(member_->cluster.conf_state());
-  if (raft->members() == given) return Status::Ok();
-  return InternalError(
-      "raft's configuration is " + raft::ToString(raft->members()) +
-      ", but the applied entries give " + raft::ToString(given));
+  return proposals_.replicator()->CheckMembers(member_->cluster.conf_state());
 }
 
 void NodeImpl::DescribeFollowers(
@@ -303,9 +240,10 @@ NodeStats NodeImpl::stats() const {
           .snap_save = counters.snap_save.Read(),
           .snap_encode = counters.snap_encode.Read(),
           .snap_write = counters.snap_write.Read(),
-          // A member that is alone has become its own leader.
-          .leader_changes =
-              proposals_.alone() ? 1 : counters.leader_changes.load(kRelaxed),
+          // Without elections, this member has become the leader once.
+          .leader_changes = proposals_.elects_leader()
+                                ? counters.leader_changes.load(kRelaxed)
+                                : 1,
           .proposals_pending = replication().pending,
           .proposals_failed = counters.proposals_failed.load(kRelaxed),
           .slow_applies = machine_.slow_log().slow_applies(),
@@ -327,18 +265,6 @@ NodeStats NodeImpl::stats() const {
 
 Status NodeImpl::Stop() {
   member_->space->Stop();
-  if (member_->world.transport != nullptr) replicators_.StayAlone();
-  if (!proposals_.alone()) {
-    replicators_.HandOver();
-    std::promise<void> done;
-    member_->world.loop->Post([&] {
-      member_->timers.Stop();
-      publisher_.Release();
-      done.set_value();
-    });
-    done.get_future().wait();
-    workers_.StopChecker();
-  }
   replicators_.Stop();
   // By now any proposal of these workers is refused. They use the store, so
   // they stop before it is closed.
@@ -346,17 +272,8 @@ Status NodeImpl::Stop() {
   lessor_.Stop();
   workers_.StopSnapshotter();
   RETURN_IF_ERROR(store_.store->Close());
-  if (member_->options.checkpoint_on_stop && proposals_.alone()) Checkpoint();
+  replicators_.Checkpoint();
   return Status::Ok();
-}
-
-// Nothing runs on the loop any more, so this thread may use the log.
-void NodeImpl::Checkpoint() {
-  if (wal_->GetStats().last_segment_bytes <= kCheckpointBytes) return;
-  // Damage may have kept the last entries from being applied.
-  if (store_.store->flushed() != replication().last_index) return;
-  machine_.applied()->TellSnapshotter();
-  workers_.TakeLastSnapshot(wal_);
 }
 
 }  // namespace strata::server

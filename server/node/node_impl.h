@@ -36,7 +36,7 @@ namespace strata::server {
 // state:
 //
 //   proposals           a request on its way into the log
-//   replicators         who decides: the log of a member that is alone, or raft
+//   replicators         chooses, starts and stops the replicator
 //   member_machine      what the log says is applied; for that it has an
 //                       applied_position, leader_duties, a snapshot_maker and a
 //                       snapshot_installer
@@ -71,6 +71,8 @@ class NodeImpl final : public Node {
     compactions_.Wait(revision, std::move(done));
   }
   LeaseId NewLeaseId() override {
+    LeaseKeeper* const keeper = proposals_.replicator()->lease_keeper();
+    if (keeper != nullptr) return keeper->NewLeaseId();
     return LeaseId(static_cast<int64_t>(proposals_.ids()->Next() & INT64_MAX));
   }
   void RenewLease(LeaseId id,
@@ -151,13 +153,10 @@ class NodeImpl final : public Node {
   Status Stop() override;
 
  private:
-  Status StartAlone(DataDir* dir);
-  Status StartMember(DataDir* dir);
   // ProposeDeferred, with Proposal::sync.
   void Submit(etcdserverpb::InternalRaftRequest* request,
               std::optional<bool> sync,
               std::function<void(StatusOr<ApplyResult>)> reply);
-  void Checkpoint();
 
   // In construction order. The replicators are destroyed first, because they
   // call the other parts.
@@ -179,8 +178,6 @@ class NodeImpl final : public Node {
   MemberMachine machine_;
   Workers workers_;
   Replicators replicators_;
-  // The log of a member that has started alone. replicators_ owns it.
-  Wal* wal_ = nullptr;
 };
 
 }  // namespace strata::server

@@ -27,7 +27,7 @@ void OwnRequests::CheckpointLeases(const Lessor::LeftOf& leases,
 }
 
 void OwnRequests::Compact(Revision revision, std::function<void(Status)> done) {
-  if (!consensus_->alone() && member_->ReignTerm() == Term()) {
+  if (consensus_->elects_leader() && member_->ReignTerm() == Term()) {
     return done(errors::NotLeader());
   }
   const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();

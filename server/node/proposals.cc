@@ -65,8 +65,8 @@ StatusOr<ApplyResult> Proposals::ReplyWhenHalted(
     const etcdserverpb::InternalRaftRequest& request) const {
   if (!request.has_alarm() ||
       request.alarm().action() != etcdserverpb::AlarmRequest::GET) {
-    return member_->damage.HaltedError(alone() ? Code::kDataLoss
-                                               : Code::kUnavailable);
+    return member_->damage.HaltedError(
+        capabilities().shares_log ? Code::kUnavailable : Code::kDataLoss);
   }
   AlarmResult result{alarms_->List()};
   member_->damage.AddAll(&result.alarms);
@@ -78,15 +78,15 @@ StatusOr<ApplyResult> Proposals::ReplyWhenHalted(
 }
 
 void Proposals::ProposeWithSpace(std::unique_ptr<Proposal> proposal) {
-  if (space_ == nullptr) return replicator_->Propose(std::move(proposal));
+  if (space_ == nullptr) return replicator()->Propose(std::move(proposal));
   if (Status stall = space_->CheckStall(); !stall.ok()) {
     return proposal->reply(std::move(stall));
   }
   const int64_t cost = SpaceCost(*proposal->request, proposal->bytes);
-  if (cost == 0) return replicator_->Propose(std::move(proposal));
+  if (cost == 0) return replicator()->Propose(std::move(proposal));
   if (std::optional<SpaceClaim> claim = space_->TryClaim(cost)) {
     proposal->space = *std::move(claim);
-    return replicator_->Propose(std::move(proposal));
+    return replicator()->Propose(std::move(proposal));
   }
   // Shared only because a std::function must be copyable.
   const auto waiting =
@@ -94,7 +94,7 @@ void Proposals::ProposeWithSpace(std::unique_ptr<Proposal> proposal) {
   space_->Wait(cost, [this, waiting](StatusOr<SpaceClaim> claim) {
     if (!claim.ok()) return (*waiting)->reply(claim.status());
     (*waiting)->space = *std::move(claim);
-    replicator_->Propose(std::move(*waiting));
+    replicator()->Propose(std::move(*waiting));
   });
 }
 
@@ -108,8 +108,8 @@ Status Proposals::CheckLoad(uint64_t memtable_bytes,
       request_bytes > kLargeBytes ? max_memtable_bytes_ / 4 : 0;
   if (memtable_bytes > max_memtable_bytes_ - kept)
     return errors::TooManyRequests();
-  if (alone()) return Status::Ok();
-  const LogIndex committed = replicator_->GetStatus().committed;
+  if (!capabilities().shares_log) return Status::Ok();
+  const LogIndex committed = replicator()->GetStatus().committed;
   return committed > store_->applied() + max_applied_gap_
              ? errors::TooManyRequests()
              : Status::Ok();
@@ -141,7 +141,7 @@ void Proposals::ProposeOwn(const Request& request, Term only_in,
 void Proposals::ProposeChange(raft::ConfChange change,
                               std::function<void(const Status&)> done) {
   if (member_->damage.halted()) return done(ReplyWhenHalted({}).status());
-  if (alone()) {
+  if (!capabilities().changes_members) {
     return grow_([this, change = std::move(change),
                   done = std::move(done)](const Status& grown) {
       if (!grown.ok()) return done(grown);
@@ -156,7 +156,7 @@ void Proposals::ProposeChange(raft::ConfChange change,
                          std::move(done)](const StatusOr<ApplyResult>& result) {
     done(result.status());
   };
-  replicator_->Propose(std::move(proposal));
+  replicator()->Propose(std::move(proposal));
 }
 
 }  // namespace strata::server

@@ -17,7 +17,6 @@
 #include "server/members/member_context.h"
 #include "server/node/quota_room.h"
 #include "server/replication/id_generator.h"
-#include "server/replication/raft_replicator.h"
 #include "server/replication/replicator.h"
 #include "server/space/space_gate.h"
 #include "server/state/alarms.h"
@@ -34,7 +33,7 @@ namespace strata::server {
 class Proposals final : public Consensus {
  public:
   using Reply = std::function<void(StatusOr<ApplyResult>)>;
-  // Switches a single member over to raft, so that others can join it.
+  // Replaces the replicator by one that can change the members.
   // Calls back at once or on the loop.
   using Grow = std::function<void(std::function<void(const Status&)> done)>;
 
@@ -42,10 +41,9 @@ class Proposals final : public Consensus {
   Proposals(MemberContext* member, const Alarms* alarms,
             const engine::Store* store, Grow grow);
 
-  // Must be called before any other method except ids().
+  // Must be called before any other method except ids(), and on the loop when
+  // another replicator takes over.
   void Start(Replicator* replicator) { replicator_ = replicator; }
-  // `raft` decides from now on. On the loop, or before anything is proposed.
-  void UseRaft(RaftReplicator* raft) { raft_ = raft; }
 
   // Node::Propose. `only_in`: as for ProposeOwn; 0 for what clients ask.
   void Propose(Term only_in, etcdserverpb::InternalRaftRequest* request,
@@ -54,30 +52,29 @@ class Proposals final : public Consensus {
   void RaiseNoSpace(std::function<void(Status)> done);
 
   // Consensus.
-  bool alone() const override { return raft() == nullptr; }
-  MemberId leader() const override { return replicator_->GetStatus().leader; }
+  bool elects_leader() const override { return capabilities().elects_leader; }
+  MemberId leader() const override { return replicator()->GetStatus().leader; }
   void ProposeOwn(const Request& request, Term only_in,
                   std::function<void(Status)> done) override;
   void ProposeChange(raft::ConfChange change,
                      std::function<void(const Status&)> done) override;
   void ReadIndex(std::function<void(const Status&)> done) override {
-    replicator_->ReadIndex(std::move(done));
+    replicator()->ReadIndex(std::move(done));
   }
   void HandOverTo(MemberId to,
                   std::function<void(const Status&)> done) override {
-    raft()->MoveLeader(to, std::move(done));
+    replicator()->MoveLeader(to, std::move(done));
   }
   std::optional<LogIndex> MatchOf(MemberId member) const override {
-    return alone() ? std::nullopt : raft()->MatchOf(member);
+    return replicator()->MatchOf(member);
   }
-  LogIndex last_index() const override { return raft()->last_index(); }
+  LogIndex last_index() const override { return replicator()->last_index(); }
   std::optional<Term> TermAt(LogIndex index) const override {
-    return raft()->TermAt(index);
+    return replicator()->TermAt(index);
   }
 
-  // Null while this member is alone and decides by itself.
-  RaftReplicator* raft() const { return raft_.load(); }
-  Replicator* replicator() const { return replicator_; }
+  Replicator* replicator() const { return replicator_.load(); }
+  Capabilities capabilities() const { return replicator()->capabilities(); }
   IdGenerator* ids() { return &ids_; }
   const QuotaRoom& quota() const { return quota_; }
 
@@ -87,7 +84,7 @@ class Proposals final : public Consensus {
   Status CheckLoad(uint64_t memtable_bytes, uint64_t request_bytes) const;
   void ProposeWithSpace(std::unique_ptr<Proposal> proposal);
 
-  // Constant after Start.
+  // Constant after construction.
   MemberContext* const member_;
   Loop* const loop_;
   const Alarms* const alarms_;
@@ -98,10 +95,9 @@ class Proposals final : public Consensus {
   const uint64_t max_request_bytes_;
   const uint64_t max_memtable_bytes_;
   const uint64_t max_applied_gap_;
-  Replicator* replicator_ = nullptr;
 
   IdGenerator ids_;
-  std::atomic<RaftReplicator*> raft_{nullptr};
+  std::atomic<Replicator*> replicator_{nullptr};
 };
 
 }  // namespace strata::server

@@ -18,6 +18,7 @@ using etcdserverpb::InternalRaftRequest;
 // Keeps what is proposed.
 class FakeReplicator final : public Replicator {
  public:
+  Capabilities capabilities() const override { return {}; }
   void Propose(std::unique_ptr<Proposal> proposal) override {
     proposals.push_back(std::move(proposal));
   }

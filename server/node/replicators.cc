@@ -1,14 +1,30 @@
 #include "server/node/replicators.h"
 
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
 #include <future>
 #include <string>
 #include <utility>
 
+#include "engine/store/lease_table.h"
+#include "server/directory/opening.h"
 #include "server/errors.h"
+#include "server/members/event_log.h"
+#include "server/replication/local_replicator.h"
+#include "server/replication/raft_replicator.h"
 
 namespace strata::server {
+namespace {
 
-Status Replicators::CheckBackend(const NodeOptions& options) {
+// Extra time that every lease gets when its clock restarts, because its client
+// could not renew it meanwhile. Equals etcd's default election timeout.
+constexpr Duration kLeaseExtension = std::chrono::seconds(1);
+// To read this much of the log takes about as long as a checkpoint does.
+constexpr uint64_t kCheckpointBytes = 256 << 10;
+
+// Fails if the backend does not support a cluster of several members.
+Status CheckBackend(const NodeOptions& options) {
   if (options.backend == BackendKind::kBtree) return Status::Ok();
   return UnimplementedError(
       "cluster members require the btree backend: --backend " +
@@ -16,35 +32,85 @@ Status Replicators::CheckBackend(const NodeOptions& options) {
       " is for a single node only");
 }
 
-void Replicators::Use(std::unique_ptr<Replicator> replicator) {
-  replicator_ = std::move(replicator);
-  proposals_->Start(replicator_.get());
-  member_->log = replicator_.get();
+}  // namespace
+
+Replicators::Replicators(MemberContext* member, const Parts& parts)
+    : member_(member), parts_(parts) {}
+
+Replicators::~Replicators() = default;
+
+Status Replicators::Start(DataDir* dir) {
+  return dir->alone ? StartAlone(dir) : StartMember(dir);
 }
 
-void Replicators::OpenAlone(LogPosition position, std::unique_ptr<Wal> wal) {
-  const NodeOptions& options = member_->options;
-  Use(std::make_unique<LocalReplicator>(
-      member_->self, position, std::move(wal), options.max_wals,
-      options.durability, machine_, member_->world.loop, member_->world.logger,
-      &member_->counters));
+void Replicators::Use(Replicator* replicator) {
+  parts_.proposals->Start(replicator);
+  member_->log = replicator;
 }
 
-void Replicators::OpenRaft(DataDir* dir, LogIndex applied) {
-  RaftReplicator::Options options;
-  options.start = {.hard_state = dir->hard_state,
-                   .applied = applied,
-                   .conf_state = member_->cluster.conf_state()};
-  options.log_before = dir->snapshot_index;
-  options.log_before_term = dir->snapshot_term;
-  options.entries = std::move(dir->entries);
-  auto raft = MakeRaft(std::move(options), std::move(dir->wal));
-  proposals_->UseRaft(raft.get());
-  Use(std::move(raft));
+// A member that is alone has decided everything in its log, so all of it is
+// applied here.
+Status Replicators::StartAlone(DataDir* dir) {
+  AppliedPosition* const applied = parts_.machine->applied();
+  RETURN_IF_ERROR(applied->Replay(*dir, parts_.machine->applier()));
+  Opening opening(member_->options, *dir, member_->cluster.membership(),
+                  parts_.proposals->ids());
+  RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
+  LogLeaderChange(*member_, MemberId(), member_->self, opening.term());
+  const std::string version = member_->cluster.membership().cluster_version;
+  for (const raft::Entry& entry : opening.entries()) {
+    RETURN_IF_ERROR(parts_.machine->applier()->Replay(entry));
+  }
+  LogVersionChange(*member_, version);
+  const LogPosition position{.term = opening.term(),
+                             .last_index = opening.last_index()};
+  wal_ = dir->wal.get();
+  local_ = std::make_unique<LocalReplicator>(
+      member_->self, position, std::move(dir->wal), member_->options.max_wals,
+      member_->options.durability, parts_.machine, member_->world.loop,
+      member_->world.logger, &member_->counters);
+  Use(local_.get());
+  applied->Advance(position.last_index, position.term);
+  RETURN_IF_ERROR(applied->MendTables());
+  parts_.workers->Start(dir->snapshot_index, applied);
+  if (member_->cluster.snapshots_wanted() > 0) {
+    member_->world.loop->Post([applied] { applied->TellSnapshotter(); });
+  }
+  parts_.lessor->Promote(parts_.store->leases().List(), kLeaseExtension);
+  return Status::Ok();
 }
 
-std::unique_ptr<RaftReplicator> Replicators::MakeRaft(
-    RaftReplicator::Options options, std::unique_ptr<Wal> wal) {
+// With raft, only the entries that the store has are known to be committed.
+// Raft delivers the rest once they are.
+Status Replicators::StartMember(DataDir* dir) {
+  RETURN_IF_ERROR(CheckBackend(member_->options));
+  const LogIndex applied = dir->applied;
+  RETURN_IF_ERROR(parts_.machine->applied()->ReplayMembers(*dir, applied));
+  parts_.peers->Start();
+  RETURN_IF_ERROR(parts_.machine->applied()->MendTables());
+  MakeRaft({.start = {.hard_state = dir->hard_state,
+                      .applied = applied,
+                      .conf_state = member_->cluster.conf_state()},
+            .log_before = dir->snapshot_index,
+            .log_before_term = dir->snapshot_term,
+            .entries = std::move(dir->entries)},
+           std::move(dir->wal));
+  Use(raft_.get());
+  parts_.workers->Start(dir->snapshot_index, parts_.machine->applied());
+  parts_.workers->MakeChecker();
+  parts_.publisher->HoldRequests();
+  // What is committed is applied on the loop, soon and not before this returns.
+  member_->world.loop->Post([this] {
+    raft_->Start();
+    parts_.publisher->Publish();
+    parts_.version->Watch();
+    parts_.workers->StartChecker();
+  });
+  return Status::Ok();
+}
+
+void Replicators::MakeRaft(RaftReplicatorOptions options,
+                           std::unique_ptr<Wal> wal) {
   const NodeOptions& given = member_->options;
   const NodeWorld& world = member_->world;
   options.self = member_->self;
@@ -52,12 +118,12 @@ std::unique_ptr<RaftReplicator> Replicators::MakeRaft(
   options.election_timeout = given.election_timeout;
   options.pre_vote = given.pre_vote;
   options.election_tick_advance = given.initial_election_tick_advance;
-  options.random_seed = proposals_->ids()->Next() ^ world.random_seed;
+  options.random_seed = parts_.proposals->ids()->Next() ^ world.random_seed;
   options.max_wals = given.max_wals;
   options.max_log_bytes = given.max_log_bytes;
   options.snap_directory = DataPaths(given).snap;
   options.conf_state_in_log = member_->level.StoresConfState();
-  return std::make_unique<RaftReplicator>(
+  raft_ = std::make_unique<RaftReplicator>(
       std::move(options),
       RaftReplicator::World{.env = world.env,
                             .loop = world.loop,
@@ -66,11 +132,12 @@ std::unique_ptr<RaftReplicator> Replicators::MakeRaft(
                             .logger = world.logger,
                             .counters = &member_->counters,
                             .space = member_->space.get()},
-      std::move(wal), machine_);
+      std::move(wal), parts_.machine);
 }
 
 void Replicators::Grow(std::function<void(const Status&)> done) {
-  if (!proposals_->alone()) return done(Status::Ok());
+  if (parts_.proposals->capabilities().changes_members)
+    return done(Status::Ok());
   if (const Status status = member_->CheckTransport(); !status.ok()) {
     return done(status);
   }
@@ -82,12 +149,11 @@ void Replicators::Grow(std::function<void(const Status&)> done) {
 // ends. Nobody else has a vote yet, so this member leads as soon as its own
 // vote is on the disk.
 Status Replicators::GrowNow() {
-  if (!proposals_->alone()) return Status::Ok();
+  if (raft_ != nullptr) return Status::Ok();
   if (stays_alone_) return errors::Stopped();
   RETURN_IF_ERROR(CheckBackend(member_->options));
-  auto* const local = static_cast<LocalReplicator*>(replicator_.get());
   RETURN_IF_ERROR(
-      local->HandOver([this](std::unique_ptr<Wal> wal, LogPosition at) {
+      local_->HandOver([this](std::unique_ptr<Wal> wal, LogPosition at) {
         RaftReplicator::Options options;
         options.start = {.hard_state = {.term = at.term,
                                         .vote = member_->self,
@@ -96,35 +162,62 @@ Status Replicators::GrowNow() {
                          .conf_state = member_->cluster.conf_state()};
         options.log_before = at.last_index;
         options.log_before_term = at.term;
-        grown_ = MakeRaft(std::move(options), std::move(wal));
-        return grown_.get();
+        MakeRaft(std::move(options), std::move(wal));
+        return raft_.get();
       }));
-  proposals_->UseRaft(grown_.get());
+  Use(raft_.get());
   member_->world.logger->Info(
       "switched to raft replication; members can now be added");
-  start_raft_();
+  parts_.machine->duties()->KeepLeases();
+  parts_.workers->MakeChecker();
+  raft_->Start();
+  parts_.version->Watch();
+  parts_.workers->StartChecker();
   return Status::Ok();
 }
 
-void Replicators::StayAlone() {
-  std::promise<void> decided;
+void Replicators::RunOnLoop(const std::function<void()>& function) const {
+  std::promise<void> done;
   member_->world.loop->Post([&] {
-    stays_alone_ = true;
-    decided.set_value();
+    function();
+    done.set_value();
   });
-  decided.get_future().wait();
+  done.get_future().wait();
+}
+
+void Replicators::Stop() {
+  if (member_->world.transport != nullptr) {
+    RunOnLoop([this] { stays_alone_ = true; });
+  }
+  if (raft_ != nullptr) {
+    HandOver();
+    RunOnLoop([this] {
+      member_->timers.Stop();
+      parts_.publisher->Release();
+    });
+    parts_.workers->StopChecker();
+  }
+  parts_.proposals->replicator()->Stop();
+}
+
+// Nothing runs on the loop any more, so this thread may use the log.
+void Replicators::Checkpoint() {
+  if (!member_->options.checkpoint_on_stop) return;
+  if (local_ == nullptr || raft_ != nullptr) return;
+  if (wal_->GetStats().last_segment_bytes <= kCheckpointBytes) return;
+  // Damage may have kept the last entries from being applied.
+  if (parts_.store->flushed() != local_->GetStatus().last_index) return;
+  parts_.machine->applied()->TellSnapshotter();
+  parts_.workers->TakeLastSnapshot(wal_);
 }
 
 void Replicators::HandOver() {
-  RaftReplicator* const raft = proposals_->raft();
-  std::promise<MemberId> successor;
-  member_->world.loop->Post(
-      [&] { successor.set_value(raft->BestSuccessor()); });
-  const MemberId to = successor.get_future().get();
+  MemberId to;
+  RunOnLoop([&] { to = raft_->BestSuccessor(); });
   if (to == MemberId()) return;
   const auto moved = std::make_shared<std::promise<Status>>();
-  raft->MoveLeader(to,
-                   [moved](const Status& status) { moved->set_value(status); });
+  raft_->MoveLeader(
+      to, [moved](const Status& status) { moved->set_value(status); });
   moved->get_future().wait_for(member_->options.election_timeout);
 }
 

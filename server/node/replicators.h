@@ -5,69 +5,80 @@
 #include <memory>
 
 #include "base/status.h"
-#include "base/types.h"
+#include "engine/store/store.h"
+#include "server/auth/auth.h"
 #include "server/directory/data_dir.h"
+#include "server/members/cluster_version.h"
 #include "server/members/member_context.h"
+#include "server/members/peers.h"
+#include "server/members/publisher.h"
+#include "server/node/member_machine.h"
 #include "server/node/proposals.h"
-#include "server/replication/local_replicator.h"
-#include "server/replication/raft_replicator.h"
+#include "server/node/workers.h"
+#include "server/state/lessor.h"
 #include "wal/wal.h"
 
 namespace strata::server {
 
-// Owns the replicator: the local log if the member is alone, or else raft.
-// A member that is alone goes over to raft when another member is to be added.
+class LocalReplicator;         // server/replication/local_replicator.h
+class RaftReplicator;          // server/replication/raft_replicator.h
+struct RaftReplicatorOptions;  // server/replication/raft_replicator_options.h
+
+// Chooses, builds, starts and stops the replicator, with the parts that it
+// needs. No other file of the node knows which one runs. A single member uses
+// its local log, and switches to raft when another member is to be added.
 //
 // Before this object is destroyed, it must be stopped or its loops must have
 // ended. It is destroyed before the parts that the replicators call.
 class Replicators {
  public:
-  // All outlive this object. `start_raft` is called on the member's loop when a
-  // member that was alone has gone over to raft, and starts it.
-  Replicators(MemberContext* member, ReplicatedMachine* machine,
-              Proposals* proposals, std::function<void()> start_raft)
-      : member_(member),
-        machine_(machine),
-        proposals_(proposals),
-        start_raft_(std::move(start_raft)) {}
+  // All outlive this object.
+  struct Parts {
+    engine::Store* store = nullptr;
+    const Auth* auth = nullptr;
+    MemberMachine* machine = nullptr;
+    Proposals* proposals = nullptr;
+    Publisher* publisher = nullptr;
+    Lessor* lessor = nullptr;
+    ClusterVersion* version = nullptr;
+    Peers* peers = nullptr;
+    Workers* workers = nullptr;
+  };
 
-  // Fails if the backend does not support a cluster of several members.
-  static Status CheckBackend(const NodeOptions& options);
+  Replicators(MemberContext* member, const Parts& parts);
+  ~Replicators();
 
-  // Call one of these before anything is proposed. OpenAlone is for a single
-  // member that has applied its whole log. OpenRaft takes the log of `dir`,
-  // which is applied up to `applied`; the caller then starts raft.
-  void OpenAlone(LogPosition position, std::unique_ptr<Wal> wal);
-  void OpenRaft(DataDir* dir, LogIndex applied);
+  // Takes the log of `dir`. Call once, before anything is proposed.
+  Status Start(DataDir* dir);
 
   // Calls `done` when others can be added to this member: at once if it has
   // raft, else on the loop after it has gone over. Any thread.
   void Grow(std::function<void(const Status&)> done);
 
-  // A member that is alone stays alone from now on. Blocks; not on the loop.
-  void StayAlone();
-  // A leader hands over to another member, so that the others need not wait for
-  // an election timeout. REQUIRES: raft decides. Blocks; not on the loop.
-  void HandOver();
-  // Replicator::Stop.
-  void Stop() { replicator_->Stop(); }
+  // Stops the replicator. A leader first transfers its leadership, so that the
+  // others need not wait for an election timeout. Blocks; not on the loop.
+  void Stop();
+  // NodeOptions::checkpoint_on_stop. REQUIRES: this object and the workers are
+  // stopped, and the store is closed.
+  void Checkpoint();
 
  private:
+  Status StartAlone(DataDir* dir);
+  Status StartMember(DataDir* dir);
+  void MakeRaft(RaftReplicatorOptions options, std::unique_ptr<Wal> wal);
+  void Use(Replicator* replicator);
   Status GrowNow();  // on the loop
-  std::unique_ptr<RaftReplicator> MakeRaft(RaftReplicator::Options options,
-                                           std::unique_ptr<Wal> wal);
-  void Use(std::unique_ptr<Replicator> replicator);
+  void HandOver();
+  void RunOnLoop(const std::function<void()>& function) const;
 
   MemberContext* const member_;
-  ReplicatedMachine* const machine_;
-  Proposals* const proposals_;
-  const std::function<void()> start_raft_;
+  const Parts parts_;
 
   bool stays_alone_ = false;  // bound to the member's loop
-  std::unique_ptr<Replicator> replicator_;
-  // Set once a single member has switched to raft; replicator_ then forwards
-  // everything to it.
-  std::unique_ptr<RaftReplicator> grown_;
+  Wal* wal_ = nullptr;        // the log that local_ began with
+  // After a switch to raft both are set, and local_ forwards to raft_.
+  std::unique_ptr<LocalReplicator> local_;
+  std::unique_ptr<RaftReplicator> raft_;
 };
 
 }  // namespace strata::server

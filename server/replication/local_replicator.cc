@@ -22,7 +22,7 @@ constexpr uint32_t kEntryTerm = 2;
 constexpr uint32_t kEntryIndex = 3;
 constexpr uint32_t kEntryData = 4;
 
-static_assert(LocalReplicator::kMaxProposalBytes + 1024 < wal::kMaxBodyBytes);
+static_assert(kMaxProposalBytes + 1024 < wal::kMaxBodyBytes);
 
 // What a proposal counts toward the limit of the queue. A very large one counts
 // less than its size, so that it fits and leaves space for others.

@@ -37,9 +37,6 @@ struct LogPosition {
 // is left out if no proposal of the batch needs it (Proposal::sync).
 class LocalReplicator : public Replicator {
  public:
-  // The largest request that fits into a record of the log.
-  static constexpr uint64_t kMaxProposalBytes = uint64_t{512} << 20;
-
   // `loop`, `logger`, `state_machine` and `counters` outlive the replicator.
   // Releasing the log keeps `max_wals` segments.
   LocalReplicator(MemberId self, LogPosition position, std::unique_ptr<Wal> wal,
@@ -47,6 +44,7 @@ class LocalReplicator : public Replicator {
                   StateMachine* state_machine, Loop* loop, Logger* logger,
                   NodeCounters* counters);
 
+  Capabilities capabilities() const override { return {}; }
   void Propose(std::unique_ptr<Proposal> proposal) override;
   void ReadIndex(std::function<void(const Status&)> done) override;
   void SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
@@ -60,7 +58,8 @@ class LocalReplicator : public Replicator {
   using Successor =
       std::function<Replicator*(std::unique_ptr<Wal> wal, LogPosition at)>;
   // Gives the log to the replicator that `make` creates, which must outlive
-  // this one. The successor gets the queued proposals and all later calls.
+  // this one. The successor gets the queued proposals, and the later calls of
+  // those who still hold this replicator.
   // Bound to the loop. Returns an error and changes nothing if the log has
   // failed or this replicator is stopped.
   Status HandOver(const Successor& make);

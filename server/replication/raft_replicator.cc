@@ -218,7 +218,7 @@ void RaftReplicator::AddRead(WaitingReads::Done done) {
   reads->Add(id, std::move(done), Deadline());
 }
 
-void RaftReplicator::Reply(uint64_t id, StatusOr<ApplyResult> result,
+void RaftReplicator::Reply(uint64_t id, StatusOr<ApplyResult>&& result,
                            Time now) {
   shell_.proposals()->Reply(id, std::move(result), now);
 }
@@ -353,6 +353,16 @@ MemberId RaftReplicator::BestSuccessor() const {
     }
   }
   return best;
+}
+
+// Skips joint configurations: strata never creates them, and the cluster's
+// state does not say which voters belong to which half.
+Status RaftReplicator::CheckMembers(const raft::ConfState& applied) const {
+  const auto given = raft::Configuration::From(applied);
+  if (members().joint() || members() == given) return Status::Ok();
+  return InternalError("raft's configuration is " + raft::ToString(members()) +
+                       ", but the applied entries give " +
+                       raft::ToString(given));
 }
 
 std::optional<LogIndex> RaftReplicator::MatchOf(MemberId member) const {

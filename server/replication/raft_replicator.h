@@ -37,7 +37,7 @@ namespace strata::server {
 // acknowledged.
 //
 // Must be stopped, or its loops have ended, before it is destroyed.
-class RaftReplicator : public Replicator {
+class RaftReplicator final : public Replicator {
  public:
   using Options = RaftReplicatorOptions;
   using World = RaftReplicatorWorld;
@@ -52,6 +52,9 @@ class RaftReplicator : public Replicator {
   void Start();
 
   // Replicator.
+  Capabilities capabilities() const override {
+    return {.shares_log = true, .elects_leader = true, .changes_members = true};
+  }
   void Propose(std::unique_ptr<Proposal> proposal) override;
   void ReadIndex(std::function<void(const Status&)> done) override;
   void SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
@@ -60,26 +63,23 @@ class RaftReplicator : public Replicator {
   Status SyncLog() override { return Status::Ok(); }
   ReplicatorStatus GetStatus() const override { return shell_.status(); }
   void Stop() override;
-
-  // Asks the leader to hand over to `to`. Any thread; `done` is called on the
-  // loop.
-  void MoveLeader(MemberId to, std::function<void(const Status&)> done);
+  // `done` is called on the loop.
+  void MoveLeader(MemberId to,
+                  std::function<void(const Status&)> done) override;
+  bool Awaits(uint64_t id) override {
+    return shell_.proposals()->Find(id) != nullptr;
+  }
+  void Reply(uint64_t id, StatusOr<ApplyResult>&& result, Time now) override;
+  std::optional<LogIndex> MatchOf(MemberId member) const override;
+  LogIndex last_index() const override { return raft().log().last_index(); }
+  std::optional<Term> TermAt(LogIndex index) const override {
+    return raft().log().TermAt(index);
+  }
+  Status CheckMembers(const raft::ConfState& applied) const override;
 
   // --- The following are bound to the loop ---
 
-  // To be called by the machine: the entry that was proposed under `id` has
-  // been applied, at the time `now`. Does nothing if nobody waits for it here.
-  void Reply(uint64_t id, StatusOr<ApplyResult> result, Time now);
-  // Whether a proposal of this member waits for the entry with this id.
-  bool Awaits(uint64_t id) { return shell_.proposals()->Find(id) != nullptr; }
   bool leading() const { return raft().is_leader(); }
-  // How much of the log `member` is known to have. Empty if this member does
-  // not lead or `member` is not a peer.
-  std::optional<LogIndex> MatchOf(MemberId member) const;
-  LogIndex last_index() const { return raft().log().last_index(); }
-  std::optional<Term> TermAt(LogIndex index) const {
-    return raft().log().TermAt(index);
-  }
   // The members in raft's configuration.
   const raft::Configuration& members() const { return raft().configuration(); }
   // A voter that is up to date and can be reached; 0 if there is none.

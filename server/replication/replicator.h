@@ -7,6 +7,8 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "base/loop.h"
 #include "base/status.h"
@@ -21,6 +23,9 @@ class InternalRaftRequest;
 }
 
 namespace strata::server {
+
+// The largest request that fits into an entry.
+inline constexpr uint64_t kMaxProposalBytes = uint64_t{512} << 20;
 
 // A change on its way through the log. Made by the proposer, owned by the
 // replicator until `reply` has been called, exactly once.
@@ -37,7 +42,7 @@ struct Proposal {
   // If 0, any leader may log it.
   Term only_in = {};
   // Whether the log is synced before the reply; unset: as the durability mode
-  // says. Only LocalReplicator looks at it.
+  // says. A replicator may always sync.
   std::optional<bool> sync = std::nullopt;
   // When the proposal was accepted, and when its batch began and became
   // durable.
@@ -79,11 +84,38 @@ struct ReplicatorStatus {
   uint64_t pending = 0;  // proposals taken on and not answered
 };
 
-// The line between "proposed" and "applied". LocalReplicator: the log, then
-// apply. RaftReplicator: the log, a quorum, then apply.
+// The properties of a replicator that the rest of the node may depend on.
+struct Capabilities {
+  // Others append to the same log. Entries may then be committed long before
+  // they are applied here, and the others continue if this member halts.
+  bool shares_log = false;
+  // The leader can change. Otherwise this member always leads.
+  bool elects_leader = false;
+  // Accepts proposals with a `conf_change`.
+  bool changes_members = false;
+};
+
+// Tracks the remaining time of leases, for a replicator that does so itself.
+// Node's methods say what each does; all of them work on every member. Any
+// thread.
+class LeaseKeeper {
+ public:
+  virtual ~LeaseKeeper() = default;
+  virtual LeaseId NewLeaseId() = 0;
+  virtual void RenewLease(LeaseId id,
+                          std::function<void(StatusOr<int64_t>)> reply) = 0;
+  virtual StatusOr<Duration> LeaseTimeLeft(LeaseId id) const = 0;
+  virtual std::vector<LeaseId> Leases() const = 0;
+};
+
+// Orders proposals, makes them durable, and has a state machine apply them. The
+// node knows its replicator only through this interface, and only
+// server/node/replicators.cc names the implementations.
 class Replicator {
  public:
   virtual ~Replicator() = default;
+
+  virtual Capabilities capabilities() const = 0;  // constant; any thread
 
   // Any thread. If too many proposals wait, `reply` gets ResourceExhausted
   // "etcdserver: too many requests", on the caller's thread.
@@ -108,6 +140,40 @@ class Replicator {
 
   // Refuses new proposals, finishes those taken. Blocks.
   virtual void Stop() = 0;
+
+  // --- The defaults suit a replicator that has no other members. ---
+
+  // Null: the leader's Lessor tracks the leases. Any thread.
+  virtual LeaseKeeper* lease_keeper() { return nullptr; }
+  // Asks the leader to transfer its leadership to `to`. Any thread.
+  virtual void MoveLeader(MemberId /*to*/,
+                          std::function<void(const Status&)> done) {
+    std::exchange(done, nullptr)(
+        UnimplementedError("there is no other member that could lead"));
+  }
+
+  // The remaining methods are bound to the node's loop.
+
+  // For an entry that was delivered without its proposal: whether a proposal of
+  // this member waits for the request with this id, and the result of applying
+  // it at the time `now`.
+  virtual bool Awaits(uint64_t /*id*/) { return false; }
+  virtual void Reply(uint64_t /*id*/, StatusOr<ApplyResult>&& /*result*/,
+                     Time /*now*/) {}
+  // How much of the log `member` is known to have. Empty if this member does
+  // not lead or `member` is not a peer.
+  virtual std::optional<LogIndex> MatchOf(MemberId /*member*/) const {
+    return std::nullopt;
+  }
+  virtual LogIndex last_index() const { return GetStatus().last_index; }
+  // Empty unless the entry is kept for other members.
+  virtual std::optional<Term> TermAt(LogIndex /*index*/) const {
+    return std::nullopt;
+  }
+  // Internal if the replicator counts other votes than those of `applied`.
+  virtual Status CheckMembers(const raft::ConfState& /*applied*/) const {
+    return Status::Ok();
+  }
 };
 
 }  // namespace strata::server

@@ -29,7 +29,7 @@ class FakeConsensus final : public Consensus {
   FakeConsensus(MemberContext* member, engine::Store* store)
       : member_(member), store_(store) {}
 
-  bool alone() const override { return is_alone; }
+  bool elects_leader() const override { return !is_alone; }
   MemberId leader() const override { return leader_id; }
   void ProposeOwn(const Request& request, Term only_in,
                   std::function<void(Status)> done) override {
