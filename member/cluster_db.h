@@ -1,0 +1,57 @@
+#ifndef STRATA_MEMBER_CLUSTER_DB_H_
+#define STRATA_MEMBER_CLUSTER_DB_H_
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "embed/db/node_db.h"
+#include "strata/member.h"
+
+namespace strata::member {
+
+// The calls of strata::Member on one node. Thread-safe.
+class ClusterDb final : public embed::NodeDb {
+ public:
+  ClusterDb(DbOptions options, const Deps& deps)
+      : NodeDb(std::move(options)), id_(deps.node->member_id()) {
+    Attach(deps);
+  }
+
+  // Detaches from the node, which is not stopped. Call once.
+  Status Close() override;
+
+  MemberId id() const { return id_; }
+  Leadership leadership() const;
+
+  // OK if the member has published `client_urls`, is not waiting for its vote,
+  // and catches up within `timeout`.
+  Status CheckReady(const std::vector<std::string>& client_urls,
+                    Duration timeout) const;
+
+  StatusOr<std::vector<ClusterMember>> Members() const;
+  StatusOr<MemberId> AddMember(const std::string& peer_url, bool is_learner);
+  Status PromoteLearner(MemberId id);
+  Status RemoveMember(MemberId id);
+  Status MoveLeader(MemberId to);
+
+  // If the store has never had another member, checks that `peers` lists none.
+  // If it has none now, makes `peer_url` its own, replacing the placeholder
+  // that Db::Open stores.
+  Status AdoptSingleNode(const std::string& peer_url, size_t peers);
+
+  // Clears this member's NOSPACE alarm if it is below its quota again.
+  void ClearOutdatedAlarm();
+
+ private:
+  // Catches up, so that the node knows the current members, and then waits for
+  // the reply to `start`.
+  template <typename Result, typename Start>
+  Result ChangeMembers(const Start& start);
+
+  const MemberId id_;
+};
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_CLUSTER_DB_H_

@@ -1,0 +1,26 @@
+#ifndef STRATA_MEMBER_MEMBER_OPTIONS_H_
+#define STRATA_MEMBER_MEMBER_OPTIONS_H_
+
+#include <string>
+
+#include "base/status.h"
+#include "member/options.h"
+#include "strata/member.h"
+
+namespace strata::member {
+
+// What a member without a client port advertises. A cluster recognizes a member
+// that has started before by its client URLs, and refuses its empty directory.
+inline constexpr char kNoClientUrl[] = "unix://no-client-port:0";
+
+// Returns InvalidArgument, naming the field, for a value with which the member
+// could not work.
+StatusOr<ServerOptions> ToServerOptions(const std::string& directory,
+                                        const MemberOptions& options);
+
+// ParseUrl, for a URL that is also valid in a list of members.
+StatusOr<std::string> ParseMemberUrl(const std::string& url);
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_MEMBER_OPTIONS_H_

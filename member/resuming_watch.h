@@ -1,0 +1,19 @@
+#ifndef STRATA_MEMBER_RESUMING_WATCH_H_
+#define STRATA_MEMBER_RESUMING_WATCH_H_
+
+#include <memory>
+
+#include "base/status.h"
+#include "member/db_slot.h"
+#include "strata/db.h"
+
+namespace strata::member {
+
+// Watches the slot's Db. If a new node replaces it, the watch continues there,
+// without missing or repeating a change.
+StatusOr<std::unique_ptr<WatchReader>> NewResumingWatch(
+    std::shared_ptr<const DbSlot> slot, const WatchRequest& request);
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_RESUMING_WATCH_H_
