@@ -11,6 +11,8 @@ import source
 import tree
 
 MAINS = ("base/", "cmd/", "bench/", "tests/", "docs/")
+# A plug-in may not include base/, so this file is its clock and its threads.
+PLUGIN_SYSTEM = ("plugins/postgres/system.cc",)
 
 
 class Ban:
@@ -39,13 +41,13 @@ BANS = [
         MAINS, "an Env (base/env.h)"),
     Ban(r"\bstd::(filesystem\b|[io]?fstream\b|FILE\b)", MAINS,
         "an Env (base/env.h)"),
-    Ban(r"\b(system|steady|high_resolution)_clock\s*::\s*now\b", MAINS,
+    Ban(r"\b(system|steady|high_resolution)_clock\s*::\s*now\b", MAINS + PLUGIN_SYSTEM,
         "Loop::Now (base/loop.h)"),
     Ban(call("clock_gettime|gettimeofday|time|clock"), MAINS,
         "Loop::Now (base/loop.h)"),
     Ban(r"\bsleep_(for|until)\b|" + call("sleep|usleep|nanosleep"), MAINS,
         "Loop::After (base/loop.h)"),
-    Ban(r"\bstd::(thread|jthread|async)\b(?!::)|\bpthread_create\b", MAINS,
+    Ban(r"\bstd::(thread|jthread|async)\b(?!::)|\bpthread_create\b", MAINS + PLUGIN_SYSTEM,
         "a Loop (base/loop.h)"),
     Ban(r"\bstd::(random_device|mt19937\w*|default_random_engine)\b|" +
         call("rand|srand|drand48|getrandom"), MAINS,

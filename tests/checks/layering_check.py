@@ -29,7 +29,7 @@ LINKS_NOT = {
 }
 # The four modules and base know neither of these libraries; what is above them
 # and below rpc/ knows the messages.
-NO_GRPC = r"//third_party/system:(grpc|absl)"
+NO_GRPC = r"//third_party/system:(grpc|absl|pq)"
 NO_PROTOBUF = r"//third_party/system:protobuf"
 KNOW_MESSAGES = ("server", "strata")
 
@@ -81,7 +81,7 @@ def include_problem(name, quoted, angled):
         return f"{quoted} is for tests only"
     if angled or quoted.startswith(tuple(layers.LIBRARIES)):
         return library_problem(name, angled or quoted)
-    if quoted.startswith((layers.FOR_TESTS, "strata.h")) and is_test_code(name):
+    if quoted.startswith((*layers.FOR_TESTS, "strata.h")) and is_test_code(name):
         return None
     if folder not in layers.MAY_INCLUDE:
         return f"{folder}/ is not in tests/checks/layers.py"

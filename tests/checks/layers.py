@@ -24,6 +24,8 @@ MAY_INCLUDE = {
     "rpc": _NODE,
     "client": _NODE + ["api/", "rpc/"],
     "bindings": ["base/", "engine/errors.h"],
+    # As someone else's plug-in would: only the public headers.
+    "plugins": [],
     "console": _NODE + ["rpc/"],
     "discovery": _NODE + ["rpc/", "client/"],
     "member": _NODE + ["api/", "embed/", "rpc/", "console/", "discovery/"],
@@ -51,6 +53,7 @@ FOLDERS = {
             "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc", "rpc/client"],
     "client": ["client", "client/store", "client/library"],
     "bindings": ["bindings/c"],
+    "plugins": ["plugins/postgres"],
     "console": ["console"],
     "discovery": ["discovery"],
     "member": ["member"],
@@ -86,6 +89,7 @@ LIBRARIES = {
     "spdlog/": ["cmd"],
     "yaml-cpp/": ["cmd"],
     "leveldb/": ["engine"],
+    "postgresql/": ["plugins"],
     "CLI/": [],
     "nlohmann/": ["snapshot", "server", "rpc", "console", "discovery", "proxy", "cmd"],
     "gtest/": [],
@@ -97,7 +101,7 @@ LIBRARIES = {
 TEST_CODE = ("_test.cc", "transcript_main.cc")
 TEST_FOLDER = "/testing/"
 # What of tests/ they may know.
-FOR_TESTS = "tests/plants/"
+FOR_TESTS = ("tests/plants/", "tests/harness/postgres_server.h")
 
 # raft decides and does nothing else: of base it knows the values, and of the
 # system nothing that can do I/O, read a clock, start a thread or make chance.

@@ -1,0 +1,102 @@
+#include "strata/postgres.h"
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "plugins/postgres/log.h"
+#include "plugins/postgres/session.h"
+#include "plugins/postgres/snapshots.h"
+
+namespace strata {
+namespace postgres {
+namespace {
+
+// Each method has its own session, because they are called concurrently. Those
+// for snapshots are rarely used, and are closed after each call.
+class PostgresReplication final : public Replication {
+ public:
+  PostgresReplication(const std::string& connection,
+                      const PostgresOptions& options)
+      : database_(connection, options) {}
+
+  Status Append(std::span<const std::string_view> entries) override {
+    return Named(log_.Append(entries));
+  }
+
+  StatusOr<std::vector<Entry>> Read(uint64_t after, uint64_t max_bytes,
+                                    Duration wait) override {
+    return Named(log_.Read(after, max_bytes, wait));
+  }
+
+  StatusOr<uint64_t> LastIndex() override { return Named(log_.LastIndex()); }
+
+  StatusOr<bool> IsLeader() override { return Named(ClaimLeadership()); }
+
+  Status StoreSnapshot(uint64_t index, const SnapshotWriter& write) override {
+    const Status status = UploadSnapshot(sql(), &uploader_, index, write);
+    uploader_.Close();
+    return Named(status);
+  }
+
+  StatusOr<uint64_t> FetchSnapshot(const Sink& sink) override {
+    StatusOr<uint64_t> index = DownloadSnapshot(sql(), &downloader_, sink);
+    downloader_.Close();
+    return Named(std::move(index));
+  }
+
+  Status Trim(uint64_t index) override {
+    const Status status = TrimLog(sql(), &trimmer_, index);
+    trimmer_.Close();
+    return Named(status);
+  }
+
+  void Stop() override { database_.stop.Set(); }
+
+ private:
+  const Statements& sql() const { return database_.sql; }
+
+  StatusOr<bool> ClaimLeadership() {
+    if (instance_id_.empty()) {
+      STRATA_ASSIGN_OR_RETURN(const Rows id,
+                              elector_.Run(sql().new_instance_id));
+      instance_id_ = id.Bytes(0, 0);
+    }
+    STRATA_ASSIGN_OR_RETURN(
+        const Rows claim, elector_.Run(sql().claim_leadership, {instance_id_}));
+    return claim.changed_any();
+  }
+
+  Status Named(const Status& status) const {
+    if (status.ok()) return status;
+    // An invalid name may be a misplaced connection string.
+    return status.WithContext(database_.validity.ok()
+                                  ? "PostgreSQL log " + database_.options.name
+                                  : "PostgreSQL");
+  }
+  template <typename T>
+  StatusOr<T> Named(StatusOr<T> result) const {
+    if (result.ok()) return result;
+    return Named(result.status());
+  }
+
+  Database database_;
+  Log log_{&database_};
+  Session uploader_{&database_};
+  Session downloader_{&database_};
+  Session trimmer_{&database_};
+  Session elector_{&database_};
+  std::string instance_id_;  // used only by IsLeader
+};
+
+}  // namespace
+}  // namespace postgres
+
+std::shared_ptr<Replication> NewPostgresReplication(
+    const std::string& connection, const PostgresOptions& options) {
+  return std::make_shared<postgres::PostgresReplication>(connection, options);
+}
+
+}  // namespace strata

@@ -1,0 +1,418 @@
+// What is specific to PostgreSQL, against a real server. The contract of
+// strata::Replication is checked by the conformance kit.
+#include "strata/postgres.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <functional>
+#include <future>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <vector>
+
+#include "tests/harness/postgres_server.h"
+
+namespace strata {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using Plugin = std::shared_ptr<Replication>;
+using Clock = std::chrono::steady_clock;
+
+MATCHER_P2(IsError, code, text, "") {
+  return arg.code() == code && arg.message().find(text) != std::string::npos;
+}
+
+bool Eventually(const std::function<bool()>& condition) {
+  const auto deadline = Clock::now() + 60s;
+  while (!condition()) {
+    if (Clock::now() > deadline) return false;
+    std::this_thread::sleep_for(20ms);
+  }
+  return true;
+}
+
+Status Append(const Plugin& log, const std::vector<std::string_view>& entries) {
+  return log->Append(entries);
+}
+
+std::vector<std::string> ReadAll(const Plugin& log, uint64_t after = 0) {
+  std::vector<std::string> all;
+  for (auto& entry : log->Read(after, 1 << 20, 0s).value()) {
+    all.push_back(entry.bytes);
+  }
+  return all;
+}
+
+Status Store(const Plugin& log, uint64_t index, std::string_view bytes) {
+  return log->StoreSnapshot(
+      index, [&](const Replication::Sink& sink) { return sink(bytes); });
+}
+
+Status Discard(std::string_view) { return Status::Ok(); }
+
+class PostgresTest : public ::testing::Test {
+ protected:
+  static void SetUpTestSuite() { server_ = std::make_unique<PostgresServer>(); }
+  static void TearDownTestSuite() { server_ = nullptr; }
+  void TearDown() override { server_->Do("heal"); }
+
+  // `settings` override those of the server's connection string.
+  Plugin Connect(const std::string& settings = "") {
+    return NewPostgresReplication(server_->conninfo() + " " + settings,
+                                  options_);
+  }
+  Plugin ConnectByRelay(Duration timeout = 60s) {
+    PostgresOptions options = options_;
+    options.timeout = timeout;
+    return NewPostgresReplication(server_->relayed_conninfo(), options);
+  }
+  // @ stands for the log's name.
+  std::string Sql(std::string sql) {
+    for (size_t at; (at = sql.find('@')) != std::string::npos;) {
+      sql.replace(at, 1, options_.name);
+    }
+    return server_->Sql(sql);
+  }
+
+  static inline std::unique_ptr<PostgresServer> server_;
+  static inline int logs_ = 0;
+  PostgresOptions options_ = {.name = "log" + std::to_string(++logs_),
+                              .timeout = 60s};
+};
+
+TEST_F(PostgresTest, TablesAreAsDocumented) {
+  const Plugin log = Connect();
+  ASSERT_EQ(Append(log, {"a", "b", "c"}), Status::Ok());
+  ASSERT_EQ(Store(log, 1, "old"), Status::Ok());
+  ASSERT_EQ(Store(log, 2, "\1\2\3"), Status::Ok());
+  ASSERT_EQ(log->Trim(UINT64_MAX), Status::Ok());
+  ASSERT_TRUE(log->IsLeader().value());
+  EXPECT_EQ(Sql("SELECT * FROM @_meta"), "1");
+  EXPECT_EQ(Sql("SELECT log_index, appended_at < now(), entry FROM @_log"),
+            "3|t|\\x63");
+  EXPECT_EQ(Sql("SELECT log_index, upload > 0, chunk, is_last, bytes "
+                "FROM @_snapshot"),
+            "2|t|0|t|\\x010203");
+  EXPECT_EQ(Sql("SELECT instance IS NULL, "
+                "round(extract(epoch FROM expires_at - renewed_at)) "
+                "FROM @_leader"),
+            "f|3");
+}
+
+TEST_F(PostgresTest, LogsWithOtherNamesAreIndependent) {
+  const Plugin first = Connect();
+  options_.name = std::string(40, '9');
+  const Plugin second = Connect();
+  const std::string bytes("'); --\\\0\xff", 9);
+  ASSERT_EQ(Append(first, {bytes, ""}), Status::Ok());
+  ASSERT_EQ(Append(second, {"other"}), Status::Ok());
+  EXPECT_THAT(ReadAll(first), ElementsAre(bytes, ""));
+  EXPECT_THAT(ReadAll(second), ElementsAre("other"));
+  EXPECT_TRUE(first->IsLeader().value());
+  EXPECT_TRUE(second->IsLeader().value());
+}
+
+TEST_F(PostgresTest, InstancesCreateTheTablesConcurrently) {
+  std::vector<std::future<Status>> results(8);
+  for (auto& result : results) {
+    result = std::async(std::launch::async,
+                        [&] { return Append(Connect(), {"x"}); });
+  }
+  for (auto& result : results) EXPECT_EQ(result.get(), Status::Ok());
+  EXPECT_EQ(ReadAll(Connect()).size(), 8u);
+}
+
+TEST_F(PostgresTest, ContinuesALogThatIsTrimmedEmpty) {
+  const Plugin log = Connect();
+  ASSERT_EQ(Append(log, std::vector<std::string_view>(1500, "x")),
+            Status::Ok());
+  EXPECT_THAT(Store(log, 1501, ""),
+              IsError(Code::kInvalidArgument, "the log ends at 1500"));
+  ASSERT_EQ(Store(log, 1500, ""), Status::Ok());
+  ASSERT_EQ(log->Trim(1500), Status::Ok());
+  EXPECT_EQ(Sql("SELECT count(*) FROM @_log"), "0");
+  EXPECT_EQ(log->Read(1499, 1, 0s).status().code(), Code::kOutOfRange);
+  EXPECT_EQ(log->LastIndex().value(), 1500u);
+  EXPECT_THAT(ReadAll(log, 1500), ElementsAre());
+  EXPECT_THAT(ReadAll(log, UINT64_MAX), ElementsAre());
+  ASSERT_EQ(Append(log, {"next"}), Status::Ok());
+  EXPECT_THAT(ReadAll(log, 1500), ElementsAre("next"));
+}
+
+TEST_F(PostgresTest, OverridesUnsafeDefaultsOfTheDatabase) {
+  ASSERT_TRUE(Connect()->LastIndex().ok());
+  Sql("ALTER TABLE @_log ADD mode text DEFAULT "
+      "current_setting('synchronous_commit') || ' ' || "
+      "current_setting('transaction_isolation')");
+  for (const std::string mode : {"off", "local", "remote_apply"}) {
+    ASSERT_EQ(Append(Connect("options='-c synchronous_commit=" + mode +
+                             " -c default_transaction_isolation=serializable'"),
+                     {"x"}),
+              Status::Ok());
+  }
+  EXPECT_EQ(Sql("SELECT mode FROM @_log ORDER BY log_index"),
+            "on read committed;on read committed;remote_apply read committed");
+}
+
+TEST_F(PostgresTest, NeverUsesAStandby) {
+  ASSERT_EQ(Append(Connect(), {"a"}), Status::Ok());
+  const std::string standby = server_->Do("add_standby");
+  EXPECT_THAT(
+      Connect("target_session_attrs=any port=" + standby)->LastIndex().status(),
+      IsError(Code::kUnavailable, "a standby is never used"));
+  EXPECT_EQ(Append(Connect("host=127.0.0.1,127.0.0.1 port=" + standby + "," +
+                           Sql("SHOW port")),
+                   {"b"}),
+            Status::Ok());
+}
+
+TEST_F(PostgresTest, AppendNotifiesReadersAndTheyAlsoPoll) {
+  const Plugin writer = Connect(), reader = Connect();
+  // A reader that only polled would take 500 ms in each round.
+  Duration fastest = 1h;
+  for (uint64_t last = 0; last < 10; ++last) {
+    ASSERT_THAT(ReadAll(reader, last), ElementsAre());
+    ASSERT_EQ(Append(writer, {"x"}), Status::Ok());
+    const auto start = Clock::now();
+    ASSERT_EQ(reader->Read(last, 1, 1h).value().size(), 1u);
+    fastest = std::min<Duration>(fastest, Clock::now() - start);
+  }
+  EXPECT_LT(fastest, 400ms);
+  Sql("INSERT INTO @_log VALUES (11, now(), 'unannounced')");
+  EXPECT_EQ(reader->Read(10, 1, Duration::max()).value().size(), 1u);
+}
+
+TEST_F(PostgresTest, ReconnectsAfterARestartAndAfterKill) {
+  const Plugin log = Connect();
+  ASSERT_EQ(Append(log, {"a"}), Status::Ok());
+  ASSERT_THAT(ReadAll(log), ElementsAre("a"));
+  server_->Do("restart");
+  ASSERT_EQ(Append(log, {"b"}), Status::Ok());
+  server_->Do("kill");
+  EXPECT_THAT(Append(log, {"c"}), IsError(Code::kUnavailable, "refused"));
+  server_->Do("start");
+  ASSERT_EQ(Append(log, {"d"}), Status::Ok());
+  EXPECT_THAT(ReadAll(log), ElementsAre("a", "b", "d"));
+}
+
+TEST_F(PostgresTest, CallsTimeOutOnASilentNetwork) {
+  const Plugin log = ConnectByRelay(500ms);
+  ASSERT_TRUE(Eventually([&] { return Append(log, {}).ok(); }));
+  server_->Do("silence");
+  const auto timed_out = IsError(Code::kUnavailable, "within 500 ms");
+  // On an open connection, with more than the socket's buffers hold.
+  EXPECT_THAT(Append(log, {std::string(32 << 20, 'x')}), timed_out);
+  // While connecting.
+  EXPECT_THAT(log->LastIndex().status(), timed_out);
+  server_->Do("heal");
+  EXPECT_TRUE(Eventually([&] { return log->LastIndex().ok(); }));
+}
+
+TEST_F(PostgresTest, SkipsASilentHost) {
+  server_->Do("silence");
+  const std::string& relayed = server_->relayed_conninfo();
+  const std::string silent =
+      std::to_string(std::stoi(relayed.substr(relayed.find("port=") + 5)));
+  options_.timeout = 1s;  // less than the 2 s that libpq gives the first host
+  const Plugin log = Connect("host=127.0.0.1,127.0.0.1 port=" + silent + "," +
+                             Sql("SHOW port"));
+  EXPECT_TRUE(Eventually([&] { return log->LastIndex().ok(); }));
+}
+
+TEST_F(PostgresTest, StopInterruptsCallsOnASilentNetwork) {
+  const Plugin log = ConnectByRelay(1h);
+  ASSERT_TRUE(log->LastIndex().ok());
+  server_->Do("silence");
+  auto waiting =
+      std::async(std::launch::async, [&] { return log->LastIndex().status(); });
+  auto connecting =
+      std::async(std::launch::async, [&] { return Append(log, {"x"}); });
+  EXPECT_EQ(waiting.wait_for(200ms), std::future_status::timeout);
+  log->Stop();
+  EXPECT_THAT(waiting.get(), IsError(Code::kUnavailable, "stopped"));
+  EXPECT_THAT(connecting.get(), IsError(Code::kUnavailable, "stopped"));
+}
+
+TEST_F(PostgresTest, AnInstanceThatStallsBeforeItsCommitBlocksNoOther) {
+  const Plugin stalled = ConnectByRelay(), other = Connect();
+  ASSERT_EQ(Append(stalled, {"a"}), Status::Ok());
+  server_->Do("stall_before_commit");
+  auto lost =
+      std::async(std::launch::async, [&] { return Append(stalled, {"b"}); });
+  ASSERT_TRUE(Eventually([&] {
+    return Sql("SELECT count(*) FROM pg_stat_activity WHERE backend_xid IS NOT "
+               "NULL AND wait_event = 'ClientRead'") == "1";
+  }));
+  EXPECT_EQ(Append(other, {"c"}), Status::Ok());
+  server_->Do("heal");
+  EXPECT_EQ(lost.get().code(), Code::kUnavailable);
+  EXPECT_THAT(ReadAll(stalled), ElementsAre("a", "c"));
+}
+
+TEST_F(PostgresTest, AnInstanceThatStallsInASnapshotBlocksNoOther) {
+  const Plugin stalled = Connect(), other = Connect();
+  ASSERT_EQ(Append(other, {"a"}), Status::Ok());
+  const auto write = [&](const Replication::Sink& sink) {
+    STRATA_RETURN_IF_ERROR(sink(std::string(3 << 20, 'x')));
+    STRATA_RETURN_IF_ERROR(Append(other, {"b"}));
+    STRATA_RETURN_IF_ERROR(Store(other, 1, "same index"));
+    STRATA_RETURN_IF_ERROR(Store(other, 2, "newer"));
+    return other->Trim(2);
+  };
+  ASSERT_EQ(stalled->StoreSnapshot(1, write), Status::Ok());
+  EXPECT_EQ(Sql("SELECT log_index, length(bytes) FROM @_snapshot"), "2|5");
+}
+
+TEST_F(PostgresTest, ASnapshotIsReadInChunksWhileItIsReplaced) {
+  const Plugin log = Connect();
+  ASSERT_EQ(Append(log, {"a", "b"}), Status::Ok());
+  ASSERT_EQ(Store(log, 1, std::string((2 << 20) + 7, 'x')), Status::Ok());
+  std::vector<size_t> sizes;
+  const auto sink = [&](std::string_view piece) {
+    sizes.push_back(piece.size());
+    return Store(log, 2, "newer");
+  };
+  EXPECT_EQ(log->FetchSnapshot(sink).value(), 1u);
+  EXPECT_THAT(sizes, ElementsAre(1u << 20, 1u << 20, 7u));
+}
+
+TEST_F(PostgresTest, ACutConnectionLeavesNoPartOfASnapshot) {
+  const Plugin log = ConnectByRelay();
+  ASSERT_EQ(Append(log, {"a"}), Status::Ok());
+  const auto write = [&](const Replication::Sink& sink) {
+    for (const char* command : {"cut", "heal", "heal"}) {
+      sink(std::string(1 << 20, 'x')).IgnoreError();
+      server_->Do(command);
+    }
+    return Status::Ok();
+  };
+  EXPECT_EQ(log->StoreSnapshot(1, write).code(), Code::kUnavailable);
+  EXPECT_EQ(log->FetchSnapshot(Discard).status().code(), Code::kNotFound);
+}
+
+TEST_F(PostgresTest, LeadershipPassesOnWhenTheLeaseEnds) {
+  options_.leader_ttl = 1h;
+  const Plugin first = Connect();
+  options_.leader_ttl = 100ms;
+  const Plugin second = Connect();
+  EXPECT_TRUE(first->IsLeader().value());
+  server_->Do("restart");
+  EXPECT_FALSE(second->IsLeader().value());
+  EXPECT_TRUE(first->IsLeader().value());
+  // As if the database's clock had been set back.
+  Sql("UPDATE @_leader SET renewed_at = renewed_at + '30 min'");
+  EXPECT_TRUE(second->IsLeader().value());
+  // The second is still connected, but no longer calls.
+  EXPECT_TRUE(Eventually([&] { return first->IsLeader().value(); }));
+  EXPECT_FALSE(second->IsLeader().value());
+}
+
+TEST_F(PostgresTest, ReportsCommitsThatTheDatabaseLost) {
+  const Plugin early = Connect(), late = Connect();
+  ASSERT_EQ(Append(early, {"a", "b"}), Status::Ok());
+  ASSERT_EQ(ReadAll(early), ReadAll(late));
+  Sql("DELETE FROM @_log WHERE log_index = 2");
+  const auto lost = IsError(Code::kDataLoss, "lost committed entry 2");
+  EXPECT_THAT(early->LastIndex().status(), lost);
+  EXPECT_THAT(Append(early, {"x"}), lost);
+  ASSERT_EQ(Append(Connect(), {"c", "d"}), Status::Ok());
+  EXPECT_THAT(late->Read(2, 1, 0s).status(), lost);
+}
+
+TEST_F(PostgresTest, ReportsDeletedRowsAndDroppedTables) {
+  const Plugin log = Connect();
+  ASSERT_EQ(Append(log, {"a", "b", "c"}), Status::Ok());
+  ASSERT_EQ(Store(log, 1, std::string(1 << 20, 'x')), Status::Ok());
+  Sql("DELETE FROM @_log WHERE log_index = 2; "
+      "DELETE FROM @_snapshot WHERE is_last");
+  EXPECT_THAT(ReadAll(log), ElementsAre("a"));
+  EXPECT_THAT(log->Read(1, 1, 0s).status(),
+              IsError(Code::kDataLoss, "entry 2 was deleted"));
+  EXPECT_THAT(log->FetchSnapshot(Discard).status(),
+              IsError(Code::kDataLoss, "lacks chunk 1"));
+  Sql("DROP TABLE @_meta, @_log, @_snapshot, @_leader");
+  const auto dropped = IsError(Code::kFailedPrecondition, "dropped");
+  EXPECT_THAT(Append(log, {"d"}), dropped);
+  EXPECT_THAT(log->LastIndex().status(), dropped);  // on a new connection
+  EXPECT_EQ(Connect()->LastIndex().value(), 0u);
+}
+
+TEST_F(PostgresTest, RefusesOtherTables) {
+  const auto error = [&] { return Connect()->LastIndex().status(); };
+  Sql("CREATE TABLE @_log (line text)");
+  EXPECT_THAT(error(), IsError(Code::kFailedPrecondition, "choose another"));
+  Sql("CREATE TABLE @_meta (line text)");
+  EXPECT_THAT(error(), IsError(Code::kFailedPrecondition, "is not Strata's"));
+  Sql("DROP TABLE @_log, @_meta");
+  const Plugin connected = Connect();
+  ASSERT_EQ(Append(connected, {"a"}), Status::Ok());
+  Sql("UPDATE @_meta SET format = 2");
+  EXPECT_THAT(error(), IsError(Code::kFailedPrecondition, "has format 2"));
+  EXPECT_EQ(Append(connected, {"b"}).code(), Code::kFailedPrecondition);
+}
+
+TEST_F(PostgresTest, ExplainsLoginsAndPrivileges) {
+  const auto error = [&](const std::string& settings) {
+    Status status = Connect(settings)->LastIndex().status();
+    EXPECT_THAT(status.ToString(), Not(HasSubstr("s3cr3t")));
+    return status;
+  };
+  Sql("CREATE ROLE app LOGIN PASSWORD 's3cr3t'");
+  const std::string app = "user=app password=s3cr3t";
+  EXPECT_THAT(error(app + "x"),
+              IsError(Code::kUnauthenticated, "check the user and password"));
+  EXPECT_THAT(error(app + " dbname=missing"),
+              IsError(Code::kFailedPrecondition, "create the database"));
+  EXPECT_THAT(error(app), IsError(Code::kPermissionDenied, "CREATE on the"));
+  ASSERT_TRUE(Connect()->LastIndex().ok());
+  EXPECT_THAT(error(app), IsError(Code::kPermissionDenied, "SELECT, INSERT"));
+  Sql("GRANT SELECT, INSERT, UPDATE, DELETE "
+      "ON @_meta, @_log, @_snapshot, @_leader TO app");
+  const Plugin log = Connect(app);
+  EXPECT_EQ(Append(log, {"a"}), Status::Ok());
+  EXPECT_EQ(Store(log, 1, "state"), Status::Ok());
+  EXPECT_EQ(log->Trim(1), Status::Ok());
+  EXPECT_TRUE(log->IsLeader().value());
+}
+
+TEST_F(PostgresTest, AcceptsUrisAndNeverQuotesAMalformedString) {
+  const std::string address = "127.0.0.1:" + Sql("SHOW port");
+  const auto status = [&](const std::string& connection) {
+    return NewPostgresReplication(connection, options_)->LastIndex().status();
+  };
+  EXPECT_EQ(status("postgresql://postgres:a%40b@" + address), Status::Ok());
+  for (const std::string& connection :
+       {server_->conninfo() + " password=my s3cr3t",
+        server_->conninfo() + " user= password=s3cr3t",
+        "postgresql://app:s3cr3t%zz@" + address,
+        "postgresql://app:my@s3cr3t@" + address,
+        "postgresql://" + address + "/s3cr3t@" + address}) {
+    EXPECT_EQ(status(connection).code(), Code::kInvalidArgument) << connection;
+    EXPECT_THAT(status(connection).ToString(), Not(HasSubstr("s3cr3t")));
+  }
+}
+
+TEST_F(PostgresTest, RefusesInvalidOptions) {
+  const auto error = [&](const PostgresOptions& options) {
+    return Append(NewPostgresReplication(server_->conninfo(), options), {"x"});
+  };
+  for (const std::string& name :
+       std::vector<std::string>{"", "Upper", "a\"b", std::string(41, 'a')}) {
+    EXPECT_THAT(error({.name = name}), IsError(Code::kInvalidArgument, "name"));
+  }
+  EXPECT_THAT(error({.timeout = 99ms}),
+              IsError(Code::kInvalidArgument, "timeout"));
+  EXPECT_THAT(error({.leader_ttl = 61min}),
+              IsError(Code::kInvalidArgument, "leader_ttl"));
+}
+
+}  // namespace
+}  // namespace strata

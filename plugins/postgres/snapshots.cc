@@ -1,0 +1,120 @@
+#include "plugins/postgres/snapshots.h"
+
+#include <algorithm>
+#include <limits>
+#include <string>
+#include <string_view>
+
+namespace strata::postgres {
+namespace {
+
+constexpr size_t kChunkBytes = 1 << 20;
+
+// Cuts a stream into rows. After an error every call returns that error, so a
+// writer that ignores it cannot commit a snapshot with a hole.
+class ChunkWriter {
+ public:
+  ChunkWriter(const Statements& sql, Session* session, uint64_t index)
+      : sql_(sql), session_(session), index_(index) {}
+
+  Status Write(std::string_view piece) {
+    while (status_.ok() && !piece.empty()) {
+      const size_t taken = std::min(piece.size(), kChunkBytes - chunk_.size());
+      chunk_ += piece.substr(0, taken);
+      piece.remove_prefix(taken);
+      if (chunk_.size() == kChunkBytes) Insert(/*is_last=*/false);
+    }
+    return status_;
+  }
+
+  Status Finish() {
+    if (status_.ok()) Insert(/*is_last=*/true);
+    return status_;
+  }
+
+ private:
+  void Insert(bool is_last) {
+    status_ = session_
+                  ->Continue(sql_.insert_chunk,
+                             {EncodeBigint(index_), EncodeBigint(chunks_++),
+                              std::string(1, is_last ? '\1' : '\0'), chunk_})
+                  .status();
+    chunk_.clear();
+  }
+
+  const Statements& sql_;
+  Session* const session_;
+  const uint64_t index_;
+  uint64_t chunks_ = 0;
+  std::string chunk_;
+  Status status_;
+};
+
+// Many short statements, so that none reaches the timeout.
+Status DeleteInSteps(Session* session, const std::string& sql,
+                     Parameters parameters = {}) {
+  while (true) {
+    STRATA_ASSIGN_OR_RETURN(const Rows rows, session->Run(sql, parameters));
+    if (!rows.changed_any()) return Status::Ok();
+  }
+}
+
+}  // namespace
+
+Status UploadSnapshot(const Statements& sql, Session* session, uint64_t index,
+                      const SnapshotWriter& write) {
+  STRATA_ASSIGN_OR_RETURN(const Rows last,
+                          session->Run(sql.last_index, {EncodeBigint(0)}));
+  if (index > last.Number(0, 0)) {
+    return InvalidArgumentError("cannot store a snapshot of entry " +
+                                std::to_string(index) + ": the log ends at " +
+                                std::to_string(last.Number(0, 0)));
+  }
+  STRATA_ASSIGN_OR_RETURN(const Rows newest, session->Run(sql.newest_snapshot));
+  if (newest.Number(0, 0) > index) return Status::Ok();
+
+  STRATA_RETURN_IF_ERROR(session->Run("BEGIN").status());
+  ChunkWriter chunks(sql, session, index);
+  STRATA_RETURN_IF_ERROR(
+      write([&](std::string_view piece) { return chunks.Write(piece); }));
+  STRATA_RETURN_IF_ERROR(chunks.Finish());
+  STRATA_RETURN_IF_ERROR(session->Continue("COMMIT").status());
+  // The snapshot is stored. The next one deletes whatever is left here.
+  DeleteInSteps(session, sql.delete_some_old_chunks).IgnoreError();
+  return Status::Ok();
+}
+
+StatusOr<uint64_t> DownloadSnapshot(const Statements& sql, Session* session,
+                                    const Replication::Sink& sink) {
+  // This transaction keeps seeing the chunks if a newer snapshot replaces them.
+  STRATA_RETURN_IF_ERROR(
+      session->Run("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY").status());
+  STRATA_ASSIGN_OR_RETURN(const Rows newest,
+                          session->Continue(sql.newest_snapshot));
+  if (newest.size() == 0) return NotFoundError("there is no snapshot");
+  const uint64_t index = newest.Number(0, 0);
+  for (uint64_t number = 0;; ++number) {
+    STRATA_ASSIGN_OR_RETURN(
+        const Rows chunk,
+        session->Continue(
+            sql.select_chunk,
+            {newest.Bytes(0, 0), newest.Bytes(0, 1), EncodeBigint(number)}));
+    if (chunk.size() == 0) {
+      return DataLossError("the snapshot of entry " + std::to_string(index) +
+                           " lacks chunk " + std::to_string(number) +
+                           "; restore the tables");
+    }
+    STRATA_RETURN_IF_ERROR(sink(chunk.Bytes(0, 1)));
+    if (chunk.Number(0, 0) != 0) break;
+  }
+  STRATA_RETURN_IF_ERROR(session->Continue("COMMIT").status());
+  return index;
+}
+
+Status TrimLog(const Statements& sql, Session* session, uint64_t index) {
+  const uint64_t bigint_max = std::numeric_limits<int64_t>::max();
+  return DeleteInSteps(session, sql.trim_some,
+                       {EncodeBigint(std::min(index, bigint_max))});
+}
+
+}  // namespace strata::postgres

@@ -1,0 +1,39 @@
+#ifndef STRATA_TESTS_HARNESS_POSTGRES_SERVER_H_
+#define STRATA_TESTS_HARNESS_POSTGRES_SERVER_H_
+
+#include <sys/types.h>
+
+#include <string>
+
+namespace strata {
+
+// A PostgreSQL server and a relay in front of it, for C++ tests. It runs
+// tests/harness/postgres.py, which removes both when this object or the process
+// ends. Any failure aborts the test. Used by one thread at a time.
+class PostgresServer {
+ public:
+  PostgresServer();
+  ~PostgresServer();
+  PostgresServer(const PostgresServer&) = delete;
+  PostgresServer& operator=(const PostgresServer&) = delete;
+
+  const std::string& conninfo() const { return conninfo_; }
+  const std::string& relayed_conninfo() const { return relayed_conninfo_; }
+
+  // For the server: start, stop, restart, kill, and add_standby, which returns
+  // a port. For the relay: cut, silence, stall_before_commit, heal.
+  std::string Do(const std::string& command);
+  // Runs one line of SQL as the superuser. Returns the rows with ; between
+  // them, and | between columns.
+  std::string Sql(const std::string& sql) { return Do("sql " + sql); }
+
+ private:
+  pid_t child_ = 0;
+  int socket_ = -1;  // the child's standard input and output
+  std::string conninfo_;
+  std::string relayed_conninfo_;
+};
+
+}  // namespace strata
+
+#endif  // STRATA_TESTS_HARNESS_POSTGRES_SERVER_H_
