@@ -1,6 +1,7 @@
 #include "embed/db_options.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cmath>
 #include <cstdint>
 
@@ -40,7 +41,21 @@ Status CheckBtreeOptions(const BtreeOptions& btree) {
                      "btree.freelist_type");
 }
 
+Status CheckReplicationOptions(const DbOptions& options) {
+  RETURN_IF_ERROR(
+      Require(options.backend == BackendKind::kBtree || options.in_memory,
+              "backend", "kBtree with DbOptions::replication"));
+  RETURN_IF_ERROR(Require(options.replication_snapshot_bytes > 0,
+                          "replication_snapshot_bytes", "positive"));
+  return Require(options.replication_timeout >= std::chrono::milliseconds(1) &&
+                     options.replication_timeout <= std::chrono::hours(1),
+                 "replication_timeout", "from 1 ms to one hour");
+}
+
 Status CheckDbOptions(const DbOptions& options) {
+  if (options.replication != nullptr) {
+    RETURN_IF_ERROR(CheckReplicationOptions(options));
+  }
   RETURN_IF_ERROR(Require(options.env != nullptr, "env", "non-null"));
   RETURN_IF_ERROR(Require(options.logger != nullptr, "logger",
                           "non-null; Logger::Null() discards the log"));
@@ -147,6 +162,10 @@ StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
       .quota_backend_bytes = -1,
       .max_memtable_bytes = UINT64_MAX};
   node.checkpoint_on_stop = true;
+  if (options.replication != nullptr) {
+    node.snapshot_bytes = options.replication_snapshot_bytes;
+    node.replication_timeout = options.replication_timeout;
+  }
   node.index_file.write_on_close = true;
   if (options.in_memory) KeepInMemory(&node);
   return node;

@@ -93,7 +93,8 @@ struct DbOptions {
   // blocks the writer. It shows one revision until Db::Refresh is called. That
   // revision has every write that was acknowledged before the Open or Refresh,
   // and perhaps writes that were in flight; in a cluster member's directory,
-  // the writes that its log records as committed.
+  // the writes that its log records as committed; with `replication`, those
+  // that were flushed (batch_interval).
   //
   // Writes, lease changes and renewals, Compact, Snapshot and Shrink return
   // FailedPrecondition, as does a Txn with a write in either branch. A watch
@@ -121,12 +122,19 @@ struct DbOptions {
   AutoCompactionOptions auto_compaction = {};
 
   // If set, writes are ordered by this shared log, and the directory is a local
-  // copy of the state. Each Db needs its own object, and stops it at Close.
+  // copy of the state. Each Db needs its own object, and stops it at Close; an
+  // Open that fails may stop it too. Requires the btree backend; `durability`
+  // is ignored. See docs/replication.md.
   std::shared_ptr<Replication> replication = nullptr;
   // For a replicated store (`replication`, or a Member). If true, reads use the
   // local copy without checking that it is current, so they may be stale.
   // Transactions and GetLease are not affected.
   bool local_reads = false;
+  // How long a call waits for `replication`; from 1 ms to one hour.
+  Duration replication_timeout = std::chrono::seconds(5);
+  // The leader stores a snapshot when the log has grown by this much, and by a
+  // quarter of the database. It then trims up to the snapshot before.
+  uint64_t replication_snapshot_bytes = 64 << 20;
 };
 
 }  // namespace strata

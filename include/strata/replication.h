@@ -28,8 +28,9 @@ class Replication {
   virtual ~Replication() = default;
 
   // Appends `entries` in order; OK means that all are committed. After an error
-  // any of them may still commit, but at most once, so never retry. Blocking is
-  // the backpressure: writes that arrive meanwhile form the next call.
+  // a prefix of them may still commit, but at most once, so never retry.
+  // Blocking is the backpressure: writes that arrive meanwhile form the next
+  // call.
   virtual Status Append(std::span<const std::string_view> entries) = 0;
 
   // Returns the committed entries from `after` + 1 on, in order, and stops once

@@ -445,11 +445,20 @@ DataPaths::DataPaths(const NodeOptions& options)
       database(engine::BackendPath(snap, options.backend == BackendKind::kMem
                                              ? BackendKind::kBtree
                                              : options.backend)),
-      index(JoinPath(member, "index")) {}
+      index(JoinPath(member, "index")),
+      shared(JoinPath(member, "shared-log")) {}
 
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
                               const NodeWorld& world) {
   const DataPaths paths(options);
+  if (world.env->Exists(paths.shared)) {
+    return FailedPreconditionError(
+        options.data_dir +
+        " is a copy of a replication log, and would diverge from it. Open it "
+        "with DbOptions::replication or DbOptions::read_only. To leave the "
+        "log, call Db::Snapshot on an instance, and restore that file with "
+        "`stratautl snapshot restore`");
+  }
   const bool is_new = !Wal::Exists(world.env, paths.wal);
   if (is_new) RETURN_IF_ERROR(CreateLog(options, world, paths));
   DataDir dir;

@@ -23,6 +23,8 @@ struct DataPaths {
   std::string snap;      // data_dir/member/snap
   std::string database;  // data_dir/member/snap/db, or .../leveldb
   std::string index;     // data_dir/member/index; ours alone
+  // data_dir/member/shared-log; exists if the directory copies a plug-in's log
+  std::string shared;
 };
 
 // A data directory, opened and understood but not yet replayed into a store.
@@ -45,6 +47,7 @@ struct DataDir {
   raft::ConfState snapshot_conf_state;
   // A cluster of one: every entry in its log is committed.
   bool alone = true;
+  std::unique_ptr<File> shared_lock;  // of DataPaths::shared, if that exists
 };
 
 // Opens the tables in the directory, creating them if there are none.

@@ -63,6 +63,11 @@ DataPaths PathsOf(const ReadOnlyOptions& options) {
   return DataPaths(node);
 }
 
+// The copy of a plug-in's log has only a database.
+bool HasOnlyDatabase(Env* env, const DataPaths& paths) {
+  return env->Exists(paths.shared);
+}
+
 Status CheckLayout(const ReadOnlyOptions& options) {
   const DataPaths paths = PathsOf(options);
   // Unlike FindBackend, reports a directory that may not be read.
@@ -79,7 +84,9 @@ Status CheckLayout(const ReadOnlyOptions& options) {
         " uses the leveldb backend, which cannot be opened read-only; convert "
         "it with `stratautl db convert --to btree`");
   }
-  if (Wal::Exists(options.env, paths.wal)) return Status::Ok();
+  if (Wal::Exists(options.env, paths.wal) ||
+      HasOnlyDatabase(options.env, paths))
+    return Status::Ok();
   return NotFoundError(
       paths.wal +
       " has no log; if the member uses --wal-dir, pass that flag to "
@@ -142,6 +149,7 @@ StatusOr<Members> MembersAt(Env* env, const DataPaths& paths,
 // version after the others. A sole member commits whatever it has logged, up to
 // a membership change.
 StatusOr<std::string> KeepCommitted(const Members& members, wal::LiveLog* log) {
+  if (log->entries.empty()) return members.membership.cluster_version;
   ASSIGN_OR_RETURN(const LogOwner owner, DecodeLogOwner(log->metadata));
   Cluster cluster(members.membership, members.conf_state);
   Command command;
@@ -220,6 +228,7 @@ StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
   ASSIGN_OR_RETURN(const LogIndex applied, AppliedIndexOf(*view));
   ASSIGN_OR_RETURN(files.members,
                    MembersAt(options.env, paths, *view, applied));
+  if (HasOnlyDatabase(options.env, paths)) return files;
   ASSIGN_OR_RETURN(files.log,
                    wal::ReadLiveLog(options.env, paths.wal, applied));
   // etcd locks the log as Strata does, but the database only with flock.
@@ -263,7 +272,7 @@ StatusOr<bool> ReadOnlyStore::IsCurrent(const ReadOnlyOptions& options) const {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    options.env->Open(paths.database, OpenMode::kReadOnly));
   ASSIGN_OR_RETURN(const bool same_state, backend_->IsNewestStateOf(*file));
-  if (!same_state) return false;
+  if (!same_state || HasOnlyDatabase(options.env, paths)) return same_state;
   return wal::StillEndsAt(options.env, paths.wal, log_end_);
 }
 

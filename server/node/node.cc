@@ -55,6 +55,14 @@ StatusOr<ApplyResult> Complete(const etcdserverpb::InternalRaftRequest& request,
       std::get<DeleteRangeResult>(std::move(result.responses.front())));
 }
 
+// Brings the directory's whole log into its database.
+Status FlushStandalone(const NodeOptions& options, NodeWorld world) {
+  world.replication = nullptr;
+  ASSIGN_OR_RETURN(const std::unique_ptr<Node> node,
+                   Node::Open(options, world));
+  return node->Stop();
+}
+
 }  // namespace
 
 NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
@@ -110,7 +118,9 @@ StatusOr<std::unique_ptr<Node>> Node::Open(const NodeOptions& options,
       options, given, DiskSpace::Paths{paths.member, paths.snap, paths.wal});
   NodeWorld world = given;
   world.env = space->env();
-  ASSIGN_OR_RETURN(DataDir dir, OpenDataDir(options, world));
+  ASSIGN_OR_RETURN(DataDir dir, Replicators::OpenDir(options, world, [&] {
+                     return FlushStandalone(options, given);
+                   }));
   space->reserve()->SetDataBytes(dir.backend->Sizes().in_use_bytes);
   dir.wal->ShareDisk(space->reserve());
   ASSIGN_OR_RETURN(std::unique_ptr<Auth> auth,
@@ -138,6 +148,10 @@ Status NodeImpl::Start(DataDir dir) {
     }
     workers_.TakeSnapshot();
   });
+  if (Status started = replicators_.AwaitStart(); !started.ok()) {
+    Stop().IgnoreError();
+    return started;
+  }
   // A replicator may report its term only once it has started.
   const Term term = std::max(replication().term, dir.hard_state.term);
   member_->world.logger->Info(

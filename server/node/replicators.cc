@@ -13,6 +13,8 @@
 #include "server/members/event_log.h"
 #include "server/replication/local_replicator.h"
 #include "server/replication/raft_replicator.h"
+#include "server/replication/shared/shared_dir.h"
+#include "server/replication/shared/shared_replicator.h"
 
 namespace strata::server {
 namespace {
@@ -39,7 +41,19 @@ Replicators::Replicators(MemberContext* member, const Parts& parts)
 
 Replicators::~Replicators() = default;
 
+StatusOr<DataDir> Replicators::OpenDir(
+    const NodeOptions& options, const NodeWorld& world,
+    const std::function<Status()>& flush_standalone) {
+  if (world.replication == nullptr) return OpenDataDir(options, world);
+  return OpenSharedDir(options, world, flush_standalone);
+}
+
+Status Replicators::AwaitStart() {
+  return shared_ == nullptr ? Status::Ok() : shared_->CatchUp();
+}
+
 Status Replicators::Start(DataDir* dir) {
+  if (member_->world.replication != nullptr) return StartShared(dir);
   return dir->alone ? StartAlone(dir) : StartMember(dir);
 }
 
@@ -106,6 +120,28 @@ Status Replicators::StartMember(DataDir* dir) {
     parts_.version->Watch();
     parts_.workers->StartChecker();
   });
+  return Status::Ok();
+}
+
+// The plug-in's log needs none of the workers: it has no raft snapshots, and no
+// peers to compare hashes with.
+Status Replicators::StartShared(DataDir* dir) {
+  shared_lock_ = std::move(dir->shared_lock);
+  parts_.machine->applied()->Advance(dir->applied, kSharedTerm);
+  ASSIGN_OR_RETURN(
+      shared_,
+      SharedReplicator::New({.options = &member_->options,
+                             .world = &member_->world,
+                             .self = member_->self,
+                             .level = member_->level,
+                             .store = parts_.store,
+                             .machine = parts_.machine,
+                             .counters = &member_->counters,
+                             .name_root = [auth = parts_.auth](auto* request) {
+                               auth->NameRoot(request);
+                             }}));
+  Use(shared_.get());
+  shared_->Start();
   return Status::Ok();
 }
 
@@ -198,6 +234,7 @@ void Replicators::Stop() {
     parts_.workers->StopChecker();
   }
   parts_.proposals->replicator()->Stop();
+  if (shared_ != nullptr) RunOnLoop([this] { member_->timers.Stop(); });
 }
 
 // Nothing runs on the loop any more, so this thread may use the log.

@@ -22,11 +22,13 @@ namespace strata::server {
 
 class LocalReplicator;         // server/replication/local_replicator.h
 class RaftReplicator;          // server/replication/raft_replicator.h
+class SharedReplicator;        // server/replication/shared/shared_replicator.h
 struct RaftReplicatorOptions;  // server/replication/raft_replicator_options.h
 
 // Chooses, builds, starts and stops the replicator, with the parts that it
 // needs. No other file of the node knows which one runs. A single member uses
 // its local log, and switches to raft when another member is to be added.
+// With NodeWorld::replication, a plug-in orders the entries instead.
 //
 // Before this object is destroyed, it must be stopped or its loops must have
 // ended. It is destroyed before the parts that the replicators call.
@@ -45,11 +47,20 @@ class Replicators {
     Workers* workers = nullptr;
   };
 
+  // Opens the directory as the replicator needs it. `flush_standalone` opens
+  // and stops the member without a plug-in.
+  static StatusOr<DataDir> OpenDir(
+      const NodeOptions& options, const NodeWorld& world,
+      const std::function<Status()>& flush_standalone);
+
   Replicators(MemberContext* member, const Parts& parts);
   ~Replicators();
 
   // Takes the log of `dir`. Call once, before anything is proposed.
   Status Start(DataDir* dir);
+  // The last step of opening; after an error the member must be stopped.
+  // Blocks; not on the loop.
+  Status AwaitStart();
 
   // Calls `done` when others can be added to this member: at once if it has
   // raft, else on the loop after it has gone over. Any thread.
@@ -65,6 +76,7 @@ class Replicators {
  private:
   Status StartAlone(DataDir* dir);
   Status StartMember(DataDir* dir);
+  Status StartShared(DataDir* dir);
   void MakeRaft(RaftReplicatorOptions options, std::unique_ptr<Wal> wal);
   void Use(Replicator* replicator);
   Status GrowNow();  // on the loop
@@ -79,6 +91,8 @@ class Replicators {
   // After a switch to raft both are set, and local_ forwards to raft_.
   std::unique_ptr<LocalReplicator> local_;
   std::unique_ptr<RaftReplicator> raft_;
+  std::unique_ptr<File> shared_lock_;
+  std::unique_ptr<SharedReplicator> shared_;
 };
 
 }  // namespace strata::server

@@ -1,0 +1,24 @@
+#ifndef STRATA_SERVER_REPLICATION_SHARED_FETCH_SNAPSHOT_H_
+#define STRATA_SERVER_REPLICATION_SHARED_FETCH_SNAPSHOT_H_
+
+#include <string>
+
+#include "base/status.h"
+#include "server/options.h"
+#include "server/replication/shared/log_state.h"
+#include "strata/replication.h"
+
+namespace strata::server {
+
+// Fetches the log's newest snapshot into `snap_directory`, and verifies it.
+// Returns its state; the file is at IncomingDatabasePath of the state's index.
+// NotFound if the log has no snapshot. Blocks.
+StatusOr<LogState> FetchDatabase(Replication* log, const NodeWorld& world,
+                                 const std::string& snap_directory);
+
+// Removes what FetchDatabase has left in `snap_directory`.
+Status RemoveFetched(Env* env, const std::string& snap_directory);
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_REPLICATION_SHARED_FETCH_SNAPSHOT_H_

@@ -1,0 +1,56 @@
+#ifndef STRATA_SERVER_REPLICATION_SHARED_GUARDED_LOG_H_
+#define STRATA_SERVER_REPLICATION_SHARED_GUARDED_LOG_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "base/types.h"
+#include "strata/replication.h"
+
+namespace strata::server {
+
+// Calls a plug-in. Exceptions become errors, and every error names the method.
+// An error is Unavailable unless its code has a meaning in the contract, or
+// says that trying again will not help. Threads as for Replication.
+class GuardedLog final : public Replication {
+ public:
+  // `plugin` outlives this object.
+  explicit GuardedLog(Replication* plugin) : plugin_(plugin) {}
+
+  Status Append(std::span<const std::string_view> entries) override;
+  StatusOr<std::vector<Entry>> Read(uint64_t after, uint64_t max_bytes,
+                                    Duration wait) override;
+  StatusOr<uint64_t> LastIndex() override;
+  StatusOr<bool> IsLeader() override;
+  Status StoreSnapshot(
+      uint64_t index, const std::function<Status(const Sink&)>& write) override;
+  StatusOr<uint64_t> FetchSnapshot(const Sink& sink) override;
+  Status Trim(uint64_t index) override;
+  void Stop() override;
+
+  // Stops the plug-in if a call has made no progress since the last call of
+  // this method. For a caller that makes one call at a time.
+  void StopIfStalled();
+  uint64_t fetched_bytes() const { return fetched_bytes_; }
+
+ private:
+  // `expected` is an error code that the method's contract defines.
+  template <typename Call>
+  auto Guard(std::string_view method, Code expected, const Call& call)
+      -> decltype(call());
+
+  Replication* const plugin_;
+  std::atomic<int> calls_ = 0;  // in progress
+  std::atomic<bool> progressed_ = false;
+  std::atomic<bool> stalled_ = false;
+  std::atomic<uint64_t> fetched_bytes_ = 0;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_REPLICATION_SHARED_GUARDED_LOG_H_

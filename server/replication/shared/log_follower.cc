@@ -1,0 +1,204 @@
+#include "server/replication/shared/log_follower.h"
+
+#include <chrono>
+#include <functional>
+#include <future>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/limits.h"
+#include "server/directory/data_dir.h"
+#include "server/replication/shared/fetch_snapshot.h"
+#include "snapshot/snap_file.h"
+
+namespace strata::server {
+namespace {
+
+constexpr Duration kReadWait = std::chrono::milliseconds(500);
+// An idle instance notices this soon that the log has been replaced.
+constexpr Duration kVerifyInterval = std::chrono::seconds(2);
+// Pauses after errors: of an unreachable log, of an invalid one, and of a
+// snapshot that was transferred in vain.
+constexpr Duration kOutagePause = std::chrono::milliseconds(50);
+constexpr Duration kStuckPause = std::chrono::seconds(1);
+constexpr Duration kFetchPause = std::chrono::seconds(10);
+
+}  // namespace
+
+void LogFollower::Poll() {
+  const Time now = context_->loop->Now();
+  const SharedDeps& deps = context_->deps;
+  if (thread_.busy() || installing_ || now < retry_at_) return;
+  if (!deps.machine->HasRoom() ||
+      deps.store->memtable_bytes() > limits::kMemtableBytesMax) {
+    return;
+  }
+  const LogState& state = context_->state;
+  const bool healthy = context_->trouble.ok();
+  const ReadPlan plan = {
+      .index = state.index(),
+      .writer = state.last_writer(),
+      .sequence = state.last_sequence(),
+      .verify = !healthy || now - verified_at_ >= kVerifyInterval,
+      .vouched_for = vouched_for_ == state.index(),
+      .own_writer = appender_->writer(),
+      .wait = healthy ? kReadWait : Duration::zero()};
+  if (plan.verify) verified_at_ = now;
+  // Trouble that is found during this read is cleared only by the next.
+  thread_.Run([log = &context_->log, plan] { return ReadEntries(log, plan); },
+              [this, healthy](ReadOutcome outcome) {
+                OnRead(/*verified=*/!healthy, std::move(outcome));
+              });
+}
+
+void LogFollower::OnRead(bool verified, ReadOutcome outcome) {
+  if (!verified && !context_->trouble.ok()) return Poll();
+  for (ReadEntry& entry : outcome.entries) {
+    if (const Status applied = Apply(&entry); !applied.ok()) {
+      return Failed(applied, kStuckPause);
+    }
+  }
+  const Code code = outcome.status.code();
+  if (code == Code::kOutOfRange) return Fetch();
+  if (code != Code::kOk) {
+    return Failed(outcome.status,
+                  code == Code::kUnavailable ? kOutagePause : kStuckPause);
+  }
+  context_->trouble = Status::Ok();
+  if (!std::exchange(reported_, Status::Ok()).ok()) {
+    context_->logger->Info("the replication log is available again");
+  }
+  Poll();
+  barrier_->Answer();
+  appender_->Send();
+}
+
+Status LogFollower::Apply(ReadEntry* read) {
+  using Verdict = LogState::Verdict;
+  const SharedDeps& deps = context_->deps;
+  const LogIndex index = read->entry.index;
+  const auto halted = [index] {
+    return DataLossError("the local database is damaged, so " +
+                         SharedEntryName(index) +
+                         " cannot be applied; open an empty directory");
+  };
+  if (deps.machine->IsHalted()) return halted();
+  ASSIGN_OR_RETURN(
+      const Verdict verdict,
+      context_->state.Admit(read->header, read->bytes, deps.store));
+  const std::unique_ptr<Proposal> proposal = appender_->Take(read->header);
+  // The reply waits until the clocks of the leases know of the entry.
+  StatusOr<ApplyResult> result = ApplyResult();
+  std::function<void(StatusOr<ApplyResult>)> reply;
+  if (proposal != nullptr) {
+    proposal->logged = context_->loop->Now();
+    reply = std::exchange(proposal->reply, [&](StatusOr<ApplyResult> applied) {
+      result = std::move(applied);
+    });
+  }
+  CommittedEntry entry = {.index = index, .term = kSharedTerm};
+  if (verdict == Verdict::kApply && proposal && proposal->request != nullptr) {
+    entry.proposal = proposal.get();
+  } else {
+    if (verdict != Verdict::kApply) read->entry.data.clear();
+    entry.entry = &read->entry;
+  }
+  deps.machine->Apply({&entry, 1});
+  context_->applied = index.value();
+  if (verdict == Verdict::kApply) leases_->Applied(read->header);
+  if (verdict == Verdict::kStale) {
+    result = UnavailableError(SharedEntryName(index) +
+                              " was not applied: it repeats an entry, or was "
+                              "committed after a later one of its instance");
+    context_->logger->Warn("skipped an entry", {{"error", result.status()}});
+  }
+  if (reply != nullptr) reply(std::move(result));
+  return deps.machine->IsHalted() ? halted() : Status::Ok();
+}
+
+void LogFollower::Fetch() {
+  if (!context_->stuck()) {
+    context_->trouble = UnavailableError(
+        "this instance is behind the trimmed replication log, and is loading "
+        "its snapshot");
+  }
+  ++context_->interruptions;
+  thread_.Run(
+      [context = context_, mine = context_->state]() -> StatusOr<LogState> {
+        const NodeWorld& world = *context->deps.world;
+        const std::string snap = DataPaths(*context->deps.options).snap;
+        ASSIGN_OR_RETURN(LogState state,
+                         FetchDatabase(&context->log, world, snap));
+        const Status follows = state.CheckFollows(mine);
+        if (!follows.ok() || state.index() == mine.index()) {
+          RETURN_IF_ERROR(RemoveFetched(world.env, snap));
+        }
+        RETURN_IF_ERROR(follows);
+        return state;
+      },
+      [this](StatusOr<LogState> fetched) { OnFetched(std::move(fetched)); });
+}
+
+void LogFollower::OnFetched(StatusOr<LogState> fetched) {
+  const LogIndex index = context_->state.index();
+  if (fetched.status().code() == Code::kNotFound ||
+      (fetched.ok() && fetched->index() == index && vouched_for_ == index)) {
+    return Failed(DataLossError(SharedEntryName(index + 1) +
+                                " was trimmed, and no snapshot covers it"),
+                  kFetchPause);
+  }
+  if (!fetched.ok()) {
+    const bool outage = fetched.status().code() == Code::kUnavailable;
+    return Failed(fetched.status(), outage ? kStuckPause : kFetchPause);
+  }
+  vouched_for_ = fetched->index();
+  if (fetched->index() == index) return Poll();
+  Install(*fetched);
+}
+
+void LogFollower::Install(const LogState& state) {
+  snapshot::Membership membership;
+  membership.cluster_version = context_->deps.level.ClusterVersion();
+  raft::Snapshot snapshot;
+  snapshot.metadata.index = state.index();
+  snapshot.metadata.term = kSharedTerm;
+  snapshot.data = snapshot::EncodeV2Store(membership, state.index());
+  const auto finished = std::make_shared<std::promise<void>>();
+  installed_ = finished->get_future();
+  installing_ = true;
+  context_->deps.machine->InstallSnapshot(
+      snapshot, [this, state, finished](const Status& installed) {
+        if (installed.ok()) {
+          installing_ = false;
+          context_->state = state;
+          context_->applied = state.index().value();
+          leases_->RestartClocks();
+          Poll();
+        } else {
+          // The old store is abandoned, so nothing can be applied any more.
+          Failed(DataLossError(installed.message()), Duration::zero());
+          context_->deps.machine->Fail(installed);
+        }
+        finished->set_value();
+      });
+}
+
+void LogFollower::Failed(const Status& why, Duration pause) {
+  context_->trouble = why;
+  ++context_->interruptions;
+  retry_at_ = context_->loop->Now() + pause;
+  if (std::exchange(reported_, why).code() != why.code()) {
+    context_->logger->Error("cannot follow the replication log; retrying",
+                            {{"error", why}});
+  }
+  appender_->Fail(why, /*all=*/context_->stuck());
+  barrier_->Fail(why);
+}
+
+void LogFollower::Join() {
+  thread_.Join();
+  if (installed_.valid()) installed_.wait();
+}
+
+}  // namespace strata::server

@@ -1,0 +1,58 @@
+#ifndef STRATA_SERVER_REPLICATION_SHARED_LOG_FOLLOWER_H_
+#define STRATA_SERVER_REPLICATION_SHARED_LOG_FOLLOWER_H_
+
+#include <future>
+
+#include "base/status.h"
+#include "server/replication/shared/appender.h"
+#include "server/replication/shared/read_barrier.h"
+#include "server/replication/shared/read_entries.h"
+#include "server/replication/shared/shared_context.h"
+#include "server/replication/shared/shared_leases.h"
+
+namespace strata::server {
+
+// Keeps the store up to date: reads the log and applies it, or installs the
+// log's snapshot if the next entry was trimmed. Sets SharedContext::trouble,
+// and retries after every error. Bound to the loop.
+class LogFollower {
+ public:
+  LogFollower(SharedContext* context, Appender* appender, ReadBarrier* barrier,
+              SharedLeases* leases)
+      : context_(context),
+        appender_(appender),
+        barrier_(barrier),
+        leases_(leases),
+        thread_(context, "strata-follow") {}
+
+  // Starts the next read, if it is due.
+  void Poll();
+  // Waits for the read or the installation in progress. Not on the loop.
+  // REQUIRES: the context has stopped.
+  void Join();
+
+ private:
+  void OnRead(bool verified, ReadOutcome outcome);
+  Status Apply(ReadEntry* read);
+  void Fetch();
+  void OnFetched(StatusOr<LogState> fetched);
+  void Install(const LogState& state);
+  void Failed(const Status& why, Duration pause);
+
+  SharedContext* const context_;
+  Appender* const appender_;
+  ReadBarrier* const barrier_;
+  SharedLeases* const leases_;
+
+  Time retry_at_ = {};
+  Time verified_at_ = {};
+  LogIndex vouched_for_;  // see ReadPlan
+  Status reported_;       // the last error in the process's log
+  bool installing_ = false;
+  std::future<void> installed_;
+  CallThread thread_;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_REPLICATION_SHARED_LOG_FOLLOWER_H_

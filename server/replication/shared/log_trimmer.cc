@@ -1,0 +1,82 @@
+#include "server/replication/shared/log_trimmer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <future>
+#include <memory>
+
+#include "snapshot/db_snapshot.h"
+
+namespace strata::server {
+namespace {
+
+// A snapshot waits for this share of the database in the log, which bounds the
+// bytes that snapshots write for each byte appended.
+constexpr uint64_t kDatabaseShare = 4;
+constexpr Duration kSnapshotPause = std::chrono::seconds(5);
+
+}  // namespace
+
+void LogTrimmer::Tick() {
+  if (running_ || !context_->leading || !context_->trouble.ok() ||
+      context_->loop->Now() < retry_at_) {
+    return;
+  }
+  const SharedDeps& deps = context_->deps;
+  if (context_->state.bytes_since_snapshot() <
+      std::max(deps.options->snapshot_bytes,
+               deps.store->Sizes().in_use_bytes / kDatabaseShare)) {
+    return;
+  }
+  running_ = true;
+  thread_.Run([this] { return Store(); },
+              [this](const StatusOr<LogIndex>& stored) {
+                if (!stored.ok()) return Finish(stored.status());
+                Report(*stored);
+              });
+}
+
+StatusOr<LogIndex> LogTrimmer::Store() const {
+  engine::Store* const store = context_->deps.store;
+  const auto flushed = std::make_shared<std::promise<Status>>();
+  store->Flush([flushed](const Status& status) { flushed->set_value(status); });
+  RETURN_IF_ERROR(flushed->get_future().get());
+  ASSIGN_OR_RETURN(const auto image, store->Image());
+  RETURN_IF_ERROR(context_->log.StoreSnapshot(
+      image->applied().value(), [&](const Replication::Sink& sink) {
+        return snapshot::StreamDbSnapshot(
+            [&](const snapshot::ByteSink& bytes) {
+              return image->Write(bytes);
+            },
+            sink);
+      }));
+  return image->applied();
+}
+
+// The entry at the earlier snapshot stays, as instances verify it.
+void LogTrimmer::Report(LogIndex stored) {
+  context_->logger->Info("stored a snapshot in the replication log",
+                         {{"index", stored.value()}});
+  const uint64_t keep =
+      std::min(context_->state.snapshot_index(), stored).value();
+  appender_->Add(
+      {.kind = Envelope::Kind::kSnapshotStored, .basis = stored},
+      [this, keep](const Status& reported) {
+        if (!reported.ok() || keep <= 1) return Finish(reported);
+        thread_.Run(
+            [log = &context_->log, keep] { return log->Trim(keep - 1); },
+            [this](const Status& trimmed) { Finish(trimmed); });
+      });
+}
+
+void LogTrimmer::Finish(const Status& status) {
+  running_ = false;
+  if (status.ok() || context_->stopped) return;
+  retry_at_ = context_->loop->Now() + kSnapshotPause;
+  context_->logger->Warn(
+      "cannot store a snapshot and trim the replication log; will retry",
+      {{"error", status}});
+}
+
+}  // namespace strata::server

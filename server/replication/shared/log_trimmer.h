@@ -1,0 +1,38 @@
+#ifndef STRATA_SERVER_REPLICATION_SHARED_LOG_TRIMMER_H_
+#define STRATA_SERVER_REPLICATION_SHARED_LOG_TRIMMER_H_
+
+#include "base/status.h"
+#include "server/replication/shared/appender.h"
+#include "server/replication/shared/shared_context.h"
+
+namespace strata::server {
+
+// Keeps the shared log short. When it has grown enough, the leader stores a
+// snapshot, reports that in an entry, and trims the log up to the snapshot
+// before. The entries in between are the margin for instances that lag. Bound
+// to the loop.
+class LogTrimmer {
+ public:
+  LogTrimmer(SharedContext* context, Appender* appender)
+      : context_(context),
+        appender_(appender),
+        thread_(context, "strata-snapshot") {}
+
+  void Tick();
+  void Join() { thread_.Join(); }
+
+ private:
+  StatusOr<LogIndex> Store() const;  // on the thread
+  void Report(LogIndex stored);
+  void Finish(const Status& status);
+
+  SharedContext* const context_;
+  Appender* const appender_;
+  bool running_ = false;
+  Time retry_at_ = {};
+  CallThread thread_;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_REPLICATION_SHARED_LOG_TRIMMER_H_

@@ -1,0 +1,133 @@
+#ifndef STRATA_SERVER_REPLICATION_SHARED_SHARED_CONTEXT_H_
+#define STRATA_SERVER_REPLICATION_SHARED_SHARED_CONTEXT_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/loop.h"
+#include "base/loop/lazy_loop.h"
+#include "base/mutex.h"
+#include "base/status.h"
+#include "engine/store/store.h"
+#include "server/options.h"
+#include "server/replication/replicated_machine.h"
+#include "server/replication/shared/guarded_log.h"
+#include "server/replication/shared/log_state.h"
+#include "server/stats/node_stats.h"
+
+namespace strata::server {
+
+// What a SharedReplicator is made of. The pointees outlive it.
+struct SharedDeps {
+  const NodeOptions* options = nullptr;
+  const NodeWorld* world = nullptr;
+  MemberId self = {};
+  Level level = Level::V3_5();
+  engine::Store* store = nullptr;
+  ReplicatedMachine* machine = nullptr;
+  NodeCounters* counters = nullptr;
+  // Gives a request of this instance the permissions of root.
+  std::function<void(etcdserverpb::InternalRaftRequest*)> name_root = nullptr;
+};
+
+// The state that the parts of a SharedReplicator have in common. Bound to the
+// node's loop, except where noted.
+class SharedContext {
+ public:
+  SharedContext(SharedDeps given, LogState loaded)
+      : deps(std::move(given)),
+        loop(deps.world->loop),
+        logger(deps.world->logger),
+        log(deps.world->replication),
+        state(std::move(loaded)),
+        applied(state.index().value()) {}
+
+  // Posts `task` to the loop, where it runs before `stopped` is set. False
+  // after Close. Any thread.
+  bool Submit(Loop::Function task) {
+    const MutexLock lock(&mutex_);
+    if (!closed_) loop->Post(std::move(task));
+    return !closed_;
+  }
+  void Close() {  // any thread
+    const MutexLock lock(&mutex_);
+    closed_ = true;
+  }
+
+  // For a request that arrives now.
+  Time Deadline() const {
+    return loop->Now() + deps.options->replication_timeout;
+  }
+  // Why a request has reached its deadline.
+  Status TimeoutError() const {
+    if (!trouble.ok()) return trouble;
+    return UnavailableError(
+        "timed out waiting for the replication log, which is slow or far "
+        "ahead of this instance (DbOptions::replication_timeout)");
+  }
+  // Whether waiting for the next attempt to read the log is pointless.
+  bool stuck() const {
+    return !trouble.ok() && trouble.code() != Code::kUnavailable;
+  }
+
+  // Any thread.
+  const SharedDeps deps;
+  Loop* const loop;
+  Logger* const logger;
+  GuardedLog log;
+
+  LogState state;
+  std::atomic<uint64_t> applied;      // state.index(), for any thread
+  std::atomic<bool> leading = false;  // any thread reads
+  // OK while the log is readable, and known to be the one that the store
+  // copies. Otherwise nothing is appended, and no read is confirmed.
+  Status trouble = UnavailableError("the replication log has not responded");
+  // Counts the times at which clients may have been unable to renew leases.
+  uint64_t interruptions = 1;
+  bool stopped = false;
+
+ private:
+  Mutex mutex_;
+  bool closed_ GUARDED_BY(mutex_) = false;
+};
+
+// A thread for blocking calls of the plug-in, one at a time. Bound to the loop.
+class CallThread {
+ public:
+  CallThread(SharedContext* context, const std::string& name)
+      : context_(context), thread_(NewLazyLoop(name)) {}
+
+  bool busy() const { return busy_; }
+
+  // Runs `work` on the thread, then passes its result to `done` on the loop,
+  // unless the context has stopped. REQUIRES: !busy()
+  template <typename Work, typename Done>
+  void Run(Work work, Done done) {
+    if (context_->stopped) return;
+    busy_ = true;
+    thread_->Post([this, work = std::move(work), done = std::move(done)] {
+      // Shared only because a std::function must be copyable.
+      const auto result = std::make_shared<decltype(work())>(work());
+      context_->loop->Post([this, done, result] {
+        busy_ = false;
+        if (!context_->stopped) done(std::move(*result));
+      });
+    });
+  }
+
+  // Waits for the work. Not on the loop. REQUIRES: the context has stopped.
+  void Join() { thread_.reset(); }
+
+ private:
+  SharedContext* const context_;
+  bool busy_ = false;
+  std::unique_ptr<Loop> thread_;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_REPLICATION_SHARED_SHARED_CONTEXT_H_

@@ -1,0 +1,140 @@
+#include "server/replication/shared/shared_replicator.h"
+
+#include <chrono>
+#include <cstdint>
+#include <future>
+#include <memory>
+#include <utility>
+
+#include "base/limits.h"
+#include "proto/raft_internal.pb.h"
+#include "server/errors.h"
+#include "server/replication/shared/shared_dir.h"
+
+namespace strata::server {
+namespace {
+
+constexpr Duration kTickInterval = std::chrono::milliseconds(50);
+constexpr Duration kLeaderPollInterval = std::chrono::milliseconds(250);
+// CatchUp waits for at most this many request timeouts.
+constexpr int kCatchUpRounds = 12;
+
+Envelope EnvelopeOf(const etcdserverpb::InternalRaftRequest& request) {
+  if (request.has_lease_revoke()) {
+    return {.kind = Envelope::Kind::kRevoke,
+            .lease = LeaseId(request.lease_revoke().id())};
+  }
+  // A grant that must fail leaves no record of a lease.
+  if (request.has_lease_grant() &&
+      request.lease_grant().ttl() <= limits::kMaxLeaseTtlSeconds) {
+    return {.kind = Envelope::Kind::kGrant,
+            .lease = LeaseId(request.lease_grant().id())};
+  }
+  return {.kind = Envelope::Kind::kRequest};
+}
+
+}  // namespace
+
+StatusOr<std::unique_ptr<SharedReplicator>> SharedReplicator::New(
+    SharedDeps deps) {
+  ASSIGN_OR_RETURN(const TableRows meta,
+                   deps.store->List(engine::Table::kMeta));
+  ASSIGN_OR_RETURN(LogState state, LogState::Load(meta));
+  return std::make_unique<SharedReplicator>(std::move(deps), std::move(state));
+}
+
+SharedReplicator::SharedReplicator(SharedDeps deps, LogState state)
+    : context_(std::move(deps), std::move(state)),
+      appender_(&context_, RandomId(*context_.deps.world)),
+      barrier_(&context_),
+      leases_(&context_, &appender_, RandomId(*context_.deps.world)),
+      follower_(&context_, &appender_, &barrier_, &leases_),
+      trimmer_(&context_, &appender_),
+      leader_thread_(&context_, "strata-leader") {}
+
+void SharedReplicator::Start() {
+  leases_.RestartClocks();
+  context_.loop->Post([this] { Tick(); });
+}
+
+Status SharedReplicator::CatchUp() {
+  const auto progress = [this] {
+    return context_.applied + context_.log.fetched_bytes();
+  };
+  Status status;
+  for (int round = 0; round < kCatchUpRounds; ++round) {
+    const uint64_t before = progress();
+    const auto read = std::make_shared<std::promise<Status>>();
+    ReadIndex([read](const Status& result) { read->set_value(result); });
+    status = read->get_future().get();
+    if (status.code() != Code::kUnavailable) return status;
+    if (progress() == before) break;
+  }
+  context_.logger->Warn("opened a local copy that may be out of date",
+                        {{"error", status}});
+  return Status::Ok();
+}
+
+void SharedReplicator::Propose(std::unique_ptr<Proposal> proposal) {
+  const Envelope header = EnvelopeOf(*proposal->request);
+  appender_.Add(header, std::move(proposal));
+}
+
+ReplicatorStatus SharedReplicator::GetStatus() const {
+  const LogIndex applied(context_.applied);
+  return {.term = kSharedTerm,
+          .leader = context_.leading ? context_.deps.self : MemberId(),
+          .last_index = applied,
+          .committed = applied,
+          .pending = appender_.pending()};
+}
+
+void SharedReplicator::Tick() {
+  context_.loop->After(kTickInterval, [this, ticking = ticking_] {
+    if (*ticking) Tick();
+  });
+  appender_.Expire();
+  barrier_.Fail(context_.TimeoutError(), context_.loop->Now());
+  follower_.Poll();
+  PollLeader();
+  leases_.Tick();
+  trimmer_.Tick();
+}
+
+// An instance that cannot follow the log must not keep others from leading.
+void SharedReplicator::PollLeader() {
+  const Time now = context_.loop->Now();
+  if (leader_thread_.busy() || now < next_leader_poll_) return;
+  if (!context_.trouble.ok() || context_.deps.machine->IsHalted()) {
+    return leases_.Polled(false);
+  }
+  next_leader_poll_ = now + kLeaderPollInterval;
+  leader_thread_.Run(
+      [log = &context_.log] { return log->IsLeader(); },
+      [this](const StatusOr<bool>& leader) { leases_.Polled(leader); });
+}
+
+void SharedReplicator::Stop() {
+  context_.Close();
+  std::promise<void> stopped;
+  context_.loop->Post([&] {
+    context_.stopped = true;
+    *ticking_ = false;
+    appender_.Fail(errors::Stopped(), /*all=*/true);
+    barrier_.Fail(errors::Stopped());
+    stopped.set_value();
+  });
+  stopped.get_future().wait();
+  context_.log.Stop();
+  appender_.Join();
+  barrier_.Join();
+  follower_.Join();
+  trimmer_.Join();
+  leader_thread_.Join();
+  // What the threads have posted to the loop runs before this does.
+  std::promise<void> idle;
+  context_.loop->Post([&idle] { idle.set_value(); });
+  idle.get_future().wait();
+}
+
+}  // namespace strata::server

@@ -1,0 +1,77 @@
+#ifndef STRATA_SERVER_REPLICATION_SHARED_SHARED_REPLICATOR_H_
+#define STRATA_SERVER_REPLICATION_SHARED_SHARED_REPLICATOR_H_
+
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "base/status.h"
+#include "server/replication/replicator.h"
+#include "server/replication/shared/appender.h"
+#include "server/replication/shared/log_follower.h"
+#include "server/replication/shared/log_trimmer.h"
+#include "server/replication/shared/read_barrier.h"
+#include "server/replication/shared/shared_context.h"
+#include "server/replication/shared/shared_leases.h"
+
+namespace strata::server {
+
+// One of any number of instances that share a log (strata/replication.h). An
+// entry is decided when the plug-in delivers it. Nothing is written locally
+// before the reply: after a crash the store is at some entry, and the log has
+// the rest.
+//
+// All state is bound to the node's loop. Each kind of blocking call has its own
+// thread, so a plug-in that hangs delays no request beyond its deadline.
+//
+// Once started, it must be stopped before it is destroyed.
+class SharedReplicator final : public Replicator {
+ public:
+  // Reads the position in the log from deps.store.
+  static StatusOr<std::unique_ptr<SharedReplicator>> New(SharedDeps deps);
+  SharedReplicator(SharedDeps deps, LogState state);
+
+  void Start();
+  // Waits until the store has caught up with the log, for as long as it makes
+  // progress, up to a limit. An unreachable log is not an error; one that the
+  // store cannot follow is. Not on the loop.
+  Status CatchUp();
+
+  // Replicator.
+  Capabilities capabilities() const override {
+    return {.shares_log = true, .elects_leader = true};
+  }
+  void Propose(std::unique_ptr<Proposal> proposal) override;
+  void ReadIndex(std::function<void(const Status&)> done) override {
+    barrier_.Add(std::move(done));
+  }
+  // There is no local log to release or to sync.
+  void SnapshotTaken(const WalSnapshot& /*snapshot*/, LogIndex /*release*/,
+                     std::function<void(const Status&)> done) override {
+    done(Status::Ok());
+  }
+  Status SyncLog() override { return Status::Ok(); }
+  ReplicatorStatus GetStatus() const override;
+  // Gives up the requests in flight, and stops the plug-in.
+  void Stop() override;
+  LeaseKeeper* lease_keeper() override { return &leases_; }
+
+ private:
+  void Tick();
+  void PollLeader();
+
+  SharedContext context_;
+  Appender appender_;
+  ReadBarrier barrier_;
+  SharedLeases leases_;
+  LogFollower follower_;
+  LogTrimmer trimmer_;
+  CallThread leader_thread_;
+  Time next_leader_poll_ = {};
+  // Shared with the timer, which may fire after this object is destroyed.
+  const std::shared_ptr<bool> ticking_ = std::make_shared<bool>(true);
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_REPLICATION_SHARED_SHARED_REPLICATOR_H_
