@@ -62,9 +62,11 @@ StatusOr<std::unique_ptr<engine::Store>> SnapshotInstaller::Open(
                                     paths.database));
   RETURN_IF_ERROR(world.env->SyncDir(paths.snap));
   ASSIGN_OR_RETURN(auto backend, OpenTables(member_->options, world, paths));
-  ASSIGN_OR_RETURN(
-      auto store, engine::Store::Open(std::move(backend),
-                                      MakeStoreOptions(member_), world.logger));
+  engine::StoreOptions options = MakeStoreOptions(member_);
+  // This runs on the flusher, which cannot be its own helper.
+  if (options.helper == world.flusher) options.helper = nullptr;
+  ASSIGN_OR_RETURN(auto store, engine::Store::Open(std::move(backend), options,
+                                                   world.logger));
   if (store->applied() < index) {
     return DataLossError(paths.database + " came with the snapshot at entry " +
                          std::to_string(index.value()) + ", but is at entry " +

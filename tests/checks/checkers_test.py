@@ -12,6 +12,7 @@ import format_check
 import layering_check
 import length_check
 import python_check
+import replicator_check
 import source
 import tidy_check
 import tree
@@ -222,6 +223,27 @@ Status open(Path p);
         self.assertEqual(ban_check.problems(self.top), [])
         self.plant("engine/a_test.cc", "void F() { throw 1; }\n")
         self.assert_found(ban_check.problems(self.top), "engine/a_test.cc:1")
+
+
+class Replicators(Planted):
+
+    def found(self, name, code):
+        self.plant(name, f"\n{code}\n")
+        return replicator_check.problems(self.top)
+
+    def test_a_part_that_knows_its_replicator(self):
+        for code in ('#include "server/replication/raft_replicator.h"',
+                     '#include "server/replication/shared/envelope.h"',
+                     "RaftReplicator* raft;",
+                     "bool one = consensus->alone();",
+                     "bool shared = world.replication != nullptr;"):
+            with self.subTest(code):
+                self.assert_found(self.found("server/node/a.cc", code), "a.cc:2")
+
+    def test_the_chooser_names_them_but_does_not_downcast(self):
+        chooser = "server/node/replicators.cc"
+        self.assertEqual(self.found(chooser, "LocalReplicator* local;"), [])
+        self.assert_found(self.found(chooser, "static_cast<LocalReplicator*>(r);"), "_cast")
 
 
 class Layering(Planted):

@@ -7,7 +7,6 @@
 #include <string>
 #include <utility>
 
-#include "base/limits.h"
 #include "server/directory/data_dir.h"
 #include "server/replication/shared/fetch_snapshot.h"
 #include "snapshot/snap_file.h"
@@ -28,12 +27,8 @@ constexpr Duration kFetchPause = std::chrono::seconds(10);
 
 void LogFollower::Poll() {
   const Time now = context_->loop->Now();
-  const SharedDeps& deps = context_->deps;
   if (thread_.busy() || installing_ || now < retry_at_) return;
-  if (!deps.machine->HasRoom() ||
-      deps.store->memtable_bytes() > limits::kMemtableBytesMax) {
-    return;
-  }
+  if (!context_->CanApply()) return;
   const LogState& state = context_->state;
   const bool healthy = context_->trouble.ok();
   const ReadPlan plan = {

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/limits.h"
 #include "base/loop.h"
 #include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
@@ -68,6 +69,11 @@ class SharedContext {
     return UnavailableError(
         "timed out waiting for the replication log, which is slow or far "
         "ahead of this instance (DbOptions::replication_timeout)");
+  }
+  // Whether the store takes entries: it is not damaged, and its disk keeps up.
+  bool CanApply() const {
+    return deps.machine->HasRoom() &&
+           deps.store->memtable_bytes() <= limits::kMemtableBytesMax;
   }
   // Whether waiting for the next attempt to read the log is pointless.
   bool stuck() const {

@@ -84,8 +84,9 @@ StatusOr<DataDir> SharedDirOpener::Open(
   RETURN_IF_ERROR(OpenDatabase());
   if (standalone) {
     RETURN_IF_ERROR(Seed());
-  } else if (LoadState().status().code() == Code::kNotFound) {
-    RETURN_IF_ERROR(Copy());
+  } else {
+    ASSIGN_OR_RETURN(const TableRows meta, List(engine::Table::kMeta));
+    if (meta.empty()) RETURN_IF_ERROR(Copy());
   }
   RETURN_IF_ERROR(Describe());
   return std::move(dir_);
@@ -228,6 +229,17 @@ Status SharedDirOpener::Seed() {
 
 Status SharedDirOpener::StoreSeed(bool rewrite) {
   if (rewrite) {
+    // The seed is stored after the rewrite. So if the log has a snapshot, etcd
+    // has run on this directory since, and given it a log of its own again.
+    bool has_snapshot = false;
+    const auto fetched = log_.FetchSnapshot([&](std::string_view) {
+      has_snapshot = true;
+      return Status(Code::kCanceled, "the snapshot is not needed");
+    });
+    if (has_snapshot) return WrongLogError("it was changed without the log");
+    if (fetched.status().code() != Code::kNotFound) {
+      RETURN_IF_ERROR(fetched.status());
+    }
     engine::Batch batch;
     for (const auto table :
          {engine::Table::kMembers, engine::Table::kMembersRemoved}) {

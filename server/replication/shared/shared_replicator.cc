@@ -105,7 +105,7 @@ void SharedReplicator::Tick() {
 void SharedReplicator::PollLeader() {
   const Time now = context_.loop->Now();
   if (leader_thread_.busy() || now < next_leader_poll_) return;
-  if (!context_.trouble.ok() || context_.deps.machine->IsHalted()) {
+  if (!context_.trouble.ok() || !context_.CanApply()) {
     return leases_.Polled(false);
   }
   next_leader_poll_ = now + kLeaderPollInterval;

@@ -1,0 +1,158 @@
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "server/replication/shared/envelope.h"
+#include "tests/shared_log/fixture.h"
+
+// Leases, whose renewals and expiries go through the log.
+namespace strata {
+namespace {
+
+using server::Envelope;
+
+// The entries of this kind in the log.
+std::vector<std::string> EntriesOf(const MemoryLog& log, Envelope::Kind kind) {
+  std::vector<std::string> found;
+  for (const std::string& bytes : log.content().entries) {
+    std::string_view payload;
+    if (server::DecodeEnvelope({1, bytes}, LogIndex(1), &payload)->kind ==
+        kind) {
+      found.push_back(bytes);
+    }
+  }
+  return found;
+}
+
+LeaseId GrantWithKey(Db& db, const std::string& key, int64_t ttl_seconds) {
+  const LeaseId id = db.GrantLease(ttl_seconds).value();
+  CHECK_OK(db.Put({.key = key, .value = "held", .lease = id}));
+  return id;
+}
+
+TEST_F(SharedLogTest, EveryInstanceServesEveryLease) {
+  const Instance a = Open("a");
+  const Instance b = Open("b");
+  const LeaseId id = GrantWithKey(*a, "k", 1000);
+  for (const Instance* const instance : {&a, &b}) {
+    EXPECT_EQ((*instance)->KeepLeaseAlive(id).value(), 1000);
+    const LeaseStatus lease = (*instance)->GetLease(id).value();
+    EXPECT_EQ(lease.keys, std::vector<std::string>{"k"});
+    EXPECT_GT(lease.left, std::chrono::seconds(900));
+    EXPECT_EQ((*instance)->Leases(), std::vector{id});
+  }
+  EXPECT_EQ(b->GrantLease(5, id).status().code(), Code::kFailedPrecondition);
+  EXPECT_EQ(b->RevokeLease(id), Status::Ok());
+  EXPECT_EQ(ValueOf(*a, "k"), "(none)");
+  EXPECT_EQ(a->KeepLeaseAlive(id).status().code(), Code::kNotFound);
+  EXPECT_EQ(a->GetLease(id).status().code(), Code::kNotFound);
+}
+
+TEST_F(SharedLogTest, LeaseIdsRepeatNeitherAcrossInstancesNorRestarts) {
+  std::set<LeaseId> ids;
+  for (const char* const directory : {"a", "b", "a", "b"}) {
+    const Instance instance = Open(directory);
+    const LeaseId id = instance->GrantLease(100).value();
+    EXPECT_TRUE(ids.insert(id).second);
+    EXPECT_EQ(instance->RevokeLease(id), Status::Ok());
+  }
+}
+
+TEST_F(SharedLogTest, WithTwoLeadersOnlyTheAbandonedLeaseExpires) {
+  const Instance a = Open("a");
+  const Instance b = Open("b");
+  a.link->SetLeader(true);
+  b.link->SetLeader(true);
+  const LeaseId kept = GrantWithKey(*a, "kept", 2);
+  const auto granted = std::chrono::steady_clock::now();
+  GrantWithKey(*a, "abandoned", 2);
+  EXPECT_TRUE(Eventually([&] {
+    CHECK_OK(b->KeepLeaseAlive(kept));
+    return ValueOf(*b, "abandoned") == "(none)";
+  }));
+  EXPECT_GE(std::chrono::steady_clock::now() - granted,
+            std::chrono::seconds(2));
+  EXPECT_EQ(ValueOf(*a, "kept"), "held");
+}
+
+// As if the leader had been paused before its expiry reached the log.
+TEST_F(SharedLogTest, AnExpiryLosesAgainstARenewalBeforeIt) {
+  Instance a = Open("a");
+  const LeaseId id = GrantWithKey(*a, "k", 2);
+  ASSERT_TRUE(Eventually([&] { return ValueOf(*a, "k") == "(none)"; }));
+  a = {};
+  const MemoryLog::Content expired = log_->content();
+  const std::string expiry = EntriesOf(*log_, Envelope::Kind::kExpire).at(0);
+  ASSERT_EQ(expired.entries.back(), expiry);
+  const auto entry = [id](Envelope::Kind kind) {
+    return server::EncodeEnvelope(
+        {.kind = kind, .writer = 1, .sequence = 1, .lease = id}, "");
+  };
+  for (const auto kind : {Envelope::Kind::kRenew, Envelope::Kind::kProbe,
+                          Envelope::Kind::kRestartLeases}) {
+    MemoryLog::Content content = expired;
+    content.entries.insert(content.entries.end() - 1, entry(kind));
+    log_ = std::make_shared<MemoryLog>();
+    log_->Restore(content);
+    DbOptions options = Options();
+    const auto link = log_->Connect();
+    link->SetLeader(false);
+    options.replication = link;
+    options.in_memory = true;
+    EXPECT_EQ(ValueOf(*Db::Open("", options).value(), "k"),
+              kind == Envelope::Kind::kProbe ? "(none)" : "held");
+  }
+}
+
+// Each lasts longer than the lease. The three logs share the wait.
+TEST_F(SharedLogTest, NoLeaseExpiresBecauseOfAnOutage) {
+  const std::vector faults = {Fault::kDown, Fault::kHang, Fault::kReadOnly};
+  std::vector<std::shared_ptr<MemoryLog>> logs;
+  std::vector<Instance> instances;
+  for (const Fault fault : faults) {
+    logs.push_back(log_ = std::make_shared<MemoryLog>());
+    instances.push_back(Open(std::to_string(logs.size())));
+    GrantWithKey(*instances.back(), "k", 2);
+    log_->Set(fault);
+  }
+  std::this_thread::sleep_for(std::chrono::milliseconds(3500));
+  const auto ended = std::chrono::steady_clock::now();
+  for (const auto& log : logs) log->Set(Fault::kNone);
+  std::set<size_t> expired;
+  EXPECT_TRUE(Eventually([&] {
+    for (size_t i = 0; i < logs.size(); ++i) {
+      if (ValueOf(*instances[i], "k") != "(none)") continue;
+      if (!expired.insert(i).second) continue;
+      EXPECT_GE(std::chrono::steady_clock::now() - ended,
+                std::chrono::seconds(2))
+          << "fault " << i;
+    }
+    return expired.size() == logs.size();
+  }));
+}
+
+TEST_F(SharedLogTest, ANewLeaderGivesEveryLeaseItsFullTime) {
+  const Instance a = Open("a");
+  a.link->SetLeader(false);
+  // Longer than a call of IsLeader that is already in progress.
+  std::this_thread::sleep_for(std::chrono::milliseconds(500));
+  const LeaseId id = GrantWithKey(*a, "k", 2);
+  ASSERT_TRUE(Eventually(
+      [&] { return a->GetLease(id).value().left == Duration::zero(); }));
+  std::this_thread::sleep_for(std::chrono::milliseconds(1200));
+  EXPECT_EQ(ValueOf(*a, "k"), "held") << "only a leader expires leases";
+  const auto elected = std::chrono::steady_clock::now();
+  a.link->SetLeader(true);
+  EXPECT_TRUE(Eventually([&] { return ValueOf(*a, "k") == "(none)"; }));
+  EXPECT_GE(std::chrono::steady_clock::now() - elected,
+            std::chrono::seconds(2));
+}
+
+}  // namespace
+}  // namespace strata
