@@ -91,7 +91,7 @@ const std::vector<WorkloadRunner::Named>& WorkloadRunner::All() {
        "erases every revision that a later one supersedes, the oldest first",
        &WorkloadRunner::Compact},
       {"shrink", "gives free space back", &WorkloadRunner::Shrink},
-      {"open", "closes and opens; the index is read anew apart",
+      {"open", "closes and opens; the index is rebuilt separately",
        &WorkloadRunner::Open},
       // The last: slower reads leave time for more puts, so after it the
       // engines no longer have the same rows.

@@ -136,10 +136,11 @@ TEST(ThreadedLoop, ATimerWakesASleeperThatWaitsForALaterOne) {
 TEST(ThreadedLoop, CancelOnTheLoopKeepsADueTimerFromStarting) {
   std::atomic<bool> ran = false;
   Event done;
+  Loop::TimerId second = 0;
   auto loop = NewThreadedLoop("cancel");
   loop->Post([&] {
-    const auto second = loop->After(milliseconds(2), [&ran] { ran = true; });
-    loop->After(milliseconds(1), [&, second] { loop->Cancel(second); });
+    loop->After(milliseconds(1), [&] { loop->Cancel(second); });
+    second = loop->After(milliseconds(2), [&ran] { ran = true; });
     // Both are due when the loop gets to look at timers again.
     std::this_thread::sleep_for(milliseconds(5));
     loop->After(milliseconds(10), [&done] { done.Set(); });

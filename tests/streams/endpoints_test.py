@@ -2,6 +2,7 @@
 import contextlib
 import socket
 import threading
+import time
 import unittest
 from typing import Iterator
 
@@ -117,9 +118,14 @@ class MemberList(unittest.TestCase):
             login = "--endpoints-auto-sync-user=sync:s"
             with StandIn(STRATAD, "gateway", member.endpoint) as gateway, \
                     StandIn(STRATAD, "grpc-proxy", gateway.endpoint, [sync, login]) as proxy:
+                def serves() -> bool:
+                    return run(proxy.endpoint, "--user=root:r", "--command-timeout=2s", "get", "a").returncode == 0
+
                 def serves_without_the_gateway() -> bool:
+                    wait("the proxy to connect", serves, PATIENCE_S, proxy.log)
+                    time.sleep(0.3)  # three intervals of the sync
                     gateway.kill()
-                    served = run(proxy.endpoint, "--user=root:r", "--command-timeout=2s", "get", "a").returncode == 0
+                    served = serves()
                     gateway.start()
                     return served
                 wait("the sync", serves_without_the_gateway, PATIENCE_S, proxy.log)
