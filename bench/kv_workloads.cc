@@ -88,6 +88,8 @@ class KvRunner {
     KvResult memory{"scan-memory", "growth of private memory in the scan; MiB"};
     const KvResult scan = Scan(full.get(), &memory.value);
     full.reset();
+    // glibc would merge the closed store's freed blocks during the next open.
+    malloc_trim(0);
     const KvResult reopen = Measure(
         "reopen", "reopen, get one key, close; ms", kMilliseconds,
         [this] { GetOne(Open("full", /*sync=*/false).get(), order_[0]); });
