@@ -4,7 +4,10 @@
 #include <chrono>
 #include <cmath>
 #include <cstdint>
+#include <string>
+#include <utility>
 
+#include "base/env.h"
 #include "base/utf8.h"
 #include "engine/backends/backend_dir.h"
 #include "server/directory/data_dir.h"
@@ -17,6 +20,7 @@ namespace {
 constexpr uint64_t kMmapBytesMax = uint64_t{1} << 47;
 // An in-memory store returns its free pages to the system from this size on.
 constexpr uint64_t kMemoryShrinkBytes = 1 << 20;
+constexpr uint64_t kLogSegmentBytes = 16 << 20;
 
 Status Require(bool holds, const std::string& field, const std::string& what) {
   if (holds) return Status::Ok();
@@ -116,8 +120,20 @@ StatusOr<bool> HasStore(Env* env, const server::DataPaths& paths) {
 
 }  // namespace
 
+void KeepLogShort(server::NodeOptions* node) {
+  node->wal_segment_bytes = kLogSegmentBytes;
+  node->snapshot_bytes = 2 * kLogSegmentBytes;
+  node->snapshot_catch_up_entries = 1;
+  node->max_wals = 1;
+}
+
 Status CheckExistence(Env* env, const server::NodeOptions& node,
                       const DbOptions& options) {
+  if (env->Exists(node.data_dir) &&
+      env->Open(node.data_dir, OpenMode::kReadOnly).ok()) {
+    return InvalidArgumentError(node.data_dir +
+                                " is a file, but a store is a directory");
+  }
   if (options.create_if_missing && !options.error_if_exists) {
     return Status::Ok();
   }
@@ -142,9 +158,10 @@ StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
         "the store's directory is empty or has a NUL character");
   }
   RETURN_IF_ERROR(CheckDbOptions(options));
+  ASSIGN_OR_RETURN(std::string absolute, AbsolutePath(options.env, directory));
   server::NodeOptions node{
       .name = options.name,
-      .data_dir = directory,
+      .data_dir = std::move(absolute),
       .level = options.level,
       .initial_advertise_peer_urls = {options.initial_advertise_peer_url},
       .advertise_client_urls = {options.advertise_client_url},

@@ -13,6 +13,10 @@ namespace strata::embed {
 StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
                                             const DbOptions& options);
 
+// Keeps only as much of the log as the next open needs. For a node whose log no
+// other member catches up from.
+void KeepLogShort(server::NodeOptions* node);
+
 // Enforces DbOptions::create_if_missing and error_if_exists. Changes nothing.
 Status CheckExistence(Env* env, const server::NodeOptions& node,
                       const DbOptions& options);

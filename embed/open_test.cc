@@ -15,6 +15,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/env.h"
 #include "base/testing/fake_env.h"
 #include "strata/db.h"
 
@@ -105,6 +106,56 @@ TEST_F(OpenTest, CreateIfMissingAndErrorIfExists) {
   EXPECT_EQ(TryOpen(), Code::kOk);
   ASSERT_TRUE(env_.RemoveAll("db/member/wal").ok());
   EXPECT_EQ(TryOpen(), Code::kDataLoss);
+}
+
+TEST_F(OpenTest, AFileIsNotAStore) {
+  ASSERT_TRUE(WriteFileAtomically(&env_, "db", "text").ok());
+  const Status refused = Db::Open("db", options_).status();
+  EXPECT_EQ(refused.code(), Code::kInvalidArgument);
+  EXPECT_EQ(refused.message(), "db is a file, but a store is a directory");
+}
+
+TEST_F(OpenTest, ARelativePathKeepsItsMeaningAfterChdir) {
+  const fs::path before = fs::current_path();
+  const fs::path root = testing::TempDir() + "/chdir";
+  ASSERT_TRUE(Db::Open(root / "other/db").value()->Put("k", "other").ok());
+  fs::current_path(root);
+  const auto writer = Db::Open("db").value();
+  const auto reader = Db::Open("db", {.read_only = true}).value();
+  fs::current_path(root / "other");
+  // Large enough that Close creates files.
+  EXPECT_TRUE(writer->Put("large", std::string(1 << 20, 'v')).ok());
+  EXPECT_TRUE(writer->Put("k", "own").ok());
+  EXPECT_TRUE(reader->Refresh().ok());
+  EXPECT_EQ((**reader->Get("k").value()).value, "own");
+  EXPECT_TRUE(writer->Close().ok());
+  fs::current_path(before);
+  EXPECT_EQ(Env::Posix()->List(root / "db/member/wal").value().size(), 2U);
+  EXPECT_EQ(Env::Posix()->List(root / "other/db/member/wal").value().size(),
+            1U);
+}
+
+TEST_F(OpenTest, CompactThenShrinkReturnsTheSpaceOfOverwrittenValues) {
+  const std::string directory = testing::TempDir() + "/overwritten";
+  DbOptions options;
+  options.durability.mode = DurabilityMode::kNone;
+  options.shrink.free_fraction = 1;  // never by itself
+  auto db = Db::Open(directory, options).value();
+  for (int i = 0; i < 70; ++i) {
+    ASSERT_TRUE(db->Put("k", std::string(1 << 20, 'v')).ok());
+  }
+  {
+    // The view holds the compaction back, but not the Shrink.
+    const ReadView view = db->NewView().value();
+    ASSERT_TRUE(db->Put("k", "last").ok());
+    ASSERT_TRUE(db->Compact(db->revision()).ok());
+    EXPECT_GT(db->Shrink().value().file_bytes, 30U << 20);
+  }
+  EXPECT_LT(db->Shrink().value().file_bytes, 1U << 20);
+  ASSERT_TRUE(db->Close().ok());
+  EXPECT_LT(DiskBytes(directory), 20U << 20);
+  db = Db::Open(directory).value();
+  EXPECT_EQ((**db->Get("k").value()).value, "last");
 }
 
 TEST_F(OpenTest, AfterACloseTheNextOpenReadsLittleOfTheLog) {

@@ -331,9 +331,9 @@ Status ReadOnlyDb::Close() {
 
 StatusOr<std::unique_ptr<Db>> OpenReadOnly(const std::string& directory,
                                            const DbOptions& options) {
-  RETURN_IF_ERROR(ToNodeOptions(directory, options).status());
+  ASSIGN_OR_RETURN(const auto node, ToNodeOptions(directory, options));
   auto db = std::make_unique<ReadOnlyDb>(
-      server::ReadOnlyOptions{.data_dir = directory,
+      server::ReadOnlyOptions{.data_dir = node.data_dir,
                               .level = options.level,
                               .env = options.env,
                               .logger = options.logger,

@@ -61,6 +61,11 @@ void ViewPins::Remove(const engine::PinnedReader* reader) {
   readers_.erase(reader);
 }
 
+bool ViewPins::empty() const {
+  const MutexLock lock(&mutex_);
+  return readers_.empty();
+}
+
 void ViewPins::Close() {
   const MutexLock lock(&mutex_);
   readers_.clear();

@@ -19,11 +19,12 @@ class ViewPins {
  public:
   const engine::PinnedReader* Add(std::shared_ptr<engine::PinnedReader> reader);
   void Remove(const engine::PinnedReader* reader);
+  bool empty() const;
   // Call when no call is in progress any more, before the store is destroyed.
   void Close();
 
  private:
-  Mutex mutex_;
+  mutable Mutex mutex_;
   std::unordered_map<const engine::PinnedReader*,
                      std::shared_ptr<engine::PinnedReader>>
       readers_ GUARDED_BY(mutex_);

@@ -11,8 +11,9 @@
 namespace strata::embed {
 
 Status LocalDb::Start(const std::string& directory) {
-  ASSIGN_OR_RETURN(const server::NodeOptions node,
+  ASSIGN_OR_RETURN(server::NodeOptions node,
                    ToNodeOptions(directory, options()));
+  if (options().replication == nullptr) KeepLogShort(&node);
   if (options().in_memory) memory_env_ = NewMemoryEnv();
   Env* const env = options().in_memory ? memory_env_.get() : options().env;
   RETURN_IF_ERROR(CheckExistence(env, node, options()));

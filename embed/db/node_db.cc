@@ -1,5 +1,6 @@
 #include "embed/db/node_db.h"
 
+#include <chrono>
 #include <future>
 #include <utility>
 
@@ -75,6 +76,20 @@ Status NodeDb::Snapshot(const std::string& path) {
   return written;
 }
 
+void NodeDb::AwaitCompaction() {
+  constexpr auto kPoll = std::chrono::milliseconds(10);
+  constexpr auto kPatience = std::chrono::seconds(30);
+  const Revision at(compacting_.load());
+  if (at == Revision()) return;
+  const auto done = std::make_shared<std::promise<void>>();
+  const std::future<void> freed = done->get_future();
+  node_->WaitCompacted(at, [done] { done->set_value(); });
+  for (auto polls = kPatience / kPoll; polls > 0; --polls) {
+    if (calls_->closed() || !pins_->empty()) return;
+    if (freed.wait_for(kPoll) == std::future_status::ready) return;
+  }
+}
+
 // Close does not wait for a shrink, which may be retrying on a full disk, but
 // ends it. It does wait for `progress`, which may use the caller's stack.
 StatusOr<ShrinkProgress> NodeDb::Shrink(
@@ -85,6 +100,7 @@ StatusOr<ShrinkProgress> NodeDb::Shrink(
     const Call call(calls.get());
     if (call.refused()) return errors::Stopped();
     if (InCallback()) return WouldDeadlock("Shrink");
+    AwaitCompaction();
     node_->store()->Shrink(
         [calls, progress = std::move(progress)](const ShrinkProgress& step) {
           const Call reporting(calls.get());

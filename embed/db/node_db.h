@@ -138,6 +138,9 @@ class NodeDb : public Db {
   Status Encode(const TxnRequest& txn,
                 etcdserverpb::InternalRaftRequest* proposal) const;
 
+  // Lets the last Compact free its space, unless a view may hold it back.
+  void AwaitCompaction();
+
   StatusOr<ReadView> PinView(Revision revision) const;
   StatusOr<LeaseStatus> GetReplicatedLease(LeaseId id) const;
 
