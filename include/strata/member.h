@@ -30,7 +30,7 @@ namespace strata {
 
 class Member;
 
-// PEM files. They are required if a URL is https.
+// PEM files. They are required if the port's URL is https, and refused if not.
 struct MemberTlsOptions {
   std::string cert_file = {};
   std::string key_file = {};
@@ -122,8 +122,9 @@ struct MemberOptions {
 // - Close transfers leadership first. It does not wait for a majority: calls
 //   that do return Unavailable.
 //
-// A Member never exits or aborts the process, handles no signal, raises no
-// SIGPIPE and changes no resource limit. Several can run in one process.
+// A Member never exits or aborts the process, raises no SIGPIPE and changes no
+// resource limit. Like every Db, it handles only SIGBUS, and only in its own
+// mapped files. Several can run in one process.
 class Member : public Db {
  public:
   // Opens or creates `directory`, and listens. Does not wait for an election.
