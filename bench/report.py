@@ -19,6 +19,7 @@ import sys
 import tempfile
 from typing import Any
 
+import postgres_compare
 from tables import table
 
 # These scripts have no type annotations.
@@ -145,7 +146,7 @@ def setup(args: argparse.Namespace) -> str:
 
 # By the name of their markers in the page.
 SECTIONS = {"setup": setup, "one member": one_member, "three members": three_members, "failover": failover,
-            "large store": large_store, "embedded": embedded}
+            "large store": large_store, "embedded": embedded, "postgres": postgres_compare.measure}
 
 
 def replace_section(page: str, name: str, text: str) -> str:
@@ -159,6 +160,7 @@ def replace_section(page: str, name: str, text: str) -> str:
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     single.add_arguments(parser)
+    postgres_compare.add_arguments(parser)
     parser.set_defaults(seconds=1, keys=10_000)
     parser.add_argument("--large-keys", type=int, default=1_000_000,
                         help="keys for memory and restart time; the embedded stores get 1 and 10 times as many")
@@ -167,6 +169,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--db-bench", default=str(TOP / "bazel-bin/bench/db_bench"))
     parser.add_argument("--failovers", type=int, default=3, help="how often the leader is killed")
     parser.add_argument("--skip", action="append", default=[], choices=SECTIONS, help="leave out a section")
+    parser.add_argument("--only", action="append", choices=SECTIONS, help="measure only this section")
     parser.add_argument("--write", action="store_true", help="write the tables into docs/benchmarks.md")
     return parser.parse_args()
 
@@ -177,7 +180,7 @@ def main() -> None:
         os.environ["TEST_TMPDIR"] = os.path.abspath(args.scratch)  # for the data directories of clusters
     page, report = PAGE.read_text(encoding="utf-8"), ""
     for name, measure in SECTIONS.items():
-        if name in args.skip:
+        if name in args.skip or name not in (args.only or SECTIONS):
             continue
         text = measure(args)
         section = f"## {name.capitalize()}\n\n{text}\n\n"

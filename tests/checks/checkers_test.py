@@ -289,6 +289,15 @@ class Layering(Planted):
     def test_facade_does_not_know_rpc(self):
         self.assert_found(self.found("strata.cc", '"rpc/services.h"'), "rpc/services.h")
 
+    def test_plugins_use_only_public_headers(self):
+        for include in ('"strata/replication.h"', "<postgresql/libpq-fe.h>"):
+            self.assertEqual(self.found("plugins/postgres/a.cc", include), [])
+        self.assert_found(self.found("plugins/postgres/a.cc", '"base/status.h"'), "base/status.h")
+
+    def test_only_plugins_use_libpq(self):
+        self.assert_found(self.found("server/a.cc", "<postgresql/libpq-fe.h>"), "plugins only")
+        self.assert_found(layering_check.link_problems("strata", ["//third_party/system:pq"]), "pq")
+
     def test_raft_is_pure(self):
         self.assert_found(self.found("raft/a.cc", '"base/env.h"'), "no I/O")
         self.assert_found(self.found("raft/a.cc", "<thread>"), "no I/O")

@@ -26,6 +26,7 @@ MAY_INCLUDE = {
     "bindings": ["base/", "engine/errors.h"],
     # As someone else's plug-in would: only the public headers.
     "plugins": [],
+    "kit": ["base/"],
     "console": _NODE + ["rpc/"],
     "discovery": _NODE + ["rpc/", "client/"],
     "member": _NODE + ["api/", "embed/", "rpc/", "console/", "discovery/"],
@@ -55,6 +56,7 @@ FOLDERS = {
     "client": ["client", "client/store", "client/library"],
     "bindings": ["bindings/c"],
     "plugins": ["plugins/postgres"],
+    "kit": ["kit"],
     "console": ["console"],
     "discovery": ["discovery"],
     "member": ["member"],

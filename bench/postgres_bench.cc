@@ -1,0 +1,145 @@
+// Puts through the PostgreSQL plug-in, or plain inserts of the same keys and
+// values into the same server. bench/postgres_compare.py runs both.
+#include <postgresql/libpq-fe.h>
+
+#include <CLI/CLI.hpp>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/histogram.h"
+#include "bench/print_json.h"
+#include "strata/db.h"
+#include "strata/postgres.h"
+
+namespace strata::bench {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+using Json = nlohmann::ordered_json;
+// Makes one durable write. Used by one thread.
+using Writer =
+    std::function<Status(const std::string& key, const std::string& value)>;
+
+struct Options {
+  std::string op = "put";
+  std::string connection;
+  std::string name = "bench";
+  std::string directory;
+  size_t writers = 1;
+  size_t value_bytes = 256;
+  int warm_up_ms = 300;
+  int duration_ms = 2000;
+};
+
+// One store for all writers.
+StatusOr<std::vector<Writer>> PutWriters(const Options& options) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<Db> db,
+                   Db::Open(options.directory,
+                            {.replication = NewPostgresReplication(
+                                 options.connection, {.name = options.name})}));
+  return std::vector<Writer>(
+      options.writers, [db](const std::string& key, const std::string& value) {
+        return db->Put(key, value).status();
+      });
+}
+
+Status Outcome(PGconn* connection, PGresult* result) {
+  const bool ok = PQresultStatus(result) == PGRES_COMMAND_OK;
+  PQclear(result);
+  return ok ? Status::Ok() : UnavailableError(PQerrorMessage(connection));
+}
+
+// A connection and a prepared statement for each writer.
+StatusOr<std::vector<Writer>> InsertWriters(const Options& options) {
+  const std::string create = "CREATE TABLE " + options.name +
+                             " (id bigserial PRIMARY KEY, k bytea, v bytea)";
+  const std::string insert =
+      "INSERT INTO " + options.name + " (k, v) VALUES ($1, $2)";
+  std::vector<Writer> writers;
+  while (writers.size() < options.writers) {
+    const std::shared_ptr<PGconn> owned(PQconnectdb(options.connection.c_str()),
+                                        PQfinish);
+    PGconn* const db = owned.get();
+    if (PQstatus(db) != CONNECTION_OK) {
+      return UnavailableError(PQerrorMessage(db));
+    }
+    if (writers.empty()) {
+      RETURN_IF_ERROR(Outcome(db, PQexec(db, create.c_str())));
+    }
+    RETURN_IF_ERROR(
+        Outcome(db, PQprepare(db, "insert", insert.c_str(), 0, nullptr)));
+    writers.push_back(
+        [owned](const std::string& key, const std::string& value) {
+          const char* const values[] = {key.data(), value.data()};
+          const int sizes[] = {static_cast<int>(key.size()),
+                               static_cast<int>(value.size())};
+          const int binary[] = {1, 1};
+          return Outcome(owned.get(), PQexecPrepared(owned.get(), "insert", 2,
+                                                     values, sizes, binary, 1));
+        });
+  }
+  return writers;
+}
+
+StatusOr<Json> Measure(const Options& options) {
+  ASSIGN_OR_RETURN(
+      const std::vector<Writer> writers,
+      options.op == "put" ? PutWriters(options) : InsertWriters(options));
+  const auto begin =
+      Clock::now() + std::chrono::milliseconds(options.warm_up_ms);
+  const auto end = begin + std::chrono::milliseconds(options.duration_ms);
+  const std::string value(options.value_bytes, 'v');
+  std::vector<Histogram> latencies(writers.size());
+  std::vector<Status> statuses(writers.size());
+  std::vector<std::thread> threads;
+  threads.reserve(writers.size());
+  for (size_t i = 0; i < writers.size(); ++i) {
+    threads.emplace_back([&, i] {
+      uint64_t key = 1'000'000'000'000'000 + i;  // 16 digits
+      for (auto start = Clock::now(); start < end && statuses[i].ok();) {
+        statuses[i] = writers[i](std::to_string(key += writers.size()), value);
+        const auto done = Clock::now();
+        if (done >= begin && done < end) {
+          latencies[i].Add(Duration(done - start).count());
+        }
+        start = done;
+      }
+    });
+  }
+  for (std::thread& thread : threads) thread.join();
+  for (const Status& status : statuses) RETURN_IF_ERROR(status);
+  Histogram all;
+  for (const Histogram& latency : latencies) all.Merge(latency);
+  const Json json = {{"per_second", all.total() * 1e3 / options.duration_ms},
+                     {"p50_us", all.Quantile(0.5) / 1e3},
+                     {"p99_us", all.Quantile(0.99) / 1e3}};
+  return json;
+}
+
+int Main(int argc, char** argv) {
+  CLI::App app("Puts through the PostgreSQL plug-in, or inserts directly.");
+  Options options;
+  app.add_option("--op", options.op)->check(CLI::IsMember({"put", "insert"}));
+  app.add_option("--connection", options.connection, "for libpq")->required();
+  app.add_option("--name", options.name, "of a new log or table");
+  app.add_option("--dir", options.directory, "of a new store")->required();
+  app.add_option("--writers", options.writers)->check(CLI::Range(1, 1000));
+  app.add_option("--value-bytes", options.value_bytes);
+  app.add_option("--warm-up-ms", options.warm_up_ms);
+  app.add_option("--duration-ms", options.duration_ms)
+      ->check(CLI::PositiveNumber);
+  CLI11_PARSE(app, argc, argv);
+  return PrintJson(Measure(options));
+}
+
+}  // namespace
+}  // namespace strata::bench
+
+int main(int argc, char** argv) { return strata::bench::Main(argc, argv); }

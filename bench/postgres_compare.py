@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""Puts through the PostgreSQL plug-in, next to plain inserts of the same bytes into the same server.
+
+  bazel build //bench:postgres_bench && python3 bench/postgres_compare.py
+
+It starts its own PostgreSQL, and takes about 35 s. `make bench` includes it.
+"""
+import argparse
+import importlib
+import json
+import os
+import pathlib
+import statistics
+import subprocess
+import sys
+from typing import Any
+
+from tables import table
+
+TOP = pathlib.Path(__file__).resolve().parents[1]
+sys.path.insert(0, str(TOP / "tests/harness"))
+postgres: Any = importlib.import_module("postgres")
+
+OPS = {"put": "Put", "insert": "INSERT"}
+WRITERS = (1, 64)
+COLUMNS = {"per_second": "Writes/s", "p50_us": "p50, µs", "p99_us": "p99, µs"}
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--postgres-bench", default=str(TOP / "bazel-bin/bench/postgres_bench"))
+
+
+def measure(args: argparse.Namespace) -> str:
+    """Each round runs every row once, on new tables. The table has the medians."""
+    samples: dict[tuple[int, str], list[dict[str, float]]] = {(n, op): [] for n in WRITERS for op in OPS}
+    with postgres.Postgres(fsync=True) as server:
+        os.sync()  # the files of initdb
+        for round_number in range(args.rounds):
+            for (writers, op), results in samples.items():
+                name = f"{op}_{writers}_{round_number}"
+                results.append(json.loads(subprocess.run(
+                    [args.postgres_bench, f"--op={op}", f"--connection={server.conninfo()}", f"--name={name}",
+                     f"--dir={server.root / name}", f"--writers={writers}", f"--duration-ms={args.seconds * 1e3:.0f}"],
+                    stdout=subprocess.PIPE, check=True).stdout))
+        version = server.sql("SHOW server_version").split()[0]
+    rows = [[f"{OPS[op]}, {writers}", *(f"{statistics.median(one[key] for one in results):,.0f}" for key in COLUMNS)]
+            for (writers, op), results in samples.items()]
+    return table(rows, [f"Write, writers (PostgreSQL {version})", *COLUMNS.values()])
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    add_arguments(parser)
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=float, default=2)
+    parser.add_argument("--scratch", default=str(TOP / ".cache/bench"), help="a directory on the disk to be measured")
+    args = parser.parse_args()
+    os.makedirs(args.scratch, exist_ok=True)
+    os.environ["TEST_TMPDIR"] = os.path.abspath(args.scratch)
+    print(measure(args))
+
+
+if __name__ == "__main__":
+    main()

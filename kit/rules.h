@@ -1,0 +1,35 @@
+#ifndef STRATA_KIT_RULES_H_
+#define STRATA_KIT_RULES_H_
+
+#include "base/status.h"
+#include "kit/trial.h"
+
+// The rules, which docs/replication.md describes. Each starts with a new log.
+namespace strata::kit {
+
+// log_rules.cc
+Status CheckEmpty(Trial& trial);
+Status CheckOrder(Trial& trial);
+Status CheckBytes(Trial& trial);
+Status CheckReadLimit(Trial& trial);
+Status CheckReadWait(Trial& trial);
+Status CheckBarrier(Trial& trial);
+Status CheckLeader(Trial& trial);
+Status CheckStop(Trial& trial);
+
+// load_rules.cc
+Status CheckConcurrency(Trial& trial);
+Status CheckFailures(Trial& trial);
+
+// snapshot_rules.cc
+Status CheckSnapshot(Trial& trial);
+Status CheckAtomicSnapshot(Trial& trial);
+Status CheckTrim(Trial& trial);
+Status CheckDurability(Trial& trial);
+
+// store_rule.cc
+Status CheckStores(Trial& trial);
+
+}  // namespace strata::kit
+
+#endif  // STRATA_KIT_RULES_H_
