@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -79,11 +80,13 @@ class SharedLogTest : public testing::Test {
   Instance Open(const std::string& directory) {
     return Open(directory, Options());
   }
-  // An instance that stores snapshots often.
+  // An instance that leads, and stores snapshots often.
   Instance OpenTrimming(const std::string& directory) {
     DbOptions options = Options();
     options.replication_snapshot_bytes = 1;
-    return Open(directory, options);
+    Instance instance = Open(directory, options);
+    instance.link->SetLeader(true);
+    return instance;
   }
   // Writes until all that the log has now is trimmed.
   void TrimAll(Db& db) {

@@ -25,10 +25,12 @@ TEST_F(SharedLogTest, AnEmptyDirectoryStartsFromTheSnapshot) {
   EXPECT_EQ(b->GetLease(lease)->keys.size(), 1u);
 }
 
-TEST_F(SharedLogTest, AShortLogGetsNoSnapshot) {
+TEST_F(SharedLogTest, OnlyTheLeadersThresholdStartsASnapshot) {
   const Instance a = Open("a");
-  const Instance follower = OpenTrimming("b");
-  follower.link->SetLeader(false);
+  ASSERT_TRUE(a.link->IsLeader().value());
+  DbOptions eager = Options();
+  eager.replication_snapshot_bytes = 1;
+  const Instance follower = Open("b", eager);
   // The lease's expiry shows that the leader has been at work.
   const LeaseId lease = a->GrantLease(2).value();
   CHECK_OK(

@@ -34,6 +34,7 @@ TEST_F(SharedLogTest, InstancesSeeEachOthersWrites) {
 TEST_F(SharedLogTest, NoUpdateIsLost) {
   std::vector<Instance> instances(3);
   std::vector<std::jthread> threads;
+  threads.reserve(instances.size());
   for (size_t i = 0; i < instances.size(); ++i) {
     // They also race to begin the log.
     threads.emplace_back([&, i] {
@@ -92,6 +93,7 @@ TEST_F(SharedLogTest, WaitingCallsShareOneCallOfThePlugIn) {
   log_->Set(Fault::kHang);
   std::atomic<int> started = 0;
   std::vector<std::jthread> threads;
+  threads.reserve(2 * kThreads);
   for (int i = 0; i < 2 * kThreads; ++i) {
     threads.emplace_back([&, i] {
       ++started;

@@ -7,6 +7,7 @@
 
 #include "engine/backends/btree_backend.h"
 #include "server/replication/incoming_snapshot.h"
+#include "server/stats/node_stats.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::server {

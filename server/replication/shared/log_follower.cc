@@ -132,10 +132,10 @@ void LogFollower::Fetch() {
         RETURN_IF_ERROR(follows);
         return state;
       },
-      [this](StatusOr<LogState> fetched) { OnFetched(std::move(fetched)); });
+      [this](const StatusOr<LogState>& fetched) { OnFetched(fetched); });
 }
 
-void LogFollower::OnFetched(StatusOr<LogState> fetched) {
+void LogFollower::OnFetched(const StatusOr<LogState>& fetched) {
   const LogIndex index = context_->state.index();
   if (fetched.status().code() == Code::kNotFound ||
       (fetched.ok() && fetched->index() == index && vouched_for_ == index)) {

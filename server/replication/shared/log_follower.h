@@ -35,7 +35,7 @@ class LogFollower {
   void OnRead(bool verified, ReadOutcome outcome);
   Status Apply(ReadEntry* read);
   void Fetch();
-  void OnFetched(StatusOr<LogState> fetched);
+  void OnFetched(const StatusOr<LogState>& fetched);
   void Install(const LogState& state);
   void Failed(const Status& why, Duration pause);
 

@@ -9,7 +9,6 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "base/limits.h"
 #include "engine/meta.h"
 #include "engine/store/lease_table.h"
 
@@ -106,7 +105,7 @@ StatusOr<LogState> LogState::Load(const TableRows& meta) {
     }
   }
   if (!found || state.writers_.empty()) {
-    return NotFoundError("the database is no copy of a replication log");
+    return NotFoundError("the database is not a copy of a replication log");
   }
   if (applied == state.index_) return state;
   return WrongLogError("it was changed without the log after entry " +

@@ -31,7 +31,7 @@ class LogState {
 
   enum class Verdict {
     kApply,
-    kVoid,   // an expiry that lost against a renewal, or a lease that is gone
+    kVoid,   // an expiry of a lease that is renewed or gone
     kStale,  // a later entry of its writer, or this one, is applied already
   };
 

@@ -9,7 +9,7 @@
 
 namespace strata::server {
 
-void ReadBarrier::Add(Done done) {
+void ReadBarrier::Add(const Done& done) {
   const bool fits = ++pending_ <= limits::kMaxPendingReads;
   if (fits && context_->Submit([this, done] {
         next_.push_back({.done = done, .deadline = context_->Deadline()});

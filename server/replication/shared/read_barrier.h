@@ -22,10 +22,10 @@ class ReadBarrier {
       : context_(context), thread_(context, "strata-barrier") {}
 
   // Replicator::ReadIndex. Any thread.
-  void Add(Done done);
+  void Add(const Done& done);
   // Answers the reads whose index is applied.
   void Answer();
-  // Fails the reads that have waited until `time`, or all of them.
+  // Fails the reads whose deadline is not after `time`.
   void Fail(const Status& why, Time time = Time::max());
   void Join() { thread_.Join(); }
 

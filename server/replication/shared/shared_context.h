@@ -59,7 +59,7 @@ class SharedContext {
     closed_ = true;
   }
 
-  // For a request that arrives now.
+  // For a request that arrives now. Any thread.
   Time Deadline() const {
     return loop->Now() + deps.options->replication_timeout;
   }

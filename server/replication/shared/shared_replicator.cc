@@ -64,11 +64,12 @@ Status SharedReplicator::CatchUp() {
   Status status;
   for (int round = 0; round < kCatchUpRounds; ++round) {
     const uint64_t before = progress();
+    const Time deadline = context_.Deadline();
     const auto read = std::make_shared<std::promise<Status>>();
     ReadIndex([read](const Status& result) { read->set_value(result); });
     status = read->get_future().get();
     if (status.code() != Code::kUnavailable) return status;
-    if (progress() == before) break;
+    if (progress() == before || context_.loop->Now() < deadline) break;
   }
   context_.logger->Warn("opened a local copy that may be out of date",
                         {{"error", status}});

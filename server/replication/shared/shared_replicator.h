@@ -3,7 +3,6 @@
 
 #include <functional>
 #include <memory>
-#include <utility>
 
 #include "base/status.h"
 #include "server/replication/replicator.h"
@@ -43,7 +42,7 @@ class SharedReplicator final : public Replicator {
   }
   void Propose(std::unique_ptr<Proposal> proposal) override;
   void ReadIndex(std::function<void(const Status&)> done) override {
-    barrier_.Add(std::move(done));
+    barrier_.Add(done);
   }
   // There is no local log to release or to sync.
   void SnapshotTaken(const WalSnapshot& /*snapshot*/, LogIndex /*release*/,
