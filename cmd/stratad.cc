@@ -90,7 +90,10 @@ int Run(const strata::daemon::StratadOptions& options) {
         log->Error("fatal error; exiting", {{"error", fatal}});
         std::_Exit(EXIT_FAILURE);
       });
-  if (status.ok()) return EXIT_SUCCESS;
+  // A signal may come while the member still waits for its peers.
+  if (status.ok() || status.code() == strata::Code::kCanceled) {
+    return EXIT_SUCCESS;
+  }
   if (strata::server::IsMemberRemoved(status)) return EndRemoved(log);
   log->Error("cannot serve; exiting", {{"error", status}});
   if (status.code() == strata::Code::kDataLoss) {

@@ -14,6 +14,7 @@
 #include "rpc/gateway/gateway.h"
 #include "rpc/http/access.h"
 #include "rpc/monitor/metrics.h"
+#include "rpc/monitor/rejoin_metrics.h"
 #include "server/errors.h"
 
 namespace strata::member {
@@ -218,7 +219,8 @@ std::string ClientPorts::MetricsPage() const {
                            .peers = parts_.peers,
                            .certificates = parts_.certificates,
                            .features = features_,
-                           .handling_times = handling_times_});
+                           .handling_times = handling_times_}) +
+         rpc::RejoinMetricsText(parts_.rejoin);
 }
 
 void ClientPorts::Shutdown(Duration grace) {

@@ -25,6 +25,7 @@
 #include "rpc/peer/stats.h"
 #include "rpc/services.h"
 #include "server/node/node.h"
+#include "server/rejoin/progress.h"
 
 namespace strata::member {
 
@@ -44,6 +45,7 @@ class ClientPorts {
     rpc::TlsContext* tls = nullptr;  // if a URL needs it
     const rpc::CertificateMonitor* certificates = nullptr;
     Logger* logger = Logger::Null();
+    const server::rejoin::Progress* rejoin = nullptr;  // with --auto-rejoin
   };
 
   // Binds the ports. Clients that connect wait until Open serves them.

@@ -41,6 +41,26 @@ bool KnowsNothing(Env* env, const std::string& directory) {
          });
 }
 
+// Advertises the URLs that --initial-cluster gives this member, if they lead to
+// the same addresses. A joining member uses the URLs that it was added with,
+// whatever --initial-advertise-peer-urls says.
+Status UseListedUrls(const discovery::Pause& pause, bool join_existing,
+                     server::NodeOptions* options) {
+  ASSIGN_OR_RETURN(const auto members,
+                   server::ParseInitialCluster(options->initial_cluster,
+                                               options->initial_cluster_token));
+  rpc::peer::Names names(pause);
+  std::vector<std::string>* const advertised =
+      &options->initial_advertise_peer_urls;
+  const auto self =
+      std::ranges::find(members, options->name, &snapshot::MemberRecord::name);
+  if (self != members.end() &&
+      (join_existing || names.AreSame(self->peer_urls, *advertised))) {
+    *advertised = self->peer_urls;
+  }
+  return Status::Ok();
+}
+
 // Fills in the cluster's membership, for a member that has no directory yet.
 Status Join(rpc::HttpClient* client, const discovery::Pause& pause,
             bool join_existing, server::NodeOptions* options, Logger* logger) {
@@ -49,18 +69,9 @@ Status Join(rpc::HttpClient* client, const discovery::Pause& pause,
                    server::ParseInitialCluster(options->initial_cluster,
                                                options->initial_cluster_token));
   rpc::peer::Names names(pause);
-  std::vector<std::string>* const advertised =
-      &options->initial_advertise_peer_urls;
-  const auto self =
-      std::ranges::find(members, options->name, &snapshot::MemberRecord::name);
-  // A joining member uses the URLs that it was added with, whatever
-  // --initial-advertise-peer-urls says.
-  if (self != members.end() &&
-      (join_existing || names.AreSame(self->peer_urls, *advertised))) {
-    *advertised = self->peer_urls;
-  }
-  RETURN_IF_ERROR(
-      server::FindLocalMember(members, options->name, *advertised).status());
+  RETURN_IF_ERROR(server::FindLocalMember(members, options->name,
+                                          options->initial_advertise_peer_urls)
+                      .status());
   const rpc::peer::JoinRequest request = {.name = options->name,
                                           .initial_cluster = std::move(members),
                                           .level = options->level};
@@ -100,7 +111,8 @@ Status PeerPort::CheckFree(const ServerOptions& options) {
 
 StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
     const ServerOptions& options, const discovery::Pause& pause,
-    CombiningLoop* node_loop, server::NodeOptions* node, Logger* logger) {
+    CombiningLoop* node_loop, server::NodeOptions* node, Logger* logger,
+    const std::function<Status(PeerPort*)>& rejoin) {
   PortTls flags = options.peer_tls;
   const auto open_tls = [&] {
     return OpenTls(flags, options.tls, options.peer_urls,
@@ -110,8 +122,8 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
   // Load TLS first, so that a member with unusable files is never announced.
   ASSIGN_OR_RETURN(std::unique_ptr<rpc::TlsContext> tls, open_tls());
   const std::string log = server::DataPaths(*node).wal;
-  const bool is_new = !options.env->Exists(log) ||
-                      (options.join_existing && KnowsNothing(options.env, log));
+  bool is_new = !options.env->Exists(log) ||
+                (options.join_existing && KnowsNothing(options.env, log));
   if (is_new) {
     RETURN_IF_ERROR(FindCluster(options.bootstrap, pause, node, logger));
     flags.options.server_name =
@@ -126,6 +138,14 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
       new PeerPort(std::move(tls), node_loop, logger, node->snapshot_send));
   port->reuse_port_ = options.reuse_port;
   port->check_addresses_ = !flags.skip_client_san_verification;
+  if (is_new) {
+    RETURN_IF_ERROR(UseListedUrls(pause, options.join_existing, node));
+  }
+  if (rejoin != nullptr) {
+    RETURN_IF_ERROR(rejoin(port.get()));
+    is_new =
+        options.join_existing && !node->join && KnowsNothing(options.env, log);
+  }
   if (is_new) {
     RETURN_IF_ERROR(Join(port->transport_->client(), pause,
                          options.join_existing, node, logger));
@@ -145,7 +165,7 @@ Status PeerPort::CheckHashes(server::Node* node) {
 }
 
 Status PeerPort::Serve(const std::vector<ListenUrl>& urls, server::Node* node,
-                       Loop* worker) {
+                       Loop* worker, rpc::HttpRoute rejoin) {
   std::vector<std::string> advertised;
   const snapshot::Membership membership = node->membership();
   if (const auto self = membership.members.find(node->member_id());
@@ -160,6 +180,12 @@ Status PeerPort::Serve(const std::vector<ListenUrl>& urls, server::Node* node,
   for (rpc::HttpRoute& route : rpc::peer::MemberRoutes(node, worker)) {
     routes.push_back(std::move(route));
   }
+  routes.push_back(std::move(rejoin));
+  return Listen(urls, std::move(routes));
+}
+
+Status PeerPort::Listen(const std::vector<ListenUrl>& urls,
+                        std::vector<rpc::HttpRoute> routes) {
   server_ = rpc::HttpServer::New(
       &thread_, std::move(routes),
       {.body_timeout = kBodyTimeout, .write_timeout = kWriteTimeout});

@@ -1,6 +1,7 @@
 #ifndef STRATA_MEMBER_PEER_PORT_H_
 #define STRATA_MEMBER_PEER_PORT_H_
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -27,10 +28,12 @@ class PeerPort {
   static Status CheckFree(const ServerOptions& options);
   // A new member first finds its cluster, fetches the member list if it is
   // joining, and stores the results in `node`. Blocks; `pause` says when to
-  // give up. `node_loop` must outlive the port.
+  // give up. `node_loop` must outlive the port. If `rejoin` is set, it decides
+  // how the member joins.
   static StatusOr<std::unique_ptr<PeerPort>> Prepare(
       const ServerOptions& options, const discovery::Pause& pause,
-      CombiningLoop* node_loop, server::NodeOptions* node, Logger* logger);
+      CombiningLoop* node_loop, server::NodeOptions* node, Logger* logger,
+      const std::function<Status(PeerPort*)>& rejoin);
   ~PeerPort();
 
   // Adds the parts of the port that the node needs to `world`.
@@ -40,12 +43,18 @@ class PeerPort {
   Status CheckHashes(server::Node* node);
   // Sets the transport's identity and listens. Slow requests run on `worker`.
   Status Serve(const std::vector<ListenUrl>& urls, server::Node* node,
-               Loop* worker);
+               Loop* worker, rpc::HttpRoute rejoin);
+  // Serves only `routes`, until Shutdown.
+  Status Listen(const std::vector<ListenUrl>& urls,
+                std::vector<rpc::HttpRoute> routes);
   // Stops serving. Call before the node is destroyed.
   void Shutdown();
 
   // The log's loop, which AddTo gives to the node.
   CombiningLoop* log() { return &log_; }
+
+  rpc::peer::PeerTransport* transport() const { return transport_.get(); }
+  server::LeaderClient* leader_client() const { return leader_client_.get(); }
 
   // Null if no peer URL is https.
   rpc::TlsContext* tls() const { return tls_.get(); }

@@ -12,6 +12,9 @@
 #include "member/client_ports.h"
 #include "member/peer_port.h"
 #include "member/readiness.h"
+#include "member/rejoin.h"
+#include "member/rejoin_driver.h"
+#include "rpc/members/rejoin_routes.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
 #include "rpc/services.h"
@@ -81,14 +84,16 @@ std::vector<std::unique_ptr<Loop>> AddWorkerThreads(rpc::ServiceLoops* loops) {
 
 class RunningServer final : public Server {
  public:
-  RunningServer(ServerOptions options, ServerHooks hooks)
-      : options_(std::move(options)), hooks_(std::move(hooks)) {}
+  // `link` is null without --auto-rejoin.
+  RunningServer(ServerOptions options, ServerHooks hooks, RejoinLink* link)
+      : options_(std::move(options)), hooks_(std::move(hooks)), link_(link) {}
   ~RunningServer() override { Stop().IgnoreError(); }
 
   Status Open();
   Status Stop() override;
 
  private:
+  Status PreparePeers(server::NodeOptions* node, rpc::Listeners* listeners);
   Status OpenDirectory(const server::NodeOptions& node);
   Status ServePeers();
   Status ServeClients(rpc::Listeners listeners);
@@ -97,12 +102,14 @@ class RunningServer final : public Server {
 
   const ServerOptions options_;
   const ServerHooks hooks_;
+  RejoinLink* const link_;
   Logger* const logger_ = hooks_.logger;
 
   // In the order of their creation; each may use those before it.
   CombiningLoop loop_{"node"};
   CombiningLoop watch_feeder_{"watch-feeder"};
   std::unique_ptr<rpc::TlsContext> tls_;
+  std::optional<RejoinDriver> rejoin_;
   std::unique_ptr<PeerPort> peers_;  // null: single-node
   std::unique_ptr<Loop> flusher_;
   std::unique_ptr<Loop> background_;
@@ -128,10 +135,7 @@ Status RunningServer::Open() {
   if (options_.serve_peers) RETURN_IF_ERROR(PeerPort::CheckFree(options_));
   ASSIGN_OR_RETURN(tls_, OpenClientTls(options_, loop_.WallNow(), logger_));
   server::NodeOptions node = options_.node;
-  if (options_.serve_peers) {
-    ASSIGN_OR_RETURN(peers_, PeerPort::Prepare(options_, hooks_.pause, &loop_,
-                                               &node, logger_));
-  }
+  if (options_.serve_peers) RETURN_IF_ERROR(PreparePeers(&node, &listeners));
   RETURN_IF_ERROR(OpenDirectory(node));
   if (hooks_.on_open != nullptr) {
     RETURN_IF_ERROR(hooks_.on_open({.node = node_.get(),
@@ -146,6 +150,24 @@ Status RunningServer::Open() {
   RETURN_IF_ERROR(ServeClients(std::move(listeners)));
   readiness_.emplace(node_.get(), options_.node.advertise_client_urls,
                      claims_.get(), [this] { ReportReady(); });
+  return Status::Ok();
+}
+
+Status RunningServer::PreparePeers(server::NodeOptions* node,
+                                   rpc::Listeners* listeners) {
+  std::function<Status(PeerPort*)> rejoin;
+  if (link_ != nullptr) {
+    rejoin_.emplace(&options_, &hooks_, link_);
+    // The wait may be long, and a refused connection makes clients fail over.
+    rejoin = [&](PeerPort* port) -> Status {
+      *listeners = rpc::Listeners();
+      RETURN_IF_ERROR(rejoin_->Prepare(port, tls_.get(), node));
+      ASSIGN_OR_RETURN(*listeners, ClientPorts::Listen(options_, logger_));
+      return Status::Ok();
+    };
+  }
+  ASSIGN_OR_RETURN(peers_, PeerPort::Prepare(options_, hooks_.pause, &loop_,
+                                             node, logger_, rejoin));
   return Status::Ok();
 }
 
@@ -176,7 +198,10 @@ Status RunningServer::ServePeers() {
   if (options_.initial_corrupt_check) {
     RETURN_IF_ERROR(peers_->CheckHashes(node_.get()));
   }
-  return peers_->Serve(options_.peer_urls, node_.get(), hasher_.get());
+  return peers_->Serve(
+      options_.peer_urls, node_.get(), hasher_.get(),
+      rejoin_ ? rejoin_->Attach(peers_.get(), node_.get(), hasher_.get())
+              : rpc::peer::RejoinDisabledRoute(node_.get()));
 }
 
 Status RunningServer::ServeClients(rpc::Listeners listeners) {
@@ -210,6 +235,7 @@ Status RunningServer::ServeClients(rpc::Listeners listeners) {
       .tls = tls_.get(),
       .certificates = &*certificates_,
       .logger = logger_};
+  if (link_ != nullptr) parts.rejoin = link_->progress;
   if (peers != nullptr) parts.peers = [peers] { return peers->Stats(); };
   ASSIGN_OR_RETURN(ports_,
                    ClientPorts::Open(options_, parts, std::move(listeners)));
@@ -238,6 +264,7 @@ void RunningServer::StopClients() {
 
 Status RunningServer::Stop() {
   if (node_ == nullptr) return Status::Ok();
+  if (rejoin_) rejoin_->Detach();
   StopClients();
   if (hooks_.on_close != nullptr) hooks_.on_close();
   Status stopped = node_->Stop();
@@ -253,13 +280,29 @@ Status RunningServer::Stop() {
   return stopped;
 }
 
+StatusOr<std::unique_ptr<Server>> StartNode(const ServerOptions& options,
+                                            ServerHooks hooks,
+                                            RejoinLink* link) {
+  auto server =
+      std::make_unique<RunningServer>(options, std::move(hooks), link);
+  RETURN_IF_ERROR(server->Open());
+  return server;
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<Server>> Server::Start(ServerOptions options,
                                                 ServerHooks hooks) {
-  auto server =
-      std::make_unique<RunningServer>(std::move(options), std::move(hooks));
-  RETURN_IF_ERROR(server->Open());
+  if (!options.serve_peers)
+    return StartNode(options, std::move(hooks), nullptr);
+  if (options.node.auto_rejoin) {
+    return StartWithRejoin(std::move(options), std::move(hooks), StartNode);
+  }
+  hooks.on_fatal = [on_fatal = hooks.on_fatal](const Status& failure) {
+    on_fatal(SuggestRejoin(failure));
+  };
+  auto server = StartNode(options, std::move(hooks), nullptr);
+  if (!server.ok()) return SuggestRejoin(server.status());
   return server;
 }
 

@@ -216,7 +216,10 @@ Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request) {
   for (const snapshot::MemberRecord& member : cluster->members) {
     if (member.id == self->id && !member.client_urls.empty()) {
       return FailedPreconditionError("member " + HexId(self->id.value()) +
-                                     " has already been bootstrapped");
+                                     " has already been bootstrapped")
+          .WithHint(
+              "its data directory was lost; remove the member and add it "
+              "again, or give all members --auto-rejoin");
     }
   }
   return Status::Ok();

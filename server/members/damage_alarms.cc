@@ -29,7 +29,7 @@ void DamageAlarms::Report(const Status& damage, bool halted) {
       {{"error", damage},
        {"advice",
         "stop this member and run `stratautl db advice` on its data "
-        "directory"}});
+        "directory; with --auto-rejoin a cluster replaces it by itself"}});
 }
 
 void DamageAlarms::Clear() {

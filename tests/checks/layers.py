@@ -49,7 +49,7 @@ FOLDERS = {
                "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/replication/shared",
-               "server/members", "server/node"],
+               "server/members", "server/node", "server/rejoin"],
     "embed": ["embed", "embed/db"],
     "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
             "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc", "rpc/client"],

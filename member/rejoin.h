@@ -1,0 +1,40 @@
+#ifndef STRATA_MEMBER_REJOIN_H_
+#define STRATA_MEMBER_REJOIN_H_
+
+#include <functional>
+#include <memory>
+
+#include "base/status.h"
+#include "member/options.h"
+#include "member/server.h"
+#include "server/rejoin/progress.h"
+#include "server/rejoin/rejoin.h"
+
+namespace strata::member {
+
+// Connects one start of a member with --auto-rejoin to those before and after.
+struct RejoinLink {
+  server::rejoin::Start start = {};
+  server::rejoin::Progress* progress = nullptr;
+  // Set once the node is about to be opened. Earlier errors are final.
+  bool prepared = false;
+};
+
+// Starts one node. It reports through hooks.on_fatal that it must be replaced.
+using StartOnce = std::function<StatusOr<std::unique_ptr<Server>>(
+    const ServerOptions&, ServerHooks, RejoinLink*)>;
+
+// Returns a Server that stops its node and starts another, on a thread of its
+// own, whenever a rejoin may heal it. hooks.on_fatal gets the other failures.
+// Only the first start uses hooks.pause.
+StatusOr<std::unique_ptr<Server>> StartWithRejoin(ServerOptions options,
+                                                  ServerHooks hooks,
+                                                  StartOnce start_once);
+
+// For a member without the option: names it in the hint of an error that it
+// would heal.
+Status SuggestRejoin(const Status& failure);
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_REJOIN_H_

@@ -1,0 +1,164 @@
+#include "member/rejoin_driver.h"
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "rpc/front.h"
+#include "rpc/http/access.h"
+#include "rpc/http/server.h"
+#include "rpc/members/rejoin_routes.h"
+#include "rpc/monitor/rejoin_metrics.h"
+#include "rpc/net/io_thread.h"
+
+namespace strata::member {
+namespace {
+
+constexpr Duration kPreparePoll = std::chrono::milliseconds(20);
+
+rpc::HttpRoute TextRoute(std::string path, int status,
+                         std::function<std::string()> text) {
+  return rpc::WholeBodyRoute(
+      std::move(path), 0,
+      [status, text = std::move(text)](const rpc::HttpRequest&,
+                                       const std::string&,
+                                       const rpc::HttpReply& reply) {
+        reply({.status = status,
+               .headers = {{"Content-Type", "text/plain; charset=utf-8"}},
+               .body = text()});
+      });
+}
+
+// Tells probes that the member is alive, but not ready.
+class WaitingMetricsPort {
+ public:
+  WaitingMetricsPort(const ServerOptions& options,
+                     const server::rejoin::Progress* progress) {
+    const auto waiting = [] { return "waiting for the cluster\n"; };
+    server_ = rpc::HttpServer::New(
+        &thread_,
+        rpc::WithAccess(options.http.access,
+                        {TextRoute("/livez", 200, [] { return "ok\n"; }),
+                         TextRoute("/readyz", 503, waiting),
+                         TextRoute("/health", 503, waiting),
+                         TextRoute("/metrics", 200, [progress] {
+                           return rpc::RejoinMetricsText(progress);
+                         })}));
+  }
+  ~WaitingMetricsPort() {
+    if (front_ != nullptr) front_->Shutdown();
+    server_->Shutdown(Duration::zero());
+  }
+
+  Status Listen(const ServerOptions& options, rpc::TlsContext* tls,
+                Logger* logger) {
+    std::vector<rpc::FrontAddress> addresses;
+    for (const ListenUrl& url : options.metrics_urls) {
+      auto at = std::ranges::find(addresses, url.address,
+                                  &rpc::FrontAddress::address);
+      if (at == addresses.end()) {
+        at = addresses.insert(
+            at,
+            {.address = url.address, .http = server_.get(), .plain = false});
+      }
+      at->plain |= !url.tls;
+      if (url.tls) at->tls = tls;
+    }
+    if (addresses.empty()) return Status::Ok();
+    ASSIGN_OR_RETURN(front_, rpc::Front::Start(
+                                 &thread_,
+                                 {.listen = {.env = Env::Posix(),
+                                             .logger = logger,
+                                             .reuse_port = options.reuse_port}},
+                                 addresses));
+    return Status::Ok();
+  }
+
+ private:
+  rpc::IoThread thread_{"waiting"};
+  std::unique_ptr<rpc::HttpServer> server_;
+  std::unique_ptr<rpc::Front> front_;
+};
+
+}  // namespace
+
+RejoinDriver::~RejoinDriver() {
+  RunOnLoop([this] { rejoin_ = nullptr; });
+}
+
+void RejoinDriver::RunOnLoop(const std::function<void()>& function) {
+  const auto done = std::make_shared<std::promise<void>>();
+  loop_->Post([&function, done] {
+    function();
+    done->set_value();
+  });
+  done->get_future().wait();
+}
+
+Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
+                             server::NodeOptions* node) {
+  network_ = rpc::peer::NewRejoinNetwork(port->transport()->client());
+  using Result = StatusOr<server::NodeOptions>;
+  const auto promise = std::make_shared<std::promise<Result>>();
+  std::future<Result> result = promise->get_future();
+  const auto is_done = [&] {
+    return result.wait_for(Duration::zero()) == std::future_status::ready;
+  };
+  RunOnLoop([&] {
+    rejoin_ = std::make_unique<server::rejoin::Rejoin>(
+        *node, server::rejoin::Deps{.env = options_->env,
+                                    .loop = loop_.get(),
+                                    .network = network_.get(),
+                                    .logger = hooks_->logger,
+                                    .progress = link_->progress,
+                                    .random_seed = Random::SeedFromSystem()});
+    rejoin_->Prepare(link_->start, [promise](Result prepared) {
+      promise->set_value(std::move(prepared));
+    });
+  });
+  if (!is_done()) {
+    WaitingMetricsPort metrics(*options_, link_->progress);
+    Status waited = metrics.Listen(*options_, client_tls, hooks_->logger);
+    if (waited.ok()) {
+      waited = port->Listen(options_->peer_urls,
+                            rpc::peer::WaitingRoutes(rejoin_.get()));
+    }
+    while (waited.ok() && !is_done()) {
+      if (hooks_->pause(kPreparePoll)) {
+        waited = Status(Code::kCanceled, "stopped while waiting for peers");
+      }
+    }
+    port->Shutdown();
+    if (!waited.ok()) {
+      RunOnLoop([this] { rejoin_ = nullptr; });
+      return waited;
+    }
+  }
+  ASSIGN_OR_RETURN(*node, result.get());
+  link_->prepared = true;
+  return Status::Ok();
+}
+
+rpc::HttpRoute RejoinDriver::Attach(PeerPort* port, server::Node* node,
+                                    Loop* hasher) {
+  RunOnLoop([&] {
+    rejoin_->Attach({.node = node,
+                     .transport = port->transport(),
+                     .client = port->leader_client(),
+                     .worker = hasher},
+                    hooks_->on_fatal);
+  });
+  const rpc::TlsOptions& tls = options_->peer_tls.options;
+  return rpc::peer::RejoinRoute(
+      rejoin_.get(), tls.client_cert_auth || !tls.trusted_ca_file.empty());
+}
+
+void RejoinDriver::Detach() {
+  RunOnLoop([this] { rejoin_->Detach(); });
+}
+
+}  // namespace strata::member

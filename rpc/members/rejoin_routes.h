@@ -1,0 +1,32 @@
+#ifndef STRATA_RPC_MEMBERS_REJOIN_ROUTES_H_
+#define STRATA_RPC_MEMBERS_REJOIN_ROUTES_H_
+
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "rpc/http/client.h"
+#include "rpc/http/handler.h"
+#include "server/node/node.h"
+#include "server/rejoin/protocol.h"
+#include "server/rejoin/rejoin.h"
+
+// server/rejoin/protocol.h over the peer port. Thread-safe.
+namespace strata::rpc::peer {
+
+// GET describes the member, and POST applies for an id. A refusal has status
+// 200 too, and its reason in the body.
+inline constexpr std::string_view kRejoinPath = "/members/rejoin";
+
+// `tls_verifies_peers`: every TLS connection has shown a trusted certificate.
+HttpRoute RejoinRoute(server::rejoin::Rejoin* rejoin, bool tls_verifies_peers);
+// For a member without --auto-rejoin, which refuses all applications.
+HttpRoute RejoinDisabledRoute(server::Node* node);
+// For a member that runs no node yet. Raft's paths reveal who dials it.
+std::vector<HttpRoute> WaitingRoutes(server::rejoin::Rejoin* rejoin);
+
+std::unique_ptr<server::rejoin::Network> NewRejoinNetwork(HttpClient* client);
+
+}  // namespace strata::rpc::peer
+
+#endif  // STRATA_RPC_MEMBERS_REJOIN_ROUTES_H_

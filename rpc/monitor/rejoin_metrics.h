@@ -1,0 +1,17 @@
+#ifndef STRATA_RPC_MONITOR_REJOIN_METRICS_H_
+#define STRATA_RPC_MONITOR_REJOIN_METRICS_H_
+
+#include <string>
+
+#include "server/rejoin/progress.h"
+
+namespace strata::rpc {
+
+// The metrics of --auto-rejoin, in Prometheus' text format. They need no node,
+// so a member that waits for its cluster reports them too. All are zero if
+// `progress` is null. Any thread.
+std::string RejoinMetricsText(const server::rejoin::Progress* progress);
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_MONITOR_REJOIN_METRICS_H_

@@ -1,0 +1,316 @@
+#include "server/rejoin/applicant.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/strings.h"
+#include "server/directory/identity.h"
+#include "server/rejoin/old_files.h"
+#include "server/state/removed.h"
+
+namespace strata::server::rejoin {
+namespace {
+
+using Condition = PeerState::Condition;
+
+constexpr size_t kMaxCallers = 16;
+// How long a member listens for a cluster that its flags do not list, in
+// election timeouts. Members redial a lost peer several times a second.
+constexpr int kListenTimeouts = 2;
+
+void AddUnlessKnown(const Urls& urls, std::vector<Urls>* members) {
+  if (std::ranges::none_of(
+          *members, [&](const Urls& known) { return ShareUrl(known, urls); })) {
+    members->push_back(urls);
+  }
+}
+
+// Why a peer that runs no node keeps this member from going on.
+std::string Obstacle(const StatusOr<PeerState>& answer) {
+  if (!answer.ok()) return "does not answer: " + answer.status().message();
+  if (answer->condition == Condition::kForeign) {
+    return "runs etcd, or a release without --auto-rejoin; start this member "
+           "without that flag, after `member remove` and `member add` if it "
+           "has run before";
+  }
+  return answer->condition == Condition::kEmpty
+             ? "has no data"
+             : "is waiting to rejoin an existing cluster";
+}
+
+}  // namespace
+
+Status Applicant::Start(Done done) {
+  const NodeOptions& options = context_->options;
+  const Record& record = context_->record.get();
+  own_urls_ = record.own_urls.empty() ? options.initial_advertise_peer_urls
+                                      : record.own_urls;
+  ASSIGN_OR_RETURN(listed_, ParseInitialCluster(options.initial_cluster,
+                                                options.initial_cluster_token));
+  if (listed_.empty()) {
+    listed_.push_back(
+        {.id = MakeMemberId(own_urls_, options.initial_cluster_token),
+         .peer_urls = own_urls_,
+         .name = options.name});
+    std::ranges::sort(listed_[0].peer_urls);
+  }
+  if (record.phase == Record::Phase::kEmpty) {
+    ASSIGN_OR_RETURN(const snapshot::MemberRecord self,
+                     FindLocalMember(listed_, options.name, own_urls_));
+    first_id_ = self.id;
+  }
+  std::vector<MemberId> ids;
+  ids.reserve(listed_.size());
+  for (const snapshot::MemberRecord& member : listed_) ids.push_back(member.id);
+  first_cluster_ = MakeClusterId(std::move(ids));
+  std::erase_if(listed_, [&](const auto& one) { return IsThisMember(one); });
+  done_ = std::move(done);
+  listen_until_ =
+      context_->deps.loop->Now() + context_->Timeouts(kListenTimeouts);
+  strand_.Post([this] { Poll(); });
+  return Status::Ok();
+}
+
+bool Applicant::MayFound() const {
+  const Record& record = context_->record.get();
+  return options_.may_found && record.phase == Record::Phase::kEmpty &&
+         record.peers.empty();
+}
+
+bool Applicant::IsThisMember(const snapshot::MemberRecord& member) const {
+  return member.name == context_->options.name ||
+         ShareUrl(member.peer_urls, own_urls_);
+}
+
+PeerState Applicant::Describe() const {
+  return {.condition = MayFound() ? Condition::kEmpty : Condition::kWaiting,
+          .name = context_->options.name,
+          .nonce = context_->record.get().nonce,
+          .cluster = first_cluster_};
+}
+
+void Applicant::Dialed(const Urls& urls) {
+  if (callers_.size() < kMaxCallers && !urls.empty()) {
+    AddUnlessKnown(urls, &callers_);
+  }
+}
+
+// Asks the listed peers first, so that their answers line up with listed_.
+void Applicant::Poll() {
+  if (options_.deadline && context_->deps.loop->Now() >= *options_.deadline) {
+    return done_(Status::Ok());
+  }
+  std::vector<Urls> asked;
+  asked.reserve(listed_.size());
+  for (const auto& member : listed_) asked.push_back(member.peer_urls);
+  for (const Urls& urls : context_->record.get().peers) {
+    AddUnlessKnown(urls, &asked);
+  }
+  for (const Urls& urls : callers_) AddUnlessKnown(urls, &asked);
+  Survey(context_->deps.network, strand_, asked,
+         [this, asked](const Answers& answers) { Evaluate(asked, answers); });
+}
+
+void Applicant::Wait(const std::string& reason) {
+  if (!reason.empty()) context_->LogWait(reason);
+  const Duration quarter = context_->Timeouts(1) / 4;
+  const auto jitter = static_cast<int64_t>(context_->random.Below(100));
+  strand_.After(quarter + quarter * jitter / 100, [this] { Poll(); });
+}
+
+void Applicant::Evaluate(const std::vector<Urls>& asked, Answers answers) {
+  const std::vector<Urls>& peers = context_->record.get().peers;
+  bool any_runs = false;
+  for (size_t i = 0; i < answers.size(); ++i) {
+    const bool runs = Is(answers[i], Condition::kRunning);
+    // A caller counts only if its cluster expects this member.
+    if (i >= listed_.size() && std::ranges::count(peers, asked[i]) == 0 &&
+        (Is(answers[i], Condition::kEmpty) ||
+         (runs && std::ranges::none_of(answers[i]->members, [&](auto& one) {
+            return ShareUrl(one.peer_urls, own_urls_);
+          })))) {
+      std::erase(callers_, asked[i]);
+      answers[i] = PeerState{.condition = Condition::kEmpty};
+    } else if (runs) {
+      any_runs = true;
+    }
+  }
+  if (!any_runs) return TryToFound(asked, answers);
+  last_nonces_.clear();
+  if (const PeerState* const fellow = FindFellowFounder(answers)) {
+    return Found(fellow->founders, fellow->level);
+  }
+  const StatusOr<Leader> leader = FindLeader(answers);
+  if (!leader.ok()) return Wait(leader.status().message());
+  ApplyTo(*leader);
+}
+
+// A running member that saw this very directory empty when it founded the
+// cluster. No other sign proves that the first id is unused: a member can vote
+// and acknowledge entries before the others learn that it has started.
+const PeerState* Applicant::FindFellowFounder(const Answers& answers) const {
+  if (!MayFound()) return nullptr;
+  const PeerState* fellow = nullptr;
+  for (const StatusOr<PeerState>& answer : answers) {
+    if (!Is(answer, Condition::kRunning)) continue;
+    const auto self = std::ranges::find(answer->members, first_id_,
+                                        &snapshot::MemberRecord::id);
+    // Only a copy of this directory can have published itself.
+    if (self != answer->members.end() && !self->client_urls.empty()) {
+      return nullptr;
+    }
+    if (answer->cluster == first_cluster_ &&
+        std::ranges::count(answer->founders, context_->record.get().nonce) >
+            0) {
+      fellow = &*answer;
+    }
+  }
+  return fellow;
+}
+
+// Two polls in a row with the same nonces prove that all listed members were
+// empty at one moment, between the polls. One poll proves no such moment.
+void Applicant::TryToFound(const std::vector<Urls>& asked,
+                           const Answers& answers) {
+  const Record& record = context_->record.get();
+  const bool listening = context_->deps.loop->Now() < listen_until_;
+  std::vector<uint64_t> nonces = {record.nonce};
+  std::string missing;
+  for (size_t i = 0; i < answers.size(); ++i) {
+    const bool listed = i < listed_.size();
+    std::string obstacle = Obstacle(answers[i]);
+    if (MayFound() && Is(answers[i], Condition::kEmpty)) {
+      if (!listed) continue;
+      nonces.push_back(answers[i]->nonce);
+      if (answers[i]->cluster == first_cluster_ &&
+          answers[i]->name == listed_[i].name) {
+        continue;
+      }
+      obstacle = "has another --name, --initial-cluster or token";
+    }
+    missing += "; " + (listed ? listed_[i].name + " at " : "") +
+               JoinCommas(asked[i]) + " " + obstacle;
+  }
+  if (!MayFound()) {
+    if (!asked.empty() || record.phase == Record::Phase::kEmpty) {
+      return Wait("no running member of the cluster was found" + missing);
+    }
+    if (listening) return Wait("");
+    return done_(DataLossError(record.damage)
+                     .WithHint("--auto-rejoin found no other member to copy "
+                               "from; restore this member from a backup"));
+  }
+  if (!missing.empty()) {
+    last_nonces_.clear();
+    return Wait("a first start needs every listed peer" + missing);
+  }
+  const bool stable = std::exchange(last_nonces_, nonces) == nonces;
+  const bool called = std::ranges::any_of(callers_, [&](const Urls& caller) {
+    return std::ranges::none_of(
+        asked, [&](const Urls& urls) { return ShareUrl(urls, caller); });
+  });
+  if (!stable || listening || called) return Wait("");
+  Found(nonces, std::nullopt);
+}
+
+void Applicant::Found(const std::vector<uint64_t>& founders,
+                      std::optional<Level> level) {
+  // As without the flag, adopt the level of running members above the default.
+  if (context_->options.level || (level && *level <= Level::V3_5())) {
+    level = context_->options.level;
+  }
+  const Status saved = context_->record.Save(
+      {.phase = Record::Phase::kChosen,
+       .founders = founders,
+       .initial_cluster = context_->options.initial_cluster,
+       .admission = {.cluster = {.id = first_cluster_, .self = first_id_},
+                     .level = level}});
+  if (saved.ok()) {
+    context_->Count(Step::kFounded, HexId(first_cluster_.value()));
+    context_->deps.logger->Info(
+        "auto-rejoin: all listed members were empty; founding the cluster",
+        {{"members", founders.size()}});
+  }
+  done_(saved);
+}
+
+void Applicant::ApplyTo(const Leader& leader) {
+  // After the old id is removed nobody dials this member, so remember where the
+  // cluster is, and the member's role in it.
+  const Record& saved = context_->record.get();
+  Record record = saved;
+  record.peers.clear();
+  for (const snapshot::MemberRecord& member : leader.members) {
+    if (IsThisMember(member)) {
+      record.learner = member.is_learner && !member.becomes_voter;
+    } else {
+      record.peers.push_back(member.peer_urls);
+    }
+  }
+  AddUnlessKnown(leader.urls, &record.peers);
+  if (record.peers != saved.peers || record.learner != saved.learner) {
+    const Status written = context_->record.Save(record);
+    if (!written.ok()) return done_(written);
+  }
+  const bool binding = record.phase == Record::Phase::kEmpty || record.agreed;
+  context_->deps.network->Apply(
+      leader.urls,
+      {.name = context_->options.name,
+       .peer_urls = own_urls_,
+       .token = context_->options.initial_cluster_token,
+       .nonce = record.nonce,
+       .learner = record.learner,
+       .binding = binding},
+      strand_.Bind([this, binding](const StatusOr<Admission>& reply) {
+        Answered(binding, reply);
+      }));
+}
+
+void Applicant::Answered(bool binding, const StatusOr<Admission>& reply) {
+  if (reply.ok() && binding) return done_(Accept(*reply));
+  if (IsMemberRemoved(reply.status())) return done_(reply.status());
+  Record record = context_->record.get();
+  if (reply.ok()) {
+    context_->deps.logger->Info(
+        "auto-rejoin: the leader agrees to replace this member");
+    record.agreed = true;
+  } else if (reply.status().code() == Code::kAlreadyExists) {
+    record.nonce = context_->NewNonce();  // the record is an old copy
+  } else {
+    context_->Count(Step::kRefused, reply.status().message());
+    return Wait("the leader has not admitted this member: " +
+                reply.status().message());
+  }
+  if (const Status saved = context_->record.Save(record); !saved.ok()) {
+    return done_(saved);
+  }
+  Poll();
+}
+
+Status Applicant::Accept(const Admission& admission) {
+  if (admission.cluster.self == MemberId() ||
+      admission.cluster.members.empty()) {
+    return InvalidArgumentError("the leader's rejoin response has no id");
+  }
+  const Record& old = context_->record.get();
+  Record record{.phase = Record::Phase::kChosen,
+                .diverged = old.diverged,
+                .admission = admission,
+                .wal_dir = old.wal_dir};
+  Env* const env = context_->deps.env;
+  ASSIGN_OR_RETURN(const Contents contents,
+                   Inspect(env, context_->options, old.wal_dir));
+  if (contents != Contents::kNothing) {
+    ASSIGN_OR_RETURN(record.set_aside, NextSet(env, context_->options));
+  }
+  RETURN_IF_ERROR(context_->record.Save(record));
+  context_->Count(Step::kAdmitted, HexId(admission.cluster.self.value()));
+  context_->deps.logger->Info(
+      "auto-rejoin: admitted under a new id, without a vote",
+      {{"member-id", HexId(admission.cluster.self.value())},
+       {"cluster-id", HexId(admission.cluster.id.value())}});
+  return Status::Ok();
+}
+
+}  // namespace strata::server::rejoin

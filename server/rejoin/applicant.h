@@ -1,0 +1,71 @@
+#ifndef STRATA_SERVER_REJOIN_APPLICANT_H_
+#define STRATA_SERVER_REJOIN_APPLICANT_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "server/rejoin/context.h"
+#include "server/rejoin/protocol.h"
+#include "server/rejoin/strand.h"
+#include "server/rejoin/survey.h"
+
+namespace strata::server::rejoin {
+
+// Gets an id for a member whose record is kEmpty or kDamaged: by founding the
+// cluster together with all listed peers, or from the leader. Bound to the
+// context's loop.
+class Applicant {
+ public:
+  struct Options {
+    bool may_found = false;
+    // When to give up, so that the old files can serve again; unset: never.
+    std::optional<Time> deadline = {};
+  };
+  // OK: the record is kChosen, or the deadline has passed.
+  using Done = std::function<void(const Status&)>;
+
+  Applicant(Context* context, const Options& options)
+      : context_(context), options_(options), strand_(context->deps.loop) {}
+
+  // Call once. Returns an error, without calling `done`, if the flags are
+  // wrong.
+  Status Start(Done done);
+
+  PeerState Describe() const;
+  // A member at `urls` has sent raft traffic to this one.
+  void Dialed(const Urls& urls);
+
+ private:
+  bool MayFound() const;
+  void Poll();
+  void Wait(const std::string& reason);
+  void Evaluate(const std::vector<Urls>& asked, Answers answers);
+  bool IsThisMember(const snapshot::MemberRecord& member) const;
+  const PeerState* FindFellowFounder(const Answers& answers) const;
+  void TryToFound(const std::vector<Urls>& asked, const Answers& answers);
+  void Found(const std::vector<uint64_t>& founders, std::optional<Level> level);
+  void ApplyTo(const Leader& leader);
+  void Answered(bool binding, const StatusOr<Admission>& reply);
+  Status Accept(const Admission& admission);
+
+  Context* const context_;
+  const Options options_;
+  Done done_;
+  Urls own_urls_;
+  // From --initial-cluster: the other members, and the ids of a first start.
+  std::vector<snapshot::MemberRecord> listed_;
+  MemberId first_id_;
+  ClusterId first_cluster_;
+  std::vector<Urls> callers_;
+  Time listen_until_ = {};
+  std::vector<uint64_t> last_nonces_;  // of the last poll, if all were empty
+  Strand strand_;
+};
+
+}  // namespace strata::server::rejoin
+
+#endif  // STRATA_SERVER_REJOIN_APPLICANT_H_

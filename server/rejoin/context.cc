@@ -1,0 +1,37 @@
+#include "server/rejoin/context.h"
+
+#include <chrono>
+
+#include "server/directory/data_dir.h"
+
+namespace strata::server::rejoin {
+
+Context::Context(const NodeOptions& node_options, const Deps& given)
+    : options(node_options),
+      deps(given),
+      record(given.env, JoinPath(DataPaths(node_options).member, "rejoin")),
+      random(given.random_seed) {}
+
+Record Context::Damaged(const Status& damage) {
+  Record damaged = record.get();
+  if (damaged.phase != Record::Phase::kDamaged) {
+    damaged.phase = Record::Phase::kDamaged;
+    damaged.nonce = NewNonce();
+    damaged.damage = damage.message();
+  }
+  // Raft reports data loss if the log contradicts what it once acknowledged.
+  if (damage.message().starts_with("raft: ")) damaged.forgetful = true;
+  return damaged;
+}
+
+void Context::LogWait(const std::string& reason) {
+  const Time now = deps.loop->Now();
+  if (reason == last_reason_ && now < last_logged_ + std::chrono::seconds(10)) {
+    return;
+  }
+  last_reason_ = reason;
+  last_logged_ = now;
+  deps.logger->Warn("auto-rejoin: waiting", {{"reason", reason}});
+}
+
+}  // namespace strata::server::rejoin

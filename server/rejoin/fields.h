@@ -1,0 +1,125 @@
+#ifndef STRATA_SERVER_REJOIN_FIELDS_H_
+#define STRATA_SERVER_REJOIN_FIELDS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/types.h"
+#include "snapshot/go_json.h"
+#include "snapshot/snap_file.h"
+#include "strata/level.h"
+
+// Converts structs to and from JSON objects. A struct lists its fields once, in
+// a function that takes either a FieldWriter or a FieldReader.
+namespace strata::server::rejoin {
+
+class FieldWriter {
+ public:
+  template <typename T>
+  void operator()(const char* name, const T* value) {
+    json_[name] = ToJson(*value);
+  }
+  std::string Text() const { return snapshot::DumpLikeGo(json_); }
+
+ private:
+  using Json = snapshot::OrderedJson;
+
+  static Json ToJson(bool value) { return value; }
+  static Json ToJson(uint64_t value) { return value; }
+  static Json ToJson(const std::string& value) { return value; }
+  static Json ToJson(MemberId id) { return id.value(); }
+  static Json ToJson(ClusterId id) { return id.value(); }
+  static Json ToJson(const std::optional<Level>& level) {
+    return level ? level->ToString() : "";
+  }
+  static Json ToJson(const snapshot::MemberRecord& member) {
+    return snapshot::EncodeMemberJson(member);
+  }
+  template <typename T>
+  static Json ToJson(const std::vector<T>& values) {
+    Json list = Json::array();
+    for (const T& value : values) list.push_back(ToJson(value));
+    return list;
+  }
+
+  Json json_ = Json::object();
+};
+
+// A missing field keeps its value.
+class FieldReader {
+ public:
+  explicit FieldReader(const std::string& text)
+      : json_(Json::parse(text, nullptr, /*allow_exceptions=*/false)),
+        ok_(json_.is_object()) {}
+
+  template <typename T>
+  void operator()(const char* name, T* value) {
+    const Json* const field = snapshot::FindField(json_, name);
+    if (field != nullptr && !Read(*field, value)) ok_ = false;
+  }
+  bool ok() const { return ok_; }
+
+ private:
+  using Json = snapshot::OrderedJson;
+
+  static bool Read(const Json& json, bool* value) {
+    if (json.is_boolean()) *value = json.get<bool>();
+    return json.is_boolean();
+  }
+  static bool Read(const Json& json, uint64_t* value) {
+    if (json.is_number_unsigned()) *value = json.get<uint64_t>();
+    return json.is_number_unsigned();
+  }
+  static bool Read(const Json& json, std::string* value) {
+    return snapshot::ReadString(&json, value);
+  }
+  template <typename Id>
+  static bool ReadId(const Json& json, Id* id) {
+    if (json.is_number_unsigned()) *id = Id(json.get<uint64_t>());
+    return json.is_number_unsigned();
+  }
+  static bool Read(const Json& json, MemberId* id) { return ReadId(json, id); }
+  static bool Read(const Json& json, ClusterId* id) { return ReadId(json, id); }
+  static bool Read(const Json& json, std::optional<Level>* level) {
+    std::string text;
+    if (!Read(json, &text)) return false;
+    const StatusOr<Level> parsed = Level::Parse(text);
+    if (parsed.ok()) *level = *parsed;
+    return parsed.ok() || text.empty();
+  }
+  static bool Read(const Json& json, snapshot::MemberRecord* member) {
+    std::string text;
+    if (!Read(json, &text)) return false;
+    auto decoded = snapshot::DecodeMemberJson(text);
+    if (!decoded.ok()) return false;
+    *member = *std::move(decoded);
+    return true;
+  }
+  template <typename T>
+  static bool Read(const Json& json, std::vector<T>* values) {
+    if (!json.is_array()) return false;
+    for (const Json& item : json) {
+      if (!Read(item, &values->emplace_back())) return false;
+    }
+    return true;
+  }
+
+  const Json json_;
+  bool ok_;
+};
+
+// The fields of an Admission, which the protocol and the record share.
+template <typename Visitor, typename T>
+void AdmissionFields(Visitor& field, T* admission) {
+  field("cluster", &admission->cluster.id);
+  field("self", &admission->cluster.self);
+  field("members", &admission->cluster.members);
+  field("level", &admission->level);
+}
+
+}  // namespace strata::server::rejoin
+
+#endif  // STRATA_SERVER_REJOIN_FIELDS_H_
