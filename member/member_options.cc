@@ -232,7 +232,6 @@ StatusOr<ServerOptions> ToServerOptions(const std::string& directory,
   db.advertise_client_url.clear();
   ServerOptions server;
   ASSIGN_OR_RETURN(server.node, embed::ToNodeOptions(directory, db));
-  ASSIGN_OR_RETURN(server.node.data_dir, AbsolutePath(db.env, directory));
   server.env = db.env;
   RETURN_IF_ERROR(SetPeers(options, &server));
   RETURN_IF_ERROR(SetClients(options, &server));

@@ -1,12 +1,14 @@
-"""The C++ library as it is installed: one archive, and the headers that it takes."""
+"""The C++ library as it is installed: its archives, and the headers that they take."""
 
 def _installed_library_impl(ctx):
-    info = cc_common.merge_cc_infos(cc_infos = [dep[CcInfo] for dep in ctx.attr.deps])
-    objects = []
+    info = cc_common.merge_cc_infos(cc_infos = [dep[CcInfo] for dep in ctx.attr.deps + ctx.attr.separate.keys()])
+    separate = {target.label: name for target, name in ctx.attr.separate.items()}
+    objects = {}
     for linked in info.linking_context.linker_inputs.to_list():
         for library in linked.libraries:
             # Position-independent, so that it can go into a shared library.
-            objects += library.pic_objects or library.objects
+            for file in library.pic_objects or library.objects:
+                objects[file] = separate.get(linked.owner, "libstrata.a")
     roots = [
         header
         for dep in ctx.attr.deps
@@ -17,7 +19,8 @@ def _installed_library_impl(ctx):
     folder = ctx.actions.declare_directory(ctx.label.name)
     arguments = ctx.actions.args()
     arguments.add(folder.path)
-    arguments.add_all(objects, format_each = "--object=%s")
+    for file, archive in objects.items():
+        arguments.add(file, format = "--object=%s:" + archive)
     for target, place in ctx.attr.copies.items():
         arguments.add_all(target.files, format_each = "--copy=%s:" + place)
     arguments.add_all(roots)
@@ -26,7 +29,7 @@ def _installed_library_impl(ctx):
     ctx.actions.run(
         executable = "/usr/bin/python3",
         arguments = ["-B", ctx.file._collect.path, arguments],
-        inputs = objects + headers + ctx.files.copies + [ctx.file._collect],
+        inputs = objects.keys() + headers + ctx.files.copies + [ctx.file._collect],
         outputs = [folder],
         mnemonic = "InstalledLibrary",
         progress_message = "Collecting the library",
@@ -39,6 +42,10 @@ installed_library = rule(
     attrs = {
         "copies": attr.label_keyed_string_dict(allow_files = True, doc = "More files, and the subfolder for each."),
         "deps": attr.label_list(providers = [CcInfo]),
+        "separate": attr.label_keyed_string_dict(
+            providers = [CcInfo],
+            doc = "Libraries whose own objects go into another archive, and its name.",
+        ),
         "_collect": attr.label(default = "//packaging:library/collect.py", allow_single_file = True),
     },
 )

@@ -1,5 +1,7 @@
-# find_package(Strata) gives Strata::strata, the store within a program, and
-# Strata::client, for clusters. Both are libstrata.a, and link what they need.
+# find_package(Strata) gives Strata::strata, the store within a program,
+# Strata::member, a cluster member within a program, and Strata::client, for
+# clusters. All are libstrata.a, and link what they need. Strata::postgres, if it
+# is installed, is the PostgreSQL plug-in.
 # Strata::c is the C API, a shared library.
 get_filename_component(_strata_prefix "${CMAKE_CURRENT_LIST_DIR}/../../.." ABSOLUTE)
 
@@ -19,6 +21,14 @@ endfunction()
 
 _strata_target(strata protobuf leveldb crypto crypt)
 _strata_target(client nghttp2 ssl crypto z)
+_strata_target(member protobuf leveldb nghttp2 ssl crypto crypt cares zstd z)
+
+if(NOT TARGET Strata::postgres AND EXISTS "${_strata_prefix}/lib/libstrata-postgres.a")
+  add_library(Strata::postgres STATIC IMPORTED)
+  set_target_properties(Strata::postgres PROPERTIES
+    IMPORTED_LOCATION "${_strata_prefix}/lib/libstrata-postgres.a"
+    INTERFACE_LINK_LIBRARIES "Strata::strata;pq")
+endif()
 
 if(NOT TARGET Strata::c)
   add_library(Strata::c SHARED IMPORTED)

@@ -1,6 +1,6 @@
-"""Collects the C++ library for installation: libstrata.a and include/.
+"""Collects the C++ library for installation: its archives and include/.
 
-collect.py FOLDER --object=FILE... [--copy=FILE:SUBFOLDER]... HEADER...
+collect.py FOLDER --object=FILE:ARCHIVE... [--copy=FILE:SUBFOLDER]... HEADER...
 
 FOLDER/include becomes PREFIX/include/strata. It gets the public headers, and the
 older ones (strata.h, recipes/) with everything that they include. All include each
@@ -54,8 +54,12 @@ def main() -> None:
     for file, subfolder in (copy.split(":") for copy in given.copies):
         (given.folder / subfolder).mkdir(parents=True, exist_ok=True)
         shutil.copy(file, given.folder / subfolder)
-    # q: objects with the same name do not replace each other. D: no timestamps.
-    subprocess.run(["/usr/bin/ar", "qcsD", given.folder / "libstrata.a", *given.objects], check=True)
+    archives: dict[str, list[str]] = {}
+    for file, archive in (each.split(":") for each in given.objects):
+        archives.setdefault(archive, []).append(file)
+    for archive, files in archives.items():
+        # q: objects with the same name do not replace each other. D: no timestamps.
+        subprocess.run(["/usr/bin/ar", "qcsD", given.folder / archive, *files], check=True)
 
 
 if __name__ == "__main__":

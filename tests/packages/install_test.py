@@ -171,7 +171,7 @@ class DebTest(unittest.TestCase):
             # In the order of the Makefile, whose first program is not stratad.
             run(DEB, folder, *sorted(PROGRAMS), LIBRARY)
             version = run(STRATAD, "--version").split()[2]
-            names = ("libstrata-c1", "libstrata-dev", "strata-client", "strata-server")
+            names = ("libstrata-c1", "libstrata-dev", "libstrata-postgres-dev", "strata-client", "strata-server")
             self.assertEqual({f"{name}_{version}_amd64.deb" for name in names} | {f"python3-strata_{version}_all.deb"},
                              {path.name for path in pathlib.Path(folder).iterdir()})
             listed = "".join(run("dpkg-deb", "--contents", path) for path in pathlib.Path(folder).iterdir())

@@ -4,6 +4,7 @@ library_test.py docs/install.md packaging/install LIBRARY STRATAD PROGRAM.cc...
 
 They are built as the page says, with other names in the place of `program`.
 """
+import itertools
 import os
 import pathlib
 import subprocess
@@ -19,7 +20,8 @@ import server
 
 PAGE, INSTALL, LIBRARY, STRATAD, *SOURCES = (pathlib.Path(name).absolute() for name in sys.argv[1:])
 # By the program's name, what it is built with.
-PACKAGES = {"embedded": "strata", "lock": "strata", "client": "strata-client"}
+PACKAGES = {"embedded": "strata", "lock": "strata", "client": "strata-client", "member": "strata-member",
+            "postgres": "strata-postgres"}
 
 CMAKE = """cmake_minimum_required(VERSION 3.13)
 project(outside CXX)
@@ -61,6 +63,10 @@ class LibraryTest(unittest.TestCase):
         self.assertIn("changed it to red\n", said)
         # It may stand beside any gRPC and protobuf, and needs no engine.
         self.assertNotRegex(run("ldd", build / "client"), "grpc|protobuf|leveldb")
+        urls = [f"http://127.0.0.1:{server.free_port()}" for _ in range(2)]
+        self.assertIn("b reads blue\n", run(build / "member", self.folder / "members", *urls))
+        self.assertNotRegex(run("ldd", build / "embedded"), "libssl|libnghttp2|libcares|libpq")
+        self.assertRegex(run("ldd", build / "postgres"), "libpq")
 
     def test_pkg_config(self) -> None:
         found = {"PKG_CONFIG_PATH": str(self.prefix / "lib/pkgconfig")}
@@ -83,12 +89,26 @@ class LibraryTest(unittest.TestCase):
         run("cmake", "--build", build)
         self.check_programs(build)
 
+    def test_packages_link_together_in_any_order(self) -> None:
+        found = {"PKG_CONFIG_PATH": str(self.prefix / "lib/pkgconfig")}
+        flags = run("pkg-config", "--cflags", "strata", **found).split()
+        objects = [self.folder / f"{name}.o" for name in ("member", "client", "postgres")]
+        for file in objects:
+            run("g++", "-std=c++20", "-c", file.with_suffix(".cc"), "-o", file, *flags)
+        orders = list(itertools.permutations(["strata", "strata-client", "strata-member"]))
+        for at, order in enumerate(orders):
+            packages = [*order[:at % 4], "strata-postgres", *order[at % 4:]]
+            # Each object has a main; the linker resolves the calls of all three.
+            run("g++", "-o", self.folder / "all", "-Wl,--allow-multiple-definition", *objects,
+                *run("pkg-config", "--libs", *packages, **found).split())
+
     def test_all_of_it_links(self) -> None:
-        """With the libraries that the two packages name, nothing is undefined."""
+        """With the libraries that the packages name, nothing is undefined."""
         found = {"PKG_CONFIG_PATH": str(self.prefix / "lib/pkgconfig")}
         libraries = run("pkg-config", "--libs", *sorted(set(PACKAGES.values())), **found).split()
         run("g++", "-shared", "-o", self.folder / "all.so", "-Wl,--no-undefined", "-Wl,--whole-archive",
-            self.prefix / "lib/libstrata.a", "-Wl,--no-whole-archive", *libraries)
+            self.prefix / "lib/libstrata.a", self.prefix / "lib/libstrata-postgres.a",
+            "-Wl,--no-whole-archive", *libraries)
 
     def test_cmake_refuses_another_minor_version(self) -> None:
         (self.folder / "CMakeLists.txt").write_text(CMAKE + "find_package(Strata 0.2 REQUIRED)\n", encoding="utf-8")
