@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/loop/detached.h"
 #include "kit/rules.h"
@@ -55,11 +56,13 @@ Status RunWithTimeLimit(const NamedRule& rule,
                         const std::shared_ptr<Trial>& trial) {
   const auto result = std::make_shared<std::promise<Status>>();
   std::future<Status> outcome = result->get_future();
-  RunDetached([rule, trial, result] {
-    result->set_value(RunCatching([&] {
-      RETURN_IF_ERROR(ExpectNewLog(*trial));
-      return rule.check(*trial);
-    }));
+  RunDetached([rule, owned = trial, result]() mutable {
+    Status status = RunCatching([&] {
+      RETURN_IF_ERROR(ExpectNewLog(*owned));
+      return rule.check(*owned);
+    });
+    owned = nullptr;  // so that the caller's thread destroys the factory
+    result->set_value(std::move(status));
   });
   const Duration patience = trial->options().patience;
   if (outcome.wait_for(4 * patience) == std::future_status::ready) {

@@ -11,10 +11,6 @@
 namespace strata::kit {
 namespace {
 
-// How long a call pauses halfway, so that another can overlap it. It does not
-// wait for that call, which the plug-in may block until this one returns.
-constexpr Duration kOverlap = std::chrono::milliseconds(300);
-
 // Each index has its own length and bytes, so that any mixture is noticed.
 std::string SnapshotOf(uint64_t index) {
   std::string bytes(2'500'000 - 1001 * index, '\0');
@@ -74,13 +70,15 @@ Status ExpectSnapshot(Replication& log, uint64_t index) {
   return ExpectWhole(Fetch(log), index, index);
 }
 
-// Runs `call`, and `other` on another thread when `call` pauses.
-Status Overlap(const std::function<Status(const Task& pause)>& call,
+// Runs `call`, and `other` on another thread when `call` pauses. The pause is
+// limited, because the plug-in may block `other` until `call` returns.
+Status Overlap(const Trial& trial,
+               const std::function<Status(const Task& pause)>& call,
                const Task& other) {
   Tasks tasks;
   RETURN_IF_ERROR(call([&] {
     tasks.Start(other);
-    tasks.AwaitAll(kOverlap);
+    tasks.AwaitAll(trial.options().patience / 10);
     return Status::Ok();
   }));
   return tasks.Join();
@@ -88,7 +86,7 @@ Status Overlap(const std::function<Status(const Task& pause)>& call,
 
 // A position that may be trimmed yields OutOfRange, or else the right entry.
 Status ExpectTrimmedOrKept(Replication& log, uint64_t after, const Texts& all) {
-  const auto entries = log.Read(after, 1, kOverlap);
+  const auto entries = log.Read(after, 1, std::chrono::seconds(1));
   if (entries.status().code() == Code::kOutOfRange) return Status::Ok();
   if (entries.ok() && !entries->empty() && (*entries)[0].index == after + 1 &&
       (*entries)[0].bytes == all[after]) {
@@ -130,23 +128,24 @@ Status CheckAtomicSnapshot(Trial& trial) {
     return Violation("StoreSnapshot ignored an error of `write`");
   }
   RETURN_IF_ERROR(ExpectSnapshot(other, 1).WithContext("after a failed write"));
-  RETURN_IF_ERROR(
-      Overlap([&](const Task& pause) { return Store(one, 3, pause); },
-              [&] { return ExpectWhole(Fetch(other), 1, 3); })
-          .WithContext("during a StoreSnapshot"));
+  RETURN_IF_ERROR(Overlap(
+                      trial,
+                      [&](const Task& pause) { return Store(one, 3, pause); },
+                      [&] { return ExpectWhole(Fetch(other), 1, 3); })
+                      .WithContext("during a StoreSnapshot"));
   // This fetch may fail, as the store fetches again. It must not be torn.
   const auto fetch = [&](const Task& pause) {
     const Fetched fetched = Fetch(one, pause);
     return fetched.index.ok() ? ExpectWhole(fetched, 3, 4) : Status::Ok();
   };
-  RETURN_IF_ERROR(Overlap(fetch, [&] {
+  RETURN_IF_ERROR(Overlap(trial, fetch, [&] {
                     return Store(other, 4);
                   }).WithContext("while the snapshot was replaced"));
   const auto store_older = [&](const Task& pause) {
     Store(one, 5, pause).IgnoreError();
     return Status::Ok();
   };
-  RETURN_IF_ERROR(Overlap(store_older, [&] { return Store(other, 6); }));
+  RETURN_IF_ERROR(Overlap(trial, store_older, [&] { return Store(other, 6); }));
   return ExpectSnapshot(one, 6).WithContext("after concurrent StoreSnapshots");
 }
 

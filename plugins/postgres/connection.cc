@@ -13,6 +13,7 @@ namespace strata::postgres {
 namespace {
 
 constexpr int kBinaryFormat = 1;
+constexpr Duration kTlsPollInterval = std::chrono::milliseconds(20);
 
 PGconn* ConnectBlocking(const std::string& conninfo, Duration timeout) {
   const int64_t seconds =
@@ -195,9 +196,16 @@ Status Connection::AwaitResult(Deadline deadline) {
     const int unsent = PQflush(handle_.get());
     if (unsent < 0) return Lost();
     if (unsent == 0 && PQisBusy(handle_.get()) == 0) return Status::Ok();
+    // With TLS, libpq may leave a part of a large record in OpenSSL's buffer,
+    // and then the socket does not become readable.
+    const Deadline until =
+        PQsslInUse(handle_.get()) != 0
+            ? std::min(deadline, DeadlineAfter(kTlsPollInterval))
+            : deadline;
     const Wakeup wakeup =
-        Await(PQsocket(handle_.get()), unsent > 0, *stop_, deadline);
-    if (wakeup != Wakeup::kReady) {
+        Await(PQsocket(handle_.get()), unsent > 0, *stop_, until);
+    if (wakeup == Wakeup::kStopped ||
+        (wakeup == Wakeup::kTimeout && until == deadline)) {
       Close();
       return Interrupted(wakeup);
     }

@@ -5,7 +5,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <future>
 #include <memory>
@@ -244,6 +246,8 @@ TEST_F(PostgresTest, StopInterruptsCallsOnASilentNetwork) {
 TEST_F(PostgresTest, AnInstanceThatStallsBeforeItsCommitBlocksNoOther) {
   const Plugin stalled = ConnectByRelay(), other = Connect();
   ASSERT_EQ(Append(stalled, {"a"}), Status::Ok());
+  Sql("CREATE ROLE guest LOGIN PASSWORD 'guest'; "
+      "GRANT ALL ON @_meta, @_log, @_snapshot TO guest");
   server_->Do("stall_before_commit");
   auto lost =
       std::async(std::launch::async, [&] { return Append(stalled, {"b"}); });
@@ -251,10 +255,25 @@ TEST_F(PostgresTest, AnInstanceThatStallsBeforeItsCommitBlocksNoOther) {
     return Sql("SELECT count(*) FROM pg_stat_activity WHERE backend_xid IS NOT "
                "NULL AND wait_event = 'ClientRead'") == "1";
   }));
+  // Another role may not end the session, and reports the lock.
+  options_.timeout = 1500ms;
+  const Plugin guest = Connect("user=guest password=guest");
+  EXPECT_TRUE(Eventually([&] {
+    return Append(guest, {}).message().find("waiting for a lock") !=
+           std::string::npos;
+  }));
   EXPECT_EQ(Append(other, {"c"}), Status::Ok());
   server_->Do("heal");
   EXPECT_EQ(lost.get().code(), Code::kUnavailable);
   EXPECT_THAT(ReadAll(stalled), ElementsAre("a", "c"));
+}
+
+TEST_F(PostgresTest, WorksOverTls) {
+  server_->Do("enable_tls");
+  const Plugin log = Connect("sslmode=require");
+  const std::string large(3 << 20, 'x');
+  ASSERT_EQ(Append(log, {large}), Status::Ok());
+  EXPECT_TRUE(ReadAll(log) == std::vector<std::string>{large});
 }
 
 TEST_F(PostgresTest, AnInstanceThatStallsInASnapshotBlocksNoOther) {

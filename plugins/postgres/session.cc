@@ -56,19 +56,20 @@ StatusOr<Rows> Session::Run(const std::string& sql, Parameters parameters) {
       return ready;
     }
   }
-  while (true) {
-    StatusOr<Rows> rows = connection_.Run(sql, parameters, deadline);
-    if (connection_.sqlstate() != kLockNotAvailable) return rows;
+  StatusOr<Rows> rows = connection_.Run(sql, parameters, deadline);
+  while (connection_.sqlstate() == kLockNotAvailable) {
     // The server has rolled the statement back, so it is safe to repeat.
     connection_.Run(database_->sql.end_stalled_sessions, {}, deadline)
         .status()
         .IgnoreError();
-    if (HasPassed(deadline)) {
+    rows = connection_.Run(sql, parameters, deadline);
+    if (!rows.ok() && HasPassed(deadline)) {
       return UnavailableError(
-          "another session holds a lock on the log's tables; find it in "
-          "pg_stat_activity and end it");
+          "timed out waiting for a lock on the log's tables; pg_stat_activity "
+          "shows the session that holds it, and what that is waiting for");
     }
   }
+  return rows;
 }
 
 StatusOr<Rows> Session::Continue(const std::string& sql,

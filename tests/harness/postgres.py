@@ -114,6 +114,13 @@ class Postgres:
             self.process.wait()
             self.process = None
 
+    def enable_tls(self) -> None:
+        """Restarts with a self-signed certificate."""
+        _run(["openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj",
+              "/CN=localhost", "-keyout", f"{self.data}/server.key", "-out", f"{self.data}/server.crt"])
+        self.sql("ALTER SYSTEM SET ssl = on")
+        self.restart()
+
     def restart(self) -> None:
         self.stop()
         self.start()
@@ -242,6 +249,7 @@ def main() -> None:
         commands: dict[str, Callable[[], object]] = {
             "conninfo": server.conninfo, "relayed_conninfo": lambda: server.conninfo(relay.port),
             "start": server.start, "stop": server.stop, "restart": server.restart, "kill": server.kill,
+            "enable_tls": server.enable_tls,
             "cut": relay.cut, "silence": relay.silence, "stall_before_commit": relay.stall_before_commit,
             "heal": relay.heal, "add_standby": lambda: stack.enter_context(Postgres(standby_of=server)).port}
         for line in sys.stdin:

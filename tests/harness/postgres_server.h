@@ -20,8 +20,9 @@ class PostgresServer {
   const std::string& conninfo() const { return conninfo_; }
   const std::string& relayed_conninfo() const { return relayed_conninfo_; }
 
-  // For the server: start, stop, restart, kill, and add_standby, which returns
-  // a port. For the relay: cut, silence, stall_before_commit, heal.
+  // For the server: start, stop, restart, kill, enable_tls, and add_standby,
+  // which returns a port. For the relay: cut, silence, stall_before_commit,
+  // heal.
   std::string Do(const std::string& command);
   // Runs one line of SQL as the superuser. Returns the rows with ; between
   // them, and | between columns.

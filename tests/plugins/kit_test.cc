@@ -249,6 +249,7 @@ TEST_F(KitTest, CatchesWrongLeadership) {
 }
 
 TEST_F(KitTest, CatchesTornAndOutdatedSnapshots) {
+  options_.patience = 5min;  // so that the calls overlap on a busy machine
   ExpectCaught(Bug::kReplacesNewerSnapshot, "snapshot", "8 instead of 10");
   ExpectCaught(Bug::kKeepsFailedSnapshot, "atomic_snapshot", "failed write");
   ExpectCaught(Bug::kStoresEachPiece, "atomic_snapshot", "3 torn");
