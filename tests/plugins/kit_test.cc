@@ -4,11 +4,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <filesystem>
 #include <functional>
 #include <map>
 #include <memory>
-#include <stdexcept>
+#include <span>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -98,7 +99,7 @@ class Buggy final : public Replication {
   }
 
   StatusOr<bool> IsLeader() override {
-    if (bug_ == Bug::kThrows) throw std::runtime_error("no quorum");
+    if (bug_ == Bug::kThrows) return std::stoi("not a number") == 1;
     if (bug_ == Bug::kAlwaysLeads) return true;
     if (bug_ == Bug::kNeverLeads) return false;
     return inner_->IsLeader();
@@ -268,8 +269,8 @@ TEST_F(KitTest, CatchesAPluginThatIgnoresStop) {
 }
 
 TEST_F(KitTest, ReportsExceptions) {
-  ExpectCaught(Bug::kThrows, "leader", "exception: no quorum");
-  ExpectCaught(Bug::kThrows, "concurrency", "exception: no quorum");
+  ExpectCaught(Bug::kThrows, "leader", "exception: stoi");
+  ExpectCaught(Bug::kThrows, "concurrency", "exception: stoi");
 }
 
 TEST_F(KitTest, GivesUpOnAPluginThatHangs) {
