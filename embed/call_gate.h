@@ -5,8 +5,15 @@
 #include <cstdint>
 
 #include "base/mutex.h"
+#include "base/status.h"
+#include "server/errors.h"
 
 namespace strata::embed {
+
+// The error of a call after Close. It equals etcd's for a stopped server.
+inline Status StoreClosedError() {
+  return errors::Stopped().WithHint("the store is closed");
+}
 
 // Counts the calls in progress on an object, so that closing it can refuse new
 // calls and wait for the others. A call costs two atomic operations and takes

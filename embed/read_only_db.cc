@@ -36,7 +36,7 @@ using WeakStore = std::weak_ptr<const server::ReadOnlyStore>;
 
 Status CheckIntact(const WeakStore& weak) {
   const auto store = weak.lock();
-  return store != nullptr ? store->CheckIntact() : errors::Stopped();
+  return store != nullptr ? store->CheckIntact() : StoreClosedError();
 }
 
 class IntactPageReader final : public PageReader {
@@ -166,7 +166,7 @@ class ReadOnlyDb final : public Db {
 
  private:
   Status Refuse(const std::string& call) const {
-    if (closed()) return errors::Stopped();
+    if (closed()) return StoreClosedError();
     return FailedPreconditionError(call + ": " + options_.data_dir +
                                    " was opened with DbOptions::read_only");
   }
@@ -185,7 +185,7 @@ class ReadOnlyDb final : public Db {
   template <typename Result, typename Reader>
   StatusOr<Result> Read(const Reader& read) const {
     const CallGate::Call call(calls_.get());
-    if (call.refused()) return errors::Stopped();
+    if (call.refused()) return StoreClosedError();
     const CurrentStore::Pointer state = current_->Get();
     StatusOr<Result> result = read(state);
     RETURN_IF_ERROR(state->CheckIntact());
@@ -207,7 +207,7 @@ class ReadOnlyDb final : public Db {
 
 Status ReadOnlyDb::Refresh() {
   const CallGate::Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   const MutexLock lock(&refresh_mutex_);
   ASSIGN_OR_RETURN(CurrentStore::Pointer next,
                    server::ReadOnlyStore::Open(options_, current_->Get()));
@@ -247,7 +247,7 @@ StatusOr<std::vector<WatchedChange>> ReadOnlyDb::History(
 
 ChangeIterator ReadOnlyDb::Changes(const ChangesOptions& options) {
   const CallGate::Call call(calls_.get());
-  if (call.refused()) return ChangeIterator(errors::Stopped());
+  if (call.refused()) return ChangeIterator(StoreClosedError());
   const CurrentStore::Pointer state = current_->Get();
   const auto span = ReadableSpan(state->store(), options);
   if (!span.ok()) return ChangeIterator(span.status());
@@ -282,7 +282,7 @@ StatusOr<TxnResult> ReadOnlyDb::Txn(const TxnRequest& request) {
 
 StatusOr<std::unique_ptr<WatchReader>> ReadOnlyDb::Watch(
     const WatchRequest& request) {
-  if (closed()) return errors::Stopped();
+  if (closed()) return StoreClosedError();
   return WatchCurrentStore(current_, calls_, options_.clock, request);
 }
 

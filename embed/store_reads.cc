@@ -42,7 +42,7 @@ class StoredChanges : public ChangeSource {
  private:
   Status ReadSome(std::vector<WatchedChange>* changes) {
     const CallGate::Call call(calls_.get());
-    if (call.refused()) return errors::Stopped();
+    if (call.refused()) return StoreClosedError();
     // Previous values may be large however small the changes are.
     constexpr uint64_t kChangesMax = 1000;
     constexpr uint64_t kChangesWithPrevMax = 16;

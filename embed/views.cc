@@ -23,7 +23,7 @@ class CursorPageReader : public PageReader {
   Status Read(const Request& request, Page* page) override {
     constexpr std::string_view kNoEnd("\0", 1);
     const CallGate::Call call(calls_);
-    if (call.refused()) return errors::Stopped();
+    if (call.refused()) return StoreClosedError();
     if (!request.continues) cursor_.Restart();
     const KeyRange range = {request.begin,
                             request.end.empty() ? kNoEnd : request.end};
@@ -85,7 +85,7 @@ Status CheckRangeRequest(const RangeRequest& request) {
 StatusOr<RangeResult> LocalView::Range(const RangeRequest& request) const {
   RETURN_IF_ERROR(CheckRangeRequest(request));
   const CallGate::Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   StatusOr<RangeResult> result = reader_->Range(request);
   if (result.ok()) OwnBytes(&*result);
   return result;

@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "server/errors.h"
+#include "embed/call_gate.h"
 
 namespace strata::embed {
 namespace {
@@ -34,7 +34,7 @@ bool WriteGate::IsFull() const {
 
 Status WriteGate::Enter(uint64_t bytes, bool may_wait) {
   MutexLock lock(&mutex_);
-  if (store_ == nullptr) return errors::Stopped();
+  if (store_ == nullptr) return StoreClosedError();
   if (!failure_.ok() && !MayPass(failure_)) return failure_;
   if (may_wait && IsFull()) {
     ++waiting_;
@@ -65,7 +65,7 @@ Status WriteGate::Wait() {
       });
     }
     changed_.Wait(&mutex_);
-    if (store_ == nullptr) return errors::Stopped();
+    if (store_ == nullptr) return StoreClosedError();
     if (failures_ != failures) return failure_;
   } while (IsFull());
   return Status::Ok();

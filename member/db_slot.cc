@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/errors.h"
+#include "embed/call_gate.h"
 
 namespace strata::member {
 
@@ -42,9 +42,9 @@ void DbSlot::Close() {
     const MutexLock lock(&mutex_);
     closed_ = true;
   }
-  Stop(errors::Stopped());
+  Stop(embed::StoreClosedError());
   const MutexLock lock(&mutex_);
-  stopped_ = errors::Stopped();
+  stopped_ = embed::StoreClosedError();
 }
 
 Status DbSlot::stopped() const {

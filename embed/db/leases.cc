@@ -12,7 +12,7 @@ using etcdserverpb::InternalRaftRequest;
 
 StatusOr<LeaseId> NodeDb::GrantLease(int64_t ttl_seconds, LeaseId id) {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   InternalRaftRequest proposal;
   if (id == LeaseId()) id = node_->NewLeaseId();
   proposal.mutable_lease_grant()->set_id(id.value());
@@ -24,14 +24,14 @@ StatusOr<LeaseId> NodeDb::GrantLease(int64_t ttl_seconds, LeaseId id) {
 // For a lease that has expired, the reply waits until its keys are deleted.
 StatusOr<int64_t> NodeDb::KeepLeaseAlive(LeaseId id) {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   return Await<StatusOr<int64_t>>(
       "KeepLeaseAlive", [&](auto reply) { node_->RenewLease(id, reply); });
 }
 
 Status NodeDb::RevokeLease(LeaseId id) {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   InternalRaftRequest proposal;
   proposal.mutable_lease_revoke()->set_id(id.value());
   return Write(&proposal).status();
@@ -39,7 +39,7 @@ Status NodeDb::RevokeLease(LeaseId id) {
 
 StatusOr<LeaseStatus> NodeDb::GetLease(LeaseId id) const {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   if (replicated_) return GetReplicatedLease(id);
   ASSIGN_OR_RETURN(const Duration left, node_->LeaseTimeLeft(id));
   const engine::LeaseTable& leases = node_->store()->leases();
@@ -66,7 +66,7 @@ StatusOr<LeaseStatus> NodeDb::GetReplicatedLease(LeaseId id) const {
 
 StatusOr<std::vector<LeaseId>> NodeDb::ListLeases() const {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(BeforeRead());
   return node_->Leases();
 }

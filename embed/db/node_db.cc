@@ -34,7 +34,7 @@ void NodeDb::Fail(const Status& error) {
 
 void NodeDb::Detach() {
   calls_->Close();
-  pending_.Abort(errors::Stopped());
+  pending_.Abort(StoreClosedError());
   gate_.Close();
   calls_->Drain();
   readers_.Close();
@@ -58,7 +58,7 @@ Status NodeDb::CatchUp(Duration timeout) const {
 
 Status NodeDb::Snapshot(const std::string& path) {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(BeforeRead());
   // Another snapshot may hold the mutex while it waits for this thread.
   if (InCallback()) {
@@ -98,7 +98,7 @@ StatusOr<ShrinkProgress> NodeDb::Shrink(
   std::future<StatusOr<ShrinkProgress>> reached;
   {
     const Call call(calls.get());
-    if (call.refused()) return errors::Stopped();
+    if (call.refused()) return StoreClosedError();
     if (InCallback()) return WouldDeadlock("Shrink");
     AwaitCompaction();
     node_->store()->Shrink(
@@ -110,7 +110,7 @@ StatusOr<ShrinkProgress> NodeDb::Shrink(
         LateReply<ShrinkProgress>::To(&reached));
   }
   StatusOr<ShrinkProgress> result = reached.get();
-  if (!result.ok() && calls->closed()) return errors::Stopped();
+  if (!result.ok() && calls->closed()) return StoreClosedError();
   return result;
 }
 

@@ -14,7 +14,7 @@ namespace strata::embed {
 StatusOr<RangeResult> NodeDb::Range(const RangeRequest& request) const {
   RETURN_IF_ERROR(CheckRangeRequest(request));
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(BeforeRead());
   StatusOr<RangeResult> result = node_->store()->Range(request);
   if (result.ok()) OwnBytes(&*result);
@@ -23,14 +23,14 @@ StatusOr<RangeResult> NodeDb::Range(const RangeRequest& request) const {
 
 StatusOr<ReadView> NodeDb::NewView(Revision revision) const {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(BeforeRead());
   return PinView(revision);
 }
 
 StatusOr<ReadView> NodeDb::NewLocalView() const {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   return PinView(Revision());
 }
 
@@ -47,7 +47,7 @@ StatusOr<std::vector<WatchedChange>> NodeDb::History(
     std::string_view key, const HistoryOptions& options) {
   if (key.empty()) return errors::EmptyKey();
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(BeforeRead());
   return api::RetryIfOvertaken(
       [&] { return ReadHistory(*node_->store(), key, options); });
@@ -55,7 +55,7 @@ StatusOr<std::vector<WatchedChange>> NodeDb::History(
 
 ChangeIterator NodeDb::Changes(const ChangesOptions& options) {
   const Call call(calls_.get());
-  if (call.refused()) return ChangeIterator(errors::Stopped());
+  if (call.refused()) return ChangeIterator(StoreClosedError());
   if (Status read = BeforeRead(); !read.ok()) return ChangeIterator(read);
   const engine::Store* const store = node_->store();
   const auto span = ReadableSpan(*store, options);
@@ -65,14 +65,14 @@ ChangeIterator NodeDb::Changes(const ChangesOptions& options) {
 
 StatusOr<Revision> NodeDb::CurrentRevision() const {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(BeforeRead());
   return node_->store()->revision();
 }
 
 StatusOr<DbStats> NodeDb::GetStats() const {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(BeforeRead());
   return StatsOf(*node_->store());
 }
@@ -80,7 +80,7 @@ StatusOr<DbStats> NodeDb::GetStats() const {
 StatusOr<std::unique_ptr<WatchReader>> NodeDb::Watch(
     const WatchRequest& request) {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   if (request.start <= Revision()) RETURN_IF_ERROR(BeforeRead());
   return readers_.New(node_->watch_hub(), watch_feeder_, request);
 }

@@ -151,7 +151,7 @@ StatusOr<Result> NodeDb::WriteFor(InternalRaftRequest* request) {
 
 StatusOr<PutResult> NodeDb::Put(const PutRequest& request) {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   ReusedRequest proposal(&put_request_);
   server::ToProto(request, proposal->mutable_put());
   RETURN_IF_ERROR(server::CheckPut(proposal->put()));
@@ -163,7 +163,7 @@ StatusOr<PutResult> NodeDb::Put(const PutRequest& request) {
 StatusOr<DeleteRangeResult> NodeDb::DeleteRange(
     const DeleteRangeRequest& request) {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   InternalRaftRequest proposal;
   server::ToProto(request, proposal.mutable_delete_range());
   RETURN_IF_ERROR(server::CheckDeleteRange(proposal.delete_range()));
@@ -179,7 +179,7 @@ Status NodeDb::Encode(const TxnRequest& txn,
 
 StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(CheckTxnShape(request));
   ReusedRequest proposal(&txn_request_);
   if (const Status valid = Encode(request, proposal.get()); !valid.ok()) {
@@ -193,7 +193,7 @@ StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
 StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
                                     const WriteOptions& options) {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   if (batch.empty() && !options.sync.value_or(false)) {
     RETURN_IF_ERROR(BeforeRead());
     return WriteResult{.revision = node_->store()->revision()};
@@ -221,7 +221,7 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
 
 Status NodeDb::Compact(Revision revision) {
   const Call call(calls_.get());
-  if (call.refused()) return errors::Stopped();
+  if (call.refused()) return StoreClosedError();
   InternalRaftRequest proposal;
   proposal.mutable_compaction()->set_revision(revision.value());
   RETURN_IF_ERROR(Write(&proposal).status());
