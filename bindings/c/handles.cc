@@ -96,15 +96,22 @@ const strata_error* NewError(int code, std::string_view message) noexcept {
   }
 }
 
-// The C++ library names an option by its struct and field; the C API and Python
-// use the field alone.
+// The C++ library names an option by its struct and field. This gives it the
+// name that it has in C and Python.
 std::string WithOptionNames(std::string message) {
-  for (const std::string_view qualifier :
-       {"DbOptions::auto_compaction.",
-        "DbOptions::", "ClientOptions::", "ChangesOptions::"}) {
-    for (size_t at = message.find(qualifier); at != std::string::npos;
-         at = message.find(qualifier, at)) {
-      message.erase(at, qualifier.size());
+  constexpr std::pair<std::string_view, std::string_view> kRenamed[] = {
+      {"MemberOptions::db.", "DbOptions::"},
+      {"MemberOptions::peer_tls", "peer_cert_file, _key_file and _ca_file"},
+      {"MemberOptions::client_tls", "client_cert_file, _key_file and _ca_file"},
+      {"MemberOptions::", ""},
+      {"DbOptions::auto_compaction.", ""},
+      {"DbOptions::", ""},
+      {"ClientOptions::", ""},
+      {"ChangesOptions::", ""}};
+  for (const auto& [from, to] : kRenamed) {
+    for (size_t at = message.find(from); at != std::string::npos;
+         at = message.find(from, at + to.size())) {
+      message.replace(at, from.size(), to);
     }
   }
   return message;

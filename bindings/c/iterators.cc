@@ -158,6 +158,14 @@ const strata_error* strata_view_new(strata_db* db, int64_t revision,
       });
 }
 
+const strata_error* strata_view_new_local(strata_db* db, strata_view** view) {
+  return With<Store>(
+      db, view, [&](const StorePtr& store) -> StatusOr<strata_view*> {
+        ASSIGN_OR_RETURN(ReadView created, store->db()->NewLocalView());
+        return NewHandle<View>(store, std::move(created));
+      });
+}
+
 const strata_error* strata_view_revision(strata_view* view, int64_t* revision) {
   return With<View>(view, revision, [](const ViewPtr& found) {
     return StatusOr<int64_t>(found->view.revision().value());

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "base/strings.h"
 
 namespace strata::c {
 namespace {
@@ -90,6 +91,20 @@ Status Parse(std::string_view text, std::optional<Level>* field) {
   return Status::Ok();
 }
 
+Status Parse(std::string_view text, std::map<std::string, std::string>* peers) {
+  peers->clear();
+  if (text.empty()) return Status::Ok();
+  for (const std::string& peer : SplitCommas(text)) {
+    const size_t equals = peer.find('=');
+    if (equals == std::string::npos ||
+        !peers->emplace(peer.substr(0, equals), peer.substr(equals + 1))
+             .second) {
+      return InvalidArgumentError("a list of name=URL with distinct names");
+    }
+  }
+  return Status::Ok();
+}
+
 // Parses a value into the field that it was constructed with.
 struct Setter {
   template <typename T>
@@ -127,28 +142,65 @@ Status Apply(const char* const* settings, const Setters& setters) {
   return Status::Ok();
 }
 
+// The options that a single-node store and a member have in common.
+Setters StoreSetters(DbOptions* db) {
+  return {
+      {"create_if_missing", &db->create_if_missing},
+      {"error_if_exists", &db->error_if_exists},
+      {"keep_age", &db->auto_compaction.keep_age},
+      {"keep_revisions", &db->auto_compaction.keep_revisions},
+      {"level", &db->level},
+      {"max_request_bytes", &db->max_request_bytes},
+      {"max_tail_bytes", &db->max_tail_bytes},
+      {"max_txn_ops", &db->max_txn_ops},
+      {"quota_bytes", &db->quota_bytes},
+  };
+}
+
 }  // namespace
 
 StatusOr<DbOptions> ParseDbOptions(const char* const* settings) {
   DbOptions db;
-  const Setters setters = {
+  Setters setters = StoreSetters(&db);
+  setters.insert({
       {"backend", &db.backend},
-      {"create_if_missing", &db.create_if_missing},
       {"durability", &db.durability.mode},
-      {"error_if_exists", &db.error_if_exists},
       {"in_memory", &db.in_memory},
-      {"keep_age", &db.auto_compaction.keep_age},
-      {"keep_revisions", &db.auto_compaction.keep_revisions},
-      {"level", &db.level},
-      {"max_request_bytes", &db.max_request_bytes},
-      {"max_tail_bytes", &db.max_tail_bytes},
-      {"max_txn_ops", &db.max_txn_ops},
-      {"quota_bytes", &db.quota_bytes},
       {"read_only", &db.read_only},
       {"sync_interval", &db.durability.interval},
-  };
+  });
   RETURN_IF_ERROR(Apply(settings, setters));
   return db;
+}
+
+StatusOr<MemberOptions> ParseMemberOptions(const char* const* settings) {
+  MemberOptions member;
+  Setters setters = StoreSetters(&member.db);
+  setters.insert({
+      {"auto_rejoin", &member.auto_rejoin},
+      {"avoid_leadership", &member.avoid_leadership},
+      {"client_ca_file", &member.client_tls.ca_file},
+      {"client_cert_file", &member.client_tls.cert_file},
+      {"client_key_file", &member.client_tls.key_file},
+      {"client_url", &member.client_url},
+      {"cluster_token", &member.cluster_token},
+      {"election_timeout", &member.election_timeout},
+      {"force_new_cluster", &member.force_new_cluster},
+      {"heartbeat_interval", &member.heartbeat_interval},
+      {"join", &member.join},
+      {"listen_client_url", &member.listen_client_url},
+      {"listen_peer_url", &member.listen_peer_url},
+      {"local_reads", &member.db.local_reads},
+      {"metrics_url", &member.metrics_url},
+      {"name", &member.name},
+      {"peer_ca_file", &member.peer_tls.ca_file},
+      {"peer_cert_file", &member.peer_tls.cert_file},
+      {"peer_key_file", &member.peer_tls.key_file},
+      {"peers", &member.peers},
+      {"snapshot_count", &member.snapshot_count},
+  });
+  RETURN_IF_ERROR(Apply(settings, setters));
+  return member;
 }
 
 StatusOr<ClientOptions> ParseClientOptions(const char* const* settings) {

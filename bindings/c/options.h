@@ -2,6 +2,7 @@
 #define STRATA_BINDINGS_C_OPTIONS_H_
 
 #include "strata/client_options.h"
+#include "strata/member.h"
 #include "strata/options.h"
 #include "strata/status.h"
 
@@ -10,6 +11,7 @@
 namespace strata::c {
 
 StatusOr<DbOptions> ParseDbOptions(const char* const* settings);
+StatusOr<MemberOptions> ParseMemberOptions(const char* const* settings);
 StatusOr<ClientOptions> ParseClientOptions(const char* const* settings);
 
 }  // namespace strata::c

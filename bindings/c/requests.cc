@@ -1,6 +1,7 @@
 #include "bindings/c/requests.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <memory>
 #include <utility>
@@ -59,6 +60,12 @@ StatusOr<std::string_view> ToView(strata_bytes bytes, std::string_view name) {
     return InvalidArgumentError(std::string(name) + ".size is 2 GiB or more");
   }
   return std::string_view(bytes.data, bytes.size);
+}
+
+Duration ToTimeout(int64_t milliseconds) {
+  constexpr int64_t kMax = Duration::max() / std::chrono::milliseconds(1);
+  if (milliseconds < 0 || milliseconds >= kMax) return Duration::max();
+  return std::chrono::milliseconds(milliseconds);
 }
 
 Status CheckFlags(unsigned flags, unsigned allowed) {

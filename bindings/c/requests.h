@@ -18,6 +18,8 @@ namespace strata::c {
 
 // `name` is the argument's, for the error.
 StatusOr<std::string_view> ToView(strata_bytes bytes, std::string_view name);
+// Negative: no limit.
+Duration ToTimeout(int64_t milliseconds);
 Status CheckFlags(unsigned flags, unsigned allowed);
 Status CheckReserved(std::span<const int64_t> reserved);
 

@@ -1,6 +1,5 @@
 // The exported functions for watches.
 #include <atomic>
-#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
@@ -62,12 +61,6 @@ class Watch : public StoreUser {
   std::atomic<bool> reading_ = false;
   std::atomic<bool> stopped_ = false;
 };
-
-Duration ToTimeout(int64_t milliseconds) {
-  constexpr int64_t kMax = Duration::max() / std::chrono::milliseconds(1);
-  if (milliseconds < 0 || milliseconds >= kMax) return Duration::max();
-  return std::chrono::milliseconds(milliseconds);
-}
 
 }  // namespace
 

@@ -4,8 +4,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-// The C API (C99), for the embedded store and for clusters. docs/c.md is the
-// manual. Each call has the semantics of its counterpart in <strata/db.h>.
+// The C API (C99), for the embedded store, a cluster member inside the program,
+// and the cluster client. docs/c.md is the manual. Each call has the semantics
+// of its counterpart in <strata/db.h> or <strata/member.h>.
 //
 // Errors. A function returns NULL on success and an error otherwise. After an
 // error its outputs are NULL or 0. A NULL, freed or mistyped handle is
@@ -86,7 +87,8 @@ enum {
   STRATA_NO_PUTS = 0x80,       // watch: omit puts
   STRATA_NO_DELETES = 0x100,   // watch: omit deletes
   STRATA_SYNC = 0x200,         // batch: wait for the disk
-  STRATA_NO_SYNC = 0x400       // batch: do not wait for the disk
+  STRATA_NO_SYNC = 0x400,      // batch: do not wait for the disk
+  STRATA_LEARNER = 0x800       // new member: no vote until it is promoted
 };
 
 // A key at one revision, or a change to it.
@@ -135,6 +137,10 @@ const strata_error* strata_open(const char* directory,
 // `endpoints` is a comma-separated list of URLs. Does not wait for the cluster.
 const strata_error* strata_connect(const char* endpoints,
                                    const char* const* options, strata_db** db);
+// Starts a cluster member in this process. Does not wait for an election.
+const strata_error* strata_member_start(const char* directory,
+                                        const char* const* options,
+                                        strata_db** db);
 // Calls that are waiting for a cluster or a watch, and all later calls on the
 // store and its views, iterators and watches, return STRATA_CLOSED. May be
 // called again. The handle must still be freed.
@@ -251,6 +257,9 @@ const strata_error* strata_loader_written(strata_loader* loader,
 
 const strata_error* strata_view_new(strata_db* db, int64_t revision,
                                     strata_view** view);
+// A member returns its local copy, which needs no majority and may be stale.
+// Other stores return the current revision.
+const strata_error* strata_view_new_local(strata_db* db, strata_view** view);
 const strata_error* strata_view_revision(strata_view* view, int64_t* revision);
 const strata_error* strata_view_get(strata_view* view, strata_bytes key,
                                     const strata_result** result);
@@ -354,6 +363,51 @@ const strata_error* strata_lease_get(strata_db* db, int64_t id,
                                      const strata_lease_info** info);
 const strata_error* strata_leases(strata_db* db,
                                   const strata_lease_list** list);
+
+// --- Members. These return STRATA_FAILED_PRECONDITION unless `db` is from
+// strata_member_start. A negative timeout waits without limit. ---
+
+// What one member knows about the leader. It may be out of date.
+typedef struct strata_leadership {
+  uint64_t leader;  // 0: none is known
+  uint64_t term;    // higher for each new leader; 0 if none is known
+  int is_self;
+} strata_leadership;
+
+typedef struct strata_member_info {
+  uint64_t id;
+  const char* name;  // empty until the member has started
+  // Comma-separated.
+  const char* peer_urls;
+  const char* client_urls;
+  int is_learner;
+} strata_member_info;
+
+typedef struct strata_member_list {
+  const strata_member_info* const* members;  // freed with this list
+  size_t count;
+} strata_member_list;
+
+// Waits until there is a leader and this member has caught up with it, or
+// returns STRATA_DEADLINE_EXCEEDED.
+const strata_error* strata_member_wait_ready(strata_db* db, int64_t timeout_ms);
+const strata_error* strata_member_id(strata_db* db, uint64_t* id);
+// Sets `*now`. Unless `known` is NULL, first waits until the leadership differs
+// from it; on timeout the call succeeds, and the two are equal. They may be the
+// same struct. If the member has been removed, returns an error.
+const strata_error* strata_member_leadership(strata_db* db,
+                                             const strata_leadership* known,
+                                             int64_t timeout_ms,
+                                             strata_leadership* now);
+const strata_error* strata_members(strata_db* db,
+                                   const strata_member_list** list);
+// The new member must then be started with join=true. `flags`: STRATA_LEARNER.
+const strata_error* strata_member_add(strata_db* db, const char* peer_url,
+                                      unsigned flags, uint64_t* id);
+const strata_error* strata_member_promote(strata_db* db, uint64_t id);
+const strata_error* strata_member_remove(strata_db* db, uint64_t id);
+// `db` must be the leader.
+const strata_error* strata_member_move_leader(strata_db* db, uint64_t to);
 
 // --- Maintenance ---
 

@@ -1,4 +1,4 @@
-"""The Python interface. The tests of AnyStore run on an embedded store and on a server."""
+"""The Python interface. The tests of AnyStore run on an embedded store, a member and two servers."""
 import collections.abc
 import concurrent.futures
 import gc
@@ -293,6 +293,22 @@ class RemoteTest(AnyStore, stores.Case):
         self.db.put(b"k", bytes(2000))
         with strata.connect(self.server.endpoint, max_answer_bytes=1000, call_timeout=stores.PATIENCE) as db:
             self.assertRaisesRegex(strata.ResourceExhaustedError, "exceeds max_answer_bytes", db.get, b"k")
+
+
+class MemberTest(AnyStore, stores.Case):
+    """A member without peers has the same calls, and needs no election. python_member_test.py has clusters."""
+
+    def new_db(self):
+        return strata.member(self.folder / "db")
+
+
+class MemberPortTest(AnyStore, stores.Case):
+    """A client of a member in this process."""
+
+    def new_db(self):
+        url = stores.new_url()
+        self.enterContext(strata.member(self.folder / "db", client_url=url))
+        return strata.connect(url, call_timeout=stores.PATIENCE)
 
 
 class OpenTest(stores.Case):

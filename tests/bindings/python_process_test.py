@@ -95,6 +95,25 @@ class ProcessTest(stores.Case):
             assert strata.open("db").get(b"k").value == b"parent"
             """)
 
+    def test_a_member_with_ctrl_c_fork_and_exit(self):
+        self.run_script("""
+            import strata
+            alone = strata.member("alone", name="a", peers={"a": sys.argv[1], "absent": sys.argv[2]})
+            for call in (alone.wait_ready, lambda: list(alone.leadership_changes()), lambda: alone.put(b"k", b"v")):
+                interrupt(call)
+            with strata.member("db", client_url=sys.argv[3]) as db:
+                db.put(b"k", b"v")
+                if os.fork() == 0:
+                    for call in (db.leadership, db.members, db.wait_ready, lambda: db.put(b"k", b"child")):
+                        try:
+                            sys.exit(f"the child got {call()}")
+                        except strata.ForkedError:
+                            pass
+                    sys.exit(0)
+                assert os.wait()[1] == 0
+                assert strata.connect(sys.argv[3]).get(b"k").value == b"v"
+            """, *(stores.new_url() for _ in range(3)))
+
     def test_a_store_stays_in_its_directory_after_chdir(self):
         self.run_script("""
             import strata
@@ -131,7 +150,12 @@ class ProcessTest(stores.Case):
                 with strata.open("db") as db:
                     db.put(b"k", message)
                     assert PutRequest.FromString(db.get(b"k").value).key == b"k"
-                """)
+                with strata.member("db", client_url="http://127.0.0.1:" + sys.argv[1]) as db:
+                    db.wait_ready()
+                    with etcd3.client("127.0.0.1", sys.argv[1], grpc_options=[("grpc.enable_http_proxy", 0)]) as client:
+                        client.put("other", message)
+                    assert db.get(b"other").value == message
+                """, str(server.free_port()))
 
 
 class LibraryTest(stores.Case):

@@ -11,8 +11,24 @@ ROOT = pathlib.Path(os.path.abspath(sys.argv[0])).parents[2]
 PACKAGE_PATH = str(ROOT / "bindings/python")
 sys.path[:0] = [PACKAGE_PATH, str(ROOT / "tests/harness")]
 
+import server
+import strata
+
 STRATAD = os.path.abspath(sys.argv[1])
 PATIENCE = 60  # seconds
+
+
+def new_url(scheme="http"):
+    return f"{scheme}://127.0.0.1:{server.free_port()}"
+
+
+def start_cluster(enter, folder):
+    """Returns three members that are ready, the leader first. `enter` is a test's enterContext."""
+    peers = {name: new_url() for name in "abc"}
+    members = [enter(strata.member(folder / name, name=name, peers=peers)) for name in peers]
+    for member in members:
+        member.wait_ready(PATIENCE)
+    return sorted(members, key=lambda member: not member.leadership().is_self)
 
 
 class Case(unittest.TestCase):

@@ -1,6 +1,6 @@
-"""An ordered key-value store with history, watches and leases: embedded, or a Strata or etcd cluster.
+"""An ordered key-value store with history, watches and leases: embedded, replicated, or on a server.
 
-    with strata.open("data") as db:  # or strata.connect("http://127.0.0.1:2379")
+    with strata.open("data") as db:  # or strata.member("data", ...), or strata.connect("http://127.0.0.1:2379")
         db.put(b"color", b"blue")
         print(db.get(b"color").value)
 
@@ -11,7 +11,8 @@ from ._batch import Batch
 from ._db import Db
 from ._iterators import Changes, Iterator, Watch
 from ._lease import Lease
-from ._open import connect, open
+from ._member import Leadership, Member, MemberInfo
+from ._open import connect, member, open
 from ._operations import Compare, Delete, Operation, Put, Range, Txn
 from ._results import Change, DeleteResult, LeaseInfo, PutResult, RangeResult, Record, Response, Stats, TxnResult
 from ._view import View
@@ -23,7 +24,8 @@ from .errors import (AbortedError, AlreadyExistsError, CanceledError, ClosedErro
 __version__: str = _native.ffi.string(_native.lib.strata_version()).decode()
 
 __all__ = [
-    "open", "connect", "Db", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
+    "open", "member", "connect", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
+    "Leadership", "MemberInfo",
     "Compare", "Operation", "Put", "Delete", "Range", "Txn",
     "Record", "Change", "Response", "PutResult", "DeleteResult", "RangeResult", "TxnResult", "LeaseInfo", "Stats",
     "Error", "AbortedError", "AlreadyExistsError", "CanceledError", "ClosedError", "CompactedError", "DataLossError",

@@ -39,7 +39,7 @@ def _load_chunk(loader: Any, chunk: list[Any]) -> None:
 
 
 class Db(Reader):
-    """An embedded store (strata.open) or a connection to a cluster (strata.connect). Thread-safe."""
+    """An embedded store (strata.open), a cluster member (strata.member) or a client (strata.connect). Thread-safe."""
 
     def __init__(self, handle: Any, run: Runner) -> None:
         super().__init__(handle, run, lib.strata_execute, lib.strata_iterator_new)
@@ -65,6 +65,10 @@ class Db(Reader):
         """Returns the store at one revision, for several reads that must agree."""
         at = to_int(revision, "revision")
         return View(self._run(lambda: owned("strata_view", lib.strata_view_new, self._handle, at)), self)
+
+    def local_view(self) -> View:
+        """On a Member, returns its local copy, which needs no majority and may be stale. Otherwise like view()."""
+        return View(self._run(lambda: owned("strata_view", lib.strata_view_new_local, self._handle)), self)
 
     def history(self, key: Bytes, *, revision: int = 0, limit: int = 0) -> list[Change]:
         """Returns the key's changes up to `revision`, newest first."""

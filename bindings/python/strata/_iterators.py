@@ -8,7 +8,7 @@ from typing import Any, Generic, NoReturn, Self, TypeVar, cast
 
 from . import errors
 from ._blocking import SIGNAL_CHECK_SECONDS, Runner
-from ._native import Bytes, Resource, c_bytes, check, ffi, integer, lib, owned
+from ._native import Bytes, Resource, c_bytes, check, ffi, integer, lib, owned, to_seconds
 from ._results import Change, Record, to_changes, to_records
 
 T = TypeVar("T")
@@ -120,9 +120,7 @@ class Watch(Resource, Generator[Change, None, None]):
 
     def poll(self, timeout: float | None = None) -> Change | None:
         """Returns the next change, or None after `timeout` seconds."""
-        if not isinstance(timeout, (int, float, type(None))):
-            raise TypeError(f"timeout must be a number of seconds or None, not {type(timeout).__name__}")
-        deadline = math.inf if timeout is None else time.monotonic() + timeout
+        deadline = time.monotonic() + to_seconds(timeout)
         while self._closed or not self._changes:
             self._receive(min(max(deadline - time.monotonic(), 0), SIGNAL_CHECK_SECONDS))
             if not self._changes and time.monotonic() >= deadline:

@@ -1,4 +1,5 @@
 """Loads the C library, and converts arguments and errors. cffi releases the GIL during each call."""
+import math
 import operator
 import os
 from types import TracebackType
@@ -35,21 +36,22 @@ def check(error: Any) -> None:
         raise exception
 
 
-def _output(ctype: str, function: Any, *arguments: Any) -> Any:
+def output(ctype: str, function: Any, *arguments: Any) -> Any:
+    """Calls a function whose last parameter is an output of that type, and returns the output."""
     out = ffi.new(ctype + "*")
     check(function(*arguments, out))
     return out[0]
 
 
 def integer(function: Any, *arguments: Any) -> int:
-    """Calls a function whose last parameter is an int64_t output, and returns that."""
-    value: int = _output("int64_t", function, *arguments)
+    """The same for an int64_t."""
+    value: int = output("int64_t", function, *arguments)
     return value
 
 
 def owned(ctype: str, function: Any, *arguments: Any) -> Pointer:
     """The same for a function that creates an object, which is freed when the pointer is collected."""
-    pointer: Pointer = ffi.gc(_output(ctype + "*", function, *arguments), lib.strata_free)
+    pointer: Pointer = ffi.gc(output(ctype + "*", function, *arguments), lib.strata_free)
     return pointer
 
 
@@ -64,6 +66,13 @@ def to_int(value: int, name: str) -> int:
     if isinstance(value, bool) or not hasattr(value, "__index__"):
         raise TypeError(f"{name} must be an int, not {type(value).__name__}")
     return operator.index(value)
+
+
+def to_seconds(timeout: float | None) -> float:
+    """Infinity for None, and never negative."""
+    if not isinstance(timeout, (int, float, type(None))):
+        raise TypeError(f"timeout must be a number of seconds or None, not {type(timeout).__name__}")
+    return math.inf if timeout is None else max(0, timeout)
 
 
 def c_bytes(value: Bytes, name: str) -> tuple[Any, int]:

@@ -1,10 +1,12 @@
-"""Opens a store or connects to a cluster. docs/c.md describes the options; durations are in seconds."""
+"""Opens a store, a member or a client. docs/c.md describes the options; durations are in seconds."""
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any, Literal
 
+from . import errors
 from ._blocking import directly, interruptibly
 from ._db import Db
+from ._member import Member
 from ._native import Path, c_string, ffi, lib, owned
 
 
@@ -19,6 +21,15 @@ def _setting(name: str, value: object) -> bytes:
 def _new_handle(function: Any, target: bytes, options: dict[str, object]) -> Any:
     settings = [ffi.new("char[]", _setting(name, value)) for name, value in options.items() if value is not None]
     return interruptibly(lambda: owned("strata_db", function, target, [*settings, ffi.NULL]))
+
+
+def _peer_list(peers: Mapping[str, str]) -> str:
+    if not isinstance(peers, Mapping) or not all(isinstance(text, str) for peer in peers.items() for text in peer):
+        raise TypeError("peers must be a dict of names and URLs, such as {'a': 'http://10.0.0.1:2380'}")
+    for name, url in peers.items():
+        if "=" in name or "," in name + url:
+            raise errors.InvalidArgumentError(f"peers cannot have '=' in a name, or ',' anywhere: {name!r}: {url!r}")
+    return ",".join(f"{name}={url}" for name, url in peers.items())
 
 
 def open(path: Path = "", *,
@@ -44,6 +55,48 @@ def open(path: Path = "", *,
         # The store opens files later too, perhaps after the program has changed its working directory.
         directory = os.path.join(os.getcwdb(), directory)
     return Db(_new_handle(lib.strata_open, directory, options), directly)
+
+
+def member(path: Path, *,
+           name: str | None = None,
+           peers: Mapping[str, str] | None = None,
+           join: bool | None = None,
+           cluster_token: str | None = None,
+           client_url: str | None = None,
+           metrics_url: str | None = None,
+           listen_peer_url: str | None = None,
+           listen_client_url: str | None = None,
+           peer_cert_file: Path | None = None,
+           peer_key_file: Path | None = None,
+           peer_ca_file: Path | None = None,
+           client_cert_file: Path | None = None,
+           client_key_file: Path | None = None,
+           client_ca_file: Path | None = None,
+           local_reads: bool | None = None,
+           heartbeat_interval: float | None = None,
+           election_timeout: float | None = None,
+           snapshot_count: int | None = None,
+           avoid_leadership: bool | None = None,
+           auto_rejoin: bool | None = None,
+           force_new_cluster: bool | None = None,
+           create_if_missing: bool | None = None,
+           error_if_exists: bool | None = None,
+           keep_age: float | None = None,
+           keep_revisions: int | None = None,
+           max_request_bytes: int | None = None,
+           max_txn_ops: int | None = None,
+           quota_bytes: int | None = None,
+           max_tail_bytes: int | None = None,
+           level: str | None = None) -> Member:
+    """Starts a cluster member in this process, with its data in the directory `path`.
+
+    `peers` has the name and peer URL of every member, including this one. Does not wait for an election; see
+    Member.wait_ready.
+    """
+    options = dict(locals())
+    del options["path"]
+    options["peers"] = None if peers is None else _peer_list(peers)
+    return Member(_new_handle(lib.strata_member_start, c_string(path, "path"), options))
 
 
 def connect(endpoints: str | Iterable[str], *,
