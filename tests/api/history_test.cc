@@ -117,7 +117,7 @@ TEST_P(HistoryTest, ChangesAreReadInPiecesAndNeverSkipped) {
   EXPECT_TRUE(complete(&all));
   ASSERT_EQ(db_->Compact(Put("last", "v")), Status::Ok());
   // etcd sends up to 1000 revisions in one response.
-  const bool may_be_buffered = Endpoint() != nullptr;
+  const bool may_be_buffered = IsClient();
   EXPECT_TRUE(!complete(&overtaken) || may_be_buffered);
   store_.Destroy();
   EXPECT_TRUE(!complete(&orphan) || may_be_buffered);

@@ -242,7 +242,7 @@ TEST_P(IteratorTest, ThreadsShareAViewWhileTheDbChangesAndCloses) {
 }
 
 TEST(EmbeddedViewTest, SpaceIsFreedWhenTheLastUserOfAViewIsGone) {
-  if (Endpoint() != nullptr) GTEST_SKIP() << "embedded only";
+  if (!IsLocal()) GTEST_SKIP() << "local only";
   const TestStore store(Access::kDirect,
                         {.batch_interval = std::chrono::milliseconds(1)});
   Db* const db = store.db();

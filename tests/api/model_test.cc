@@ -1,5 +1,5 @@
 // Drives the whole API with seeded random calls, and compares each result with
-// the model's. An embedded store is also reopened, read through a read-only Db,
+// the model's. A local store is also reopened, read through a read-only Db,
 // and loses power. STRATA_MODEL_SEEDS sets the number of seeds.
 
 #include "tests/api/model.h"
@@ -96,13 +96,13 @@ class ModelRun {
         btree_(OptionsFor(seed).backend == BackendKind::kBtree),
         store_(access, OptionsFor(seed)),
         model_(db()->revision()) {
-    if (Endpoint() == nullptr) store_.Reopen();  // makes the setup durable
+    if (IsLocal()) store_.Reopen();  // makes the setup durable
   }
 
   void Step() {
     const uint64_t dice = random_.Below(200);
     if (dice < 90) return Write();
-    if (dice < 191 || Endpoint() != nullptr) return Read();
+    if (dice < 191 || !IsLocal()) return Read();
     if (dice < 195) return ReadThroughReadOnlyDb();
     if (dice < 196) {
       EXPECT_EQ(db()->Snapshot("backup"), Status::Ok());
@@ -297,7 +297,7 @@ class ModelRun {
   }
 
   void Shrink() {
-    if (Endpoint() != nullptr || losing_power_ || !random_.OneIn(4)) return;
+    if (!IsLocal() || losing_power_ || !random_.OneIn(4)) return;
     read_only_ = nullptr;  // its revision would block the shrink
     EXPECT_EQ(db()->Shrink().status(), Status::Ok());
   }
@@ -595,9 +595,9 @@ INSTANTIATE_TEST_SUITE_P(, ModelTest, testing::ValuesIn(kAccesses), AccessName);
 
 TEST_P(ModelTest, EveryResultMatchesTheModel) {
   const char* const wanted = std::getenv("STRATA_MODEL_SEEDS");
-  const uint64_t seeds = wanted != nullptr       ? std::stoull(wanted)
-                         : Endpoint() != nullptr ? 1
-                                                 : 4;
+  const uint64_t seeds = wanted != nullptr ? std::stoull(wanted)
+                         : !IsLocal()      ? 1
+                                           : 4;
   const uint64_t first = static_cast<uint64_t>(GetParam()) * seeds;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
     ModelRun run(GetParam(), seed);

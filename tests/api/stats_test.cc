@@ -26,7 +26,7 @@ TEST_P(StatsTest, CountsKeysLeasesAndRevisions) {
   EXPECT_EQ(stats.oldest_revision, compacted);
   EXPECT_EQ(stats.keys, 2);
   EXPECT_EQ(stats.leases, 1);
-  if (Endpoint() != nullptr) {
+  if (IsClient()) {
     EXPECT_GT(stats.live_bytes, 0);
     EXPECT_GE(stats.file_bytes, stats.live_bytes);
     EXPECT_EQ(stats.unflushed_bytes, 0);
@@ -43,7 +43,7 @@ TEST_P(StatsTest, LeasesAreListedInTheOrderOfExpiry) {
 TEST_P(StatsTest, CallsReportAClosedStore) {
   const Revision last = Put("a", "1");
   ASSERT_EQ(store_.Close(), Status::Ok());
-  const bool remote = Endpoint() != nullptr;
+  const bool remote = IsClient();
   for (const Status& status :
        {db_->CurrentRevision().status(), db_->ListLeases().status(),
         db_->GetStats().status(), db_->NewView().status(),
@@ -51,13 +51,14 @@ TEST_P(StatsTest, CallsReportAClosedStore) {
         db_->Write(WriteBatch()).status(),
         db_->Update("a", [](auto) { return "2"; }).status()}) {
     EXPECT_EQ(status.code(), remote ? Code::kCanceled : Code::kUnavailable);
+    EXPECT_TRUE(status.ToString().ends_with(" is closed")) << status;
   }
   EXPECT_EQ(db_->revision(), remote ? Revision() : last);
   EXPECT_TRUE(db_->Leases().empty());
 }
 
 TEST(EmbeddedStatsTest, WritesMoveFromMemoryToTheFile) {
-  if (Endpoint() != nullptr) GTEST_SKIP() << "embedded only";
+  if (!IsLocal()) GTEST_SKIP() << "local only";
   TestStore store(Access::kDirect, {.batch_interval = std::chrono::hours(1)});
   ASSERT_TRUE(store.db()->Put("a", std::string(200'000, 'v')).ok());
   const DbStats before = store.db()->GetStats().value();

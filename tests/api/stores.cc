@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "strata/prefixed.h"
+#include "tests/api/replicas.h"
 
 namespace strata::api_test {
 
@@ -16,12 +17,19 @@ std::string AccessName(const testing::TestParamInfo<Access>& info) {
 
 const char* Endpoint() { return std::getenv("STRATA_ENDPOINT"); }
 
+DbKind TestedKind() {
+  if (Endpoint() != nullptr) return DbKind::kClient;
+  if (std::getenv("STRATA_PEER_URLS") != nullptr) return DbKind::kMember;
+  if (std::getenv("STRATA_POSTGRES") != nullptr) return DbKind::kPlugin;
+  return DbKind::kLocal;
+}
+
 TestStore::TestStore(Access access, DbOptions options)
     : access_(access), options_(std::move(options)) {
   options_.btree.initial_mmap_bytes = 1 << 20;
   options_.on_fatal = [](const Status&) {};
   Open();
-  if (Endpoint() == nullptr && access != Access::kPrefixed) return;
+  if (IsLocal() && access != Access::kPrefixed) return;
   for (const LeaseId id : base_->ListLeases().value()) {
     base_->RevokeLease(id).IgnoreError();  // it may just have expired
   }
@@ -35,14 +43,31 @@ TestStore::TestStore(Access access, DbOptions options)
   CHECK_OK(base_->Compact(base_->revision()));
 }
 
+TestStore::~TestStore() {
+  wrapper_ = nullptr;
+  if (!IsLocal() && !IsClient()) Replicas::Get()->Return(std::move(base_));
+}
+
+Db* TestStore::other() {
+  if (IsLocal()) return db();
+  if (other_ == nullptr) {
+    if (IsClient()) other_client_ = Client::Connect(Endpoint()).value();
+    other_ =
+        Prefixed(IsClient() ? other_client_.get() : Replicas::Get()->other(),
+                 access_ == Access::kPrefixed ? kPrefix : "");
+  }
+  return other_.get();
+}
+
 void TestStore::Open() {
-  if (Endpoint() != nullptr) {
+  if (IsClient()) {
     std::unique_ptr<Client> client = Client::Connect(Endpoint()).value();
     if (access_ == Access::kWrapped) wrapper_ = client->With({});
     base_ = std::move(client);
   } else {
     options_.env = env_.get();
-    base_ = Db::Open("store", options_).value();
+    base_ = IsLocal() ? Db::Open("store", options_).value()
+                      : Replicas::Get()->Take();
     if (access_ == Access::kWrapped) {
       wrapper_ = std::make_unique<MinimalDb>(base_.get());
     }

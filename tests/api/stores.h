@@ -17,15 +17,25 @@
 #include "strata/client.h"
 #include "strata/db.h"
 
-// The stores on which the tests of this folder run: an embedded one, or the
-// server that STRATA_ENDPOINT names.
+// The stores on which the tests of this folder run.
 namespace strata::api_test {
+
+// The environment chooses the kind of Db for the whole program.
+enum class DbKind {
+  kLocal,   // the default
+  kMember,  // STRATA_PEER_URLS: a follower among three members with these URLs
+  kPlugin,  // STRATA_POSTGRES: one of two instances on this database
+  kClient,  // STRATA_ENDPOINT: a client of this server
+};
+DbKind TestedKind();
+inline bool IsLocal() { return TestedKind() == DbKind::kLocal; }
+inline bool IsClient() { return TestedKind() == DbKind::kClient; }
 
 // How a test reaches the store.
 enum class Access {
   kDirect,
   kPrefixed,
-  // Embedded: a subclass with only the pure virtual methods. Else Client::With.
+  // Client::With, or else a subclass with only the pure virtual methods.
   kWrapped,
 };
 inline constexpr Access kAccesses[] = {Access::kDirect, Access::kPrefixed,
@@ -33,7 +43,7 @@ inline constexpr Access kAccesses[] = {Access::kDirect, Access::kPrefixed,
 inline constexpr std::string_view kPrefix = "p/";  // of kPrefixed
 std::string AccessName(const testing::TestParamInfo<Access>& info);
 
-// Null if the tests run on the embedded store.
+// REQUIRES: IsClient()
 const char* Endpoint();
 
 // Implements only what a subclass of Db must, by calling another Db.
@@ -88,19 +98,23 @@ class MinimalDb : public Db {
 // A store in which the test sees no key, lease or history at first.
 class TestStore {
  public:
-  // `options` apply to an embedded store, which is on a fake disk.
+  // `options` apply to a local store, which is on a fake disk.
   explicit TestStore(Access access, DbOptions options = {});
+  ~TestStore();
 
   Db* db() const { return wrapper_ != nullptr ? wrapper_.get() : base_.get(); }
+  // The same keys through another member, instance or connection, if this kind
+  // of Db has one.
+  Db* other();
   FakeEnv* env() const { return env_.get(); }
   // Whether views hold their revision against compaction.
   bool holds_revisions() const {
-    return Endpoint() == nullptr && access_ != Access::kWrapped;
+    return !IsClient() && access_ != Access::kWrapped;
   }
 
   Status Close() { return base_->Close(); }
   void Destroy();
-  // These REQUIRE an embedded store.
+  // These REQUIRE a local store.
   void Reopen();
   void ReopenAfter(const PowerLoss& loss);
   // Destroy the result before the store is reopened.
@@ -114,6 +128,8 @@ class TestStore {
   std::unique_ptr<FakeEnv> env_ = std::make_unique<FakeEnv>();
   std::unique_ptr<Db> base_;
   std::unique_ptr<Db> wrapper_;
+  std::unique_ptr<Db> other_client_;
+  std::unique_ptr<Db> other_;
 };
 
 // "key=value", or "(none)".
