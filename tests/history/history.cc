@@ -170,6 +170,10 @@ bool History::Take(const std::string& line) {
   if (words.empty()) return true;
   if (kCalls.contains(words[0])) return TakeCall(line, std::move(words));
   if (kWatches.contains(words[0])) return TakeWatch(words);
+  if (words[0] == "try" && words.size() == 2) {
+    values_.insert(words[1]);
+    return true;
+  }
   return words[0] == "shown" && TakeShown(words);
 }
 

@@ -23,6 +23,7 @@ namespace strata::testing {
 //   cas START END CLIENT MEMBER REVISION KEY EXPECTED VALUE HELD FOUND
 //   get START END CLIENT MEMBER REVISION KEY END l|s {KEY VALUE REVISION}
 //   lost START END CLIENT MEMBER CODE put|del|cas|get KEY VALUE
+//   try VALUE
 //   watch WATCHER KEY END
 //   begin WATCHER START
 //   events WATCHER {put|del REVISION KEY VALUE}
@@ -30,7 +31,8 @@ namespace strata::testing {
 //   shown MEMBER REVISION put|del KV_IN_HEX
 //
 // The end of a `lost` call is not known: it may be made, or not. No value is
-// put twice. `shown` has all changes of a member, in order.
+// put twice. `try` precedes a put, whose client may be killed before it can
+// record the result. `shown` has all changes of a member, in order.
 class History {
  public:
   struct Call {
