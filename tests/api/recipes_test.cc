@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include <chrono>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "strata/election.h"
@@ -66,7 +66,12 @@ TEST_P(RecipesTest, ALockEndsWithItsLeaseAndFencesItsFormerHolder) {
 TEST_P(RecipesTest, TheNextCandidateLeadsAfterAResignation) {
   const auto leaders = LeaderReader::Open(db_, "election").value();
   const auto next = [&] {
-    return leaders->Next(std::chrono::seconds(60)).value().value().value;
+    std::optional<Leader> leader;
+    EXPECT_TRUE(Eventually([&] {
+      if (!leader) leader = leaders->Next(Duration::zero()).value();
+      return leader.has_value();
+    }));
+    return leader.value_or(Leader()).value;
   };
   Election first(*there_, "election");
   Election second(*here_, "election");
