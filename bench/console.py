@@ -67,7 +67,7 @@ def go_through(page: Any, port: int) -> None:
     page.type("no such key")
     page.press("Enter")
     page.wait("document.querySelector('.tree-head').innerText.includes('search complete')", 300)
-    for place in ("leases", "overview"):
+    for place in ("leases", "usage", "overview"):
         page.run(f"location.hash = '#{place}'")
         time.sleep(3)
 
@@ -90,7 +90,7 @@ class Requests:
 
     @staticmethod
     def path(url: str) -> str:
-        return "/" + url.split("/", 3)[3].split("#")[0]
+        return "/" + url.split("/", 3)[3].split("#")[0].split("?")[0]
 
 
 def processor_ns(pid: int) -> int:

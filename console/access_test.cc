@@ -12,6 +12,7 @@
 #include "base/base64.h"
 #include "console/answer.h"
 #include "console/console.h"
+#include "console/report_routes.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/testing/member_testing.h"
 
@@ -50,6 +51,12 @@ std::vector<RouteCase> RouteCases() {
           {"/members", nullptr, "/v3/cluster/member/list", none},
           {"/members", nullptr, "/v3/maintenance/status", none},
           {"/members", nullptr, "/v3/maintenance/alarm", none},
+          {"/status", nullptr, "/v3/maintenance/status", none},
+          {"/plots", nullptr, "/v3/maintenance/status", none},
+          {"/timeline", nullptr, "/v3/cluster/member/list", none},
+          // Like the list of users, these are for root.
+          {"/prefixes", nullptr, "/v3/auth/user/list", none},
+          {"/clients", nullptr, "/v3/auth/user/list", none},
           {"/leases", nullptr, "/v3/lease/leases", none},
           {"/v3/kv/range", key, "/v3/kv/range", key},
           {"/v3/kv/txn", txn, "/v3/kv/txn", txn},
@@ -69,9 +76,11 @@ class ConsoleAccessTest : public testing::Test {
     std::vector<rpc::HttpRoute> routes = rpc::GatewayRoutes(
         {.loop = member_.worker()}, member_.services()->Methods(),
         member_.services()->Streams());
-    console_ = ConsoleRoutes(
-        {.node = member_.node(), .worker = member_.worker(), .writes = true},
-        routes);
+    console_ = ConsoleRoutes({.node = member_.node(),
+                              .worker = member_.worker(),
+                              .recorder = &recorder_,
+                              .writes = true},
+                             routes);
     std::ranges::copy(console_, std::back_inserter(routes));
     routes_ = rpc::WithAccess({}, std::move(routes), kConsolePath);
   }
@@ -130,6 +139,7 @@ class ConsoleAccessTest : public testing::Test {
   }
 
   rpc::TestMember member_{Level::V3_5()};
+  Recorder recorder_{{.node = member_.node(), .loop = member_.worker()}};
   std::vector<rpc::HttpRoute> console_;
   std::vector<rpc::HttpRoute> routes_;
 };
@@ -169,6 +179,18 @@ TEST_F(ConsoleAccessTest, EveryRouteChecksWhatItsCallChecks) {
         EXPECT_NE(expected, "allowed");
       }
     }
+  }
+}
+
+TEST_F(ConsoleAccessTest, ThePeerPortShowsClientsOnlyToRoot) {
+  std::map<std::string, std::string> tokens = EnableAuth();
+  tokens["nobody"] = "";
+  const auto routes = PeerReportRoutes(member_.node(), &recorder_);
+  for (const auto& [who, token] : tokens) {
+    const rpc::TestAnswer answer =
+        rpc::Ask(routes, "GET", "/strata/console/clients", "",
+                 {{"Authorization", token}});
+    EXPECT_EQ(answer.status == 200, who == "root") << who;
   }
 }
 

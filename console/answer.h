@@ -16,12 +16,20 @@ using Json = nlohmann::ordered_json;
 
 // JSON that no cache keeps. Text that is no UTF-8 gets U+FFFD in its place.
 rpc::HttpResponse JsonAnswer(const Json& json);
+rpc::HttpResponse JsonTextAnswer(std::string json);
 
-// A route for GET, for those who have logged in if auth is on. Errors are the
-// JSON gateway's.
-rpc::HttpRoute UsersRoute(
-    std::string path, server::Node* node,
-    std::function<void(const server::KeptCredentials&, const rpc::HttpReply&)>
+double Seconds(Duration duration);
+std::string IdText(MemberId id);  // hexadecimal; empty for 0
+std::string AlarmName(const server::AlarmRecord& alarm);
+
+// Who may use a route while auth is on.
+enum class Role { kAnyone, kUser, kRoot };
+
+// A route for GET. Refusals are the JSON gateway's.
+rpc::HttpRoute RoleRoute(
+    std::string path, Role role, server::Node* node,
+    std::function<void(const rpc::HttpRequest&, const server::KeptCredentials&,
+                       const rpc::HttpReply&)>
         serve);
 
 // Calls `done`, on any thread, with the request's credentials once this member

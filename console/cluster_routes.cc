@@ -1,15 +1,11 @@
 #include "console/cluster_routes.h"
 
 #include <algorithm>
-#include <chrono>
-#include <map>
 #include <string>
 #include <utility>
 
-#include "base/bytes.h"
 #include "console/answer.h"
 #include "engine/store/lease_table.h"
-#include "proto/rpc.pb.h"
 #include "rpc/api/lease_service.h"
 #include "rpc/gateway/codes.h"
 
@@ -20,20 +16,11 @@ constexpr size_t kMaxLeases = 200;
 
 using Peers = std::vector<rpc::peer::PeerStats>;
 
-double Seconds(Duration duration) {
-  return std::chrono::duration<double>(duration).count();
-}
-
-std::string Id(MemberId id) {
-  return id == MemberId() ? "" : HexId(id.value());
-}
-
 Json DescribeAlarms(const std::vector<server::AlarmRecord>& alarms) {
   Json list = Json::array();
   for (const server::AlarmRecord& alarm : alarms) {
-    const auto type = static_cast<etcdserverpb::AlarmType>(alarm.type);
-    list.push_back({{"member", Id(alarm.member)},
-                    {"type", etcdserverpb::AlarmType_Name(type)}});
+    list.push_back(
+        {{"member", IdText(alarm.member)}, {"type", AlarmName(alarm)}});
   }
   return list;
 }
@@ -42,7 +29,7 @@ Json DescribeMember(const snapshot::MemberRecord& record, server::Node* node,
                     const std::vector<server::FollowerState>& followers,
                     const Peers& peers) {
   const bool is_self = record.id == node->member_id();
-  Json member = {{"id", Id(record.id)},
+  Json member = {{"id", IdText(record.id)},
                  {"name", record.name},
                  {"learner", record.is_learner},
                  {"reached", is_self},
@@ -58,7 +45,7 @@ Json DescribeMember(const snapshot::MemberRecord& record, server::Node* node,
       std::ranges::find(peers, record.id, &rpc::peer::PeerStats::member);
   if (peer != peers.end()) {
     member["reached"] = peer->active;
-    member["round_trip"] = Seconds(peer->last_round_trip);
+    if (peer->active) member["round_trip"] = Seconds(peer->last_round_trip);
   }
   return member;
 }
@@ -72,8 +59,8 @@ Json DescribeCluster(server::Node* node,
   for (const auto& [id, record] : membership.members) {
     members.push_back(DescribeMember(record, node, followers, peers));
   }
-  return {{"self", Id(node->member_id())},
-          {"leader", Id(raft.leader)},
+  return {{"self", IdText(node->member_id())},
+          {"leader", IdText(raft.leader)},
           {"term", std::to_string(raft.term.value())},
           {"last", raft.last_index.value()},
           {"committed", raft.committed.value()},
@@ -107,7 +94,7 @@ Json DescribeLeases(server::Node* node, std::vector<LeaseId> ids) {
 std::vector<rpc::HttpRoute> ClusterRoutes(server::Node* node, Loop* worker,
                                           std::function<Peers()> peers) {
   auto members = [node, peers = std::move(peers)](
-                     const server::KeptCredentials&,
+                     const rpc::HttpRequest&, const server::KeptCredentials&,
                      const rpc::HttpReply& reply) {
     node->DescribeFollowers(
         [node, peers,
@@ -116,7 +103,8 @@ std::vector<rpc::HttpRoute> ClusterRoutes(server::Node* node, Loop* worker,
               node, followers, peers == nullptr ? Peers() : peers())));
         });
   };
-  auto leases = [node, worker](const server::KeptCredentials& caller,
+  auto leases = [node, worker](const rpc::HttpRequest&,
+                               const server::KeptCredentials& caller,
                                const rpc::HttpReply& reply) {
     worker->Post([node, caller, reply] {
       StatusOr<std::vector<LeaseId>> ids = rpc::ListLeases(node, caller.view());
@@ -125,8 +113,8 @@ std::vector<rpc::HttpRoute> ClusterRoutes(server::Node* node, Loop* worker,
       reply(JsonAnswer(DescribeLeases(node, *std::move(ids))));
     });
   };
-  return {UsersRoute("/console/members", node, std::move(members)),
-          UsersRoute("/console/leases", node, std::move(leases))};
+  return {RoleRoute("/console/members", Role::kUser, node, std::move(members)),
+          RoleRoute("/console/leases", Role::kUser, node, std::move(leases))};
 }
 
 }  // namespace strata::console

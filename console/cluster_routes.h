@@ -21,7 +21,8 @@ namespace strata::console {
 //         "client_urls":["http://..."],"version":"3.5.30","match":17,
 //         "round_trip":0.0004}]}
 //       "match", the last entry that another member has, and its "version" are
-//       known to the leader; "leader" is empty if there is none.
+//       known to the leader; "leader" is empty if there is none. Only a
+//       member that is reached has a "round_trip".
 //   /console/leases   {"total":3,"leases":[{"id":"7587848","ttl":60,"keys":1,
 //       "left":42}]}
 //       At most 200, at the leader those that end first; only there is "left"

@@ -13,6 +13,8 @@
 #include "console/cluster_routes.h"
 #include "console/key_routes.h"
 #include "console/page.h"
+#include "console/prefix_route.h"
+#include "console/report_routes.h"
 #include "rpc/http/text.h"
 #include "server/auth/auth.h"
 
@@ -89,6 +91,15 @@ rpc::HttpResponse AnswerSession(
                      {"writes", options.writes}});
 }
 
+// Java's HttpURLConnection also asks for HTML by default.
+bool IsBrowser(const rpc::HttpRequest& request) {
+  const std::string* const accepted = request.Find("Accept");
+  const std::string* const agent = request.Find("User-Agent");
+  return request.method == "GET" && accepted != nullptr &&
+         accepted->find("text/html") != std::string::npos &&
+         (agent == nullptr || !agent->starts_with("Java/"));
+}
+
 }  // namespace
 
 std::vector<rpc::HttpRoute> ConsoleRoutes(
@@ -122,9 +133,28 @@ std::vector<rpc::HttpRoute> ConsoleRoutes(
                     std::back_inserter(routes));
   std::ranges::move(ClusterRoutes(options.node, options.worker, options.peers),
                     std::back_inserter(routes));
+  std::ranges::move(
+      ReportRoutes(options.node, options.recorder, options.peer_client),
+      std::back_inserter(routes));
+  routes.push_back(PrefixRoute(options.node, options.worker));
   for (rpc::HttpRoute& route : routes) route = ForOwnPage(std::move(route));
   std::ranges::move(PageRoutes(), std::back_inserter(routes));
   return routes;
+}
+
+rpc::HttpRoute RootRoute() {
+  return rpc::WholeBodyRoute(
+      "/", /*max_body_bytes=*/1 << 20,
+      [](const rpc::HttpRequest& request, const std::string&,
+         const rpc::HttpReply& reply) {
+        const bool is_root = request.path == "/";
+        if (!IsBrowser(request) || (!is_root && request.path != "/console/")) {
+          return reply(rpc::PageNotFound());
+        }
+        // Relative, so that it holds behind a proxy that adds a prefix.
+        reply({.status = 302,
+               .headers = {{"Location", is_root ? "console" : "../console"}}});
+      });
 }
 
 }  // namespace strata::console

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "base/loop.h"
+#include "console/recorder.h"
+#include "rpc/http/client.h"
 #include "rpc/http/handler.h"
 #include "rpc/peer/stats.h"
 #include "server/node/node.h"
@@ -14,10 +16,12 @@ namespace strata::console {
 inline constexpr char kConsolePath[] = "/console";
 
 struct ConsoleOptions {
-  // Both outlive the routes.
+  // All outlive the routes.
   server::Node* node = nullptr;
   Loop* worker = nullptr;  // reads keys
-  // Of the other members; null: there are none.
+  Recorder* recorder = nullptr;
+  // For the other members; null: there are none.
+  rpc::HttpClient* peer_client = nullptr;
   std::function<std::vector<rpc::peer::PeerStats>()> peers = nullptr;
   // The page may change keys and leases too: --console-writes.
   bool writes = false;
@@ -32,6 +36,10 @@ struct ConsoleOptions {
 // to WithAccess, so that --cors does not apply here.
 std::vector<rpc::HttpRoute> ConsoleRoutes(
     const ConsoleOptions& options, const std::vector<rpc::HttpRoute>& served);
+
+// The route for "/", which also gets every path that has no route. It redirects
+// a browser from "/" and "/console/" to the console; all else is 404.
+rpc::HttpRoute RootRoute();
 
 }  // namespace strata::console
 

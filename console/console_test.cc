@@ -10,6 +10,7 @@
 #include "console/answer.h"
 #include "console/key_level.h"
 #include "console/key_search.h"
+#include "console/report_routes.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/testing/member_testing.h"
 
@@ -22,9 +23,11 @@ class ConsoleTest : public testing::Test {
     gateway_ = rpc::GatewayRoutes({.loop = member_.worker()},
                                   member_.services()->Methods(),
                                   member_.services()->Streams());
-    routes_ = ConsoleRoutes(
-        {.node = member_.node(), .worker = member_.worker(), .writes = writes},
-        gateway_);
+    routes_ = ConsoleRoutes({.node = member_.node(),
+                             .worker = member_.worker(),
+                             .recorder = &recorder_,
+                             .writes = writes},
+                            gateway_);
   }
 
   // Through the member's own API.
@@ -64,6 +67,7 @@ class ConsoleTest : public testing::Test {
   }
 
   rpc::TestMember member_{Level::V3_5()};
+  Recorder recorder_{{.node = member_.node(), .loop = member_.worker()}};
   std::vector<rpc::HttpRoute> gateway_;
   std::vector<rpc::HttpRoute> routes_;
 };
@@ -232,6 +236,40 @@ TEST_F(ConsoleTest, TellsOfMembersAndLeases) {
   EXPECT_EQ(leases["leases"][0]["ttl"], 600);
   EXPECT_EQ(leases["leases"][0]["keys"], 1);
   EXPECT_GT(leases["leases"][0]["left"], 500);
+}
+
+TEST_F(ConsoleTest, ReportsAreForOneMemberAndEndWithTheRecorder) {
+  Open(false);
+  const auto get = [&](const std::string& target) {
+    return rpc::Ask(routes_, "GET", "/console/" + target).status;
+  };
+  EXPECT_EQ(get("status?member=" + IdText(member_.node()->member_id())), 200);
+  EXPECT_EQ(get("status?member=7"), 404);
+  EXPECT_EQ(get("status?member=http://other"), 400);
+  EXPECT_EQ(get("plots?from=-1"), 400);
+  EXPECT_EQ(rpc::Ask(PeerReportRoutes(member_.node(), &recorder_), "GET",
+                     "/strata/console/status?member=7")
+                .status,
+            410);
+  recorder_.Stop();
+  EXPECT_EQ(get("status"), 503);
+}
+
+TEST_F(ConsoleTest, OnlyABrowserIsRedirected) {
+  const auto location = [](const char* method, const char* path,
+                           const char* accept, const char* agent = "") {
+    const rpc::TestAnswer answer =
+        rpc::Ask({RootRoute()}, method, path, "",
+                 {{"Accept", accept}, {"User-Agent", agent}});
+    return answer.status == 302 ? answer.Header("Location") : answer.body;
+  };
+  const std::string not_found = "404 page not found\n";
+  EXPECT_EQ(location("GET", "/", "text/html,*/*;q=0.8"), "console");
+  EXPECT_EQ(location("GET", "/console/", "text/html"), "../console");
+  EXPECT_EQ(location("GET", "/", "*/*"), not_found);
+  EXPECT_EQ(location("GET", "/", "text/html, image/gif", "Java/17"), not_found);
+  EXPECT_EQ(location("POST", "/", "text/html"), not_found);
+  EXPECT_EQ(location("GET", "/other", "text/html"), not_found);
 }
 
 }  // namespace

@@ -38,6 +38,7 @@ std::vector<rpc::HttpRoute> ClientRoutes(
                       std::back_inserter(routes));
     std::ranges::move(console::ConsoleRoutes(console, routes),
                       std::back_inserter(routes));
+    routes.push_back(console::RootRoute());
   }
   return rpc::WithAccess(options.http.access, std::move(routes),
                          console::kConsolePath);
@@ -107,6 +108,7 @@ Status ClientPorts::Start(const ServerOptions& options,
       calls_.Observe(parts_.services->Methods());
   const std::vector<rpc::StreamMethod> streams =
       calls_.Observe(parts_.services->Streams());
+  parts_.recorder->SetCalls(&calls_);
   rpc::GrpcServerOptions grpc = options.grpc;
   grpc.budget = std::make_shared<server::Budget>(grpc.memory_bytes);
   // We drop a leader as soon as its port refuses connections. etcd keeps it for
@@ -130,6 +132,7 @@ Status ClientPorts::Start(const ServerOptions& options,
     return has || (!*found && timer->Now() < found_until);
   };
   grpc.admit = [this, finds_leader](const rpc::CallMetadata& call) {
+    parts_.recorder->clients()->Add(call);
     RETURN_IF_ERROR(client_requests_.Add(call.is_stream, call.client_version));
     return call.asks_for_leader && !finds_leader() ? errors::NoLeader()
                                                    : Status::Ok();
@@ -148,14 +151,10 @@ Status ClientPorts::Start(const ServerOptions& options,
         grpc_->FinishStreamsForLeader();
         leader_streams_.Finish(errors::NoLeader());
       });
-  const console::ConsoleOptions console = {
-      .node = node,
-      .worker = parts_.worker,
-      .peers = parts_.peers,
-      .writes = options.http.console_writes};
   http_ = rpc::HttpServer::New(
       &thread_,
-      ClientRoutes(options, gateway, console, methods, streams, &plain_),
+      ClientRoutes(options, gateway, Console(options), methods, streams,
+                   &plain_),
       {.write_buffer_bytes = limits::kStreamQueueBytes, .budget = grpc.budget});
   metrics_ = rpc::HttpServer::New(
       &thread_, rpc::WithAccess(options.http.access, plain_.MetricsRoutes()));
@@ -211,6 +210,16 @@ std::vector<rpc::FrontAddress> ClientPorts::Addresses(
   return addresses;
 }
 
+console::ConsoleOptions ClientPorts::Console(
+    const ServerOptions& options) const {
+  return {.node = parts_.node,
+          .worker = parts_.worker,
+          .recorder = parts_.recorder,
+          .peer_client = parts_.peer_client,
+          .peers = parts_.peers,
+          .writes = options.http.console_writes};
+}
+
 std::string ClientPorts::MetricsPage() const {
   return rpc::MetricsText({.node = parts_.node,
                            .calls = &calls_,
@@ -229,6 +238,7 @@ void ClientPorts::Shutdown(Duration grace) {
   if (grpc_ != nullptr) grpc_->Shutdown(grace);
   if (http_ != nullptr) http_->Shutdown(grace);
   if (metrics_ != nullptr) metrics_->Shutdown(grace);
+  parts_.recorder->Stop();  // it reads calls_
 }
 
 }  // namespace strata::member

@@ -8,10 +8,12 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
+#include "console/console.h"
 #include "member/options.h"
 #include "rpc/front.h"
 #include "rpc/gateway/leader_streams.h"
 #include "rpc/grpc/grpc_server.h"
+#include "rpc/http/client.h"
 #include "rpc/http/server.h"
 #include "rpc/monitor/call_stats.h"
 #include "rpc/monitor/certificate_monitor.h"
@@ -38,8 +40,10 @@ class ClientPorts {
     server::Node* node = nullptr;
     rpc::NodeLoops loops = {};
     rpc::Services* services = nullptr;
-    Loop* timer = nullptr;   // times checks, looks for a leader
-    Loop* worker = nullptr;  // long reads
+    Loop* timer = nullptr;                   // times checks, looks for a leader
+    Loop* worker = nullptr;                  // long reads
+    console::Recorder* recorder = nullptr;   // Shutdown stops it
+    rpc::HttpClient* peer_client = nullptr;  // null: single-node
     // Statistics of the other members; null if there are none.
     std::function<std::vector<rpc::peer::PeerStats>()> peers = nullptr;
     rpc::TlsContext* tls = nullptr;  // if a URL needs it
@@ -67,6 +71,7 @@ class ClientPorts {
   std::vector<rpc::FrontAddress> Addresses(const ServerOptions& options) const;
   void LogServing(const ServerOptions& options) const;
 
+  console::ConsoleOptions Console(const ServerOptions& options) const;
   std::string MetricsPage() const;
 
   const Parts parts_;

@@ -1,6 +1,7 @@
 #include "member/peer_port.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/env.h"
@@ -165,7 +166,7 @@ Status PeerPort::CheckHashes(server::Node* node) {
 }
 
 Status PeerPort::Serve(const std::vector<ListenUrl>& urls, server::Node* node,
-                       Loop* worker, rpc::HttpRoute rejoin) {
+                       Loop* worker, std::vector<rpc::HttpRoute> routes) {
   std::vector<std::string> advertised;
   const snapshot::Membership membership = node->membership();
   if (const auto self = membership.members.find(node->member_id());
@@ -176,11 +177,10 @@ Status PeerPort::Serve(const std::vector<ListenUrl>& urls, server::Node* node,
                         .cluster = node->cluster_id(),
                         .version = node->level().ServerVersion(),
                         .peer_urls = std::move(advertised)});
-  std::vector<rpc::HttpRoute> routes = transport_->Routes();
+  std::ranges::move(transport_->Routes(), std::back_inserter(routes));
   for (rpc::HttpRoute& route : rpc::peer::MemberRoutes(node, worker)) {
     routes.push_back(std::move(route));
   }
-  routes.push_back(std::move(rejoin));
   return Listen(urls, std::move(routes));
 }
 

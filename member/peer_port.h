@@ -42,8 +42,9 @@ class PeerPort {
   // Compares the node's hash with its peers'. Optional; call before Serve.
   Status CheckHashes(server::Node* node);
   // Sets the transport's identity and listens. Slow requests run on `worker`.
+  // `routes` are served in addition to raft's and the members'.
   Status Serve(const std::vector<ListenUrl>& urls, server::Node* node,
-               Loop* worker, rpc::HttpRoute rejoin);
+               Loop* worker, std::vector<rpc::HttpRoute> routes);
   // Serves only `routes`, until Shutdown.
   Status Listen(const std::vector<ListenUrl>& urls,
                 std::vector<rpc::HttpRoute> routes);

@@ -9,6 +9,8 @@
 #include "base/bytes.h"
 #include "base/env.h"
 #include "base/posix/cpu_quota.h"
+#include "console/recorder.h"
+#include "console/report_routes.h"
 #include "member/client_ports.h"
 #include "member/peer_port.h"
 #include "member/readiness.h"
@@ -95,6 +97,7 @@ class RunningServer final : public Server {
  private:
   Status PreparePeers(server::NodeOptions* node, rpc::Listeners* listeners);
   Status OpenDirectory(const server::NodeOptions& node);
+  void StartRecorder();
   Status ServePeers();
   Status ServeClients(rpc::Listeners listeners);
   void ReportReady() const;
@@ -121,6 +124,7 @@ class RunningServer final : public Server {
   std::unique_ptr<server::Node> node_;  // null: not open, or stopped
   std::unique_ptr<Loop> copier_;
   std::unique_ptr<Loop> claims_;
+  std::optional<console::Recorder> recorder_;
   std::vector<std::unique_ptr<Loop>> more_workers_;
   std::optional<rpc::Services> services_;
   std::optional<rpc::CertificateMonitor> certificates_;
@@ -146,6 +150,7 @@ Status RunningServer::Open() {
   ShrinkAtStart(options_, node_.get(), logger_);
   copier_ = NewThreadedLoop("copier", ThreadPriority::kLow);
   claims_ = NewThreadedLoop("claims");
+  StartRecorder();
   RETURN_IF_ERROR(ServePeers());
   RETURN_IF_ERROR(ServeClients(std::move(listeners)));
   readiness_.emplace(node_.get(), options_.node.advertise_client_urls,
@@ -193,15 +198,26 @@ Status RunningServer::OpenDirectory(const server::NodeOptions& node) {
   return Status::Ok();
 }
 
+void RunningServer::StartRecorder() {
+  console::RecorderOptions options = {.node = node_.get(),
+                                      .loop = worker_.get()};
+  if (peers_ != nullptr) options.peers = [this] { return peers_->Stats(); };
+  if (link_ != nullptr) options.rejoin = link_->progress;
+  recorder_.emplace(std::move(options));
+}
+
 Status RunningServer::ServePeers() {
   if (peers_ == nullptr) return Status::Ok();
   if (options_.initial_corrupt_check) {
     RETURN_IF_ERROR(peers_->CheckHashes(node_.get()));
   }
-  return peers_->Serve(
-      options_.peer_urls, node_.get(), hasher_.get(),
+  std::vector<rpc::HttpRoute> routes =
+      console::PeerReportRoutes(node_.get(), &*recorder_);
+  routes.push_back(
       rejoin_ ? rejoin_->Attach(peers_.get(), node_.get(), hasher_.get())
               : rpc::peer::RejoinDisabledRoute(node_.get()));
+  return peers_->Serve(options_.peer_urls, node_.get(), hasher_.get(),
+                       std::move(routes));
 }
 
 Status RunningServer::ServeClients(rpc::Listeners listeners) {
@@ -232,6 +248,8 @@ Status RunningServer::ServeClients(rpc::Listeners listeners) {
       .services = &*services_,
       .timer = claims_.get(),
       .worker = worker_.get(),
+      .recorder = &*recorder_,
+      .peer_client = peers == nullptr ? nullptr : peers->transport()->client(),
       .tls = tls_.get(),
       .certificates = &*certificates_,
       .logger = logger_};
@@ -256,6 +274,7 @@ void RunningServer::StopClients() {
     logger_->Info("stopping; waiting for requests in flight");
     ports_->Shutdown(kGrace);
   }
+  if (recorder_.has_value()) recorder_->Stop();
   ports_.reset();
   certificates_.reset();
   services_.reset();

@@ -70,3 +70,33 @@ export function choice(label, names, chosen, choose) {
   mark(chosen);
   return group;
 }
+
+// A table whose rows are lists of cells, the first being the row's heading. A
+// column whose name begins with '#' holds numbers. On a phone, each row of the
+// `kind` "cards" becomes a card.
+export function table(columns, rows, kind = '') {
+  const names = columns.map((column) => column.replace(/^#/, ''));
+  const align = (i) => columns[i].startsWith('#') ? 'number' : null;
+  return h('div', {class: 'scroll'}, h('table', {class: kind},
+      h('thead', {}, h('tr', {}, names.map((name, i) => h('th', {scope: 'col', class: align(i)}, name)))),
+      h('tbody', {}, rows.map((cells) => h('tr', {}, cells.map((cell, i) => i === 0 ?
+          h('th', {scope: 'row'}, cell) :
+          h('td', {class: align(i), 'data-label': names[i], 'data-none': cell === '–'}, cell)))))));
+}
+
+// Like replaceChildren, but keeps what is unchanged, and with it the focus, the
+// selection and the scroll position. Listeners of `children` may be lost.
+export function update(parent, children) {
+  const shell = (node) => node.cloneNode(false);
+  children.forEach((child, i) => {
+    const old = parent.childNodes[i];
+    if (!old) {
+      parent.append(child);
+    } else if (shell(old).isEqualNode(shell(child))) {
+      update(old, [...child.childNodes]);
+    } else {
+      old.replaceWith(child);
+    }
+  });
+  while (parent.childNodes.length > children.length) parent.lastChild.remove();
+}

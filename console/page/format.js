@@ -48,3 +48,9 @@ export function span(seconds) {
 }
 
 export const clock = (date) => date.toTimeString().slice(0, 8);
+
+// The time, after the date unless that is today.
+export function moment(date) {
+  if (date.toDateString() === new Date().toDateString()) return clock(date);
+  return `${date.toLocaleDateString('en', {month: 'short', day: 'numeric'})} ${clock(date)}`;
+}

@@ -11,7 +11,7 @@ const PERIOD_MS = 5000;
 export class Leases {
   constructor(main, session) {
     this.session = session;
-    this.list = h('section', {'aria-label': 'All leases'}, note('wait', 'Loading …'));
+    this.list = h('section', {class: 'leases', 'aria-label': 'All leases'}, note('wait', 'Loading …'));
     this.one = h('section', {'aria-label': 'Lease details'});
     main.append(h('h1', {class: 'hidden'}, 'Leases'), this.one, this.list);
     this.timers = [setInterval(() => this.load(), PERIOD_MS), setInterval(() => this.count(), 1000)];

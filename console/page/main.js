@@ -1,16 +1,17 @@
 // Begins: who asks, which page, and what stands above all pages.
 
 import * as api from './api.js';
+import * as cluster from './cluster.js';
 import {button, note} from './dom.js';
 import {Keys} from './keys.js';
 import {Leases} from './leases.js';
 import {login} from './login.js';
 import {Overview} from './overview.js';
-import * as sampler from './sampler.js';
 import * as theme from './theme.js';
+import {Usage} from './usage.js';
 import {Watch} from './watch.js';
 
-const PAGES = {overview: Overview, keys: Keys, watch: Watch, leases: Leases};
+const PAGES = {overview: Overview, keys: Keys, watch: Watch, leases: Leases, usage: Usage};
 
 const main = document.getElementById('content');
 let session = null;
@@ -47,6 +48,7 @@ function close() {
   open?.page.close();
   open = null;
   session = null;
+  cluster.stop();
 }
 
 function askWho() {
@@ -78,20 +80,21 @@ async function begin() {
     askWho();
   })] : []));
   main.replaceChildren();
+  cluster.start();
   route();
 }
 
 function tellTrouble() {
   const trouble = document.getElementById('trouble');
-  trouble.hidden = !sampler.failure;
-  trouble.textContent = sampler.failure ? `Cannot refresh: ${sampler.failure.message}. Trying again.` : '';
-  const [id] = sampler.latest?.values.get('etcd_server_id') || [];
-  document.getElementById('member').textContent = id ? `member ${id.labels.server_id}` : '';
+  const {view, failure} = cluster;
+  trouble.hidden = !failure;
+  trouble.textContent = failure ? `Cannot refresh: ${failure.message}. Trying again.` : '';
+  main.classList.toggle('stale', Boolean(failure));
+  document.getElementById('member').textContent = view ? `member ${cluster.nameOf(view.self)}` : '';
 }
 
 theme.start(document.getElementById('theme'));
 api.whenStranger(askWho);
 addEventListener('hashchange', route);
-sampler.follow(tellTrouble);
-sampler.start();
+cluster.follow(tellTrouble);
 start();

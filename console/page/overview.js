@@ -1,72 +1,34 @@
-// The first page: how the cluster is, its members, and the plots.
+// The first page: the cluster's problems, members and timeline, and the plots.
 
-import * as api from './api.js';
-import {CHARTS, quotaUsed} from './charts.js';
-import {h, note} from './dom.js';
-import {count, percent, size, took, whole} from './format.js';
-import {sum} from './metrics.js';
+import {CHARTS} from './charts.js';
+import * as cluster from './cluster.js';
+import {button, choice, h, note, update} from './dom.js';
+import {count, percent, size, whole} from './format.js';
+import {membersTable} from './members.js';
 import {Plot} from './plot.js';
-import * as sampler from './sampler.js';
-import {problems} from './problems.js';
+import {problems, quotaUsed} from './problems.js';
+import {Samples} from './samples.js';
+import {eventList, mergedEvents} from './timeline.js';
 
-const MEMBERS_PERIOD_MS = 5000;
+const PLOTS_PERIOD_MS = 2500;
+const FEW_EVENTS = 5;
+const SPANS = [['300', '5 min'], ['900', '15 min'], ['3600', '1 hour']];
 
 const tile = (name, value, more = '') =>
     h('div', {class: 'tile'}, h('dt', {}, name), h('dd', {}, value, more && h('small', {}, more)));
 
-function tiles(cluster, sample) {
-  const leader = cluster.members.find(({id}) => id === cluster.leader);
-  const used = quotaUsed(sample);
-  const compacted = sum(sample, 'etcd_debugging_mvcc_compact_revision');
+function tiles(view, own) {
+  const used = quotaUsed(own);
+  const level = view.cluster_version.replace(/\d+$/, '');  // "3.5."
   return [
-    tile('Leader', leader ? leader.name || leader.id : 'none', `term ${cluster.term}`),
-    tile('Revision', whole(sum(sample, 'etcd_debugging_mvcc_current_revision')),
-         compacted > 0 ? `compacted at ${whole(compacted)}` : 'never compacted'),
-    tile('Keys', whole(sum(sample, 'etcd_debugging_mvcc_keys_total'))),
-    tile('Database', size(sum(sample, 'etcd_mvcc_db_total_size_in_use_in_bytes')),
-         used === null ? '' : `${percent(used)} of the quota`),
-    tile('Watchers', count(sum(sample, 'etcd_debugging_mvcc_watcher_total'))),
-    tile('Version', cluster.version, cluster.cluster_version && `cluster ${cluster.cluster_version}`),
-  ];
-}
-
-function roleOf(member, cluster) {
-  if (member.learner) return 'learner';
-  return member.id === cluster.leader ? 'leader' : 'follower';
-}
-
-// Only http and https lead anywhere.
-function address(url) {
-  const safe = /^https?:\/\/[^/]/.test(url);
-  return safe ? h('a', {href: url.replace(/\/$/, '') + '/console', rel: 'noreferrer'}, url) : url;
-}
-
-function row(member, cluster) {
-  const self = member.id === cluster.self;
-  const behind = self ? cluster.committed - cluster.applied :
-      member.match === undefined ? null : Math.max(0, cluster.last - member.match);
-  return h('tr', {class: self ? 'self' : ''},
-      h('th', {scope: 'row'}, member.name || '(not started yet)', self && h('small', {}, 'this member')),
-      h('td', {class: 'id'}, member.id),
-      h('td', {}, roleOf(member, cluster)),
-      h('td', {class: member.reached ? '' : 'bad'}, member.reached ? 'yes' : 'no'),
-      h('td', {class: 'number'}, behind === null ? '–' : whole(behind)),
-      h('td', {class: 'number'}, self || !member.round_trip ? '–' : took(member.round_trip)),
-      h('td', {}, member.version || '–'),
-      h('td', {}, member.client_urls.map((url) => h('div', {}, address(url)))));
-}
-
-function table(cluster) {
-  const heads = ['Name', 'ID', 'Role', 'Reachable', 'Entries behind', 'Round trip', 'Version', 'Client URLs'];
-  const leads = cluster.self === cluster.leader;
-  const members = cluster.members.toSorted((a, b) => a.name.localeCompare(b.name));
-  return [
-    h('div', {class: 'scroll'}, h('table', {},
-      h('thead', {}, h('tr', {}, heads.map((head, i) =>
-        h('th', {scope: 'col', class: i === 4 || i === 5 ? 'number' : ''}, head)))),
-      h('tbody', {}, members.map((member) => row(member, cluster))))),
-    !leads && cluster.leader && cluster.members.length > 1 && h('p', {class: 'hint'},
-      'Open the leader’s console to see the replication lag and version of the other members.'),
+    tile('Leader', view.leader ? cluster.nameOf(view.leader) : 'none', `term ${view.term}`),
+    tile('Revision', whole(own.revision),
+         own.compacted > 0 ? `compacted at ${whole(own.compacted)}` : 'never compacted'),
+    tile('Keys', whole(own.keys)),
+    tile('Database', size(own.in_use), used === null ? '' : `${percent(used)} of the quota`),
+    tile('Watchers', count(view.members.reduce((sum, {status}) => sum + (status?.watchers ?? 0), 0))),
+    tile('Version', `Strata ${own.strata}`,
+         `as etcd ${own.version}` + (own.version.startsWith(level) ? '' : `, cluster ${view.cluster_version}`)),
   ];
 }
 
@@ -74,43 +36,73 @@ export class Overview {
   constructor(main) {
     this.trouble = h('ul', {class: 'problems', 'aria-label': 'Problems'});
     this.tiles = h('dl', {class: 'tiles'});
-    this.members = h('section', {class: 'members', 'aria-label': 'Members'},
-                     note('wait', 'Loading members …'));
+    this.members = h('section', {class: 'members', 'aria-label': 'Members'}, note('wait', 'Loading members …'));
+    this.events = h('section', {'aria-label': 'Timeline'});
+    this.allEvents = false;
+    this.more = button('', () => {
+      this.allEvents = !this.allEvents;
+      this.draw();
+    }, {hidden: true});
+    this.plotted = h('select', {'aria-label': 'Plotted member', onchange: () => this.plot(this.plotted.value)});
+    this.plotTrouble = h('p', {class: 'hint', role: 'status', hidden: true});
     this.plots = CHARTS.map((chart) => new Plot(chart));
+    this.spanMs = 3_600_000;
+    const spans = choice('Time span', SPANS, '3600', (seconds) => {
+      this.spanMs = seconds * 1000;
+      this.drawPlots();
+    });
     main.append(h('h1', {class: 'hidden'}, 'Overview'), this.trouble, this.tiles,
                 h('h2', {}, 'Members'), this.members,
-                h('h2', {}, 'This member'),
-                h('section', {class: 'plots', 'aria-label': 'Plots'},
-                  this.plots.map((plot) => plot.element)));
-    this.cluster = null;
-    this.stop = sampler.follow(() => this.draw());
-    this.resized = new ResizeObserver(() => this.draw());
+                h('div', {class: 'section-head'}, h('h2', {}, 'Timeline'), this.more), this.events,
+                h('div', {class: 'section-head'}, h('h2', {}, 'Metrics'), this.plotted, spans), this.plotTrouble,
+                h('section', {class: 'plots', 'aria-label': 'Plots'}, this.plots.map((plot) => plot.element)));
+    this.samples = null;
+    this.stop = cluster.follow(() => this.draw());
+    this.resized = new ResizeObserver(() => this.drawPlots());
     this.resized.observe(main);
-    this.timer = setInterval(() => this.ask(), MEMBERS_PERIOD_MS);
-    this.ask();
-  }
-
-  async ask() {
-    try {
-      this.cluster = await api.get('members');
-      this.members.replaceChildren(...table(this.cluster).filter(Boolean));
-      this.draw();
-    } catch (error) {
-      this.members.replaceChildren(note('error', error.message));
-    }
+    this.timer = setInterval(() => this.refreshPlots(), PLOTS_PERIOD_MS);
+    this.draw();
   }
 
   draw() {
-    const sample = sampler.latest;
+    const {view} = cluster;
+    if (!view) return;
+    const own = view.members.find(({id}) => id === view.self)?.status;
+    if (own) update(this.tiles, tiles(view, own));
+    update(this.trouble, problems(view).map(({text, todo}) => h('li', {}, h('strong', {}, text), ' ', todo)));
+    update(this.members, [membersTable(view)]);
+    const events = mergedEvents();
+    update(this.events, [eventList(events, this.allEvents ? Infinity : FEW_EVENTS)]);
+    this.more.hidden = events.length <= FEW_EVENTS;
+    this.more.textContent = this.allEvents ? 'Show fewer' : `Show all ${events.length}`;
+    update(this.plotted, view.members.map(({id, name}) => h('option', {value: id}, name || id)));
+    this.plotted.hidden = view.members.length === 1;
+    const known = view.members.some(({id}) => id === this.samples?.member);
+    if (!known && this.samples?.member !== view.self) this.plot(view.self);
+    if (this.plotted.value !== this.samples.member) this.plotted.value = this.samples.member;
+  }
+
+  plot(member) {
+    this.samples = new Samples(member);
+    this.drawPlots();
+    this.refreshPlots();
+  }
+
+  async refreshPlots() {
+    await this.samples?.refresh();
+    this.drawPlots();
+  }
+
+  drawPlots() {
+    if (!this.samples || !cluster.view) return;
+    const {member, points, failure} = this.samples;
+    this.plotTrouble.hidden = !failure;
+    this.plotTrouble.textContent = failure ? `No new metrics from ${cluster.nameOf(member)}: ${failure.message}.` : '';
+    const shown = points.filter(({time}) => time >= points.at(-1).time - this.spanMs);
     for (const plot of this.plots) {
-      const {needs} = plot.chart;
-      plot.element.hidden = Boolean(needs && sample && sum(sample, needs) === null);
-      plot.draw();
+      plot.element.hidden = Boolean(plot.chart.needsPeers) && cluster.view.members.length === 1;
+      plot.show(shown);
     }
-    if (!sample || !this.cluster) return;
-    this.tiles.replaceChildren(...tiles(this.cluster, sample));
-    this.trouble.replaceChildren(...problems(this.cluster, sample).map(
-        ({text, todo}) => h('li', {}, h('strong', {}, text), ' ', todo)));
   }
 
   close() {

@@ -2,7 +2,6 @@
 
 import {h, svg} from './dom.js';
 import {clock, size} from './format.js';
-import {points} from './sampler.js';
 
 const HEIGHT = 132;
 const LEFT = 58;
@@ -33,12 +32,19 @@ export class Plot {
     this.at = h('span', {class: 'at'});
     this.element = h('figure', {class: 'plot', 'data-chart': chart.id, 'aria-label': chart.title},
         h('figcaption', {}, h('h3', {}, chart.title), this.at,
-          h('ul', {class: 'legend'}, chart.series.map(({name}, i) =>
+          h('ul', {class: 'legend'}, chart.series.map(([name], i) =>
             h('li', {class: `line${i}`}, name, ' ', this.values[i])))),
         this.drawing);
     this.drawing.addEventListener('pointermove', (event) => this.point(event.offsetX));
     this.drawing.addEventListener('pointerleave', () => this.point(null));
     this.pointed = null;
+    this.points = [];
+  }
+
+  // `points`: see samples.js.
+  show(points) {
+    this.points = points;
+    this.draw();
   }
 
   // Shows the values of the time that is pointed at, or the newest.
@@ -49,37 +55,37 @@ export class Plot {
 
   draw() {
     const width = this.drawing.clientWidth;
-    if (width === 0 || points.length === 0) return;
-    const series = this.chart.series.map((_, i) => points.map(
-        ({values}) => values[this.chart.id][i]));
-    const last = points.at(-1).time.getTime();
-    const first = Math.min(points[0].time.getTime(), last - SHORTEST_MS);
+    if (width === 0) return;
+    const {points} = this;
+    const series = this.chart.series.map(([, name]) => points.map((point) => point[name] ?? null));
+    const last = points.at(-1)?.time ?? Date.now();
+    const first = Math.min(points[0]?.time ?? last, last - SHORTEST_MS);
     const most = Math.max(0, ...series.flat().filter((value) => value !== null));
     const top = this.chart.top || (this.chart.format === size ? sizeTop(most) : niceTop(most));
     const scale = {
       x: (time) => LEFT + (width - LEFT - 4) * (time - first) / (last - first),
       y: (value) => TOP + (HEIGHT - TOP - BOTTOM) * (1 - value / top),
     };
-    const chosen = this.pointed === null ? points.length - 1 : this.nearest(scale);
+    const chosen = this.pointed === null ? points.at(-1) : this.nearest(scale);
     this.drawing.replaceChildren(
         ...this.grid(scale, top, width, first, last),
         ...series.map((values, i) => svg('path', {
           class: `line${i}`, d: this.path(values, scale)})),
-        ...(this.pointed === null ? [] : [this.cursor(scale, chosen)]),
+        ...(this.pointed === null || !chosen ? [] : [this.cursor(scale, chosen)]),
         ...(series.flat().some((value) => value !== null) ? [] : [svg('text', {
-          x: (LEFT + width) / 2, y: HEIGHT / 2 - 12, 'text-anchor': 'middle'}, 'no data yet')]));
+          x: (LEFT + width) / 2, y: HEIGHT / 2 - 12, 'text-anchor': 'middle'}, 'no data')]));
     this.tell(chosen);
   }
 
   nearest({x}) {
-    const away = ({time}) => Math.abs(x(time.getTime()) - this.pointed);
-    return points.reduce((best, each, i) => away(each) < away(points[best]) ? i : best, 0);
+    const away = ({time}) => Math.abs(x(time) - this.pointed);
+    return this.points.reduce((best, each) => away(each) < away(best) ? each : best, this.points[0]);
   }
 
   tell(chosen) {
-    const {time, values} = points[chosen];
-    this.at.textContent = this.pointed === null ? '' : clock(time);
-    values[this.chart.id].forEach((value, i) => {
+    this.at.textContent = this.pointed === null || !chosen ? '' : clock(new Date(chosen.time));
+    this.chart.series.forEach(([, name], i) => {
+      const value = chosen?.[name] ?? null;
       this.values[i].value = value ?? '';
       this.values[i].textContent = value === null ? '–' : this.chart.format(value);
     });
@@ -97,19 +103,19 @@ export class Plot {
     return [...lines, ...times];
   }
 
-  // A value that is not known leaves a gap, and one between two gaps is a dot.
+  // An unknown value or a restart leaves a gap; a value between two gaps is a dot.
   path(values, {x, y}) {
     let d = '';
     values.forEach((value, i) => {
       if (value === null) return;
-      const at = `${x(points[i].time.getTime()).toFixed(1)} ${y(value).toFixed(1)}`;
-      d += i > 0 && values[i - 1] !== null ? `L${at}` : `M${at}h0.01`;
+      const at = `${x(this.points[i].time).toFixed(1)} ${y(value).toFixed(1)}`;
+      d += i > 0 && values[i - 1] !== null && !this.points[i].restarted ? `L${at}` : `M${at}h0.01`;
     });
     return d;
   }
 
   cursor({x}, chosen) {
-    const at = x(points[chosen].time.getTime());
+    const at = x(chosen.time);
     return svg('line', {class: 'cursor', x1: at, x2: at, y1: TOP, y2: HEIGHT - BOTTOM});
   }
 }

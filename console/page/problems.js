@@ -1,9 +1,9 @@
 // What is wrong with the cluster, and what to do about it: the alerts of
-// docs/alerts.md, as far as one member sees them.
+// docs/alerts.md, as far as the members report them.
 
-import {quotaUsed} from './charts.js';
+import {nameOf} from './cluster.js';
 import {percent} from './format.js';
-import {sum} from './metrics.js';
+import {healthOf} from './members.js';
 
 const ALARMS = {
   NOSPACE: ['The quota is exceeded: puts are rejected.',
@@ -12,28 +12,31 @@ const ALARMS = {
             'stratactl endpoint hashkv --cluster shows which member differs; replace it.'],
 };
 
-export function problems(cluster, sample) {
-  const nameOf = (id) => cluster.members.find((member) => member.id === id)?.name || id;
-  const found = cluster.alarms.map(({type, member}) => {
+// A member's health -> [what follows its name, the remedy]
+const HEALTH = {
+  'unreachable': ['is unreachable.', 'Check that it is running, and read its log.'],
+  'not started': ['was added, but has not started.', 'Start it, or remove it with: stratactl member remove'],
+  'damaged': ['has found damage in its database.', 'Its log has the location. Replace the member, on another disk.'],
+  'disk full': ['rejects puts because a disk is full.', 'Free some space; its log names the disk.'],
+  'no leader': ['has no leader and cannot accept writes.', 'Check the other members and the network between them.'],
+  'disconnected': ['responds, but has no raft connection to this member.', 'Read the logs of both.'],
+};
+
+export const quotaUsed = (status) => status?.quota > 0 ? status.in_use / status.quota : null;
+
+export function problems(view) {
+  const found = view.alarms.map(({type, member}) => {
     const [text, todo] = ALARMS[type] || [`Alarm ${type}.`, ''];
     return {text: `${text} (${nameOf(member)})`, todo};
   });
-  if (!cluster.leader) {
-    found.push({text: 'This member has no leader and cannot accept writes.',
-                todo: 'Check the other members and the network between them.'});
+  for (const member of view.members) {
+    const [text, todo] = HEALTH[healthOf(member, view)] || [];
+    if (text) found.push({text: `${member.name || member.id} ${text}`, todo});
   }
-  for (const member of cluster.members.filter(({reached}) => !reached)) {
-    found.push({text: `${member.name || member.id} is unreachable.`,
-                todo: 'Check that it is running, and read its log.'});
-  }
-  const used = quotaUsed(sample);
+  const used = Math.max(...view.members.map(({status}) => quotaUsed(status)));
   if (used > 0.8) {
     found.push({text: `${percent(used)} of the quota is used.`,
                 todo: 'Puts are rejected at 100%. Compact, delete keys, or raise the quota.'});
-  }
-  if (sum(sample, 'strata_checksum_failures_total') > 0) {
-    found.push({text: 'The database has a checksum mismatch.',
-                todo: 'The log has the location. Replace this member, on another disk.'});
   }
   return found;
 }

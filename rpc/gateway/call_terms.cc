@@ -14,7 +14,7 @@ constexpr Duration kShortestCall = std::chrono::microseconds(50);
 bool CallTerms::expired() const { return timeout && *timeout < kShortestCall; }
 
 StatusOr<CallTerms> ReadCallTerms(const HttpRequest& request) {
-  CallTerms terms;
+  CallTerms terms = {.peer = request.peer};
   if (const std::string* const text = request.Find("Grpc-Timeout");
       text != nullptr && !text->empty()) {
     terms.timeout = ParseAnyTimeout(*text);

@@ -19,6 +19,7 @@ struct CallTerms {
   std::string client_version = {};
   std::string token = {};  // of the user who calls
   std::optional<Duration> timeout = {};
+  std::string peer = {};  // the client's address
 
   // No certificate says who calls here: the one there may be is a proxy's.
   server::Credentials credentials() const { return {.token = token}; }
@@ -28,7 +29,9 @@ struct CallTerms {
     return {.is_stream = is_stream,
             .asks_for_leader = asks_for_leader,
             .client_version = client_version,
-            .timeout = timeout};
+            .timeout = timeout,
+            .peer = peer,
+            .token = token};
   }
 };
 

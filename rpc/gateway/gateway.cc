@@ -113,7 +113,9 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   void Run() {
     const Admission& admit = place_->options().admit;
     if (admit != nullptr) {
-      const Status refused = admit(terms_.Metadata(/*is_stream=*/false));
+      CallMetadata metadata = terms_.Metadata(/*is_stream=*/false);
+      metadata.through_log = place_->method_.through_log;
+      const Status refused = admit(metadata);
       if (!refused.ok()) return Done(refused);
     }
     server::Credentials credentials = terms_.credentials();

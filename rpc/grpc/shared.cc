@@ -56,9 +56,16 @@ CallMetadata GrpcShared::MetadataOf(const CallHead& head, bool is_stream) {
           .timeout = head.timeout};
 }
 
-Status GrpcShared::Admit(const CallHead& head, bool is_stream) const {
+Status GrpcShared::Admit(const GrpcCall& call, bool is_stream) const {
   if (options.admit == nullptr) return Status::Ok();
-  return options.admit(MetadataOf(head, is_stream));
+  const CallHead& head = call.head();
+  const ConnectionInfo& connection = call.connection()->info();
+  CallMetadata metadata = MetadataOf(head, is_stream);
+  metadata.through_log = head.method->unary.through_log;
+  metadata.peer = connection.peer;
+  metadata.certificate_name = connection.certificate_name;
+  metadata.token = head.token;
+  return options.admit(metadata);
 }
 
 server::Credentials GrpcShared::CredentialsOf(const GrpcCall& call) const {

@@ -48,7 +48,7 @@ struct GrpcShared {
   // Returns null if there is no such method.
   const GrpcMethod* Find(std::string_view path) const;
   static CallMetadata MetadataOf(const CallHead& head, bool is_stream);
-  Status Admit(const CallHead& head, bool is_stream) const;
+  Status Admit(const GrpcCall& call, bool is_stream) const;
   // The caller's credentials. The result points into `call`.
   server::Credentials CredentialsOf(const GrpcCall& call) const;
 

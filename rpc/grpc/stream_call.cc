@@ -63,7 +63,7 @@ void GrpcStreamCall::Open() {
   const std::shared_ptr<GrpcCall> self = shared_from_this();
   handler_ = head().method->stream.open(
       std::shared_ptr<StreamSink>(self, static_cast<StreamSink*>(this)));
-  const Status refused = worker_->shared()->Admit(head(), /*is_stream=*/true);
+  const Status refused = worker_->shared()->Admit(*this, /*is_stream=*/true);
   if (!refused.ok()) Finish(refused);
   worker_->Opened(self);
 }

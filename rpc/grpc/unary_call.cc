@@ -39,7 +39,7 @@ void GrpcUnaryCall::Happened(Event event, std::string bytes) {
 }
 
 void GrpcUnaryCall::Serve() {
-  Status refused = worker_->shared()->Admit(head(), /*is_stream=*/false);
+  Status refused = worker_->shared()->Admit(*this, /*is_stream=*/false);
   if (!refused.ok()) return Answered(std::move(refused));
   // Freed once it is decoded, as the budget is charged for one copy.
   const std::string request = std::move(request_);

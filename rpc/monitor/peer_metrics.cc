@@ -15,15 +15,6 @@ Labels Of(const char* direction, const PeerStats& peer) {
   return {{direction, HexId(peer.member.value())}};
 }
 
-// Uses etcd's bounds, which double from 0.1 ms.
-HistogramValue RoundTrips(const PeerStats& peer) {
-  static constexpr auto kBounds =
-      DoublingBounds<PeerStats::kRoundTripBuckets - 1>(0.0001);
-  return {.bounds = kBounds,
-          .counts = {peer.round_trips.begin(), peer.round_trips.end()},
-          .sum = std::chrono::duration<double>(peer.round_trips_total).count()};
-}
-
 void AddPeerCounts(const std::vector<PeerStats>& peers, Families* out) {
   const auto count = [&](const char* name, const char* help,
                          const char* direction, uint64_t PeerStats::*value) {
@@ -77,6 +68,14 @@ void AddSnapshots(const std::vector<PeerStats>& peers, const char* direction,
 }
 
 }  // namespace
+
+HistogramValue RoundTrips(const PeerStats& peer) {
+  static constexpr auto kBounds =
+      DoublingBounds<PeerStats::kRoundTripBuckets - 1>(0.0001);
+  return {.bounds = kBounds,
+          .counts = {peer.round_trips.begin(), peer.round_trips.end()},
+          .sum = std::chrono::duration<double>(peer.round_trips_total).count()};
+}
 
 void AddPeers(const std::vector<PeerStats>& peers, MemberId self,
               Families* out) {

@@ -14,6 +14,9 @@ namespace strata::rpc {
 void AddPeers(const std::vector<peer::PeerStats>& peers, MemberId self,
               Families* out);
 
+// In seconds, with etcd's bounds, which double from 0.1 ms.
+HistogramValue RoundTrips(const peer::PeerStats& peer);
+
 }  // namespace strata::rpc
 
 #endif  // STRATA_RPC_MONITOR_PEER_METRICS_H_

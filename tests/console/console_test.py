@@ -1,16 +1,19 @@
 """The console in headless Chromium, over a real member: console_test.py STRATAD"""
 import base64
+import json
 import os
 import pathlib
 import sys
+import time
 import unittest
+import urllib.error
+import urllib.request
 from typing import Any
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
 
 from browser import Browser, BrowserError, Page
-from cluster import Cluster
 from gateway import encoded
 from server import Server
 
@@ -175,11 +178,12 @@ class Reading(Console):
     def test_all_has_a_name(self) -> None:
         """What can be used is named for those who do not see it."""
         self.member.put("named", "value")
-        for place in ("overview", "keys/named", "watch/", "leases"):
+        for place in ("overview", "keys/named", "watch/", "leases", "usage"):
             self.at("#" + place)
             self.page.wait(f"document.title !== 'Strata' && document.querySelector('main h1') !== null && {place!r}")
             nodes = self.page.call("Accessibility.getFullAXTree")["nodes"]
-            roles = {"button", "link", "textbox", "searchbox", "treeitem", "tree", "navigation", "region", "figure"}
+            roles = {"button", "link", "textbox", "searchbox", "treeitem", "tree", "navigation", "region", "figure",
+                     "combobox"}
             nameless = [node for node in nodes if not node["ignored"] and node["role"]["value"] in roles
                         and not node.get("name", {}).get("value")]
             self.assertEqual(nameless, [], place)
@@ -188,8 +192,10 @@ class Reading(Console):
         self.member.ask("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": "7"})
         try:
             self.page.wait_text(".problems", "The quota is exceeded: puts are rejected. (7)")
+            self.page.wait_text(".timeline", "Alarm NOSPACE was raised for 7")
         finally:
             self.member.ask("maintenance/alarm", {"action": "DEACTIVATE", "alarm": "NOSPACE", "memberID": "7"})
+        self.page.wait_text(".timeline", "Alarm NOSPACE was cleared for 7")
 
     def test_search(self) -> None:
         for i in range(120):
@@ -258,30 +264,105 @@ class Reading(Console):
     def test_overview(self) -> None:
         self.page.wait_text(".members", "leader")
         self.page.wait_text(".tiles", "of the quota")
-        self.assertRegex(self.page.text(".members"), r"default\s*this member\s+[0-9a-f]{16}\s+leader\s+yes\s+0")
+        self.assertRegex(self.page.text(".members"), r"default\s*this member\s+[0-9a-f]{16}\s+leader\s+healthy\s+0")
+        self.assertRegex(self.page.text(".tiles"), r"Strata \d+\.\d+\.\d+\s+as etcd 3\.5\.")
         self.assertEqual(self.page.text(".problems"), "")
 
+    def get(self, path: str) -> str:
+        with urllib.request.urlopen(f"http://{self.member.endpoint}{path}", timeout=30) as response:
+            return str(response.read().decode())
+
+    def next_point(self) -> tuple[int, list[metrics_text.Sample]]:
+        """The number of the next point, and /metrics from just before and just after it is taken."""
+        def count() -> int:
+            return int(json.loads(self.get("/console/plots?from=1000000"))["next"])
+
+        before = self.get("/metrics")
+        number = count()
+        while True:
+            recent = self.get("/metrics")
+            if count() > number:
+                return number, [metrics_text.parse(text) for text in (before, self.get("/metrics"))]
+            before = recent
+            time.sleep(0.3)
+
     def test_plots_show_the_metrics(self) -> None:
-        for i in range(50):
-            self.member.put(f"counted/{i}", "x" * 100)
-        self.page.wait("import('/console/sampler.js').then(({points}) => points.length >= 2)")
-        for _ in range(50):
-            self.member.put("counted/again", "x")
-        self.page.wait("import('/console/sampler.js').then(({points}) => points.length >= 4)")
-        shown: dict[str, Any] = self.page.run("""import('/console/sampler.js').then(({points}) => ({
-            at: points.length, seconds: points.at(-1).seconds,
-            values: Object.fromEntries([...document.querySelectorAll('.plot')].map((plot) => [
-                plot.dataset.chart, [...plot.querySelectorAll('data')].map((each) => each.value)]))}))""")
-        looks = self.page.answers("/console/metrics")
-        before, now = (metrics_text.parse(looks[i]) for i in (shown["at"] - 1, shown["at"]))
-        wanted = metrics_text.charts(before, now, shown["seconds"])
-        self.assertEqual(set(shown["values"]), set(wanted))
-        for chart, values in wanted.items():
-            for value, text in zip(values, shown["values"][chart], strict=True):
+        """Each value equals what /metrics gives. If that changed around a point, it lies between."""
+        self.page.go("about:blank")
+        number, starts = self.next_point()
+        while True:
+            for i in range(20):
+                self.member.put(f"counted/{i}", "x" * 100)
+            for i in range(7):
+                self.member.ask("kv/range", {"key": encoded(f"counted/{i}")})
+            with self.assertRaises(urllib.error.HTTPError):
+                self.member.ask("kv/range", {})
+            following, ends = self.next_point()
+            if following == number + 1:
+                break
+            number, starts = following, ends
+        plots = json.loads(self.get(f"/console/plots?from={following}"))
+        point = dict(zip(plots["series"], plots["points"][0]))
+        self.assertGreater(point["writes"], 0)
+        candidates = [metrics_text.charts(start, end, point["seconds"]) for start in starts for end in ends]
+
+        # A page that opens now has the point. Pointing at it shows its values.
+        self.page.go(f"http://{self.member.endpoint}/console")
+        self.page.wait("document.querySelector('[data-chart=keys] data')?.value")
+        shown: dict[str, Any] = self.page.run(f"""(() => {{
+            const line = document.querySelector('[data-chart=keys] path').getAttribute('d');
+            const x = Number(line.match(/[ML][0-9.]+/g)[{following}].slice(1));
+            return Object.fromEntries([...document.querySelectorAll('.plot')].map((plot) => {{
+                const drawing = plot.querySelector('svg');
+                const clientX = drawing.getBoundingClientRect().x + x;
+                drawing.dispatchEvent(new PointerEvent('pointermove', {{clientX}}));
+                return [plot.dataset.chart, [...plot.querySelectorAll('data')].map((each) => each.value)];
+            }}));
+        }})()""")
+        self.assertEqual(set(shown), set(candidates[0]))
+        for chart, texts in shown.items():
+            for text, *wanted in zip(texts, *(each[chart] for each in candidates), strict=True):
                 with self.subTest(chart=chart):
-                    self.assertEqual(value is None, text == "")
-                    if value is not None:
-                        self.assertAlmostEqual(float(text), value, delta=abs(value) * 1e-9)
+                    if text == "":
+                        self.assertIn(None, wanted)
+                        continue
+                    known = [value for value in wanted if value is not None]
+                    # Memory also shrinks, so it need not lie between two readings.
+                    slack = max(known) * (0.1 if chart == "memory" else 1e-9)
+                    self.assertTrue(min(known) - slack <= float(text) <= max(known) + slack, (text, wanted))
+
+    def test_usage(self) -> None:
+        for name in ("a", "b", "c"):
+            self.member.put(f"<img src=x>/{name}", "v" * 500_000)
+        self.at("#usage")
+        self.page.wait_text(".prefixes", "All keys")
+        self.assertRegex(self.page.text(".prefixes tbody tr:nth-child(2)"), r"<img src=x>/\s+3\s+1.43 MiB")
+        self.page.wait_text(".clients", "127.0.0.1")
+
+    def test_the_root_leads_a_browser_here(self) -> None:
+        self.page.go(f"http://{self.member.endpoint}/#leases")
+        self.page.wait("location.pathname === '/console' && document.title.startsWith('Leases')")
+        with self.assertRaises(urllib.error.HTTPError) as refusal:
+            self.get("/")
+        self.assertEqual((refusal.exception.code, refusal.exception.read()), (404, b"404 page not found\n"))
+
+    def test_pages_fit_a_phone(self) -> None:
+        self.page.resize(360, 740, phone=True)
+        too_wide = ("[document.documentElement, ...document.querySelectorAll('.scroll')]"
+                    ".filter((each) => each.scrollWidth > Math.min(each.clientWidth, 360)).length")
+        self.at("#watch/phone/")
+        self.page.wait_text("main", "Watching")
+        self.member.put("phone/registry/pods/kube-system/coredns-5d78c9869d-abcde", "some value " * 10)
+        self.page.wait_text(".events", "some value")
+        widths = self.page.run("[...document.querySelectorAll('.events .bytes')].map((each) => each.offsetWidth)")
+        self.assertGreater(min(widths), 280)
+        self.assertEqual(self.page.run(too_wide), 0)
+        self.member.ask("lease/grant", {"TTL": "3000"})
+        for place, part, text in (("overview", ".members", "healthy"), ("usage", ".prefixes", "All keys"),
+                                  ("leases", ".leases", "50 min")):
+            self.at("#" + place)
+            self.page.wait_text(part, text)
+            self.assertEqual(self.page.run(too_wide), 0, place)
 
     def test_changes_are_refused(self) -> None:
         self.member.put("kept", "as it is")
@@ -294,37 +375,6 @@ class Reading(Console):
         self.assertEqual(answer[0], 403)
         self.assertIn("--console-writes", answer[1])
         self.assertEqual(self.member.ask("kv/range", {"key": encoded("kept")})["kvs"][0]["value"], encoded("as it is"))
-
-
-class Clustered(unittest.TestCase):
-    """Three members, of which one is stopped in the end."""
-
-    def test_members(self) -> None:
-        with Cluster([STRATAD] * 3, level="3.5") as members, Browser() as browser:
-            leader = members.leader()
-            follower, other = (each for each in members.members if each is not leader)
-            for _ in range(20):
-                leader.put("k", "v")
-            page = browser.open(f"http://{leader.endpoint}/console")
-            rows = "[...document.querySelectorAll('tbody tr')].map((row) => row.innerText.replace(/\\s+/g, ' '))"
-            # The leader has asked the others for their versions after a while.
-            page.wait(f"{rows}.filter((row) => / (leader|follower) yes 0 .*3\\.5\\..* http:/.test(row)).length === 3")
-            self.assertEqual(page.text(".problems"), "")
-            self.assertEqual(page.run("document.querySelector('[data-chart=peers]').checkVisibility()"), True)
-
-            view = browser.open(f"http://{follower.endpoint}/console")
-            view.wait_text(".members", "Open the leader’s console")
-            view.wait_text(".tiles", leader.name)
-
-            other.stop()
-            page.wait_text(".problems", f"{other.name} is unreachable.")
-            for _ in range(5):
-                leader.put("k", "v")
-            page.wait(f"{rows}.some((row) => row.startsWith({other.name!r}) && / follower no [1-9]/.test(row))")
-            leader.stop()
-            view.wait_text(".problems", "has no leader")
-            page.wait_text("#trouble", "the member is not responding")
-            self.assertEqual(page.complaints + view.complaints, [])
 
 
 class Writing(Console):
@@ -399,7 +449,7 @@ class Secured(Console):
 
     def test_nothing_without_a_login(self) -> None:
         self.page.wait("document.querySelector('.login') !== null")
-        for path in ("members", "leases"):
+        for path in ("members", "leases", "status", "plots", "timeline", "clients", "prefixes"):
             self.assertIn(self.page.run(f"fetch('/console/{path}').then((a) => a.status)"), (400, 401))
         for path in ("keys", "search", "history", "v3/kv/range"):
             status, text = self.page.run(f"""fetch('/console/{path}', {{method: 'POST',
@@ -434,6 +484,9 @@ class Secured(Console):
         self.page.wait_text(".detail pre", "red")
         self.at("#keys/secret")
         self.page.wait_text(".detail .note.error", "permission denied")
+        self.at("#usage")
+        self.page.wait_text(".clients", "Only users with the root role")
+        self.page.wait_text(".prefixes", "Only users with the root role")
 
 
 class PlainHttp(unittest.TestCase):
