@@ -9,7 +9,8 @@ namespace strata::raft {
 
 void Raft::TickElection() {
   ++election_elapsed_;
-  if (election_elapsed_ < election_timeout_ || !Promotable()) return;
+  const uint32_t timeout = election_timeout_ + options_.campaign_delay_ticks;
+  if (election_elapsed_ < timeout || !Promotable()) return;
   election_elapsed_ = 0;
   StartElection(/*transfer=*/false);
 }

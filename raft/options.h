@@ -52,6 +52,8 @@ struct RaftOptions {
   uint64_t max_applying_bytes = limits::kMaxApplyingBytes;
   // Of durable entries, in memory for those who keep up.
   uint64_t cache_bytes = limits::kRaftCacheBytes;
+  // Wait this much longer before each campaign, so that others win first.
+  uint32_t campaign_delay_ticks = 0;
 };
 
 // What a member remembers from its earlier life; all zero in a new one.

@@ -6,6 +6,7 @@
 #include "rpc/api/header.h"
 #include "rpc/api/propose.h"
 #include "server/state/alarms.h"
+#include "server/stats/status_extension.h"
 
 namespace strata::rpc {
 namespace {
@@ -65,14 +66,23 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest*, Reply reply) {
   for (const server::AlarmRecord& alarm : node_->alarms()) {
     response.add_errors(AlarmText(alarm));
   }
+  const snapshot::Membership membership = node_->membership();
+  const server::NodeStats stats = node_->stats();
   if (node_->level().StoresStorageVersion()) {
-    response.set_storageversion(node_->membership().cluster_version);
-    response.set_dbsizequota(node_->stats().quota_bytes);
+    response.set_storageversion(membership.cluster_version);
+    response.set_dbsizequota(stats.quota_bytes);
     const auto downgrade = node_->downgrade();
     response.mutable_downgradeinfo()->set_enabled(downgrade.enabled);
     response.mutable_downgradeinfo()->set_targetversion(downgrade.target);
   }
-  reply(response.SerializeAsString());
+  const auto self = membership.members.find(node_->member_id());
+  const server::StatusExtension extension = {
+      .avoids_leadership = stats.avoids_leadership,
+      .awaits_vote = self != membership.members.end() &&
+                     self->second.is_learner && self->second.becomes_voter};
+  std::string bytes = response.SerializeAsString();
+  extension.AppendTo(&bytes);
+  reply(std::move(bytes));
 }
 
 // Every user may ask for the alarms; "root" alone may change them.

@@ -274,7 +274,8 @@ NodeStats NodeImpl::stats() const {
           .leases_revoked = counters.leases_revoked.load(kRelaxed),
           .leases_renewed = leases.renewed,
           .leases_expired = leases.expired,
-          .lease_ttl = counters.lease_ttl.Read()};
+          .lease_ttl = counters.lease_ttl.Read(),
+          .avoids_leadership = member_->options.avoid_leadership};
 }
 
 Status NodeImpl::Stop() {

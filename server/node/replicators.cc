@@ -153,6 +153,7 @@ void Replicators::MakeRaft(RaftReplicatorOptions options,
   options.heartbeat_interval = given.heartbeat_interval;
   options.election_timeout = given.election_timeout;
   options.pre_vote = given.pre_vote;
+  options.avoid_leadership = given.avoid_leadership;
   options.election_tick_advance = given.initial_election_tick_advance;
   options.random_seed = parts_.proposals->ids()->Next() ^ world.random_seed;
   options.max_wals = given.max_wals;

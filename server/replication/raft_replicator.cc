@@ -3,6 +3,7 @@
 #include <chrono>
 #include <future>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <variant>
 
@@ -256,6 +257,7 @@ void RaftReplicator::OnTick() {
   shell_.reads()->Expire(world_.loop->Now());
   CheckDamage();
   CheckDisk();
+  CheckPreference();
   shell_.OnTick();
   transfer_.Check(raft().leader(), world_.loop->Now());
   TakeProposals();
@@ -311,6 +313,17 @@ void RaftReplicator::CheckDamage() {
   shell_.raft()->TransferLeadership(to);
 }
 
+void RaftReplicator::CheckPreference() {
+  const MemberId to = shell_.preference()->Tick([this](MemberId voter) {
+    return world_.transport->Active(voter) && !machine_->IsDamaged(voter) &&
+           !shell_.space().IsFull(voter);
+  });
+  if (to == MemberId()) return;
+  world_.logger->Info("--avoid-leadership is set; transferring leadership",
+                      {{"to", HexId(to.value())}});
+  shell_.raft()->TransferLeadership(to);
+}
+
 Time RaftReplicator::Deadline() const {
   return world_.loop->Now() + kPatience + 2 * options_.election_timeout;
 }
@@ -339,14 +352,16 @@ MemberId RaftReplicator::BestSuccessor() const {
   if (!leading()) return MemberId();
   const raft::Leader& leader = std::get<raft::Leader>(raft().role());
   MemberId best;
-  std::pair<bool, LogIndex> best_rank;  // has disk space, and this much log
+  // Has disk space, is preferred, and has this much log.
+  std::tuple<bool, bool, LogIndex> best_rank;
   for (const raft::Peer& peer : leader.peers) {
     if (!members().voters.Contains(peer.id) || !peer.progress.recent_active ||
         !world_.transport->Active(peer.id) || machine_->IsDamaged(peer.id)) {
       continue;
     }
-    const std::pair rank(!shell_.space().IsFull(peer.id),
-                         peer.progress.match());
+    const std::tuple rank(!shell_.space().IsFull(peer.id),
+                          shell_.preference().IsPreferred(peer),
+                          peer.progress.match());
     if (best == MemberId() || rank > best_rank) {
       best = peer.id;
       best_rank = rank;

@@ -104,6 +104,7 @@ class RaftReplicator final : public Replicator {
   void HelpElection();
   void CheckDisk();
   void CheckDamage();
+  void CheckPreference();
   void LeaderChanged(const raft::SoftState& now);
   // The deadline for a request that arrives now.
   Time Deadline() const;

@@ -42,6 +42,7 @@ struct RaftReplicatorOptions {
   uint64_t max_wals = 5;
   std::string snap_directory = {};
   bool conf_state_in_log = true;
+  bool avoid_leadership = false;  // see leadership/preference.h
 
   // The election timeout in ticks, of which there is one per heartbeat.
   uint32_t election_ticks() const {

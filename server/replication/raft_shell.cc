@@ -22,7 +22,9 @@ raft::RaftOptions MakeRaftOptions(const RaftReplicatorOptions& options) {
           .random_seed = options.random_seed,
           .pre_vote = options.pre_vote,
           // RaftLog has all entries.
-          .cache_bytes = 0};
+          .cache_bytes = 0,
+          .campaign_delay_ticks =
+              options.avoid_leadership ? options.election_ticks() : 0};
 }
 
 }  // namespace
@@ -52,6 +54,7 @@ RaftShell::RaftShell(RaftReplicatorOptions* options,
       snapshots_(world, options->max_log_bytes, &raft_, machine, inbox),
       pace_(world.loop),
       space_(world.space, &raft_, &log_),
+      preference_(options->avoid_leadership, options->election_ticks(), &raft_),
       writer_(std::move(wal), WriterOptions()) {}
 
 LogWriter::Options RaftShell::WriterOptions() {
@@ -91,6 +94,7 @@ void RaftShell::Step(raft::Message message) {
     return;
   }
   if (!space_.Receive(&message)) return;
+  preference_.Receive(message);
   const MemberId from = message.from;
   const Status status = raft_.Step(std::move(message));
   if (status.code() == Code::kDataLoss) return Fail(status);
@@ -170,7 +174,9 @@ void RaftShell::SendMessages(std::vector<raft::Message>* messages) {
   plain.reserve(messages->size());
   for (raft::Message& message : *messages) {
     if (message.type != raft::MessageType::kSnapshot) {
-      if (space_.Send(&message)) plain.push_back(std::move(message));
+      if (!space_.Send(&message)) continue;
+      preference_.Send(&message);
+      plain.push_back(std::move(message));
     } else if (apply_.installing()) {
       // Until the installation has ended, there is no complete state to send.
       snapshots_.Postpone(message.to);

@@ -13,6 +13,7 @@
 #include "server/replication/apply_queue.h"
 #include "server/replication/leader_snapshots.h"
 #include "server/replication/leadership/cluster_space.h"
+#include "server/replication/leadership/preference.h"
 #include "server/replication/leadership/quorum_pace.h"
 #include "server/replication/log_writer.h"
 #include "server/replication/raft_inbox.h"
@@ -56,6 +57,8 @@ class RaftShell {
   WaitingProposals* proposals() { return &proposals_; }
   WaitingReads* reads() { return &reads_; }
   const ClusterSpace& space() const { return space_; }
+  LeaderPreference* preference() { return &preference_; }
+  const LeaderPreference& preference() const { return preference_; }
   // No client is served any more: the member has failed or is being stopped.
   bool ended() const { return failed_ || stopped_; }
   bool failed() const { return failed_; }
@@ -125,6 +128,7 @@ class RaftShell {
   LeaderSnapshots snapshots_;
   QuorumPace pace_;
   ClusterSpace space_;
+  LeaderPreference preference_;
   LogWriter writer_;
   LogIndex releasable_;  // a snapshot on the disk covers the log up to here
   bool handling_outputs_ = false;

@@ -44,6 +44,8 @@ struct NodeStats {
   uint64_t leases_renewed = 0;
   uint64_t leases_expired = 0;
   HistogramValue lease_ttl = {};
+
+  bool avoids_leadership = false;  // NodeOptions::avoid_leadership
 };
 
 // Counts rare events by names not known in advance. Thread-safe.
