@@ -48,7 +48,7 @@ class Services {
         lease_(node),
         maintenance_(node, loops.hasher, logger),
         cluster_(node),
-        auth_(node, loops.claims),
+        auth_(node, loops.claims, logger),
         health_(node),
         watch_(node, watch_options),
         lock_({node, node->watch_hub(), loops.claims}),

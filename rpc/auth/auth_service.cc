@@ -7,6 +7,7 @@
 #include "rpc/api/propose.h"
 #include "rpc/auth/login.h"
 #include "server/auth/logins.h"
+#include "server/errors.h"
 
 namespace strata::rpc {
 namespace {
@@ -134,7 +135,13 @@ std::vector<UnaryMethod> AuthService::Methods() {
 
 void AuthService::Authenticate(etcdserverpb::AuthenticateRequest* request,
                                Reply reply) {
-  Login::Start(node_, loop_, *request, std::move(reply));
+  Login::Start(node_, loop_, *request,
+               [failed = failed_, user = request->name(),
+                reply = std::move(reply)](StatusOr<std::string> response) {
+                 if (response.status() == errors::AuthFailed())
+                   failed->Add(user);
+                 reply(std::move(response));
+               });
 }
 
 template <typename Request, typename Next>

@@ -1,12 +1,15 @@
 #ifndef STRATA_RPC_AUTH_AUTH_SERVICE_H_
 #define STRATA_RPC_AUTH_AUTH_SERVICE_H_
 
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "base/logger.h"
 #include "base/loop.h"
 #include "proto/rpc.pb.h"
 #include "rpc/api/unary.h"
+#include "rpc/auth/failed_logins.h"
 #include "server/node/node.h"
 
 namespace strata::rpc {
@@ -22,7 +25,10 @@ class AuthService {
   static constexpr size_t kMaxRoles = 10'000;
 
   // `loop`: see Login.
-  AuthService(server::Node* node, Loop* loop) : node_(node), loop_(loop) {}
+  AuthService(server::Node* node, Loop* loop, Logger* logger)
+      : node_(node),
+        loop_(loop),
+        failed_(std::make_shared<FailedLogins>(loop, logger)) {}
 
   std::vector<UnaryMethod> Methods();
 
@@ -43,6 +49,8 @@ class AuthService {
 
   server::Node* const node_;
   Loop* const loop_;
+  // Shared with the logins in progress, which may outlive the service.
+  const std::shared_ptr<FailedLogins> failed_;
 };
 
 }  // namespace strata::rpc
