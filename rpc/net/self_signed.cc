@@ -1,77 +1,17 @@
-#include <openssl/bn.h>
-#include <openssl/ec.h>
-#include <openssl/pem.h>
-#include <openssl/x509v3.h>
-
-#include <array>
-#include <utility>
+#include <cstdint>
+#include <string>
+#include <vector>
 
 #include "rpc/net/tls.h"
 #include "rpc/x509/identity.h"
-#include "rpc/x509/openssl.h"
+#include "rpc/x509/issue.h"
 #include "rpc/x509/pem.h"
 
 namespace strata::rpc {
 namespace {
 
-constexpr int kSerialBits = 127;  // positive
 constexpr int64_t kSecondsOfYear = 365LL * 24 * 3600;
 constexpr uint64_t kGeneratedBytesMax = 1 << 20;
-
-using OwnedExtension = x509::Owned<X509_EXTENSION, X509_EXTENSION_free>;
-using OwnedNumber = x509::Owned<BIGNUM, BN_free>;
-
-bool AddExtension(X509* certificate, int kind, const std::string& value) {
-  X509V3_CTX context;
-  X509V3_set_ctx(&context, certificate, certificate, nullptr, nullptr, 0);
-  const OwnedExtension extension(
-      X509V3_EXT_conf_nid(nullptr, &context, kind, value.c_str()));
-  return extension != nullptr &&
-         X509_add_ext(certificate, extension.get(), -1) == 1;
-}
-
-std::string AlternativeNames(const std::vector<std::string>& hosts) {
-  std::string names;
-  for (const std::string& host : hosts) {
-    const bool is_name = x509::CanonicalAddress(host).empty();
-    names += (names.empty() ? "" : ",") +
-             std::string(is_name ? "DNS:" : "IP:") + host;
-  }
-  return names;
-}
-
-bool SetSerial(X509* certificate) {
-  const OwnedNumber number(BN_new());
-  return BN_rand(number.get(), kSerialBits, BN_RAND_TOP_ANY,
-                 BN_RAND_BOTTOM_ANY) == 1 &&
-         BN_to_ASN1_INTEGER(number.get(), X509_get_serialNumber(certificate)) !=
-             nullptr;
-}
-
-bool Fill(X509* certificate, EVP_PKEY* key,
-          const std::vector<std::string>& hosts, int64_t from, int64_t until) {
-  X509_NAME* const subject = X509_get_subject_name(certificate);
-  const std::string names = AlternativeNames(hosts);
-  return X509_set_version(certificate, X509_VERSION_3) == 1 &&
-         SetSerial(certificate) &&
-         ASN1_TIME_set(X509_getm_notBefore(certificate), from) != nullptr &&
-         ASN1_TIME_set(X509_getm_notAfter(certificate), until) != nullptr &&
-         X509_NAME_add_entry_by_txt(
-             subject, "O", MBSTRING_ASC,
-             reinterpret_cast<const unsigned char*>("strata"), -1, -1,
-             0) == 1 &&
-         X509_set_issuer_name(certificate, subject) == 1 &&
-         X509_set_pubkey(certificate, key) == 1 &&
-         AddExtension(certificate, NID_key_usage,
-                      "critical,digitalSignature,keyEncipherment") &&
-         AddExtension(certificate, NID_ext_key_usage,
-                      "serverAuth,clientAuth") &&
-         AddExtension(certificate, NID_basic_constraints,
-                      "critical,CA:FALSE") &&
-         (names.empty() ||
-          AddExtension(certificate, NID_subject_alt_name, names)) &&
-         X509_sign(certificate, key, EVP_sha512()) > 0;
-}
 
 // `now` is in seconds since 1970.
 Status CheckUsable(const x509::PemFile& cert, const x509::PemFile& key,
@@ -107,24 +47,16 @@ Status UseSelfSigned(Env* env, const std::string& directory,
     if (usable.ok()) return Status::Ok();
     logger->Warn("replacing unusable auto-TLS files", {{"error", usable}});
   }
-  const x509::OwnedKey key(EVP_EC_gen("P-521"));
-  const x509::OwnedX509 certificate(X509_new());
-  const x509::OwnedBio cert_pem(BIO_new(BIO_s_mem()));
-  const x509::OwnedBio key_pem(BIO_new(BIO_s_mem()));
-  if (key == nullptr ||
-      !Fill(certificate.get(), key.get(), hosts, now,
-            now + static_cast<int64_t>(years) * kSecondsOfYear) ||
-      PEM_write_bio_X509(cert_pem.get(), certificate.get()) != 1 ||
-      PEM_write_bio_PrivateKey(key_pem.get(), key.get(), nullptr, nullptr, 0,
-                               nullptr, nullptr) != 1) {
-    return InternalError("cannot make a certificate: " + x509::OpensslError());
-  }
+  const int64_t until = now + static_cast<int64_t>(years) * kSecondsOfYear;
+  ASSIGN_OR_RETURN(
+      const x509::Issued issued,
+      x509::Issue({.hosts = hosts, .validity = {now, until}, .curve = "P-521"},
+                  /*authority=*/nullptr));
   // A crash between the two writes leaves a pair that the next start replaces.
   RETURN_IF_ERROR(env->MakeDirs(directory));
-  RETURN_IF_ERROR(WriteFileAtomically(env, options->key_file,
-                                      x509::ContentOf(key_pem.get())));
-  RETURN_IF_ERROR(WriteFileAtomically(env, options->cert_file,
-                                      x509::ContentOf(cert_pem.get())));
+  RETURN_IF_ERROR(WriteFileAtomically(env, options->key_file, issued.key));
+  RETURN_IF_ERROR(
+      WriteFileAtomically(env, options->cert_file, issued.certificate));
   logger->Warn("created a self-signed certificate",
                {{"cert-file", options->cert_file}, {"years", years}});
   return Status::Ok();

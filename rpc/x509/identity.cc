@@ -61,19 +61,6 @@ std::string LastCommonName(const X509_NAME* subject) {
   return ContentOf(utf8.get());
 }
 
-// Whether `name`, in lower case, consists of non-empty labels of letters,
-// digits, underscores and hyphens, none beginning with a hyphen.
-bool IsHostName(std::string_view name) {
-  char previous = '.';
-  for (const char c : name) {
-    const bool anywhere =
-        (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
-    if (!anywhere && (previous == '.' || (c != '.' && c != '-'))) return false;
-    previous = c;
-  }
-  return previous != '.';
-}
-
 bool MatchesHost(std::string_view san, std::string_view dialed) {
   const std::string pattern = Lower(san);
   std::string host = Lower(dialed);
@@ -112,6 +99,17 @@ Status HostError(const Identity& identity, const std::string& host,
 }
 
 }  // namespace
+
+bool IsHostName(std::string_view name) {
+  char previous = '.';
+  for (const char c : name) {
+    const bool anywhere =
+        (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
+    if (!anywhere && (previous == '.' || (c != '.' && c != '-'))) return false;
+    previous = c;
+  }
+  return previous != '.';
+}
 
 Identity IdentityOf(const x509_st* certificate) {
   Identity identity = {.common_name =

@@ -34,6 +34,10 @@ Status VerifyHost(const Identity& identity, const std::string& host);
 // IPv4-mapped addresses as IPv4; empty if `host` is not an IP address.
 std::string CanonicalAddress(std::string_view host);
 
+// Whether `name`, in lower case, consists of non-empty labels of letters,
+// digits, underscores and hyphens, none beginning with a hyphen.
+bool IsHostName(std::string_view name);
+
 // For messages: "a, b", shortened if long, without control characters.
 std::string ListNames(const std::vector<std::string>& names);
 // "CN=node,O=Example", in ASCII.
