@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "cmd/daemon/check_config.h"
 #include "cmd/daemon/flags/command_line.h"
 #include "cmd/daemon/flags/logger.h"
 #include "cmd/daemon/proxy_commands.h"
@@ -130,6 +131,10 @@ int main(int argc, char** argv) {
       strata::daemon::ParseCommandLine(arguments, environment);
   std::cout << line.output;
   std::cerr << line.error;
+  if (line.check) {
+    return output.Finish(
+        strata::daemon::CheckConfig(line.options, &std::cout, &std::cerr));
+  }
   if (!line.serve) return output.Finish(line.exit_code);
   PrepareProcess();
   return Run(line.options);

@@ -22,9 +22,6 @@ void LogStart(const StratadOptions& options, Logger* logger) {
                 {"listen-client-urls", JoinCommas(options.listen_client_urls)},
                 {"advertise-client-urls",
                  JoinCommas(options.node.advertise_client_urls)}});
-  if (!options.node.fsync) {
-    logger->Warn("--unsafe-no-fsync: a power loss will lose data");
-  }
 }
 
 }  // namespace

@@ -25,6 +25,7 @@ CONFIGURATION = """\
 
 - A flag overrides its environment variable. An empty variable is ignored.
 - With `--config-file`, all other flags and variables are ignored.
+- `stratad --check-config`, added to any command line, validates it without starting.
 - A size may have a unit: `8GB` and `512M` are powers of 1000, `8GiB` and `512Mi` powers of 1024.
 - A duration has a unit, as in `100ms`, `5s` or `1h30m`, unless the flag's description names one.
 - etcd does not accept the flags marked "Strata only".
@@ -89,7 +90,8 @@ def table(title: str, heads: list[str], rows: list[list[str]]) -> str:
 
 def flag_row(name: str, default: str, meaning: str) -> list[str]:
     shown = COMPUTED_DEFAULTS.get(name) or (default if re.match(r"\w+ \w+ ", default) else code(default))
-    return [code("--" + name), code("ETCD_" + name.upper().replace("-", "_")), shown,
+    variable = "" if name == "check-config" else "ETCD_" + name.upper().replace("-", "_")
+    return [code("--" + name), code(variable), shown,
             prose(meaning[0].upper() + meaning[1:] if re.match(r"(?!etcd|name)[a-z]+ ", meaning) else meaning)]
 
 

@@ -28,6 +28,9 @@ Usage:
   stratad gateway start [flags], stratad grpc-proxy start [flags]
     Run a TCP or gRPC proxy for a cluster; add --help to list its flags.
 
+  stratad --check-config [flags]
+    Validate the configuration without starting.
+
   stratad --version
     Show the Strata version and the etcd version that it reports.
 
@@ -84,6 +87,7 @@ struct Flags {
   explicit Flags(StratadOptions* options);
   line::Flags set;
   bool no_fsync = false;
+  bool check = false;
   std::string config_file;
   bool from_file = false;  // all values come from the configuration file
   std::string log_rotation =
@@ -114,6 +118,11 @@ Flags::Flags(StratadOptions* options) {
   set.Add("config-file", &config_file,
           "YAML or JSON configuration file with etcd's keys; all other flags "
           "and variables are then ignored.");
+  set.Add("check-config", &check,
+          "Strata only: validate the flags, variables, configuration file, TLS "
+          "files and JWT keys, print warnings, and exit with 0 or as a start "
+          "would. Binds and creates nothing. Only on the command line, also "
+          "with --config-file.");
   set.Group("Unsafe features");
   set.Add("force-new-cluster", &options->node.force_new_cluster,
           "Form a one-member cluster from this member's data when the other "
@@ -143,6 +152,10 @@ FlagError TakeConfigFile(const std::string& path, StratadOptions* options,
 
 Status CompleteAll(const Flags& flags, StratadOptions* options) {
   options->node.fsync = !flags.no_fsync;
+  if (flags.no_fsync) {
+    options->warnings.push_back(
+        "--unsafe-no-fsync: a power loss will lose data");
+  }
   // etcd makes this check for flags and variables, but not for a file.
   if (!flags.from_file && HasValue(flags.set, "listen-client-urls") &&
       !flags.set.Given("advertise-client-urls")) {
@@ -184,6 +197,7 @@ CommandLine ParseCommandLine(const std::vector<std::string>& arguments,
   FlagError error =
       SetFromArguments(arguments, &flags->set, &options->warnings);
   if (error.exit_code != 0) return Refuse(error);
+  result.check = flags->check;
   std::string file = flags->config_file;
   if (const auto variable = env.find("ETCD_CONFIG_FILE");
       file.empty() && variable != env.end()) {
@@ -196,6 +210,10 @@ CommandLine ParseCommandLine(const std::vector<std::string>& arguments,
     error = TakeConfigFile(file, options, flags.get());
   }
   if (error.exit_code != 0) return Refuse(error);
+  if (flags->check && !result.check) {
+    options->warnings.push_back(
+        "check-config is ignored except on the command line");
+  }
   options->command_line = arguments;
   if (const auto socket = env.find("NOTIFY_SOCKET"); socket != env.end()) {
     options->notify_socket = socket->second;
@@ -203,7 +221,7 @@ CommandLine ParseCommandLine(const std::vector<std::string>& arguments,
   if (const Status status = CompleteAll(*flags, options); !status.ok()) {
     return Refuse({1, status.message()});
   }
-  result.serve = true;
+  result.serve = !result.check;
   return result;
 }
 

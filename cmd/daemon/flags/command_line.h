@@ -30,10 +30,11 @@ struct StratadOptions : member::ServerOptions {
   std::vector<std::string> warnings;
 };
 
-// What a command line asks for: to serve, or to print and leave.
+// What a command line asks for: to serve, to check, or to print and exit.
 struct CommandLine {
   bool serve = false;
-  StratadOptions options;  // if `serve`
+  bool check = false;      // --check-config: only validate `options`
+  StratadOptions options;  // if `serve` or `check`
   int exit_code = 0;       // if not
   std::string output;      // for stdout
   std::string error;       // for stderr

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/strings.h"
 #include "base/text.h"
@@ -53,6 +54,16 @@ Status CheckTimeouts(const server::NodeOptions& node) {
   return Status::Ok();
 }
 
+// `prefix` is "" or "peer-".
+void WarnOfMissingCa(const std::string& prefix, const rpc::TlsOptions& tls,
+                     std::vector<std::string>* warnings) {
+  if (!tls.client_cert_auth || !tls.trusted_ca_file.empty()) return;
+  warnings->push_back("--" + prefix + "client-cert-auth is set without --" +
+                      prefix +
+                      "trusted-ca-file, so a certificate from any CA that the "
+                      "system trusts is accepted; name your own CA");
+}
+
 // Completes and validates the clustering options.
 Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
   server::NodeOptions* const node = &options->node;
@@ -72,6 +83,9 @@ Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
                    ParseListenUrls(options->listen_peer_urls));
   RETURN_IF_ERROR(CompleteTls(options->tls, &options->peer_tls));
   if (!options->serve_peers) return Status::Ok();
+  if (std::ranges::any_of(options->peer_urls, &ListenUrl::tls)) {
+    WarnOfMissingCa("peer-", options->peer_tls.options, &options->warnings);
+  }
   for (const ListenUrl& url : options->peer_urls) {
     RETURN_IF_ERROR(CheckTlsFor(url, options->peer_tls, &options->warnings));
   }
@@ -88,6 +102,10 @@ Status CompleteClientTls(StratadOptions* options) {
     }
   }
   const TlsFlags& tls = options->client_tls;
+  if (std::ranges::any_of(options->client_urls, &ListenUrl::tls) ||
+      std::ranges::any_of(options->client_http_urls, &ListenUrl::tls)) {
+    WarnOfMissingCa("", tls.options, &options->warnings);
+  }
   for (const ListenUrl& url : options->metrics_urls) {
     if (!url.tls || tls.auto_tls || !tls.options.empty()) continue;
     return InvalidArgumentError(

@@ -121,15 +121,6 @@ class SpdlogLogger : public Logger {
   spdlog::logger log_;
 };
 
-}  // namespace
-
-namespace {
-
-bool IsFile(const std::string& output) {
-  return output != "default" && output != "stderr" && output != "stdout" &&
-         output != kJournal;
-}
-
 spdlog::sink_ptr OpenFile(const LogOptions& options,
                           const std::string& output) {
   if (!options.rotate) {
@@ -140,6 +131,11 @@ spdlog::sink_ptr OpenFile(const LogOptions& options,
 }
 
 }  // namespace
+
+bool IsLogFile(const std::string& output) {
+  return output != "default" && output != "stderr" && output != "stdout" &&
+         output != kJournal;
+}
 
 StatusOr<LogRotation> ParseLogRotation(const std::string& json,
                                        std::vector<std::string>* warnings) {
@@ -176,7 +172,8 @@ StatusOr<LogRotation> ParseLogRotation(const std::string& json,
 }
 
 Status CheckLogRotation(const LogOptions& options) {
-  if (!options.rotate || std::ranges::count_if(options.outputs, IsFile) == 1) {
+  if (!options.rotate ||
+      std::ranges::count_if(options.outputs, IsLogFile) == 1) {
     return Status::Ok();
   }
   return InvalidArgumentError(

@@ -32,6 +32,8 @@ struct LogOptions {
 // InvalidArgument if malformed, and warns about keys with no effect here.
 StatusOr<LogRotation> ParseLogRotation(const std::string& json,
                                        std::vector<std::string>* warnings);
+// Whether this one of LogOptions::outputs is a path.
+bool IsLogFile(const std::string& output);
 // If rotation is enabled, checks that exactly one output is a file.
 Status CheckLogRotation(const LogOptions& options);
 
