@@ -3,7 +3,7 @@
 
 #include "cmd/ctl/line.h"
 
-// The families of commands. Each Add adds its own below `root`.
+// The families of commands. Each Add adds its own below its argument.
 namespace strata::ctl {
 
 // keys/
@@ -25,14 +25,18 @@ void AddDefrag(Command* root);
 void AddDowngrade(Command* root);
 void AddEndpoint(Command* root);
 void AddMember(Command* root);
+void AddMemberDrain(Command* member);
+void AddMemberPrune(Command* member);
 void AddMoveLeader(Command* root);
 
 // access/
 void AddAuth(Command* root);
+void AddAuthSetup(Command* auth);
 void AddRole(Command* root);
 void AddUser(Command* root);
 
 // tools/
+void AddCerts(Command* root);
 void AddCheck(Command* root);
 void AddContext(Command* root);
 void AddMakeMirror(Command* root);

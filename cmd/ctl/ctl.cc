@@ -37,6 +37,7 @@ void AddCommands(Command* root) {
   AddAuth(root);
   AddUser(root);
   AddRole(root);
+  AddCerts(root);
   AddSnapshot(root);
   AddMakeMirror(root);
   AddCheck(root);

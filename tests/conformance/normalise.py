@@ -101,6 +101,8 @@ ASIDE = re.compile(r"""stderr\| $|(stderr\| )?(\{"level"|stty: |Deprecated: |Run
 # stratactl knows more of a call that took too long.
 TOO_LONG = "context deadline exceeded"
 WHY_SO_LONG = re.compile(TOO_LONG + r" \(no .*? within .*?\)|no member was available within [^)]*")
+# stratactl also takes a member's name where etcdctl takes only a hexadecimal ID.
+NO_SUCH_MEMBER = re.compile(r'no member has the name or ID (".*"); the members are .*')
 
 
 def answers(lines):
@@ -108,6 +110,7 @@ def answers(lines):
     kept, in_help = [], False
     for line in lines:
         line = WHY_SO_LONG.sub(TOO_LONG, line)
+        line = NO_SUCH_MEMBER.sub(r"strconv.ParseUint: parsing \1: invalid syntax", line)
         in_help = line == "NAME:" or (in_help and not line.startswith(("stderr| ", "Error: ", "exit ")))
         # A mistake in the options is told twice by etcdctl.
         again = "Error: " in line and line in kept

@@ -42,7 +42,7 @@ def said(expected: list[str], printed: str) -> bool:
 
 def for_member(block: str, name: str) -> str:
     """What the page shows for a, for another; a list of all members stays as it is."""
-    block = re.sub(r"(--name |strata/)a\b", rf"\g<1>{name}", block)
+    block = re.sub(r"(--name |strata/|certs/)a\b", rf"\g<1>{name}", block)
     return re.sub(r"(?<!=http://)(?<!=https://)10\.0\.0\.1\b", ADDRESSES[name], block)
 
 
@@ -56,9 +56,9 @@ class World:
         self.places = {LOCAL: f"127.0.0.1:{server.free_port()}", "/var/lib/strata": f"{self.root}/data",
                        "/backup": f"{self.root}/backup", "/etc/strata": f"{self.root}/etc"}
         for address in ADDRESSES.values():
-            self.places[f"IP:{address}"] = "IP:127.0.0.1"
             for port in (2379, 2380):
                 self.places[f"{address}:{port}"] = f"127.0.0.1:{server.free_port()}"
+            self.places[address] = "127.0.0.1"
         for folder in ("bin", "data", "backup", "etc"):
             (self.root / folder).mkdir()
         for program in programs:

@@ -77,6 +77,7 @@ void AddAuth(Command* root) {
       "  auth enable";
   enable->run = Enable;
   auth->Add("disable", "Disables authentication")->run = Disable;
+  AddAuthSetup(auth);
   auth->Add("status", "Shows whether authentication is enabled")->run =
       ShowStatus;
 }

@@ -2,11 +2,11 @@
 
 #include "base/strings.h"
 #include "base/text.h"
+#include "cmd/ctl/cluster/member_names.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/output/text.h"
 #include "cmd/daemon/flags/values.h"
-#include "cmd/line/numbers.h"
 
 namespace strata::ctl {
 namespace {
@@ -24,19 +24,12 @@ line::Outcome SetPeerUrls(const std::string& urls,
   return {};
 }
 
-// Gives the id that the command's only argument is.
-line::Outcome TakeId(const Context& context, uint64_t* id) {
+// Finds the member that the command's only argument denotes.
+line::Outcome TakeId(Context& context, uint64_t* id) {
   if (context.arguments.size() != 1) {
     return line::Outcome::BadArguments("member ID is not provided");
   }
-  const auto parsed = line::ParseUint(context.arguments[0], 16);
-  if (!parsed.ok()) {
-    return line::Outcome::BadArguments("bad member ID arg (" +
-                                       parsed.status().message() +
-                                       "), expecting ID in Hex");
-  }
-  *id = *parsed;
-  return {};
+  return ResolveMember(context, context.arguments[0], id);
 }
 
 // What the new member is to be started with.
@@ -160,12 +153,12 @@ void AddAdd(Command* member) {
 void AddUpdate(Command* member) {
   const auto peer_urls = std::make_shared<std::string>();
   Command* const update =
-      member->Add("update <member_id>", "Updates a member's peer URLs");
+      member->Add("update <name|id>", "Updates a member's peer URLs");
   update->flags.Add("peer-urls", peer_urls.get(),
                     "Comma-separated new peer URLs of the member");
   update->notes =
       "Example\n"
-      "  member update 8e9e05c52164694d --peer-urls http://10.0.0.4:2380";
+      "  member update d --peer-urls http://10.0.0.4:2380";
   update->run = [peer_urls](Context& context) {
     return Update(context, *peer_urls);
   };
@@ -191,10 +184,12 @@ void AddMember(Command* root) {
   Command* const member = root->Add(
       "member <command>", "Manages cluster membership", Group::kCluster);
   AddAdd(member);
+  AddMemberDrain(member);
   AddList(member);
-  member->Add("promote <member_id>", "Promotes a learner to a voting member")
+  member->Add("promote <name|id>", "Promotes a learner to a voting member")
       ->run = Promote;
-  member->Add("remove <member_id>", "Removes a member")->run = Remove;
+  AddMemberPrune(member);
+  member->Add("remove <name|id>", "Removes a member")->run = Remove;
   AddUpdate(member);
 }
 

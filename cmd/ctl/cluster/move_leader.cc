@@ -1,7 +1,7 @@
+#include "cmd/ctl/cluster/member_names.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/output/text.h"
-#include "cmd/line/numbers.h"
 
 namespace strata::ctl {
 namespace {
@@ -12,8 +12,9 @@ line::Outcome MoveLeader(Context& context) {
   if (context.arguments.size() != 1) {
     return line::Outcome::BadArguments("move-leader command needs 1 argument");
   }
-  const auto target = line::ParseUint(context.arguments[0], 16);
-  if (!target.ok()) return {target.status(), line::Exit::kBadArguments};
+  uint64_t target = 0;
+  line::Outcome found = ResolveMember(context, context.arguments[0], &target);
+  if (found.exit_code() != 0) return found;
   const std::vector<std::string> endpoints = context.client.endpoints;
   for (const std::string& endpoint : endpoints) {
     ASSIGN_OR_RETURN(
@@ -25,12 +26,12 @@ line::Outcome MoveLeader(Context& context) {
     if (status.header().member_id() != leader) continue;
     // The leader alone can do it.
     etcdserverpb::MoveLeaderRequest request;
-    request.set_targetid(*target);
+    request.set_targetid(target);
     ASSIGN_OR_RETURN(const auto answer,
                      Call<etcdserverpb::MoveLeaderResponse>(
                          context, "/etcdserverpb.Maintenance/MoveLeader",
                          request, {.endpoint = endpoint}));
-    return context.output->MoveLeader(leader, *target, answer);
+    return context.output->MoveLeader(leader, target, answer);
   }
   return line::Outcome::BadArguments("no leader endpoint given at " +
                                      ListText(endpoints));
@@ -40,11 +41,11 @@ line::Outcome MoveLeader(Context& context) {
 
 void AddMoveLeader(Command* root) {
   Command* const move =
-      root->Add("move-leader <member_id>",
+      root->Add("move-leader <name|id>",
                 "Transfers leadership to another member", Group::kCluster);
   move->notes =
       "--endpoints must include the current leader. Example\n"
-      "  move-leader 8e9e05c52164694d --endpoints a:2379,b:2379,c:2379";
+      "  move-leader b --endpoints a:2379,b:2379,c:2379";
   move->run = MoveLeader;
 }
 
