@@ -17,7 +17,7 @@ import zipfile
 
 SONAME = "libstrata-c.so.1"
 # The Debian packages whose code is linked into the library (bindings/c/BUILD.bazel).
-LINKED_IN = ("libprotobuf-dev", "libleveldb-dev", "libsnappy-dev", "libnghttp2-dev")
+LINKED_IN = ("libprotobuf-dev", "libleveldb-dev", "libsnappy-dev", "libnghttp2-dev", "libc-ares-dev", "libzstd-dev")
 
 
 def stripped(library: pathlib.Path) -> bytes:

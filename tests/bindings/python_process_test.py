@@ -173,7 +173,7 @@ class LibraryTest(stores.Case):
         self.assertEqual([], re.findall(r" U (_Z\S+)", self.read("nm", "--dynamic", "--undefined-only")))
         dynamic = self.read("readelf", "--dynamic")
         self.assertIn("[libstrata-c.so.1]", dynamic)
-        self.assertNotRegex(dynamic, "protobuf|leveldb|snappy|nghttp2|grpc")
+        self.assertNotRegex(dynamic, "protobuf|leveldb|snappy|nghttp2|cares|zstd|grpc")
 
 
 if __name__ == "__main__":
