@@ -70,6 +70,8 @@ class PeerPort {
 
   const std::unique_ptr<rpc::TlsContext> tls_;  // null: no https
   Logger* const logger_;
+  // Of a joining member, which is not yet in its own members table.
+  std::vector<std::string> joining_urls_;
   bool reuse_port_ = false;
   bool check_addresses_ = false;
   CombiningLoop log_{"log"};

@@ -83,7 +83,7 @@ Status RejoiningServer::Run(server::rejoin::Start start,
 void RejoiningServer::OnFatal(const Status& failure) {
   MutexLock lock(&mutex_);
   if (!failure_.ok()) return;
-  if (stopping_ || !server::rejoin::MayHeal(failure)) {
+  if (!server::rejoin::MayHeal(failure)) {
     lock.Unlock();
     return hooks_.on_fatal(failure);
   }

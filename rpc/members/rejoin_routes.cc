@@ -138,7 +138,10 @@ HttpRoute RejoinDisabledRoute(server::Node* node) {
 std::vector<HttpRoute> WaitingRoutes(server::rejoin::Rejoin* rejoin) {
   const auto dialed = [rejoin](const HttpRequest& request,
                                const std::shared_ptr<HttpSink>& sink) {
-    if (const auto sender = SenderOf(request)) rejoin->Dialed(sender->urls);
+    const auto sender = SenderOf(request);
+    if (sender || request.Find("X-Server-From") != nullptr) {
+      rejoin->Dialed(sender ? sender->urls : Urls());
+    }
     sink->Reply({.status = 503, .body = "waiting to rejoin\n"});
     return std::make_shared<Unserved>();
   };

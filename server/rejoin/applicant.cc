@@ -91,9 +91,13 @@ PeerState Applicant::Describe() const {
 }
 
 void Applicant::Dialed(const Urls& urls) {
-  if (callers_.size() < kMaxCallers && !urls.empty()) {
-    AddUnlessKnown(urls, &callers_);
+  if (!urls.empty() && callers_.size() < kMaxCallers) {
+    return AddUnlessKnown(urls, &callers_);
   }
+  // A caller that cannot be asked still shows that a cluster exists.
+  listen_until_ =
+      context_->deps.loop->Now() + context_->Timeouts(kListenTimeouts);
+  dialed_by_unknown_ = true;
 }
 
 // Asks the listed peers first, so that their answers line up with listed_.
@@ -127,7 +131,8 @@ void Applicant::Evaluate(const std::vector<Urls>& asked, Answers answers) {
     // A caller counts only if its cluster expects this member.
     if (i >= listed_.size() && std::ranges::count(peers, asked[i]) == 0 &&
         (Is(answers[i], Condition::kEmpty) ||
-         (runs && std::ranges::none_of(answers[i]->members, [&](auto& one) {
+         (runs && !answers[i]->members.empty() &&
+          std::ranges::none_of(answers[i]->members, [&](auto& one) {
             return ShareUrl(one.peer_urls, own_urls_);
           })))) {
       std::erase(callers_, asked[i]);
@@ -210,6 +215,11 @@ void Applicant::TryToFound(const std::vector<Urls>& asked,
     return std::ranges::none_of(
         asked, [&](const Urls& urls) { return ShareUrl(urls, caller); });
   });
+  if (listening && dialed_by_unknown_) {
+    return Wait(
+        "a running member dials this one without giving its URL; add the "
+        "other members to --initial-cluster");
+  }
   if (!stable || listening || called) return Wait("");
   Found(nonces, std::nullopt);
 }

@@ -36,7 +36,7 @@ class Applicant {
   Status Start(Done done);
 
   PeerState Describe() const;
-  // A member at `urls` has sent raft traffic to this one.
+  // A member at `urls` has sent raft traffic to this one. Empty: unknown.
   void Dialed(const Urls& urls);
 
  private:
@@ -61,6 +61,7 @@ class Applicant {
   MemberId first_id_;
   ClusterId first_cluster_;
   std::vector<Urls> callers_;
+  bool dialed_by_unknown_ = false;
   Time listen_until_ = {};
   std::vector<uint64_t> last_nonces_;  // of the last poll, if all were empty
   Strand strand_;

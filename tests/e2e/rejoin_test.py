@@ -98,8 +98,8 @@ class Member(cluster.Member):
         finally:
             connection.close()
 
-    def logs(self, text, times=1):
-        self.wait(f"logs {text!r}", lambda: self.log().count(text) >= times, PATIENCE_S)
+    def logs(self, text):
+        self.wait(f"logs {text!r}", lambda: text in self.log(), PATIENCE_S)
 
     def wipe(self):
         self.kill()
@@ -137,8 +137,8 @@ class Cluster(cluster.Cluster):
         self.must("auth/user/grant", user="root", role="root")
         self.must("auth/enable")
 
-    def await_rejoin(self, member, old_id, times=1):
-        member.logs("this member has caught up", times)
+    def await_rejoin(self, member, old_id):
+        member.logs("this member has caught up")
         assert member.id() != old_id
         listed = self.must("cluster/member/list", linearizable=True)["members"]
         assert sorted(one["name"] for one in listed) == sorted(one.name for one in self.members), listed

@@ -227,6 +227,26 @@ tests:
           - exp_labels: {severity: warning, job: strata, instance: b}
             exp_annotations: {summary: b of strata uses 90% of its file descriptor limit.}
 
+  - name: one member rejoins quickly, another is stuck
+    interval: 1m
+    input_series:
+      - {series: 'strata_rejoin_in_progress{job="strata", instance="b"}', values: '0x9 1x2 0x20'}
+      - {series: 'strata_rejoin_in_progress{job="strata", instance="c"}', values: '0x9 1x20'}
+      - {series: 'strata_rejoin_steps_total{job="strata", instance="a", step="member_removed"}', values: '0x9 1x20'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: StrataRejoinStuck, exp_alerts: []}
+      - eval_time: 25m
+        alertname: StrataRejoinStuck
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, instance: c}
+            exp_annotations: {summary: c of strata has been rejoining for ten minutes.}
+      - {eval_time: 5m, alertname: StrataMemberReplaced, exp_alerts: []}
+      - eval_time: 15m
+        alertname: StrataMemberReplaced
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, instance: a, step: member_removed}
+            exp_annotations: {summary: 'A member of strata lost its data, and a replaced it.'}
+
   - name: a certificate enters its last three weeks and is renewed, another expires
     interval: 1m
     input_series:

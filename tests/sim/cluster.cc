@@ -54,7 +54,7 @@ server::NodeOptions Cluster::OptionsOf(size_t number) const {
 
 Status Cluster::StartAll() {
   for (auto& member : members_) {
-    if (!member->up()) RETURN_IF_ERROR(member->Start());
+    if (!member->running()) RETURN_IF_ERROR(member->Start());
   }
   return Status::Ok();
 }
@@ -88,6 +88,11 @@ void Cluster::Isolate(size_t a) {
 
 Member* Cluster::AddNew(size_t from, MemberId id,
                         const std::vector<std::string>& urls) {
+  if (options_.node.auto_rejoin) {
+    Member* const member = AddEmpty();
+    member->set_may_found(false);
+    return member;
+  }
   server::NodeOptions options = OptionsOf(members_.size());
   options.initial_advertise_peer_urls = urls;
   const snapshot::Membership known = members_[from]->node()->membership();
@@ -100,6 +105,15 @@ Member* Cluster::AddNew(size_t from, MemberId id,
   members_.push_back(
       std::make_unique<Member>(&world_, &network_, id, std::move(options),
                                options_.seed * 1000 + members_.size() * 100));
+  return members_.back().get();
+}
+
+Member* Cluster::AddEmpty() {
+  const size_t number = members_.size();
+  initial_cluster_ += ",m" + std::to_string(number) + "=" + UrlsOf(number)[0];
+  members_.push_back(std::make_unique<Member>(
+      &world_, &network_, server::MakeMemberId(UrlsOf(number), "etcd-cluster"),
+      OptionsOf(number), options_.seed * 1000 + number * 100));
   return members_.back().get();
 }
 

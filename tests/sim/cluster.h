@@ -49,6 +49,9 @@ class Cluster {
   // it is started.
   Member* AddNew(size_t from, MemberId id,
                  const std::vector<std::string>& urls);
+  // Another member, down, with no data. Its flags list all members so far.
+  // REQUIRES: auto_rejoin
+  Member* AddEmpty();
   static std::vector<std::string> UrlsOf(size_t number);
 
   // --- calls that run the world until they are answered ---

@@ -80,6 +80,9 @@ void Member::Wipe() {
   env_ = std::make_unique<FakeEnv>(
       FakeEnvOptions{.file_bytes_max = uint64_t{64} << 20});
   flipped_.reset();
+  rot_met_ = false;
+  if (std::exchange(has_run_, false)) lost_ids_.insert(id_);
+  progress_.set_rejoining(options_.auto_rejoin);
 }
 
 bool Member::Rot(Random* random) {
@@ -226,6 +229,10 @@ Status Member::Start() {
   Kill();
   // First, because a disk without power cannot be read.
   if (env_->powered_off()) env_->Crash(PowerLoss::Random(seed_ + lives_));
+  if (options_.auto_rejoin) {
+    StartRejoin({});
+    return Status::Ok();
+  }
   if (rot_met_) FlipBack();
   const Status started = StartOnce();
   if (started.ok() || !flipped_ || powered_off()) return started;
@@ -234,6 +241,11 @@ Status Member::Start() {
 }
 
 Status Member::StartOnce() {
+  StartLoops();
+  return OpenNode(options_);
+}
+
+void Member::StartLoops() {
   Kill();
   rot_met_ = false;
   ++lives_;
@@ -246,21 +258,23 @@ Status Member::StartOnce() {
   flusher_ = new_loop("flusher");
   background_ = new_loop("background");
   SetDiskDelay(log_delay_, backend_delay_);
+}
+
+Status Member::OpenNode(const server::NodeOptions& options) {
   transport_ = network_->NewTransport(id_);
   leader_client_ = network_->NewLeaderClient(id_);
-  const server::NodeWorld world{.env = env_.get(),
-                                .loop = loop_.get(),
-                                .flusher = flusher_.get(),
-                                .background = background_.get(),
-                                .transport = transport_.get(),
-                                .log = log_.get(),
-                                .leader_client = leader_client_.get(),
-                                .random_seed = seed_ + lives_,
-                                .logger = Logger::Null(),
-                                .on_fatal = [this](const Status& status) {
-                                  if (fatal_.ok()) fatal_ = status;
-                                }};
-  auto opened = server::Node::Open(options_, world);
+  const server::NodeWorld world{
+      .env = env_.get(),
+      .loop = loop_.get(),
+      .flusher = flusher_.get(),
+      .background = background_.get(),
+      .transport = transport_.get(),
+      .log = log_.get(),
+      .leader_client = leader_client_.get(),
+      .random_seed = seed_ + lives_,
+      .logger = Logger::Null(),
+      .on_fatal = [this](const Status& status) { Fail(status); }};
+  auto opened = server::Node::Open(options, world);
   if (!opened.ok()) {
     fatal_ = opened.status();
     Kill();
@@ -271,7 +285,77 @@ Status Member::StartOnce() {
   return Status::Ok();
 }
 
+void Member::Fail(const Status& failure) {
+  if (!fatal_.ok()) return;
+  fatal_ = failure;
+  if (!options_.auto_rejoin || !server::rejoin::MayHeal(failure)) return;
+  Soon([this, failure] {
+    if (on_close_) on_close_(this);
+    StartRejoin({.failure = failure, .was_running = true});
+  });
+}
+
+void Member::Soon(std::function<void()> function) {
+  if (supervisor_ == nullptr) supervisor_ = world_->NewLoop("supervisor");
+  supervisor_->Post([this, life = lives_, function = std::move(function)] {
+    if (life == lives_ && running()) function();
+  });
+}
+
+// As member/rejoin.cc does it.
+void Member::StartRejoin(server::rejoin::Start start) {
+  StartLoops();
+  rejoin_network_ = network_->NewRejoinNetwork(id_);
+  rejoin_ = std::make_unique<server::rejoin::Rejoin>(
+      options_, server::rejoin::Deps{.env = env_.get(),
+                                     .loop = background_.get(),
+                                     .network = rejoin_network_.get(),
+                                     .logger = Logger::Null(),
+                                     .progress = &progress_,
+                                     .random_seed = (seed_ << 20) + lives_});
+  network_->SetRejoin(options_.initial_advertise_peer_urls[0], id_,
+                      rejoin_.get());
+  start.may_found = may_found_;
+  rejoin_->Prepare(start, [this](const StatusOr<server::NodeOptions>& options) {
+    Soon([this, options] { Prepared(options); });
+  });
+}
+
+void Member::Prepared(const StatusOr<server::NodeOptions>& options) {
+  if (!options.ok()) {
+    fatal_ = options.status();
+    return Kill();
+  }
+  if (options->join && options->join->self != id_) {
+    if (has_run_) lost_ids_.insert(id_);
+    network_->SetSuccessor(id_, options->join->self);
+    id_ = options->join->self;
+    flipped_.reset();  // in a file that is set aside
+  }
+  if (const Status opened = OpenNode(*options); !opened.ok()) {
+    if (server::rejoin::MayHeal(opened)) StartRejoin({.failure = opened});
+    return;
+  }
+  has_run_ = true;
+  reused_id_ |= lost_ids_.contains(node_->member_id());
+  rejoin_->Attach({.node = node_.get(),
+                   .transport = transport_.get(),
+                   .client = leader_client_.get(),
+                   .worker = background_.get()},
+                  [this](const Status& reason) { Fail(reason); });
+}
+
+bool Member::Repair() {
+  if (!flipped_ || powered_off()) return false;
+  FlipBack();
+  return true;
+}
+
 void Member::Kill() {
+  if (rejoin_ != nullptr) {
+    network_->SetRejoin(options_.initial_advertise_peer_urls[0], id_, nullptr);
+  }
+  rejoin_.reset();
   network_->SetNode(id_, nullptr);
   for (auto* loop : {&loop_, &log_, &flusher_, &background_}) {
     if (*loop != nullptr) (*loop)->Halt();

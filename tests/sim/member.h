@@ -5,11 +5,14 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "server/node/node.h"
+#include "server/rejoin/rejoin.h"
 #include "tests/sim/member_loop.h"
 #include "tests/sim/network.h"
 
@@ -26,7 +29,8 @@ class Member {
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
 
-  // An error is kept in failed(): the member stays down.
+  // An error is kept in fatal(): the member stays down. With auto_rejoin this
+  // only starts the process, which opens and reopens its node as stratad does.
   Status Start();
   // As kill -9: what was posted is dropped, what was written stays.
   void Kill();
@@ -65,6 +69,25 @@ class Member {
   bool IsOfRot(const Status& status);
   uint64_t rots_found() const { return rots_found_; }
 
+  // --- with auto_rejoin ---
+
+  // Whether the process runs, with or without a node.
+  bool running() const { return loop_ != nullptr; }
+  const server::rejoin::Progress& progress() const { return progress_; }
+  // Whether it has lost data or found damage, and has not caught up since.
+  bool impaired() const {
+    return progress_.rejoining() || (up() && ReportsDamage());
+  }
+  // Whether it has run under an id whose data it had lost.
+  bool reused_id() const { return reused_id_; }
+  // Takes a flipped bit back, as with a second copy; false if there is none.
+  bool Repair();
+  void set_may_found(bool may_found) { may_found_ = may_found; }
+  // Called before the process closes its own node.
+  void SetOnClose(std::function<void(Member*)> on_close) {
+    on_close_ = std::move(on_close);
+  }
+
   bool up() const { return node_ != nullptr; }
   server::Node* node() { return node_.get(); }
   server::Node* operator->() { return node_.get(); }
@@ -97,12 +120,19 @@ class Member {
   std::optional<uint64_t> OffsetOfAValue(Random* random);
   void Flip(const std::string& path, uint64_t offset, Random* random);
   Status StartOnce();
+  void StartLoops();
+  Status OpenNode(const server::NodeOptions& options);
+  void StartRejoin(server::rejoin::Start start);
+  void Prepared(const StatusOr<server::NodeOptions>& options);
+  void Fail(const Status& failure);
+  // Runs `function` outside the member's loops, unless it is killed before.
+  void Soon(std::function<void()> function);
   void FlipBack();
   void Unflip();
 
   SimWorld* const world_;
   Network* const network_;
-  const MemberId id_;
+  MemberId id_;
   server::NodeOptions options_;
   const uint64_t seed_;
   std::unique_ptr<FakeEnv> env_;
@@ -115,10 +145,19 @@ class Member {
   bool rot_met_ = false;
   bool rot_hidden_ = false;  // in WithoutRot
   uint64_t rots_found_ = 0;
+  bool may_found_ = true;
+  bool has_run_ = false;  // under id_
+  bool reused_id_ = false;
+  std::set<MemberId> lost_ids_;
+  server::rejoin::Progress progress_;
+  std::function<void(Member*)> on_close_;
+  std::unique_ptr<SimLoop> supervisor_;
   std::unique_ptr<MemberLoop> loop_, log_, flusher_, background_;
   std::unique_ptr<server::Transport> transport_;
   std::unique_ptr<server::LeaderClient> leader_client_;
   std::unique_ptr<server::Node> node_;
+  std::unique_ptr<server::rejoin::Network> rejoin_network_;
+  std::unique_ptr<server::rejoin::Rejoin> rejoin_;
 };
 
 }  // namespace strata::sim

@@ -15,12 +15,13 @@ constexpr size_t kFaultLines = 60;
 constexpr size_t kMaxMembers = 5;
 
 constexpr std::array<std::string_view, kFaults> kNames = {
-    "bad network", "isolate",     "split",      "one way",    "flap",
-    "kill",        "power",       "power@disk", "all power",  "pause",
-    "slow disk",   "stall",       "full disk",  "transfer",   "add",
-    "remove",      "promote",     "long down",  "rot",        "long cut",
-    "install",     "elections",   "old mail",   "old leases", "crash loop",
-    "lose leader", "stale table", "ghosts",     "index rot",  "db rot"};
+    "bad network", "isolate",         "split",       "one way",    "flap",
+    "kill",        "power",           "power@disk",  "all power",  "pause",
+    "slow disk",   "stall",           "full disk",   "transfer",   "add",
+    "remove",      "promote",         "long down",   "rot",        "long cut",
+    "install",     "elections",       "old mail",    "old leases", "crash loop",
+    "lose leader", "stale table",     "ghosts",      "index rot",  "db rot",
+    "wipe",        "crash in rejoin", "empty member"};
 
 }  // namespace
 
@@ -85,6 +86,7 @@ void Nemesis::Later(Duration delay, std::function<void()> function) {
 
 void Nemesis::Start() {
   Schedule();
+  if (rejoins()) StrikeRejoin();
   for (const Fault fault : {Fault::kIndexRot, Fault::kDatabaseRot}) {
     const bool spared = spares_databases_ && fault == Fault::kDatabaseRot;
     if (rot_.OneIn(3) && !spared) RotOpenFiles(fault);
@@ -239,7 +241,7 @@ void Nemesis::Down(Member* member, bool power_loss) {
 void Nemesis::StartLater(Member* member, Duration delay) {
   starting_.push_back(member);
   Later(delay, [this, member] {
-    if (member->up()) return;
+    if (member->running()) return;
     Tell("start " + member->options().name);
     member->env()->SetCapacity(UINT64_MAX);
     std::erase(starting_, member);
@@ -308,6 +310,7 @@ void Nemesis::BringMember(Fault fault, Member* member) {
 
 void Nemesis::BringMembership(Fault fault) {
   if (changing_members_ || cluster_->Leader() == nullptr) return;
+  if (rejoins() && !OperatorMayChangeMembers()) return;
   if (fault == Fault::kAddMember) return AddMember();
   if (fault == Fault::kRemoveMember) return RemoveMember();
   Promote();
@@ -331,6 +334,7 @@ void Nemesis::AddMember() {
           for (size_t i = 0; i < cluster_->size(); ++i) {
             if (cluster_->member(i).id() == id) return;
           }
+          if (rejoins() && urls != Cluster::UrlsOf(cluster_->size())) return;
           size_t from = 0;
           while (&cluster_->member(from) != by) ++from;
           Member* const member = cluster_->AddNew(from, id, urls);
@@ -345,6 +349,7 @@ void Nemesis::RemoveMember() {
   if (by == nullptr || by->node()->membership().members.size() <= 3) return;
   Member* const gone = &cluster_->member(random_.Below(cluster_->size()));
   Tell("remove " + gone->options().name);
+  removed_.insert(gone->id());
   by->node()->RemoveMember(
       gone->id(), [this](const StatusOr<snapshot::Membership>& m) {
         Tell(m.ok() ? "removed" : "not removed: " + m.status().message());
@@ -387,6 +392,12 @@ std::string Nemesis::Attend() {
   if (!unable_.empty()) return unable_;
   for (size_t i = 0; i < cluster_->size(); ++i) {
     Member* const member = &cluster_->member(i);
+    if (rejoins()) {
+      if (std::string wrong = AttendRejoin(member); !wrong.empty()) {
+        return wrong;
+      }
+      continue;
+    }
     if (!member->up()) continue;
     if (member->powered_off()) {
       Tell("power went off at " + member->options().name);
@@ -424,7 +435,7 @@ void Nemesis::Recover() {
     member->SetDiskDelay({}, {});
   }
   for (Member* const member : std::exchange(starting_, {})) {
-    if (member->up()) continue;
+    if (member->running()) continue;
     const Status started = member->Start();
     if (started.code() == Code::kDataLoss) {
       unable_ =

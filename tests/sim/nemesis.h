@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -50,8 +51,12 @@ enum class Fault {
   // A bit flips in a file that is open and verified; in some runs, often.
   kIndexRot,
   kDatabaseRot,
+  // Only with auto_rejoin (losses.cc).
+  kWipe,         // a member loses its disk
+  kCrashRejoin,  // a member that is rejoining crashes
+  kEmptyMember,  // a new member starts, and no operator adds it
 };
-inline constexpr size_t kFaults = 30;
+inline constexpr size_t kFaults = 33;
 // What strikes by itself.
 inline constexpr size_t kStrikes = 26;
 std::string_view FaultName(Fault fault);
@@ -75,6 +80,9 @@ class Nemesis {
   // A member stopped itself, or its disk lost power: to be called often.
   // Returns what must not be.
   std::string Attend();
+
+  // Whether the operator has tried to remove this id.
+  bool WasRemoved(MemberId id) const { return removed_.contains(id); }
 
   const std::array<uint64_t, kFaults>& counts() const { return counts_; }
   uint64_t total() const;
@@ -116,6 +124,14 @@ class Nemesis {
   void RotOpenFiles(Fault fault);
   // Restarts a member that has found damage; returns what must not be.
   std::string AttendDamage(Member* member);
+  bool rejoins() const { return cluster_->member(0).options().auto_rejoin; }
+  void StrikeRejoin();
+  void Wipe();
+  bool SurvivesLossOf(const Member& victim);
+  // Also records the time, if the answer is yes.
+  bool OperatorMayChangeMembers();
+  size_t CountImpaired() const;
+  std::string AttendRejoin(Member* member);
   void Later(Duration delay, std::function<void()> function);
   Duration Draw(int64_t ms_min, int64_t ms_max);
   void Tell(const std::string& line);
@@ -140,6 +156,16 @@ class Nemesis {
   std::map<Member*, int> crash_loops_;
   bool killing_voters_ = false;
   bool crash_at_install_ = false;
+  // Who each member last took for voters and learners, and for how long.
+  struct Seen {
+    raft::ConfState members = {};
+    Time since = {};
+    Time until = {};
+  };
+  std::map<const Member*, Seen> seen_;
+  std::map<const Member*, Time> impaired_since_;
+  std::set<MemberId> removed_;
+  Time no_wipe_until_ = {};
   OnLine on_line_;
   std::string unable_;  // why a member does not start
   std::array<uint64_t, kFaults> counts_{};

@@ -146,7 +146,12 @@ std::unique_ptr<server::LeaderClient> Network::NewLeaderClient(MemberId self) {
 }
 
 bool Network::Reaches(MemberId from, MemberId to) const {
-  return receivers_.contains(to) && !cuts_.contains({from, to});
+  return receivers_.contains(to) && !IsCut(from, to);
+}
+
+MemberId Network::HostOf(MemberId member) const {
+  const auto host = hosts_.find(member);
+  return host == hosts_.end() ? member : host->second;
 }
 
 Duration Network::DrawDelay() {
@@ -170,7 +175,7 @@ Duration Network::DrawDelay(const raft::Message& message) {
 
 void Network::Mend(const Ways& ways) {
   for (const auto& way : ways) {
-    const auto at = cuts_.find(way);
+    const auto at = cuts_.find({HostOf(way.first), HostOf(way.second)});
     if (at != cuts_.end()) cuts_.erase(at);
   }
 }
@@ -192,7 +197,7 @@ void Network::ReleaseHeld(Duration time) {
 
 void Network::SendOne(MemberId from, raft::Message message) {
   const MemberId to = message.to;
-  if (cuts_.contains({from, to}) || Lost()) {
+  if (IsCut(from, to) || Lost()) {
     ++dropped_;
     return;
   }
@@ -214,7 +219,7 @@ void Network::SendOne(MemberId from, raft::Message message) {
 
 void Network::Deliver(MemberId from, MemberId to, raft::Message message,
                       Time sent) {
-  if (cuts_.contains({from, to})) {
+  if (IsCut(from, to)) {
     ++dropped_;
   } else if (holds_.contains({from, to})) {
     held_.push_back({from, to, std::move(message), sent});
@@ -228,10 +233,11 @@ void Network::HandOver(MemberId from, MemberId to, raft::Message message,
   const auto at = receivers_.find(to);
   if (at == receivers_.end()) {
     ++dropped_;
+    ReportCaller(from, to);
     // Half of those that are down are so without their machines, which say it.
     const auto back = receivers_.find(from);
     if (at == receivers_.end() && back != receivers_.end() &&
-        lives_[to] % 4 == 0 && !cuts_.contains({to, from})) {
+        lives_[to] % 4 == 0 && !IsCut(to, from)) {
       back->second->Gone(to);
     }
     return;
@@ -239,7 +245,7 @@ void Network::HandOver(MemberId from, MemberId to, raft::Message message,
   // As 410 Gone from etcd's peer handlers.
   if (at->second->IsRemoved(from)) {
     const auto back = receivers_.find(from);
-    if (back != receivers_.end() && !cuts_.contains({to, from})) {
+    if (back != receivers_.end() && !IsCut(to, from)) {
       back->second->RemovedHere();
     }
   }
@@ -261,7 +267,7 @@ void Network::SendSnapshot(MemberId from, server::OutgoingSnapshot snapshot) {
     if (lives_[from] == life && receivers_.contains(from)) done(ok);
   };
   const MemberId to = snapshot.message.to;
-  const bool lost = !written.ok() || cuts_.contains({from, to}) || Lost();
+  const bool lost = !written.ok() || IsCut(from, to) || Lost();
   // It may break off on the way.
   const bool whole = !Lost();
   const Duration time =
@@ -281,7 +287,7 @@ void Network::DeliverSnapshot(MemberId from, const raft::Message& message,
                               const std::function<void(bool)>& done) {
   const MemberId to = message.to;
   const auto at = receivers_.find(to);
-  if (at == receivers_.end() || cuts_.contains({from, to})) return done(false);
+  if (at == receivers_.end() || IsCut(from, to)) return done(false);
   if (snapshot_observer_) snapshot_observer_(to);
   transports_.at(to)->Met(from);
   auto incoming = at->second->ReceiveSnapshot(message);
@@ -297,7 +303,7 @@ void Network::DeliverSnapshot(MemberId from, const raft::Message& message,
     ++snapshots_;
   }
   // The answer may be lost, too: then it seems to have failed.
-  done(status.ok() && whole && !cuts_.contains({to, from}));
+  done(status.ok() && whole && !IsCut(to, from));
 }
 
 void Network::Ask(MemberId from, MemberId leader,
@@ -310,8 +316,7 @@ void Network::Ask(MemberId from, MemberId leader,
 
 void Network::AskAny(MemberId from, MemberId member,
                      std::function<void(server::Node*)> call) {
-  const bool lost = cuts_.contains({from, member}) ||
-                    cuts_.contains({member, from}) || Lost();
+  const bool lost = IsCut(from, member) || IsCut(member, from) || Lost();
   loop_->After(
       lost ? kSnapshotPatience : DrawDelay(),
       [this, from, member, lost, life = lives_[from], call = std::move(call)] {

@@ -13,6 +13,7 @@
 #include "base/random.h"
 #include "base/testing/sim_loop.h"
 #include "server/node/node.h"
+#include "server/rejoin/rejoin.h"
 #include "server/replication/transport.h"
 
 namespace strata::sim {
@@ -47,6 +48,16 @@ class Network {
   // is down.
   std::unique_ptr<server::LeaderClient> NewLeaderClient(MemberId self);
   void SetNode(MemberId member, server::Node* node) { nodes_[member] = node; }
+  // A member's calls for --auto-rejoin. They are lost, delayed and repeated as
+  // messages are.
+  std::unique_ptr<server::rejoin::Network> NewRejoinNetwork(MemberId self);
+  // `rejoin` serves those calls at `url`; null: it does not.
+  void SetRejoin(const std::string& url, MemberId member,
+                 server::rejoin::Rejoin* rejoin);
+  // `member` runs on the host that had `earlier`, so the same cuts apply to it.
+  void SetSuccessor(MemberId earlier, MemberId member) {
+    hosts_[member] = HostOf(earlier);
+  }
   // The others take `member` for one of etcd from now on, or not any more.
   void PassForEtcd(MemberId member, bool passes) {
     if (passes) {
@@ -58,8 +69,12 @@ class Network {
 
   void SetFaults(const NetworkFaults& faults) { faults_ = faults; }
   // A way may be cut by several; it is open when all have mended it.
-  void Cut(MemberId from, MemberId to) { cuts_.insert({from, to}); }
-  void Cut(const Ways& ways) { cuts_.insert(ways.begin(), ways.end()); }
+  void Cut(MemberId from, MemberId to) {
+    cuts_.insert({HostOf(from), HostOf(to)});
+  }
+  void Cut(const Ways& ways) {
+    for (const auto& [from, to] : ways) Cut(from, to);
+  }
   void Mend(const Ways& ways);
   // What goes this way from now on waits in a buffer of the receiver's host.
   // Released, it comes, one after the other during `time`, even if the way has
@@ -85,6 +100,7 @@ class Network {
  private:
   friend class SimTransport;
   friend class SimLeaderClient;
+  friend class SimRejoinNetwork;
 
   struct Held {
     MemberId from;
@@ -93,6 +109,18 @@ class Network {
     Time sent;
   };
 
+  struct RejoinPort {
+    MemberId host;
+    server::rejoin::Rejoin* rejoin = nullptr;
+  };
+
+  // A host is named by the first id that it had.
+  MemberId HostOf(MemberId member) const;
+  bool IsCut(MemberId from, MemberId to) const {
+    return cuts_.contains({HostOf(from), HostOf(to)});
+  }
+  // Tells a member that waits on the host of `to` who sends to it.
+  void ReportCaller(MemberId from, MemberId to);
   Duration DrawDelay();
   Duration DrawDelay(const raft::Message& message);
   bool Lost() { return faults_.lost > 0 && random_.Below(1000) < faults_.lost; }
@@ -119,6 +147,8 @@ class Network {
   std::map<MemberId, uint64_t> lives_;
   std::map<MemberId, server::Node*> nodes_;
   std::set<MemberId> etcds_;
+  std::map<MemberId, MemberId> hosts_;
+  std::map<std::string, RejoinPort> rejoin_ports_;  // by URL
   std::multiset<std::pair<MemberId, MemberId>> cuts_;
   std::set<std::pair<MemberId, MemberId>> holds_;
   std::vector<Held> held_;

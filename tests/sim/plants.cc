@@ -21,7 +21,8 @@ bool IsFoundElsewhere(std::string_view name) {
 
 std::vector<planted::Mistake> Plants() {
   std::vector<planted::Mistake> plants;
-  for (const char* module : {"raft/", "wal/", "server/", "damage/"}) {
+  for (const char* module :
+       {"raft/", "wal/", "server/", "damage/", "rejoin/"}) {
     for (const planted::Mistake& mistake : planted::All()) {
       if (mistake.name.starts_with(module) && !IsFoundElsewhere(mistake.name)) {
         plants.push_back(mistake);

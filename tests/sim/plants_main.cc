@@ -31,8 +31,10 @@ bool Find(const planted::Mistake& plant, const Flags& flags) {
   double simulated = 0;
   uint64_t seed = 1;
   for (; seed <= flags.seeds && !late(); ++seed) {
-    const Outcome outcome = Simulate(
-        {.seed = seed, .duration = std::chrono::seconds(flags.seconds)});
+    const Outcome outcome =
+        Simulate({.seed = seed,
+                  .duration = std::chrono::seconds(flags.seconds),
+                  .auto_rejoin = plant.name.starts_with("rejoin/")});
     simulated += std::chrono::duration<double>(outcome.simulated).count();
     if (outcome.violation.empty()) continue;
     std::cout << "| " << plant.what << " | " << seed << " | "

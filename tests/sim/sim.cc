@@ -1,5 +1,6 @@
 // Runs the simulator: --seed=N for one run; --seeds=N runs, --minutes=M of runs
 // or --hours-simulated=H, from --first on, on as many cores as --jobs says.
+// --auto-rejoin=1: members have that flag, and also lose their disks.
 // --seconds: simulated, of each run. --plant=TEXT: with the planted mistake
 // that has it in its name or sentence. A run that fails is made again and drawn
 // as a page
@@ -36,6 +37,7 @@ struct Flags {
   uint64_t seconds = 60;
   uint64_t members = 3;
   bool faults = true;
+  bool auto_rejoin = false;
   uint64_t jobs = 1;
   std::string plant = {};
   std::string timeline = {};  // of the run that fails, or of the last one
@@ -62,6 +64,8 @@ bool ReadFlag(std::string_view argument, Flags* flags) {
     flags->members = std::stoull(value);
   } else if (name == "--faults") {
     flags->faults = value != "0";
+  } else if (name == "--auto-rejoin") {
+    flags->auto_rejoin = value != "0";
   } else if (name == "--jobs") {
     flags->jobs = std::clamp<uint64_t>(std::stoull(value), 1, 64);
   } else if (name == "--plant") {
@@ -78,7 +82,8 @@ SimulationOptions OptionsOf(const Flags& flags, uint64_t seed) {
   return {.seed = seed,
           .members = flags.members,
           .duration = std::chrono::seconds(flags.seconds),
-          .faults = flags.faults};
+          .faults = flags.faults,
+          .auto_rejoin = flags.auto_rejoin};
 }
 
 struct Totals {
@@ -91,6 +96,8 @@ struct Totals {
   uint64_t messages = 0;
   uint64_t snapshots = 0;
   uint64_t elections = 0;
+  uint64_t rejoins = 0;
+  uint64_t sets_aside = 0;
   std::array<uint64_t, kFaults> faults{};
 
   void Add(const Outcome& outcome) {
@@ -103,6 +110,8 @@ struct Totals {
     messages += outcome.messages;
     snapshots += outcome.snapshots;
     elections += outcome.elections;
+    rejoins += outcome.rejoins;
+    sets_aside += outcome.sets_aside;
     for (size_t i = 0; i < kFaults; ++i) faults[i] += outcome.faults[i];
   }
   uint64_t AllFaults() const {
@@ -144,6 +153,10 @@ void PrintSummary(const Totals& totals) {
     std::cout << (i == 0 ? " " : ", ") << FaultName(static_cast<Fault>(i))
               << ' ' << totals.faults[i];
   }
+  if (totals.rejoins > 0) {
+    std::cout << "\nrejoins " << totals.rejoins << ", after damage "
+              << totals.sets_aside;
+  }
   std::cout << "\nCPU " << cpu << " s: " << std::setprecision(1)
             << totals.simulated / cpu << " simulated seconds per CPU second"
             << std::endl;
@@ -176,6 +189,7 @@ void Report(const Flags& flags, uint64_t seed, const Outcome& outcome) {
             << "\nagain: bazel run //tests/sim -- --seed=" << seed
             << " --seconds=" << flags.seconds << " --members=" << flags.members
             << " --faults=" << (flags.faults ? 1 : 0)
+            << (flags.auto_rejoin ? " --auto-rejoin=1" : "")
             << (flags.plant.empty() ? "" : " --plant='" + flags.plant + "'")
             << std::endl;
   Draw(flags, seed, outcome.violation);
@@ -281,7 +295,7 @@ int main(int argc, char** argv) {
       std::cerr << "usage: sim [--seed=N] [--first=N] [--seeds=N] "
                    "[--minutes=M] [--hours-simulated=H] [--seconds=S] "
                    "[--members=N] [--faults=0|1] [--jobs=N] [--plant=TEXT] "
-                   "[--timeline=FILE]\n";
+                   "[--timeline=FILE] [--auto-rejoin=0|1]\n";
       return 2;
     }
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <sstream>
 #include <utility>
 #include <vector>
@@ -20,6 +21,8 @@ using std::chrono::seconds;
 constexpr Duration kStep = milliseconds(50);
 // All healed, a cluster works again within it.
 constexpr Duration kRecovery = seconds(60);
+// Members rejoin in turn, and one that never starts delays them by a minute.
+constexpr Duration kRejoinRecovery = seconds(180);
 // A lease's longest time, with what a new leader adds, and some more.
 constexpr Duration kLeaseEnd = seconds(9);
 // What members can have to do in a step; more has no end.
@@ -52,6 +55,7 @@ class Simulation {
     nemesis_.Recover();
     if (truth_.violation().empty()) Recover();
     if (truth_.violation().empty()) CheckEnd();
+    if (truth_.violation().empty() && options_.auto_rejoin) LoseMajority();
     return Finish();
   }
 
@@ -62,6 +66,7 @@ class Simulation {
     node.wal_segment_bytes = 64 << 10;
     node.snapshot_count = random_.Between(100, 1000);
     node.snapshot_catch_up_entries = random_.Between(1, 50);
+    node.auto_rejoin = options_.auto_rejoin;
     node.max_wals = 2;
     node.max_snapshots = 2;
     node.pre_vote = !random_.OneIn(4);
@@ -126,11 +131,21 @@ class Simulation {
   }
 
   void LookAt(Member* member) {
+    if (member->reused_id()) {
+      truth_.Violated(member->options().name +
+                      " reuses an id whose data it lost");
+    }
     truth_.Look(member);
     if (options_.timeline != nullptr) {
       options_.timeline->State(cluster_.world().Now(), member);
     }
+    // Members are added while the simulation runs.
+    member->SetOnClose([this](Member* closed) { workload_.GoesDown(closed); });
     if (!member->up()) return;
+    if (!cluster_id_) cluster_id_ = member->node()->cluster_id();
+    if (member->node()->cluster_id() != *cluster_id_) {
+      truth_.Violated(member->options().name + " is in a second cluster");
+    }
     const std::string wrong =
         promises_.Check(member->id(), member->node()->replication());
     if (!wrong.empty()) truth_.Violated(wrong);
@@ -183,6 +198,14 @@ class Simulation {
     return membership.members.contains(member.id());
   }
 
+  // Every member that the operator has not removed is back, with all data.
+  bool IsHealed(const Member& member,
+                const snapshot::Membership& membership) const {
+    if (IsMember(member, membership)) return !member.impaired();
+    return nemesis_.WasRemoved(member.id()) &&
+           (member.up() || !member.running());
+  }
+
   // All who are members are up and have all.
   bool Converged() {
     Member* const leader = cluster_.Leader();
@@ -190,6 +213,7 @@ class Simulation {
     const snapshot::Membership membership = leader->node()->membership();
     for (size_t i = 0; i < cluster_.size(); ++i) {
       Member& member = cluster_.member(i);
+      if (options_.auto_rejoin && !IsHealed(member, membership)) return false;
       if (!IsMember(member, membership)) continue;
       if (!member.up() ||
           member->store()->applied() != leader->node()->store()->applied() ||
@@ -207,9 +231,11 @@ class Simulation {
     Member* const leader = cluster_.Leader();
     for (size_t i = 0; i < cluster_.size(); ++i) {
       Member& member = cluster_.member(i);
-      if (member.up()) continue;
+      if (member.running()) continue;
       const bool gone =
-          leader != nullptr && !IsMember(member, leader->node()->membership());
+          leader != nullptr &&
+          !IsMember(member, leader->node()->membership()) &&
+          (!options_.auto_rejoin || nemesis_.WasRemoved(member.id()));
       if (!gone) member.Start().IgnoreError();
     }
   }
@@ -231,7 +257,8 @@ class Simulation {
   // Clients wait until all are equal.
   void Converge() {
     workload_.Stop();
-    const Time end = cluster_.world().Now() + kRecovery;
+    const Time end = cluster_.world().Now() +
+                     (options_.auto_rejoin ? kRejoinRecovery : kRecovery);
     while (truth_.violation().empty() && !Converged()) {
       if (cluster_.world().Now() > end) {
         return truth_.Violated("the cluster does not recover");
@@ -313,6 +340,27 @@ class Simulation {
     workload_.greedy().CheckEnd();
   }
 
+  // All members but the first lose their disks, while that one is up, down or
+  // cut off. They must neither found a cluster nor get into the old one.
+  void LoseMajority() {
+    Member* const kept = &cluster_.member(0);
+    if (!kept->up() || kept->node()->Applied().conf_state.voters.size() < 2) {
+      return;
+    }
+    for (size_t i = 0; i < cluster_.size(); ++i) {
+      workload_.GoesDown(&cluster_.member(i));
+      if (i > 0) cluster_.member(i).Wipe();
+    }
+    if (!cluster_.StartAll().ok()) return truth_.Violated("no start");
+    if (random_.OneIn(3)) kept->Kill();
+    if (random_.OneIn(3)) cluster_.Isolate(0);
+    cluster_.RunFor(seconds(8));
+    for (size_t i = 1; i < cluster_.size(); ++i) {
+      if (!cluster_.member(i).up()) continue;
+      truth_.Violated("an emptied member runs without a quorum of the others");
+    }
+  }
+
   Outcome Finish() {
     Outcome outcome{.violation = truth_.violation(),
                     .story = {},
@@ -328,6 +376,9 @@ class Simulation {
     if (!outcome.violation.empty()) outcome.story = Story();
     for (size_t i = 0; i < cluster_.size(); ++i) {
       outcome.rots_found += cluster_.member(i).rots_found();
+      const server::rejoin::Progress& progress = cluster_.member(i).progress();
+      outcome.rejoins += progress.Count(server::rejoin::Step::kCompleted);
+      outcome.sets_aside += progress.Count(server::rejoin::Step::kSetAside);
       workload_.GoesDown(&cluster_.member(i));
       cluster_.member(i).Kill();
     }
@@ -342,6 +393,10 @@ class Simulation {
     for (size_t i = 0; i < cluster_.size(); ++i) {
       Member& member = cluster_.member(i);
       story << member.options().name << ' ' << HexId(member.id().value());
+      if (const auto events = member.progress().Events();
+          member.impaired() && !events.empty()) {
+        story << " rejoining (" << events.back().detail << ")";
+      }
       if (!member.up()) {
         story << " down: " << member.fatal().ToString() << "\n";
         continue;
@@ -369,6 +424,7 @@ class Simulation {
   Nemesis nemesis_;
   Promises promises_;
   std::map<LogIndex, raft::ConfState> counted_;  // whom, at an applied entry
+  std::optional<ClusterId> cluster_id_;
   uint64_t steps_ = 0;
 };
 

@@ -20,6 +20,8 @@ struct SimulationOptions {
   WorkloadOptions workload = {};
   // What happened is written down for a page; null: not.
   Timeline* timeline = nullptr;
+  // Members have that option, and also lose their disks.
+  bool auto_rejoin = false;
 };
 
 struct Outcome {
@@ -35,6 +37,8 @@ struct Outcome {
   uint64_t snapshots = 0;
   uint64_t elections = 0;
   uint64_t rots_found = 0;  // flipped bits that a member noticed
+  uint64_t rejoins = 0;     // completed
+  uint64_t sets_aside = 0;  // rejoins that followed damage
   std::array<uint64_t, kFaults> faults{};
 };
 

@@ -122,6 +122,19 @@ groups:
         annotations:
           summary: 'The database of {{ $labels.instance }} of {{ $labels.job }} is damaged.'
 
+      - alert: StrataRejoinStuck
+        expr: strata_rejoin_in_progress > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} has been rejoining for ten minutes.'
+
+      - alert: StrataMemberReplaced
+        expr: increase(strata_rejoin_steps_total{step="member_removed"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'A member of {{ $labels.job }} lost its data, and {{ $labels.instance }} replaced it.'
+
       - alert: StrataFilesNearlyOut
         expr: |
           os_fd_used{job=~".*(strata|etcd).*"} / os_fd_limit{job=~".*(strata|etcd).*"} > 0.8
