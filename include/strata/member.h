@@ -138,7 +138,8 @@ class Member : public Db {
                                                  MemberOptions options = {});
 
   // Waits until there is a leader and this member has caught up with it.
-  // Returns DeadlineExceeded after `timeout`; Duration::max() is no limit.
+  // Returns DeadlineExceeded after `timeout`, or up to a second later;
+  // Duration::max() is no limit.
   virtual Status WaitReady(Duration timeout) = 0;
 
   // 0 while auto_rejoin is waiting for the other members.

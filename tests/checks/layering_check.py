@@ -25,7 +25,7 @@ LINKS_NOT = {
     "wal": r"//(engine|snapshot|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b",
     "snapshot": r"//(engine|wal|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b",
     "server": r"//(rpc|client|console|discovery|proxy|cmd|bench|tests)\b",
-    "strata": r"//(rpc|client|console|discovery|proxy|cmd|bench|tests)\b",
+    "strata": r"//(rpc|client|console|discovery|member|proxy|cmd|bench|tests)\b",
 }
 # The four modules and base know neither of these libraries; what is above them
 # and below rpc/ knows the messages.

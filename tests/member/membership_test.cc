@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/testing/fake_env.h"
 #include "tests/member/cluster.h"
 
 namespace strata::member_test {
@@ -105,6 +106,57 @@ TEST_F(ClusterTest, ClustersWithDifferentTokensDoNotMix) {
   EXPECT_EQ(at(2)->WaitReady(std::chrono::seconds(1)).code(),
             Code::kDeadlineExceeded);
   EXPECT_EQ(Text(at(2)->NewLocalView().value().Get("k")), "(none)");
+}
+
+TEST_F(ClusterTest, AMemberThatAvoidsLeadershipTransfersIt) {
+  options_[0].avoid_leadership = true;
+  options_[0].peers = {{"a", urls_[0]}};
+  options_[1].peers.erase("c");
+  options_[1].join = true;
+  Start(0);
+  EXPECT_TRUE(at(0)->leadership().is_self);
+  EXPECT_TRUE(at(0)->AddMember(urls_[1]).ok());
+  Start(1);
+  EXPECT_TRUE(Eventually([&] { return at(1)->leadership().is_self; }));
+}
+
+TEST_F(ClusterTest, AMemberWithALostDirectoryRejoins) {
+  for (MemberOptions& options : options_) options.auto_rejoin = true;
+  Start(0);
+  EXPECT_EQ(at(0)->id(), MemberId());
+  EXPECT_EQ(Text(at(0)->Get("k")), "Unavailable");
+  EXPECT_EQ(at(0)->Close(), Status::Ok());
+  StartAll();
+  MustPut(at(2), "k", "v");
+  const MemberId old_id = at(2)->id();
+  members_[2].reset();
+  std::filesystem::remove_all(directories_[2]);
+  Start(2);
+  Ready(2);
+  EXPECT_NE(at(2)->id(), old_id);
+  EXPECT_EQ(Text(at(2)->Get("k")), "v");
+}
+
+TEST_F(ClusterTest, AWatchContinuesWhileItsMemberRejoins) {
+  FakeEnv disk;
+  options_[2].db.env = &disk;
+  options_[2].db.btree.initial_mmap_bytes = 1 << 20;
+  for (MemberOptions& options : options_) options.auto_rejoin = true;
+  StartAll();
+  MakeLeader(0);
+  const MemberId old_id = at(2)->id();
+  const auto watch = at(2)->Watch({.range = {"k", "l"}}).value();
+  MustPut(at(0), "k1", "v");
+  EXPECT_EQ(NextKeys(watch.get(), 1), "k1 ");
+  disk.Inject({.operation = DiskOperation::kSync, .path_part = ".wal"});
+  MustPut(at(0), "k2", "v");
+  EXPECT_TRUE(Eventually([&] { return at(2)->id() != old_id; }));
+  MustPut(at(0), "k3", "v");
+  EXPECT_EQ(NextKeys(watch.get(), 2), "k2 k3 ");
+  Ready(2);
+  MustPut(at(2), "k4", "v");
+  EXPECT_EQ(NextKeys(watch.get(), 1), "k4 ");
+  members_[2].reset();
 }
 
 TEST_F(ClusterTest, TheLastMemberContinuesWithForceNewCluster) {

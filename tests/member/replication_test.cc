@@ -54,6 +54,15 @@ TEST_F(ClusterTest, WithoutAMajorityOnlyLocalReadsWork) {
   members_[1].reset();
   members_[2].reset();
   EXPECT_EQ(Text(at(0)->Get("k")), "v");
+  auto txn =
+      std::async(std::launch::async, [&] { return at(0)->Txn({}).status(); });
+  auto lease = std::async(std::launch::async,
+                          [&] { return at(0)->GetLease(LeaseId(1)).status(); });
+  EXPECT_EQ(txn.wait_for(std::chrono::milliseconds(200)),
+            std::future_status::timeout);
+  EXPECT_EQ(at(0)->Close(), Status::Ok());
+  EXPECT_EQ(txn.get().code(), Code::kUnavailable);
+  EXPECT_EQ(lease.get().code(), Code::kUnavailable);
 
   options_[0].db.local_reads = false;
   Start(0);

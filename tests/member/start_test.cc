@@ -89,7 +89,6 @@ TEST(StartTest, WithoutPeersItIsSingleNode) {
           .value();
   ASSERT_EQ(member->WaitReady(Duration::max()), Status::Ok());
   EXPECT_EQ(member->WaitReady(Duration::zero()), Status::Ok());
-  const Revision revision = MustPut(member.get(), "k", "v");
   const ClusterMember self = member->Members().value().at(0);
   EXPECT_EQ(self.name, "a");
   EXPECT_EQ(self.id, member->id());
@@ -99,6 +98,19 @@ TEST(StartTest, WithoutPeersItIsSingleNode) {
   EXPECT_THAT(member->AddMember(NewUrl()).status(),
               IsError(Code::kFailedPrecondition, "MemberOptions::peers"));
 
+  Code from_progress = Code::kOk;
+  MustPut(member.get(), "large", std::string(1 << 20, 'v'));
+  EXPECT_EQ(member->Compact(member->Delete("large").value().revision),
+            Status::Ok());
+  EXPECT_TRUE(member
+                  ->Shrink([&](const ShrinkProgress&) {
+                    from_progress = member->Close().code();
+                    return true;
+                  })
+                  .ok());
+  EXPECT_EQ(from_progress, Code::kFailedPrecondition);
+
+  const Revision revision = MustPut(member.get(), "k", "v");
   const auto watch = member->Watch({.range = {"k"}}).value();
   EXPECT_EQ(member->Close(), Status::Ok());
   EXPECT_EQ(member->Close(), Status::Ok());
