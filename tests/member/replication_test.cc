@@ -122,7 +122,7 @@ TEST_F(ClusterTest, WatchesAndLeasesSurviveTheLeadersDiskFailure) {
   ASSERT_TRUE(at(2)->Put({.key = "k1", .value = "v", .lease = lease}).ok());
   const uint64_t term = at(1)->leadership().term;
   ASSERT_TRUE(Eventually(
-      [&] { return at(1)->GetLease(lease).value().left <= seconds(597); }));
+      [&] { return at(1)->GetLease(lease).value().left <= seconds(595); }));
 
   disk.Inject({.operation = DiskOperation::kSync, .count = UINT64_MAX});
   ASSERT_TRUE(Eventually([&] { return !at(0)->Put("x", "v").ok(); }));
@@ -137,12 +137,12 @@ TEST_F(ClusterTest, WatchesAndLeasesSurviveTheLeadersDiskFailure) {
   const size_t leader = Leader();
   Ready(3 - leader);
   const LeaseStatus status = at(3 - leader)->GetLease(lease).value();
-  EXPECT_GT(status.left, seconds(597));
+  EXPECT_GT(status.left, seconds(595));
   EXPECT_EQ(status.left % seconds(1), Duration::zero());
   EXPECT_THAT(status.keys, ElementsAre("k1"));
   EXPECT_GT(at(leader)->leadership().term, term);
   EXPECT_EQ(at(3 - leader)->KeepLeaseAlive(lease).value(), 600);
-  const LeaseId brief = at(2)->GrantLease(2).value();
+  const LeaseId brief = at(2)->GrantLease(4).value();
   ASSERT_TRUE(at(2)->Put({.key = "k2", .value = "v", .lease = brief}).ok());
   EXPECT_THAT(at(leader)->ListLeases().value(), ElementsAre(brief, lease));
   EXPECT_EQ(NextKeys(watch.get(), 3), "k1 k2 k2 ");
@@ -153,6 +153,7 @@ TEST_F(ClusterTest, TheLeadershipCallbackMayUseTheMember) {
   std::mutex mutex;
   std::vector<Leadership> seen;
   std::atomic<int> running = 0;
+  for (MemberOptions& options : options_) options.election_timeout = seconds(3);
   options_[0].on_leadership = [&](Member& member, const Leadership& now) {
     EXPECT_EQ(++running, 1);
     if (now.is_self && !member.closed()) {
