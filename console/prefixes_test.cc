@@ -75,7 +75,7 @@ TEST_F(PrefixScanTest, ALargeStoreIsSampled) {
     Put("/r/users/" + std::to_string(i) + "/name", 0);
   }
   // Few keys, but most of the bytes.
-  for (int i = 10; i < 30; ++i) Put("/r/roles/" + std::to_string(i), 0);
+  for (int i = 10; i < 30; ++i) Put("/r/scopes/" + std::to_string(i), 0);
   for (int i = 10; i < 30; ++i) Put("/r/secrets/" + std::to_string(i), 50000);
   const auto sizes = Scan({.max_prefixes = 5, .parts = 32, .keys_per_part = 4});
   EXPECT_LE(keys_read_, 5u * 32 * 4);
