@@ -60,7 +60,8 @@ class FakeMachine final : public ReplicatedMachine {
   void Fail(const Status& status) override { failed = status; }
   Status CheckConfChange(const raft::Entry&) override { return Status::Ok(); }
   void ApplyConfChange(const raft::Entry&, const Status&) override {}
-  bool HasRoom() const override { return has_room; }
+  bool HasRoom() const override { return has_room && !halted; }
+  bool IsHalted() const override { return halted; }
   raft::SnapshotMetadata Applied() const override {
     return {.conf_state = {.voters = {kSelf, kOthers[0], kOthers[1]}},
             .index = at.index,
@@ -96,6 +97,7 @@ class FakeMachine final : public ReplicatedMachine {
   Status failed;
   Status snapshot_error;
   bool has_room = true;
+  bool halted = false;
   int snapshots_asked = 0;
   bool makes_slowly = false;
   std::vector<std::function<void()>> making;

@@ -18,15 +18,16 @@ namespace {
 
 using server::Envelope;
 
+Envelope::Kind KindOf(const std::string& entry) {
+  std::string_view payload;
+  return server::DecodeEnvelope({1, entry}, LogIndex(1), &payload)->kind;
+}
+
 // The entries of this kind in the log.
 std::vector<std::string> EntriesOf(const MemoryLog& log, Envelope::Kind kind) {
   std::vector<std::string> found;
   for (const std::string& bytes : log.content().entries) {
-    std::string_view payload;
-    if (server::DecodeEnvelope({1, bytes}, LogIndex(1), &payload)->kind ==
-        kind) {
-      found.push_back(bytes);
-    }
+    if (KindOf(bytes) == kind) found.push_back(bytes);
   }
   return found;
 }
@@ -135,6 +136,27 @@ TEST_F(SharedLogTest, NoLeaseExpiresBecauseOfAnOutage) {
           << "fault " << i;
     }
     return expired.size() == logs.size();
+  }));
+}
+
+// IsLeader keeps working, and the leader sends no probe behind an expiry.
+TEST_F(SharedLogTest, AStallDuringAnExpiryRestartsTheOtherLeases) {
+  using Clock = std::chrono::steady_clock;
+  const Instance a = Open("a");
+  GrantWithKey(*a, "kept", 1000);
+  a.link->SetReadFilter([until = Clock::time_point()](auto* entries) mutable {
+    if (entries->empty()) return;
+    if (KindOf(entries->back().bytes) != Envelope::Kind::kExpire) return;
+    if (until == Clock::time_point()) {
+      until = Clock::now() + std::chrono::milliseconds(1200);
+    }
+    if (Clock::now() < until) entries->clear();
+  });
+  GrantWithKey(*a, "abandoned", 2);
+  ASSERT_TRUE(Eventually([&] { return ValueOf(*a, "abandoned") == "(none)"; }));
+  EXPECT_TRUE(Eventually([&] {
+    return KindOf(log_->content().entries.back()) ==
+           Envelope::Kind::kRestartLeases;
   }));
 }
 

@@ -184,6 +184,26 @@ TEST_F(SharedLogTest, APlugInThatHangsBlocksNoCall) {
                     "did not return within DbOptions::replication_timeout"));
 }
 
+TEST_F(SharedLogTest, AReadThatNeverWaitsIsNotCalledInALoop) {
+  std::atomic<int> reads = 0;
+  const Instance a = Open("a");
+  const Instance b = Open("b");
+  // With an entry in the log, Read returns at once.
+  a.link->SetReadFilter([&](auto* entries) {
+    const auto hidden = [](const auto& entry) { return entry.index > 2; };
+    if (std::erase_if(*entries, hidden) > 0) ++reads;
+  });
+  CHECK_OK(b->Put("k", "1"));
+  const auto began = std::chrono::steady_clock::now();
+  CHECK_OK(b->Put("k", "2"));
+  ASSERT_TRUE(Eventually([&] { return reads >= 20; }));
+  const int counted = reads;
+  EXPECT_LE(counted,
+            2 + (std::chrono::steady_clock::now() - began) / milliseconds(5));
+  a.link->SetReadFilter(nullptr);
+  EXPECT_EQ(ValueOf(*a, "k"), "2");
+}
+
 TEST_F(SharedLogTest, CloseEndsAWriteThatHangs) {
   DbOptions options = Options();
   options.replication_timeout = std::chrono::hours(1);

@@ -15,6 +15,8 @@ namespace strata::server {
 namespace {
 
 constexpr Duration kReadWait = std::chrono::milliseconds(500);
+// A Read that returns nothing sooner than this has not waited.
+constexpr Duration kShortestWait = std::chrono::milliseconds(5);
 // An idle instance notices this soon that the log has been replaced.
 constexpr Duration kVerifyInterval = std::chrono::seconds(2);
 // Pauses after errors: of an unreachable log, of an invalid one, and of a
@@ -42,7 +44,11 @@ void LogFollower::Poll() {
   if (plan.verify) verified_at_ = now;
   // Trouble that is found during this read is cleared only by the next.
   thread_.Run([log = &context_->log, plan] { return ReadEntries(log, plan); },
-              [this, healthy](ReadOutcome outcome) {
+              [this, healthy, now](ReadOutcome outcome) {
+                // Otherwise a plug-in that never waits is called in a loop.
+                if (healthy && outcome.entries.empty()) {
+                  retry_at_ = now + kShortestWait;
+                }
                 OnRead(/*verified=*/!healthy, std::move(outcome));
               });
 }
@@ -100,6 +106,11 @@ Status LogFollower::Apply(ReadEntry* read) {
     entry.entry = &read->entry;
   }
   deps.machine->Apply({&entry, 1});
+  // A machine that has halted since Admit skips the entry, and an open entry
+  // would abort Close. The store of a halted machine flushes nothing more.
+  if (deps.machine->IsHalted() && deps.store->applied() < index) {
+    deps.store->EndEntry(index, kSharedTerm);
+  }
   context_->applied = index.value();
   if (verdict == Verdict::kApply) leases_->Applied(read->header);
   if (verdict == Verdict::kStale) {

@@ -6,6 +6,7 @@
 #include <future>
 #include <memory>
 
+#include "server/errors.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::server {
@@ -15,6 +16,7 @@ namespace {
 // bytes that snapshots write for each byte appended.
 constexpr uint64_t kDatabaseShare = 4;
 constexpr Duration kSnapshotPause = std::chrono::seconds(5);
+constexpr Duration kClosePoll = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -40,8 +42,14 @@ void LogTrimmer::Tick() {
 StatusOr<LogIndex> LogTrimmer::Store() const {
   engine::Store* const store = context_->deps.store;
   const auto flushed = std::make_shared<std::promise<Status>>();
+  std::future<Status> flush = flushed->get_future();
   store->Flush([flushed](const Status& status) { flushed->set_value(status); });
-  RETURN_IF_ERROR(flushed->get_future().get());
+  // On a full disk the flush is retried until the store closes, which happens
+  // only after this thread has ended.
+  while (flush.wait_for(kClosePoll) != std::future_status::ready) {
+    if (context_->closed()) return errors::Stopped();
+  }
+  RETURN_IF_ERROR(flush.get());
   ASSIGN_OR_RETURN(const auto image, store->Image());
   RETURN_IF_ERROR(context_->log.StoreSnapshot(
       image->applied().value(), [&](const Replication::Sink& sink) {

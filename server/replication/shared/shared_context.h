@@ -58,6 +58,10 @@ class SharedContext {
     const MutexLock lock(&mutex_);
     closed_ = true;
   }
+  bool closed() {  // any thread
+    const MutexLock lock(&mutex_);
+    return closed_;
+  }
 
   // For a request that arrives now. Any thread.
   Time Deadline() const {

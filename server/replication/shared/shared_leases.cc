@@ -167,9 +167,14 @@ void SharedLeases::ExpireDueAt(Time time) {
     proposal->request = request.get();
     proposal->bytes = request->ByteSizeLong();
     proposal->proposed = context_->loop->Now();
-    // The reply holds the request, which must live until then.
-    proposal->reply = [this, request](const StatusOr<ApplyResult>&) {
+    // The reply holds the request, which must live until then. No probe is sent
+    // meanwhile, so the expiry must notice a stalled log itself.
+    proposal->reply = [this, request, sent = proposal->proposed](
+                          const StatusOr<ApplyResult>&) {
       --in_flight_;
+      if (context_->loop->Now() - sent > kLongestSilence) {
+        ++context_->interruptions;
+      }
     };
     appender_->Add({.kind = Envelope::Kind::kExpire,
                     .lease = id,
