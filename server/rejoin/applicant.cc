@@ -1,6 +1,7 @@
 #include "server/rejoin/applicant.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/bytes.h"
@@ -15,9 +16,9 @@ namespace {
 using Condition = PeerState::Condition;
 
 constexpr size_t kMaxCallers = 16;
-// How long a member listens for a cluster that its flags do not list, in
-// election timeouts. Members redial a lost peer several times a second.
-constexpr int kListenTimeouts = 2;
+// How long a member listens for a cluster that its flags do not list. Members
+// redial a lost peer at least twice a second, whatever their election timeout.
+constexpr Duration kListenTime = std::chrono::seconds(2);
 
 void AddUnlessKnown(const Urls& urls, std::vector<Urls>* members) {
   if (std::ranges::none_of(
@@ -66,8 +67,7 @@ Status Applicant::Start(Done done) {
   first_cluster_ = MakeClusterId(std::move(ids));
   std::erase_if(listed_, [&](const auto& one) { return IsThisMember(one); });
   done_ = std::move(done);
-  listen_until_ =
-      context_->deps.loop->Now() + context_->Timeouts(kListenTimeouts);
+  listen_until_ = context_->deps.loop->Now() + kListenTime;
   strand_.Post([this] { Poll(); });
   return Status::Ok();
 }
@@ -95,8 +95,7 @@ void Applicant::Dialed(const Urls& urls) {
     return AddUnlessKnown(urls, &callers_);
   }
   // A caller that cannot be asked still shows that a cluster exists.
-  listen_until_ =
-      context_->deps.loop->Now() + context_->Timeouts(kListenTimeouts);
+  listen_until_ = context_->deps.loop->Now() + kListenTime;
   dialed_by_unknown_ = true;
 }
 

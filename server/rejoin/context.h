@@ -40,7 +40,6 @@ struct OpenNode {
 struct Context {
   Context(const NodeOptions& node_options, const Deps& given);
 
-  // All waits are multiples of the election timeout.
   Duration Timeouts(int count) const {
     return count * options.election_timeout;
   }

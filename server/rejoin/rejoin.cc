@@ -27,7 +27,7 @@ Rejoin::Rejoin(const NodeOptions& options, const Deps& deps)
 
 Rejoin::~Rejoin() = default;
 
-void Rejoin::Prepare(const Start& start, Prepared done) {
+void Rejoin::Prepare(const Start& start, const Prepared& done) {
   const StatusOr<bool> needs_id = Assess(start);
   if (!needs_id.ok()) return done(needs_id.status());
   if (!*needs_id) return done(Finish());

@@ -43,7 +43,7 @@ class Rejoin {
 
   // Calls `done` once the directory has an id that is safe to use. It waits for
   // peers without limit. An error is final.
-  void Prepare(const Start& start, Prepared done);
+  void Prepare(const Start& start, const Prepared& done);
   // `replace` is called at most once, with the reason why the node must stop.
   void Attach(const OpenNode& open, std::function<void(const Status&)> replace);
   void Detach();  // before the node stops

@@ -112,7 +112,8 @@ class Member(cluster.Member):
 class Cluster(cluster.Cluster):
     def __init__(self, size=3, flags=("--auto-rejoin", *QUICK), authority=None):
         self.authority = authority
-        super().__init__([STRATAD] * size, flags, level=None, scheme="https" if authority else "http")
+        scheme = "https" if authority or "--peer-auto-tls" in flags else "http"
+        super().__init__([STRATAD] * size, flags, level=None, scheme=scheme)
 
     def new_member(self, binary, name):
         member = Member(binary, name, flags=self.flags, level=None, scheme=self.scheme)
@@ -277,6 +278,11 @@ def first_start_growth_and_removal():
         assert [first.get(path)[0] for path in ("/livez", "/readyz")] == [200, 503]
         assert "strata_rejoin_in_progress 1\n" in first.get("/metrics")[1]
         assert not first.listening()
+        for method, status in (("POST", 400), ("PUT", 405)):
+            connection = http.client.HTTPConnection(first.host, first.peer_port, timeout=PATIENCE_S)
+            connection.request(method, "/members/rejoin", "not JSON")
+            assert connection.getresponse().status == status
+            connection.close()
         assert first.stop() == 0, first.log_tail()
     except BaseException:
         some.close()
@@ -317,7 +323,7 @@ def only_member_listed():
 
 
 def refusals():
-    with Cluster(flags=QUICK) as some:
+    with Cluster(flags=["--peer-auto-tls", *QUICK]) as some:
         member = some.members[2]
         member.wipe()
         member.launch()
@@ -335,14 +341,27 @@ def refusals():
 
 
 def among_etcd():
-    with cluster.Cluster([server.ETCD, server.ETCD, STRATAD]) as some:
-        member = some.members[2]
+    with cluster.Cluster([server.ETCD, STRATAD, STRATAD]) as some:
+        etcd, other, member = some.members
+
+        def make_leader(wanted):
+            cluster.wait("a transfer", lambda: some.leader().ctl("move-leader", f"{wanted.id():x}").returncode == 0)
+
+        etcd.must("put", "key", "value")
+        make_leader(etcd)
         member.kill()
         shutil.rmtree(member.data_dir)
         member.flags.append("--auto-rejoin")
         member.launch()
-        member.wait("says why", lambda: "runs etcd" in member.log(), PATIENCE_S)
+        member.wait("says why", lambda: "the leader runs etcd" in member.log(), PATIENCE_S)
+        other.stop()
+        member.wait("says why", lambda: f"{etcd.peer_url} runs etcd" in member.log(), PATIENCE_S)
         assert not (member.data_dir / "member/wal").exists()
+        other.flags.append("--auto-rejoin")
+        other.start()
+        make_leader(other)
+        member.wait("rejoins", lambda: "this member has caught up" in member.log(), PATIENCE_S)
+        some.check_equal()
 
 
 def main():
