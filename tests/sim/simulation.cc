@@ -408,7 +408,13 @@ class Simulation {
             << member->store()->applied() << " revision "
             << member->store()->revision() << " members";
       for (const auto& [id, record] : member->membership().members) {
-        story << ' ' << HexId(id.value()) << (record.is_learner ? "?" : "");
+        story << ' ' << record.name << '=' << HexId(id.value())
+              << (record.is_learner ? "?" : "");
+      }
+      story << " version " << member->membership().cluster_version
+            << " removed";
+      for (const MemberId id : member->membership().removed) {
+        story << ' ' << HexId(id.value());
       }
       story << "\n";
     }
