@@ -26,6 +26,12 @@ Membership TwoMembers() {
   return membership;
 }
 
+TEST(V2StoreOrderTest, RemovedIdsAreDecodedInNumericOrder) {
+  const Membership membership{.removed = {MemberId(0xf), MemberId(0x10)}};
+  EXPECT_EQ(DecodeV2Store(EncodeV2Store(membership, LogIndex(1))).value(),
+            membership);
+}
+
 TEST(MemberJsonTest, BytesOfEtcd) {
   const MemberRecord member = TwoMembers().members[kFirst];
   EXPECT_EQ(

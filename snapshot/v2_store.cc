@@ -157,7 +157,11 @@ class TreeReader {
     return Status::Ok();
   }
 
-  Membership Result() { return std::move(membership_); }
+  // The tree orders ids as text, but equal memberships must compare equal.
+  Membership Result() {
+    std::ranges::sort(membership_.removed);
+    return std::move(membership_);
+  }
 
  private:
   Status Take(const OrderedJson& node, const std::string& path) {
