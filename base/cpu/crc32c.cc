@@ -8,6 +8,15 @@
 
 #if defined(__x86_64__)
 #include <immintrin.h>
+#define STRATA_CRC_TARGET __attribute__((target("sse4.2")))
+#elif defined(__aarch64__)
+#include <sys/auxv.h>
+// gcc and clang name the extension differently.
+#if defined(__clang__)
+#define STRATA_CRC_TARGET __attribute__((target("crc")))
+#else
+#define STRATA_CRC_TARGET __attribute__((target("+crc")))
+#endif
 #endif
 
 namespace strata::crc32c {
@@ -49,6 +58,37 @@ uint32_t EightBytes(uint32_t crc, const char* p) {
 
 #if defined(__x86_64__)
 
+bool HasInstruction() { return __builtin_cpu_supports("sse4.2"); }
+
+STRATA_CRC_TARGET uint64_t AddWord(uint64_t sum, const char* p) {
+  return _mm_crc32_u64(sum, LoadLittle64(p));
+}
+
+STRATA_CRC_TARGET uint32_t AddByte(uint32_t sum, char byte) {
+  return _mm_crc32_u8(sum, static_cast<uint8_t>(byte));
+}
+
+#elif defined(__aarch64__)
+
+// The instruction is optional in ARMv8.0.
+bool HasInstruction() { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
+
+// Assembly, because clang 14's <arm_acle.h> declares the intrinsics only if the
+// whole file is compiled for the extension.
+STRATA_CRC_TARGET uint64_t AddWord(uint64_t sum, const char* p) {
+  asm("crc32cx %w0, %w0, %x1" : "+r"(sum) : "r"(LoadLittle64(p)));
+  return sum;
+}
+
+STRATA_CRC_TARGET uint32_t AddByte(uint32_t sum, char byte) {
+  asm("crc32cb %w0, %w0, %w1" : "+r"(sum) : "r"(byte));
+  return sum;
+}
+
+#endif
+
+#if defined(STRATA_CRC_TARGET)
+
 // The instruction takes three cycles but can start in each: three runs of
 // kLaneBytes side by side keep it busy.
 constexpr size_t kLaneBytes = 256;
@@ -85,28 +125,26 @@ uint32_t ShiftByLane(uint64_t crc) {
          kShift[2][crc >> 16 & 255] ^ kShift[3][crc >> 24 & 255];
 }
 
-__attribute__((target("sse4.2"))) uint64_t ThreeLanes(uint64_t sum,
-                                                      const char* p) {
+STRATA_CRC_TARGET uint64_t ThreeLanes(uint64_t sum, const char* p) {
   uint64_t second = 0;
   uint64_t third = 0;
   for (size_t i = 0; i < kLaneBytes; i += 8) {
-    sum = _mm_crc32_u64(sum, LoadLittle64(p + i));
-    second = _mm_crc32_u64(second, LoadLittle64(p + i + kLaneBytes));
-    third = _mm_crc32_u64(third, LoadLittle64(p + i + 2 * kLaneBytes));
+    sum = AddWord(sum, p + i);
+    second = AddWord(second, p + i + kLaneBytes);
+    third = AddWord(third, p + i + 2 * kLaneBytes);
   }
   return ShiftByLane(ShiftByLane(sum) ^ second) ^ third;
 }
 
-__attribute__((target("sse4.2"))) uint32_t ExtendHardware(
-    uint32_t crc, std::string_view data) {
+STRATA_CRC_TARGET uint32_t ExtendHardware(uint32_t crc, std::string_view data) {
   uint64_t sum = static_cast<uint32_t>(~crc);
   const char* p = data.data();
   size_t n = data.size();
   constexpr size_t kStep = 3 * kLaneBytes;
   for (; n >= kStep; p += kStep, n -= kStep) sum = ThreeLanes(sum, p);
-  for (; n >= 8; p += 8, n -= 8) sum = _mm_crc32_u64(sum, LoadLittle64(p));
+  for (; n >= 8; p += 8, n -= 8) sum = AddWord(sum, p);
   auto tail = static_cast<uint32_t>(sum);
-  for (; n > 0; ++p, --n) tail = _mm_crc32_u8(tail, static_cast<uint8_t>(*p));
+  for (; n > 0; ++p, --n) tail = AddByte(tail, *p);
   return ~tail;
 }
 
@@ -146,8 +184,8 @@ uint32_t ExtendPortable(uint32_t crc, std::string_view data) {
 }
 
 uint32_t Extend(uint32_t crc, std::string_view data) {
-#if defined(__x86_64__)
-  if (__builtin_cpu_supports("sse4.2")) return ExtendHardware(crc, data);
+#if defined(STRATA_CRC_TARGET)
+  if (HasInstruction()) return ExtendHardware(crc, data);
 #endif
   return ExtendPortable(crc, data);
 }
