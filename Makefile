@@ -14,9 +14,14 @@ ARGS ?=
 # Where `make install` puts the programs; DESTDIR goes before all paths.
 PREFIX ?= /usr/local
 DESTDIR ?=
+# `make dist` and `make image` also build for this architecture; CROSS= skips that.
+CROSS ?= $(if $(filter x86_64,$(shell uname -m)),arm64)
+# More tags for `make image`, by etcd release: ETCD_TAGS='3.6.4-0 v3.5.21'
+ETCD_TAGS ?=
 # Each program is a source file of its name.
 PROGRAMS := $(patsubst %.cc,bazel-bin/%,$(wildcard cmd/*.cc))
 STATIC_PROGRAMS := $(patsubst cmd/%.cc,bazel-bin/cmd/static/%,$(wildcard cmd/*.cc))
+ARM64_PROGRAMS := $(STATIC_PROGRAMS:bazel-bin/%=bazel-arm64-bin/%)
 LIBRARY := bazel-bin/packaging/libstrata
 
 CALM := --ui_event_filters=-info,-debug --noshow_loading_progress --show_result=0
@@ -26,11 +31,11 @@ QUICK := attr(size, small, tests(//...)) - attr(tags, "manual|tidy", //...) \
   + //engine:store_model_test + //engine/btree:btree_test + //wal:wal_test
 
 .PHONY: help setup server programs build install uninstall deb wheel dist image run cluster
-.PHONY: check test bench
+.PHONY: check test test-arm64 bench
 .PHONY: asan ubsan tsan coverage compdb format
 
 help: ## This list.
-	@sed -n 's/^\([a-z]*\):.*## \(.*\)/  make \1|\2/p' Makefile | column -t -s '|'
+	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/  make \1|\2/p' Makefile | column -t -s '|'
 
 setup: ## Install every missing Debian package (tools/packages.txt).
 	@tools/setup
@@ -63,12 +68,13 @@ wheel: ## Build the Python wheel in dist/.
 	@/usr/bin/python3 -B packaging/make_wheel.py dist $(LIBRARY)
 
 dist image:
-	@tools/setup programs library packaging
+	@tools/setup programs library packaging $(CROSS)
+	@$(if $(CROSS),$(BAZEL) build $(CALM) $(FLAGS) --config=arm64 -c opt //cmd:static_programs)
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //cmd:static_programs
-	@packaging/$@ dist $(STATIC_PROGRAMS)
+	@ETCD_TAGS='$(ETCD_TAGS)' packaging/$@ dist $(STATIC_PROGRAMS) $(if $(CROSS),$(ARM64_PROGRAMS))
 
-dist: ## Build, and make a tarball for any Linux in dist/.
-image: ## Build, and make a container image in dist/.
+dist: ## Build, and make tarballs for any Linux in dist/: CROSS=arm64
+image: ## Build, and make container images in dist/: CROSS=arm64 ETCD_TAGS='...'
 
 run: server ## Build and serve: DATA=data LISTEN=127.0.0.1:2379 ARGS='...'
 	@tools/serve '$(LISTEN)' '$(DATA)' $(ARGS)
@@ -82,6 +88,13 @@ check: setup ## The quick tests and checks, for the edit loop.
 
 test: setup ## Every test and check: TESTS=//... FLAGS='...'
 	@$(BAZEL) test $(CALM) $(FLAGS) $(TESTS)
+
+test-arm64: setup ## The engine, the log and the programs for arm64, under qemu-user.
+	@tools/setup arm64
+	@$(BAZEL) build $(CALM) $(FLAGS) --config=arm64 //cmd:static_programs
+	@$(BAZEL) test $(CALM) $(FLAGS) --config=arm64 //engine/... //wal/...
+	@$(BAZEL) test $(CALM) $(FLAGS) //tests/packages:arm64_test \
+	  $(foreach program,$(ARM64_PROGRAMS),--test_arg=$(abspath $(program)))
 
 bench: setup ## The benchmarks, next to etcd and the bare disk: ARGS='--rounds 5'
 	@$(BAZEL) build $(CALM) $(FLAGS) //cmd:stratad //bench/...

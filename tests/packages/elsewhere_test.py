@@ -6,6 +6,7 @@ It runs in namespaces of its own: a network of 127.0.0.1 alone, so that ports ar
 of the manuals, and mounts that nobody else sees.
 """
 import contextlib
+import json
 import os
 import pathlib
 import shutil
@@ -14,7 +15,7 @@ import sys
 import tempfile
 import time
 import unittest
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE.parent / "harness")]
@@ -28,6 +29,7 @@ NAMESPACES = ["unshare", "--user", "--map-root-user", "--mount", "--net", "--pid
 # No user of any system.
 USER = "54321"
 START_SECONDS_MAX = 60
+CA_FILE = "etc/ssl/certs/ca-certificates.crt"
 
 # /etc/kubernetes/manifests/etcd.yaml of a node `node`, as kubeadm writes it.
 PKI = "/etc/kubernetes/pki/etcd"
@@ -56,8 +58,8 @@ def run(*command: str | pathlib.Path) -> str:
 class Box:
     """A folder that is all of a system, and cannot be written but for some folders."""
 
-    def __init__(self, root: pathlib.Path) -> None:
-        self.root = root
+    def __init__(self, root: pathlib.Path, variables: Sequence[str] = ()) -> None:
+        self.root, self.variables = root, variables
         run("mount", "--bind", root, root)
 
     def mount(self, folder: pathlib.Path, place: str) -> None:
@@ -69,7 +71,7 @@ class Box:
 
     def command(self, *command: str) -> list[str]:
         """As a user without a name; the program is found by $PATH, as in a container."""
-        return ["env", "--ignore-environment", "PATH=/usr/bin:/usr/local/bin", "unshare", "--user",
+        return ["env", "--ignore-environment", *self.variables, "PATH=/usr/bin:/usr/local/bin", "unshare", "--user",
                 f"--map-user={USER}", f"--map-group={USER}", f"--root={self.root}", "--wd=/", *command]
 
     def run(self, *command: str) -> str:
@@ -138,16 +140,35 @@ class ElsewhereTest(unittest.TestCase):
             self.assertEqual("a\nb\n", box.run("/bin/stratactl", "--endpoints=http://there.test:2379", "get", "a"))
         self.assertRegex(box.run("/bin/stratautl", "db", "check", "--data-dir=/data/member"), r"faults: +0\n")
 
+    def unpack(self, archive: pathlib.Path, name: str) -> pathlib.Path:
+        """The bundle that a container runtime would get."""
+        layout, bundle = self.folder / archive.stem, self.folder / name.replace("/", "-").replace(":", "-")
+        layout.mkdir(exist_ok=True)
+        run("tar", "--extract", "--file", archive, "--directory", layout)
+        run("umoci", "unpack", "--rootless", "--image", f"{layout}:{name}", bundle)
+        return bundle
+
     def test_image(self) -> None:
         image = self.make(IMAGE, "-image.tar")
-        layout = self.data("layout")
-        run("tar", "--extract", "--file", image, "--directory", layout)
         version = image.name.split("-")[1]
-        run("umoci", "unpack", "--image", f"{layout}:localhost/strata:{version}", self.folder / "bundle")
-        root = self.folder / "bundle/rootfs"
+        root = self.unpack(image, f"localhost/strata:{version}") / "rootfs"
         for path in root.rglob("*"):
-            self.assertEqual(0o755, path.stat().st_mode & 0o777, path)
+            self.assertEqual(0o644 if path.suffix in (".crt", ".pem") else 0o755, path.stat().st_mode & 0o777, path)
+        self.assertGreater((root / CA_FILE).read_text().count("BEGIN CERTIFICATE"), 100)
         self.check_kubeadm(root)
+
+    def test_etcd_tags_set_the_level(self) -> None:
+        run("env", "ETCD_TAGS=3.6.4-0", IMAGE, self.folder, *PROGRAMS)
+        archive, = self.folder.glob("*-etcd-tags.tar")
+        for tag, release in (("v3.4.45", "3.4.45"), ("3.5.33-0", "3.5.33"), ("v3.6.14", "3.6.14"),
+                             ("v3.7.1", "3.7.1"), ("3.6.4-0", "3.6.14")):
+            bundle = self.unpack(archive, f"localhost/etcd:{tag}")
+            process = json.loads((bundle / "config.json").read_text())["process"]
+            box = Box(bundle / "rootfs", process["env"])
+            with box.serving(*process["args"], "--data-dir=/data", ready="http://127.0.0.1:2379/health"):
+                self.assertIn(f'"etcdserver":"{release}"', run("curl", "--silent", "http://127.0.0.1:2379/version"))
+        with self.assertRaisesRegex(AssertionError, "'3.8.0' is not a tag of etcd 3.4 to 3.7"):
+            run("env", "ETCD_TAGS=3.8.0", IMAGE, self.folder, *PROGRAMS)
 
     def check_kubeadm(self, root: pathlib.Path) -> None:
         pki = self.data("pki")
@@ -157,6 +178,8 @@ class ElsewhereTest(unittest.TestCase):
             pair = authority.issue(name, hosts=["127.0.0.1"])
             shutil.copy(pair.cert, pki / f"{name}.crt")
             shutil.copy(pair.key, pki / f"{name}.key")
+        with open(root / CA_FILE, "a", encoding="utf-8") as trusted:
+            trusted.write(authority.cert.read_text())
         box = Box(root)
         box.mount(self.data("data"), "/var/lib/etcd")
         box.mount(pki, PKI)
@@ -168,6 +191,8 @@ class ElsewhereTest(unittest.TestCase):
                 for probe in PROBES:
                     run("curl", "--fail", "--silent", "--show-error", f"http://127.0.0.1:2381{probe}")
                 self.assertEqual("OK\n", box.run(*client, "put", "a", "b"))
+                # Without --cacert, the image's CA certificates are trusted.
+                self.assertEqual("a\nb\n", box.run(*client[:2], *client[3:], "get", "a"))
         self.assertRegex(box.run("etcdutl", "db", "check", "--data-dir=/var/lib/etcd"), r"faults: +0\n")
 
 
