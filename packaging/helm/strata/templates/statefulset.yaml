@@ -1,0 +1,126 @@
+{{- $name := include "strata.name" . }}
+{{- $scheme := include "strata.scheme" . }}
+{{- $tls := ne .Values.tls.source "none" }}
+{{- $selector := include "strata.selector" . | fromYaml }}
+{{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $selector) }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "strata.metadata" (list . "") | nindent 2 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-peers
+  # A new cluster waits for all its members, and no pod is ready without a quorum.
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  persistentVolumeClaimRetentionPolicy:
+    whenDeleted: Retain
+    whenScaled: {{ .Values.persistence.whenScaled }}
+  selector:
+    matchLabels: {{ toJson $selector }}
+  template:
+    metadata:
+      labels: {{ merge (deepCopy $selector) .Values.podLabels | toJson }}
+      annotations: {{ toJson .Values.podAnnotations }}
+    spec:
+      {{- include "strata.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: 60
+      topologySpreadConstraints: {{ toJson .Values.topologySpreadConstraints }}
+      affinity:
+        nodeAffinity: {{ toJson .Values.nodeAffinity }}
+        {{- if eq .Values.antiAffinity "required" }}
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - {{ toJson $apart }}
+        {{- else if eq .Values.antiAffinity "preferred" }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - {weight: 100, podAffinityTerm: {{ toJson $apart }}}
+        {{- end }}
+      containers:
+        - name: strata
+          {{- include "strata.container" . | nindent 10 }}
+          command: [stratad]
+          args:
+            - --name=$(POD_NAME)
+            - --data-dir=/var/lib/strata/data
+            - --auto-rejoin
+            - --initial-cluster-token={{ .Release.Namespace }}/{{ $name }}
+            - --listen-client-urls={{ $scheme }}://0.0.0.0:2379
+            - --listen-peer-urls={{ $scheme }}://0.0.0.0:2380
+            - --listen-metrics-urls=http://0.0.0.0:2381
+            - --advertise-client-urls={{ include "strata.url" (list . "$(POD_NAME)" 2379) }}
+            - --initial-advertise-peer-urls={{ include "strata.url" (list . "$(POD_NAME)" 2380) }}
+            {{- if $tls }}
+            {{- range list "" "peer-" }}
+            - --{{ . }}cert-file=/etc/strata/member/tls.crt
+            - --{{ . }}key-file=/etc/strata/member/tls.key
+            - --{{ . }}trusted-ca-file=/etc/strata/member/ca.crt
+            - --{{ . }}client-cert-auth
+            {{- end }}
+            - {{ print "--peer-cert-allowed-cn=" .Values.tls.memberCommonName | quote }}
+            {{- end }}
+            {{- /* The kubelet expands $(NAME), and turns $$ into $. */}}
+            {{- range .Values.extraArgs }}
+            - {{ replace "$" "$$" . | toJson }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: ETCD_INITIAL_CLUSTER
+              valueFrom:
+                configMapKeyRef: {name: {{ $name }}, key: initial-cluster}
+            - {name: ETCDCTL_ENDPOINTS, value: {{ include "strata.url" (list . "$(POD_NAME)" 2379) | quote }}}
+            {{- if $tls }}
+            {{- include "strata.clientVariables" . | nindent 12 }}
+            {{- end }}
+          ports:
+            - {name: client, containerPort: 2379}
+            - {name: peer, containerPort: 2380}
+            - {name: metrics, containerPort: 2381}
+          # A member may wait long for its peers, or replay a long log.
+          startupProbe:
+            httpGet: {path: /livez, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 900
+          # Independent of the quorum: a restart would not bring it back.
+          livenessProbe:
+            httpGet: {path: /livez, port: metrics}
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 3
+          lifecycle:
+            preStop:
+              exec:
+                command: [stratactl, member, drain, --wait=15s]
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/strata}
+      {{- if $tls }}
+            - {name: member, mountPath: /etc/strata/member, readOnly: true}
+            - {name: client, mountPath: /etc/strata/client, readOnly: true}
+      volumes:
+        {{- include "strata.certificateVolume" (list . "member") | nindent 8 }}
+        {{- include "strata.certificateVolume" (list . "client") | nindent 8 }}
+      {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.persistence.size | quote }}

@@ -1,0 +1,94 @@
+# The manual is docs/kubernetes.md in Strata's repository.
+
+# The number of members. Change it with `helm upgrade`, never with `kubectl scale`.
+# One or two members cannot replace a lost volume.
+replicas: 3
+
+image:
+  # No image is published: build one with `make image`, then load or push it.
+  repository: localhost/strata
+  # Empty: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# More flags for stratad, such as --auto-compaction-retention=1h or --etcd-level=3.6.
+extraArgs: []
+
+tls:
+  # Where the certificates come from. A cluster cannot change to or from none.
+  #   helm         Helm creates a CA and certificates once, valid for ten years
+  #   secrets      the two Secrets below
+  #   certManager  cert-manager issues and renews them
+  #   none         no TLS: any pod can read and write all keys, and act as a member
+  source: helm
+  # Both have ca.crt, tls.crt and tls.key. The client's common name must be root.
+  memberSecret: ""
+  clientSecret: ""
+  # Only certificates with this common name may use the peer port.
+  memberCommonName: strata-member
+  # More DNS names for the members' certificate (helm and certManager).
+  extraHosts: []
+  # A cert-manager issuer that fills in ca.crt. Empty: the chart creates a CA issuer.
+  issuerRef: {}
+
+auth:
+  # Creates the user root and enables authentication. Needs TLS.
+  # Setting it back to false does not disable authentication.
+  enabled: false
+  # A Secret with root's password in the key `password`. Empty: root has only its certificate,
+  # and cannot log in to the console.
+  passwordSecret: ""
+
+persistence:
+  # These two cannot change after installation. An empty class is the cluster's default.
+  size: 8Gi
+  storageClass: ""
+  # What happens to a pod's volume when the StatefulSet shrinks: Retain or Delete.
+  # With Delete, `kubectl scale --replicas=0` destroys all data.
+  whenScaled: Retain
+
+# Runs the hook that removes surplus members when `replicas` shrinks.
+pruneMembers: true
+
+# required: one member per node; preferred: on different nodes if possible; none.
+antiAffinity: preferred
+nodeAffinity: {}
+nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+priorityClassName: ""
+
+# stratad sizes its buffers by the memory limit, if there is one.
+resources:
+  requests:
+    cpu: 100m
+    memory: 256Mi
+
+# On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+podAnnotations: {}
+podLabels: {}
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+clusterDomain: cluster.local
+
+# Both objects need the Prometheus Operator.
+monitoring:
+  serviceMonitor: false
+  # The alerts cover every Strata cluster that Prometheus scrapes: enable them in one release.
+  alerts: false
+  # The labels by which your Prometheus selects these objects.
+  labels: {}

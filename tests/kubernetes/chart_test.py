@@ -1,0 +1,99 @@
+"""What Helm makes of the chart, without a cluster."""
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import unittest
+
+import yaml
+
+HERE = pathlib.Path(os.path.abspath(__file__)).parent
+sys.path[:0] = [str(HERE)]
+
+import conda
+import containers
+
+TOP = HERE.parents[1]
+CHART = TOP / "packaging/helm/strata"
+EVERYTHING = {"tls": {"source": "certManager"}, "auth": {"enabled": True, "passwordSecret": "root"},
+              "monitoring": {"serviceMonitor": True, "alerts": True}}
+NO_TLS = {"tls": {"source": "none"}}
+
+
+def helm(*arguments: str | pathlib.Path, values: dict) -> "subprocess.CompletedProcess[str]":
+    return subprocess.run([conda.BIN / "helm", *arguments, "--values", "-"], input=json.dumps(values), text=True,
+                          capture_output=True, env={"HOME": str(SCRATCH)})
+
+
+@conda.needed
+class ChartTest(unittest.TestCase):
+
+    def render(self, values: dict, release: str = "strata", namespace: str = "default") -> dict[str, dict]:
+        done = helm("template", release, CHART, "--namespace", namespace, values=values)
+        self.assertEqual(0, done.returncode, done.stderr)
+        return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(done.stdout) if one}
+
+    def test_lint(self) -> None:
+        for values in ({}, NO_TLS, EVERYTHING):
+            done = helm("lint", "--strict", CHART, values=values)
+            self.assertEqual(0, done.returncode, done.stdout + done.stderr)
+
+    def test_bad_values_are_named(self) -> None:
+        for values, message in (({"replicas": 0}, "replicas"), ({"replica": 5}, "replica"),
+                                ({"clusterDomain": "a\nb: c"}, "clusterDomain"), ({"extraArgs": ["x"]}, "extraArgs"),
+                                ({"tls": {"source": "secrets", "memberSecret": "a"}}, "needs tls.clientSecret"),
+                                ({**EVERYTHING, **NO_TLS}, "auth.enabled needs TLS")):
+            with self.subTest(values):
+                done = helm("template", "strata", CHART, values=values)
+                self.assertNotEqual(0, done.returncode)
+                self.assertIn(message, done.stderr)
+        self.assertIn("choose another release name", helm("template", "a.b", CHART, values=NO_TLS).stderr)
+
+    def test_values_stay_text(self) -> None:
+        text = "a: b\n---\n\"{{ .Release.Name }}\" # $(POD_NAME) $$ \\"
+        objects = self.render({**NO_TLS, "extraArgs": ["--x=" + text], "podAnnotations": {"a": text},
+                               "podLabels": {"a": "true", "app.kubernetes.io/component": "other"},
+                               "service": {"annotations": {"a": text}}}, release="no", namespace="123")
+        pod = objects["StatefulSet/no-strata"]["spec"]["template"]
+        self.assertEqual("--x=" + text.replace("$", "$$"), pod["spec"]["containers"][0]["args"][-1])
+        self.assertEqual({"a": text}, pod["metadata"]["annotations"])
+        self.assertEqual({"a": text}, objects["Service/no-strata"]["metadata"]["annotations"])
+        self.assertEqual({"a": "true", **objects["Service/no-strata"]["spec"]["selector"]}, pod["metadata"]["labels"])
+        for one in objects.values():
+            self.assertEqual("123", one["metadata"]["namespace"])
+            self.assertEqual("no", one["metadata"]["labels"]["app.kubernetes.io/instance"])
+
+    def test_monitoring(self) -> None:
+        objects = self.render(EVERYTHING, release="db")
+        self.assertEqual(yaml.safe_load((TOP / "tools/monitoring/alerts.yaml").read_text()),
+                         objects["PrometheusRule/db-strata"]["spec"])
+        monitor = objects["ServiceMonitor/db-strata"]["spec"]
+        service, = (one for one in objects.values() if one["kind"] == "Service" and
+                    monitor["selector"]["matchLabels"].items() <= one["metadata"]["labels"].items())
+        endpoint, = monitor["endpoints"]
+        self.assertIn(endpoint["port"], [port["name"] for port in service["spec"]["ports"]])
+        self.assertEqual("default/db-strata", endpoint["relabelings"][0]["replacement"])
+
+    def test_cert_manager_issues_the_secrets_that_pods_mount(self) -> None:
+        objects = self.render(EVERYTHING)
+        certificates = {one["spec"]["secretName"]: one["spec"] for one in objects.values()
+                        if one["kind"] == "Certificate"}
+        member, client = (certificates[volume["secret"]["secretName"]]
+                          for volume in objects["StatefulSet/strata"]["spec"]["template"]["spec"]["volumes"])
+        self.assertEqual(["strata-member", "root"], [member["commonName"], client["commonName"]])
+        self.assertIn("*.strata-peers.default.svc.cluster.local", member["dnsNames"])
+        issuer = objects[f"Issuer/{member['issuerRef']['name']}"]
+        self.assertTrue(certificates[issuer["spec"]["ca"]["secretName"]]["isCA"])
+        own = self.render({"tls": {"source": "certManager", "issuerRef": {"name": "a", "kind": "ClusterIssuer"}}})
+        self.assertEqual([{"name": "a", "kind": "ClusterIssuer"}] * 2,
+                         [one["spec"]["issuerRef"] for one in own.values() if "cert-manager" in one["apiVersion"]])
+
+    def test_only_clusters_that_survive_an_eviction_have_a_budget(self) -> None:
+        self.assertNotIn("PodDisruptionBudget/strata", self.render({**NO_TLS, "replicas": 2}))
+        self.assertEqual(1, self.render(NO_TLS)["PodDisruptionBudget/strata"]["spec"]["maxUnavailable"])
+
+
+if __name__ == "__main__":
+    SCRATCH = containers.enter_namespaces()
+    unittest.main(argv=sys.argv[:1], verbosity=2)

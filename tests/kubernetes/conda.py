@@ -1,0 +1,10 @@
+"""The programs that tools/kubernetes_tools installs."""
+import pathlib
+import unittest
+
+# The source tree: where the link to this file in the runfiles leads.
+TOP = pathlib.Path(__file__).resolve().parents[2]
+BIN = TOP / "third_party/conda/bin"
+
+needed = unittest.skipUnless((BIN.parent / "packages").exists(),
+                             "needs programs from conda-forge: install micromamba, and run `make setup`")
