@@ -49,6 +49,7 @@ class PageNotes {
     return false;
   }
 
+  // A thread that sees sound(id) also sees bare(id), on any CPU.
   // REQUIRES: id < pages()
   void SetSound(PageId id, bool bare) {
     Set(&bare_, id, bare);
@@ -72,7 +73,7 @@ class PageNotes {
 
   static bool Has(const Bits& bits, PageId id) {
     const uint64_t word =
-        bits[id.value() / kBits].load(std::memory_order_relaxed);
+        bits[id.value() / kBits].load(std::memory_order_acquire);
     return (word >> (id.value() % kBits) & 1) != 0;
   }
 
@@ -81,9 +82,9 @@ class PageNotes {
     std::atomic<uint64_t>& word = (*bits)[id.value() / kBits];
     const uint64_t bit = uint64_t{1} << (id.value() % kBits);
     if (on) {
-      word.fetch_or(bit, std::memory_order_relaxed);
+      word.fetch_or(bit, std::memory_order_release);
     } else {
-      word.fetch_and(~bit, std::memory_order_relaxed);
+      word.fetch_and(~bit, std::memory_order_release);
     }
   }
 
