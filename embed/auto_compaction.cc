@@ -7,7 +7,7 @@
 
 #include "embed/callbacks.h"
 #include "engine/errors.h"
-#include "proto/raft_internal.pb.h"
+#include "server/errors.h"
 
 namespace strata::embed {
 namespace {
@@ -69,7 +69,7 @@ void AutoCompaction::Tick() {
 void AutoCompaction::Finish() {
   loop_.reset();
   Sample();
-  CompactIfDue();
+  if (deps_.propose_replicated == nullptr) CompactIfDue();
   if (!compacted_) return;
   const auto done = std::make_shared<std::promise<void>>();
   const std::future<void> freed = done->get_future();
@@ -124,7 +124,7 @@ void AutoCompaction::CompactIfDue() {
     last_compaction_ = now;
     compacted_ = keep;
     *deps_.compacting = keep.value();
-  } else if (status != errors::Compacted()) {
+  } else if (status != errors::Compacted() && status != errors::Stopped()) {
     deps_.logger->Warn("automatic compaction failed; it will be retried",
                        {{"revision", keep.value()}, {"error", status}});
   }
@@ -135,6 +135,9 @@ void AutoCompaction::CompactIfDue() {
 Status AutoCompaction::Compact(Revision revision) {
   etcdserverpb::InternalRaftRequest request;
   request.mutable_compaction()->set_revision(revision.value());
+  if (deps_.propose_replicated != nullptr) {
+    return deps_.propose_replicated(request);
+  }
   deps_.node->auth()->NameRoot(&request);
   bool done = false;
   Status status;

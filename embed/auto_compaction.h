@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "base/loop.h"
 #include "base/loop/combining_loop.h"
 #include "embed/revision_times.h"
+#include "proto/raft_internal.pb.h"
 #include "server/node/node.h"
 #include "strata/db.h"
 
@@ -33,12 +35,15 @@ class AutoCompaction {
     Env* env = nullptr;
     std::string path = {};  // of the file with the RevisionTimes
     Logger* logger = nullptr;
+    // Set for a replicated store: proposes, and waits only until Close.
+    std::function<Status(const etcdserverpb::InternalRaftRequest&)>
+        propose_replicated = nullptr;
   };
 
   AutoCompaction(const AutoCompactionOptions& keep, Deps deps);
 
-  // Stops the thread, compacts if that is due, and waits for the space to be
-  // freed. Call once, before the node is stopped.
+  // Stops the thread, compacts if that is due and needs no other instance, and
+  // waits for the space to be freed. Call once, before the node is stopped.
   void Finish();
   // Writes new samples to the file, unless a power loss could still undo the
   // revisions that they name. Call after the node is stopped.

@@ -17,14 +17,19 @@ void NodeDb::Attach(const Deps& deps) {
   gate_.Open(node_->store());
   const AutoCompactionOptions& keep = options_.auto_compaction;
   if (keep.keep_age == Duration::zero() && keep.keep_revisions == 0) return;
-  auto_compaction_ = std::make_unique<AutoCompaction>(
-      keep, AutoCompaction::Deps{.db = this,
-                                 .node = node_,
-                                 .node_loop = loop_,
-                                 .compacting = &compacting_,
-                                 .env = deps.env,
-                                 .path = JoinPath(deps.member_dir, "retention"),
-                                 .logger = options_.logger});
+  AutoCompaction::Deps parts = {.db = this,
+                                .node = node_,
+                                .node_loop = loop_,
+                                .compacting = &compacting_,
+                                .env = deps.env,
+                                .path = JoinPath(deps.member_dir, "retention"),
+                                .logger = options_.logger};
+  if (deps.replicated) {
+    parts.propose_replicated = [this](const auto& request) {
+      return ProposeReplicated(request, std::nullopt).status();
+    };
+  }
+  auto_compaction_ = std::make_unique<AutoCompaction>(keep, std::move(parts));
 }
 
 void NodeDb::Fail(const Status& error) {

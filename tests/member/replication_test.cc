@@ -245,6 +245,22 @@ TEST_F(ClusterTest, HistoryIsCompactedAutomatically) {
       [&] { return at(1)->GetStats().value().oldest_revision == last - 2; }));
 }
 
+TEST_F(ClusterTest, CloseDoesNotWaitForAnAutomaticCompaction) {
+  // The leader steps down after 3 s or more, and a proposal fails after 11 s.
+  for (MemberOptions& options : options_) options.election_timeout = seconds(3);
+  options_[0].db.auto_compaction.keep_age = seconds(1);
+  StartAll();
+  MakeLeader(0);
+  MustPut(at(0), "k", "v");
+  members_[1].reset();
+  members_[2].reset();
+  std::this_thread::sleep_for(
+      std::chrono::milliseconds(1500));  // now it is due
+  const auto began = std::chrono::steady_clock::now();
+  EXPECT_EQ(at(0)->Close(), Status::Ok());
+  EXPECT_LT(std::chrono::steady_clock::now() - began, seconds(8));
+}
+
 TEST_F(ClusterTest, WritesWorkAgainOnceTheStoreIsBelowItsQuota) {
   options_[1].db.quota_bytes = 1 << 20;
   StartAll();

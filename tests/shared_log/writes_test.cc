@@ -216,5 +216,21 @@ TEST_F(SharedLogTest, CloseEndsAWriteThatHangs) {
   EXPECT_EQ(a->Close(), Status::Ok());
 }
 
+TEST_F(SharedLogTest, CloseEndsAnAutomaticCompactionThatHangs) {
+  DbOptions options = Options();
+  options.replication_timeout = std::chrono::hours(1);
+  options.auto_compaction.keep_revisions = 1;
+  const Instance a = Open("a", options);
+  CHECK_OK(a->Put("k", "1"));
+  const Revision last = a->Put("k", "2").value().revision;
+  ASSERT_TRUE(Eventually(
+      [&] { return a->GetStats().value().oldest_revision == last - 1; }));
+  const uint64_t appends = a.link->appends();
+  CHECK_OK(a->Put("k", "3"));
+  log_->Set(Fault::kHang);
+  ASSERT_TRUE(Eventually([&] { return a.link->appends() >= appends + 2; }));
+  EXPECT_EQ(a->Close(), Status::Ok());
+}
+
 }  // namespace
 }  // namespace strata
