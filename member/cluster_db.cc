@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/strings.h"
 #include "member/member_options.h"
 #include "member/readiness.h"
 #include "server/errors.h"
@@ -12,9 +13,45 @@ namespace strata::member {
 using MembersResult = StatusOr<snapshot::Membership>;
 
 Status ClusterDb::Close() {
+  if (HasCopy(*node())) has_copy_ = true;
   Detach();
   Release();
   return Status::Ok();
+}
+
+Status ClusterDb::CheckLocalCopy() const {
+  if (has_copy_) return Status::Ok();
+  if (!HasCopy(*node())) {
+    return UnavailableError(
+        "the member has not yet copied the cluster's data; wait for WaitReady");
+  }
+  has_copy_ = true;
+  return Status::Ok();
+}
+
+Revision ClusterDb::revision() const {
+  {
+    const Call call(calls());
+    if (!call.refused() && !CheckLocalCopy().ok()) {
+      return BeforeRead().ok() ? node()->store()->revision() : previous_;
+    }
+  }
+  return has_copy_ ? NodeDb::revision() : previous_;
+}
+
+Status ClusterDb::NoLeaderError() const {
+  std::string unreachable;
+  const snapshot::Membership membership = node()->membership();
+  for (const auto& [id, peer] : membership.members) {
+    if (id == id_ || transport_ == nullptr || transport_->Active(id)) continue;
+    unreachable += unreachable.empty() ? ", and no connection to " : " or ";
+    if (!peer.name.empty()) unreachable += peer.name + " at ";
+    unreachable += JoinCommas(peer.peer_urls);
+  }
+  return UnavailableError(
+      "there is no leader" + unreachable +
+      "; check that a majority of the members run, can reach each other, and "
+      "agree on peers, cluster_token and the CA of peer_tls");
 }
 
 Leadership ClusterDb::leadership() const {
@@ -30,11 +67,7 @@ Status ClusterDb::CheckReady(const std::vector<std::string>& client_urls,
                              Duration timeout) const {
   const Call call(calls());
   if (call.refused()) return errors::Stopped();
-  if (node()->replication().leader == MemberId()) {
-    return UnavailableError(
-        "there is no leader; check that a majority of the members run and can "
-        "reach each other's peer URLs");
-  }
+  if (node()->replication().leader == MemberId()) return NoLeaderError();
   const snapshot::Membership membership = node()->membership();
   const auto self = membership.members.find(node()->member_id());
   const bool joined = self != membership.members.end() &&

@@ -1,11 +1,13 @@
 #ifndef STRATA_MEMBER_CLUSTER_DB_H_
 #define STRATA_MEMBER_CLUSTER_DB_H_
 
+#include <atomic>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "embed/db/node_db.h"
+#include "server/replication/transport.h"
 #include "strata/member.h"
 
 namespace strata::member {
@@ -13,13 +15,22 @@ namespace strata::member {
 // The calls of strata::Member on one node. Thread-safe.
 class ClusterDb final : public embed::NodeDb {
  public:
-  ClusterDb(DbOptions options, const Deps& deps)
-      : NodeDb(std::move(options)), id_(deps.node->member_id()) {
+  // `transport` is null without peers. `previous` is the last revision of the
+  // node that this one replaces, or 0.
+  ClusterDb(DbOptions options, const Deps& deps,
+            const server::Transport* transport, Revision previous)
+      : NodeDb(std::move(options)),
+        id_(deps.node->member_id()),
+        transport_(transport),
+        previous_(previous) {
     Attach(deps);
   }
 
   // Detaches from the node, which is not stopped. Call once.
   Status Close() override;
+
+  // Returns `previous` until the node has its copy of the data.
+  Revision revision() const override;
 
   MemberId id() const { return id_; }
   Leadership leadership() const;
@@ -44,12 +55,19 @@ class ClusterDb final : public embed::NodeDb {
   void ClearOutdatedAlarm();
 
  private:
+  // These two REQUIRE a Call.
+  Status CheckLocalCopy() const override;
+  Status NoLeaderError() const;
+
   // Catches up, so that the node knows the current members, and then waits for
   // the reply to `start`.
   template <typename Result, typename Start>
   Result ChangeMembers(const Start& start);
 
   const MemberId id_;
+  const server::Transport* const transport_;  // used only inside a Call
+  const Revision previous_;
+  mutable std::atomic<bool> has_copy_ = false;  // never reset
 };
 
 }  // namespace strata::member

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 
 #include "base/logger.h"
 #include "base/loop.h"
@@ -36,23 +37,42 @@ constexpr Duration kAlarmCheckPeriod = std::chrono::milliseconds(500);
 constexpr Duration kRequestTimeout = std::chrono::seconds(5);
 
 // Marks calls of the program's logger as callbacks. They come from threads that
-// Close would wait for.
+// Close would wait for. Also keeps the reason why auto_rejoin waits, because
+// the program may have no logger.
 class CallbackLogger final : public Logger {
  public:
   CallbackLogger(const Db* db, Logger* logger) : db_(db), logger_(logger) {}
 
   bool Enabled(LogLevel level) const override {
-    return logger_->Enabled(level);
+    return level == LogLevel::kWarn || logger_->Enabled(level);
   }
   void Log(LogLevel level, std::string_view message,
            std::initializer_list<LogField> fields) override {
+    if (message == "auto-rejoin: waiting") {
+      for (const LogField& field : fields) {
+        const auto* const text = std::get_if<std::string>(&field.value);
+        if (field.name == "reason" && text != nullptr) set_wait_reason(*text);
+      }
+    }
+    if (!logger_->Enabled(level)) return;
     const CallbackScope scope(db_);
     logger_->Log(level, message, fields);
+  }
+
+  std::string wait_reason() const {
+    const MutexLock lock(&mutex_);
+    return wait_reason_;
+  }
+  void set_wait_reason(std::string reason) {
+    const MutexLock lock(&mutex_);
+    wait_reason_ = std::move(reason);
   }
 
  private:
   const Db* const db_;
   Logger* const logger_;
+  mutable Mutex mutex_;
+  std::string wait_reason_ GUARDED_BY(mutex_);
 };
 
 void RunAndWait(Loop* loop, const std::function<void()>& function) {
@@ -230,7 +250,9 @@ Status RunningMember::OnOpen(const OpenNode& open) {
                       .watch_feeder = open.watch_feeder,
                       .env = server_options_.env,
                       .member_dir = server::DataPaths(node).member,
-                      .replicated = true});
+                      .replicated = true},
+      open.transport, revision());
+  logger_.set_wait_reason("");
   RETURN_IF_ERROR(slot()->Set(db));
   if (options_.peers.empty()) return Status::Ok();
   return db
@@ -275,9 +297,11 @@ Status RunningMember::WaitReady(Duration timeout) {
       return status;
     }
     if (control_->Now() >= deadline) {
+      const std::string reason = logger_.wait_reason();
       return Status(Code::kDeadlineExceeded,
-                    "member " + Quoted(options_.name) +
-                        " is not ready: " + status.message());
+                    "member " + Quoted(options_.name) + " is not ready: " +
+                        (reason.empty() || slot()->Get().ok() ? status.message()
+                                                              : reason));
     }
     slot()->Sleep(kRetryPause);
   }

@@ -21,6 +21,12 @@ bool IsReady(const server::Node& node,
          self->second.client_urls == client_urls;
 }
 
+bool HasCopy(const server::Node& node) {
+  const snapshot::Membership membership = node.membership();
+  const auto self = membership.members.find(node.member_id());
+  return self != membership.members.end() && !self->second.client_urls.empty();
+}
+
 struct Readiness::State : std::enable_shared_from_this<State> {
   void Look() {
     MutexLock lock(&mutex);

@@ -16,6 +16,11 @@ namespace strata::member {
 bool IsReady(const server::Node& node,
              const std::vector<std::string>& client_urls);
 
+// Whether the node has every write from before its first start, also after a
+// restart. It has once it has applied the entry that publishes its client URLs.
+// Unlike rpc::HasJoined, this is also false for a founder that starts late.
+bool HasCopy(const server::Node& node);
+
 // Waits until IsReady.
 class Readiness {
  public:

@@ -142,10 +142,12 @@ Status RunningServer::Open() {
   if (options_.serve_peers) RETURN_IF_ERROR(PreparePeers(&node, &listeners));
   RETURN_IF_ERROR(OpenDirectory(node));
   if (hooks_.on_open != nullptr) {
-    RETURN_IF_ERROR(hooks_.on_open({.node = node_.get(),
-                                    .loop = &loop_,
-                                    .flusher = flusher_.get(),
-                                    .watch_feeder = &watch_feeder_}));
+    RETURN_IF_ERROR(hooks_.on_open(
+        {.node = node_.get(),
+         .loop = &loop_,
+         .flusher = flusher_.get(),
+         .watch_feeder = &watch_feeder_,
+         .transport = peers_ == nullptr ? nullptr : peers_->transport()}));
   }
   ShrinkAtStart(options_, node_.get(), logger_);
   copier_ = NewThreadedLoop("copier", ThreadPriority::kLow);

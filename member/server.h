@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "member/options.h"
 #include "server/node/node.h"
+#include "server/replication/transport.h"
 
 namespace strata::member {
 
@@ -19,6 +20,7 @@ struct OpenNode {
   CombiningLoop* loop = nullptr;
   Loop* flusher = nullptr;
   Loop* watch_feeder = nullptr;
+  const server::Transport* transport = nullptr;  // null: single-node
 };
 
 // How a Server reports to its owner. The first three are required.

@@ -112,8 +112,11 @@ class NodeDb : public Db {
   Status CatchUp(Duration timeout = Duration::max()) const;
   // Catches up, if reads need that.
   Status BeforeRead() const {
-    return replicated_ && !options_.local_reads ? CatchUp() : Status::Ok();
+    if (!replicated_) return Status::Ok();
+    return options_.local_reads ? CheckLocalCopy() : CatchUp();
   }
+  // OK if the store may be read without catching up.
+  virtual Status CheckLocalCopy() const { return Status::Ok(); }
   // Clears the NOSPACE alarms that no other member would clear.
   Status ClearSpaceAlarms();
 

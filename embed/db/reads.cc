@@ -31,6 +31,7 @@ StatusOr<ReadView> NodeDb::NewView(Revision revision) const {
 StatusOr<ReadView> NodeDb::NewLocalView() const {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(CheckLocalCopy());
   return PinView(Revision());
 }
 

@@ -56,7 +56,7 @@ struct MemberOptions {
   std::map<std::string, std::string> peers = {};
   // If false, a member with an empty directory creates the cluster of `peers`
   // together with the others. If true, it joins that cluster, which must be
-  // running and must have added it (Member::AddMember).
+  // running and, without auto_rejoin, must have added it (Member::AddMember).
   bool join = false;
   // Clusters that are created with different tokens never mix.
   std::string cluster_token = "etcd-cluster";
@@ -81,7 +81,7 @@ struct MemberOptions {
   // Transfers leadership to another member whenever possible.
   bool avoid_leadership = false;
   // If the directory is lost or damaged, rejoins the cluster under a new id.
-  // Set it on all members.
+  // Set it on all members. See docs/rejoin.md.
   bool auto_rejoin = false;
   // Removes all other members at the start. For a cluster that has permanently
   // lost its majority; writes that this member had not received are lost.
@@ -110,7 +110,9 @@ struct MemberOptions {
 //   applied. No write is applied twice.
 // - Reads are linearizable: they see every write that was acknowledged before,
 //   by any member. DbOptions::local_reads and NewLocalView read this member's
-//   copy instead, which needs no majority and may be stale.
+//   copy instead, which needs no majority and may be stale. A member that is
+//   new, or rejoins, has no copy until it has caught up once: such reads return
+//   Unavailable, and revision() returns its earlier value, or 0.
 // - Watches and leases continue when the leader changes; a new leader resets
 //   the TTL of each lease. GetLease counts in whole seconds, and only the
 //   leader lists leases in the order in which they expire.
@@ -120,7 +122,7 @@ struct MemberOptions {
 //   closes its ports, calls DbOptions::on_fatal if that is set, and returns the
 //   error from every later call.
 // - Close transfers leadership first. It does not wait for a majority: calls
-//   that do return Unavailable.
+//   that do return Unavailable, and it starts no automatic compaction.
 //
 // A Member never exits or aborts the process, raises no SIGPIPE and changes no
 // resource limit. Like every Db, it handles only SIGBUS, and only in its own
@@ -129,17 +131,21 @@ class Member : public Db {
  public:
   // Opens or creates `directory`, and listens. Does not wait for an election.
   // Returns Db::Open's errors, or an error that names a URL that cannot be
-  // bound or a TLS file that cannot be used.
+  // bound or a TLS file that cannot be used. With auto_rejoin and an empty or
+  // damaged directory, it returns before it opens the directory or listens at
+  // `client_url`; WaitReady and DbOptions::on_fatal report later errors.
   //
   // To turn a directory of Db::Open into a cluster, start it with only itself
-  // in `peers`, and add the others. Db::Open opens it again once they have all
-  // been removed.
+  // in `peers`, and add the others. From then on, start it with all members in
+  // `peers` and with `join`, or it creates a second cluster if it loses its
+  // directory. Db::Open opens it again once the others have all been removed.
   static StatusOr<std::unique_ptr<Member>> Start(const std::string& directory,
                                                  MemberOptions options = {});
 
   // Waits until there is a leader and this member has caught up with it.
   // Returns DeadlineExceeded after `timeout`, or up to a second later;
-  // Duration::max() is no limit.
+  // Duration::max() is no limit. Without a leader, the error names the members
+  // that cannot be reached.
   virtual Status WaitReady(Duration timeout) = 0;
 
   // 0 while auto_rejoin is waiting for the other members.
@@ -151,7 +157,8 @@ class Member : public Db {
 
   virtual StatusOr<std::vector<ClusterMember>> Members() const = 0;
   // Adds a member, which must then be started with `join`. It votes once it has
-  // caught up.
+  // caught up. With auto_rejoin, its first start replaces the returned id; get
+  // the new one from Members().
   virtual StatusOr<MemberId> AddMember(const std::string& peer_url) = 0;
   // Like AddMember, but the member does not vote until it is promoted.
   virtual StatusOr<MemberId> AddLearner(const std::string& peer_url) = 0;

@@ -105,7 +105,8 @@ TEST_F(ClusterTest, ClustersWithDifferentTokensDoNotMix) {
   MustPut(at(0), "k", "v");
   EXPECT_EQ(at(2)->WaitReady(std::chrono::seconds(1)).code(),
             Code::kDeadlineExceeded);
-  EXPECT_EQ(Text(at(2)->NewLocalView().value().Get("k")), "(none)");
+  EXPECT_THAT(at(2)->NewLocalView().status(),
+              IsError(Code::kUnavailable, "not yet copied"));
 }
 
 TEST_F(ClusterTest, AMemberThatAvoidsLeadershipTransfersIt) {

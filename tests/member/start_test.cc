@@ -4,11 +4,13 @@
 #include <atomic>
 #include <csignal>
 #include <filesystem>
+#include <memory>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "tests/harness/memory_log.h"
 #include "tests/member/cluster.h"
 
 namespace strata::member_test {
@@ -45,6 +47,8 @@ TEST(StartTest, AnInvalidOptionIsNamedAndCreatesNothing) {
       {"db.durability", {.db = {.durability = {DurabilityMode::kNone}}}},
       {"db.read_only", {.db = {.read_only = true}}},
       {"db.in_memory", {.db = {.in_memory = true}}},
+      {"db.replication",
+       {.db = {.replication = std::make_shared<MemoryLog>()->Connect()}}},
       {"DbOptions::logger", {.db = {.logger = nullptr}}}};
   const std::string directory = NewDirectory();
   for (const auto& [text, options] : cases) {
