@@ -16,7 +16,7 @@ constexpr size_t kMaxPending = 8;
 constexpr size_t kMaxUrls = 16;
 // In election timeouts: how long consent is reserved for a member that has yet
 // to stop; the least time between two replacements of one name; and how long a
-// new member that is silent holds up the next.
+// member must be silent before the leader stops waiting for it.
 constexpr int kTurnTimeouts = 10;
 constexpr int kRepeatTimeouts = 30;
 constexpr int kSilentTimeouts = 60;
@@ -192,16 +192,29 @@ void Admissions::Decide(const CasePtr& pending) {
   AddNew(pending);
 }
 
-Status Admissions::CheckOldIsGone(const Case& pending) const {
+bool Admissions::HasBeenSilent(MemberId id) {
+  const Time now = context_->deps.loop->Now();
+  const Time since = silent_since_.try_emplace(id, now).first->second;
+  return now >= since + context_->Timeouts(kSilentTimeouts);
+}
+
+Status Admissions::CheckOldIsGone(const Case& pending) {
   if (!pending.old) return Status::Ok();
   const MemberId old = pending.old->id;
   if (old != open_.node->member_id()) {
     if (old == pending.application.running_as) return Status::Ok();
     if (!RunsAs(pending.answers.at(old), old) &&
         !open_.transport->Active(old)) {
-      return Status::Ok();
+      // A member at other URLs may only be restarting.
+      if (ShareUrl(pending.old->peer_urls, pending.application.peer_urls) ||
+          HasBeenSilent(old)) {
+        return Status::Ok();
+      }
+      return UnavailableError(Label(*pending.old) +
+                              " has other peer URLs, and may yet come back");
     }
   }
+  silent_since_.erase(old);
   return FailedPreconditionError(
       Label(*pending.old) +
       " still answers; stop that process, or give this one another --name");
@@ -267,8 +280,7 @@ Status Admissions::CheckTurn(const Case& pending) {
     const snapshot::MemberRecord& member = pending.membership.members.at(id);
     if (!member.becomes_voter) continue;
     if (RunsAs(answer, id)) silent_since_.erase(id);
-    const Time since = silent_since_.try_emplace(id, now).first->second;
-    if (now < since + context_->Timeouts(kSilentTimeouts)) {
+    if (!HasBeenSilent(id)) {
       return UnavailableError(Label(member) +
                               " is catching up; one member at a time");
     }

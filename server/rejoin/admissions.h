@@ -45,7 +45,8 @@ class Admissions {
   void Examine(const CasePtr& pending);
   void AskMembers(const CasePtr& pending);
   void Decide(const CasePtr& pending);
-  Status CheckOldIsGone(const Case& pending) const;
+  Status CheckOldIsGone(const Case& pending);
+  bool HasBeenSilent(MemberId id);
   Status CheckQuorum(const Case& pending) const;
   Status CheckTurn(const Case& pending);
   void RemoveOld(const CasePtr& pending);
@@ -61,7 +62,7 @@ class Admissions {
   Time turn_end_ = {};
   bool changing_ = false;
   std::map<std::string, Time> admitted_;   // recently, by name
-  std::map<MemberId, Time> silent_since_;  // of members that are catching up
+  std::map<MemberId, Time> silent_since_;  // as far as applications show
   Status last_refusal_;
   Strand strand_;
 };

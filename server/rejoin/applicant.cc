@@ -132,7 +132,7 @@ void Applicant::Evaluate(const std::vector<Urls>& asked, Answers answers) {
         (Is(answers[i], Condition::kEmpty) ||
          (runs && !answers[i]->members.empty() &&
           std::ranges::none_of(answers[i]->members, [&](auto& one) {
-            return ShareUrl(one.peer_urls, own_urls_);
+            return IsThisMember(one);
           })))) {
       std::erase(callers_, asked[i]);
       answers[i] = PeerState{.condition = Condition::kEmpty};
@@ -228,6 +228,11 @@ void Applicant::Found(const std::vector<uint64_t>& founders,
   // As without the flag, adopt the level of running members above the default.
   if (context_->options.level || (level && *level <= Level::V3_5())) {
     level = context_->options.level;
+  }
+  // A sole founder cannot rule out that its earlier cluster is merely cut off.
+  // Another cluster id keeps the two from ever mixing.
+  if (listed_.empty()) {
+    first_cluster_ = MakeClusterId({first_id_, MemberId(founders.front())});
   }
   const Status saved = context_->record.Save(
       {.phase = Record::Phase::kChosen,

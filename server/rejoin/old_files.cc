@@ -64,10 +64,15 @@ Status DeleteOldSets(Env* env, const std::string& root, uint64_t newest) {
 
 }  // namespace
 
-// The B+tree reports a file format of another version as DataLoss too.
+// The B+tree reports a file format of another version as DataLoss too. The log
+// reports NotFound if no usable snapshot covers the segments that it has
+// purged.
 bool IsDamage(const Status& failure) {
-  return failure.code() == Code::kDataLoss &&
-         failure.message().find("unsupported version") == std::string::npos;
+  const auto says = [&](const char* text) {
+    return failure.message().find(text) != std::string::npos;
+  };
+  if (failure.code() == Code::kNotFound) return says("no log segment starts");
+  return failure.code() == Code::kDataLoss && !says("unsupported version");
 }
 
 StatusOr<Contents> Inspect(Env* env, const NodeOptions& options,

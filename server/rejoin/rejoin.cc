@@ -54,7 +54,20 @@ void Rejoin::Prepare(const Start& start, const Prepared& done) {
   if (!started.ok()) done(started);
 }
 
+// Two processes that read the same nonce would get the same id.
+Status Rejoin::LockRecord() {
+  Env* const env = context_.deps.env;
+  const std::string path = context_.record.path() + ".lock";
+  RETURN_IF_ERROR(env->MakeDirs(DirName(path)));
+  ASSIGN_OR_RETURN(lock_, env->Open(path, OpenMode::kCreate));
+  return lock_->Lock();
+}
+
 StatusOr<bool> Rejoin::Assess(const Start& start) {
+  // On a full disk no process can have created the lock, or save a record.
+  if (Status locked = LockRecord(); locked.code() != Code::kResourceExhausted) {
+    RETURN_IF_ERROR(locked);
+  }
   RETURN_IF_ERROR(context_.record.Load(context_.deps.logger));
   const Record& record = context_.record.get();
   if (IsMemberRemoved(start.failure) && !record.agreed) return start.failure;
@@ -174,6 +187,7 @@ void Rejoin::Attach(const OpenNode& open,
 void Rejoin::Detach() {
   monitor_ = nullptr;
   admissions_ = nullptr;
+  lock_ = nullptr;
   node_ = nullptr;
 }
 

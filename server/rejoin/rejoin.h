@@ -58,12 +58,14 @@ class Rejoin {
  private:
   // Updates the record. Returns whether the member needs a new id.
   StatusOr<bool> Assess(const Start& start);
+  Status LockRecord();
   Status MarkDamaged(const Status& damage);
   Status KeepData();
   Status CreateLog();
   StatusOr<NodeOptions> Finish();
 
   Context context_;
+  std::unique_ptr<File> lock_;
   Node* node_ = nullptr;
   std::unique_ptr<Applicant> applicant_;
   std::unique_ptr<Admissions> admissions_;

@@ -131,6 +131,14 @@ TEST_F(RejoinTest, ErrorsThatAreNoDamageChangeNothing) {
   EXPECT_FALSE(member.env()->Exists("data/member/set-aside"));
 }
 
+TEST_F(RejoinTest, AWaitingMemberLocksItsDirectory) {
+  Create(3);
+  ASSERT_TRUE(At(0).Start().ok());
+  const auto other =
+      At(0).env()->Open("data/member/rejoin.lock", OpenMode::kReadWrite);
+  EXPECT_EQ((*other)->Lock().code(), Code::kUnavailable);
+}
+
 TEST_F(RejoinTest, ADamagedRecordDoesNotCostTheData) {
   Found(3);
   At(0).Kill();

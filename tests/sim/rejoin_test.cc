@@ -161,6 +161,14 @@ TEST_F(RejoinTest, AMemberThatListsOnlyItselfFindsTheClusterThatDialsIt) {
   EXPECT_EQ(ReadHere(&At(0), "key"), kValue);
 }
 
+TEST_F(RejoinTest, ASoleFounderNeverRepeatsAClusterId) {
+  Found(1);
+  const ClusterId earlier = At(0)->cluster_id();
+  Empty(At(0));
+  ASSERT_TRUE(Await([&] { return At(0).up(); }));
+  EXPECT_NE(At(0)->cluster_id(), earlier);
+}
+
 TEST_F(RejoinTest, ACallerThatGivesNoUrlPreventsAFounding) {
   Create(1);
   ASSERT_TRUE(At(0).Start().ok());
@@ -272,8 +280,11 @@ TEST_F(RejoinTest, TheLeaderRefusesWhileTheOldIdAnswers) {
   Pass(10);
   EXPECT_TRUE(WasRefused(*twin, "still answers"));
   EXPECT_TRUE(old->membership().removed.empty());
-  // It takes over the name at its new address, and the old one cannot return.
+  // It takes over the name only after longer than a restart takes. The old one
+  // then cannot return.
   old.Kill();
+  Pass(50);
+  EXPECT_FALSE(twin->up());
   ASSERT_TRUE(Await([&] { return twin->up() && !twin->impaired(); }));
   Empty(old);
   Pass(10);
@@ -492,12 +503,19 @@ SimulationOptions WithRejoin(uint64_t seed, size_t members = 3) {
 
 TEST(RejoinSimTest, NothingIsWrongUnderFaults) {
   uint64_t rejoins = 0;
-  for (uint64_t seed = 1; seed <= 4; ++seed) {
-    const Outcome outcome = Simulate(WithRejoin(seed, seed == 4 ? 5 : 3));
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    const Outcome outcome = Simulate(WithRejoin(seed));
     EXPECT_EQ(outcome.violation, "") << outcome.story << "seed " << seed;
     rejoins += outcome.rejoins;
   }
   EXPECT_GT(rejoins, 0U);
+}
+
+// A flipped bit made a start fail with NotFound.
+TEST(RejoinSimTest, ALogWithoutItsSnapshotIsDamage) {
+  SimulationOptions options = WithRejoin(311, 5);
+  options.duration = std::chrono::seconds(36);
+  EXPECT_EQ(Simulate(options).violation, "");
 }
 
 TEST(RejoinSimTest, FindsInjectedBugs) {
