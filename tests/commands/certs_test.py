@@ -1,4 +1,4 @@
-"""stratactl certs and stratad --check-config."""
+"""stratactl certs, auth setup with a certificate, and stratad --check-config."""
 import shlex
 import shutil
 import socket
@@ -116,6 +116,52 @@ class CertsTest(Case):
             done = run("curl", "-sf", "--cacert", self.dir / "ca.crt", "--cert", self.dir / f"{name}.crt", "--key",
                        self.dir / f"{name}.key", f"{strata.peer_url}/version")
             self.assertEqual(done.returncode == 0, admitted, name)
+
+
+class AuthSetupTest(Case):
+    def without_a_password(self, binary):
+        members = cluster.Cluster([binary], level="3.5")
+        self.addCleanup(members.close)
+        member, = members.members
+        root = self.create("client", "root")
+        member.flags += [f"--{kind}-client-urls=https://{member.endpoint}" for kind in ("listen", "advertise")]
+        self.create("member", "m0")
+        member.flags += [f"--cert-file={self.dir}/m0.crt", f"--key-file={self.dir}/m0.key"]
+
+        def ctl(*words):
+            return run(STRATACTL, f"--endpoints=https://{member.endpoint}", *root, *words)
+
+        def setup(*words):
+            return ctl("auth", "setup", "--wait=100s", *words)
+
+        self.expect(run(STRATACTL, f"--endpoints=http://{member.endpoint}", *root, "auth", "setup"), 128, "over TLS")
+        # With only a CA, the member demands a certificate, but takes no user from it.
+        for flags in ([], [f"--trusted-ca-file={self.dir}/ca.crt"]):
+            member.flags += flags
+            member.launch()
+            self.expect(setup(), 2, "stays disabled.*--client-cert-auth")
+            self.expect(ctl("user", "list"), 0, "^root\n$")
+            member.stop()
+        member.flags.append("--client-cert-auth")
+        member.launch()
+        self.expect(setup(), 0, "^Authentication Enabled")
+        self.expect(ctl("user", "list"), 0, "^root\n$")
+        self.expect(setup("--password=later"), 2, "run `auth disable`")
+        self.expect(ctl("auth", "disable"), 0)
+        self.expect(setup("--password=later"), 0, "^Authentication Enabled")
+        self.expect(setup(), 0, "already enabled")
+        # It disables only what it has enabled itself.
+        member.stop()
+        member.flags.remove("--client-cert-auth")
+        member.launch()
+        self.expect(setup(), 2, "is enabled, but the client certificate")
+        self.expect(ctl("put", "a", "b"), 1, "user name is empty")
+
+    def test_strata(self):
+        self.without_a_password(STRATAD)
+
+    def test_etcd(self):
+        self.without_a_password(server.ETCD_3_5)
 
 
 class CheckConfigTest(Case):

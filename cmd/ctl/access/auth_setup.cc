@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <fstream>
@@ -6,12 +7,14 @@
 #include <string>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/patience.h"
 #include "cmd/text/encoding.h"
 #include "rpc/x509/identity.h"
 #include "rpc/x509/pem.h"
+#include "snapshot/db_snapshot.h"
 
 namespace strata::ctl {
 namespace {
@@ -23,6 +26,13 @@ constexpr size_t kMaxCertFileBytes = 1 << 20;
 struct SetupOptions {
   std::string password_file = {};
   Duration wait{};
+};
+
+// No request shows whether a certificate identifies a user until authentication
+// is enabled. This temporary user can disable it again if it does not.
+struct RescueUser {
+  std::string name = {};
+  std::string password = {};
 };
 
 // Reads from a stream, so that the file may be a pipe.
@@ -66,17 +76,58 @@ bool NamesRoot(Env* env, const std::string& cert_file) {
              kRootName;
 }
 
+// Derived from root's private key, so that another run can take over from one
+// that was interrupted.
+StatusOr<RescueUser> RescueUserOf(Env* env, const std::string& key_file) {
+  constexpr size_t kNameDigits = 8;
+  ASSIGN_OR_RETURN(const std::string key,
+                   ReadFile(env, key_file, kMaxCertFileBytes));
+  snapshot::Sha256 hash;
+  hash.Update("stratactl auth setup\n");
+  hash.Update(key);
+  const std::string digits = ToHex(hash.Finish());
+  return RescueUser{.name = "setup-" + digits.substr(0, kNameDigits),
+                    .password = digits.substr(kNameDigits)};
+}
+
+bool IsPlaintext(const std::string& endpoint) {
+  return endpoint.starts_with("http://") || endpoint.starts_with("unix:");
+}
+
 template <typename Request>
 Status CallAuth(Context& context, const std::string& method,
-                const Request& request) {
+                const Request& request, const client::CallTerms& terms = {}) {
   return context
       .CallBytes("/etcdserverpb.Auth/" + method, request.SerializeAsString(),
-                 {})
+                 terms)
       .status();
 }
 
 bool AlreadyExists(const Status& status) {
   return status.message().ends_with("name already exists");
+}
+
+bool IsDisabled(const Status& login) {
+  return login.message().ends_with("authentication is not enabled");
+}
+
+bool HasNoPassword(const Status& login) {
+  return login.message().ends_with("password was given for no password user");
+}
+
+StatusOr<etcdserverpb::AuthenticateResponse> LogIn(
+    Context& context, const std::string& user, const std::string& password) {
+  etcdserverpb::AuthenticateRequest login;
+  login.set_name(user);
+  login.set_password(password);
+  return Call<etcdserverpb::AuthenticateResponse>(
+      context, "/etcdserverpb.Auth/Authenticate", login);
+}
+
+Status DropUser(Context& context, const std::string& user) {
+  etcdserverpb::AuthUserDeleteRequest remove;
+  remove.set_name(user);
+  return CallAuth(context, "UserDelete", remove);
 }
 
 // With a password, replaces an existing root: a user that was created without
@@ -89,47 +140,104 @@ Status CreateRoot(Context& context, const std::string& password) {
   Status added = CallAuth(context, "UserAdd", add);
   if (!AlreadyExists(added)) return added;
   if (password.empty()) return Status::Ok();
-  etcdserverpb::AuthUserDeleteRequest remove;
-  remove.set_name(kRootName);
-  RETURN_IF_ERROR(CallAuth(context, "UserDelete", remove));
+  RETURN_IF_ERROR(DropUser(context, kRootName));
   return CallAuth(context, "UserAdd", add);
 }
 
-Status EnableWithRoot(Context& context, const std::string& password) {
-  RETURN_IF_ERROR(CreateRoot(context, password));
+Status GrantRootRole(Context& context, const std::string& user) {
   etcdserverpb::AuthRoleAddRequest role;
   role.set_name(kRootName);
   Status added = CallAuth(context, "RoleAdd", role);
   if (!added.ok() && !AlreadyExists(added)) return added;
   etcdserverpb::AuthUserGrantRoleRequest grant;
-  grant.set_user(kRootName);
+  grant.set_user(user);
   grant.set_role(kRootName);
-  RETURN_IF_ERROR(CallAuth(context, "UserGrantRole", grant));
+  return CallAuth(context, "UserGrantRole", grant);
+}
+
+Status EnableWithRoot(Context& context, const std::string& password) {
+  RETURN_IF_ERROR(CreateRoot(context, password));
+  RETURN_IF_ERROR(GrantRootRole(context, kRootName));
   return CallAuth(context, "AuthEnable", etcdserverpb::AuthEnableRequest());
 }
 
+Status CreateRescueUser(Context& context, const RescueUser& rescue) {
+  etcdserverpb::AuthUserAddRequest add;
+  add.set_name(rescue.name);
+  add.set_password(rescue.password);
+  Status added = CallAuth(context, "UserAdd", add);
+  if (!added.ok() && !AlreadyExists(added)) return added;
+  return GrantRootRole(context, rescue.name);
+}
+
+// Succeeds only if the certificate identifies root.
+Status DeleteRescueUser(Context& context, const RescueUser& rescue) {
+  ASSIGN_OR_RETURN(const auto list, Call<etcdserverpb::AuthUserListResponse>(
+                                        context, "/etcdserverpb.Auth/UserList",
+                                        etcdserverpb::AuthUserListRequest()));
+  if (std::ranges::count(list.users(), rescue.name) == 0) return Status::Ok();
+  return DropUser(context, rescue.name);
+}
+
+// A refusal means that there is no rescue user: no setup is in progress.
+Status DisableAgain(Context& context, const RescueUser& rescue) {
+  ASSIGN_OR_RETURN(const auto login,
+                   LogIn(context, rescue.name, rescue.password));
+  RETURN_IF_ERROR(
+      CallAuth(context, "AuthDisable", etcdserverpb::AuthDisableRequest(),
+               {.as = client::CallTerms::As::kToken, .token = login.token()}));
+  return DropUser(context, rescue.name);
+}
+
 // Sets *enabled if this call enabled authentication.
-line::Outcome TrySetup(Context& context, const std::string& password,
-                       bool* enabled) {
-  etcdserverpb::AuthenticateRequest login;
-  login.set_name(kRootName);
-  login.set_password(password);
-  Status status = CallAuth(context, "Authenticate", login);
-  if (status.message().ends_with("authentication is not enabled")) {
+line::Outcome TryWithCertificate(Context& context, const RescueUser& rescue,
+                                 bool* enabled) {
+  // This login fails; its error shows whether authentication is enabled.
+  Status status = LogIn(context, kRootName, "").status();
+  if (IsDisabled(status)) {
+    status = CreateRescueUser(context, rescue);
+    if (status.ok()) status = EnableWithRoot(context, "");
+    *enabled = status.ok();
+  } else if (IsRefusal(status) || HasNoPassword(status)) {
+    status = Status::Ok();
+  } else {
+    RETURN_IF_ERROR(status);
+  }
+  if (status.ok()) status = DeleteRescueUser(context, rescue);
+  if (status.ok()) return {};
+  constexpr char kUnfinished[] = "auth setup is unfinished; run it again";
+  if (!IsRefusal(status)) return status.WithContext(kUnfinished);
+  const Status undone = DisableAgain(context, rescue);
+  if (!undone.ok() && !IsRefusal(undone)) {
+    return undone.WithContext(kUnfinished);
+  }
+  return {status.WithContext(
+              std::string(undone.ok() ? "authentication stays disabled, because"
+                                      : "authentication is enabled, but") +
+              " the client certificate does not identify root; the members "
+              "need --client-cert-auth"),
+          line::Exit::kBadConnection};
+}
+
+// Sets *enabled if this call enabled authentication.
+line::Outcome TryWithPassword(Context& context, const std::string& password,
+                              bool* enabled) {
+  Status status = LogIn(context, kRootName, password).status();
+  if (IsDisabled(status)) {
     RETURN_IF_ERROR(EnableWithRoot(context, password));
     *enabled = true;
-    status = CallAuth(context, "Authenticate", login);
+    status = LogIn(context, kRootName, password).status();
   }
-  if (password.empty()) {
-    // The login was bound to fail; the certificate has to identify root.
-    status = CallAuth(context, "UserList", etcdserverpb::AuthUserListRequest());
+  if (HasNoPassword(status)) {
+    return {FailedPreconditionError(
+                "authentication is enabled, but root was created without a "
+                "password and cannot get one; run `auth disable` with root's "
+                "certificate, and then `auth setup` with the password"),
+            line::Exit::kBadConnection};
   }
   if (!IsRefusal(status)) return status;
   return {status.WithContext(
-              std::string("authentication is enabled, but the ") +
-              (password.empty() ? "client certificate does not identify root; "
-                                  "the members need --client-cert-auth"
-                                : "password is not root's")),
+              "authentication is enabled, but the password is not root's"),
           line::Exit::kBadConnection};
 }
 
@@ -152,15 +260,25 @@ line::Outcome Setup(Context& context, const SetupOptions& options) {
         "ETCDCTL_PASSWORD, or a certificate with the common name root in "
         "--cert");
   }
+  if (password.empty() && std::ranges::any_of(client.endpoints, IsPlaintext)) {
+    return line::Outcome::BadArguments(
+        "a certificate identifies root only over TLS; use https:// in "
+        "--endpoints, or give root a password with --password-file");
+  }
   client.user.clear();
   client.password.clear();
   context.ask_password = false;
   RETURN_IF_ERROR(context.channel().status());
+  RescueUser rescue;
+  if (password.empty()) {
+    ASSIGN_OR_RETURN(rescue, RescueUserOf(context.env, client.tls.key_file));
+  }
   const Patience patience(options.wait);
   bool enabled = false;
   line::Outcome outcome;
   do {
-    outcome = TrySetup(context, password, &enabled);
+    outcome = password.empty() ? TryWithCertificate(context, rescue, &enabled)
+                               : TryWithPassword(context, password, &enabled);
   } while (outcome.exit_code() == static_cast<int>(line::Exit::kError) &&
            patience.Pause());
   if (outcome.exit_code() != 0) return outcome;
