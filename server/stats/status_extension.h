@@ -14,10 +14,12 @@ namespace strata::server {
 struct StatusExtension {
   static constexpr uint32_t kAvoidsLeadershipField = 1001;
   static constexpr uint32_t kAwaitsVoteField = 1002;
+  static constexpr uint32_t kDiskFullField = 1003;
 
   bool avoids_leadership = false;
   // It is listed as a voter, but gets its vote only when it has caught up.
   bool awaits_vote = false;
+  bool disk_full = false;  // its own, whatever the state of the others
 
   // `response` is an encoded StatusResponse.
   void AppendTo(std::string* response) const {
@@ -25,6 +27,7 @@ struct StatusExtension {
       wire::AppendUint(response, kAvoidsLeadershipField, 1);
     }
     if (awaits_vote) wire::AppendUint(response, kAwaitsVoteField, 1);
+    if (disk_full) wire::AppendUint(response, kDiskFullField, 1);
   }
 
   static StatusExtension Of(std::string_view response) {
@@ -33,6 +36,7 @@ struct StatusExtension {
     for (wire::Field field; reader.Next(&field);) {
       found.avoids_leadership |= field.number == kAvoidsLeadershipField;
       found.awaits_vote |= field.number == kAwaitsVoteField;
+      found.disk_full |= field.number == kDiskFullField;
     }
     return found;
   }

@@ -92,6 +92,30 @@ class DrainTest(Case):
             second.wait("the reason", lambda: "m1: it has not received its vote yet" in
                         ctl(first, "member", "drain", "--check").stdout)
 
+    def test_a_member_with_a_full_disk_does_not_count(self):
+        unshare = ["unshare", "--user", "--map-root-user", "--mount"]
+        if run(*unshare, "true").returncode != 0:
+            self.skipTest("needs mount namespaces")
+        # The quorum needs the full member, so it keeps following the log and serving reads.
+        members = cluster.Cluster([STRATAD] * 2, level="3.5")
+        roomy, full = members.members
+        full.data_dir.mkdir()
+        full.wrap = [*unshare, "sh", "-c", 'mount -t tmpfs -o size=220m,mode=700 none "$0" && exec "$@"',
+                     str(full.data_dir)]
+        with members:
+            self.lead(members, roomy)
+            filled = run("nsenter", "--preserve-credentials", "--user", "--mount", f"--target={full.process.pid}",
+                         "dd", "if=/dev/zero", f"of={full.data_dir}/filler", "bs=64k")
+            self.assertIn("No space left", filled.stderr)
+            cluster.wait("a refused put", lambda: b"have a full disk" in
+                         roomy.ctl("put", "big", stdin=b"x" * (1 << 20)).stderr, 120)
+
+            def report():
+                return json.loads(self.expect(ctl(roomy, "member", "drain", "--check", "-wjson"), NOT_SAFE))
+            cluster.wait("the reason", lambda: "m1: its disk is full" in report()["reason"])
+            cluster.wait("m0 counts", lambda: [one["healthy_voter"] for one in report()["members"]] == [True, False])
+            self.expect(ctl(roomy, "member", "prune", "--keep=m1"), NOT_SAFE, "m1: its disk is full")
+
     def test_avoid_leadership_next_to_etcd(self):
         members = cluster.Cluster([STRATAD, STRATAD, server.ETCD_3_5], level="3.5")
         small, strata, etcd = members.members

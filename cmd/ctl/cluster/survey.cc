@@ -62,6 +62,7 @@ void StartProbe(client::Channel* channel, const client::CallTerms& terms,
 std::string ProblemIn(const Probe& probe) {
   if (probe.status.leader() == 0) return "it has no leader";
   if (probe.extension.awaits_vote) return "it has not received its vote yet";
+  if (probe.extension.disk_full) return "its disk is full";
   const std::string self =
       "memberID:" + std::to_string(probe.status.header().member_id()) + " ";
   for (const std::string& error : probe.status.errors()) {
