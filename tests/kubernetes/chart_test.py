@@ -43,6 +43,8 @@ class ChartTest(unittest.TestCase):
         for values, message in (({"replicas": 0}, "replicas"), ({"replica": 5}, "replica"),
                                 ({"clusterDomain": "a\nb: c"}, "clusterDomain"), ({"extraArgs": ["x"]}, "extraArgs"),
                                 ({"tls": {"source": "secrets", "memberSecret": "a"}}, "needs tls.clientSecret"),
+                                ({"pruneMembers": False, "persistence": {"whenScaled": "Delete"}},
+                                 "needs pruneMembers"),
                                 ({**EVERYTHING, **NO_TLS}, "auth.enabled needs TLS")):
             with self.subTest(values):
                 done = helm("template", "strata", CHART, values=values)
@@ -95,5 +97,6 @@ class ChartTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    SCRATCH = containers.enter_namespaces()
+    if conda.INSTALLED:
+        SCRATCH = containers.enter_namespaces()
     unittest.main(argv=sys.argv[:1], verbosity=2)

@@ -70,5 +70,6 @@ class ComposeTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    SCRATCH = containers.enter_namespaces()
+    if conda.INSTALLED:
+        SCRATCH = containers.enter_namespaces()
     unittest.main(argv=sys.argv[:1], verbosity=2, warnings="ignore")

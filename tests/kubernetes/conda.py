@@ -5,6 +5,6 @@ import unittest
 # The source tree: where the link to this file in the runfiles leads.
 TOP = pathlib.Path(__file__).resolve().parents[2]
 BIN = TOP / "third_party/conda/bin"
+INSTALLED = (BIN.parent / "packages").exists()
 
-needed = unittest.skipUnless((BIN.parent / "packages").exists(),
-                             "needs programs from conda-forge: install micromamba, and run `make setup`")
+needed = unittest.skipUnless(INSTALLED, "needs programs from conda-forge: install micromamba, and run `make setup`")

@@ -161,6 +161,14 @@ class LifecycleTest(unittest.TestCase):
         status, output = self.shell(f"helm upgrade strata {CHART} --reuse-values --set replicas=5")
         self.assertNotEqual(0, status)
         self.assertIn("kubectl delete pvc --namespace default data-strata-4", output)
+        self.assertIn("only if `stratactl member list", output)
+        # Without the hook, the volume may belong to a member that still votes.
+        notes = self.succeed(f"helm upgrade strata {CHART} --reuse-values --set replicas=5,pruneMembers=false"
+                             " --dry-run=server")
+        self.assertIn("helm upgrade --reuse-values --set replicas=N", notes)
+        notes = self.succeed(f"helm upgrade strata {CHART} --reuse-values --set replicas=1,pruneMembers=false"
+                             " --dry-run=server")
+        self.assertNotIn("kubectl delete pvc", notes)
 
     def leader(self) -> str:
         leader = self.control("endpoint status")[0]["Status"]["leader"]
@@ -201,5 +209,6 @@ class LifecycleTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    SCRATCH = containers.enter_namespaces()
+    if conda.INSTALLED:
+        SCRATCH = containers.enter_namespaces()
     unittest.main(argv=sys.argv[:1], verbosity=2, warnings="ignore")

@@ -46,7 +46,7 @@ persistence:
   size: 8Gi
   storageClass: ""
   # What happens to a pod's volume when the StatefulSet shrinks: Retain or Delete.
-  # With Delete, `kubectl scale --replicas=0` destroys all data.
+  # Delete needs pruneMembers. With it, `kubectl scale --replicas=0` destroys all data.
   whenScaled: Retain
 
 # Runs the hook that removes surplus members when `replicas` shrinks.

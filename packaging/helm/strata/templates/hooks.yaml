@@ -10,6 +10,8 @@ repair a cluster that is down. A rollback runs the hooks of the revision that it
 {{- $args := list "member" "prune" (print "--keep=" (include "strata.members" .)) "--wait=80s" }}
 ---
 {{ include "strata.hook" (dict "root" . "name" "prune" "events" $events "args" $args) }}
+{{- else if eq .Values.persistence.whenScaled "Delete" }}
+{{- fail "persistence.whenScaled=Delete needs pruneMembers, or scaling down would delete the data of members that still vote; set persistence.whenScaled=Retain" }}
 {{- end }}
 {{- if .Values.auth.enabled }}
 {{- if eq .Values.tls.source "none" }}
