@@ -3,6 +3,7 @@
 
   bazel build -c opt //cmd:stratad //bench:server_bench
   bench/build_compare.py OLD_STRATAD
+  bench/build_compare.py OLD_STRATAD --members 3 --ops put
 
 Both servers are filled once and stay up. They take turns under the same load, in short
 rounds, and the ratio is the median over those pairs: the machine's speed changes less
@@ -20,19 +21,23 @@ from typing import Any
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "tests/harness"))
-from server import Server  # type: ignore[attr-defined]  # noqa: E402
+from cluster import Cluster  # type: ignore[import]  # noqa: E402
+from processor_time import cpu_seconds  # noqa: E402
 from tables import table  # noqa: E402
 
+FLAGS = ["--quota-backend-bytes=16000000000"]
 INDEX_FILE_WAIT_S = 8  # so that gets read the index from its file
 
 
-def load(args: argparse.Namespace, server: Any, op: str, seconds: float, seed: int = 1) -> float:
-    """Returns the server's CPU time per request in microseconds."""
-    flags = [f"--op={op}", f"--target={server.endpoint}", "--outstanding=64", "--connections=8",
+def load(args: argparse.Namespace, cluster: Any, op: str, seconds: float, seed: int = 1) -> float:
+    """Loads the leader, and returns all members' CPU time per request in microseconds."""
+    flags = [f"--op={op}", f"--target={cluster.leader().endpoint}", "--outstanding=64", "--connections=8",
              f"--keys={args.keys}", f"--value-bytes={args.value_bytes}", "--warm-up-ms=0", f"--seed={seed}",
-             f"--duration-ms={int(seconds * 1000)}", f"--server-pid={server.process.pid}"]
+             f"--duration-ms={int(seconds * 1000)}"]
+    before = sum(cpu_seconds(member.process.pid) for member in cluster.members)
     done = subprocess.run([args.bench, *flags], stdout=subprocess.PIPE, text=True, check=True)
-    return float(json.loads(done.stdout)["server_cpu_us"])
+    after = sum(cpu_seconds(member.process.pid) for member in cluster.members)
+    return 1e6 * (after - before) / int(json.loads(done.stdout)["calls"])
 
 
 def compare(args: argparse.Namespace, servers: list[Any], op: str) -> list[str]:
@@ -50,13 +55,14 @@ def main() -> None:
     parser.add_argument("--new", default=str(TOP / "bazel-bin/cmd/stratad"))
     parser.add_argument("--bench", default=str(TOP / "bazel-bin/bench/server_bench"))
     parser.add_argument("--ops", nargs="+", default=["get", "put"], help="of server_bench")
+    parser.add_argument("--members", type=int, default=1)
     parser.add_argument("--keys", type=int, default=100_000)
     parser.add_argument("--value-bytes", type=int, default=256)
     parser.add_argument("--rounds", type=int, default=30)
     parser.add_argument("--seconds", type=float, default=0.7)
     args = parser.parse_args()
     with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(Server(binary, flags=["--quota-backend-bytes=16000000000"], level=""))
+        servers = [stack.enter_context(Cluster([binary] * args.members, flags=FLAGS, level=None))
                    for binary in (args.old, args.new)]
         for server in servers:
             load(args, server, "fill", 600)
