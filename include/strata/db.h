@@ -211,7 +211,8 @@ class Db {
   // sizes; Aborted if a long read (a Snapshot) blocked it for 30 s. `progress`
   // is called after each step, on another thread; false cancels the shrink
   // (Canceled). The Db also shrinks by itself if much of the file is free
-  // (DbOptions::shrink).
+  // (DbOptions::shrink). Unless a view or iterator is open, Shrink first waits
+  // up to 30 s for the last Compact to free its space.
   virtual StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress = nullptr) = 0;
 

@@ -70,7 +70,8 @@ struct DbOptions {
   Logger* logger = Logger::Null();
   // Called once if the disk fails in a way that leaves it unknown which writes
   // are durable. Every later write returns the same error. If null, the process
-  // aborts. It may run on any thread, and must not destroy the Db.
+  // aborts, unless the Db is a Member. It may run on any thread, and must not
+  // destroy the Db.
   std::function<void(const Status&)> on_fatal = nullptr;
 
   // A write that would take the live data past this is refused with
