@@ -26,7 +26,8 @@ namespace strata {
 // until there is one revision to discard for every ten keys, or for five
 // minutes. Close() applies the same rule and waits up to five seconds for the
 // space to be freed, so a program that runs only briefly is compacted too,
-// provided that it closes the store. A ReadView or Iterator stays readable.
+// provided that it closes the store. Close() does neither in a Member or with
+// `replication`. A ReadView or Iterator stays readable.
 struct AutoCompactionOptions {
   // Keeps every revision that was current within this time, by the system
   // clock. Time counts while the store is closed. The history from before this
