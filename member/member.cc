@@ -288,7 +288,7 @@ Status RunningMember::WaitReady(Duration timeout) {
   const Time deadline = control_->Now() + BoundedDelay(timeout);
   for (;;) {
     const Duration left = deadline - control_->Now();
-    const Status status = Forward([&](const ClusterDb& db) {
+    Status status = Forward([&](const ClusterDb& db) {
       return db.CheckReady(server_options_.node.advertise_client_urls,
                            std::max(left, kShortestReadyCheck));
     });

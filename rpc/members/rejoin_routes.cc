@@ -14,7 +14,6 @@ namespace {
 using server::rejoin::Admission;
 using server::rejoin::Application;
 using server::rejoin::PeerState;
-using server::rejoin::Urls;
 
 constexpr uint64_t kMaxApplicationBytes = 64 << 10;
 constexpr Duration kDescribeTimeout = std::chrono::seconds(2);
@@ -63,7 +62,7 @@ class HttpRejoinNetwork final : public server::rejoin::Network {
  public:
   explicit HttpRejoinNetwork(HttpClient* client) : client_(client) {}
 
-  void Describe(const Urls& member,
+  void Describe(const server::rejoin::Urls& member,
                 std::function<void(StatusOr<PeerState>)> done) override {
     FetchFromAny(
         client_, member,
@@ -78,7 +77,7 @@ class HttpRejoinNetwork final : public server::rejoin::Network {
         });
   }
 
-  void Apply(const Urls& leader, const Application& application,
+  void Apply(const server::rejoin::Urls& leader, const Application& application,
              std::function<void(StatusOr<Admission>)> done) override {
     FetchFromAny(
         client_, leader,
@@ -140,7 +139,7 @@ std::vector<HttpRoute> WaitingRoutes(server::rejoin::Rejoin* rejoin) {
                                const std::shared_ptr<HttpSink>& sink) {
     const auto sender = SenderOf(request);
     if (sender || request.Find("X-Server-From") != nullptr) {
-      rejoin->Dialed(sender ? sender->urls : Urls());
+      rejoin->Dialed(sender ? sender->urls : server::rejoin::Urls());
     }
     sink->Reply({.status = 503, .body = "waiting to rejoin\n"});
     return std::make_shared<Unserved>();
