@@ -334,7 +334,11 @@ class HostileTest(Hostile):
         def resets(stream):
             return head(b"/etcdserverpb.KV/Range", stream) + frame(RST_STREAM, struct.pack(">I", 8), stream)
         flood = b"".join(resets(stream) for stream in range(1, 100_001, 2))
-        self.assertLess(self.ended(HELLO + flood, SETTINGS, 1 << 20), 1 << 20, "never cut off")
+        if self.ended(HELLO + flood, SETTINGS, 1 << 20) >= 1 << 20:
+            # The kernel's buffers can take all of it before a busy server has read it.
+            hangup = select.poll()
+            hangup.register(self.sockets[-1], select.POLLRDHUP)
+            self.assertTrue(hangup.poll(10_000), "never cut off")
 
     def test_floods_that_ask_for_answers(self):
         """Pings and settings, each of which wants an answer, which is not read."""
