@@ -9,6 +9,7 @@
 #include "console/plots.h"
 #include "console/timeline.h"
 #include "rpc/http/text.h"
+#include "server/stats/status_extension.h"
 #include "strata/version.h"
 
 namespace strata::console {
@@ -130,7 +131,7 @@ void Recorder::DescribeStatus(const rpc::HttpReply& reply) {
       {"in_use", store.Sizes().in_use_bytes},
       {"quota", stats.quota_bytes},
       {"watchers", node->watch_hub()->counters().watcher_total},
-      {"disk_full", !node->CheckDiskSpace().ok()},
+      {"disk_full", server::IsLocalDiskFull(node->CheckDiskSpace())},
       {"damaged", store.scrub_stats().faults > 0 || !node->CheckDamage().ok()},
       {"installing", stats.installing},
       {"rejoining",

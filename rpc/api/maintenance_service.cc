@@ -32,14 +32,6 @@ std::string AlarmText(const server::AlarmRecord& alarm) {
   return text;
 }
 
-// CheckDiskSpace also fails when other members' disks are full, but then names
-// no member.
-bool IsLocalDiskFull(const server::Node& node) {
-  const Status space = node.CheckDiskSpace();
-  return !space.ok() &&
-         space.message().find("the disk of member ") != std::string::npos;
-}
-
 std::string AlarmAnswer(Level level, const ResponseHeader& header,
                         const server::AlarmResult& result) {
   etcdserverpb::AlarmResponse response;
@@ -88,7 +80,7 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest*, Reply reply) {
       .avoids_leadership = stats.avoids_leadership,
       .awaits_vote = self != membership.members.end() &&
                      self->second.is_learner && self->second.becomes_voter,
-      .disk_full = IsLocalDiskFull(*node_)};
+      .disk_full = server::IsLocalDiskFull(node_->CheckDiskSpace())};
   std::string bytes = response.SerializeAsString();
   extension.AppendTo(&bytes);
   reply(std::move(bytes));

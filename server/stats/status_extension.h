@@ -5,9 +5,17 @@
 #include <string>
 #include <string_view>
 
+#include "base/status.h"
 #include "base/wire.h"
 
 namespace strata::server {
+
+// `space` is the result of Node::CheckDiskSpace, which also fails when other
+// members' disks are full, but then names no member.
+inline bool IsLocalDiskFull(const Status& space) {
+  return !space.ok() &&
+         space.message().find("the disk of member ") != std::string::npos;
+}
 
 // What a Strata member adds to etcd's StatusResponse, in fields that etcd's
 // clients skip. False is not sent, so most responses are exactly etcd's.
