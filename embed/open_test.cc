@@ -171,15 +171,18 @@ TEST_F(OpenTest, AfterACloseTheNextOpenReadsLittleOfTheLog) {
 TEST_F(OpenTest, APowerLossAtAnyPointOfACloseLosesNothing) {
   options_.batch_interval = std::chrono::hours(1);
   options_.scrub = {};
-  auto db = Db::Open("db", options_).value();
-  Fill(db.get(), 30, 10'000);
   std::vector<std::unique_ptr<FakeEnv>> images;
   const std::thread::id closer = std::this_thread::get_id();
+  bool closing = false;
   env_.SetObserver([&](const DiskAccess&) {
-    if (std::this_thread::get_id() != closer) return;
+    if (std::this_thread::get_id() != closer || !closing) return;
     images.push_back(env_.AfterPowerLoss(PowerLoss::Random(images.size())));
   });
+  auto db = Db::Open("db", options_).value();
+  Fill(db.get(), 30, 10'000);
+  closing = true;
   ASSERT_TRUE(db->Close().ok());
+  db.reset();
   env_.SetObserver(nullptr);
   ASSERT_EQ(env_.List("db/member/wal").value().size(), 2U);
   for (const auto& image : images) {
