@@ -233,12 +233,17 @@ StatusOr<std::shared_ptr<const StoreImage>> StoreImpl::Image() const {
 
 Status StoreImpl::Close() {
   CHECK(!state_.in_entry()) << "Close in the middle of an entry";
-  const WorkScope work(&worker_);
-  Status status = state_.flusher()->FlushAll();
-  if (status.ok()) index_keeper_.Close();
-  worker_.StopAfter();
-  state_.flusher()->Close(status);
-  shrinker_.Close();
+  Status status;
+  {
+    const WorkScope work(&worker_);
+    status = state_.flusher()->FlushAll();
+    if (status.ok()) index_keeper_.Close();
+    worker_.StopAfter();
+    state_.flusher()->Close(status);
+    shrinker_.Close();
+  }
+  // The caller destroys what on_fatal and the other callbacks use.
+  worker_.AwaitCallbacks();
   return status;
 }
 

@@ -3,6 +3,11 @@
 #include <utility>
 
 namespace strata::engine {
+namespace {
+
+thread_local bool in_worker_callback = false;
+
+}  // namespace
 
 void Worker::CallAfter(Callback callback) {
   shared_->mutex.AssertHeld();
@@ -19,6 +24,12 @@ void Worker::StopAfter() {
   shared_->stopped = true;
 }
 
+void Worker::AwaitCallbacks() {
+  if (in_worker_callback) return;
+  const MutexLock lock(&shared_->mutex);
+  while (shared_->calling > 0) shared_->called.Wait(&shared_->mutex);
+}
+
 // Clang does not see that the role comes with the mutex.
 WorkScope::WorkScope(std::shared_ptr<Worker::Shared> shared)
     NO_THREAD_SAFETY_ANALYSIS : shared_(std::move(shared)) {
@@ -28,8 +39,16 @@ WorkScope::WorkScope(std::shared_ptr<Worker::Shared> shared)
 WorkScope::~WorkScope() NO_THREAD_SAFETY_ANALYSIS {
   std::vector<Worker::Callback> callbacks;
   callbacks.swap(shared_->callbacks);
+  if (!callbacks.empty()) ++shared_->calling;
   shared_->mutex.Unlock();
+  if (callbacks.empty()) return;
+  const bool nested = std::exchange(in_worker_callback, true);
   for (const Worker::Callback& callback : callbacks) callback();
+  callbacks.clear();
+  in_worker_callback = nested;
+  const MutexLock lock(&shared_->mutex);
+  --shared_->calling;
+  shared_->called.NotifyAll();
 }
 
 bool WorkScope::stopped() const {

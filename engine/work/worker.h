@@ -53,6 +53,9 @@ class Worker {
   void Stop() EXCLUDES(kWork);
   // Like Stop(), but called from work, which is then the last to run.
   void StopAfter() REQUIRES(kWork);
+  // Waits until no other thread runs callbacks, so that what they use may be
+  // destroyed. Returns at once if called from a callback.
+  void AwaitCallbacks() EXCLUDES(kWork);
 
  private:
   friend class WorkScope;
@@ -62,6 +65,8 @@ class Worker {
     Mutex mutex;  // held while work runs
     bool stopped GUARDED_BY(mutex) = false;
     std::vector<Callback> callbacks GUARDED_BY(mutex);
+    int calling GUARDED_BY(mutex) = 0;  // threads that run callbacks
+    CondVar called;
   };
 
   Loop* const loop_;

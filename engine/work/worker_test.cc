@@ -2,8 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <chrono>
+#include <future>
 #include <memory>
 #include <string>
+#include <thread>
 
 #include "base/testing/sim_loop.h"
 
@@ -49,6 +53,25 @@ TEST(WorkerTest, AScopeIsWorkToo) {
     story.B();
   }
   EXPECT_EQ(story.text, "a.b(after a)");
+}
+
+TEST(WorkerTest, AwaitCallbacksWaitsForOtherThreadsOnly) {
+  Story story;
+  std::promise<void> began;
+  std::atomic<bool> ended = false;
+  std::thread other([&] {
+    const WorkScope work(story.worker.get());
+    story.worker->CallAfter([&] {
+      story.worker->AwaitCallbacks();
+      began.set_value();
+      std::this_thread::sleep_for(milliseconds(50));
+      ended = true;
+    });
+  });
+  began.get_future().wait();
+  story.worker->AwaitCallbacks();
+  EXPECT_TRUE(ended);
+  other.join();
 }
 
 TEST(WorkerTest, NoStepAfterStop) {
