@@ -163,6 +163,20 @@ class AuthSetupTest(Case):
     def test_etcd(self):
         self.without_a_password(server.ETCD_3_5)
 
+    def test_followers_that_lag(self):
+        members = cluster.Cluster([STRATAD] * 3, level="3.5", scheme="https")
+        self.addCleanup(members.close)
+        root = self.create("client", "root")
+        for member in members.members:
+            member.flags += self.create("member", member.name) + ["--bcrypt-cost=4"]
+            member.flags += [f"--{kind}-client-urls=https://{member.endpoint}" for kind in ("listen", "advertise")]
+            member.launch()
+        endpoints = [f"--endpoints=https://{member.endpoint}" for member in members.members]
+        for _ in range(30):
+            self.expect(run(STRATACTL, *endpoints, *root, "auth", "setup", "--wait=60s"), 0, "^Authentication Enabled")
+            self.expect(run(STRATACTL, endpoints[0], *root, "put", "catch", "up"), 0)
+            self.expect(run(STRATACTL, endpoints[0], *root, "auth", "disable"), 0)
+
 
 class CheckConfigTest(Case):
     def setUp(self):

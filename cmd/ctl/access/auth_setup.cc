@@ -179,6 +179,17 @@ Status DeleteRescueUser(Context& context, const RescueUser& rescue) {
   return DropUser(context, rescue.name);
 }
 
+// A member that has not yet applied AuthEnable ignores the certificate. It has
+// caught up by the time it refuses, so each member does that at most once.
+Status DeleteRescueUserOnAnyMember(Context& context, const RescueUser& rescue) {
+  constexpr int kMembersMax = 9;
+  Status status = DeleteRescueUser(context, rescue);
+  for (int retry = 0; retry < kMembersMax && IsRefusal(status); ++retry) {
+    status = DeleteRescueUser(context, rescue);
+  }
+  return status;
+}
+
 // A refusal means that there is no rescue user: no setup is in progress.
 Status DisableAgain(Context& context, const RescueUser& rescue) {
   ASSIGN_OR_RETURN(const auto login,
@@ -203,7 +214,7 @@ line::Outcome TryWithCertificate(Context& context, const RescueUser& rescue,
   } else {
     RETURN_IF_ERROR(status);
   }
-  if (status.ok()) status = DeleteRescueUser(context, rescue);
+  if (status.ok()) status = DeleteRescueUserOnAnyMember(context, rescue);
   if (status.ok()) return {};
   constexpr char kUnfinished[] = "auth setup is unfinished; run it again";
   if (!IsRefusal(status)) return status.WithContext(kUnfinished);
