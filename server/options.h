@@ -27,8 +27,10 @@ class Replication;  // strata/replication.h
 
 namespace strata::server {
 
-class LeaderClient;  // server/members/leader_client.h
-class Transport;     // server/replication/transport.h
+class EntryObserver;  // server/state/entry_observer.h
+class EntrySource;    // server/replication/entry_source.h
+class LeaderClient;   // server/members/leader_client.h
+class Transport;      // server/replication/transport.h
 
 // How much history automatic compaction keeps: the revisions of the last
 // `period`, or the last `revisions`. If both are zero, everything is kept.
@@ -212,6 +214,10 @@ struct NodeWorld {
   std::function<void(const Status&)> on_fatal;
   // A shared log that orders the changes, in place of raft and the local log.
   Replication* replication = nullptr;
+  // Is told of every entry that is applied.
+  EntryObserver* observer = nullptr;
+  // If set, the node is read-only, and applies the entries of this source.
+  EntrySource* source = nullptr;
 };
 
 }  // namespace strata::server

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "strata/archive_options.h"
 #include "strata/env.h"
 #include "strata/level.h"
 #include "strata/logger.h"
@@ -137,6 +138,9 @@ struct DbOptions {
   // The leader stores a snapshot when the log has grown by this much, and by a
   // quarter of the database. It then trims up to the snapshot before.
   uint64_t replication_snapshot_bytes = 64 << 20;
+
+  // Continuous backup. Requires the btree backend.
+  ArchiveOptions archive = {};
 };
 
 }  // namespace strata

@@ -20,8 +20,9 @@ MAY_INCLUDE = {
     "recipes": ["api/", "base/", "engine/", "strata.h", "strata_client.h"],
     # Commands in the log are messages of the API: messages, not services.
     "server": _NODE,
-    "embed": _NODE + ["api/"],
+    "embed": _NODE + ["api/", "archive/"],
     "rpc": _NODE,
+    "archive": _NODE + ["rpc/x509/", "rpc/net/", "rpc/http/"],
     "client": _NODE + ["api/", "rpc/"],
     "bindings": ["base/", "engine/errors.h"],
     # As someone else's plug-in would: only the public headers.
@@ -29,7 +30,7 @@ MAY_INCLUDE = {
     "kit": ["base/"],
     "console": _NODE + ["rpc/"],
     "discovery": _NODE + ["rpc/", "client/"],
-    "member": _NODE + ["api/", "embed/", "rpc/", "console/", "discovery/"],
+    "member": _NODE + ["api/", "archive/", "embed/", "rpc/", "console/", "discovery/"],
     "proxy": _NODE + ["rpc/", "client/", "discovery/"],
     ROOT: ["base/", "engine/", "server/durability.h", "rpc/client/options.h", "strata.h", "strata_version.h"],
 }
@@ -50,6 +51,8 @@ FOLDERS = {
                "server/replication/leadership", "server/replication",
                "server/directory", "server/replication/shared",
                "server/members", "server/node", "server/rejoin"],
+    "archive": ["archive/store", "archive/store/s3", "archive/format", "archive/restore", "archive/writer",
+                "archive/standby", "archive"],
     "embed": ["embed", "embed/db"],
     "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
             "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc", "rpc/client"],

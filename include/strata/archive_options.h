@@ -1,0 +1,59 @@
+#ifndef STRATA_INCLUDE_STRATA_ARCHIVE_OPTIONS_H_
+#define STRATA_INCLUDE_STRATA_ARCHIVE_OPTIONS_H_
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include "strata/types.h"
+
+namespace strata {
+
+// How to reach the server of an s3:// URL. No instance metadata service is
+// ever queried.
+struct S3Options {
+  enum class Addressing : uint8_t {
+    kAuto,  // kPath with a custom endpoint or a dot in the bucket, else kHost
+    kPath,  // https://endpoint/bucket/key
+    kHost   // https://bucket.endpoint/key
+  };
+
+  // Such as "https://minio.example:9000". Empty: $AWS_ENDPOINT_URL_S3, then
+  // $AWS_ENDPOINT_URL, then AWS's endpoint for the region.
+  std::string endpoint = {};
+  // Empty: $AWS_REGION, then $AWS_DEFAULT_REGION, then "us-east-1".
+  std::string region = {};
+  Addressing addressing = Addressing::kAuto;
+  // The certificate authorities to trust. Empty: $AWS_CA_BUNDLE, then the
+  // system's.
+  std::string ca_file = {};
+  // A file in the format of ~/.aws/credentials, which is reread when it
+  // changes. Empty: $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and
+  // $AWS_SESSION_TOKEN, then $AWS_SHARED_CREDENTIALS_FILE.
+  std::string credentials_file = {};
+};
+
+// Continuous backup: see docs/backup.md. Writes never wait for the archive.
+struct ArchiveOptions {
+  // "file:///directory" or "s3://bucket/prefix". Empty: nothing is archived.
+  std::string url = {};
+  S3Options s3 = {};
+  // If set, objects are encrypted with the first key in this file. The other
+  // keys only decrypt.
+  std::string key_file = {};
+  // How often new changes are uploaded; from 10 ms to one hour.
+  Duration interval = std::chrono::seconds(1);
+  // A new base (a full snapshot) is taken when the changes since the last one
+  // have outgrown it, or after this time if there are any.
+  Duration base_interval = std::chrono::hours(24);
+  // Every point within this time stays restorable. Older bases are deleted
+  // with their changes. Zero: nothing is deleted.
+  Duration retention = std::chrono::hours(7 * 24);
+  // The most memory used for changes that are not yet archived. Beyond it they
+  // are dropped, and the archive has a gap until the next base.
+  uint64_t max_backlog_bytes = 128 << 20;
+};
+
+}  // namespace strata
+
+#endif  // STRATA_INCLUDE_STRATA_ARCHIVE_OPTIONS_H_
