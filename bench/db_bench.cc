@@ -27,7 +27,7 @@
 #include "bench/db_workloads.h"
 #include "bench/kv_store.h"
 #include "bench/kv_workloads.h"
-#include "bench/process_stat.h"
+#include "bench/measure/process_stat.h"
 
 namespace strata::bench {
 namespace {

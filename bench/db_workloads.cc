@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "bench/process_stat.h"
+#include "bench/measure/process_stat.h"
 #include "engine/backend.h"
 #include "engine/key_value.h"
 

@@ -14,7 +14,7 @@
 
 #include "base/random.h"
 #include "bench/db_engines/engine.h"
-#include "bench/histogram.h"
+#include "bench/measure/histogram.h"
 #include "engine/index/key_index.h"
 
 namespace strata::bench {

@@ -16,7 +16,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "bench/kv_store.h"
-#include "bench/process_stat.h"
+#include "bench/measure/process_stat.h"
 
 namespace strata::bench {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "bench/histogram.h"
+#include "bench/measure/histogram.h"
 #include "bench/workload.h"
 
 namespace strata::bench {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "bench/histogram.h"
+#include "bench/measure/histogram.h"
 #include "bench/print_json.h"
 #include "strata/db.h"
 #include "strata/postgres.h"

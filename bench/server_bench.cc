@@ -14,8 +14,8 @@
 #include <string>
 #include <thread>
 
-#include "bench/histogram.h"
 #include "bench/load.h"
+#include "bench/measure/histogram.h"
 #include "bench/print_json.h"
 #include "bench/workload.h"
 

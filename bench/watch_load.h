@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "bench/histogram.h"
+#include "bench/measure/histogram.h"
 #include "client/channel.h"
 
 namespace strata::bench {

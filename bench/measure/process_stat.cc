@@ -1,4 +1,4 @@
-#include "bench/process_stat.h"
+#include "bench/measure/process_stat.h"
 
 #include <sys/resource.h>
 #include <sys/time.h>

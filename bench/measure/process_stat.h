@@ -1,5 +1,5 @@
-#ifndef STRATA_BENCH_PROCESS_STAT_H_
-#define STRATA_BENCH_PROCESS_STAT_H_
+#ifndef STRATA_BENCH_MEASURE_PROCESS_STAT_H_
+#define STRATA_BENCH_MEASURE_PROCESS_STAT_H_
 
 #include <cstdint>
 #include <string>
@@ -23,4 +23,4 @@ std::string DescribeMachine();
 
 }  // namespace strata::bench
 
-#endif  // STRATA_BENCH_PROCESS_STAT_H_
+#endif  // STRATA_BENCH_MEASURE_PROCESS_STAT_H_

@@ -1,0 +1,27 @@
+#ifndef STRATA_BENCH_COMMANDS_CONTEXT_H_
+#define STRATA_BENCH_COMMANDS_CONTEXT_H_
+
+#include <ostream>
+#include <string>
+#include <vector>
+
+#include "bench/measure/monitor.h"
+#include "cmd/line/command.h"
+
+namespace strata::bench {
+
+// What a command of stratabench runs with.
+struct Context {
+  std::ostream* out = nullptr;
+  std::ostream* err = nullptr;
+  Monitor* monitor = nullptr;
+  std::string command_line = {};            // as a shell would accept it
+  std::vector<std::string> arguments = {};  // without commands and flags
+};
+
+// bench/stratabench.cc builds the tree, with one Add function per command.
+using Command = line::CommandOf<Context>;
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_COMMANDS_CONTEXT_H_

@@ -1,0 +1,49 @@
+#ifndef STRATA_BENCH_COMMANDS_EXPERIMENT_H_
+#define STRATA_BENCH_COMMANDS_EXPERIMENT_H_
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/commands/context.h"
+#include "bench/measure/result.h"
+#include "cmd/line/flags.h"
+#include "cmd/line/outcome.h"
+
+namespace strata::bench {
+
+// One workload on one target.
+struct Trial {
+  std::string name = {};  // for progress and errors: "ycsb-a on lmdb"
+  // Runs one round, which is numbered from 1.
+  std::function<StatusOr<std::vector<Measurement>>(int round)> run = {};
+  // Runs in a forked process, which then accounts for only this trial's memory,
+  // CPU time and writes. REQUIRES: this process has no other thread
+  bool in_child = false;
+};
+
+// Runs every trial `rounds` times, and appends the measurements to `report`.
+// The rounds are interleaved, and every second one is in reverse order, so that
+// a drift of the machine affects all trials alike. Stops at the first error.
+Status RunExperiment(const Context& context, const std::vector<Trial>& trials,
+                     int rounds, Report* report);
+
+struct OutputOptions {
+  std::string json = {};  // paths; empty: not written
+  std::string html = {};
+};
+
+// Adds --json and --html.
+void AddOutputFlags(line::Flags* flags, OutputOptions* options);
+// Fails if a file could not be written. Call it before a long run.
+Status CheckOutput(const OutputOptions& options);
+
+// Prints the tables, checks and conclusions, and writes the files. The exit
+// status is 2 if a check failed.
+line::Outcome Publish(const Context& context, const OutputOptions& options,
+                      Report report);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_COMMANDS_EXPERIMENT_H_

@@ -1,0 +1,55 @@
+#ifndef STRATA_BENCH_MEASURE_RECORDER_H_
+#define STRATA_BENCH_MEASURE_RECORDER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "bench/measure/clock.h"
+#include "bench/measure/histogram.h"
+
+namespace strata::bench {
+
+// The latencies of one kind of operation: a histogram, and a timeline of the
+// completions. Its size is bounded: when the timeline is full, its intervals
+// double in length. A value type; used by one thread, and merged afterwards.
+class Recorder {
+ public:
+  struct Interval {
+    uint64_t operations = 0;  // completed in this interval
+    uint64_t slowest_ns = 0;
+  };
+  static constexpr size_t kMaxIntervals = 200;
+
+  Recorder() = default;
+  // Restores a recorder from the results of its accessors.
+  Recorder(Histogram latency, std::vector<Interval> timeline, Duration step,
+           uint64_t errors);
+
+  // Records an operation that completed `at` this time after the measurement
+  // began. At a fixed rate, `latency` counts from when the operation was due.
+  // Negative times count as 0.
+  void Add(Duration at, Duration latency);
+  // Counts a failed operation. It has no latency.
+  void AddError() { ++errors_; }
+  // REQUIRES: both measurements began at the same time
+  void Merge(const Recorder& other);
+
+  const Histogram& latency() const { return latency_; }
+  const std::vector<Interval>& timeline() const { return timeline_; }
+  Duration step() const { return step_; }  // the length of an interval
+  uint64_t operations() const { return latency_.total(); }
+  uint64_t errors() const { return errors_; }
+
+ private:
+  void DoubleStep();
+
+  Histogram latency_;
+  std::vector<Interval> timeline_;
+  Duration step_ = std::chrono::microseconds(12'500);
+  uint64_t errors_ = 0;
+};
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_MEASURE_RECORDER_H_
