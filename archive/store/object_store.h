@@ -19,7 +19,9 @@ struct ObjectInfo {
 };
 
 // Named, immutable byte strings: a directory, or a prefix in a bucket. A name
-// is a relative path of letters, digits and "-_.", with "/" between its parts.
+// is a relative path of at most 255 letters, digits and "-_.", with "/" between
+// its parts. No part begins with ".", and no name is also a folder. Files with
+// other names are never listed.
 //
 // Thread-safe. Calls block, for a bounded time. Errors name the object's URL:
 // Unavailable if another attempt may succeed, PermissionDenied for refused

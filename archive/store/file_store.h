@@ -1,0 +1,28 @@
+#ifndef STRATA_ARCHIVE_STORE_FILE_STORE_H_
+#define STRATA_ARCHIVE_STORE_FILE_STORE_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "archive/store/object_store.h"
+#include "base/env.h"
+#include "base/loop.h"
+
+namespace strata::archive {
+
+// Stores each object as a file below `root`, which any number of processes may
+// share. A Put writes to root/.incomplete/ and renames; what a crash leaves
+// there is deleted by a Put an hour later. Empty folders are removed. A List
+// reads only the folders on the path to `after` and those of its results.
+//
+// Calls return FailedPrecondition while `root` is missing, and Unavailable
+// while root/.incomplete is missing after this store has seen it: an unmounted
+// file system leaves an empty directory, which must not become a new archive.
+std::unique_ptr<ObjectStore> NewFileStore(Env* env, const std::string& root,
+                                          const Loop* clock,
+                                          uint64_t random_seed);
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_STORE_FILE_STORE_H_

@@ -1,0 +1,40 @@
+#ifndef STRATA_ARCHIVE_STORE_OPEN_H_
+#define STRATA_ARCHIVE_STORE_OPEN_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "archive/store/object_store.h"
+#include "base/env.h"
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/status.h"
+#include "strata/archive_options.h"
+
+namespace strata::archive {
+
+// The pointers must outlive the store.
+struct StoreDeps {
+  Env* env = nullptr;
+  const Loop* clock = nullptr;  // only its time is read
+  Logger* logger = nullptr;     // may be null
+  // For temporary names and jitter. It should differ between processes.
+  uint64_t random_seed = 0;
+  // The process's environment variables. Only AWS_* are used.
+  std::map<std::string, std::string> variables = {};
+};
+
+// Opens "file:///directory" or "s3://bucket/prefix". Fails only for a mistake
+// in the configuration: the destination is not contacted, so it may be away.
+// The directory or the bucket is never created; while it is missing, the
+// store's calls return FailedPrecondition.
+StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(std::string_view url,
+                                                       const S3Options& s3,
+                                                       const StoreDeps& deps);
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_STORE_OPEN_H_
