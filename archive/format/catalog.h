@@ -1,0 +1,72 @@
+#ifndef STRATA_ARCHIVE_FORMAT_CATALOG_H_
+#define STRATA_ARCHIVE_FORMAT_CATALOG_H_
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "archive/format/archive.h"
+#include "base/status.h"
+
+// What an archive holds, found from names and small records. Memory does not
+// grow with the number of segments. These functions block.
+namespace strata::archive {
+
+struct TimelineInfo {
+  Timeline record = {};
+  // Not OK if the record is missing or unreadable; only its id is set then.
+  Status record_status = {};
+  StatusOr<Head> head = Head();
+  LogIndex expired_before = {};
+  std::vector<BaseName> bases = {};  // oldest first, without expired ones
+  std::vector<GapName> gaps = {};
+  std::optional<SegmentName> last_segment = std::nullopt;
+
+  TimelineId id() const { return record.id; }
+  // The end of the last segment or base.
+  Position End() const;
+  // The highest revision known to have existed, even if its object is lost.
+  Revision HighestRevision() const;
+  // DataLoss if an object that the head record names is missing and the
+  // timeline ends before it, or if that record is lost.
+  Status CheckEnd(const Archive& archive) const;
+};
+
+// About six requests.
+StatusOr<TimelineInfo> ReadTimeline(const Archive& archive, TimelineId id);
+
+struct Catalog {
+  // Oldest first; those without a readable record come before all others.
+  std::vector<TimelineInfo> timelines = {};
+
+  const TimelineInfo* Find(TimelineId id) const;
+  // For Timeline::number.
+  uint64_t NextNumber() const;
+  Revision HighestRevision() const;
+};
+
+StatusOr<Catalog> ReadCatalog(const Archive& archive);
+
+// Every point from `first` to `last` can be restored, if its objects are
+// intact.
+struct RestorableRange {
+  Position first = {};
+  Position last = {};
+  uint64_t bases = 0;
+  uint64_t segments = 0;
+  uint64_t bytes = 0;  // as stored
+};
+
+struct Survey {
+  std::vector<RestorableRange> ranges = {};
+  // Missing objects and unreadable records; at most 100.
+  std::vector<Status> problems = {};
+};
+
+// Lists all names of the timeline, and reads its manifests.
+StatusOr<Survey> SurveyTimeline(const Archive& archive,
+                                const TimelineInfo& timeline);
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_FORMAT_CATALOG_H_

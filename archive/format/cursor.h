@@ -1,0 +1,91 @@
+#ifndef STRATA_ARCHIVE_FORMAT_CURSOR_H_
+#define STRATA_ARCHIVE_FORMAT_CURSOR_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "archive/format/archive.h"
+#include "base/status.h"
+
+namespace strata::archive {
+
+class Prefetcher;  // archive/format/prefetcher.h
+
+struct CursorOptions {
+  TimelineId timeline = {};
+  // The first entry is the one after this, such as a base's position. Only the
+  // index is required.
+  Position after = {};
+  // No entry beyond this index is returned.
+  LogIndex until = LogIndex(UINT64_MAX);
+  // Segments that are fetched in parallel; 0: by the caller's thread.
+  size_t prefetch = 16;
+  // Gets the error of a bad segment whose entries another one has. May be null.
+  std::function<void(const Status&)> on_skipped = nullptr;
+};
+
+// Reads a timeline's entries in order, each once, and can keep following it.
+// Used by one thread. Calls block, and so does the destructor while fetches are
+// in flight (see ObjectStore::Cancel).
+class Cursor {
+ public:
+  // `archive` must outlive the cursor.
+  Cursor(const Archive* archive, CursorOptions options);
+  ~Cursor();
+
+  // The new entries of the next segment. No entries: there are no more now, and
+  // a later call may find some, for one List. Errors:
+  //   OutOfRange  the next entry is in a recorded gap, or has expired; continue
+  //               from a later base with a new cursor
+  //   DataLoss    its segment is missing, damaged or foreign, or two segments
+  //               disagree
+  //   others      as Archive's
+  // The call may be repeated after any error.
+  StatusOr<Segment> Next();
+
+  // Call after Next returned no entries. Returns Next's errors if the timeline
+  // is known to go on: it has a later base, or its newest segment is lost.
+  Status CheckEnd();
+  // Compares the entries up to `index`, which Next has returned, with the
+  // overlapping segments that it has not yet read. Call it last.
+  Status CheckOverlaps(LogIndex index);
+
+  // The last entry returned; after a disagreement, the last one before it.
+  const Position& position() const { return position_; }
+
+ private:
+  // What is kept of an entry, to compare overlaps.
+  struct Seen {
+    uint32_t checksum = 0;
+    Revision revision = {};
+    int64_t time = 0;
+  };
+
+  Status ListMore();
+  StatusOr<Segment> Fetch(const SegmentName& name);
+  Status Compare(const SegmentName& name, const Segment& segment,
+                 LogIndex until);
+  Status Disagree(const SegmentName& name, LogIndex index);
+  void KeepNew(const SegmentName& name, Segment* segment);
+  Status Rewind(Status status);
+  Status ExplainHole(LogIndex resumes) const;
+
+  const Archive* const archive_;
+  const CursorOptions options_;
+  const std::unique_ptr<Prefetcher> prefetcher_;
+  Position position_;
+  std::deque<SegmentName> names_;  // listed and not yet read
+  std::string listed_;             // the last name listed
+  bool listed_all_ = false;
+  std::deque<Seen> seen_;  // the last entries up to position_
+  std::string source_;     // the segment that position_ came from
+  Status disagreement_;    // permanent
+};
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_FORMAT_CURSOR_H_

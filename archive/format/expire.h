@@ -1,0 +1,22 @@
+#ifndef STRATA_ARCHIVE_FORMAT_EXPIRE_H_
+#define STRATA_ARCHIVE_FORMAT_EXPIRE_H_
+
+#include <cstdint>
+
+#include "archive/format/archive.h"
+#include "base/status.h"
+
+namespace strata::archive {
+
+// Deletes the timeline's bases before the one at index `base`, and the segments
+// and gap records that end before it; all of the timeline for kWholeTimeline.
+// It first writes an expiry record, so readers report none of this as lost.
+//
+// Deletes at most `limit` objects, and returns whether it is done. After false,
+// an error or a crash, call it again.
+StatusOr<bool> ExpireBefore(const Archive& archive, TimelineId timeline,
+                            LogIndex base, uint64_t limit = UINT64_MAX);
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_FORMAT_EXPIRE_H_

@@ -1,0 +1,92 @@
+#ifndef STRATA_ARCHIVE_FORMAT_SEGMENT_H_
+#define STRATA_ARCHIVE_FORMAT_SEGMENT_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "archive/format/names.h"
+#include "base/status.h"
+#include "base/types.h"
+#include "raft/types.h"
+
+// Segments: consecutive committed log entries (format.md).
+namespace strata::archive {
+
+// A segment is full at this size, before compression.
+inline constexpr uint64_t kSegmentBytes = 4 << 20;
+
+// Equal on all members, and never 0.
+uint32_t EntryChecksum(LogIndex index, Term term, raft::EntryType type,
+                       std::string_view data);
+uint32_t EntryChecksum(const raft::Entry& entry);
+
+struct ArchivedEntry {
+  raft::Entry entry = {};
+  Revision revision = {};  // after it was applied; 0: unknown
+  int64_t time = 0;
+
+  Position position() const { return {entry.index, revision, time}; }
+};
+
+// One of Store::CompactionHashes, which `verify` compares with its own.
+struct HashCheckpoint {
+  Revision revision = {};          // HashKvResult::hash_revision
+  Revision compact_revision = {};  // of the compaction before
+  uint32_t hash = 0;
+};
+
+struct Segment {
+  uint32_t previous = 0;  // EntryChecksum of the entry before; 0: unknown
+  uint64_t fingerprint = 0;
+  std::vector<ArchivedEntry> entries = {};
+  std::vector<HashCheckpoint> hashes = {};
+};
+
+// Encodes a segment into one growing buffer. A value; used by one thread.
+class SegmentBuilder {
+ public:
+  // `previous` is the EntryChecksum of the entry before the first, such as
+  // SegmentName::checksum, or 0 if that is unknown. No entry gets a time before
+  // `earliest`: pass that of the entry before, as clocks can go backwards.
+  explicit SegmentBuilder(uint32_t previous = 0, int64_t earliest = 0)
+      : previous_(previous), last_{.time = earliest < 0 ? 0 : earliest} {}
+
+  // `revision` is the store's after the entry, or 0 if that is unknown.
+  // REQUIRES: !full(); `index` follows that of the last call
+  void Add(LogIndex index, Term term, raft::EntryType type,
+           std::string_view data, Revision revision, int64_t time);
+  // The compaction must be in this segment or an earlier one.
+  void AddHash(const HashCheckpoint& hash) { hashes_.push_back(hash); }
+  // Any number by which the writer recognizes its log. Readers ignore it.
+  void set_fingerprint(uint64_t fingerprint) { fingerprint_ = fingerprint; }
+
+  bool empty() const { return count_ == 0; }
+  bool full() const { return entries_.size() >= kSegmentBytes; }
+  uint64_t bytes() const { return entries_.size(); }
+
+  // REQUIRES: !empty()
+  SegmentName Name(TimelineId timeline) const;
+  std::string Encode() const;
+
+ private:
+  uint32_t previous_;
+  uint64_t fingerprint_ = 0;
+  uint64_t count_ = 0;
+  std::string entries_;
+  std::vector<HashCheckpoint> hashes_;
+  // Of the last entry, whose data ends entries_.
+  Position last_;
+  Term term_;
+  raft::EntryType type_ = raft::EntryType::kNormal;
+  uint64_t data_bytes_ = 0;
+};
+
+// DataLoss unless `content` is a segment that matches `name`.
+StatusOr<Segment> DecodeSegment(const SegmentName& name,
+                                std::string_view content);
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_FORMAT_SEGMENT_H_

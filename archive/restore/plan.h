@@ -1,0 +1,60 @@
+#ifndef STRATA_ARCHIVE_RESTORE_PLAN_H_
+#define STRATA_ARCHIVE_RESTORE_PLAN_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "archive/format/archive.h"
+#include "archive/format/catalog.h"
+#include "base/status.h"
+
+// Chooses what to restore from names and small records. These functions block.
+namespace strata::archive {
+
+// The last entry that is not beyond the revision, time or index, of which at
+// most one is set. With none, the latest.
+struct Target {
+  std::optional<Revision> revision = std::nullopt;
+  std::optional<int64_t> time = std::nullopt;
+  std::optional<LogIndex> index = std::nullopt;
+  // A timeline's id, or its first digits. Empty: the newest that has the point.
+  std::string timeline = {};
+
+  bool IsBeyond(const Position& position) const;
+};
+
+// The timeline that `target` means. FailedPrecondition if two were written
+// concurrently and none is named; NotFound if the archive has no base.
+StatusOr<const TimelineInfo*> ChooseTimeline(const Archive& archive,
+                                             const Catalog& catalog,
+                                             const Target& target);
+
+struct RestorePlan {
+  TimelineId timeline = {};
+  ClusterId cluster = {};
+  Target target = {};
+  // The bases from which segments lead to the target, newest first. The others
+  // are used if the first is damaged.
+  std::vector<BaseName> bases = {};
+  // Where the replay ends. It may be a little earlier if the target is among
+  // entries whose revision was not recorded.
+  Position end = {};
+  uint64_t segments = 0;  // after the first of `bases`
+  uint64_t segment_bytes = 0;
+  std::vector<std::string> warnings = {};
+};
+
+// Errors name the missing object, and the last point that can be restored.
+// OutOfRange if the archive never had the target, or it has expired.
+StatusOr<RestorePlan> PlanRestore(const Archive& archive,
+                                  const Catalog& catalog, const Target& target);
+
+// A revision beyond any that was given out: a round number, at least a billion
+// above `highest`, such as Catalog::HighestRevision().
+Revision RevisionBeyond(Revision highest);
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_RESTORE_PLAN_H_
