@@ -45,15 +45,15 @@ class GrowthTest : public ::testing::Test {
     wal_ = *std::move(wal);
     EXPECT_TRUE(ledger_.Accept(content));
   }
-  // Runs the background loop, and returns how often it wrote.
-  int WriteZeros() {
-    int writes = 0;
+  // Runs the background loop, and returns how many bytes it wrote.
+  uint64_t WriteZeros() {
+    uint64_t bytes = 0;
     env_.SetObserver([&](const DiskAccess& access) {
-      writes += access.operation == DiskOperation::kWrite ? 1 : 0;
+      if (access.operation == DiskOperation::kWrite) bytes += access.size;
     });
     world_.RunFor(std::chrono::seconds(10));
     env_.SetObserver(nullptr);
-    return writes;
+    return bytes;
   }
 
   FakeEnv env_;
@@ -66,26 +66,43 @@ class GrowthTest : public ::testing::Test {
 
 TEST_F(GrowthTest, AStartWritesNoZeros) {
   ASSERT_TRUE(Append(100).ok());
-  EXPECT_EQ(WriteZeros(), 0);
+  EXPECT_EQ(WriteZeros(), 0U);
   EXPECT_LE(env_.UsedBytes(), 320U << 10);
   ASSERT_TRUE(Append(kFullBytes * 3 / 4).ok());
   Reopen();
   ASSERT_TRUE(Append(100).ok());
-  EXPECT_EQ(WriteZeros(), 0);
+  EXPECT_EQ(WriteZeros(), 0U);
 }
 
 // A batch that is written over zeros changes no metadata, so its sync is fast.
 TEST_F(GrowthTest, ZerosStayAheadOfTheRecords) {
-  constexpr uint64_t kZerosPerWrite = 64 << 10;
-  uint64_t zeros = kZerosPerWrite;  // those of Create
+  constexpr uint64_t kFirstBytes = 64 << 10;
+  uint64_t zeros = kFirstBytes;  // those of Create
   while (wal_->GetStats().segments < 3) {
-    ASSERT_TRUE(Append(10'000).ok());
-    zeros += WriteZeros() * kZerosPerWrite;
+    ASSERT_TRUE(Append(4000).ok());
+    zeros += WriteZeros();
     const Wal::Stats stats = wal_->GetStats();
     ASSERT_GE(zeros, stats.bytes_written + 20'000);
-    ASSERT_LE(stats.last_segment_bytes,
-              3 * stats.bytes_written + kZerosPerWrite);
+    ASSERT_LE(stats.last_segment_bytes, 3 * stats.bytes_written + kFirstBytes);
   }
+  Reopen();
+}
+
+TEST_F(GrowthTest, ZerosAreWrittenOnlyWhileBatchesAreSmall) {
+  // Appends two segments in batches of this size, and returns the zeros.
+  const auto zeros_for = [this](uint64_t batch_bytes) {
+    uint64_t zeros = 0;
+    for (uint64_t i = 0; i < 2 * kFullBytes / batch_bytes; ++i) {
+      EXPECT_TRUE(Append(batch_bytes).ok());
+      zeros += WriteZeros();
+    }
+    return zeros;
+  };
+  zeros_for(10'000);
+  EXPECT_EQ(zeros_for(10'000), 0U);
+  EXPECT_GE(zeros_for(4000), kFullBytes * 3 / 2);
+  zeros_for(100'000);
+  EXPECT_EQ(zeros_for(100'000), 0U);
   Reopen();
 }
 

@@ -33,14 +33,15 @@ Status WriteSmallSegment(File* file, std::string header,
 StatusOr<std::shared_ptr<ZeroFill>> StartZeroFill(Env* env,
                                                   const std::string& path,
                                                   uint64_t begin, uint64_t end,
-                                                  const WalOptions& options) {
+                                                  const WalOptions& options,
+                                                  bool paused) {
   std::shared_ptr<ZeroFill> fill;
   if (!UsesZeros(options)) return fill;
   ASSIGN_OR_RETURN(auto own, env->Open(path, OpenMode::kReadWrite));
   fill =
       std::make_shared<ZeroFill>(std::move(own), begin, end, options.background,
                                  options.prewrite_bytes_per_second);
-  fill->Start();
+  fill->Start(paused);
   return fill;
 }
 
@@ -57,6 +58,12 @@ void SegmentPreparer::Drop() {
   const MutexLock lock(&mutex_);
   ready_bytes_ = 0;
   if (ready_.file != nullptr) Discard(std::exchange(ready_, PreparedSegment{}));
+}
+
+void SegmentPreparer::PauseZeros(bool paused) {
+  zeros_paused_ = paused;
+  const MutexLock lock(&mutex_);
+  if (ready_.fill != nullptr) ready_.fill->SetPaused(paused);
 }
 
 void SegmentPreparer::Discard(PreparedSegment segment) {
@@ -89,7 +96,8 @@ Status SegmentPreparer::TryReach(uint64_t sequence, const Goal& goal,
   }
   if (!goal.filled || segment->fill != nullptr) return Status::Ok();
   ASSIGN_OR_RETURN(segment->fill,
-                   StartZeroFill(env_, segment->path, 0, goal.bytes, options_));
+                   StartZeroFill(env_, segment->path, 0, goal.bytes, options_,
+                                 zeros_paused_));
   return Status::Ok();
 }
 

@@ -36,7 +36,8 @@ Status WriteSmallSegment(File* file, std::string header,
 StatusOr<std::shared_ptr<ZeroFill>> StartZeroFill(Env* env,
                                                   const std::string& path,
                                                   uint64_t begin, uint64_t end,
-                                                  const WalOptions& options);
+                                                  const WalOptions& options,
+                                                  bool paused);
 
 // Keeps one segment ready ahead of need, as `0.tmp` or `1.tmp`: allocated
 // early, so that a full disk shows early, and filled with zeros in the
@@ -68,6 +69,9 @@ class SegmentPreparer {
   // An empty file for the segment `sequence`, without any space allocated.
   StatusOr<PreparedSegment> TakeEmpty(uint64_t sequence);
 
+  // Pauses or resumes the zeros of this and all later segments.
+  void PauseZeros(bool paused);
+
   // The size of what is prepared; 0 if there is nothing.
   uint64_t bytes() const { return ready_bytes_; }
   // Removes what was prepared, to free its space.
@@ -89,6 +93,8 @@ class SegmentPreparer {
   const std::string directory_;
   const WalOptions options_;
   Logger* const logger_;
+
+  bool zeros_paused_ = false;  // used by the log's thread
 
   std::atomic<uint64_t> ready_bytes_{0};  // written with mutex_ held
   Mutex mutex_;  // also held while a file is created or removed

@@ -168,6 +168,10 @@ Status Writer::Put(bool sync) {
   stats_.bytes_written += bytes;
   written_ = gathered_;
   ClearBuffers();
+  if (zeros_.Update(stats_.bytes_written, stats_.syncs)) {
+    if (fill_ != nullptr) fill_->SetPaused(!zeros_.wanted());
+    preparer_.PauseZeros(!zeros_.wanted());
+  }
   PrepareNext();
   ReportState();
   return Status::Ok();
@@ -248,7 +252,7 @@ Status Writer::GrowTail(uint64_t end) {
   }
   // Without the zeros a sync is only slower.
   auto fill = StartZeroFill(env_, segments_.back().path, std::max(before, end),
-                            bytes, options_);
+                            bytes, options_, !zeros_.wanted());
   if (fill.ok()) fill_ = *std::move(fill);
   return Status::Ok();
 }

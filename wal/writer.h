@@ -17,6 +17,7 @@
 #include "wal/reader.h"
 #include "wal/segment_preparer.h"
 #include "wal/wal.h"
+#include "wal/zero_fill.h"
 
 namespace strata::wal {
 
@@ -118,6 +119,7 @@ class Writer final : public Wal {
   std::string scratch_;             // one record's data, or pending_ anew
   Status dead_;
   Stats stats_;
+  ZeroDemand zeros_;
   SegmentPreparer::Goal next_goal_;  // last given to preparer_
   SegmentPreparer preparer_;
   Reclaimer reclaimer_;

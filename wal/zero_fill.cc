@@ -9,10 +9,12 @@ namespace {
 
 // Small enough that a sync of it does not hold up a batch's for long.
 constexpr uint64_t kPieceBytes = uint64_t{256} << 10;
+// Zeros are written a block at a time. Linux may cache a larger write as one
+// unit, and would then count all of it as written at each sync of the log.
 constexpr uint64_t kBlockBytes = 4096;
-// Linux may cache what one write brings as one unit, and would count all of it
-// as written with each record in it. Smaller units cost a busy log more time.
-constexpr uint64_t kWriteBytes = uint64_t{64} << 10;
+// ZeroDemand decides whenever the log has done one of these.
+constexpr uint64_t kWindowBytes = uint64_t{1} << 20;
+constexpr uint64_t kWindowSyncs = 128;
 // What a busy log writes in about a second, and how much slower it is done
 // beyond.
 constexpr uint64_t kSoonBytes = uint64_t{8} << 20;
@@ -29,24 +31,44 @@ uint64_t RoundUp(uint64_t bytes) {
 
 }  // namespace
 
+bool ZeroDemand::Update(uint64_t bytes, uint64_t syncs) {
+  const bool large = bytes - bytes_ >= kWindowBytes;
+  if (!large && syncs - syncs_ < kWindowSyncs) return false;
+  bytes_ = bytes;
+  syncs_ = syncs;
+  return std::exchange(wanted_, !large) != !large;
+}
+
 ZeroFill::ZeroFill(std::unique_ptr<File> file, uint64_t begin, uint64_t end,
                    Loop* loop, uint64_t bytes_per_second)
     : loop_(loop),
       pause_(PauseFor(bytes_per_second)),
-      zeros_(std::min(kWriteBytes, end), '\0'),
+      zeros_(std::min(kBlockBytes, end), '\0'),
       file_(std::move(file)),
       end_(end),
       next_(RoundUp(begin)),
       claimed_(begin) {}
 
-void ZeroFill::Start() {
+void ZeroFill::Start(bool paused) {
+  MutexLock lock(&claim_mutex_);
+  paused_ = paused;
+  PostStep();
+}
+
+void ZeroFill::PostStep() {
   loop_->Post([self = shared_from_this()] { self->Step(); });
 }
 
 void ZeroFill::Extend(uint64_t end) {
   MutexLock lock(&claim_mutex_);
   end_ = std::max(end_, end);
-  if (std::exchange(finished_, false)) Start();
+  if (std::exchange(finished_, false)) PostStep();
+}
+
+void ZeroFill::SetPaused(bool paused) {
+  MutexLock lock(&claim_mutex_);
+  paused_ = paused;
+  if (!paused && std::exchange(finished_, false)) PostStep();
 }
 
 void ZeroFill::Claim(uint64_t end) {
@@ -86,7 +108,7 @@ Duration ZeroFill::Pause() {
 // Under the claim's lock, so that no record is written there meanwhile.
 bool ZeroFill::WritePiece() {
   MutexLock lock(&claim_mutex_);
-  finished_ = next_ >= end_;
+  finished_ = paused_ || next_ >= end_;
   if (finished_ || !status_.ok()) return false;
   const uint64_t end = std::min(next_ + kPieceBytes, end_);
   while (next_ < end && status_.ok()) {

@@ -12,6 +12,21 @@
 
 namespace strata::wal {
 
+// Decides whether zeros are worth writing. They double the bytes that the log
+// writes, and save each sync an update of the file's metadata. That pays only
+// while a sync covers less than 8 KiB on average.
+class ZeroDemand {
+ public:
+  // Takes the log's totals so far. Returns whether wanted() has changed.
+  bool Update(uint64_t bytes, uint64_t syncs);
+  bool wanted() const { return wanted_; }
+
+ private:
+  uint64_t bytes_ = 0;  // the totals at the last decision
+  uint64_t syncs_ = 0;
+  bool wanted_ = true;
+};
+
 // Writes zeros into an allocated file, piece by piece on a loop, each piece
 // synced, so that a later write there need not change the file's metadata: a
 // fdatasync then costs half. The file may be in use: whoever writes records
@@ -29,9 +44,11 @@ class ZeroFill : public std::enable_shared_from_this<ZeroFill> {
   ZeroFill(std::unique_ptr<File> file, uint64_t begin, uint64_t end, Loop* loop,
            uint64_t bytes_per_second);
 
-  void Start();
+  void Start(bool paused = false);
   // The file has grown: fills it up to `end` too. REQUIRES: Start was called.
   void Extend(uint64_t end);
+  // While paused it writes nothing. Afterwards it continues behind the claim.
+  void SetPaused(bool paused);
 
   // From here on, nothing is written before `end`.
   void Claim(uint64_t end);
@@ -43,6 +60,7 @@ class ZeroFill : public std::enable_shared_from_this<ZeroFill> {
   Status status();
 
  private:
+  void PostStep();
   void Step();
   bool WritePiece() REQUIRES(step_mutex_);
   Duration Pause();
@@ -57,7 +75,8 @@ class ZeroFill : public std::enable_shared_from_this<ZeroFill> {
   Mutex claim_mutex_;
   uint64_t end_ GUARDED_BY(claim_mutex_);
   bool finished_ GUARDED_BY(claim_mutex_) = false;  // no step is posted
-  uint64_t next_ GUARDED_BY(claim_mutex_);          // where the next zeros go
+  bool paused_ GUARDED_BY(claim_mutex_) = false;
+  uint64_t next_ GUARDED_BY(claim_mutex_);  // where the next zeros go
   uint64_t claimed_ GUARDED_BY(claim_mutex_);
   Status status_ GUARDED_BY(claim_mutex_);
 };
