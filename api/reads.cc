@@ -94,6 +94,15 @@ Iterator Db::NewIterator(const IteratorOptions& options) const {
   return view.ok() ? view->NewIterator(options) : Iterator(view.status());
 }
 
+StatusOr<ArchiveStatus> Db::GetArchiveStatus() const {
+  return FailedPreconditionError(
+      "this Db has no archive; open the store with DbOptions::archive");
+}
+
+Status Db::WaitArchived(Revision /*revision*/, Duration /*timeout*/) {
+  return Db::GetArchiveStatus().status();
+}
+
 StatusOr<Revision> Db::CurrentRevision() const {
   ASSIGN_OR_RETURN(
       const RangeResult result,

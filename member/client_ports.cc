@@ -13,6 +13,7 @@
 #include "console/console.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/http/access.h"
+#include "rpc/monitor/archive_metrics.h"
 #include "rpc/monitor/metrics.h"
 #include "rpc/monitor/rejoin_metrics.h"
 #include "server/errors.h"
@@ -229,7 +230,9 @@ std::string ClientPorts::MetricsPage() const {
                            .certificates = parts_.certificates,
                            .features = features_,
                            .handling_times = handling_times_}) +
-         rpc::RejoinMetricsText(parts_.rejoin);
+         rpc::RejoinMetricsText(parts_.rejoin) +
+         rpc::ArchiveMetricsText(parts_.archive ? parts_.archive()
+                                                : server::ArchiveStats());
 }
 
 void ClientPorts::Shutdown(Duration grace) {

@@ -28,6 +28,7 @@
 #include "rpc/services.h"
 #include "server/node/node.h"
 #include "server/rejoin/progress.h"
+#include "server/stats/archive_stats.h"
 
 namespace strata::member {
 
@@ -50,6 +51,7 @@ class ClientPorts {
     const rpc::CertificateMonitor* certificates = nullptr;
     Logger* logger = Logger::Null();
     const server::rejoin::Progress* rejoin = nullptr;  // with --auto-rejoin
+    std::function<server::ArchiveStats()> archive = nullptr;  // null: none
   };
 
   // Binds the ports. Clients that connect wait until Open serves them.

@@ -15,6 +15,7 @@
 #include "rpc/monitor/metrics.h"
 #include "rpc/services.h"
 #include "server/options.h"
+#include "strata/archive_options.h"
 
 namespace strata::member {
 
@@ -62,6 +63,7 @@ struct ServerOptions {
   uint64_t defrag_at_start_megabytes = 0;
   bool join_existing = false;  // --initial-cluster-state=existing
   BootstrapOptions bootstrap = {};
+  ArchiveOptions archive = {};
 };
 
 // Sets the thread counts and memory limits for this machine or container.

@@ -102,6 +102,12 @@ class SlotMember : public Member {
     return db == nullptr ? Revision() : db->revision();
   }
   bool closed() const override { return slot_->closed(); }
+  StatusOr<ArchiveStatus> GetArchiveStatus() const override {
+    return Forward([](Db& db) { return db.GetArchiveStatus(); });
+  }
+  Status WaitArchived(Revision revision, Duration timeout) override {
+    return Forward([&](Db& db) { return db.WaitArchived(revision, timeout); });
+  }
 
   MemberId id() const override {
     const auto db = slot_->Last();

@@ -129,6 +129,12 @@ class PrefixedDb : public Db, public AtOnce {
   Revision revision() const override { return db_->revision(); }
   Status Close() override { return Status::Ok(); }
   bool closed() const override { return db_->closed(); }
+  StatusOr<ArchiveStatus> GetArchiveStatus() const override {
+    return db_->GetArchiveStatus();
+  }
+  Status WaitArchived(Revision revision, Duration timeout) override {
+    return db_->WaitArchived(revision, timeout);
+  }
 
  private:
   template <typename T>

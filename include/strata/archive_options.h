@@ -5,9 +5,15 @@
 #include <cstdint>
 #include <string>
 
+#include "strata/status.h"
 #include "strata/types.h"
 
 namespace strata {
+
+// The S3 client. It is a library of its own (//:strata_s3), because the
+// embedded store links no networking.
+struct S3Driver;
+const S3Driver* GetS3Driver();
 
 // How to reach the server of an s3:// URL. No instance metadata service is
 // ever queried.
@@ -31,6 +37,8 @@ struct S3Options {
   // changes. Empty: $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and
   // $AWS_SESSION_TOKEN, then $AWS_SHARED_CREDENTIALS_FILE.
   std::string credentials_file = {};
+  // Db::Open requires GetS3Driver() here. A Member has it already.
+  const S3Driver* driver = nullptr;
 };
 
 // Continuous backup: see docs/backup.md. Writes never wait for the archive.
@@ -52,6 +60,17 @@ struct ArchiveOptions {
   // The most memory used for changes that are not yet archived. Beyond it they
   // are dropped, and the archive has a gap until the next base.
   uint64_t max_backlog_bytes = 128 << 20;
+};
+
+// The state of a store's archive. On a Member it may be a few intervals old.
+struct ArchiveStatus {
+  Revision revision{};  // the newest that can be restored; 0: none is known
+  // The age of the oldest change that cannot be restored yet; 0 if there is
+  // none.
+  Duration lag{};
+  uint64_t backlog_bytes = 0;
+  uint64_t gaps = 0;  // recorded since the store was opened
+  Status error = {};  // why archiving fails now; OK if it does not
 };
 
 }  // namespace strata

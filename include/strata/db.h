@@ -237,6 +237,15 @@ class Db {
   // Whether Close has been called on the store.
   virtual bool closed() const { return false; }
 
+  // --- Continuous backup. Without DbOptions::archive, and on a Client, these
+  // return FailedPrecondition. ---
+
+  virtual StatusOr<ArchiveStatus> GetArchiveStatus() const;
+  // Uploads without waiting for the next interval, and returns once `revision`
+  // (0: the current one) can be restored from the archive. Returns
+  // DeadlineExceeded, with the archive's error, after `timeout`.
+  virtual Status WaitArchived(Revision revision, Duration timeout);
+
  private:
   // Expires with this object, which tells the default views that it is gone. A
   // copy of a Db has its own.

@@ -139,7 +139,9 @@ struct DbOptions {
   // quarter of the database. It then trims up to the snapshot before.
   uint64_t replication_snapshot_bytes = 64 << 20;
 
-  // Continuous backup. Requires the btree backend.
+  // Continuous backup. Requires the btree backend, and cannot be combined with
+  // in_memory, read_only or replication. Close uploads the remaining changes,
+  // for up to ten seconds; it succeeds even if that fails.
   ArchiveOptions archive = {};
 };
 

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/limits.h"
 #include "engine/errors.h"
 #include "server/errors.h"
 #include "server/members/event_log.h"
@@ -58,6 +59,7 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
       times_(&member->counters.request_times),
       max_memtable_bytes_(member->options.max_memtable_bytes),
       quota_(parts.proposals->quota()),
+      observer_(member->world.observer),
       slow_log_(member->options.warning_apply_duration, loop_,
                 member->world.logger),
       applier_(AppliedTo{.store = store_,
@@ -94,6 +96,7 @@ void MemberMachine::Apply(std::span<const CommittedEntry> entries) {
     entries = entries.subspan(count);
   }
   watch_hub_->Published();
+  if (observer_ != nullptr) observer_->OnBatchEnd();
   // Some watchers may have lost permission for the keys they watch.
   const uint64_t auth_changes = auth_->changes();
   if (std::exchange(auth_changes_, auth_changes) != auth_changes) {
@@ -141,6 +144,7 @@ void MemberMachine::ApplyOne(const CommittedEntry& entry,
     ApplyProposed(entry);
   } else {
     ApplyLogged(*entry.entry, *logged);
+    if (observer_ != nullptr) Observe(*entry.entry);
   }
   if (!applier_.damage().ok()) return;
   applied_.Advance(entry.index, entry.term);
@@ -167,8 +171,41 @@ void MemberMachine::ApplyProposed(const CommittedEntry& entry) {
   const bool had_room = TakeRoom(*entry.proposal->request);
   StatusOr<ApplyResult> result = ApplyRequest(
       *entry.proposal->request, entry.index, entry.term, Waiter::kClient);
+  if (observer_ != nullptr) ObserveProposed(entry);
   apply_began_ = TellIfSlow(entry, apply_began_, result.status());
   Answer(had_room, std::move(result), entry.proposal->reply);
+}
+
+AppliedPoint MemberMachine::PointAt(LogIndex index, Term term) const {
+  return {
+      .index = index,
+      .term = term,
+      .revision = store_->applied() > index ? Revision() : store_->revision()};
+}
+
+void MemberMachine::ResetObserver() {
+  if (observer_ == nullptr) return;
+  observer_->OnReset(PointAt(applied_.index(), applied_.term()));
+}
+
+void MemberMachine::Observe(const raft::Entry& entry) {
+  if (!applier_.damage().ok() || store_->applied() < entry.index) return;
+  observer_->OnApplied(PointAt(entry.index, entry.term), entry.type,
+                       entry.data);
+}
+
+// Runs before the reply, after which the request is gone.
+void MemberMachine::ObserveProposed(const CommittedEntry& entry) {
+  if (entry.entry != nullptr) return Observe(*entry.entry);
+  if (!applier_.damage().ok()) return;
+  const google::protobuf::MessageLite& message =
+      LoggedMessage(*entry.proposal->request);
+  encoded_.resize(static_cast<size_t>(message.GetCachedSize()));
+  message.SerializeWithCachedSizesToArray(
+      reinterpret_cast<uint8_t*>(encoded_.data()));
+  observer_->OnApplied(PointAt(entry.index, entry.term),
+                       raft::EntryType::kNormal, encoded_);
+  if (encoded_.size() > limits::kMaxLogBatchBytes) std::string().swap(encoded_);
 }
 
 // Counts the request and logs it if it was slow. Returns the current time,
@@ -267,6 +304,10 @@ void MemberMachine::ApplyConfChange(const raft::Entry& entry,
     if (!applied.ok()) return Fail(applied);
   }
   if (!stored) store_->EndEntry(entry.index, entry.term);
+  if (observer_ != nullptr) {
+    Observe(entry);
+    observer_->OnBatchEnd();
+  }
   applied_.Advance(entry.index, entry.term);
   applied_.MendTablesOrFail();
   applied_.TellSnapshotter();
@@ -282,7 +323,10 @@ void MemberMachine::InstallSnapshot(const raft::Snapshot& snapshot,
                                     std::function<void(const Status&)> done) {
   snapshot_installer_.Install(
       snapshot, [this, done = std::move(done)](const Status& installed) {
-        if (installed.ok()) applier_.ForgetDamage();
+        if (installed.ok()) {
+          applier_.ForgetDamage();
+          ResetObserver();
+        }
         done(installed);
       });
 }

@@ -27,6 +27,7 @@
 #include "server/replication/replicated_machine.h"
 #include "server/state/applier.h"
 #include "server/state/command.h"
+#include "server/state/entry_observer.h"
 #include "server/stats/slow_log.h"
 
 namespace strata::server {
@@ -89,6 +90,8 @@ class MemberMachine final : public ReplicatedMachine {
   // The users and roles were read from the store. No watcher exists yet, so
   // none has to be checked again.
   void AuthRestored() { auth_changes_ = auth_->changes(); }
+  // Tells the observer, if there is one, where the next entries continue.
+  void ResetObserver();
   AppliedPosition* applied() { return &applied_; }
   LeaderDuties* duties() { return &duties_; }
 
@@ -115,6 +118,10 @@ class MemberMachine final : public ReplicatedMachine {
               const std::function<void(StatusOr<ApplyResult>)>& reply);
   Time TellIfSlow(const CommittedEntry& entry, Time began,
                   const Status& status);
+  // These REQUIRE an observer.
+  void Observe(const raft::Entry& entry);
+  void ObserveProposed(const CommittedEntry& entry);
+  AppliedPoint PointAt(LogIndex index, Term term) const;
 
   // Constant after construction.
   MemberContext* const member_;
@@ -127,6 +134,7 @@ class MemberMachine final : public ReplicatedMachine {
   RequestTimes* const times_;
   const uint64_t max_memtable_bytes_;
   const QuotaRoom quota_;
+  EntryObserver* const observer_;  // may be null
 
   SlowLog slow_log_;
 
@@ -139,6 +147,7 @@ class MemberMachine final : public ReplicatedMachine {
   Time apply_began_ = {};      // start time of the next entry
   uint64_t auth_changes_ = 0;  // auth_->changes() as watchers last saw it
   uint64_t room_ = 0;          // left in the quota for the batch being applied
+  std::string encoded_;        // a proposal's request, for the observer
 };
 
 }  // namespace strata::server

@@ -86,6 +86,7 @@ Status Replicators::StartAlone(DataDir* dir) {
   Use(local_.get());
   applied->Advance(position.last_index, position.term);
   RETURN_IF_ERROR(applied->MendTables());
+  parts_.machine->ResetObserver();
   parts_.workers->Start(dir->snapshot_index, applied);
   if (member_->cluster.snapshots_wanted() > 0) {
     member_->world.loop->Post([applied] { applied->TellSnapshotter(); });
@@ -102,6 +103,7 @@ Status Replicators::StartMember(DataDir* dir) {
   RETURN_IF_ERROR(parts_.machine->applied()->ReplayMembers(*dir, applied));
   parts_.peers->Start();
   RETURN_IF_ERROR(parts_.machine->applied()->MendTables());
+  parts_.machine->ResetObserver();
   MakeRaft({.start = {.hard_state = dir->hard_state,
                       .applied = applied,
                       .conf_state = member_->cluster.conf_state()},
@@ -128,6 +130,7 @@ Status Replicators::StartMember(DataDir* dir) {
 Status Replicators::StartShared(DataDir* dir) {
   shared_lock_ = std::move(dir->shared_lock);
   parts_.machine->applied()->Advance(dir->applied, kSharedTerm);
+  parts_.machine->ResetObserver();
   ASSIGN_OR_RETURN(
       shared_,
       SharedReplicator::New({.options = &member_->options,

@@ -57,7 +57,7 @@ bool ApplyQueue::Apply(const std::vector<raft::Entry>& entries) {
     }
     batch_.push_back({.index = entry.index,
                       .term = entry.term,
-                      .entry = own == nullptr ? &entry : nullptr,
+                      .entry = &entry,
                       .proposal = own.get()});
     if (own != nullptr) batch_proposals_.push_back(std::move(own));
   }

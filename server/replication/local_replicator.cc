@@ -9,6 +9,7 @@
 #include "base/wire.h"
 #include "proto/raft_internal.pb.h"
 #include "server/errors.h"
+#include "server/state/command.h"
 #include "wal/format.h"
 
 namespace strata::server {
@@ -192,12 +193,8 @@ Status LocalReplicator::SyncLog() {
 }
 
 void LocalReplicator::AppendToLog(const Proposal& proposal, LogIndex index) {
-  const etcdserverpb::InternalRaftRequest& request = *proposal.request;
-  // A v2 request is logged bare, as etcd 3.4 and 3.5 do.
   const google::protobuf::MessageLite& message =
-      request.has_v2()
-          ? static_cast<const google::protobuf::MessageLite&>(request.v2())
-          : request;
+      LoggedMessage(*proposal.request);
   const size_t size = message.GetCachedSize();
   encoded_.clear();
   wire::AppendUint(&encoded_, kEntryType,

@@ -21,6 +21,14 @@ StatusOr<Command> DecodeCommand(const raft::Entry& entry);
 // As above, but overwrites *command, which can be reused for many entries.
 Status DecodeCommand(const raft::Entry& entry, Command* command);
 
+// The message that an entry stores for `request`. A v2 request is logged bare,
+// as etcd 3.4 and 3.5 do.
+inline const google::protobuf::MessageLite& LoggedMessage(
+    const etcdserverpb::InternalRaftRequest& request) {
+  if (request.has_v2()) return request.v2();
+  return request;
+}
+
 // OK if every member can apply or refuse the command and stay like the others,
 // which is nearly always so. Otherwise the error names the entry and what it
 // needs, and the member stops. A whole log is checked before anything changes.

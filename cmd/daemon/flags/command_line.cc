@@ -112,6 +112,7 @@ Flags::Flags(StratadOptions* options) {
   AddLeaseFlags(options, &set);
   AddCorruptionFlags(options, &set);
   AddSnapshotSendFlags(&options->node, &set);
+  AddArchiveFlags(&options->archive, &set);
   AddLoggingFlags(&options->log, &log_rotation, &set);
   AddIgnoredFlags(&options->warnings, &set);
   set.Group("Configuration file");

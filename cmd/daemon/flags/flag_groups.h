@@ -11,6 +11,9 @@ namespace strata::daemon {
 // member_flags.cc
 void AddMemberFlags(StratadOptions* options, line::Flags* flags);
 
+// archive_flags.cc
+void AddArchiveFlags(ArchiveOptions* archive, line::Flags* flags);
+
 // backend_flags.cc
 void AddBackendFlags(StratadOptions* options, line::Flags* flags);
 

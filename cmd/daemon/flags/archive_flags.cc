@@ -1,0 +1,26 @@
+#include "cmd/line/archive_flags.h"
+
+#include "cmd/daemon/flags/flag_groups.h"
+
+namespace strata::daemon {
+
+void AddArchiveFlags(ArchiveOptions* archive, line::Flags* flags) {
+  flags->Group("Continuous backup (Strata only)");
+  flags->Add("archive-url", &archive->url,
+             "Archive every change to file:///directory or s3://bucket/prefix. "
+             "The directory or bucket must exist.");
+  flags->Add("archive-interval", &archive->interval,
+             "Interval between uploads of new changes, from 10ms to 1h.");
+  flags->Add("archive-base-interval", &archive->base_interval,
+             "Take a new base (a full snapshot) after this time if there are "
+             "changes, or earlier if they outgrow the last one.");
+  flags->Add("archive-retention", &archive->retention,
+             "Keep every point within this time restorable, and delete older "
+             "bases with their changes (0: delete nothing).");
+  flags->AddSize("archive-max-backlog-bytes", &archive->max_backlog_bytes,
+                 "Memory for changes that are not yet archived. Beyond it the "
+                 "archive has a gap until the next base.");
+  line::AddArchiveAccessFlags(archive, flags);
+}
+
+}  // namespace strata::daemon

@@ -1,0 +1,41 @@
+#ifndef STRATA_SERVER_STATE_ENTRY_OBSERVER_H_
+#define STRATA_SERVER_STATE_ENTRY_OBSERVER_H_
+
+#include <string_view>
+
+#include "base/types.h"
+#include "raft/types.h"
+
+namespace strata::server {
+
+// The state of a store after one log entry.
+struct AppliedPoint {
+  LogIndex index = {};
+  Term term = {};
+  // 0 if it is not known, because the store already had a later entry.
+  Revision revision = {};
+};
+
+// Follows the committed log of a node: see NodeWorld::observer. Calls come one
+// at a time, from the thread that opens the node and then from the node's loop.
+// They must not block or call the node.
+class EntryObserver {
+ public:
+  virtual ~EntryObserver() = default;
+
+  // The node is at `point` without having reported the entries that led there:
+  // it has opened its directory, or installed a snapshot. Precedes all other
+  // calls.
+  virtual void OnReset(const AppliedPoint& point) = 0;
+  // The next entry was applied, or refused as on every member. `data` is as in
+  // the log, and valid only during the call. An entry that damage has kept from
+  // being applied is not reported.
+  virtual void OnApplied(const AppliedPoint& point, raft::EntryType type,
+                         std::string_view data) = 0;
+  // No further entry is ready to be applied.
+  virtual void OnBatchEnd() = 0;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_STATE_ENTRY_OBSERVER_H_

@@ -1,0 +1,36 @@
+#ifndef STRATA_SERVER_STATS_ARCHIVE_STATS_H_
+#define STRATA_SERVER_STATS_ARCHIVE_STATS_H_
+
+#include <cstdint>
+#include <string>
+
+#include "base/status.h"
+#include "base/types.h"
+
+namespace strata::server {
+
+// A member's view of its continuous backup. Times are nanoseconds since 1970,
+// or 0 if there has been no such event. Counters start with the node.
+struct ArchiveStats {
+  std::string url = {};
+  std::string timeline = {};  // empty: not known yet
+  bool uploading = false;     // this member writes the archive
+  // The newest revision that can be restored.
+  Revision revision = {};
+  // The age of the oldest entry that cannot be restored yet; 0 if there is
+  // none.
+  Duration lag = {};
+  uint64_t backlog_bytes = 0;
+  int64_t last_entry_time = 0;  // when the newest archived entry was applied
+  int64_t last_base_time = 0;
+  int64_t last_verified_time = 0;
+  uint64_t gaps = 0;
+  uint64_t timelines = 0;  // begun by this member
+  uint64_t errors = 0;
+  uint64_t uploaded_bytes = 0;
+  Status error = {};  // why archiving fails now; OK if it does not
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_STATS_ARCHIVE_STATS_H_
