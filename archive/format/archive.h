@@ -21,6 +21,12 @@
 
 namespace strata::archive {
 
+// Names in one List request.
+inline constexpr size_t kListPage = 1000;
+
+// Whether an error of Archive is about the object, so that a retry cannot help.
+bool IsBadObject(const Status& status);
+
 // Reads and writes the objects of an archive (format.md): compressed, encrypted
 // if there is a key, and checked. Thread-safe. Calls block as the store's do.
 //
@@ -41,7 +47,7 @@ class Archive {
   // Never 0. For the ids of timelines and uploads.
   uint64_t RandomId() const;
 
-  // Write it before any other object of the timeline.
+  // Call it before any other Put for the timeline. Creates the head record too.
   Status PutTimeline(const Timeline& timeline) const;
   // Upload segments in order. The name's `bytes` is the stored size.
   StatusOr<SegmentName> PutSegment(TimelineId timeline,
@@ -92,6 +98,8 @@ class Archive {
                                   std::string stored) const;
 
  private:
+  StatusOr<Segment> Decode(const SegmentName& name,
+                           const StatusOr<std::string>& content) const;
   template <typename Record>
   StatusOr<Record> GetRecord(const std::string& name) const;
 

@@ -28,7 +28,7 @@ struct TimelineInfo {
   // The highest revision known to have existed, even if its object is lost.
   Revision HighestRevision() const;
   // DataLoss if an object that the head record names is missing and the
-  // timeline ends before it, or if that record is lost.
+  // timeline ends before it.
   Status CheckEnd(const Archive& archive) const;
 };
 
@@ -46,26 +46,6 @@ struct Catalog {
 };
 
 StatusOr<Catalog> ReadCatalog(const Archive& archive);
-
-// Every point from `first` to `last` can be restored, if its objects are
-// intact.
-struct RestorableRange {
-  Position first = {};
-  Position last = {};
-  uint64_t bases = 0;
-  uint64_t segments = 0;
-  uint64_t bytes = 0;  // as stored
-};
-
-struct Survey {
-  std::vector<RestorableRange> ranges = {};
-  // Missing objects and unreadable records; at most 100.
-  std::vector<Status> problems = {};
-};
-
-// Lists all names of the timeline, and reads its manifests.
-StatusOr<Survey> SurveyTimeline(const Archive& archive,
-                                const TimelineInfo& timeline);
 
 }  // namespace strata::archive
 

@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "archive/format/archive.h"
@@ -47,8 +48,8 @@ class Cursor {
   // The call may be repeated after any error.
   StatusOr<Segment> Next();
 
-  // Call after Next returned no entries. Returns Next's errors if the timeline
-  // is known to go on: it has a later base, or its newest segment is lost.
+  // Call after Next returned no entries. OutOfRange if the timeline has a later
+  // base, and DataLoss if its newest segment is lost.
   Status CheckEnd();
   // Compares the entries up to `index`, which Next has returned, with the
   // overlapping segments that it has not yet read. Call it last.
@@ -65,14 +66,18 @@ class Cursor {
     int64_t time = 0;
   };
 
+  StatusOr<Segment> ReadListed();
+  StatusOr<std::optional<SegmentName>> TakeName(LogIndex index);
   Status ListMore();
   StatusOr<Segment> Fetch(const SegmentName& name);
+  const Seen* FindSeen(LogIndex index) const;
   Status Compare(const SegmentName& name, const Segment& segment,
                  LogIndex until);
   Status Disagree(const SegmentName& name, LogIndex index);
   void KeepNew(const SegmentName& name, Segment* segment);
-  Status Rewind(Status status);
-  Status ExplainHole(LogIndex resumes) const;
+  void Skip(const Status& bad) const;
+  void Rewind();
+  Status ExplainMissing(LogIndex last) const;
 
   const Archive* const archive_;
   const CursorOptions options_;

@@ -14,7 +14,7 @@
 // Segments: consecutive committed log entries (format.md).
 namespace strata::archive {
 
-// A segment is full at this size, before compression.
+// A segment is full at this size, before compression. It may have 512 MiB.
 inline constexpr uint64_t kSegmentBytes = 4 << 20;
 
 // Equal on all members, and never 0.
@@ -54,7 +54,7 @@ class SegmentBuilder {
       : previous_(previous), last_{.time = earliest < 0 ? 0 : earliest} {}
 
   // `revision` is the store's after the entry, or 0 if that is unknown.
-  // REQUIRES: !full(); `index` follows that of the last call
+  // REQUIRES: `index` follows that of the last call
   void Add(LogIndex index, Term term, raft::EntryType type,
            std::string_view data, Revision revision, int64_t time);
   // The compaction must be in this segment or an earlier one.

@@ -48,6 +48,7 @@ StatusOr<NewMember> Describe(const RestoreOptions& options) {
   std::vector<MemberId> ids;
   for (const snapshot::MemberRecord& member : made.members)
     ids.push_back(member.id);
+  if (options.cluster_salt != 0) ids.emplace_back(options.cluster_salt);
   made.cluster = MakeClusterId(std::move(ids));
   return made;
 }
@@ -59,6 +60,10 @@ std::string ByteList(const std::string& bytes) {
             std::to_string(static_cast<unsigned char>(byte));
   }
   return list + "]";
+}
+
+std::string DataDirOf(const RestoreOptions& options) {
+  return options.data_dir.empty() ? options.name + ".etcd" : options.data_dir;
 }
 
 Status CheckIsNew(Env* env, const RestoreOptions& options,
@@ -139,12 +144,11 @@ Status EraseAll(const engine::View& view, engine::Table table,
   return rows->status();
 }
 
-// Like etcdutl, writes a change without a key at the bumped revision. That sets
-// the store's revision, and all earlier revisions are compacted.
-void BumpRevision(Revision newest, engine::Batch* batch) {
-  const engine::RevisionKey key({.main = newest}, /*tombstone=*/false);
-  batch->Put(engine::Table::kKey, key.view(), "");
-  batch->Put(engine::Table::kMeta, engine::meta::kScheduledCompact, key.view());
+Status MoveDatabase(Env* env, const std::string& from, const std::string& to) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+                   env->Open(from, OpenMode::kReadWrite));
+  RETURN_IF_ERROR(file->Sync());
+  return env->Rename(from, to);
 }
 
 Status CheckPages(engine::Backend* backend, const std::string& path) {
@@ -180,6 +184,14 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
   if (options.bump_revision > 0) {
     newest =
         Revision(newest.value() + static_cast<int64_t>(options.bump_revision));
+    BumpRevision(newest, &batch);
+  }
+  if (options.new_revision != Revision()) {
+    if (options.new_revision <= newest) {
+      return InvalidArgumentError("the new revision must be above " +
+                                  std::to_string(newest.value()));
+    }
+    newest = options.new_revision;
     BumpRevision(newest, &batch);
   }
   for (const snapshot::MemberRecord& member : made.members) {
@@ -224,13 +236,29 @@ Status WriteLog(Env* env, const DataPaths& paths, const NewMember& made,
 
 }  // namespace
 
+// Like etcdutl, writes a change without a key at the bumped revision. That sets
+// the store's revision, and all earlier revisions are compacted.
+void BumpRevision(Revision revision, engine::Batch* batch) {
+  const engine::RevisionKey key({.main = revision}, /*tombstone=*/false);
+  batch->Put(engine::Table::kKey, key.view(), "");
+  batch->Put(engine::Table::kMeta, engine::meta::kScheduledCompact, key.view());
+}
+
+StatusOr<RestoredMember> CheckRestoreOptions(Env* env,
+                                             const RestoreOptions& options) {
+  ASSIGN_OR_RETURN(const NewMember made, Describe(options));
+  const std::string data_dir = DataDirOf(options);
+  RETURN_IF_ERROR(CheckIsNew(env, options, data_dir));
+  return RestoredMember{
+      .data_dir = data_dir, .member = made.self.id, .cluster = made.cluster};
+}
+
 StatusOr<RestoredMember> RestoreSnapshot(Env* env,
                                          const RestoreOptions& options,
                                          Logger* logger) {
   ASSIGN_OR_RETURN(const NewMember made, Describe(options));
   NodeOptions node;
-  node.data_dir =
-      options.data_dir.empty() ? options.name + ".etcd" : options.data_dir;
+  node.data_dir = DataDirOf(options);
   node.wal_dir = options.wal_dir;
   const DataPaths paths(node);
   RETURN_IF_ERROR(CheckIsNew(env, options, node.data_dir));
@@ -241,7 +269,9 @@ StatusOr<RestoredMember> RestoreSnapshot(Env* env,
   const bool is_new = !env->Exists(node.data_dir);
   RETURN_IF_ERROR(env->MakeDirs(paths.snap));
   const FirstLog log = MakeFirstLog(made.members);
-  Status made_db = CopyDatabase(env, options, paths.database);
+  Status made_db = options.move_snapshot
+                       ? MoveDatabase(env, options.snapshot, paths.database)
+                       : CopyDatabase(env, options, paths.database);
   StatusOr<Revision> newest = Revision(0);
   if (made_db.ok()) {
     newest = Rewrite(env, options, paths.database, made, log, logger);

@@ -9,6 +9,7 @@
 #include "base/logger.h"
 #include "base/status.h"
 #include "base/types.h"
+#include "engine/backend.h"
 
 namespace strata::server {
 
@@ -29,6 +30,17 @@ struct RestoreOptions {
   // neither.
   uint64_t bump_revision = 0;
   bool mark_compacted = false;
+
+  // The rest are not etcdutl's.
+
+  // Renames the db file instead of copying it, so it is gone even after most
+  // errors. It must have no SHA-256, and be on the same file system.
+  bool move_snapshot = false;
+  // As bump_revision and mark_compacted, but to this revision; 0: none.
+  Revision new_revision = {};
+  // If not 0, it goes into the cluster id. Members that were restored with
+  // different values then refuse each other.
+  uint64_t cluster_salt = 0;
 };
 
 struct RestoredMember {
@@ -49,6 +61,15 @@ struct RestoredMember {
 StatusOr<RestoredMember> RestoreSnapshot(Env* env,
                                          const RestoreOptions& options,
                                          Logger* logger);
+
+// The checks of RestoreSnapshot that do not need the snapshot. Changes nothing,
+// and leaves the result's revision at 0.
+StatusOr<RestoredMember> CheckRestoreOptions(Env* env,
+                                             const RestoreOptions& options);
+
+// Adds the changes that move a database to `revision`, which must be above its
+// own, and mark all earlier revisions compacted.
+void BumpRevision(Revision revision, engine::Batch* batch);
 
 }  // namespace strata::server
 

@@ -1,0 +1,120 @@
+#include "archive/format/catalog.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace strata::archive {
+namespace {
+
+// The head record says where to look, unless its segment is gone.
+StatusOr<std::optional<SegmentName>> FindLastSegment(
+    const Archive& archive, const TimelineInfo& timeline) {
+  if (timeline.head.ok() && timeline.head->segment) {
+    ASSIGN_OR_RETURN(
+        const std::optional<SegmentName> last,
+        archive.LastSegment(timeline.id(),
+                            timeline.head->segment->last.index - 1));
+    if (last) return last;
+  }
+  return archive.LastSegment(timeline.id());
+}
+
+Status ReadRecords(const Archive& archive, TimelineInfo* info) {
+  const StatusOr<Timeline> record = archive.GetTimeline(info->id());
+  info->record_status = record.status();
+  if (record.ok()) info->record = *record;
+  if (!record.ok() && !IsBadObject(record.status())) return record.status();
+  info->head = archive.GetHead(info->id());
+  return IsBadObject(info->head.status()) ? Status::Ok() : info->head.status();
+}
+
+// Lists after the head record was read, so the record is not ahead of them.
+Status ListObjects(const Archive& archive, TimelineInfo* info) {
+  ASSIGN_OR_RETURN(info->bases, archive.ListBases(info->id()));
+  ASSIGN_OR_RETURN(info->last_segment, FindLastSegment(archive, *info));
+  ASSIGN_OR_RETURN(info->gaps, archive.ListGaps(info->id()));
+  ASSIGN_OR_RETURN(info->expired_before, archive.ExpiredBefore(info->id()));
+  std::erase_if(info->bases, [info](const BaseName& base) {
+    return base.position.index < info->expired_before;
+  });
+  return Status::Ok();
+}
+
+}  // namespace
+
+Position TimelineInfo::End() const {
+  const Position base = bases.empty() ? Position() : bases.back().position;
+  const bool later = last_segment && last_segment->last.index >= base.index;
+  return later ? last_segment->last : base;
+}
+
+Revision TimelineInfo::HighestRevision() const {
+  Revision highest = record.parent.new_revision;
+  const auto note = [&highest](const Position& position) {
+    highest = std::max(highest, position.revision);
+  };
+  for (const BaseName& base : bases) note(base.position);
+  if (last_segment) note(last_segment->last);
+  if (head.ok() && head->segment) note(head->segment->last);
+  if (head.ok() && head->base) note(head->base->position);
+  return highest;
+}
+
+Status TimelineInfo::CheckEnd(const Archive& archive) const {
+  if (!head.ok() || expired_before == kWholeTimeline) return Status::Ok();
+  const LogIndex end = End().index;
+  if (head->segment && head->segment->last.index > end) {
+    return DataLossError(archive.UrlOf(head->segment->ToString()) +
+                         " is missing");
+  }
+  if (head->base && (bases.empty() || head->base->position.index > end)) {
+    return DataLossError(archive.UrlOf(head->base->ToString()) + " is missing");
+  }
+  return Status::Ok();
+}
+
+StatusOr<TimelineInfo> ReadTimeline(const Archive& archive, TimelineId id) {
+  TimelineInfo info{.record = {.id = id}};
+  // The records of a timeline that has just begun may be missing at first.
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    RETURN_IF_ERROR(ReadRecords(archive, &info));
+    RETURN_IF_ERROR(ListObjects(archive, &info));
+    if (info.head.status().code() != Code::kNotFound) break;
+  }
+  return info;
+}
+
+const TimelineInfo* Catalog::Find(TimelineId id) const {
+  const auto found = std::ranges::find(timelines, id, &TimelineInfo::id);
+  return found == timelines.end() ? nullptr : &*found;
+}
+
+uint64_t Catalog::NextNumber() const {
+  const uint64_t last = timelines.empty() ? 0 : timelines.back().record.number;
+  return std::max<uint64_t>(last, timelines.size()) + 1;
+}
+
+Revision Catalog::HighestRevision() const {
+  Revision highest;
+  for (const TimelineInfo& timeline : timelines) {
+    highest = std::max(highest, timeline.HighestRevision());
+  }
+  return highest;
+}
+
+StatusOr<Catalog> ReadCatalog(const Archive& archive) {
+  ASSIGN_OR_RETURN(const std::vector<TimelineId> ids, archive.ListTimelines());
+  Catalog catalog;
+  for (const TimelineId id : ids) {
+    ASSIGN_OR_RETURN(TimelineInfo timeline, ReadTimeline(archive, id));
+    catalog.timelines.push_back(std::move(timeline));
+  }
+  std::ranges::sort(catalog.timelines, {}, [](const TimelineInfo& timeline) {
+    return std::tuple(timeline.record.number, timeline.record.created,
+                      timeline.id());
+  });
+  return catalog;
+}
+
+}  // namespace strata::archive
