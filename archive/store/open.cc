@@ -1,18 +1,42 @@
 #include "archive/store/open.h"
 
+#include <utility>
+
 #include "archive/store/file_store.h"
+#include "archive/store/s3_store.h"
 #include "archive/store/url.h"
 
 namespace strata::archive {
 
 StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(std::string_view url,
-                                                       const S3Options& /*s3*/,
+                                                       const S3Options& s3,
                                                        const StoreDeps& deps) {
-  ASSIGN_OR_RETURN(const ArchiveUrl parsed, ParseArchiveUrl(url));
-  if (!parsed.bucket.empty()) {
-    return UnimplementedError("s3:// archives are not supported yet");
+  ASSIGN_OR_RETURN(ArchiveUrl parsed, ParseArchiveUrl(url));
+  if (parsed.bucket.empty()) {
+    return NewFileStore(deps.env, parsed.directory, deps.clock,
+                        deps.random_seed);
   }
-  return NewFileStore(deps.env, parsed.directory, deps.clock, deps.random_seed);
+  Logger* const logger = deps.logger != nullptr ? deps.logger : Logger::Null();
+  s3::BucketParts parts = {.clock = deps.clock,
+                           .random_seed = deps.random_seed};
+  ASSIGN_OR_RETURN(parts.address,
+                   s3::AddressOf(parsed.bucket, s3, deps.variables));
+  ASSIGN_OR_RETURN(parts.credentials,
+                   s3::CredentialSource::Open(
+                       s3.credentials_file, deps.variables, deps.env, logger));
+  if (parts.address.tls()) {
+    rpc::TlsOptions options = {.client_only = true};
+    ASSIGN_OR_RETURN(
+        options.trusted_ca_file,
+        AbsolutePath(deps.env, s3::FirstSet(s3.ca_file, deps.variables,
+                                            {"AWS_CA_BUNDLE"})));
+    auto tls = rpc::TlsContext::Make(options, deps.env, logger);
+    if (!tls.ok()) {
+      return InvalidArgumentError("S3 CA file: " + tls.status().message());
+    }
+    parts.tls = std::move(*tls);
+  }
+  return NewS3Store(std::move(parsed), std::move(parts));
 }
 
 }  // namespace strata::archive

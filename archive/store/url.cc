@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/strings.h"
 #include "base/text.h"
+#include "base/utf8.h"
 
 namespace strata::archive {
 namespace {
@@ -85,8 +86,7 @@ StatusOr<ArchiveUrl> ParseS3Url(std::string_view url, std::string_view rest) {
       return InvalidUrl(url, "the prefix contains " + Quoted(part));
     }
   }
-  if (path.size() > kMaxPrefixBytes || HasControl(path) ||
-      ToUtf8(path) != path) {
+  if (path.size() > kMaxPrefixBytes || HasControl(path) || !IsUtf8(path)) {
     return InvalidUrl(url, "the prefix must be printable UTF-8 of less than " +
                                std::to_string(kMaxPrefixBytes) + " bytes");
   }

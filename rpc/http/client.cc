@@ -26,6 +26,8 @@ using boost::system::error_code;
 
 // Of a streamed body: what waits to be sent.
 constexpr size_t kMaxUnsentBytes = 1 << 20;
+// A longer body is sent from the request, without a copy.
+constexpr size_t kMaxCopiedBodyBytes = 64 << 10;
 
 class Exchange;
 
@@ -64,7 +66,7 @@ class Exchange : public Fetch, public std::enable_shared_from_this<Exchange> {
   void Talk();
   void QueueHead();
   void Flush();
-  // What has been given to a streamed body; true: there is something.
+  // Moves more of the body to out_; true: there is something.
   bool TakeUnsent();
   void Read();
   // False: it is over.
@@ -84,9 +86,10 @@ class Exchange : public Fetch, public std::enable_shared_from_this<Exchange> {
   ConnectionPool* pool_ = nullptr;  // set while it has a place there
   std::unique_ptr<Dialer> dialer_;
   std::unique_ptr<ClientConnection> connection_;  // null until TLS is complete
-  bool reused_ = false;  // connection_ is from the pool, and has been silent
-  std::string out_;      // being written
-  size_t out_sent_ = 0;
+  bool reused_ = false;    // connection_ is from the pool, and has been silent
+  std::string buffer_;     // the head, or a chunk of a streamed body
+  std::string_view out_;   // what is left to write of buffer_ or the body
+  std::string_view next_;  // a long body, until the head is written
   bool awaiting_write_ = false;
   std::string in_;  // what the parser wants to see again
   http::response_parser<http::string_body> parser_;
@@ -155,43 +158,52 @@ void Exchange::Talk() {
 }
 
 void Exchange::QueueHead() {
-  out_sent_ = 0;
-  out_ = request_.method + " " + request_.path +
-         " HTTP/1.1\r\nHost: " + endpoint_.authority + "\r\n";
+  const std::string& body = request_.body;
+  buffer_ = request_.method + " " + request_.path + " HTTP/1.1\r\nHost: " +
+            (request_.host.empty() ? endpoint_.authority : request_.host) +
+            "\r\n";
   for (const auto& [name, value] : request_.headers) {
-    out_ += name + ": " + value + "\r\n";
+    buffer_ += name + ": " + value + "\r\n";
   }
   if (request_.streams_body) {
-    out_ += "Transfer-Encoding: chunked\r\n";
-  } else if (request_.method == "POST" || !request_.body.empty()) {
-    out_ += "Content-Length: " + std::to_string(request_.body.size()) + "\r\n";
+    buffer_ += "Transfer-Encoding: chunked\r\n";
+  } else if (request_.method == "POST" || request_.method == "PUT" ||
+             !body.empty()) {
+    buffer_ += "Content-Length: " + std::to_string(body.size()) + "\r\n";
   }
-  out_ += "\r\n" + request_.body;
+  buffer_ += "\r\n";
+  if (body.size() > kMaxCopiedBodyBytes) {
+    next_ = body;
+  } else {
+    buffer_ += body;
+  }
+  out_ = buffer_;
 }
 
 bool Exchange::TakeUnsent() {
-  if (!request_.streams_body) return false;
+  out_ = std::exchange(next_, {});
+  if (!out_.empty() || !request_.streams_body) return !out_.empty();
   const MutexLock lock(&mutex_);
-  out_.clear();
-  out_sent_ = 0;
+  buffer_.clear();
   if (!unsent_.empty()) {
     std::array<char, 16> length;
     const auto digits = std::to_chars(
         length.data(), length.data() + length.size(), unsent_.size(), 16);
-    out_.assign(length.data(), digits.ptr);
-    out_ += "\r\n" + unsent_ + "\r\n";
+    buffer_.assign(length.data(), digits.ptr);
+    buffer_ += "\r\n" + unsent_ + "\r\n";
     unsent_.clear();
     room_.NotifyAll();
   }
-  if (body_ended_ && !std::exchange(end_sent_, true)) out_ += "0\r\n\r\n";
+  if (body_ended_ && !std::exchange(end_sent_, true)) buffer_ += "0\r\n\r\n";
+  out_ = buffer_;
   return !out_.empty();
 }
 
 void Exchange::Flush() {
   if (connection_ == nullptr || awaiting_write_) return;
   ByteStream* const stream = connection_->stream();
-  while (out_sent_ < out_.size() || TakeUnsent()) {
-    const auto sent = stream->Write(std::string_view(out_).substr(out_sent_));
+  while (!out_.empty() || TakeUnsent()) {
+    const auto sent = stream->Write(out_);
     if (sent.outcome == ByteStream::Outcome::kWait) {
       awaiting_write_ = true;
       return stream->AwaitWrite([this] {
@@ -203,7 +215,7 @@ void Exchange::Flush() {
       return Broken(stream->failure());
     }
     deadline_->Set(request_.idle_timeout);
-    out_sent_ += sent.bytes;
+    out_.remove_prefix(sent.bytes);
   }
 }
 
@@ -275,8 +287,8 @@ bool Exchange::Parse(std::string_view bytes) {
   }
   in_ = std::string(bytes);
   if (!parser_.is_done()) return true;
-  if (pool_ != nullptr && parser_.keep_alive() && in_.empty() &&
-      out_sent_ == out_.size()) {
+  if (pool_ != nullptr && parser_.keep_alive() && in_.empty() && out_.empty() &&
+      next_.empty()) {
     pool_->Put(std::move(connection_));
   }
   Finish(Status::Ok());

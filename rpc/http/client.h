@@ -36,6 +36,8 @@ struct FetchRequest {
   Duration idle_timeout = std::chrono::seconds(5);
   // FetchWhole fails if the response's body is longer.
   size_t max_response_bytes = 4 << 20;
+  // The Host header. Empty: the host and port of `url`.
+  std::string host = {};
 };
 
 // What comes of a request; on the client's thread, one at a time, nothing after

@@ -51,7 +51,7 @@ FOLDERS = {
                "server/replication/leadership", "server/replication",
                "server/directory", "server/replication/shared",
                "server/members", "server/node", "server/rejoin"],
-    "archive": ["archive/store", "archive/store/s3", "archive/format", "archive/restore", "archive/writer",
+    "archive": ["archive/store/s3", "archive/store", "archive/format", "archive/restore", "archive/writer",
                 "archive/standby", "archive"],
     "embed": ["embed", "embed/db"],
     "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",

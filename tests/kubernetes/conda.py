@@ -1,4 +1,4 @@
-"""The programs that tools/kubernetes_tools installs."""
+"""The programs that tools/conda_programs installs."""
 import pathlib
 import unittest
 

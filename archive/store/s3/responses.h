@@ -1,0 +1,51 @@
+#ifndef STRATA_ARCHIVE_STORE_S3_RESPONSES_H_
+#define STRATA_ARCHIVE_STORE_S3_RESPONSES_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "archive/store/s3/address.h"
+#include "archive/store/s3/credentials.h"
+#include "base/status.h"
+#include "rpc/http/handler.h"
+
+// Interprets what an S3 server returns.
+namespace strata::archive::s3 {
+
+struct ListedKey {
+  std::string key = {};
+  uint64_t bytes = 0;
+};
+
+struct ListPage {
+  std::vector<ListedKey> keys = {};
+  std::string next_token = {};  // empty on the last page
+};
+
+// Parses the response to ListObjectsV2. Unavailable if it is anything else, or
+// is incomplete: it must never pass for a shorter listing.
+StatusOr<ListPage> ParseListPage(std::string_view xml);
+
+// The value of a header, whose `name` is in lower case; empty if it is missing.
+std::string HeaderOf(const rpc::HttpResponse& response, std::string_view name);
+
+// How a request was sent.
+struct RequestContext {
+  const Address& address;
+  const Credentials& credentials;
+  std::string credentials_origin = {};
+  int64_t wall_now = 0;
+};
+
+// Turns a response other than 2xx into an error that says what to do, and that
+// contains no secret: Unavailable if a retry may succeed, NotFound only if the
+// server says that the key is missing, PermissionDenied for refused
+// credentials, and otherwise FailedPrecondition.
+Status ExplainFailure(const rpc::HttpResponse& response,
+                      const RequestContext& context);
+
+}  // namespace strata::archive::s3
+
+#endif  // STRATA_ARCHIVE_STORE_S3_RESPONSES_H_

@@ -1,0 +1,41 @@
+#ifndef STRATA_ARCHIVE_STORE_S3_SIGNATURE_H_
+#define STRATA_ARCHIVE_STORE_S3_SIGNATURE_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "archive/store/s3/credentials.h"
+
+// AWS Signature Version 4, as S3 applies it: the path is encoded once, and is
+// not normalized.
+namespace strata::archive::s3 {
+
+// Nothing in it is percent-encoded.
+struct UnsignedRequest {
+  std::string method = {};
+  std::string host = {};  // the Host header
+  std::string path = {};
+  std::map<std::string, std::string> query = {};
+  std::string body_sha256 = {};  // Sha256Hex of the body
+};
+
+struct SignedRequest {
+  std::string target = {};  // the encoded path and query
+  // To be sent in addition to Host.
+  std::vector<std::pair<std::string, std::string>> headers = {};
+};
+
+std::string Sha256Hex(std::string_view bytes);
+
+// `wall_now` is in nanoseconds since 1970.
+SignedRequest Sign(const UnsignedRequest& request,
+                   const Credentials& credentials, const std::string& region,
+                   int64_t wall_now);
+
+}  // namespace strata::archive::s3
+
+#endif  // STRATA_ARCHIVE_STORE_S3_SIGNATURE_H_
