@@ -22,6 +22,11 @@ void Echo(const server::Credentials&, std::string_view request,
   reply(std::string(request));
 }
 
+void Discard(const server::Credentials&, std::string_view,
+             google::protobuf::Arena*, const rpc::Reply& reply) {
+  reply(std::string());
+}
+
 std::unique_ptr<rpc::TlsContext> SelfSigned(const char* directory,
                                             int64_t now) {
   rpc::TlsOptions options;
@@ -36,7 +41,8 @@ void ServeEcho(const char* address, const char* directory) {
   const auto tls =
       directory == nullptr ? nullptr : SelfSigned(directory, thread.WallNow());
   const auto grpc = rpc::GrpcServer::Start(
-      {}, {{.path = "/strata.bench.Echo/Echo", .call = Echo}});
+      {}, {{.path = "/strata.bench.Echo/Echo", .call = Echo},
+           {.path = "/strata.bench.Echo/Discard", .call = Discard}});
   CHECK_OK(grpc);
   const auto front = rpc::Front::Start(
       &thread, {},

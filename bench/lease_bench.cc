@@ -21,7 +21,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "bench/caller.h"
+#include "bench/cluster/servers.h"
 #include "bench/load.h"
 #include "bench/measure/histogram.h"
 #include "bench/print_json.h"
@@ -58,7 +58,7 @@ Status CallAll(const Options& options, int count, const std::string& method,
                const std::function<std::string(int)>& request,
                const std::function<void(int)>& done) {
   const auto caller =
-      Caller::New({.target = options.target, .outstanding = kOutstanding});
+      NewCaller({.target = options.target, .outstanding = kOutstanding});
   Status failed;
   int sent = 0, answered = 0;
   std::vector<int> idle(kOutstanding);

@@ -3,13 +3,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <filesystem>
-#include <fstream>
 #include <memory>
 #include <utility>
 #include <vector>
 
-#include "bench/caller.h"
+#include "bench/cluster/servers.h"
 
 namespace strata::bench {
 namespace {
@@ -24,7 +22,7 @@ class Load {
   Load(const LoadOptions& options, Workload* workload)
       : options_(options),
         workload_(workload),
-        caller_(Caller::New(options)),
+        caller_(NewCaller(options)),
         due_of_(static_cast<size_t>(options.outstanding)) {
     for (int i = 0; i < options.outstanding; ++i) idle_.push_back(i);
   }
@@ -152,20 +150,15 @@ StatusOr<LoadResult> RunLoad(const LoadOptions& options, Workload* workload) {
   return Load(options, workload).Run();
 }
 
-StatusOr<std::chrono::nanoseconds> CpuTime(int pid) {
-  const std::string tasks = "/proc/" + std::to_string(pid) + "/task";
-  std::error_code error;
-  int64_t total = 0;
-  for (const auto& task : std::filesystem::directory_iterator(tasks, error)) {
-    int64_t nanoseconds = 0;
-    std::ifstream(task.path() / "schedstat") >> nanoseconds;
-    total += nanoseconds;
-  }
-  if (error) {
-    return NotFoundError("process " + std::to_string(pid) + ": " +
-                         error.message());
-  }
-  return std::chrono::nanoseconds(total);
+std::unique_ptr<Caller> NewCaller(const LoadOptions& options) {
+  CallerOptions caller{.client = options.client,
+                       .cluster = {.endpoints = {options.target},
+                                   .connections = options.connections,
+                                   .tls = {.trust_any_server = options.tls},
+                                   .token = options.token},
+                       .wait_for_ready = options.wait_for_ready};
+  if (options.client == LoadClient::kGrpc) caller.cluster.call_timeout = {};
+  return Caller::New(caller).value();
 }
 
 }  // namespace strata::bench

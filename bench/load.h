@@ -4,17 +4,16 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "base/status.h"
+#include "bench/cluster/caller.h"
 #include "bench/measure/histogram.h"
 #include "bench/workload.h"
 
 namespace strata::bench {
-
-// Who makes the calls: our client, or gRPC's, to compare the two.
-enum class LoadClient { kStrata, kGrpc };
 
 struct LoadOptions {
   std::string target = "127.0.0.1:2379";
@@ -58,8 +57,8 @@ struct LoadResult {
 // ends. One thread does it all.
 StatusOr<LoadResult> RunLoad(const LoadOptions& options, Workload* workload);
 
-// CPU time of all threads of a process so far.
-StatusOr<std::chrono::nanoseconds> CpuTime(int pid);
+// Connects to `options.target`; aborts if that is not an endpoint.
+std::unique_ptr<Caller> NewCaller(const LoadOptions& options);
 
 }  // namespace strata::bench
 

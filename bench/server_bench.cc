@@ -133,7 +133,7 @@ int Main(int argc, char** argv) {
                  "echo or fdatasync");
   app.add_option("--target", options.target, "host:port");
   app.add_flag("--tls", options.tls,
-               "over TLS, to a server with any certificate; not with --grpc");
+               "over TLS, to a server with any certificate");
   app.add_option("--connections", options.connections);
   bool grpc = false;
   app.add_flag("--grpc", grpc,

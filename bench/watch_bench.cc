@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "bench/load.h"
+#include "bench/cluster/servers.h"
 #include "bench/print_json.h"
 #include "bench/watch_load.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/wire.h"
-#include "bench/caller.h"
+#include "bench/load.h"
 
 namespace strata::bench {
 namespace {
@@ -110,7 +110,7 @@ class PacedPutter {
         paced_(rate > 0),
         step_(rate > 0 ? 1'000'000'000 / rate : 0),
         end_(begin_ + duration),
-        caller_(Caller::New(
+        caller_(NewCaller(
             {.target = options.target, .outstanding = kMaxOutstanding})),
         due_of_(kMaxOutstanding) {
     for (int i = 0; i < (paced_ ? kMaxOutstanding : 1); ++i) idle_.push_back(i);

@@ -1,0 +1,106 @@
+#include "bench/cluster/caller.h"
+
+#include <future>
+#include <utility>
+#include <vector>
+
+#include "client/channel.h"
+
+namespace strata::bench {
+namespace {
+
+class Subscriber : public client::StreamReader {
+ public:
+  explicit Subscriber(Caller::Done each) : each_(std::move(each)) {}
+
+  bool OnMessage(std::string_view bytes) override {
+    each_(Status::Ok(), bytes);
+    return true;
+  }
+  void OnEnd(const Status& status) override {
+    each_(StreamEndError(status), {});
+  }
+
+ private:
+  const Caller::Done each_;
+};
+
+// All of it runs on the channel's thread.
+class StrataCaller : public Caller {
+ public:
+  explicit StrataCaller(std::unique_ptr<client::Channel> channel)
+      : channel_(std::move(channel)) {}
+
+  void Run(const Load& load) override {
+    std::promise<void> over;
+    const std::future<void> ended = over.get_future();
+    channel_->loop()->Post([&] {
+      load_ = &load;
+      over_ = std::move(over);
+      Begin();
+    });
+    ended.wait();
+  }
+
+  void Call(std::string_view method, std::string request, Done done) override {
+    channel_->Call(
+        method, std::move(request), terms_,
+        [this, done = std::move(done)](const StatusOr<std::string>& response) {
+          done(response.status(),
+               response.ok() ? std::string_view(*response) : "");
+          Begin();
+        });
+  }
+
+  void Subscribe(std::string_view method, std::string request,
+                 Done each) override {
+    streams_.push_back(channel_->Open(
+        method, terms_, std::make_shared<Subscriber>(std::move(each))));
+    streams_.back()->Write(std::move(request));
+  }
+
+ private:
+  void Begin() {
+    if (load_ == nullptr) return;
+    const Clock::time_point next = load_->begin();
+    if (load_->over()) {
+      load_ = nullptr;
+      streams_.clear();
+      return over_.set_value();
+    }
+    const Clock::time_point now = Clock::now();
+    if (wakes_at_ <= next && wakes_at_ > now) return;
+    wakes_at_ = next;
+    channel_->loop()->Cancel(timer_);
+    timer_ = channel_->loop()->After(next - now, [this] { Begin(); });
+  }
+
+  const client::CallTerms terms_;
+  Clock::time_point wakes_at_{};
+  Loop::TimerId timer_ = 0;
+  std::promise<void> over_;
+  std::vector<std::unique_ptr<client::Stream>> streams_;
+  const std::unique_ptr<client::Channel> channel_;  // destroyed first
+};
+
+}  // namespace
+
+StatusOr<std::unique_ptr<Caller>> Caller::New(const CallerOptions& options) {
+  if (options.client == LoadClient::kGrpc) return NewGrpcCaller(options);
+  ASSIGN_OR_RETURN(auto channel, client::Channel::New(options.cluster));
+  return std::make_unique<StrataCaller>(std::move(channel));
+}
+
+void Caller::Start(int slot, const std::string& method,
+                   const std::string& request) {
+  Call(method, request, [this, slot](const Status& status, std::string_view) {
+    if (load_ != nullptr) load_->ended(slot, status);
+  });
+}
+
+Status StreamEndError(const Status& status) {
+  return status.ok() ? UnavailableError("the server closed the stream")
+                     : status;
+}
+
+}  // namespace strata::bench

@@ -1,0 +1,296 @@
+#include "bench/cluster/cluster.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <iostream>
+#include <thread>
+
+#include "base/random.h"
+#include "base/strings.h"
+#include "base/text.h"
+#include "bench/cluster/messages.h"
+#include "client/refusals.h"
+#include "client/store/codec.h"
+
+namespace strata::bench {
+namespace {
+
+constexpr uint32_t kDefaultConnections = 8;
+constexpr Duration kStartTimeout = std::chrono::seconds(60);
+constexpr Duration kProbeTimeout = std::chrono::seconds(1);
+constexpr uint64_t kDefaultQuotaBytes = uint64_t{2} << 30;
+// A write shows in the database's size within this time.
+constexpr Duration kSizeLag = std::chrono::seconds(1);
+// Larger deletes would stall the cluster's other users.
+constexpr uint64_t kKeysPerDelete = 2000;
+
+// Pages are not full, and each revision has a header.
+int64_t SpaceFor(uint64_t bytes) {
+  return static_cast<int64_t>(bytes + bytes / 4 + 128);
+}
+
+}  // namespace
+
+Cluster::Cluster(ClusterSpec spec, Monitor* monitor)
+    : spec_(std::move(spec)),
+      monitor_(monitor),
+      id_(Random::SeedFromSystem()),
+      prefix_(spec_.prefix + NumberedKey("", id_).substr(8) + "/") {}
+
+StatusOr<std::unique_ptr<Cluster>> Cluster::Open(const ClusterSpec& spec,
+                                                 Monitor* monitor) {
+  std::unique_ptr<Cluster> cluster(new Cluster(spec, monitor));
+  RETURN_IF_ERROR(cluster->Connect());
+  cluster->ReadQuota();
+  cluster->ReadUsage();
+  return cluster;
+}
+
+Status Cluster::Connect() {
+  ClientOptions& options = spec_.caller.cluster;
+  monitor_->Show("connecting");
+  if (spec_.servers) {
+    ASSIGN_OR_RETURN(servers_, LocalServers::Start(*spec_.servers));
+    options.endpoints = servers_->endpoints();
+    options.tls.trust_any_server = spec_.servers->tls;
+  }
+  ASSIGN_OR_RETURN(channel_, client::Channel::New(options));
+  if (servers_ != nullptr) {
+    for (const std::string& endpoint : options.endpoints) {
+      RETURN_IF_ERROR(AwaitEndpoint(endpoint));
+    }
+    return Status::Ok();
+  }
+  for (const std::string& endpoint : options.endpoints) {
+    const auto found =
+        Call(kRangeMethod, EncodeRange(prefix_, PrefixEnd(prefix_), 1),
+             {.is_read = true, .endpoint = endpoint});
+    RETURN_IF_ERROR(found.status().WithContext(
+        "cannot read --prefix " + Quoted(spec_.prefix) + " at " + endpoint));
+    if (!client::BytesIn(*found, kRowsField).empty()) {
+      return FailedPreconditionError("the random prefix " + Quoted(prefix_) +
+                                     " is in use; run the command again");
+    }
+  }
+  ASSIGN_OR_RETURN(metrics_, MemberMetrics::New(options));
+  return Status::Ok();
+}
+
+StatusOr<std::string> Cluster::Probe(const std::string& endpoint,
+                                     bool serializable) {
+  std::string request = EncodeRange(prefix_);
+  wire::AppendUint(&request, 7, serializable ? 1 : 0);
+  // A new channel connects immediately; an old one would back off.
+  ClientOptions options = spec_.caller.cluster;
+  options.endpoints = {endpoint};
+  if (!LocalServers::Listens(endpoint)) {
+    return UnavailableError("nothing listens at " + endpoint);
+  }
+  ASSIGN_OR_RETURN(const auto channel, client::Channel::New(options));
+  return channel->CallAndWait(is_echo() ? kEchoMethod : kRangeMethod, request,
+                              {.timeout = kProbeTimeout, .is_read = true});
+}
+
+Status Cluster::AwaitEndpoint(const std::string& endpoint) {
+  const Clock::time_point deadline = Clock::now() + kStartTimeout;
+  for (;;) {
+    RETURN_IF_ERROR(monitor_->CheckInterrupt());
+    RETURN_IF_ERROR(servers_->CheckRunning());
+    Status status = Probe(endpoint).status();
+    if (status.ok()) return status;
+    if (Clock::now() > deadline) {
+      return status.WithContext("--server " + spec_.servers->program +
+                                " did not start to serve");
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+}
+
+StatusOr<std::string> Cluster::StatusOf(const std::string& endpoint) {
+  return Call(
+      "/etcdserverpb.Maintenance/Status", "",
+      {.timeout = kProbeTimeout * 2, .is_read = true, .endpoint = endpoint});
+}
+
+void Cluster::ReadQuota() {
+  const ClientOptions& options = spec_.caller.cluster;
+  if (const auto status = StatusOf(options.endpoints.front()); status.ok()) {
+    quota_bytes_ = static_cast<uint64_t>(
+        std::max<int64_t>(0, client::NumberIn(*status, 12)));
+  }
+  // Before etcd 3.6, only /metrics has the quota.
+  if (quota_bytes_ == 0 && !is_echo()) {
+    const auto metrics = MemberMetrics::New(options);
+    if (metrics.ok()) quota_bytes_ = (*metrics)->Read().quota_bytes.value_or(0);
+  }
+  quota_name_ = "the cluster's quota";
+  if (quota_bytes_ == 0) {
+    quota_bytes_ = servers_ != nullptr ? kLocalQuotaBytes : kDefaultQuotaBytes;
+    quota_name_ = "the assumed quota";
+  }
+  if (servers_ != nullptr) {
+    std::error_code unknown;  // the space is then the largest number
+    const uint64_t share =
+        std::filesystem::space(servers_->directory(), unknown).available /
+        options.endpoints.size();
+    if (share < quota_bytes_) quota_name_ = "a member's free space in --dir";
+    quota_bytes_ = std::min(quota_bytes_, share);
+  }
+  allowed_bytes_ = static_cast<int64_t>(quota_bytes_ / 5 * 4);
+}
+
+std::optional<uint64_t> Cluster::ReadSize() {
+  if (is_echo()) return std::nullopt;
+  uint64_t largest = 0;
+  for (const std::string& endpoint : spec_.caller.cluster.endpoints) {
+    const auto status = StatusOf(endpoint);
+    if (!status.ok()) {
+      // Some versions serve Status only to root.
+      if (metrics_ == nullptr || client::IsOutage(status.status())) return {};
+      return metrics_->Read().usage.disk_bytes;
+    }
+    largest =
+        std::max(largest, static_cast<uint64_t>(client::NumberIn(*status, 3)));
+  }
+  return largest;
+}
+
+Usage Cluster::ReadUsage(bool scrape) {
+  Usage usage = servers_ != nullptr ? servers_->ReadUsage()
+                : scrape            ? metrics_->Read().usage
+                                    : Usage();
+  const Clock::time_point now = Clock::now();
+  charges_.emplace_back(now, charged_bytes_.load());
+  while (charges_.size() > 1 && charges_[1].first + kSizeLag < now) {
+    charges_.pop_front();
+  }
+  usage.disk_bytes = ReadSize();
+  if (usage.disk_bytes) {
+    allowed_bytes_ = charges_.front().second +
+                     static_cast<int64_t>(quota_bytes_ / 5 * 4) -
+                     static_cast<int64_t>(*usage.disk_bytes);
+  }
+  return usage;
+}
+
+Status Cluster::QuotaError(const std::string& what) const {
+  return ResourceExhaustedError(
+      what + " would fill more than 80% of " + quota_name_ + ", " +
+      MegabytesText(static_cast<double>(quota_bytes_)) +
+      "; choose a smaller or shorter load, or make space");
+}
+
+Status Cluster::CheckFits(uint64_t bytes) const {
+  if (charged_bytes_ + SpaceFor(bytes) <= allowed_bytes_) return Status::Ok();
+  return QuotaError("this load writes about " +
+                    MegabytesText(static_cast<double>(bytes)) + ", which");
+}
+
+Status Cluster::Charge(uint64_t bytes) {
+  if (is_echo() || (charged_bytes_ += SpaceFor(bytes)) <= allowed_bytes_) {
+    return Status::Ok();
+  }
+  return QuotaError("stopped, because further writes");
+}
+
+StatusOr<std::unique_ptr<Caller>> Cluster::NewCaller(uint32_t in_flight) const {
+  CallerOptions options = spec_.caller;
+  const size_t endpoints = options.cluster.endpoints.size();
+  const size_t connections = spec_.connections != 0
+                                 ? spec_.connections
+                                 : std::min(in_flight, kDefaultConnections);
+  options.cluster.connections =
+      static_cast<int>((connections + endpoints - 1) / endpoints);
+  return Caller::New(options);
+}
+
+StatusOr<std::string> Cluster::Call(std::string_view method,
+                                    std::string request,
+                                    const client::CallTerms& terms) {
+  return channel_->CallAndWait(method, std::move(request), terms);
+}
+
+std::shared_future<Status> Cluster::StartCall(std::string_view method,
+                                              std::string request) {
+  // Shared with the callback, which may outlive the caller.
+  const auto done = std::make_shared<std::promise<Status>>();
+  std::shared_future<Status> future = done->get_future();
+  channel_->Call(method, std::move(request), {.timeout = client::kNoTimeout},
+                 [done](const StatusOr<std::string>& response) {
+                   done->set_value(response.status());
+                 });
+  return future;
+}
+
+int64_t Cluster::NewLease() {
+  leases_.push_back(
+      static_cast<int64_t>(Scatter(id_ + leases_.size()) >> 1 | 1));
+  return leases_.back();
+}
+
+Status Cluster::DeleteKeys() {
+  const std::string end = PrefixEnd(prefix_);
+  for (std::string from = prefix_; from != end;) {
+    monitor_->Show("deleting its keys");
+    std::string request = EncodeRange(from, end, kKeysPerDelete);
+    wire::AppendUint(&request, 8, 1);  // keys_only
+    ASSIGN_OR_RETURN(const std::string page,
+                     Call(kRangeMethod, request, {.is_read = true}));
+    const Row last = DecodeRow(client::BytesIn(page, kRowsField));
+    if (last.key.empty()) break;
+    // Whatever the server returned, the range stays inside the prefix.
+    const bool more = client::NumberIn(page, 3) != 0 && last.key > from &&
+                      last.key.starts_with(prefix_);
+    const std::string to = more ? std::string(last.key) : end;
+    // To delete twice does no harm, so it may be retried like a read.
+    RETURN_IF_ERROR(
+        Call(kDeleteMethod, EncodeRange(from, to), {.is_read = true}).status());
+    from = to;
+  }
+  return Status::Ok();
+}
+
+Status Cluster::RevokeLeases() {
+  for (const int64_t lease : leases_) {
+    std::string request;
+    wire::AppendInt(&request, 1, lease);
+    Status status =
+        Call("/etcdserverpb.Lease/LeaseRevoke", request, {.is_read = true})
+            .status();
+    if (!status.ok() && status.code() != Code::kNotFound) return status;
+  }
+  return Status::Ok();
+}
+
+Status Cluster::Close() {
+  if (spec_.keep) {
+    monitor_->Clear();
+    std::cerr << "Kept the keys under " << Quoted(prefix_)
+              << (servers_ != nullptr ? " in " + servers_->directory() : "")
+              << "\n";
+  }
+  Status status;
+  if (servers_ != nullptr) {
+    status = servers_->CheckRunning();
+    servers_ = nullptr;
+  } else if (!spec_.keep) {
+    status = DeleteKeys();
+    if (status.ok()) status = RevokeLeases();
+    status = status.WithContext("cannot clean up; delete the prefix " +
+                                Quoted(prefix_) + " with `stratactl del`");
+  }
+  return status;
+}
+
+std::string FixedText(double value, int digits) {
+  char text[64];
+  std::snprintf(text, sizeof text, "%.*f", digits, value);
+  return text;
+}
+
+std::string MegabytesText(double bytes) {
+  return FixedText(bytes / 1e6, bytes < 1e8 ? 1 : 0) + " MB";
+}
+
+}  // namespace strata::bench

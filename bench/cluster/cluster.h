@@ -1,0 +1,125 @@
+#ifndef STRATA_BENCH_CLUSTER_CLUSTER_H_
+#define STRATA_BENCH_CLUSTER_CLUSTER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/cluster/caller.h"
+#include "bench/cluster/member_metrics.h"
+#include "bench/cluster/servers.h"
+#include "bench/driver/target.h"
+#include "bench/measure/monitor.h"
+#include "client/channel.h"
+
+namespace strata::bench {
+
+// A cluster to measure: either the user's, or one that is started for a round.
+struct ClusterSpec {
+  std::string name = {};
+  CallerOptions caller = {};  // without endpoints if `servers` is set
+  std::optional<ServerOptions> servers = {};
+  uint32_t connections = 0;  // in all; 0: one per request in flight, at most 8
+  std::string prefix = "/stratabench/";
+  bool keep = false;  // Close leaves the keys
+};
+
+// One round's use of a cluster. It owns a new, random prefix below the spec's,
+// and the leases that NewLease names; it changes nothing else. Used by one
+// thread, except where noted.
+class Cluster {
+ public:
+  // Starts the servers, if any, and waits until every endpoint serves.
+  static StatusOr<std::unique_ptr<Cluster>> Open(const ClusterSpec& spec,
+                                                 Monitor* monitor);
+  // Deletes the keys and revokes the leases, or ends the servers.
+  // REQUIRES: no write is in flight
+  Status Close();
+
+  const std::string& prefix() const { return prefix_; }
+  Monitor* monitor() const { return monitor_; }
+  LocalServers* servers() const { return servers_.get(); }  // may be null
+  bool is_echo() const { return spec_.servers && spec_.servers->is_echo(); }
+  Duration timeout() const { return spec_.caller.cluster.call_timeout; }
+
+  // For a load with at most `in_flight` requests. Thread-safe.
+  StatusOr<std::unique_ptr<Caller>> NewCaller(uint32_t in_flight) const;
+  // A blocking request that is not part of the load.
+  StatusOr<std::string> Call(std::string_view method, std::string request,
+                             const client::CallTerms& terms = {});
+  // The same without a timeout, and without blocking.
+  std::shared_future<Status> StartCall(std::string_view method,
+                                       std::string request);
+  // Reads one key at a local server, which has a second to respond.
+  StatusOr<std::string> Probe(const std::string& endpoint,
+                              bool serializable = false);
+  // Returns an ID to grant, which Close revokes. One thread at a time.
+  int64_t NewLease();
+
+  // disk_bytes is the largest member's database size. Without `scrape` it does
+  // not fetch /metrics for CPU time and memory, which is slow.
+  Usage ReadUsage(bool scrape = true);
+
+  // These return ResourceExhausted if writing `bytes` would take the database
+  // beyond four fifths of its quota. A full one refuses everyone's writes.
+  Status CheckFits(uint64_t bytes) const;
+  // Counts a write that is about to be sent. Thread-safe.
+  Status Charge(uint64_t bytes);
+
+ private:
+  Cluster(ClusterSpec spec, Monitor* monitor);
+  Status Connect();
+  Status AwaitEndpoint(const std::string& endpoint);
+  void ReadQuota();
+  std::optional<uint64_t> ReadSize();
+  StatusOr<std::string> StatusOf(const std::string& endpoint);
+  Status QuotaError(const std::string& what) const;
+  Status DeleteKeys();
+  Status RevokeLeases();
+
+  ClusterSpec spec_;
+  Monitor* const monitor_;
+  const uint64_t id_;  // random
+  const std::string prefix_;
+  std::unique_ptr<LocalServers> servers_;
+  std::unique_ptr<client::Channel> channel_;
+  std::unique_ptr<MemberMetrics> metrics_;  // null for local servers
+  std::vector<int64_t> leases_;
+
+  uint64_t quota_bytes_ = 0;
+  std::string quota_name_;
+  // An estimate of the space that all writes so far take, and its limit.
+  std::atomic<int64_t> charged_bytes_ = 0;
+  std::atomic<int64_t> allowed_bytes_ = 0;
+  // Recent values of charged_bytes_. The size of the database lags behind.
+  std::deque<std::pair<Clock::time_point, int64_t>> charges_;
+};
+
+// Opens the cluster, calls `use`, and closes it, also if `use` fails.
+template <typename Use>
+auto WithCluster(const ClusterSpec& spec, Monitor* monitor, Use use)
+    -> decltype(use(nullptr)) {
+  ASSIGN_OR_RETURN(const auto cluster, Cluster::Open(spec, monitor));
+  auto result = use(cluster.get());
+  const Status closed = cluster->Close();
+  if (closed.ok()) return result;
+  if (result.ok()) return closed;
+  return closed.WithContext(result.status().message());
+}
+
+// "12.3 MB"
+std::string MegabytesText(double bytes);
+// `value` with this many digits after the point.
+std::string FixedText(double value, int digits);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_CLUSTER_CLUSTER_H_

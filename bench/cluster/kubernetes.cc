@@ -1,0 +1,124 @@
+#include "bench/cluster/kubernetes.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "bench/cluster/kubernetes_traffic.h"
+
+namespace strata::bench {
+namespace {
+
+constexpr Duration kP99Limit = std::chrono::milliseconds(50);
+constexpr Duration kLagLimit = std::chrono::seconds(1);
+// In the last third of the run, the database may grow by this share of the
+// bytes written. Without compaction it grows by more than all of them; the
+// events, which outlive a short run, are a twentieth.
+constexpr double kGrowthLimit = 0.2;
+// The history reaches its full size after two compactions, and the freed pages
+// are reused after the third.
+constexpr int kCompactionsToJudge = 5;
+constexpr uint32_t kCreatesInFlight = 128;
+// Five API servers allow 3,000 requests in flight by default.
+constexpr uint32_t kRequestsInFlight = 1024;
+constexpr double kBusyGeneratorCores = 0.85;
+
+std::string MillisecondsText(Duration duration) {
+  return FixedText(Seconds(duration) * 1e3, 1) + " ms";
+}
+
+void CheckGrowth(double bytes_per_second, PaceResult* result) {
+  const auto& sizes = result->sizes;
+  const double seconds = sizes.back().first;
+  double before = sizes.front().second, after = 0;
+  for (const auto& [at, bytes] : sizes) {
+    if (at <= seconds * 2 / 3) before = std::max(before, bytes);
+    after = std::max(after, bytes);
+  }
+  const double growth = (after - before) / (bytes_per_second * seconds / 3);
+  constexpr size_t kShown = 6;
+  std::string observed;
+  for (size_t i = 0; i < kShown; ++i) {
+    observed += FixedText(sizes[i * sizes.size() / kShown].second / 1e6, 0);
+    observed += ", ";
+  }
+  result->measurement.metrics.push_back({"growth", "%", 100 * growth});
+  result->measurement.checks.push_back(
+      {.name = "the database stops growing",
+       .observed = observed + MegabytesText(sizes.back().second),
+       .passed = growth < kGrowthLimit});
+}
+
+void CheckLatencies(PaceResult* result) {
+  Measurement& measurement = result->measurement;
+  const Duration p99(measurement.all.latency().Quantile(0.99));
+  const Duration lag(measurement.series[KubernetesTraffic::kWatchLag]
+                         .recorder.latency()
+                         .max());
+  measurement.metrics.push_back({"watch lag", "ms", Seconds(lag) * 1e3});
+  measurement.metrics.push_back({"send delay", "ms",
+                                 Seconds(result->send_delay) * 1e3,
+                                 Better::kNeither});
+  measurement.checks.push_back({.name = "p99 under 50 ms",
+                                .observed = MillisecondsText(p99),
+                                .passed = p99 < kP99Limit});
+  measurement.checks.push_back({.name = "watch lag under 1 s",
+                                .observed = MillisecondsText(lag),
+                                .passed = lag < kLagLimit});
+}
+
+}  // namespace
+
+bool JudgesGrowth(const KubernetesOptions& options, const DriveOptions& drive) {
+  return options.compact_every > Duration::zero() &&
+         drive.warm_up + drive.duration >=
+             kCompactionsToJudge * options.compact_every;
+}
+
+StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
+                                         const KubernetesOptions& options,
+                                         const DriveOptions& drive) {
+  KubernetesTraffic traffic(cluster, options, drive);
+  Duration history = drive.warm_up + drive.duration;
+  if (options.compact_every > Duration::zero()) {
+    history = std::min(history, 2 * options.compact_every);
+  }
+  RETURN_IF_ERROR(cluster->CheckFits(
+      traffic.initial_bytes() +
+      static_cast<uint64_t>(traffic.bytes_per_second() * Seconds(history))));
+
+  PaceOptions pace{.activity = "creating nodes and pods",
+                   .in_flight = kCreatesInFlight,
+                   .series = KubernetesTraffic::SeriesNames()};
+  ASSIGN_OR_RETURN(const auto caller, cluster->NewCaller(kRequestsInFlight));
+  ASSIGN_OR_RETURN(const PaceResult created,
+                   Pacer::Run(cluster, caller.get(), &traffic, pace));
+  RETURN_IF_ERROR(created.overload.WithContext(pace.activity));
+  RETURN_IF_ERROR(traffic.StartLoad());
+
+  pace.activity = std::to_string(options.nodes) + " nodes";
+  pace.warm_up = drive.warm_up;
+  pace.duration = drive.duration;
+  pace.in_flight =
+      drive.concurrency != 0 ? drive.concurrency : kRequestsInFlight;
+  if (options.fail_early) {
+    pace.slow = kP99Limit;
+    pace.slow_max = static_cast<uint64_t>(traffic.requests_per_second() *
+                                          Seconds(drive.duration) / 100);
+  }
+  KubernetesResult result;
+  PaceResult& paced = result.paced;
+  ASSIGN_OR_RETURN(paced, Pacer::Run(cluster, caller.get(), &traffic, pace));
+  CheckLatencies(&paced);
+  if (JudgesGrowth(options, drive) && paced.overload.ok() &&
+      !paced.sizes.empty()) {
+    CheckGrowth(traffic.bytes_per_second(), &paced);
+  }
+  result.passed = std::ranges::all_of(paced.measurement.checks, &Check::passed);
+  result.generator_was_limit =
+      !result.passed && (paced.generator_cores > kBusyGeneratorCores ||
+                         paced.send_delay > kP99Limit / 2);
+  return result;
+}
+
+}  // namespace strata::bench

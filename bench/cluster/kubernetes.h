@@ -1,0 +1,42 @@
+#ifndef STRATA_BENCH_CLUSTER_KUBERNETES_H_
+#define STRATA_BENCH_CLUSTER_KUBERNETES_H_
+
+#include <cstdint>
+
+#include "base/status.h"
+#include "bench/cluster/cluster.h"
+#include "bench/cluster/pacer.h"
+#include "bench/driver/drive_options.h"
+
+namespace strata::bench {
+
+// The load of a Kubernetes control plane; docs/cluster-benchmarks.md has the
+// model.
+struct KubernetesOptions {
+  uint32_t nodes = 1000;
+  uint32_t pods_per_node = 1;
+  uint32_t api_servers = 5;     // each watches every kind of object
+  Duration compact_every = {};  // 0: never
+  bool relist = false;          // one API server lists everything at half time
+  bool fail_early = false;      // ends as soon as the p99 cannot pass any more
+};
+
+struct KubernetesResult {
+  PaceResult paced = {};
+  bool passed = false;
+  // It failed, and the generator was out of CPU time or late in sending.
+  bool generator_was_limit = false;
+};
+
+// Whether the run has enough compactions to tell if the database stops growing.
+bool JudgesGrowth(const KubernetesOptions& options, const DriveOptions& drive);
+
+// Creates the nodes and pods, then runs the load at its fixed rate. The
+// measurement has the checks. Fails if the cluster returns wrong data.
+StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
+                                         const KubernetesOptions& options,
+                                         const DriveOptions& drive);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_CLUSTER_KUBERNETES_H_

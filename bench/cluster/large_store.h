@@ -1,0 +1,33 @@
+#ifndef STRATA_BENCH_CLUSTER_LARGE_STORE_H_
+#define STRATA_BENCH_CLUSTER_LARGE_STORE_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/cluster/cluster.h"
+#include "bench/measure/result.h"
+
+namespace strata::bench {
+
+struct LargeStoreOptions {
+  uint64_t keys = 0;
+  uint64_t value_bytes = 0;
+  uint32_t in_flight = 0;
+  // After the fill, in this order. Empty: all that local servers allow, or only
+  // "list" on other clusters.
+  std::vector<std::string> steps = {};
+};
+
+// Fails on an unknown step, or on one that needs local servers.
+Status CheckLargeStoreSteps(const std::vector<std::string>& steps, bool local);
+
+// Fills a store, then lists it, compacts it, restarts a member and adds one.
+// Returns a measurement for each step, with its time and the peak memory.
+StatusOr<std::vector<Measurement>> RunLargeStore(
+    Cluster* cluster, const LargeStoreOptions& options);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_CLUSTER_LARGE_STORE_H_

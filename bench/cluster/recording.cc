@@ -1,0 +1,281 @@
+#include "bench/cluster/recording.h"
+
+#include <openssl/hmac.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <charconv>
+#include <cstdio>
+#include <memory>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "base/random.h"
+#include "bench/cluster/messages.h"
+#include "client/store/codec.h"
+
+namespace strata::bench {
+namespace {
+
+constexpr std::string_view kMagic = "stratabench recording ";
+constexpr std::string_view kVersion = "1";
+constexpr std::array<std::string_view, 3> kKindNames = {"create", "update",
+                                                        "delete"};
+constexpr size_t kShortestHash = 12;
+constexpr size_t kMaxLineBytes = 8 << 20;
+constexpr uint64_t kMaxValueBytes = 1 << 30;
+constexpr uint64_t kMaxMicroseconds = uint64_t{366} * 86'400 * 1'000'000;
+constexpr Duration kFlushInterval = std::chrono::milliseconds(100);
+
+std::string KeyedHash(std::string_view secret, std::string_view bytes) {
+  std::string digest(32, '\0');
+  CHECK(HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()),
+             reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
+             reinterpret_cast<unsigned char*>(digest.data()),
+             nullptr) != nullptr);
+  return digest;
+}
+
+std::string LineOf(const RecordedWrite& write) {
+  std::string line = std::to_string(write.microseconds) + " " +
+                     std::to_string(write.transaction) + " ";
+  line += kKindNames[static_cast<size_t>(write.kind)];
+  line += " " + std::to_string(write.value_bytes) + " " +
+          std::to_string(write.lease) + " ";
+  for (const char& byte : write.key) {
+    const auto code = static_cast<unsigned char>(byte);
+    if (code > ' ' && code < 127 && byte != '%') {
+      line += byte;
+    } else {
+      line += "%" + ToHex({&byte, 1});
+    }
+  }
+  return line + "\n";
+}
+
+std::string_view TakeWord(std::string_view* line) {
+  const std::string_view word = line->substr(0, line->find(' '));
+  line->remove_prefix(std::min(line->size(), word.size() + 1));
+  return word;
+}
+
+bool TakeNumber(std::string_view* line, uint64_t* number) {
+  const std::string_view word = TakeWord(line);
+  const char* const end = word.data() + word.size();
+  const auto [parsed, error] = std::from_chars(word.data(), end, *number);
+  return error == std::errc() && parsed == end;
+}
+
+bool ParseWrite(std::string_view line, RecordedWrite* write) {
+  if (!TakeNumber(&line, &write->microseconds) ||
+      !TakeNumber(&line, &write->transaction)) {
+    return false;
+  }
+  const auto kind = std::ranges::find(kKindNames, TakeWord(&line));
+  if (kind == kKindNames.end() || !TakeNumber(&line, &write->value_bytes) ||
+      !TakeNumber(&line, &write->lease)) {
+    return false;
+  }
+  write->kind = static_cast<RecordedWrite::Kind>(kind - kKindNames.begin());
+  for (size_t i = 0; i < line.size(); ++i) {
+    std::string byte(1, line[i]);
+    if (line[i] == '%') {
+      byte.clear();
+      if (i + 2 >= line.size() || !FromHex(line.substr(i + 1, 2), &byte)) {
+        return false;
+      }
+      i += 2;
+    }
+    write->key += byte;
+  }
+  return !write->key.empty() && write->value_bytes <= kMaxValueBytes &&
+         write->microseconds <= kMaxMicroseconds;
+}
+
+// Bound to the caller's thread.
+class WatchRecorder {
+ public:
+  WatchRecorder(const RecordOptions& options, Monitor* monitor, FILE* file)
+      : options_(options), monitor_(monitor), file_(file), secret_(32, '\0') {
+    Random::FillFromSystem(secret_);
+  }
+
+  Status Run(Caller* caller) {
+    bool subscribed = false;
+    caller->Run({.begin =
+                     [&] {
+                       if (!std::exchange(subscribed, true)) Subscribe(caller);
+                       Flush();
+                       return Clock::now() + kFlushInterval;
+                     },
+                 .over = [this] { return IsOver(); }});
+    Flush();
+    return status_;
+  }
+
+  uint64_t writes() const { return writes_; }
+
+ private:
+  void Subscribe(Caller* caller) {
+    caller->Subscribe(
+        kWatchMethod,
+        EncodeWatch(options_.prefix, 0, /*previous_values=*/false),
+        [this](const Status& status, std::string_view response) {
+          if (status_.ok()) status_ = status.ok() ? Take(response) : status;
+        });
+  }
+
+  Status Take(std::string_view response) {
+    RETURN_IF_ERROR(WatchCancellation(response));
+    const Clock::time_point now = Clock::now();
+    // The header appears in the file once the watch exists.
+    if (!std::exchange(watching_, true)) {
+      start_ = now;
+      RETURN_IF_ERROR(Append(std::string(kMagic).append(kVersion) + "\n"));
+    }
+    return ForEachField(response, kEventsField, [&](std::string_view event) {
+      const Row row = DecodeRow(client::BytesIn(event, 2));
+      if (std::exchange(revision_, row.mod_revision) != row.mod_revision) {
+        ++transaction_;
+      }
+      ++writes_;
+      using Kind = RecordedWrite::Kind;
+      return Append(
+          LineOf({.microseconds = static_cast<uint64_t>(
+                      (now - start_) / std::chrono::microseconds(1)),
+                  .transaction = transaction_,
+                  .kind = client::NumberIn(event, 1) != 0 ? Kind::kDelete
+                          : row.version == 1              ? Kind::kCreate
+                                                          : Kind::kUpdate,
+                  .value_bytes = row.value.size(),
+                  .lease = HashLease(row.lease),
+                  .key = HashKeyName(row.key, options_.depth, secret_)}));
+    });
+  }
+
+  uint64_t HashLease(int64_t lease) const {
+    if (lease == 0) return 0;
+    return uint64_t{1} +
+           LoadLittle32(KeyedHash(secret_, std::to_string(lease)).data());
+  }
+
+  Status Append(const std::string& text) {
+    if (std::fwrite(text.data(), text.size(), 1, file_) == 1) {
+      return Status::Ok();
+    }
+    return ErrnoError("cannot write " + options_.path, errno);
+  }
+
+  void Flush() {
+    if (std::fflush(file_) != 0 && status_.ok()) {
+      status_ = ErrnoError("cannot write " + options_.path, errno);
+    }
+    monitor_->Show(std::to_string(writes_) + " writes");
+  }
+
+  bool IsOver() {
+    const Duration elapsed = Clock::now() - start_;
+    const Duration timeout = options_.caller.cluster.call_timeout;
+    if (!watching_ && status_.ok() && elapsed > timeout) {
+      status_ =
+          UnavailableError("the cluster did not create the watch in time");
+    }
+    return !status_.ok() || !monitor_->CheckInterrupt().ok() ||
+           (watching_ && options_.duration > Duration::zero() &&
+            elapsed >= options_.duration);
+  }
+
+  const RecordOptions& options_;
+  Monitor* const monitor_;
+  FILE* const file_;
+  std::string secret_;  // never stored, so that nobody can test guessed names
+  Status status_;
+  bool watching_ = false;
+  Clock::time_point start_ = Clock::now();
+  int64_t revision_ = 0;
+  uint64_t transaction_ = 0;
+  uint64_t writes_ = 0;
+};
+
+}  // namespace
+
+StatusOr<RecordingReader> RecordingReader::Open(const std::string& path) {
+  RecordingReader reader;
+  reader.path_ = path;
+  reader.in_.open(path, std::ios::binary);
+  if (!reader.in_) return ErrnoError("cannot open " + path, errno);
+  reader.buffer_.resize(kMaxLineBytes);
+  reader.in_.getline(reader.buffer_.data(), kMaxLineBytes);
+  const std::string_view header = reader.buffer_.c_str();
+  if (!header.starts_with(kMagic)) {
+    return InvalidArgumentError(path +
+                                " was not written by `stratabench record`");
+  }
+  if (header.substr(kMagic.size()) != kVersion) {
+    return InvalidArgumentError(path + " has format version " +
+                                Printable(header.substr(kMagic.size())) +
+                                "; use the stratabench that recorded it");
+  }
+  return reader;
+}
+
+StatusOr<std::optional<RecordedWrite>> RecordingReader::Next() {
+  in_.getline(buffer_.data(), kMaxLineBytes);
+  ++line_;
+  if (in_.bad()) return ErrnoError("cannot read " + path_, errno);
+  if (in_.eof()) return std::optional<RecordedWrite>();
+  RecordedWrite write;
+  if (in_.fail() ||
+      !ParseWrite({buffer_.data(), static_cast<size_t>(in_.gcount() - 1)},
+                  &write) ||
+      write.microseconds < microseconds_) {
+    return DataLossError(path_ + ":" + std::to_string(line_) +
+                         ": expected TIME TRANSACTION KIND SIZE LEASE KEY, in "
+                         "the order of time");
+  }
+  microseconds_ = write.microseconds;
+  return std::optional(std::move(write));
+}
+
+std::string HashKeyName(std::string_view key, uint32_t depth,
+                        std::string_view secret) {
+  std::string name;
+  for (size_t begin = 0; begin < key.size();) {
+    const size_t end = std::min(key.find('/', begin), key.size());
+    const size_t length = end - begin;
+    if (length > 0 && depth > 0 && end < key.size()) {
+      --depth;
+      name += key.substr(begin, length);
+    } else if (length > 0) {
+      const std::string digits = ToHex(KeyedHash(secret, key.substr(0, end)));
+      for (size_t i = 0; i < std::max(length, kShortestHash); ++i) {
+        name += digits[i % digits.size()];
+      }
+    }
+    if (end < key.size()) name += '/';
+    begin = end + 1;
+  }
+  return name;
+}
+
+StatusOr<uint64_t> Record(const RecordOptions& options, Monitor* monitor) {
+  ASSIGN_OR_RETURN(const auto caller, Caller::New(options.caller));
+  FILE* const file = std::fopen(options.path.c_str(), "wxe");
+  if (file == nullptr) {
+    return ErrnoError("cannot create " + options.path, errno);
+  }
+  WatchRecorder recorder(options, monitor, file);
+  Status status = recorder.Run(caller.get());
+  if (std::ftell(file) == 0) std::remove(options.path.c_str());
+  if (std::fclose(file) != 0 && status.ok()) {
+    status = ErrnoError("cannot write " + options.path, errno);
+  }
+  RETURN_IF_ERROR(status.WithContext("the recording ended after " +
+                                     std::to_string(recorder.writes()) +
+                                     " writes"));
+  return recorder.writes();
+}
+
+}  // namespace strata::bench

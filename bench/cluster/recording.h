@@ -1,0 +1,65 @@
+#ifndef STRATA_BENCH_CLUSTER_RECORDING_H_
+#define STRATA_BENCH_CLUSTER_RECORDING_H_
+
+#include <cstdint>
+#include <fstream>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "bench/cluster/caller.h"
+#include "bench/measure/monitor.h"
+
+// A cluster's write pattern without its values. docs/cluster-benchmarks.md
+// defines the file.
+namespace strata::bench {
+
+struct RecordedWrite {
+  enum class Kind { kCreate, kUpdate, kDelete };
+
+  uint64_t microseconds = 0;  // since the recording began
+  uint64_t transaction = 0;   // the same for writes with the same revision
+  Kind kind = Kind::kCreate;
+  uint64_t value_bytes = 0;
+  uint64_t lease = 0;  // a hash of its ID; 0: none
+  std::string key = {};
+};
+
+// Streams the writes of a file. Used by one thread at a time.
+class RecordingReader {
+ public:
+  static StatusOr<RecordingReader> Open(const std::string& path);
+  // Nothing at the end. An unfinished last line, which a killed recorder
+  // leaves, counts as the end. Other damage is an error with the line number.
+  StatusOr<std::optional<RecordedWrite>> Next();
+
+ private:
+  std::string path_;
+  std::ifstream in_;
+  std::string buffer_;
+  uint64_t line_ = 1;
+  uint64_t microseconds_ = 0;
+};
+
+// Keeps the first `depth` directories of a key, and replaces each later part,
+// and always the last, by a keyed hash of the same length, but at least 12.
+std::string HashKeyName(std::string_view key, uint32_t depth,
+                        std::string_view secret);
+
+struct RecordOptions {
+  CallerOptions caller = {};
+  std::string prefix = {};  // to watch; empty: all keys
+  uint32_t depth = 2;
+  Duration duration = {};  // 0: until an interrupt
+  std::string path = {};
+};
+
+// Watches the cluster and writes a new file; it changes nothing in the cluster.
+// An interrupt is a regular end. Returns the number of writes. After an error
+// the file is valid up to that point.
+StatusOr<uint64_t> Record(const RecordOptions& options, Monitor* monitor);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_CLUSTER_RECORDING_H_

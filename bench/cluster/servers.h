@@ -1,0 +1,84 @@
+#ifndef STRATA_BENCH_CLUSTER_SERVERS_H_
+#define STRATA_BENCH_CLUSTER_SERVERS_H_
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/driver/target.h"
+
+namespace strata::bench {
+
+// Servers that stratabench starts get this quota, unless a flag sets another.
+inline constexpr uint64_t kLocalQuotaBytes = uint64_t{64} << 30;
+
+struct ServerOptions {
+  // A program with etcd's flags, or bench/echo_server.
+  std::string program = {};
+  // Added to the command line. "{dir}" stands for the cluster's directory.
+  std::vector<std::string> flags = {};
+  int members = 1;
+  bool tls = false;  // with self-signed certificates, also between members
+  std::string parent_directory = {};
+  bool keep = false;  // the directory is not removed
+
+  bool is_echo() const { return program.ends_with("echo_server"); }
+};
+
+// The processes of a cluster on the loopback interface, in a new directory.
+// They end with this object, or with the thread that started them. Used by one
+// thread.
+class LocalServers {
+ public:
+  // Does not wait until they serve.
+  static StatusOr<std::unique_ptr<LocalServers>> Start(ServerOptions options);
+  ~LocalServers();
+
+  const std::string& directory() const { return directory_; }
+  std::vector<std::string> endpoints() const;
+  // Whether a process accepts connections at one of endpoints().
+  static bool Listens(const std::string& endpoint);
+  // Fails, with the end of its log, if a server has exited.
+  Status CheckRunning();
+  // CPU time and writes are sums; memory is that of the largest process.
+  Usage ReadUsage() const;
+
+  // Ends the first member with SIGKILL and starts it again.
+  Status Restart();
+  // Prepares one more member, and returns its peer URL. Announce that to the
+  // cluster, then call StartAdded.
+  StatusOr<std::string> Add();
+  Status StartAdded() { return Launch(&members_.back(), "existing"); }
+
+ private:
+  struct Member {
+    std::string name = {};
+    std::string client_url = {};
+    std::string peer_url = {};
+    pid_t pid = 0;  // 0: it does not run
+  };
+
+  explicit LocalServers(ServerOptions options);
+  StatusOr<std::string> FreeUrl();
+  std::vector<std::string> CommandOf(const Member& member,
+                                     const std::string& state) const;
+  Status Launch(Member* member, const std::string& state);
+  void Kill(Member* member);
+  std::string LogOf(const Member& member) const;
+
+  const ServerOptions options_;
+  std::string directory_;
+  std::vector<Member> members_;
+  Usage of_ended_;  // the counters of the processes that Restart ended
+};
+
+// The CPU time of all threads of a process so far.
+StatusOr<Duration> CpuTime(int pid);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_CLUSTER_SERVERS_H_

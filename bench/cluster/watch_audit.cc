@@ -1,0 +1,95 @@
+#include "bench/cluster/watch_audit.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/crc32c.h"
+#include "base/text.h"
+#include "client/store/codec.h"
+
+namespace strata::bench {
+
+void WatchAudit::Tally::Add(std::string_view key, int64_t at, uint64_t stamp) {
+  ++count;
+  checksum += Scatter(
+      Scatter(Scatter(crc32c::Value(key)) + static_cast<uint64_t>(at)) + stamp);
+  revision = std::max(revision, at);
+}
+
+WatchAudit::WatchAudit(Options options) : options_(std::move(options)) {}
+
+void WatchAudit::Watch(Pacer* pacer, int64_t revision) {
+  Tally* const seen = &watches_.emplace_back();
+  pacer->caller()->Subscribe(
+      kWatchMethod,
+      EncodeWatch(options_.prefix, revision, /*previous_values=*/true),
+      [this, pacer, seen](const Status& status, std::string_view response) {
+        if (!status.ok()) return pacer->Fail(status.WithContext("watch"));
+        last_event_ = Clock::now();
+        pacer->Fail(WatchCancellation(response));
+        pacer->Fail(
+            ForEachField(response, kEventsField, [&](std::string_view event) {
+              return TakeEvent(pacer, event, seen);
+            }));
+      });
+}
+
+void WatchAudit::Acknowledged(std::string_view key, int64_t revision,
+                              uint64_t stamp) {
+  acknowledged_.Add(key, revision, stamp);
+}
+
+Status WatchAudit::TakeEvent(Pacer* pacer, std::string_view event,
+                             Tally* seen) const {
+  const Row row = DecodeRow(client::BytesIn(event, 2));
+  const bool deleted = client::NumberIn(event, 1) != 0;
+  if (row.mod_revision <= seen->revision) {
+    return DataLossError("a watch delivered " + Describe(row) +
+                         " after revision " + std::to_string(seen->revision));
+  }
+  if (deleted || row.version > 1) {
+    RETURN_IF_ERROR(VerifyPrevious(row, client::BytesIn(event, 3)));
+  }
+  if (deleted && options_.keys_expire) return Status::Ok();
+  seen->Add(row.key, row.mod_revision, row.stamp());
+  if (deleted) return Status::Ok();
+  RETURN_IF_ERROR(VerifyRow(row, options_.value_bytes).WithContext("watch"));
+  pacer->Record(options_.lag_series, Clock::time_point(Duration(row.stamp())),
+                last_event_);
+  return Status::Ok();
+}
+
+Status WatchAudit::VerifyPrevious(const Row& row,
+                                  std::string_view previous) const {
+  if (previous.empty() && row.mod_revision <= compacted_) return Status::Ok();
+  const Row before = DecodeRow(previous);
+  if (before.key != row.key ||
+      (row.version != 0 && before.version != row.version - 1)) {
+    return DataLossError("a watch delivered " + Describe(row) +
+                         " without its previous value");
+  }
+  return VerifyRow(before, options_.value_bytes).WithContext("watch");
+}
+
+bool WatchAudit::CaughtUp() const {
+  return std::ranges::all_of(watches_, [this](const Tally& seen) {
+    return seen.revision >= acknowledged_.revision;
+  });
+}
+
+Status WatchAudit::Verify() const {
+  for (const Tally& seen : watches_) {
+    const std::string watch = "a watch of " + Quoted(options_.prefix);
+    if (seen.count != acknowledged_.count) {
+      return DataLossError(watch + " delivered " + std::to_string(seen.count) +
+                           " events for " +
+                           std::to_string(acknowledged_.count) + " writes");
+    }
+    if (seen.checksum != acknowledged_.checksum) {
+      return DataLossError(watch + " delivered other events than were written");
+    }
+  }
+  return Status::Ok();
+}
+
+}  // namespace strata::bench

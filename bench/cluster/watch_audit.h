@@ -1,0 +1,65 @@
+#ifndef STRATA_BENCH_CLUSTER_WATCH_AUDIT_H_
+#define STRATA_BENCH_CLUSTER_WATCH_AUDIT_H_
+
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "bench/cluster/messages.h"
+#include "bench/cluster/pacer.h"
+
+namespace strata::bench {
+
+// Watches one prefix several times, with previous values, and verifies that
+// each watch gets exactly the acknowledged writes, in order. An event can
+// arrive before its write's response, so both sides keep a count and a
+// checksum, which are compared at the end. Bound to the pacer's sending thread.
+class WatchAudit {
+ public:
+  struct Options {
+    std::string prefix = {};
+    size_t value_bytes = 0;
+    bool keys_expire = false;  // deletes come from leases, not from the load
+    int lag_series = 0;
+  };
+
+  explicit WatchAudit(Options options);
+
+  // Opens one more watch, from `revision` on. The stamp of each value must be
+  // the time at which its write was due; the lag counts from there.
+  void Watch(Pacer* pacer, int64_t revision);
+  // `stamp` is 0 for a delete.
+  void Acknowledged(std::string_view key, int64_t revision, uint64_t stamp);
+  // Values that were replaced up to this revision may be gone.
+  void Compacting(int64_t revision) { compacted_ = revision; }
+
+  // Whether every watch has reached the last acknowledged write.
+  bool CaughtUp() const;
+  // DataLoss unless every watch got exactly the acknowledged writes.
+  Status Verify() const;
+  Clock::time_point last_event() const { return last_event_; }
+
+ private:
+  struct Tally {
+    uint64_t count = 0;
+    uint64_t checksum = 0;
+    int64_t revision = 0;  // the highest
+
+    void Add(std::string_view key, int64_t at, uint64_t stamp);
+  };
+
+  Status TakeEvent(Pacer* pacer, std::string_view event, Tally* seen) const;
+  Status VerifyPrevious(const Row& row, std::string_view previous) const;
+
+  const Options options_;
+  Tally acknowledged_;
+  std::deque<Tally> watches_;
+  int64_t compacted_ = 0;
+  Clock::time_point last_event_;
+};
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_CLUSTER_WATCH_AUDIT_H_
