@@ -35,8 +35,8 @@ struct RestorePlan {
   TimelineId timeline = {};
   ClusterId cluster = {};
   Target target = {};
-  // The bases from which segments lead to the target, newest first. The others
-  // are used if the first is damaged.
+  // The bases up to the target, newest first. Segments lead from the first to
+  // the target; the others are tried if it is damaged.
   std::vector<BaseName> bases = {};
   // Where the replay ends. It may be a little earlier if the target is among
   // entries whose revision was not recorded.
@@ -50,6 +50,11 @@ struct RestorePlan {
 // OutOfRange if the archive never had the target, or it has expired.
 StatusOr<RestorePlan> PlanRestore(const Archive& archive,
                                   const Catalog& catalog, const Target& target);
+
+// Whether an error of a Cursor is permanent: a bad object, or a gap.
+bool EndsTimeline(const Status& status);
+// Adds the last point that can be restored to such an error.
+Status WithLastPoint(const Status& error, const Position& last);
 
 // A revision beyond any that was given out: a round number, at least a billion
 // above `highest`, such as Catalog::HighestRevision().

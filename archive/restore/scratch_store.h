@@ -1,15 +1,12 @@
 #ifndef STRATA_ARCHIVE_RESTORE_SCRATCH_STORE_H_
 #define STRATA_ARCHIVE_RESTORE_SCRATCH_STORE_H_
 
-#include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include "archive/format/archive.h"
 #include "archive/restore/plan.h"
-#include "base/env.h"
+#include "archive/restore/replay_options.h"
 #include "base/status.h"
 #include "engine/store/store.h"
 
@@ -17,23 +14,6 @@ namespace strata::archive {
 
 class Replayer;    // archive/restore/replayer.h
 class ScratchDir;  // archive/restore/scratch_dir.h
-
-struct Progress {
-  std::string_view phase = {};  // such as "downloading the base"
-  uint64_t done = 0;
-  uint64_t total = 0;
-};
-
-// The functions may be null, and are called on the caller's thread.
-struct ReplayOptions {
-  Env* env = nullptr;
-  // Called often. An error, such as Canceled, ends the work.
-  std::function<Status(const Progress&)> progress = nullptr;
-  // Gets the error of a bad object that was not needed, as another one served.
-  std::function<void(const Status&)> warn = nullptr;
-  // Skips compactions, so that the history reaches back to the base's.
-  bool keep_history = false;
-};
 
 // The store as it was at one point of an archive, with its keys, leases and
 // users, in a temporary directory that the destructor removes. If the process

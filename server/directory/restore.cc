@@ -45,11 +45,7 @@ StatusOr<NewMember> Describe(const RestoreOptions& options) {
   ASSIGN_OR_RETURN(made.self,
                    FindLocalMember(made.members, options.name,
                                    options.initial_advertise_peer_urls));
-  std::vector<MemberId> ids;
-  for (const snapshot::MemberRecord& member : made.members)
-    ids.push_back(member.id);
-  if (options.cluster_salt != 0) ids.emplace_back(options.cluster_salt);
-  made.cluster = MakeClusterId(std::move(ids));
+  made.cluster = RestoredClusterId(made.members, options.cluster_salt);
   return made;
 }
 
@@ -71,7 +67,9 @@ Status CheckIsNew(Env* env, const RestoreOptions& options,
   if (env->Exists(data_dir)) {
     const auto names = env->List(data_dir);
     // A new ext4 volume has lost+found.
-    const auto is_data = [](const auto& name) { return name != "lost+found"; };
+    const auto is_data = [](const auto& name) {
+      return name != "lost+found" && name != kRestoringName;
+    };
     if (!names.ok() || std::ranges::any_of(*names, is_data)) {
       return FailedPreconditionError("data-dir " + Quoted(data_dir) +
                                      " not empty or could not be read");
@@ -242,6 +240,15 @@ void BumpRevision(Revision revision, engine::Batch* batch) {
   const engine::RevisionKey key({.main = revision}, /*tombstone=*/false);
   batch->Put(engine::Table::kKey, key.view(), "");
   batch->Put(engine::Table::kMeta, engine::meta::kScheduledCompact, key.view());
+}
+
+ClusterId RestoredClusterId(const std::vector<snapshot::MemberRecord>& members,
+                            uint64_t salt) {
+  std::vector<MemberId> ids;
+  ids.reserve(members.size() + 1);
+  for (const snapshot::MemberRecord& member : members) ids.push_back(member.id);
+  if (salt != 0) ids.emplace_back(salt);
+  return MakeClusterId(std::move(ids));
 }
 
 StatusOr<RestoredMember> CheckRestoreOptions(Env* env,

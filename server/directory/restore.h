@@ -10,8 +10,13 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/backend.h"
+#include "snapshot/snap_file.h"
 
 namespace strata::server {
+
+// A restore from an archive works in a directory with this name or suffix. A
+// data directory that has nothing else counts as empty.
+inline constexpr char kRestoringName[] = ".restoring";
 
 // The arguments of `etcdutl snapshot restore`.
 struct RestoreOptions {
@@ -66,6 +71,10 @@ StatusOr<RestoredMember> RestoreSnapshot(Env* env,
 // and leaves the result's revision at 0.
 StatusOr<RestoredMember> CheckRestoreOptions(Env* env,
                                              const RestoreOptions& options);
+
+// `salt` is RestoreOptions::cluster_salt.
+ClusterId RestoredClusterId(const std::vector<snapshot::MemberRecord>& members,
+                            uint64_t salt);
 
 // Adds the changes that move a database to `revision`, which must be above its
 // own, and mark all earlier revisions compacted.

@@ -1,0 +1,17 @@
+#ifndef STRATA_ARCHIVE_RESTORE_COMPARE_H_
+#define STRATA_ARCHIVE_RESTORE_COMPARE_H_
+
+#include <string>
+
+#include "archive/restore/replayer.h"
+#include "base/status.h"
+
+namespace strata::archive {
+
+// Says how two stores at the same entry differ in their revisions, keys and
+// history, leases, users or roles. Empty if they do not.
+StatusOr<std::string> DifferenceOf(const Replayer& a, const Replayer& b);
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_RESTORE_COMPARE_H_

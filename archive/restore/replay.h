@@ -1,0 +1,24 @@
+#ifndef STRATA_ARCHIVE_RESTORE_REPLAY_H_
+#define STRATA_ARCHIVE_RESTORE_REPLAY_H_
+
+#include <memory>
+#include <string>
+
+#include "archive/format/archive.h"
+#include "archive/restore/plan.h"
+#include "archive/restore/replay_options.h"
+#include "archive/restore/replayer.h"
+#include "base/status.h"
+
+namespace strata::archive {
+
+// Carries out `plan` in `directory`, which is replaced. Blocks. Errors name the
+// object, and the last point that can be restored.
+StatusOr<std::unique_ptr<Replayer>> ReplayPlan(const Archive& archive,
+                                               const RestorePlan& plan,
+                                               const std::string& directory,
+                                               const ReplayOptions& options);
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_RESTORE_REPLAY_H_
