@@ -10,6 +10,7 @@
 
 #include "base/env.h"
 #include "base/limits.h"
+#include "base/posix/cpu_quota.h"
 #include "console/console.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/http/access.h"
@@ -26,6 +27,9 @@ uint64_t FileLimit() {
   getrlimit(RLIMIT_NOFILE, &limit);
   return limit.rlim_cur;
 }
+
+// The number of threads for HTTP, and of those for TLS handshakes.
+int PoolSize() { return rpc::IoPool::SizeFor(UsableCores()); }
 
 // The plain HTTP routes, plus the gateway and the console if enabled.
 std::vector<rpc::HttpRoute> ClientRoutes(
@@ -66,6 +70,7 @@ ClientPorts::ClientPorts(const ServerOptions& options, const Parts& parts)
                     ? options.features
                     : std::vector<rpc::FeatureGate>()),
       handling_times_(options.handling_times),
+      http_threads_("http", PoolSize()),
       calls_(options.warning_unary_duration, parts.timer, parts.logger,
              parts.node->level()),
       plain_({.node = parts.node,
@@ -144,7 +149,9 @@ Status ClientPorts::Start(const ServerOptions& options,
       .max_request_bytes = grpc.max_request_bytes,
       .max_concurrent_streams = grpc.max_concurrent_streams,
       .admit = grpc.admit,
-      .leader_streams = &leader_streams_};
+      .leader_streams = &leader_streams_,
+      .node_loop = parts_.loops.node,
+      .http_threads = &http_threads_};
   ASSIGN_OR_RETURN(
       grpc_, rpc::GrpcServer::Start(grpc, methods, streams, parts_.loops));
   monitor_ = std::make_unique<rpc::LeaderMonitor>(
@@ -153,16 +160,19 @@ Status ClientPorts::Start(const ServerOptions& options,
         leader_streams_.Finish(errors::NoLeader());
       });
   http_ = rpc::HttpServer::New(
-      &thread_,
+      http_threads_.threads(),
       ClientRoutes(options, gateway, Console(options), methods, streams,
                    &plain_),
       {.write_buffer_bytes = limits::kStreamQueueBytes, .budget = grpc.budget});
   metrics_ = rpc::HttpServer::New(
-      &thread_, rpc::WithAccess(options.http.access, plain_.MetricsRoutes()));
+      http_threads_.threads(),
+      rpc::WithAccess(options.http.access, plain_.MetricsRoutes()));
   ASSIGN_OR_RETURN(
-      front_, rpc::Front::Start(
-                  &thread_, {.listen = ListenOptionsOf(options, parts_.logger)},
-                  Addresses(options), std::move(listeners)));
+      front_,
+      rpc::Front::Start(&thread_,
+                        {.listen = ListenOptionsOf(options, parts_.logger),
+                         .handshake_threads = PoolSize()},
+                        Addresses(options), std::move(listeners)));
   LogServing(options);
   return Status::Ok();
 }
@@ -242,6 +252,11 @@ void ClientPorts::Shutdown(Duration grace) {
   if (http_ != nullptr) http_->Shutdown(grace);
   if (metrics_ != nullptr) metrics_->Shutdown(grace);
   parts_.recorder->Stop();  // it reads calls_
+  // The routes hold scans of the store, which must end before the node stops.
+  front_.reset();
+  metrics_.reset();
+  http_.reset();
+  grpc_.reset();
 }
 
 }  // namespace strata::member

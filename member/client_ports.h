@@ -21,6 +21,7 @@
 #include "rpc/monitor/leader_monitor.h"
 #include "rpc/monitor/metrics.h"
 #include "rpc/monitor/plain_http.h"
+#include "rpc/net/io_pool.h"
 #include "rpc/net/io_thread.h"
 #include "rpc/net/node_loops.h"
 #include "rpc/net/tls.h"
@@ -36,7 +37,7 @@ namespace strata::member {
 // listeners in front of them.
 class ClientPorts {
  public:
-  // Dependencies, which must all outlive the ports.
+  // Dependencies, which must all outlive the call of Shutdown.
   struct Parts {
     server::Node* node = nullptr;
     rpc::NodeLoops loops = {};
@@ -61,7 +62,9 @@ class ClientPorts {
   static StatusOr<std::unique_ptr<ClientPorts>> Open(
       const ServerOptions& options, const Parts& parts,
       rpc::Listeners listeners);
-  ~ClientPorts();  // REQUIRES: Shutdown has returned
+  // REQUIRES: Shutdown has returned, and the node and the timer have stopped.
+  // Until then, they may reply to HTTP requests whose clients have gone.
+  ~ClientPorts();
 
   // Stops listening and lets requests in flight finish.
   void Shutdown(Duration grace);
@@ -80,6 +83,7 @@ class ClientPorts {
   const std::vector<rpc::FeatureGate> features_;  // as in etcd at this level
   const bool handling_times_;                     // reported in /metrics
   rpc::IoThread thread_{"front"};
+  const rpc::IoPool http_threads_;
   rpc::CallObserver calls_;
   rpc::ClientRequests client_requests_;
   rpc::LeaderStreams leader_streams_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "base/posix/cpu_quota.h"
 #include "client/channel.h"
 #include "client/waiter.h"
 #include "proto/rpc.pb.h"
@@ -22,6 +23,7 @@
 #include "rpc/monitor/call_stats.h"
 #include "rpc/monitor/metric_families.h"
 #include "rpc/monitor/metrics.h"
+#include "rpc/net/io_pool.h"
 
 namespace strata::proxy {
 namespace {
@@ -133,7 +135,7 @@ class GrpcProxyImpl : public GrpcProxy {
     for (rpc::HttpRoute& route : paths_->Routes()) {
       routes.push_back(std::move(route));
     }
-    http_ = rpc::HttpServer::New(&thread_, std::move(routes));
+    http_ = rpc::HttpServer::New(http_threads_.threads(), std::move(routes));
     std::vector<rpc::FrontAddress> addresses = {
         {.address = options_.listen_address,
          .grpc = grpc_.get(),
@@ -149,7 +151,8 @@ class GrpcProxyImpl : public GrpcProxy {
     ASSIGN_OR_RETURN(front_,
                      rpc::Front::Start(&thread_,
                                        {.listen = {.env = options_.cluster.env,
-                                                   .logger = options_.logger}},
+                                                   .logger = options_.logger},
+                                        .handshake_threads = pool_size_},
                                        addresses));
     return Status::Ok();
   }
@@ -205,7 +208,9 @@ class GrpcProxyImpl : public GrpcProxy {
   }
 
   const GrpcProxyOptions options_;
+  const int pool_size_ = rpc::IoPool::SizeFor(UsableCores());
   rpc::IoThread thread_{"front"};
+  const rpc::IoPool http_threads_{"http", pool_size_};
   proxy::Callers callers_;
   proxy::AnswerCache cache_;
   std::unique_ptr<client::Channel> cluster_;

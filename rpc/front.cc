@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/mutex.h"
 #include "rpc/address_check.h"
+#include "rpc/net/io_pool.h"
 #include "rpc/net/tls_stream.h"
 
 namespace strata::rpc {
@@ -44,33 +46,74 @@ constexpr char kTlsHandshake = 0x16;
 constexpr Duration kLogInterval = std::chrono::seconds(1);
 constexpr size_t kLoggedReasonsMax = 10;
 
-// A connection that is nobody's yet. Bound to the thread.
+// The handshakes of one address that may wait to begin, per handshake thread.
+constexpr size_t kQueuedHandshakesMax = 64;
+
+// An accepted connection, of which nothing has been read.
+struct Arrival {
+  size_t address = 0;  // an index into the front's addresses
+  int fd = -1;
+  std::string peer = {};
+  Time deadline = {};
+};
+
+class Newcomer;
+
+// The connections on one thread that have no server yet. Bound to the thread.
+class Lobby {
+ public:
+  Lobby(FrontImpl* front, IoThread* thread)
+      : front_(front),
+        thread_(thread),
+        address_check_(std::make_unique<AddressCheck>(thread)) {}
+
+  // These two on any thread.
+  FrontImpl* front() const { return front_; }
+  IoThread* thread() const { return thread_; }
+
+  AddressCheck* address_check() const { return address_check_.get(); }
+  Newcomer* Add(const Arrival& arrival);
+  // Destroys it.
+  void Remove(Newcomer* newcomer);
+  void Close();
+
+ private:
+  FrontImpl* const front_;
+  IoThread* const thread_;
+  std::map<Newcomer*, std::unique_ptr<Newcomer>> newcomers_;
+  std::unique_ptr<AddressCheck> address_check_;
+};
+
+// A connection that has no server yet. Bound to its lobby's thread.
 class Newcomer {
  public:
-  Newcomer(FrontImpl* front, const FrontAddress* address, int fd,
-           std::string peer);
-  void Start();
+  Newcomer(Lobby* lobby, const Arrival& arrival);
+
+  // One of these two is called first. Look peeks at what comes without TLS, and
+  // leaves it to be read.
+  void Look();
+  void StartTls();
 
  private:
   bool TakesTls() const { return address_->tls != nullptr; }
-  // Looks at what comes without TLS, and leaves it to be read.
-  void Look();
   void Judge(std::string_view first_bytes);
-  void StartTls();
+  void QueueForTls();
   void OnHandshake(const Status& status);
   void OnAddressChecked(const Status& status);
   // Reads what comes inside of TLS.
   void ReadTls();
   ConnectionInfo Info() const;
+  std::unique_ptr<Socket> Release();
   void GiveToGrpc();
   void GiveToHttp();
   void TimedOut();
   void Reject(const Status& why);
   void Leave();
 
+  Lobby* const lobby_;
   FrontImpl* const front_;
   const FrontAddress* const address_;
-  const std::string peer_;
+  const Arrival arrival_;
   // One of the two, and none once it is given away.
   std::unique_ptr<PlainStream> plain_;
   std::unique_ptr<TlsStream> tls_;
@@ -83,6 +126,49 @@ class Newcomer {
   bool checks_address_ = false;
 };
 
+// Logs rejected connections, at a limited rate. Thread-safe.
+class RejectionLog {
+ public:
+  RejectionLog(Logger* logger, const std::string& endpoint)
+      : logger_(logger),
+        message_("rejected connection on " + endpoint + " endpoint") {}
+
+  void Add(Time now, const std::string& peer, const Status& why) {
+    // Load balancers and TCP probes close connections before the handshake.
+    if (why.code() == Code::kAborted) {
+      return logger_->Debug(message_,
+                            {{"remote-addr", peer}, {"error", why.message()}});
+    }
+    const MutexLock lock(&mutex_);
+    if (now >= interval_end_) {
+      interval_end_ = now + kLogInterval;
+      logged_.clear();
+    }
+    if (logged_.size() == kLoggedReasonsMax ||
+        !logged_.insert(why.message()).second) {
+      ++not_logged_;
+      return;
+    }
+    logger_->Warn(message_,
+                  {{"remote-addr", peer},
+                   {"error", why.message()},
+                   {"rejected-before", std::exchange(not_logged_, 0)}});
+  }
+
+ private:
+  Logger* const logger_;
+  const std::string message_;
+  Mutex mutex_;
+  Time interval_end_ GUARDED_BY(mutex_) = Time::min();
+  std::set<std::string> logged_ GUARDED_BY(mutex_);  // reasons, this interval
+  uint64_t not_logged_ GUARDED_BY(mutex_) = 0;       // since the last line
+};
+
+bool AnyHasTls(const std::vector<FrontAddress>& addresses) {
+  return std::ranges::any_of(
+      addresses, [](const FrontAddress& each) { return each.tls != nullptr; });
+}
+
 class FrontImpl : public Front {
  public:
   FrontImpl(IoThread* thread, const FrontOptions& options,
@@ -90,7 +176,18 @@ class FrontImpl : public Front {
       : thread_(thread),
         options_(options),
         addresses_(std::move(addresses)),
-        address_check_(std::make_unique<AddressCheck>(thread)) {}
+        rejections_(options.listen.logger, options.endpoint),
+        pool_("tls", AnyHasTls(addresses_) ? options.handshake_threads : 0,
+              ThreadPriority::kLow),
+        plain_lobby_(this, thread),
+        queued_by_address_(addresses_.size()) {
+    std::vector<IoThread*> threads = pool_.threads();
+    if (threads.empty()) threads.push_back(thread);
+    for (IoThread* const each : threads) {
+      tls_lobbies_.push_back(std::make_unique<Lobby>(this, each));
+    }
+    queued_by_lobby_.resize(tls_lobbies_.size());
+  }
 
   Status Start(Listeners listeners) {
     if (listeners.empty()) {
@@ -104,7 +201,7 @@ class FrontImpl : public Front {
       listeners_ = std::move(listeners);
       for (size_t i = 0; i < listeners_.size(); ++i) {
         listeners_[i]->Accept(thread_, [this, i](int fd, std::string peer) {
-          Accepted(addresses_[i], fd, std::move(peer));
+          Accepted(i, fd, std::move(peer));
         });
       }
     });
@@ -118,75 +215,103 @@ class FrontImpl : public Front {
   void Shutdown() override {
     thread_->Run([this] {
       listeners_.clear();
-      newcomers_.clear();
-      address_check_ = nullptr;
+      plain_lobby_.Close();
+    });
+    // Each of these runs after the handshakes that were queued for its thread.
+    for (const auto& lobby : tls_lobbies_) {
+      lobby->thread()->Run([&] { lobby->Close(); });
+    }
+    thread_->Run([] {});  // waits for their calls of CountQueued
+  }
+
+  const FrontOptions& options() const { return options_; }
+  const FrontAddress* address(size_t index) const { return &addresses_[index]; }
+  RejectionLog* rejections() { return &rejections_; }
+
+  // On thread_.
+  void QueueHandshake(const Arrival& arrival) {
+    const size_t chosen = ChooseTlsLobby();
+    CountQueued(arrival.address, chosen, /*added=*/true);
+    Lobby* const lobby = tls_lobbies_[chosen].get();
+    lobby->thread()->Post([this, lobby, chosen, arrival] {
+      lobby->Add(arrival)->StartTls();
+      thread_->Post([this, chosen, address = arrival.address] {
+        CountQueued(address, chosen, /*added=*/false);
+      });
     });
   }
 
-  IoThread* thread() const { return thread_; }
-  const FrontOptions& options() const { return options_; }
-  AddressCheck* address_check() const { return address_check_.get(); }
-  // Destroys it.
-  void Remove(Newcomer* newcomer) { newcomers_.erase(newcomer); }
-
-  void LogRejected(const std::string& peer, const Status& why) {
-    Logger* const logger = options_.listen.logger;
-    const std::string message =
-        "rejected connection on " + options_.endpoint + " endpoint";
-    // Load balancers and TCP probes close connections before the handshake.
-    if (why.code() == Code::kAborted) {
-      return logger->Debug(message,
-                           {{"remote-addr", peer}, {"error", why.message()}});
-    }
-    if (const Time now = thread_->Now(); now >= interval_end_) {
-      interval_end_ = now + kLogInterval;
-      logged_.clear();
-    }
-    if (logged_.size() == kLoggedReasonsMax ||
-        !logged_.insert(why.message()).second) {
-      ++not_logged_;
-      return;
-    }
-    logger->Warn(message, {{"remote-addr", peer},
-                           {"error", why.message()},
-                           {"rejected-before", std::exchange(not_logged_, 0)}});
-  }
-
  private:
-  void Accepted(const FrontAddress& address, int fd, std::string peer) {
-    auto newcomer =
-        std::make_unique<Newcomer>(this, &address, fd, std::move(peer));
-    Newcomer* const started = newcomer.get();
-    newcomers_[started] = std::move(newcomer);
-    started->Start();
+  void Accepted(size_t address, int fd, std::string peer) {
+    const Arrival arrival = {
+        .address = address,
+        .fd = fd,
+        .peer = std::move(peer),
+        .deadline = thread_->Now() + options_.first_bytes_timeout};
+    if (!addresses_[address].plain) return QueueHandshake(arrival);
+    plain_lobby_.Add(arrival)->Look();
   }
 
+  // The one with the shortest queue; equal ones take turns.
+  size_t ChooseTlsLobby() {
+    const size_t count = tls_lobbies_.size();
+    size_t best = ++turn_ % count;
+    for (size_t i = 0; i < count; ++i) {
+      if (queued_by_lobby_[i] < queued_by_lobby_[best]) best = i;
+    }
+    return best;
+  }
+
+  // Each address has a limit of its own, so a flood on one pauses no other.
+  void CountQueued(size_t address, size_t lobby, bool added) {
+    if (listeners_.empty()) return;  // shut down
+    size_t& queued = queued_by_address_[address];
+    added ? ++queued : --queued;
+    added ? ++queued_by_lobby_[lobby] : --queued_by_lobby_[lobby];
+    listeners_[address]->SetPaused(queued >=
+                                   kQueuedHandshakesMax * tls_lobbies_.size());
+  }
+
+  // Constant after Start.
   IoThread* const thread_;
   const FrontOptions options_;
   const std::vector<FrontAddress> addresses_;
+  RejectionLog rejections_;
+  const IoPool pool_;
+  std::vector<std::unique_ptr<Lobby>> tls_lobbies_;
   std::vector<int> ports_;
-  // Bound to the thread.
+  // Bound to thread_.
   Listeners listeners_;
-  std::map<Newcomer*, std::unique_ptr<Newcomer>> newcomers_;
-  std::unique_ptr<AddressCheck> address_check_;
-  Time interval_end_ = Time::min();
-  std::set<std::string> logged_;  // reasons, in this interval
-  uint64_t not_logged_ = 0;       // since the last line
+  Lobby plain_lobby_;
+  // The handshakes that have not begun.
+  std::vector<size_t> queued_by_address_;
+  std::vector<size_t> queued_by_lobby_;
+  size_t turn_ = 0;
 };
 
-Newcomer::Newcomer(FrontImpl* front, const FrontAddress* address, int fd,
-                   std::string peer)
-    : front_(front),
-      address_(address),
-      peer_(std::move(peer)),
-      plain_(NewPlainStream(front->thread(), fd)),
-      deadline_(front->thread(), [this] { TimedOut(); }),
-      look_(front->thread(), [this] { Look(); }) {}
+Newcomer* Lobby::Add(const Arrival& arrival) {
+  auto newcomer = std::make_unique<Newcomer>(this, arrival);
+  Newcomer* const added = newcomer.get();
+  newcomers_[added] = std::move(newcomer);
+  return added;
+}
 
-void Newcomer::Start() {
-  deadline_.Set(front_->options().first_bytes_timeout);
-  if (!address_->plain) return StartTls();
-  Look();
+void Lobby::Remove(Newcomer* newcomer) { newcomers_.erase(newcomer); }
+
+void Lobby::Close() {
+  newcomers_.clear();
+  address_check_ = nullptr;
+}
+
+Newcomer::Newcomer(Lobby* lobby, const Arrival& arrival)
+    : lobby_(lobby),
+      front_(lobby->front()),
+      address_(front_->address(arrival.address)),
+      arrival_(arrival),
+      plain_(NewPlainStream(lobby->thread(), arrival.fd)),
+      deadline_(lobby->thread(), [this] { TimedOut(); }),
+      look_(lobby->thread(), [this] { Look(); }) {
+  deadline_.Set(arrival.deadline - lobby->thread()->Now());
 }
 
 void Newcomer::Look() {
@@ -197,7 +322,7 @@ void Newcomer::Look() {
   }
   if (got.outcome != ByteStream::Outcome::kDone) return Leave();
   if (bytes[0] == kTlsHandshake) {
-    if (TakesTls()) return StartTls();
+    if (TakesTls()) return QueueForTls();
     return Reject(UnavailableError(
         "the client began a TLS handshake, but this port does not serve TLS; "
         "the client must use http://"));
@@ -221,11 +346,17 @@ void Newcomer::Judge(std::string_view first_bytes) {
   }
 }
 
+void Newcomer::QueueForTls() {
+  plain_->Release();  // arrival_ has the descriptor
+  front_->QueueHandshake(arrival_);
+  Leave();
+}
+
 void Newcomer::StartTls() {
   auto config = address_->tls->Current();
   if (!config.ok()) return Reject(config.status());
   tls_ = TlsStream::Server(
-      front_->thread(), plain_->Release(), std::move(*config),
+      lobby_->thread(), plain_->Release(), std::move(*config),
       {.http_1_1 = address_->http != nullptr, .h2 = address_->grpc != nullptr});
   plain_ = nullptr;
   tls_->Handshake([this](const Status& status) { OnHandshake(status); });
@@ -237,8 +368,8 @@ void Newcomer::OnHandshake(const Status& status) {
     return OnAddressChecked(Status::Ok());
   }
   checks_address_ = true;
-  front_->address_check()->Check(
-      tls_->peer_identity(), peer_,
+  lobby_->address_check()->Check(
+      tls_->peer_identity(), arrival_.peer,
       [this, alive = std::weak_ptr<bool>(alive_)](const Status& checked) {
         if (!alive.expired()) OnAddressChecked(checked);
       });
@@ -264,30 +395,28 @@ void Newcomer::ReadTls() {
 }
 
 ConnectionInfo Newcomer::Info() const {
-  if (tls_ == nullptr) return {.peer = peer_};
-  return {.peer = peer_,
+  if (tls_ == nullptr) return {.peer = arrival_.peer};
+  return {.peer = arrival_.peer,
           .tls = true,
           .certificate_name = tls_->peer_identity().common_name};
+}
+
+std::unique_ptr<Socket> Newcomer::Release() {
+  if (tls_ != nullptr) return tls_->Release(std::move(read_));
+  return std::make_unique<Socket>(plain_->Release());
 }
 
 void Newcomer::GiveToGrpc() {
   ConnectionInfo info = Info();
   address_->grpc->Adopt(
-      tls_ != nullptr ? tls_->Release(std::move(read_))
-                      : std::make_unique<Socket>(plain_->Release()),
-      std::move(info),
-      address_->http == nullptr ? nullptr : address_->http->site());
+      Release(), std::move(info),
+      address_->http == nullptr ? nullptr : address_->http->NextSite());
   Leave();
 }
 
 void Newcomer::GiveToHttp() {
   ConnectionInfo info = Info();
-  if (tls_ != nullptr) {
-    address_->http->Adopt(std::move(tls_), std::move(info), read_);
-  } else {
-    address_->http->Adopt(std::move(plain_), std::move(info),
-                          /*first_bytes=*/{});
-  }
+  address_->http->Adopt(Release(), std::move(info));
   Leave();
 }
 
@@ -298,11 +427,11 @@ void Newcomer::TimedOut() {
 }
 
 void Newcomer::Reject(const Status& why) {
-  front_->LogRejected(peer_, why);
+  front_->rejections()->Add(lobby_->thread()->Now(), arrival_.peer, why);
   Leave();
 }
 
-void Newcomer::Leave() { front_->Remove(this); }
+void Newcomer::Leave() { lobby_->Remove(this); }
 
 }  // namespace
 

@@ -40,15 +40,19 @@ struct FrontOptions {
   // Whether a client's certificate must be for the address it connects from;
   // see AddressCheck.
   bool check_client_address = false;
+  // Low-priority threads for TLS handshakes, started only if an address has
+  // TLS. 0: handshakes run on the thread that accepts.
+  int handshake_threads = 0;
 };
 
 // Listens, makes the handshake of TLS, and gives each connection to the server
-// it is for. Nothing of it comes through here after that.
+// it is for. Nothing of it comes through here after that. An address whose
+// handshakes queue up stops accepting until the threads have caught up.
 class Front {
  public:
-  // Listens and serves when it returns. `thread` must outlive it, and be the
-  // HTTP servers' own. `listeners` are those of the addresses, in their order;
-  // without any it opens them.
+  // Listens and serves when it returns. `thread` accepts, and must outlive
+  // it. `listeners` are those of the addresses, in their order; without any it
+  // opens them.
   static StatusOr<std::unique_ptr<Front>> Start(
       IoThread* thread, const FrontOptions& options,
       const std::vector<FrontAddress>& addresses, Listeners listeners = {});

@@ -15,6 +15,7 @@
 #include "rpc/gateway/stream_exchange.h"
 #include "rpc/gateway/turnstile.h"
 #include "rpc/http/text.h"
+#include "rpc/net/io_pool.h"
 #include "server/load/budget.h"
 
 namespace strata::rpc {
@@ -87,6 +88,9 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
         reply_(std::move(reply)) {}
 
   void Start() {
+    if (const IoPool* const threads = place_->options().http_threads) {
+      home_ = threads->Current();
+    }
     if (terms_.timeout) {
       timer_ = place_->options().loop->After(
           *terms_.timeout,
@@ -122,15 +126,21 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
     credentials.budget = budget_.get();
     place_->method_.call(
         credentials, request_, &arena_,
-        [self = shared_from_this()](const StatusOr<std::string>& answer) {
-          self->Done(answer);
+        [self = shared_from_this()](StatusOr<std::string> answer) {
+          self->Done(std::move(answer));
         });
   }
 
-  void Done(const StatusOr<std::string>& answer) {
+  void Done(StatusOr<std::string> answer) {
     Turnstile* const turnstile = place_->world_->turnstile.get();
     if (turnstile != nullptr) turnstile->Leave();
-    Answer(answer);
+    if (home_ == nullptr || home_->InThread() ||
+        !place_->options().node_loop->InLoop()) {
+      return Answer(answer);
+    }
+    home_->Post([self = shared_from_this(), answer = std::move(answer)] {
+      self->Answer(answer);
+    });
   }
 
   void Answer(const StatusOr<std::string>& answer) {
@@ -150,6 +160,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   const std::shared_ptr<server::CallBudget> budget_;
   const HttpReply reply_;
   google::protobuf::Arena arena_;  // the request's, until it is answered
+  IoThread* home_ = nullptr;  // that received the request; constant after Start
   std::atomic<bool> answered_ = false;
   std::atomic<Loop::TimerId> timer_ = 0;
   std::atomic<Turnstile::Ticket> ticket_ = 0;

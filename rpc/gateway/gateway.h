@@ -15,6 +15,8 @@
 
 namespace strata::rpc {
 
+class IoPool;  // rpc/net/io_pool.h
+
 struct GatewayOptions {
   Level level = Level::V3_5();
   // Where a stream's handler is given what it asked for: it may ask with its
@@ -25,6 +27,12 @@ struct GatewayOptions {
   uint32_t max_concurrent_streams = UINT32_MAX;  // calls beyond it wait
   Admission admit = {};                          // as there
   LeaderStreams* leader_streams = nullptr;  // outlives the routes; null: none
+  // Both or neither. A unary response that is produced on `node_loop` is
+  // converted to JSON on the thread of `http_threads` that received its
+  // request, so that it does not delay apply. Both outlive the methods'
+  // replies.
+  const Loop* node_loop = nullptr;
+  const IoPool* http_threads = nullptr;
 };
 
 // The API in JSON: POST /v3/kv/range and so on, also under /v3beta, for each of

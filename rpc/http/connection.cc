@@ -201,7 +201,7 @@ bool HttpConnection::OnHead() {
     Refuse(400, "bad request");
     return false;
   }
-  const HttpRoute* const route = FindRoute(shared_->routes, request.path);
+  const HttpRoute* const route = FindRoute(*shared_->routes, request.path);
   if (route == nullptr) {
     Refuse(404, "404 page not found");
     return false;

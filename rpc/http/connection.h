@@ -20,11 +20,11 @@
 
 namespace strata::rpc {
 
-// What the connections of one server share. Outlives them.
+// What a server's connections on one thread share. Outlives them.
 struct HttpShared {
   IoThread* thread = nullptr;
   HttpServerOptions options = {};
-  std::vector<HttpRoute> routes = {};
+  const std::vector<HttpRoute>* routes = nullptr;
 };
 
 // Charges a connection's unsent output to the budget, and decides when a client

@@ -1,66 +1,67 @@
 #include "rpc/http/server.h"
 
+#include <atomic>
+#include <cstddef>
+#include <functional>
 #include <future>
 #include <map>
 #include <utility>
 
+#include "base/check.h"
 #include "rpc/http/connection.h"
+#include "rpc/net/tls_stream.h"
 
 namespace strata::rpc {
 namespace {
 
-class HttpServerImpl : public HttpServer {
+// The connections of one thread.
+class HttpWorker {
  public:
-  HttpServerImpl(IoThread* thread, std::vector<HttpRoute> routes,
-                 const HttpServerOptions& options)
-      : shared_{.thread = thread,
-                .options = options,
-                .routes = std::move(routes)} {}
+  explicit HttpWorker(HttpShared shared) : shared_(std::move(shared)) {}
 
-  StatusOr<int> Listen(const std::string& address,
-                       const ListenOptions& options) override {
-    ASSIGN_OR_RETURN(std::unique_ptr<Listener> listener,
-                     Listener::Open(address, options));
-    const int port = listener->port();
-    shared_.thread->Run([&] {
-      listener->Accept(shared_.thread, [this](int fd, std::string peer) {
-        Adopt(NewPlainStream(shared_.thread, fd), {.peer = std::move(peer)},
-              /*first_bytes=*/{});
-      });
-      listeners_.push_back(std::move(listener));
-    });
-    return port;
+  IoThread* thread() const { return shared_.thread; }
+  const HttpSite* site() const { return &site_; }
+
+  // Any thread.
+  void Adopt(std::unique_ptr<Socket> socket, ConnectionInfo info) {
+    // Shared because a posted function must be copyable.
+    thread()->Post(
+        [this, socket = std::shared_ptr<Socket>(std::move(socket)),
+         info = std::move(info)] { Serve(socket->Release(), info); });
   }
 
-  void Adopt(std::unique_ptr<ByteStream> stream, ConnectionInfo info,
-             std::string_view first_bytes) override {
-    if (stopping_) return;
-    const auto connection = std::make_shared<HttpConnection>(
-        &shared_, std::move(stream), std::move(info),
-        [this](HttpConnection* closed) { Remove(closed); });
-    connections_[connection.get()] = connection;
-    connection->Start(first_bytes);
-  }
-
-  const HttpSite* site() const override { return &site_; }
-
-  void Shutdown(Duration grace) override {
-    std::promise<void> done;
-    shared_.thread->Post([&] {
-      stopping_ = true;
-      listeners_.clear();
+  // Neither of these two may be called on the thread.
+  void BeginShutdown(Duration grace) {
+    thread()->Post([this, grace] {
       ForEach(&HttpConnection::Drain);
-      all_closed_ = [&done] { done.set_value(); };
+      all_closed_ = [this] { done_.set_value(); };
       end_ = std::make_unique<Deadline>(
-          shared_.thread, [this] { ForEach(&HttpConnection::Close); });
+          thread(), [this] { ForEach(&HttpConnection::Close); });
       end_->Set(grace);
       CheckAllClosed();
     });
-    done.get_future().wait();
-    shared_.thread->Run([this] { end_ = nullptr; });
+  }
+  void AwaitShutdown() {
+    finished_.wait();
+    thread()->Run([this] { end_ = nullptr; });
   }
 
  private:
+  void Serve(Socket::Parts socket, const ConnectionInfo& info) {
+    std::unique_ptr<ByteStream> stream;
+    if (socket.tls == nullptr) {
+      stream = NewPlainStream(thread(), socket.fd);
+    } else {
+      stream =
+          TlsStream::Established(thread(), socket.fd, std::move(socket.tls));
+    }
+    const auto connection = std::make_shared<HttpConnection>(
+        &shared_, std::move(stream), info,
+        [this](HttpConnection* closed) { Remove(closed); });
+    connections_[connection.get()] = connection;
+    connection->Start(socket.first_bytes);
+  }
+
   void ForEach(void (HttpConnection::*method)()) {
     const auto connections = connections_;  // it may remove some
     for (const auto& [key, connection] : connections) {
@@ -80,21 +81,83 @@ class HttpServerImpl : public HttpServer {
   }
 
   const HttpShared shared_;
-  const HttpSite site_{.thread = shared_.thread, .routes = &shared_.routes};
+  const HttpSite site_{.thread = shared_.thread, .routes = shared_.routes};
+  std::promise<void> done_;
+  const std::future<void> finished_ = done_.get_future();
   // Bound to the thread.
-  std::vector<std::unique_ptr<Listener>> listeners_;
   std::map<HttpConnection*, std::shared_ptr<HttpConnection>> connections_;
-  bool stopping_ = false;
   std::function<void()> all_closed_;
   std::unique_ptr<Deadline> end_;
 };
 
+class HttpServerImpl : public HttpServer {
+ public:
+  HttpServerImpl(const std::vector<IoThread*>& threads,
+                 std::vector<HttpRoute> routes,
+                 const HttpServerOptions& options)
+      : routes_(std::move(routes)) {
+    CHECK(!threads.empty());
+    for (IoThread* const thread : threads) {
+      workers_.push_back(std::make_unique<HttpWorker>(HttpShared{
+          .thread = thread, .options = options, .routes = &routes_}));
+    }
+  }
+
+  StatusOr<int> Listen(const std::string& address,
+                       const ListenOptions& options) override {
+    ASSIGN_OR_RETURN(std::unique_ptr<Listener> listener,
+                     Listener::Open(address, options));
+    const int port = listener->port();
+    acceptor()->Run([&] {
+      listener->Accept(acceptor(), [this](int fd, std::string peer) {
+        Adopt(std::make_unique<Socket>(fd), {.peer = std::move(peer)});
+      });
+      listeners_.push_back(std::move(listener));
+    });
+    return port;
+  }
+
+  void Adopt(std::unique_ptr<Socket> socket, ConnectionInfo info) override {
+    workers_[adopted_++ % workers_.size()]->Adopt(std::move(socket),
+                                                  std::move(info));
+  }
+
+  const HttpSite* NextSite() override {
+    return workers_[sites_++ % workers_.size()]->site();
+  }
+
+  void Shutdown(Duration grace) override {
+    if (stopped_.exchange(true)) return;
+    acceptor()->Run([this] { listeners_.clear(); });
+    // The grace periods of all threads run concurrently.
+    for (const auto& worker : workers_) worker->BeginShutdown(grace);
+    for (const auto& worker : workers_) worker->AwaitShutdown();
+  }
+
+ private:
+  IoThread* acceptor() const { return workers_.front()->thread(); }
+
+  const std::vector<HttpRoute> routes_;
+  std::vector<std::unique_ptr<HttpWorker>> workers_;
+  // Counted apart, because most HTTP/2 connections carry only gRPC.
+  std::atomic<size_t> adopted_ = 0;
+  std::atomic<size_t> sites_ = 0;
+  std::atomic<bool> stopped_ = false;
+  Listeners listeners_;  // bound to acceptor()
+};
+
 }  // namespace
+
+std::unique_ptr<HttpServer> HttpServer::New(
+    const std::vector<IoThread*>& threads, std::vector<HttpRoute> routes,
+    const HttpServerOptions& options) {
+  return std::make_unique<HttpServerImpl>(threads, std::move(routes), options);
+}
 
 std::unique_ptr<HttpServer> HttpServer::New(IoThread* thread,
                                             std::vector<HttpRoute> routes,
                                             const HttpServerOptions& options) {
-  return std::make_unique<HttpServerImpl>(thread, std::move(routes), options);
+  return New(std::vector<IoThread*>{thread}, std::move(routes), options);
 }
 
 }  // namespace strata::rpc

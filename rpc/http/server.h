@@ -13,6 +13,7 @@
 #include "rpc/net/byte_stream.h"
 #include "rpc/net/io_thread.h"
 #include "rpc/net/listener.h"
+#include "rpc/net/socket.h"
 #include "server/load/budget.h"
 
 namespace strata::rpc {
@@ -46,31 +47,35 @@ struct HttpSite {
 // options, but for how long a handler takes. A path without a route is 404;
 // what a handler does not serve of a method (405) is its own to say.
 //
-// The handlers are called on the IoThread, and so must not block.
+// Connections are assigned to the server's threads in turn. A handler is called
+// on its connection's thread, and so must not block. With several threads,
+// different exchanges run concurrently.
 class HttpServer {
  public:
-  // `thread` must outlive the server.
+  // `threads`, at least one, must outlive the server.
+  static std::unique_ptr<HttpServer> New(const std::vector<IoThread*>& threads,
+                                         std::vector<HttpRoute> routes,
+                                         const HttpServerOptions& options = {});
   static std::unique_ptr<HttpServer> New(IoThread* thread,
                                          std::vector<HttpRoute> routes,
                                          const HttpServerOptions& options = {});
   virtual ~HttpServer() = default;  // REQUIRES: Shutdown has returned
 
   // Listens on an address as Listener::Open takes it, without TLS. Returns the
-  // port. Any thread but the IoThread.
+  // port. Not on the server's threads.
   virtual StatusOr<int> Listen(const std::string& address,
                                const ListenOptions& options) = 0;
 
-  // Serves an established connection, of which `first_bytes` have been read
-  // already. On the IoThread.
-  virtual void Adopt(std::unique_ptr<ByteStream> stream, ConnectionInfo info,
-                     std::string_view first_bytes) = 0;
+  // Serves an established connection. Any thread, before Shutdown is called.
+  virtual void Adopt(std::unique_ptr<Socket> socket, ConnectionInfo info) = 0;
 
-  // As long as the server lives.
-  virtual const HttpSite* site() const = 0;
+  // The site for one HTTP/2 connection, valid as long as the server lives. Any
+  // thread.
+  virtual const HttpSite* NextSite() = 0;
 
   // Takes no new connections and requests, aborts what is answered in pieces,
   // lets other exchanges end, and cuts off what has not after `grace`. No
-  // handler is called after it has returned. Not on the IoThread.
+  // handler is called after it has returned. Not on the server's threads.
   virtual void Shutdown(Duration grace) = 0;
 };
 

@@ -40,7 +40,7 @@ struct IoThread::Impl {
 };
 
 IoThread::IoThread(const std::string& name, ThreadPriority priority)
-    : scratch_(std::make_unique<char[]>(kScratchBytes)),
+    : scratch_(std::make_unique_for_overwrite<char[]>(kScratchBytes)),
       impl_(std::make_unique<Impl>(name, priority)) {
   impl_->loop->Post([this] {
     BlockPipeSignal();

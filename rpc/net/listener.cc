@@ -127,6 +127,11 @@ class SocketListener : public Listener {
     Await();
   }
 
+  void SetPaused(bool paused) override {
+    paused_ = paused;
+    if (!paused && std::exchange(stopped_, false)) Await();
+  }
+
   int port() const override {
     if (!unix_path_.empty()) return 0;
     sockaddr_in6 address = {};
@@ -145,7 +150,7 @@ class SocketListener : public Listener {
   }
 
   void AcceptSome() {
-    for (int i = 0; i < kAcceptedAtOnce; ++i) {
+    for (int i = 0; i < kAcceptedAtOnce && !paused_; ++i) {
       SocketAddress address;
       const int fd = accept4(fd_.get(), address.get(), &address.size,
                              SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -163,7 +168,8 @@ class SocketListener : public Listener {
       SetConnectionOptions(fd);
       accepted_(fd, address.ToString());
     }
-    Await();
+    stopped_ = paused_;
+    if (!stopped_) Await();
   }
 
   void PauseAfter(int error) {
@@ -190,6 +196,8 @@ class SocketListener : public Listener {
   std::unique_ptr<Deadline> pause_;
   std::unique_ptr<boost::asio::posix::stream_descriptor> accepting_;
   std::shared_ptr<bool> open_ = std::make_shared<bool>(true);
+  bool paused_ = false;
+  bool stopped_ = false;  // by SetPaused: no wait is pending
   RareLog refused_{kLogInterval};
 };
 

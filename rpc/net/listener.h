@@ -45,6 +45,8 @@ class Listener {
 
   // On the thread; `accepted` is called there until the listener is destroyed.
   virtual void Accept(IoThread* thread, Accepted accepted) = 0;
+  // While paused, connections wait in the kernel's backlog. On the thread.
+  virtual void SetPaused(bool paused) = 0;
   // The bound port, useful when port 0 was requested; 0 for a unix socket.
   virtual int port() const = 0;
 };

@@ -48,4 +48,10 @@ void Socket::Close() {
   close(std::exchange(fd_, -1));
 }
 
+Socket::Parts Socket::Release() {
+  return {.fd = std::exchange(fd_, -1),
+          .tls = std::move(tls_),
+          .first_bytes = std::exchange(first_bytes_, {})};
+}
+
 }  // namespace strata::rpc

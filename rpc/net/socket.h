@@ -14,6 +14,12 @@ namespace strata::rpc {
 // itself. Nothing blocks. One thread may read while another writes.
 class Socket {
  public:
+  struct Parts {
+    int fd = -1;
+    std::unique_ptr<TlsSession> tls = nullptr;
+    std::string first_bytes = {};
+  };
+
   // Takes `fd`. `tls` is a session on `fd`, past its handshake. `first_bytes`
   // were already read from it; Read returns them first.
   explicit Socket(int fd, std::unique_ptr<TlsSession> tls = nullptr,
@@ -34,6 +40,8 @@ class Socket {
   void Shutdown();
   // REQUIRES: no other thread uses it. Reads and writes fail from now on.
   void Close();
+  // Gives up what the constructor took, and leaves this object closed.
+  Parts Release();
 
  private:
   int fd_;

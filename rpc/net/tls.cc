@@ -422,6 +422,13 @@ StatusOr<TlsConfig::Files> TlsContext::ReadFiles() const {
 }
 
 StatusOr<std::shared_ptr<const TlsConfig>> TlsContext::Current() {
+  // Usually nothing has changed, and concurrent handshakes need not wait for
+  // each other's reads.
+  if (const StatusOr<TlsConfig::Files> seen = ReadFiles(); seen.ok()) {
+    const MutexLock lock(&mutex_);
+    if (logged_.ok() && *seen == current_->files()) return current_;
+  }
+  // Read again under the lock, so that older files never replace newer ones.
   const MutexLock lock(&mutex_);
   StatusOr<TlsConfig::Files> files = ReadFiles();
   Status wrong = files.status();

@@ -96,4 +96,9 @@ std::unique_ptr<TlsStream> TlsStream::Client(
       std::make_unique<TlsSession>(fd, std::move(config), protocols, host));
 }
 
+std::unique_ptr<TlsStream> TlsStream::Established(
+    IoThread* thread, int fd, std::unique_ptr<TlsSession> session) {
+  return std::make_unique<SessionStream>(thread, fd, std::move(session));
+}
+
 }  // namespace strata::rpc

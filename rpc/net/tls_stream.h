@@ -30,6 +30,9 @@ class TlsStream : public ByteStream {
       IoThread* thread, int fd, std::shared_ptr<const TlsConfig> config,
       const std::string& host,
       const TlsProtocols& protocols = {.http_1_1 = false, .h2 = false});
+  // Continues a session on `fd` that is past its handshake. Takes the socket.
+  static std::unique_ptr<TlsStream> Established(
+      IoThread* thread, int fd, std::unique_ptr<TlsSession> session);
 
   // Call this first. `done` is called once, unless the stream is closed before.
   virtual void Handshake(Done done) = 0;
