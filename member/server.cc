@@ -277,7 +277,6 @@ void RunningServer::StopClients() {
     ports_->Shutdown(kGrace);
   }
   if (recorder_.has_value()) recorder_->Stop();
-  ports_.reset();
   certificates_.reset();
   services_.reset();
   more_workers_.clear();
@@ -296,6 +295,7 @@ Status RunningServer::Stop() {
   copier_.reset();
   worker_.reset();
   hasher_.reset();
+  ports_.reset();  // the node's last replies to HTTP requests have used it
   logger_->Info("stopped", {{"data-dir", options_.node.data_dir}});
   node_.reset();
   return stopped;
