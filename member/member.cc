@@ -250,7 +250,8 @@ Status RunningMember::OnOpen(const OpenNode& open) {
                       .watch_feeder = open.watch_feeder,
                       .env = server_options_.env,
                       .member_dir = server::DataPaths(node).member,
-                      .replicated = true},
+                      .replicated = true,
+                      .archive = open.archive},
       open.transport, revision());
   logger_.set_wait_reason("");
   RETURN_IF_ERROR(slot()->Set(db));

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/writer/service.h"
 #include "base/bytes.h"
 #include "base/env.h"
 #include "base/posix/cpu_quota.h"
@@ -38,6 +39,13 @@ StatusOr<std::unique_ptr<rpc::TlsContext>> OpenClientTls(
   return OpenTls(options.client_tls, options.tls, urls,
                  JoinPath(options.node.data_dir, "fixtures/client"),
                  Env::Posix(), wall_now, logger);
+}
+
+StatusOr<std::unique_ptr<archive::Service>> NewArchiveService(
+    const ServerOptions& options, Logger* logger) {
+  ArchiveOptions archive = options.archive;
+  archive.s3.driver = GetS3Driver();
+  return archive::Service::New(archive, options.node, options.env, logger);
 }
 
 // Implements --bootstrap-defrag-threshold-megabytes, in the background.
@@ -100,6 +108,7 @@ class RunningServer final : public Server {
   void StartRecorder();
   Status ServePeers();
   Status ServeClients(rpc::Listeners listeners);
+  std::function<server::ArchiveStats()> ArchiveStats() const;  // null: none
   void ReportReady() const;
   void StopClients();
 
@@ -121,7 +130,8 @@ class RunningServer final : public Server {
   std::unique_ptr<Loop> hasher_;
   std::unique_ptr<Loop> compactor_;
   std::vector<std::unique_ptr<Loop>> logins_;
-  std::unique_ptr<server::Node> node_;  // null: not open, or stopped
+  std::unique_ptr<archive::Service> archive_;  // null: no --archive-url
+  std::unique_ptr<server::Node> node_;         // null: not open, or stopped
   std::unique_ptr<Loop> copier_;
   std::unique_ptr<Loop> claims_;
   std::optional<console::Recorder> recorder_;
@@ -133,6 +143,7 @@ class RunningServer final : public Server {
 };
 
 Status RunningServer::Open() {
+  ASSIGN_OR_RETURN(archive_, NewArchiveService(options_, logger_));
   // Bind the ports first, so that a failure here leaves nothing behind.
   ASSIGN_OR_RETURN(rpc::Listeners listeners,
                    ClientPorts::Listen(options_, logger_));
@@ -147,7 +158,8 @@ Status RunningServer::Open() {
          .loop = &loop_,
          .flusher = flusher_.get(),
          .watch_feeder = &watch_feeder_,
-         .transport = peers_ == nullptr ? nullptr : peers_->transport()}));
+         .transport = peers_ == nullptr ? nullptr : peers_->transport(),
+         .archive = archive_.get()}));
   }
   ShrinkAtStart(options_, node_.get(), logger_);
   copier_ = NewThreadedLoop("copier", ThreadPriority::kLow);
@@ -196,7 +208,9 @@ Status RunningServer::OpenDirectory(const server::NodeOptions& node) {
                              .on_fatal = hooks_.on_fatal};
   logins_ = AddLoginThreads(&world);
   if (peers_ != nullptr) peers_->AddTo(&world);
+  if (archive_ != nullptr) world.observer = archive_->observer();
   ASSIGN_OR_RETURN(node_, server::Node::Open(node, world));
+  if (archive_ != nullptr) archive_->Start(node_.get());
   return Status::Ok();
 }
 
@@ -256,10 +270,16 @@ Status RunningServer::ServeClients(rpc::Listeners listeners) {
       .certificates = &*certificates_,
       .logger = logger_};
   if (link_ != nullptr) parts.rejoin = link_->progress;
+  parts.archive = ArchiveStats();
   if (peers != nullptr) parts.peers = [peers] { return peers->Stats(); };
   ASSIGN_OR_RETURN(ports_,
                    ClientPorts::Open(options_, parts, std::move(listeners)));
   return Status::Ok();
+}
+
+std::function<server::ArchiveStats()> RunningServer::ArchiveStats() const {
+  if (archive_ == nullptr) return nullptr;
+  return [this] { return archive_->Stats(); };
 }
 
 void RunningServer::ReportReady() const {
@@ -287,8 +307,10 @@ Status RunningServer::Stop() {
   if (rejoin_) rejoin_->Detach();
   StopClients();
   if (hooks_.on_close != nullptr) hooks_.on_close();
+  if (archive_ != nullptr) archive_->Drain();
   Status stopped = node_->Stop();
   if (peers_ != nullptr) peers_->Shutdown();
+  if (archive_ != nullptr) archive_->Stop();
   // Tasks left on these loops call the stopped node, which rejects them.
   logins_.clear();
   claims_.reset();
@@ -311,6 +333,10 @@ StatusOr<std::unique_ptr<Server>> StartNode(const ServerOptions& options,
 }
 
 }  // namespace
+
+Status CheckArchive(const ServerOptions& options, Logger* logger) {
+  return NewArchiveService(options, logger).status();
+}
 
 StatusOr<std::unique_ptr<Server>> Server::Start(ServerOptions options,
                                                 ServerHooks hooks) {

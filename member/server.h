@@ -12,6 +12,10 @@
 #include "server/node/node.h"
 #include "server/replication/transport.h"
 
+namespace strata::archive {
+class Service;  // archive/writer/service.h
+}
+
 namespace strata::member {
 
 // An open node, and the loops that it runs on.
@@ -21,6 +25,7 @@ struct OpenNode {
   Loop* flusher = nullptr;
   Loop* watch_feeder = nullptr;
   const server::Transport* transport = nullptr;  // null: single-node
+  archive::Service* archive = nullptr;           // null: none
 };
 
 // How a Server reports to its owner. The first three are required.
@@ -40,6 +45,9 @@ struct ServerHooks {
   std::function<void()> on_ready = nullptr;
   std::function<void(const Status&)> after_flush = nullptr;  // see NodeWorld
 };
+
+// Returns the error, if any, with which Start would refuse `options.archive`.
+Status CheckArchive(const ServerOptions& options, Logger* logger);
 
 // One running member: its node, threads, peer port and client ports. Both
 // stratad and strata::Member run it. It has no global state, so a process may

@@ -144,7 +144,13 @@ Status Apply(const char* const* settings, const Setters& setters) {
 
 // The options that a single-node store and a member have in common.
 Setters StoreSetters(DbOptions* db) {
+  ArchiveOptions* const archive = &db->archive;
+  archive->s3.driver = GetS3Driver();
   return {
+      {"archive_url", &archive->url},
+      {"archive_key_file", &archive->key_file},
+      {"archive_interval", &archive->interval},
+      {"archive_retention", &archive->retention},
       {"create_if_missing", &db->create_if_missing},
       {"error_if_exists", &db->error_if_exists},
       {"keep_age", &db->auto_compaction.keep_age},

@@ -19,6 +19,7 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/mutex.h"
+#include "member/server.h"
 #include "member/tls.h"
 #include "rpc/members/names.h"
 #include "rpc/monitor/certificate_monitor.h"
@@ -179,6 +180,7 @@ Status CheckAll(const StratadOptions& options, Logger* logger) {
   for (const std::string& warning : options.warnings) logger->Warn(warning);
   RETURN_IF_ERROR(CheckPaths(options));
   RETURN_IF_ERROR(CheckPeerAddresses(options));
+  RETURN_IF_ERROR(member::CheckArchive(options, logger));
   if (node.auto_rejoin && options.bootstrap.by_discovery()) {
     return InvalidArgumentError(
         "--auto-rejoin does not work with --discovery-endpoints; use "

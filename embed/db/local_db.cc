@@ -17,6 +17,8 @@ Status LocalDb::Start(const std::string& directory) {
   if (options().in_memory) memory_env_ = NewMemoryEnv();
   Env* const env = options().in_memory ? memory_env_.get() : options().env;
   RETURN_IF_ERROR(CheckExistence(env, node, options()));
+  ASSIGN_OR_RETURN(own_archive_, archive::Service::New(options().archive, node,
+                                                       env, options().logger));
   const server::NodeWorld world{
       .env = env,
       .loop = &node_loop_,
@@ -28,7 +30,8 @@ Status LocalDb::Start(const std::string& directory) {
       .logger = options().logger,
       .after_flush = [this](const Status& status) { OnFlush(status); },
       .on_fatal = [this](const Status& status) { OnFatal(status); },
-      .replication = options().replication.get()};
+      .replication = options().replication.get(),
+      .observer = own_archive_ == nullptr ? nullptr : own_archive_->observer()};
   StatusOr<std::unique_ptr<server::Node>> opened =
       server::Node::Open(node, world);
   if (!opened.ok()) {
@@ -39,13 +42,15 @@ Status LocalDb::Start(const std::string& directory) {
             "remove the other members first");
   }
   own_node_ = *std::move(opened);
+  if (own_archive_ != nullptr) own_archive_->Start(own_node_.get());
   Attach({.node = own_node_.get(),
           .loop = &node_loop_,
           .flusher = flush_loop_.get(),
           .watch_feeder = watch_loop_.get(),
           .env = env,
           .member_dir = server::DataPaths(node).member,
-          .replicated = options().replication != nullptr});
+          .replicated = options().replication != nullptr,
+          .archive = own_archive_.get()});
   return Status::Ok();
 }
 
@@ -60,7 +65,8 @@ void LocalDb::OnFatal(const Status& status) {
 
 Status LocalDb::Close() {
   if (CallbackScope::Inside(this) || node_loop_.InLoop() ||
-      flush_loop_->InLoop() || log_loop_->InLoop() || watch_loop_->InLoop()) {
+      flush_loop_->InLoop() || log_loop_->InLoop() || watch_loop_->InLoop() ||
+      (own_archive_ != nullptr && own_archive_->InLoop())) {
     return WouldDeadlock("Close");
   }
   return Stop();
@@ -70,7 +76,9 @@ Status LocalDb::Stop() {
   const MutexLock closing(&close_mutex_);
   if (own_node_ == nullptr) return close_status_;
   Detach();
+  if (own_archive_ != nullptr) own_archive_->Drain();
   close_status_ = own_node_->Stop();
+  if (own_archive_ != nullptr) own_archive_->Stop();
   Release();
   own_node_.reset();
   memory_env_.reset();

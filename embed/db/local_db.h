@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "archive/writer/service.h"
 #include "base/loop/combining_loop.h"
 #include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
@@ -41,6 +42,7 @@ class LocalDb final : public NodeDb {
       options().backend == BackendKind::kLevelDb ? NewLazyLoop("strata-compact")
                                                  : nullptr;
   std::unique_ptr<Loop> watch_loop_ = NewLazyLoop("strata-watch");
+  std::unique_ptr<archive::Service> own_archive_;  // null: none
   // Destroyed first, because it runs on the loops.
   std::unique_ptr<server::Node> own_node_;
 };

@@ -4,6 +4,7 @@
 #include <future>
 #include <utility>
 
+#include "archive/writer/service.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::embed {
@@ -14,6 +15,7 @@ void NodeDb::Attach(const Deps& deps) {
   flusher_ = deps.flusher;
   watch_feeder_ = deps.watch_feeder;
   replicated_ = deps.replicated;
+  archive_ = deps.archive;
   gate_.Open(node_->store());
   const AutoCompactionOptions& keep = options_.auto_compaction;
   if (keep.keep_age == Duration::zero() && keep.keep_revisions == 0) return;
@@ -79,6 +81,32 @@ Status NodeDb::Snapshot(const std::string& path) {
       });
   snapshot_mutex_.Unlock();
   return written;
+}
+
+StatusOr<ArchiveStatus> NodeDb::GetArchiveStatus() const {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  if (archive_ == nullptr) return Db::GetArchiveStatus();
+  const server::ArchiveStats stats = archive_->Stats();
+  return ArchiveStatus{.revision = stats.revision,
+                       .lag = stats.lag,
+                       .backlog_bytes = stats.backlog_bytes,
+                       .gaps = stats.gaps,
+                       .error = stats.error};
+}
+
+Status NodeDb::WaitArchived(Revision revision, Duration timeout) {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  if (archive_ == nullptr) return Db::WaitArchived(revision, timeout);
+  if (InCallback() || archive_->InLoop()) return WouldDeadlock("WaitArchived");
+  if (revision < Revision()) {
+    return InvalidArgumentError("WaitArchived: the revision is negative");
+  }
+  if (revision == Revision()) RETURN_IF_ERROR(BeforeRead());
+  Status status =
+      archive_->Wait(revision, timeout, [this] { return calls_->closed(); });
+  return status.code() == Code::kCanceled ? StoreClosedError() : status;
 }
 
 void NodeDb::AwaitCompaction() {

@@ -26,6 +26,10 @@
 #include "server/node/node.h"
 #include "strata/db.h"
 
+namespace strata::archive {
+class Service;  // archive/writer/service.h
+}
+
 namespace strata::embed {
 
 // Db's calls on a node that a subclass or a server owns: a single node, a raft
@@ -45,6 +49,7 @@ class NodeDb : public Db {
     // Other instances write too, so the node may be behind, and its replies may
     // take as long as the network does.
     bool replicated = false;
+    archive::Service* archive = nullptr;  // null: none
   };
 
   explicit NodeDb(DbOptions options) : options_(std::move(options)) {}
@@ -86,6 +91,8 @@ class NodeDb : public Db {
       std::function<bool(const ShrinkProgress&)> progress) override;
   Revision revision() const override;
   bool closed() const override { return calls_->closed(); }
+  StatusOr<ArchiveStatus> GetArchiveStatus() const override;
+  Status WaitArchived(Revision revision, Duration timeout) override;
 
  protected:
   using Call = CallGate::Call;
@@ -161,6 +168,7 @@ class NodeDb : public Db {
   CombiningLoop* loop_ = nullptr;
   Loop* flusher_ = nullptr;
   Loop* watch_feeder_ = nullptr;
+  archive::Service* archive_ = nullptr;
 
   WriteGate gate_{options_.max_tail_bytes};
   mutable PendingCalls pending_;

@@ -19,7 +19,7 @@ function(_strata_target name)
     INTERFACE_LINK_LIBRARIES "${ARGN}")
 endfunction()
 
-_strata_target(strata protobuf leveldb crypto crypt)
+_strata_target(strata protobuf leveldb crypto crypt zstd)
 _strata_target(client nghttp2 ssl crypto z)
 _strata_target(member protobuf leveldb nghttp2 ssl crypto crypt cares zstd z)
 

@@ -55,6 +55,9 @@ BANS = [
     Ban(call("getenv|secure_getenv|setenv"),
         ("cmd/", "tests/", "bench/", "base/transcript"),
         "an option that the main fills in"),
+    # The one reader in the library: S3Options promises the AWS_* variables.
+    Ban(r"\benviron\b", ("cmd/", "tests/", "bench/", "base/posix/environment.cc"),
+        "an option that the main fills in"),
     Ban(r"\bstd::(cout|cerr|clog)\b|" + call("printf|fprintf|puts|perror"), MAINS,
         "a Logger (base/logger.h)"),
     Ban(call("exit|_exit|quick_exit|abort"), MAINS,

@@ -46,7 +46,11 @@ def open(path: Path = "", *,
          quota_bytes: int | None = None,
          max_tail_bytes: int | None = None,
          backend: Literal["btree", "leveldb"] | None = None,
-         level: str | None = None) -> Db:
+         level: str | None = None,
+         archive_url: str | None = None,
+         archive_key_file: Path | None = None,
+         archive_interval: float | None = None,
+         archive_retention: float | None = None) -> Db:
     """Opens the store in the directory `path`, which in_memory=True does not need. None is an option's default."""
     options = dict(locals())
     del options["path"]
@@ -87,7 +91,11 @@ def member(path: Path, *,
            max_txn_ops: int | None = None,
            quota_bytes: int | None = None,
            max_tail_bytes: int | None = None,
-           level: str | None = None) -> Member:
+           level: str | None = None,
+           archive_url: str | None = None,
+           archive_key_file: Path | None = None,
+           archive_interval: float | None = None,
+           archive_retention: float | None = None) -> Member:
     """Starts a cluster member in this process, with its data in the directory `path`.
 
     `peers` has the name and peer URL of every member, including this one. Does not wait for an election; see

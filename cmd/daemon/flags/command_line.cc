@@ -121,7 +121,8 @@ Flags::Flags(StratadOptions* options) {
           "and variables are then ignored.");
   set.Add("check-config", &check,
           "Strata only: validate the flags, variables, configuration file, TLS "
-          "files and JWT keys, print warnings, and exit with 0 or as a start "
+          "files, JWT keys and archive options, print warnings, and exit with "
+          "0 or as a start "
           "would. Binds and creates nothing. Only on the command line, also "
           "with --config-file.");
   set.Group("Unsafe features");

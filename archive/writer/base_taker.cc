@@ -1,0 +1,82 @@
+#include "archive/writer/base_taker.h"
+
+#include <string_view>
+
+namespace strata::archive {
+
+std::optional<LogIndex> BaseTaker::needed_from() const {
+  if (state_ == State::kIdle || uploading()) return std::nullopt;
+  return needed_from_;
+}
+
+void BaseTaker::Prepare() {
+  canceled_ = false;
+  if (const Status intact = deps_.source->CheckIntact(); !intact.ok()) {
+    return Finish(intact);
+  }
+  state_ = State::kFlushing;
+  needed_from_ = deps_.backlog->last().position.index;
+  deps_.source->Flush([this](const Status& flushed) {
+    deps_.loop->Post([this, flushed] { Pin(flushed); });
+  });
+}
+
+void BaseTaker::Pin(const Status& flushed) {
+  if (canceled_) return Finish(Status(Code::kCanceled, "canceled"));
+  if (!flushed.ok()) return Finish(flushed);
+  auto image = deps_.source->Image();
+  if (!image.ok()) return Finish(image.status());
+  image_ = *std::move(image);
+  state_ = State::kPinned;
+  deps_.on_pinned();
+}
+
+bool BaseTaker::Launch(TimelineWriter* timeline) {
+  if (state_ != State::kPinned) return false;
+  const LogIndex index = image_->applied();
+  if (index > timeline->accounted()) return false;
+  const std::optional<Backlog::Point> point = deps_.backlog->PointAt(index);
+  if (!point || index < timeline->end().gap) {
+    Cancel();  // entries were dropped meanwhile, so a later base is needed
+    return false;
+  }
+  timeline->BeginBase(index);
+  state_ = State::kUploading;
+  const BaseDescription description = {.position = point->position,
+                                       .term = point->term,
+                                       .settings = deps_.source->settings()};
+  deps_.worker->Post([this, record = timeline->record(), description,
+                      image = std::move(image_)]() mutable {
+    const StatusOr<Manifest> result = Upload(record, description, *image);
+    image.reset();
+    deps_.loop->Post([this, result] { Finish(result); });
+  });
+  return true;
+}
+
+StatusOr<Manifest> BaseTaker::Upload(const Timeline& timeline,
+                                     const BaseDescription& description,
+                                     const engine::StoreImage& image) const {
+  const auto write = [&](const snapshot::ByteSink& sink) -> Status {
+    RETURN_IF_ERROR(image.Write([&](std::string_view piece) {
+      return canceled_ ? Status(Code::kCanceled, "canceled") : sink(piece);
+    }));
+    // Without its manifest, which follows, the base does not exist.
+    return deps_.source->CheckIntact();
+  };
+  return PutBase(*deps_.archive, timeline, description, write);
+}
+
+void BaseTaker::Finish(const StatusOr<Manifest>& result) {
+  state_ = State::kIdle;
+  if (!canceled_) deps_.on_done(result);
+}
+
+void BaseTaker::Cancel() {
+  canceled_ = true;
+  if (state_ != State::kPinned) return;
+  image_.reset();
+  state_ = State::kIdle;
+}
+
+}  // namespace strata::archive

@@ -1,0 +1,71 @@
+#ifndef STRATA_ARCHIVE_WRITER_BASE_TAKER_H_
+#define STRATA_ARCHIVE_WRITER_BASE_TAKER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "archive/format/archive.h"
+#include "archive/format/base.h"
+#include "archive/writer/backlog.h"
+#include "archive/writer/source.h"
+#include "archive/writer/timeline_writer.h"
+#include "base/loop.h"
+#include "base/status.h"
+
+namespace strata::archive {
+
+// Takes one base at a time: flushes the store, pins its image until the
+// segments have reached it, and uploads it on the worker while they continue.
+// Bound to `loop`.
+class BaseTaker {
+ public:
+  // The pointers must outlive this object. The functions are called on `loop`.
+  struct Deps {
+    const Archive* archive = nullptr;  // used only on `worker`
+    Source* source = nullptr;
+    const Backlog* backlog = nullptr;
+    Loop* loop = nullptr;
+    Loop* worker = nullptr;
+    std::function<void()> on_pinned = nullptr;  // Launch may succeed now
+    // Not called for a base that was canceled.
+    std::function<void(const StatusOr<Manifest>&)> on_done = nullptr;
+  };
+
+  explicit BaseTaker(Deps deps) : deps_(std::move(deps)) {}
+
+  bool busy() const { return state_ != State::kIdle; }
+  bool uploading() const { return state_ == State::kUploading; }
+  // The backlog must keep this entry and later ones.
+  std::optional<LogIndex> needed_from() const;
+
+  // REQUIRES: !busy()
+  void Prepare();
+  // Starts the upload if an image is pinned and `timeline` has reached it.
+  // Returns whether it did.
+  bool Launch(TimelineWriter* timeline);
+  // Releases the image, or makes the upload fail soon.
+  void Cancel();
+
+ private:
+  enum class State : uint8_t { kIdle, kFlushing, kPinned, kUploading };
+
+  void Pin(const Status& flushed);
+  StatusOr<Manifest> Upload(const Timeline& timeline,
+                            const BaseDescription& description,
+                            const engine::StoreImage& image) const;
+  void Finish(const StatusOr<Manifest>& result);
+
+  const Deps deps_;
+  State state_ = State::kIdle;
+  LogIndex needed_from_;
+  std::shared_ptr<const engine::StoreImage> image_;
+  std::atomic<bool> canceled_ = false;  // also read by the worker
+};
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_WRITER_BASE_TAKER_H_

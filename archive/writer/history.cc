@@ -1,0 +1,90 @@
+#include "archive/writer/history.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "archive/format/segment.h"
+#include "archive/writer/log_range.h"
+#include "server/state/command.h"
+
+namespace strata::archive {
+namespace {
+
+constexpr uint64_t kWindowBytes = 32 << 20;
+
+// An id consists of its member's id, that member's start time and a counter.
+bool HasRequestId(const LocalEntry& entry) {
+  const StatusOr<server::Command> command =
+      server::DecodeCommand({.term = entry.term,
+                             .index = entry.position.index,
+                             .type = entry.type,
+                             .data = std::string(entry.data)});
+  if (!command.ok()) return false;
+  if (const auto* change = std::get_if<raft::ConfChange>(&*command)) {
+    return change->id != 0;
+  }
+  const auto* request =
+      std::get_if<etcdserverpb::InternalRaftRequest>(&*command);
+  return request != nullptr &&
+         (request->header().id() != 0 || request->v2().id() != 0);
+}
+
+}  // namespace
+
+bool History::LoadWindow(LogIndex from) {
+  const Backlog::Point opened = backlog_->opened();
+  if (log_forgotten_ || from > opened.position.index) return false;
+  const auto has_from = [&] {
+    return !window_.empty() && window_.back().index >= from;
+  };
+  if (window_from_ && *window_from_ <= from && has_from()) return true;
+  // A proof continues backwards from here.
+  window_from_ = from - std::min(from.value() - 1, kMaxProofEntries);
+  window_.clear();
+  auto read = ReadLogRange(env_, wal_dir_,
+                           {.from = *window_from_,
+                            .through = opened.position.index,
+                            .through_term = opened.term,
+                            .counted_from = from,
+                            .max_bytes = kWindowBytes});
+  if (read.ok()) {
+    window_ = *std::move(read);
+  } else {
+    logger_->Warn("cannot read unarchived entries from the write-ahead log",
+                  {{"error", read.status()}});
+  }
+  return has_from();
+}
+
+void History::Read(LogIndex from, const EntryVisitor& visit) {
+  if (!LoadWindow(from)) return backlog_->Read(from, visit);
+  const Position opened = backlog_->opened().position;
+  auto entry = std::ranges::lower_bound(window_, from, {}, &raft::Entry::index);
+  for (; entry != window_.end(); ++entry) {
+    const Position position = {
+        .index = entry->index,
+        .revision = entry->index == opened.index ? opened.revision : Revision(),
+        .time = opened.time};
+    if (!visit({position, entry->term, entry->type, entry->data})) return;
+  }
+}
+
+std::optional<EntryDigest> History::Digest(LogIndex index) {
+  std::optional<EntryDigest> digest;
+  Read(index, [&](const LocalEntry& entry) {
+    if (entry.position.index != index) return false;
+    digest = {
+        .checksum = EntryChecksum(index, entry.term, entry.type, entry.data),
+        .revision = entry.position.revision,
+        .unique = HasRequestId(entry)};
+    return false;
+  });
+  return digest;
+}
+
+void History::ForgetLog() {
+  log_forgotten_ = true;
+  std::vector<raft::Entry>().swap(window_);
+}
+
+}  // namespace strata::archive

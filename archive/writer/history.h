@@ -1,0 +1,65 @@
+#ifndef STRATA_ARCHIVE_WRITER_HISTORY_H_
+#define STRATA_ARCHIVE_WRITER_HISTORY_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "archive/writer/backlog.h"
+#include "base/env.h"
+#include "base/logger.h"
+#include "raft/types.h"
+
+namespace strata::archive {
+
+// A proof compares at most this many entries.
+inline constexpr uint64_t kMaxProofEntries = 256;
+
+// What a proof needs to know about an entry.
+struct EntryDigest {
+  uint32_t checksum = 0;   // EntryChecksum
+  Revision revision = {};  // 0: unknown
+  // The entry has a request id, so no other history has the same one.
+  bool unique = false;
+};
+
+// The entries that this member can still upload or compare: those that it
+// applied before it was started come from the write-ahead log, and later ones
+// from the backlog. The log has no times or revisions, so its entries get the
+// time of the start, and only the last one has a revision. Used by one thread.
+class History {
+ public:
+  // The pointers must outlive this object.
+  History(const Backlog* backlog, Env* env, std::string wal_dir, Logger* logger)
+      : backlog_(backlog),
+        env_(env),
+        wal_dir_(std::move(wal_dir)),
+        logger_(logger) {}
+
+  LogIndex last() const { return backlog_->last().position.index; }
+  LogIndex CompleteAfter() const { return backlog_->CompleteAfter(); }
+  // As Backlog::Read.
+  void Read(LogIndex from, const EntryVisitor& visit);
+  std::optional<EntryDigest> Digest(LogIndex index);
+  // The write-ahead log is not needed again.
+  void ForgetLog();
+
+ private:
+  // Whether window_ has an entry at or after `from`.
+  bool LoadWindow(LogIndex from);
+
+  const Backlog* const backlog_;
+  Env* const env_;
+  const std::string wal_dir_;
+  Logger* const logger_;
+  bool log_forgotten_ = false;
+  // The log's entries from window_from_ on, as far as they were read.
+  std::vector<raft::Entry> window_;
+  std::optional<LogIndex> window_from_;
+};
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_WRITER_HISTORY_H_

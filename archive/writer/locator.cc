@@ -1,0 +1,170 @@
+#include "archive/writer/locator.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace strata::archive {
+namespace {
+
+constexpr Duration kBookmarkPeriod = std::chrono::seconds(10);
+
+}  // namespace
+
+Locator::Locator(Deps deps, LogIndex opened)
+    : deps_(std::move(deps)),
+      path_(JoinPath(deps_.data_dir, "member/archive-bookmark")),
+      finder_(deps_.archive, deps_.history, deps_.source->cluster()),
+      forced_(deps_.force_new_cluster) {
+  const StatusOr<Bookmark> read = ReadBookmark(deps_.env, path_);
+  if (!read.ok()) {
+    deps_.logger->Warn("ignoring the archive's bookmark",
+                       {{"error", read.status()}});
+    return;
+  }
+  saved_ = *read;
+  if (saved_.cluster != deps_.source->cluster() ||
+      saved_.member != deps_.source->member()) {
+    return;
+  }
+  // The log and the database may have been replaced by older ones.
+  last_ = {.id = saved_.timeline,
+           .proven = saved_.proven <= opened ? saved_.proven : LogIndex()};
+  forced_ = forced_ || saved_.forced;
+  edited_ = deps_.source->compact_revision() > saved_.compacted;
+}
+
+void Locator::Join(std::unique_ptr<TimelineWriter> timeline,
+                   const char* message) {
+  Leave();
+  timeline_ = std::move(timeline);
+  const Timeline& record = timeline_->record();
+  last_ = {.id = record.id, .proven = timeline_->proven(), .in_use = true};
+  forced_ = about_to_begin_ = false;
+  RestartWaiting();
+  deps_.logger->Info(message, {{"url", deps_.archive->UrlOf("")},
+                               {"timeline", TimelineText(record.id)},
+                               {"reason", record.reason},
+                               {"index", timeline_->archived().value()}});
+}
+
+void Locator::Leave() {
+  if (timeline_ == nullptr) return;
+  last_ = {.id = last_.id, .proven = timeline_->proven()};
+  timeline_.reset();
+  deps_.on_leave();
+}
+
+Status Locator::Refresh(bool thorough) {
+  if (timeline_ == nullptr) return Status::Ok();
+  ASSIGN_OR_RETURN(const Verdict verdict, timeline_->Refresh(thorough));
+  if (verdict == Verdict::kOwn) return Status::Ok();
+  if (verdict == Verdict::kForeign) {
+    deps_.logger->Warn(
+        "the archive's timeline has entries of another history, such as a copy "
+        "of this data directory; leaving it",
+        {{"timeline", TimelineText(last_.id)}});
+    finder_.MarkForeign(last_.id);
+  }
+  Leave();
+  return Status::Ok();
+}
+
+Status Locator::Survey(bool may_begin) {
+  RETURN_IF_ERROR(finder_.List());
+  TimelineFinder::Found found;
+  if (!forced_) {
+    ASSIGN_OR_RETURN(found, finder_.Find(last_));
+  }
+  if (found.unchanged) return Refresh(/*thorough=*/true);
+  if (found.timeline != nullptr) {
+    Join(std::move(found.timeline), "continuing a timeline of the archive");
+    return Status::Ok();
+  }
+  Leave();
+  return may_begin ? BeginIfDue(found.undecided) : Status::Ok();
+}
+
+void Locator::CatchUp() {
+  if (std::exchange(catching_up_, true)) return;
+  deps_.source->CatchUp([this](const Status& status) {
+    deps_.loop->Post([this, ok = status.ok()] {
+      catching_up_ = false;
+      caught_up_ = ok;
+      if (!ok) return RestartWaiting();
+      if (first_caught_up_) return;
+      first_caught_up_ = deps_.loop->Now();
+      deps_.on_caught_up();
+    });
+  });
+}
+
+// A member that is behind its cluster overlaps with no timeline, and must not
+// conclude that there is none.
+Status Locator::BeginIfDue(bool undecided) {
+  ASSIGN_OR_RETURN(const std::optional<Origin> origin,
+                   ReadOrigin(deps_.env, deps_.data_dir));
+  const bool restored =
+      origin && last_.id == TimelineId() && !finder_.HasChildOf(*origin);
+  Duration patience = {};
+  if (!deps_.source->IsLeader()) patience += deps_.takeover_delay;
+  if (undecided && !restored && !deps_.source->IsOnlyMember()) {
+    patience += 3 * deps_.takeover_delay;
+  }
+  about_to_begin_ = patience == Duration::zero();
+  if (!std::exchange(caught_up_, false) || !first_caught_up_ ||
+      deps_.loop->Now() < *first_caught_up_ + patience) {
+    CatchUp();
+    return Status::Ok();
+  }
+  RETURN_IF_ERROR(deps_.source->CheckIntact());
+  Origin parent;
+  const char* reason = "no timeline has this store's history";
+  if (restored) {
+    parent = *origin;
+    reason = "restore or promotion";
+  } else if (finder_.Has(last_.id)) {
+    parent.timeline = last_.id;
+    parent.position.index = last_.proven.value_or(LogIndex());
+    reason = "the store's history may differ from its last timeline";
+  }
+  if (forced_) reason = "forced new cluster";
+  ASSIGN_OR_RETURN(std::unique_ptr<TimelineWriter> begun,
+                   finder_.Begin(parent, reason, deps_.loop->WallNow()));
+  ++timelines_begun_;
+  Join(std::move(begun), "began a new timeline of the archive");
+  return Status::Ok();
+}
+
+// A power loss may take the entries that the backend does not have.
+Bookmark Locator::CurrentBookmark() const {
+  const Source& source = *deps_.source;
+  const LogIndex proven = timeline_ != nullptr
+                              ? timeline_->proven()
+                              : last_.proven.value_or(LogIndex());
+  return {.cluster = source.cluster(),
+          .member = source.member(),
+          .timeline = last_.id,
+          .proven = std::min(proven, source.flushed()),
+          .compacted = edited_ ? saved_.compacted : source.compact_revision(),
+          .forced = forced_};
+}
+
+void Locator::SaveBookmark(bool now) {
+  const Bookmark current = CurrentBookmark();
+  if (current == saved_) return;
+  Bookmark progressed = saved_;
+  progressed.proven = current.proven;
+  const bool can_wait = current == progressed && saved_.proven < current.proven;
+  if (!now && can_wait && deps_.loop->Now() < next_save_) return;
+  next_save_ = deps_.loop->Now() + kBookmarkPeriod;
+  const Status written = WriteBookmark(deps_.env, path_, current);
+  if (written.ok()) saved_ = current;
+  if (!std::exchange(save_failed_, !written.ok()) && !written.ok()) {
+    deps_.logger->Warn(
+        "cannot save the archive's bookmark; the next start may begin a new "
+        "timeline",
+        {{"error", written}});
+  }
+}
+
+}  // namespace strata::archive

@@ -1,0 +1,93 @@
+#ifndef STRATA_ARCHIVE_WRITER_LOCATOR_H_
+#define STRATA_ARCHIVE_WRITER_LOCATOR_H_
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "archive/format/archive.h"
+#include "archive/writer/bookmark.h"
+#include "archive/writer/history.h"
+#include "archive/writer/source.h"
+#include "archive/writer/timeline_finder.h"
+#include "archive/writer/timeline_writer.h"
+#include "base/env.h"
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/status.h"
+
+namespace strata::archive {
+
+// Keeps a member on its timeline: joins one, leaves one that it can no longer
+// prove, begins one if no other member does, and remembers the result in the
+// data directory. Bound to `loop`; calls block.
+class Locator {
+ public:
+  // The pointers must outlive this object. The functions are called on `loop`.
+  struct Deps {
+    const Archive* archive = nullptr;
+    History* history = nullptr;
+    Source* source = nullptr;
+    Env* env = nullptr;
+    std::string data_dir = {};
+    bool force_new_cluster = false;
+    // How long another member may need to write the archive.
+    Duration takeover_delay = {};
+    Loop* loop = nullptr;
+    Logger* logger = nullptr;
+    std::function<void()> on_caught_up = nullptr;  // Survey may begin one now
+    std::function<void()> on_leave = nullptr;
+  };
+
+  // Reads the bookmark. `opened` is the last entry that the node opened with.
+  Locator(Deps deps, LogIndex opened);
+
+  TimelineWriter* timeline() const { return timeline_.get(); }  // null: none
+  // The store may have been compacted offline, which only a base records.
+  bool edited() const { return edited_; }
+  void BaseTaken() { edited_ = false; }
+  // Has no timeline, and begins one without waiting for other members.
+  bool about_to_begin() const { return about_to_begin_; }
+  uint64_t timelines_begun() const { return timelines_begun_; }
+
+  // TimelineWriter::Refresh, if there is a timeline.
+  Status Refresh(bool thorough);
+  // Looks at all timelines. May begin one, if `may_begin`.
+  Status Survey(bool may_begin);
+  // The archive has failed, so the others have had no chance to write it.
+  void RestartWaiting() { first_caught_up_.reset(); }
+  // Progress alone is saved only now and then, unless `now` is set.
+  void SaveBookmark(bool now);
+
+ private:
+  void Join(std::unique_ptr<TimelineWriter> timeline, const char* message);
+  void Leave();
+  void CatchUp();
+  Status BeginIfDue(bool undecided);
+  Bookmark CurrentBookmark() const;
+
+  const Deps deps_;
+  const std::string path_;  // of the bookmark
+  TimelineFinder finder_;
+  std::unique_ptr<TimelineWriter> timeline_;
+  TimelineFinder::Last
+      last_;  // its `proven` is stale while there is a timeline
+  bool forced_ = false;
+  bool edited_ = false;
+  uint64_t timelines_begun_ = 0;
+
+  bool about_to_begin_ = false;
+  bool catching_up_ = false;
+  bool caught_up_ = false;  // since the last Survey
+  std::optional<Time> first_caught_up_;
+
+  Bookmark saved_;
+  Time next_save_ = {};
+  bool save_failed_ = false;
+};
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_WRITER_LOCATOR_H_

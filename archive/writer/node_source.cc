@@ -1,0 +1,81 @@
+#include "archive/writer/node_source.h"
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "proto/rpc.pb.h"
+
+namespace strata::archive {
+namespace {
+
+class NodeSource final : public Source {
+ public:
+  NodeSource(server::Node* node, ApplySettings settings)
+      : node_(node), store_(node->store()), settings_(std::move(settings)) {}
+
+  ClusterId cluster() const override { return node_->cluster_id(); }
+  MemberId member() const override { return node_->member_id(); }
+  ApplySettings settings() const override { return settings_; }
+  bool IsLeader() const override {
+    return node_->replication().leader == member();
+  }
+  bool IsOnlyMember() const override {
+    return node_->membership().members.size() == 1;
+  }
+
+  // An alarm without a member means that no majority agrees on a hash.
+  Status CheckIntact() const override {
+    RETURN_IF_ERROR(node_->CheckDamage());
+    for (const server::AlarmRecord& alarm : node_->alarms()) {
+      if (alarm.type != etcdserverpb::CORRUPT) continue;
+      if (alarm.member != member() && alarm.member != MemberId()) continue;
+      return DataLossError(
+          "a CORRUPT alarm says that this member's data may differ from the "
+          "others'; replace the member, or disarm the alarm");
+    }
+    return Status::Ok();
+  }
+  void CatchUp(Done done) override { node_->ReadIndex(std::move(done)); }
+
+  LogIndex applied() const override { return store_->applied(); }
+  LogIndex flushed() const override { return store_->flushed(); }
+  Revision compact_revision() const override {
+    return store_->compact_revision();
+  }
+  uint64_t database_bytes() const override {
+    return store_->Sizes().in_use_bytes;
+  }
+  std::vector<HashCheckpoint> CompactionHashes() const override {
+    std::vector<HashCheckpoint> hashes;
+    for (const engine::HashKvResult& each : store_->CompactionHashes()) {
+      hashes.push_back({.revision = each.hash_revision,
+                        .compact_revision = each.compact_revision,
+                        .hash = each.hash});
+    }
+    return hashes;
+  }
+  void Flush(Done done) override { store_->Flush(std::move(done)); }
+  StatusOr<std::shared_ptr<const engine::StoreImage>> Image() const override {
+    return store_->Image();
+  }
+
+ private:
+  server::Node* const node_;
+  engine::Store* const store_;
+  const ApplySettings settings_;
+};
+
+}  // namespace
+
+std::unique_ptr<Source> NewNodeSource(server::Node* node,
+                                      const server::NodeOptions& options) {
+  return std::make_unique<NodeSource>(
+      node,
+      ApplySettings{
+          .level = node->level().ToString(),
+          .min_lease_ttl_seconds = options.min_lease_ttl_seconds,
+          .persist_lease_checkpoints = options.persist_lease_checkpoints});
+}
+
+}  // namespace strata::archive

@@ -1,0 +1,18 @@
+#ifndef STRATA_ARCHIVE_WRITER_NODE_SOURCE_H_
+#define STRATA_ARCHIVE_WRITER_NODE_SOURCE_H_
+
+#include <memory>
+
+#include "archive/writer/source.h"
+#include "server/node/node.h"
+#include "server/options.h"
+
+namespace strata::archive {
+
+// `node` was opened with `options`, and must outlive the source's use.
+std::unique_ptr<Source> NewNodeSource(server::Node* node,
+                                      const server::NodeOptions& options);
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_WRITER_NODE_SOURCE_H_

@@ -1,0 +1,118 @@
+#include "archive/writer/proof.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace strata::archive {
+namespace {
+
+// Looks up the entries of a timeline, from the newest backwards.
+class ArchivedDigests {
+ public:
+  ArchivedDigests(const Archive* archive, const SegmentName& last)
+      : archive_(archive), last_(last) {}
+
+  // Nothing if no intact segment has the entry.
+  StatusOr<std::optional<EntryDigest>> At(LogIndex index) {
+    using Found = std::optional<EntryDigest>;
+    if (index == last_.last.index) {
+      return Found(
+          {.checksum = last_.checksum, .revision = last_.last.revision});
+    }
+    if (entries_.empty() || index < entries_.front().entry.index) {
+      RETURN_IF_ERROR(Fetch(index));
+    }
+    if (entries_.empty()) return Found();
+    const ArchivedEntry& found = entries_[index - entries_.front().entry.index];
+    return Found(
+        {.checksum = EntryChecksum(found.entry), .revision = found.revision});
+  }
+
+ private:
+  Status Fetch(LogIndex index) {
+    entries_.clear();
+    std::optional<SegmentName> name;
+    RETURN_IF_ERROR(archive_->ForEachSegment(last_.timeline, index - 1,
+                                             [&](const SegmentName& next) {
+                                               if (next.first <= index)
+                                                 name = next;
+                                               return false;
+                                             }));
+    if (!name) return Status::Ok();
+    StatusOr<Segment> segment = archive_->GetSegment(*name);
+    if (segment.ok()) entries_ = std::move(segment->entries);
+    return segment.status().code() == Code::kDataLoss ? Status::Ok()
+                                                      : segment.status();
+  }
+
+  const Archive* const archive_;
+  const SegmentName last_;
+  std::vector<ArchivedEntry> entries_;
+};
+
+Status CheckSameRevision(TimelineId timeline, LogIndex index, Revision local,
+                         Revision archived) {
+  if (local == archived || local == Revision() || archived == Revision()) {
+    return Status::Ok();
+  }
+  return DataLossError(
+      "entry " + std::to_string(index.value()) + " led to revision " +
+      std::to_string(local.value()) + " on this member, but to " +
+      std::to_string(archived.value()) + " in timeline " +
+      TimelineText(timeline) +
+      ", so this member archives nothing; compare the members with `stratactl "
+      "endpoint hashkv`, and replace the one that has diverged");
+}
+
+}  // namespace
+
+Position TimelineEnd::position() const {
+  const Position of_base = base ? base->position : Position();
+  return segment && segment->last.index >= of_base.index ? segment->last
+                                                         : of_base;
+}
+
+// A gap is written before the segments after it, and a base after the segments
+// before it. Listing in the opposite order never shows one without the other.
+StatusOr<TimelineEnd> ReadEnd(const Archive& archive, TimelineId id,
+                              const std::optional<SegmentName>& known) {
+  TimelineEnd end;
+  ASSIGN_OR_RETURN(const std::vector<BaseName> bases, archive.ListBases(id));
+  if (!bases.empty()) end.base = bases.back();
+  if (known) {
+    ASSIGN_OR_RETURN(end.segment,
+                     archive.LastSegment(id, known->last.index - 1));
+  }
+  if (!end.segment) {
+    ASSIGN_OR_RETURN(end.segment, archive.LastSegment(id));
+  }
+  ASSIGN_OR_RETURN(const std::vector<GapName> gaps, archive.ListGaps(id));
+  for (const GapName& gap : gaps) end.gap = std::max(end.gap, gap.last);
+  return end;
+}
+
+StatusOr<Verdict> Prove(const Archive& archive, const TimelineEnd& end,
+                        LogIndex top, std::optional<LogIndex> proven,
+                        History* history) {
+  if (proven && top <= *proven) return Verdict::kOwn;
+  if (!end.segment || top > end.segment->last.index) return Verdict::kUnknown;
+  ArchivedDigests timeline(&archive, *end.segment);
+  for (LogIndex index = top;
+       index > LogIndex() && top - index < kMaxProofEntries; --index) {
+    if (index == proven) return Verdict::kOwn;
+    const std::optional<EntryDigest> local = history->Digest(index);
+    if (!local) break;
+    ASSIGN_OR_RETURN(const auto archived, timeline.At(index));
+    if (!archived) break;
+    if (archived->checksum != local->checksum) return Verdict::kForeign;
+    if (!local->unique) continue;
+    RETURN_IF_ERROR(CheckSameRevision(end.segment->timeline, index,
+                                      local->revision, archived->revision));
+    return Verdict::kOwn;
+  }
+  return Verdict::kUnknown;
+}
+
+}  // namespace strata::archive

@@ -1,0 +1,200 @@
+#include "archive/writer/service.h"
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <string>
+#include <utility>
+
+#include "archive/store/file_store.h"
+#include "archive/store/url.h"
+#include "archive/writer/node_source.h"
+#include "archive/writer/s3_driver.h"
+#include "base/loop/timer_queue.h"
+#include "base/posix/environment.h"
+#include "server/directory/data_dir.h"
+
+namespace strata::archive {
+namespace {
+
+constexpr Duration kDrainTime = std::chrono::seconds(9);
+constexpr Duration kLastStepTime = std::chrono::seconds(1);
+constexpr Duration kWaitPoll = std::chrono::milliseconds(5);
+constexpr Duration kHurryPeriod = std::chrono::milliseconds(500);
+constexpr Duration kCentury = std::chrono::hours(24 * 365 * 100);
+
+Status RequireOption(bool holds, const std::string& flag,
+                     const std::string& field, const std::string& what) {
+  if (holds) return Status::Ok();
+  return InvalidArgumentError(
+      "--archive-" + flag + " (ArchiveOptions::" + field + ") must be " + what);
+}
+
+Status CheckArchiveOptions(const ArchiveOptions& options,
+                           const server::NodeOptions& node) {
+  RETURN_IF_ERROR(RequireOption(
+      node.backend == BackendKind::kBtree, "url", "url",
+      "empty without the btree backend, because a base is a copy of its file"));
+  RETURN_IF_ERROR(
+      RequireOption(options.interval >= std::chrono::milliseconds(10) &&
+                        options.interval <= std::chrono::hours(1),
+                    "interval", "interval", "from 10 ms to one hour"));
+  RETURN_IF_ERROR(RequireOption(options.base_interval > Duration::zero(),
+                                "base-interval", "base_interval", "positive"));
+  RETURN_IF_ERROR(RequireOption(options.retention >= Duration::zero(),
+                                "retention", "retention", "zero or positive"));
+  return RequireOption(options.max_backlog_bytes >= 64 << 10,
+                       "max-backlog-bytes", "max_backlog_bytes",
+                       "at least 64 KiB");
+}
+
+}  // namespace
+
+Service::Service(ArchiveOptions options, server::NodeOptions node, Env* env,
+                 Logger* logger)
+    : options_(std::move(options)),
+      node_(std::move(node)),
+      env_(env),
+      logger_(logger) {}
+
+StatusOr<std::unique_ptr<Service>> Service::New(const ArchiveOptions& options,
+                                                const server::NodeOptions& node,
+                                                Env* env, Logger* logger) {
+  if (options.url.empty()) return std::unique_ptr<Service>();
+  RETURN_IF_ERROR(CheckArchiveOptions(options, node));
+  ASSIGN_OR_RETURN(const Keys keys, Keys::Load(env, options.key_file));
+  ArchiveOptions bounded = options;
+  bounded.retention = std::min(options.retention, kCentury);
+  std::unique_ptr<Service> service(new Service(bounded, node, env, logger));
+  RETURN_IF_ERROR(service->Connect(keys, &service->segments_));
+  RETURN_IF_ERROR(service->Connect(keys, &service->bases_));
+  return service;
+}
+
+Status Service::Connect(const Keys& keys, Connection* connection) const {
+  ASSIGN_OR_RETURN(const ArchiveUrl url, ParseArchiveUrl(options_.url));
+  const uint64_t seed = Archive(nullptr, Keys()).RandomId();
+  if (url.bucket.empty()) {
+    connection->store = NewFileStore(env_, url.directory, loop_.get(), seed);
+  } else if (options_.s3.driver == nullptr) {
+    return InvalidArgumentError(
+        options_.url +
+        " needs the S3 client: set DbOptions::archive.s3.driver to "
+        "strata::GetS3Driver(), and link //:strata_s3");
+  } else {
+    ASSIGN_OR_RETURN(
+        connection->store,
+        options_.s3.driver->open(options_.url, options_.s3,
+                                 {.env = env_,
+                                  .clock = loop_.get(),
+                                  .logger = logger_,
+                                  .random_seed = seed,
+                                  .variables = EnvironmentVariables("AWS_")}));
+  }
+  connection->archive.emplace(connection->store.get(), keys);
+  return Status::Ok();
+}
+
+// The threads end first, because what is left on them uses the members.
+Service::~Service() {
+  worker_.reset();
+  loop_.reset();
+}
+
+void Service::Start(server::Node* node) {
+  source_ = NewNodeSource(node, node_);
+  archiver_ = std::make_unique<Archiver>(
+      options_,
+      Archiver::Deps{.backlog = &backlog_,
+                     .source = source_.get(),
+                     .loop = loop_.get(),
+                     .archive = &*segments_.archive,
+                     .worker = worker_.get(),
+                     .worker_archive = &*bases_.archive,
+                     .env = env_,
+                     .data_dir = node_.data_dir,
+                     .wal_dir = server::DataPaths(node_).wal,
+                     .force_new_cluster = node_.force_new_cluster,
+                     .logger = logger_,
+                     .random_seed = segments_.archive->RandomId(),
+                     .on_progress = [this] { progressed_.NotifyAll(); }});
+}
+
+// A missed notification costs only one poll.
+void Service::AwaitProgress(Duration timeout) {
+  const MutexLock lock(&mutex_);
+  progressed_.WaitFor(&mutex_, std::min(timeout, kWaitPoll));
+}
+
+Status Service::Wait(Revision revision, Duration timeout,
+                     const std::function<bool()>& give_up) {
+  const Time deadline = loop_->Now() + BoundedDelay(timeout);
+  // Leases and users change without a new revision.
+  const LogIndex index =
+      revision == Revision() ? source_->applied() : LogIndex();
+  for (Time next_hurry = loop_->Now();;) {
+    const Archiver::Progress progress = archiver_->progress();
+    if (progress.restorable >= index && progress.stats.revision >= revision) {
+      return Status::Ok();
+    }
+    if (give_up()) return Status(Code::kCanceled, "the store is closed");
+    const Time now = loop_->Now();
+    const Position last = backlog_.last().position;
+    if (now >= next_hurry && last.index >= index && last.revision >= revision) {
+      archiver_->Hurry();
+      next_hurry = now + kHurryPeriod;
+    }
+    if (now >= deadline) {
+      const Status& error = progress.stats.error;
+      return Status(Code::kDeadlineExceeded,
+                    options_.url + " has only revision " +
+                        std::to_string(progress.stats.revision.value()) +
+                        (error.ok() ? "" : ": " + error.message()));
+    }
+    AwaitProgress(deadline - now);
+  }
+}
+
+void Service::RunAndWait(Loop* loop, Connection* connection,
+                         const std::function<void()>& function) {
+  const auto done = std::make_shared<std::promise<void>>();
+  const std::future<void> finished = done->get_future();
+  loop->Post([&function, done] {
+    function();
+    done->set_value();
+  });
+  if (finished.wait_for(deadline_ - loop_->Now()) ==
+      std::future_status::timeout) {
+    connection->store->Cancel();
+  }
+  finished.wait();
+}
+
+void Service::Drain() {
+  deadline_ = loop_->Now() + kDrainTime;
+  const uint64_t hurried = archiver_->Hurry();
+  while (loop_->Now() < deadline_) {
+    const Archiver::Progress progress = archiver_->progress();
+    if (progress.served >= hurried && progress.settled) break;
+    AwaitProgress(kWaitPoll);
+  }
+  RunAndWait(loop_.get(), &segments_, [this] { archiver_->Detach(); });
+  bases_.store->Cancel();
+  RunAndWait(worker_.get(), &bases_, [] {});
+}
+
+void Service::Stop() {
+  deadline_ = std::max(deadline_, loop_->Now()) + kLastStepTime;
+  const bool upload = Stats().error.ok();
+  RunAndWait(loop_.get(), &segments_, [&] { archiver_->Close(upload); });
+  const server::ArchiveStats stats = Stats();
+  if (stats.lag == Duration::zero()) return;
+  logger_->Warn(
+      "stopped before all changes were archived; another member or the next "
+      "start continues",
+      {{"url", options_.url},
+       {"archived-revision", stats.revision.value()},
+       {"error", stats.error}});
+}
+
+}  // namespace strata::archive

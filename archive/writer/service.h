@@ -1,0 +1,92 @@
+#ifndef STRATA_ARCHIVE_WRITER_SERVICE_H_
+#define STRATA_ARCHIVE_WRITER_SERVICE_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "archive/format/archive.h"
+#include "archive/store/object_store.h"
+#include "archive/writer/archiver.h"
+#include "archive/writer/backlog.h"
+#include "archive/writer/source.h"
+#include "base/env.h"
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/mutex.h"
+#include "server/node/node.h"
+#include "server/options.h"
+#include "server/stats/archive_stats.h"
+#include "strata/archive_options.h"
+
+namespace strata::archive {
+
+// An Archiver with its threads and object stores, for one node. It must outlive
+// that node. The owner calls, in this order:
+//
+//   New, Node::Open with observer(), Start, ..., Drain, Node::Stop, Stop
+//
+// Stats and Wait are thread-safe, and may be called from Start on.
+class Service {
+ public:
+  // Returns null without a URL. Checks the options, reads the key file, and
+  // changes nothing. The destination is not contacted, so it may be away.
+  // `env` has the data directory, the key file and a file:// archive.
+  static StatusOr<std::unique_ptr<Service>> New(const ArchiveOptions& options,
+                                                const server::NodeOptions& node,
+                                                Env* env, Logger* logger);
+  ~Service();
+
+  server::EntryObserver* observer() { return &backlog_; }
+  void Start(server::Node* node);
+  // Uploads the backlog, and a base that is needed or in progress. Together
+  // with Stop it takes about ten seconds at most, and ends at the first error.
+  void Drain();
+  // Uploads the entries that were applied since Drain.
+  void Stop();
+
+  server::ArchiveStats Stats() const { return archiver_->progress().stats; }
+  // Db::WaitArchived. Returns Canceled soon after `give_up` returns true.
+  Status Wait(Revision revision, Duration timeout,
+              const std::function<bool()>& give_up);
+  bool InLoop() const { return loop_->InLoop() || worker_->InLoop(); }
+
+ private:
+  // Each loop has its own, so that a base can be canceled separately.
+  struct Connection {
+    std::unique_ptr<ObjectStore> store = nullptr;
+    std::optional<Archive> archive = std::nullopt;
+  };
+
+  Service(ArchiveOptions options, server::NodeOptions node, Env* env,
+          Logger* logger);
+
+  Status Connect(const Keys& keys, Connection* connection) const;
+  void AwaitProgress(Duration timeout);
+  // Cancels the calls of `connection` if `function` has not ended at deadline_.
+  void RunAndWait(Loop* loop, Connection* connection,
+                  const std::function<void()>& function);
+
+  const ArchiveOptions options_;
+  const server::NodeOptions node_;
+  Env* const env_;
+  Logger* const logger_;
+
+  Mutex mutex_;  // only for waiting
+  CondVar progressed_;
+  Time deadline_ = {};  // of Drain and Stop
+
+  std::unique_ptr<Loop> loop_ = NewThreadedLoop("archive");
+  std::unique_ptr<Loop> worker_ =
+      NewThreadedLoop("archive-base", ThreadPriority::kLow);
+  Backlog backlog_{options_.max_backlog_bytes, loop_.get()};
+  Connection segments_;
+  Connection bases_;
+  std::unique_ptr<Source> source_;
+  std::unique_ptr<Archiver> archiver_;
+};
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_WRITER_SERVICE_H_

@@ -1,0 +1,47 @@
+#ifndef STRATA_ARCHIVE_WRITER_SOURCE_H_
+#define STRATA_ARCHIVE_WRITER_SOURCE_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "archive/format/records.h"
+#include "archive/format/segment.h"
+#include "base/status.h"
+#include "base/types.h"
+#include "engine/store/store.h"
+
+namespace strata::archive {
+
+// What the archiver needs from a member, apart from its entries. Thread-safe.
+// Callbacks may come on any thread, also before the call returns.
+class Source {
+ public:
+  using Done = std::function<void(const Status&)>;
+
+  virtual ~Source() = default;
+
+  virtual ClusterId cluster() const = 0;
+  virtual MemberId member() const = 0;
+  virtual ApplySettings settings() const = 0;
+  virtual bool IsLeader() const = 0;
+  virtual bool IsOnlyMember() const = 0;
+  // An error if the store is known to be damaged, or to differ from the others.
+  virtual Status CheckIntact() const = 0;
+  // Calls `done` once all entries that are committed now have been applied.
+  virtual void CatchUp(Done done) = 0;
+
+  // As engine::Store's.
+  virtual LogIndex applied() const = 0;
+  virtual LogIndex flushed() const = 0;
+  virtual Revision compact_revision() const = 0;
+  virtual uint64_t database_bytes() const = 0;  // in use
+  virtual std::vector<HashCheckpoint> CompactionHashes() const = 0;
+  virtual void Flush(Done done) = 0;
+  virtual StatusOr<std::shared_ptr<const engine::StoreImage>> Image() const = 0;
+};
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_WRITER_SOURCE_H_

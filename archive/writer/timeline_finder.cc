@@ -1,0 +1,94 @@
+#include "archive/writer/timeline_finder.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace strata::archive {
+
+Status TimelineFinder::List() {
+  ASSIGN_OR_RETURN(const std::vector<TimelineId> ids,
+                   archive_->ListTimelines());
+  std::map<TimelineId, Timeline> records;
+  unreadable_ = Status::Ok();
+  for (const TimelineId id : ids) {
+    const auto known = records_.find(id);
+    StatusOr<Timeline> record =
+        known != records_.end() ? known->second : archive_->GetTimeline(id);
+    const Code code = record.status().code();
+    if (code == Code::kFailedPrecondition) {
+      unreadable_ = record.status();
+    } else if (code != Code::kNotFound && code != Code::kDataLoss) {
+      RETURN_IF_ERROR(record.status());
+      highest_number_ = std::max(highest_number_, record->number);
+      records[id] = *std::move(record);
+    }
+  }
+  records_ = std::move(records);
+  return Status::Ok();
+}
+
+std::vector<const Timeline*> TimelineFinder::NewestFirst() const {
+  std::vector<const Timeline*> timelines;
+  for (const auto& [id, record] : records_) {
+    if (record.cluster == cluster_) timelines.push_back(&record);
+  }
+  std::ranges::sort(timelines, [](const Timeline* a, const Timeline* b) {
+    return std::tie(a->number, a->id) > std::tie(b->number, b->id);
+  });
+  return timelines;
+}
+
+StatusOr<TimelineFinder::Found> TimelineFinder::Find(const Last& last) {
+  Found found;
+  const std::vector<const Timeline*> timelines = NewestFirst();
+  for (const Timeline* record : timelines) {
+    const bool is_last = record->id == last.id;
+    ASSIGN_OR_RETURN(const LogIndex expired,
+                     foreign_.contains(record->id)
+                         ? kWholeTimeline
+                         : archive_->ExpiredBefore(record->id));
+    if (expired != kWholeTimeline) {
+      if (is_last && last.in_use) return Found{.unchanged = true};
+      ASSIGN_OR_RETURN(const TimelineEnd end,
+                       ReadEnd(*archive_, record->id, std::nullopt));
+      const LogIndex top = std::min(end.position().index, history_->last());
+      ASSIGN_OR_RETURN(const Verdict verdict,
+                       Prove(*archive_, end, top,
+                             is_last ? last.proven : std::nullopt, history_));
+      if (verdict == Verdict::kOwn) {
+        return Found{.timeline = std::make_unique<TimelineWriter>(
+                         archive_, history_, *record, end, top)};
+      }
+      if (verdict == Verdict::kForeign) MarkForeign(record->id);
+      if (record == timelines.front()) {
+        found.undecided = verdict == Verdict::kUnknown;
+      }
+    }
+    if (is_last) break;
+  }
+  return found;
+}
+
+bool TimelineFinder::HasChildOf(const Origin& origin) const {
+  return std::ranges::any_of(
+      records_, [&](const auto& each) { return each.second.parent == origin; });
+}
+
+StatusOr<std::unique_ptr<TimelineWriter>> TimelineFinder::Begin(
+    const Origin& parent, const std::string& reason, int64_t wall_now) {
+  RETURN_IF_ERROR(unreadable_);
+  const Timeline record = {.id = TimelineId(archive_->RandomId()),
+                           .number = highest_number_ + 1,
+                           .created = wall_now,
+                           .cluster = cluster_,
+                           .parent = parent,
+                           .reason = reason};
+  RETURN_IF_ERROR(archive_->PutTimeline(record));
+  highest_number_ = record.number;
+  records_[record.id] = record;
+  return std::make_unique<TimelineWriter>(archive_, history_, record,
+                                          TimelineEnd(), LogIndex());
+}
+
+}  // namespace strata::archive

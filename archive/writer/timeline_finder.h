@@ -1,0 +1,70 @@
+#ifndef STRATA_ARCHIVE_WRITER_TIMELINE_FINDER_H_
+#define STRATA_ARCHIVE_WRITER_TIMELINE_FINDER_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "archive/format/archive.h"
+#include "archive/writer/history.h"
+#include "archive/writer/timeline_writer.h"
+#include "base/status.h"
+
+namespace strata::archive {
+
+// Finds the newest timeline that is this store's own history, or begins one.
+// Used by one thread. Calls block.
+class TimelineFinder {
+ public:
+  // The timeline that the store was on last.
+  struct Last {
+    TimelineId id = {};  // 0: none
+    std::optional<LogIndex> proven = std::nullopt;
+    bool in_use = false;  // the caller has a TimelineWriter for it
+  };
+
+  struct Found {
+    std::unique_ptr<TimelineWriter> timeline = nullptr;
+    // Last::id is still the newest own timeline, and is in use.
+    bool unchanged = false;
+    // The cluster's newest timeline is neither proven nor disproven. Another
+    // member may continue it, which would give this one an overlap.
+    bool undecided = false;
+  };
+
+  // `archive` and `history` must outlive this object.
+  TimelineFinder(const Archive* archive, History* history, ClusterId cluster)
+      : archive_(archive), history_(history), cluster_(cluster) {}
+
+  // Reads which timelines exist. The calls below use its result.
+  Status List();
+  // Considers no timeline that is older than `last`.
+  StatusOr<Found> Find(const Last& last);
+  void MarkForeign(TimelineId id) { foreign_.insert(id); }
+  bool HasChildOf(const Origin& origin) const;
+  bool Has(TimelineId id) const { return records_.contains(id); }
+  // Fails if a timeline cannot be read with the keys: it may be the store's
+  // own, and the new one could not be ordered after it.
+  StatusOr<std::unique_ptr<TimelineWriter>> Begin(const Origin& parent,
+                                                  const std::string& reason,
+                                                  int64_t wall_now);
+
+ private:
+  std::vector<const Timeline*> NewestFirst() const;
+
+  const Archive* const archive_;
+  History* const history_;
+  const ClusterId cluster_;
+  std::map<TimelineId, Timeline> records_;
+  Status unreadable_;
+  std::set<TimelineId> foreign_;
+  uint64_t highest_number_ = 0;  // ever seen
+};
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_WRITER_TIMELINE_FINDER_H_
