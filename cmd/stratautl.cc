@@ -17,6 +17,7 @@ int main(int argc, char** argv) {
   context.out = &std::cout;
   context.err = &std::cerr;
   context.err_is_terminal = isatty(STDERR_FILENO) != 0;
+  context.variables = strata::line::Environment();
   return output.Finish(strata::utl::Run(
       std::vector<std::string>(argv + 1, argv + argc), context));
 }

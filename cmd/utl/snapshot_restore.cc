@@ -42,8 +42,7 @@ constexpr char kNotes[] =
 
 }  // namespace
 
-void AddRestoreFlags(RestoreArguments* options, line::Flags* flags) {
-  server::RestoreOptions* const restore = &options->restore;
+void AddNewMemberFlags(server::RestoreOptions* restore, line::Flags* flags) {
   flags->Add("data-dir", &restore->data_dir,
              "Data directory to create (default: <name>.etcd)");
   flags->Add("wal-dir", &restore->wal_dir,
@@ -55,6 +54,11 @@ void AddRestoreFlags(RestoreArguments* options, line::Flags* flags) {
              "Token that makes the new cluster's IDs unique");
   flags->Add("initial-advertise-peer-urls",
              &restore->initial_advertise_peer_urls, "Peer URLs of this member");
+}
+
+void AddRestoreFlags(RestoreArguments* options, line::Flags* flags) {
+  server::RestoreOptions* const restore = &options->restore;
+  AddNewMemberFlags(restore, flags);
   flags->Add("skip-hash-check", &restore->skip_hash_check,
              "Skip the SHA-256 check; required for a copy of a db file");
   flags->AddSize("initial-memory-map-size", &options->initial_mmap_bytes,

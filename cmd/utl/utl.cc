@@ -52,6 +52,13 @@ void AddCommands(Command* root) {
   wal->notes = "Example:\n\n  stratautl wal dump --data-dir data";
   AddWalDump(wal);
   AddWalCheck(wal);
+  Command* archive = root->Add(
+      "archive <command>", "A continuous backup: list, restore and verify it");
+  archive->notes =
+      "Example:\n\n  stratautl archive list file:///var/backups/strata";
+  AddArchiveList(archive);
+  AddArchiveRestore(archive);
+  AddArchiveVerify(archive);
   AddAuth(root);
   AddHashKv(root);
   AddSnapshot(root);

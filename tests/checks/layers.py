@@ -65,8 +65,8 @@ FOLDERS = {
     "member": ["member"],
     "proxy": ["proxy/cluster", "proxy/watch", "proxy"],
     "cmd": ["cmd/text",
-            "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/utl/reading", "cmd/utl",
-            "cmd/ctl/live", "cmd/ctl", "cmd/ctl/keys",
+            "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live", "cmd/utl/reading",
+            "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
             "cmd/ctl/concurrency", "cmd/ctl/cluster", "cmd/ctl/access",
             "cmd/ctl/tools", "cmd"],
 }

@@ -1,6 +1,7 @@
 #ifndef STRATA_CMD_UTL_READING_CONTEXT_H_
 #define STRATA_CMD_UTL_READING_CONTEXT_H_
 
+#include <map>
 #include <ostream>
 #include <string>
 #include <vector>
@@ -27,6 +28,7 @@ struct Context {
   Format format = Format::kSimple;
   bool err_is_terminal = false;             // progress is shown there
   std::vector<std::string> arguments = {};  // without commands and flags
+  std::map<std::string, std::string> variables = {};  // of the environment
 };
 
 }  // namespace strata::utl

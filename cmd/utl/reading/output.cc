@@ -90,6 +90,21 @@ void Rows::Finish() {
   *context_.out << DrawTable(header, kept_, ctl::TableStyle::kUnwrapped);
 }
 
+void PrintAligned(const Context& context, const std::vector<std::string>& names,
+                  std::vector<std::vector<Json>> rows) {
+  std::vector<Rows::Column> columns;
+  for (const std::string& name : names) {
+    size_t width = name.size();
+    for (const std::vector<Json>& row : rows) {
+      width = std::max(width, CellText(row[columns.size()]).size());
+    }
+    columns.push_back({name, width});
+  }
+  Rows table(context, std::move(columns));
+  for (std::vector<Json>& row : rows) table.Add(std::move(row));
+  table.Finish();
+}
+
 Status UnsupportedFormat() {
   return InvalidArgumentError(
       "unsupported output format: use simple, json, table or fields");

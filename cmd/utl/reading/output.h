@@ -46,6 +46,10 @@ class Rows {
   std::vector<std::vector<std::string>> kept_;  // for the table
 };
 
+// Prints a short list as Rows does, with columns as wide as their cells.
+void PrintAligned(const Context& context, const std::vector<std::string>& names,
+                  std::vector<std::vector<Json>> rows);
+
 // One object: `name: value` lines, JSON, fields, or a table of one row per
 // field.
 void PrintFields(const Context& context, const Json& object);

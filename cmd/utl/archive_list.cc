@@ -1,0 +1,101 @@
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "archive/format/survey.h"
+#include "cmd/utl/archive_session.h"
+#include "cmd/utl/commands.h"
+#include "cmd/utl/reading/output.h"
+
+namespace strata::utl {
+namespace {
+
+// People get whole seconds, rounded up: --to-time then includes the point.
+Json TimeCell(const Context& context, int64_t time) {
+  constexpr int64_t kSecond = 1'000'000'000;
+  const bool exact = context.format == Format::kJson || time % kSecond == 0;
+  return archive::TimeText(exact ? time : time - time % kSecond + kSecond);
+}
+
+Json ParentCell(const archive::Timeline& timeline) {
+  const archive::Origin& parent = timeline.parent;
+  if (parent.timeline == archive::TimelineId()) return Json();
+  return archive::TimelineText(parent.timeline) + "@" +
+         std::to_string(parent.position.revision.value());
+}
+
+// `range` is null for a timeline of which nothing can be restored.
+std::vector<Json> RangeRow(const Context& context,
+                           const archive::Timeline& timeline,
+                           const archive::RestorableRange* range,
+                           const StatusOr<archive::Verified>& verified) {
+  std::vector<Json> row = {archive::TimelineText(timeline.id)};
+  if (range != nullptr) {
+    const bool was_verified = verified.ok() &&
+                              verified->timeline == timeline.id &&
+                              verified->position.index >= range->first.index;
+    row.insert(
+        row.end(),
+        {range->first.revision.value(), range->last.revision.value(),
+         TimeCell(context, range->first.time),
+         TimeCell(context, range->last.time), range->bases, range->segments,
+         context.format == Format::kJson ? Json(range->bytes)
+                                         : Json(HumanBytes(range->bytes)),
+         was_verified ? TimeCell(context, verified->time) : Json()});
+  }
+  row.resize(9);
+  row.push_back(ParentCell(timeline));
+  return row;
+}
+
+line::Outcome ListArchive(const Context& context, ArchiveSession* session) {
+  const archive::Archive& archive = session->archive();
+  std::vector<Status> problems;
+  const StatusOr<archive::Verified> verified = archive.GetVerified();
+  if (!verified.ok() && verified.status().code() != Code::kNotFound) {
+    problems.push_back(verified.status());
+  }
+  std::vector<std::vector<Json>> rows;
+  for (const archive::TimelineInfo& timeline : session->catalog().timelines) {
+    if (timeline.expired_before == archive::kWholeTimeline) continue;
+    ASSIGN_OR_RETURN(const archive::Survey survey,
+                     archive::SurveyTimeline(archive, timeline));
+    problems.insert(problems.end(), survey.problems.begin(),
+                    survey.problems.end());
+    for (const archive::RestorableRange& range : survey.ranges) {
+      rows.push_back(RangeRow(context, timeline.record, &range, verified));
+    }
+    if (survey.ranges.empty()) {
+      rows.push_back(RangeRow(context, timeline.record, nullptr, verified));
+    }
+  }
+  if (rows.empty()) session->Warn(archive.UrlOf("") + " has no timeline");
+  PrintAligned(context,
+               {"timeline", "first_revision", "last_revision", "from", "to",
+                "bases", "segments", "size", "verified", "parent"},
+               std::move(rows));
+  return session->ReportProblems(problems);
+}
+
+}  // namespace
+
+void AddArchiveList(Command* archive) {
+  auto options = std::make_shared<ArchiveOptions>();
+  Command* command = archive->Add(
+      "list URL", "Show the timelines, and what can be restored of each");
+  ArchiveSession::AddFlags(options.get(), command);
+  command->notes =
+      "Prints one row for each range without a gap, the oldest first. Every\n"
+      "revision and time in a range can be restored. Reports missing objects,\n"
+      "but reads no changes: `archive verify` does. Example:\n\n"
+      "  stratautl archive list file:///var/backups/strata";
+  command->run = [options](const Context& context) {
+    return ArchiveSession::Run(context, *options, [&](ArchiveSession* session) {
+      return ListArchive(context, session);
+    });
+  };
+}
+
+}  // namespace strata::utl

@@ -1,0 +1,148 @@
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "archive/restore/plan.h"
+#include "archive/restore/verify.h"
+#include "cmd/utl/archive_session.h"
+#include "cmd/utl/commands.h"
+#include "cmd/utl/reading/output.h"
+
+namespace strata::utl {
+namespace {
+
+struct ArchiveVerifyOptions {
+  ArchiveOptions archive = {};
+  std::string timeline = {};
+  std::string scratch_dir = {};
+  bool read_only = false;
+};
+
+std::string ScratchParent(const Context& context,
+                          const ArchiveVerifyOptions& options) {
+  if (!options.scratch_dir.empty()) return options.scratch_dir;
+  const auto found = context.variables.find("TMPDIR");
+  const bool set = found != context.variables.end() && !found->second.empty();
+  return set ? found->second : "/tmp";
+}
+
+StatusOr<std::vector<const archive::TimelineInfo*>> TimelinesToVerify(
+    const ArchiveSession& session, const std::string& named) {
+  std::vector<const archive::TimelineInfo*> timelines;
+  for (const archive::TimelineInfo& timeline : session.catalog().timelines) {
+    if (timeline.expired_before == archive::kWholeTimeline) continue;
+    timelines.push_back(&timeline);
+  }
+  if (named.empty() && !timelines.empty()) return timelines;
+  ASSIGN_OR_RETURN(const archive::TimelineInfo* const chosen,
+                   archive::ChooseTimeline(session.archive(), session.catalog(),
+                                           {.timeline = named}));
+  return std::vector{chosen};
+}
+
+std::vector<Json> VerificationRow(const archive::Verification& result) {
+  const bool ok = result.problems.empty();
+  return {archive::TimelineText(result.timeline),
+          result.bases,
+          result.segments,
+          result.entries,
+          result.comparisons,
+          result.restored ? Json(result.restored->revision.value()) : Json(),
+          result.restored && ok ? Json(result.hash) : Json(),
+          ok ? "ok" : "failed"};
+}
+
+// The record must not say that all is well while the newest changes cannot be
+// restored.
+Status CheckReachesEnd(const archive::Archive& archive,
+                       const archive::TimelineInfo& newest,
+                       const archive::Verification& result) {
+  const std::string url = archive.UrlOf(archive::TimelineFolder(newest.id()));
+  if (!result.restored) return NotFoundError(url + " has no base yet");
+  if (result.restored->index >= newest.End().index) return Status::Ok();
+  return archive::WithLastPoint(
+      OutOfRangeError(url + " has a gap that no base has closed yet"),
+      *result.restored);
+}
+
+// A bad record is reported once, as the new one replaces it.
+Status RecordVerification(const ArchiveSession& session,
+                          const archive::Verification& result) {
+  const Status put =
+      session.archive().PutVerified({.time = session.WallNow(),
+                                     .timeline = result.timeline,
+                                     .position = *result.restored,
+                                     .hash = result.hash});
+  return put.WithContext(
+      "the archive is intact, but the verification cannot be recorded (pass "
+      "--read-only to skip that)");
+}
+
+line::Outcome VerifyArchive(const Context& context,
+                            const ArchiveVerifyOptions& options,
+                            ArchiveSession* session) {
+  const archive::Archive& archive = session->archive();
+  ASSIGN_OR_RETURN(const auto timelines,
+                   TimelinesToVerify(*session, options.timeline));
+  std::vector<Status> problems;
+  std::vector<std::vector<Json>> rows;
+  archive::Verification result;
+  const archive::TimelineInfo& newest = session->catalog().timelines.back();
+  for (const archive::TimelineInfo* const timeline : timelines) {
+    ASSIGN_OR_RETURN(result,
+                     archive::VerifyTimeline(archive, *timeline,
+                                             ScratchParent(context, options),
+                                             session->replay_options()));
+    if (timeline == &newest && result.problems.empty()) {
+      const Status end = CheckReachesEnd(archive, newest, result);
+      if (!end.ok()) result.problems.push_back(end);
+    }
+    problems.insert(problems.end(), result.problems.begin(),
+                    result.problems.end());
+    rows.push_back(VerificationRow(result));
+  }
+  session->HideProgress();
+  PrintAligned(context,
+               {"timeline", "bases", "segments", "entries_replayed",
+                "hashes_compared", "revision", "hash", "result"},
+               std::move(rows));
+  const Status old_record = archive.GetVerified().status();
+  if (problems.empty() && !options.read_only && timelines.back() == &newest) {
+    RETURN_IF_ERROR(RecordVerification(*session, result));
+  }
+  if (old_record.code() == Code::kDataLoss) problems.push_back(old_record);
+  return session->ReportProblems(problems);
+}
+
+}  // namespace
+
+void AddArchiveVerify(Command* archive) {
+  auto options = std::make_shared<ArchiveVerifyOptions>();
+  Command* command =
+      archive->Add("verify URL", "Rehearse a restore, and check every object");
+  command->flags.Add("timeline", &options->timeline,
+                     "Verify only this timeline: its id, or the first digits");
+  command->flags.Add("scratch-dir", &options->scratch_dir,
+                     "Where to restore; it needs space for two databases "
+                     "(default: $TMPDIR, or /tmp)");
+  command->flags.Add("read-only", &options->read_only,
+                     "Do not record the verification in the archive");
+  ArchiveSession::AddFlags(&options->archive, command);
+  command->notes =
+      "Replays each timeline from its first base, and compares the result "
+      "with\n"
+      "each later base and with the hashes of the cluster's compactions. If\n"
+      "nothing is wrong, it records the time in the archive, from where "
+      "stratad\n"
+      "exports it as a metric. Example:\n\n"
+      "  stratautl archive verify s3://backups/prod --archive-key-file key";
+  command->run = [options](const Context& context) {
+    return ArchiveSession::Run(
+        context, options->archive, [&](ArchiveSession* session) {
+          return VerifyArchive(context, *options, session);
+        });
+  };
+}
+
+}  // namespace strata::utl
