@@ -1,8 +1,7 @@
 // Storage engines side by side, as LevelDB's db_bench does it: named workloads,
-// one after the other, the same for every engine. With --public each store is
-// used through its public API; without, the backends do revision-keyed work.
+// one after the other, the same for every engine. The backends do
+// revision-keyed work; stratabench compares the public APIs.
 //
-//   bazel run -c opt //bench:db_bench -- --public --num=1000000
 //   bazel run -c opt //bench:db_bench -- --num=1000000 --json=/tmp/db.json
 //   python3 bench/plots.py /tmp/db.json --out /tmp/db.html
 
@@ -25,8 +24,6 @@
 #include <vector>
 
 #include "bench/db_workloads.h"
-#include "bench/kv_store.h"
-#include "bench/kv_workloads.h"
 #include "bench/measure/process_stat.h"
 
 namespace strata::bench {
@@ -45,7 +42,6 @@ struct Flags {
   std::string label;
   uint64_t cache_bytes = 64 << 20;
   int rounds = 1;
-  bool public_api = false;
 };
 
 // --- the help ---
@@ -53,11 +49,8 @@ struct Flags {
 std::string Introduction() {
   std::string text =
       "Storage engines side by side.\n\n"
-      "With --public, one table compares strata::Db (engine strata-db) with "
-      "LevelDB,\nRocksDB and LMDB, each through its public API: create, "
-      "reopen, put, get and\nscan. Keys then have 16 bytes, values 100, and a "
-      "batch 100 puts by default.\n\n"
-      "Without it, the backends are compared on revision-keyed work.\n"
+      "The backends are compared on revision-keyed work; for the public APIs, "
+      "use\nstratabench.\n"
       "Each record has a 17-byte revision key and an etcd KeyValue as its "
       "value;"
       "\nabove every engine is the same index in memory, from user keys to "
@@ -91,7 +84,6 @@ std::string Introduction() {
 
 constexpr char kExamples[] =
     "Examples:\n"
-    "  db_bench --public --num=1000000                the public APIs\n"
     "  db_bench --num=100000                          all engines, a minute\n"
     "  db_bench --engine=strata-btree,lmdb --workloads=fillrev,readrev\n"
     "  db_bench --num=1000000 --json=db.json && bench/plots.py db.json --out "
@@ -150,33 +142,7 @@ class Progress {
   const bool terminal_ = isatty(STDERR_FILENO) == 1;
 };
 
-KvSizes KvSizesOf(const WorkloadSizes& sizes) {
-  return {.num = sizes.num,
-          .reads = sizes.reads,
-          .key_bytes = sizes.key_bytes,
-          .value_bytes = sizes.value_bytes,
-          .batch = sizes.batch,
-          .seed = sizes.seed};
-}
-
-Json RunPublicApi(const std::string& engine, const Flags& flags) {
-  Json results = Json::array();
-  Progress progress;
-  progress.Show(engine, 0);
-  for (const KvResult& result : RunKvWorkloads(
-           engine, flags.directory + "/" + engine, KvSizesOf(flags.sizes))) {
-    results.push_back({{"engine", engine},
-                       {"workload", result.workload},
-                       {"title", result.title},
-                       {"value", result.value},
-                       {"cpu", result.cpu}});
-  }
-  progress.Clear();
-  return results;
-}
-
 Json RunEngine(const std::string& engine, const Flags& flags) {
-  if (flags.public_api) return RunPublicApi(engine, flags);
   Json results = Json::array();
   Progress progress;
   WorkloadRunner runner(engine, flags.directory + "/" + engine, flags.sizes,
@@ -281,23 +247,6 @@ void PrintRows(const std::vector<std::vector<std::string>>& rows,
   std::cout << "\n";
 }
 
-// `results` has all workloads of one engine, then those of the next.
-void PrintPublicTable(const Flags& flags, const Json& results) {
-  std::vector<std::vector<std::string>> rows = {{""}};
-  size_t row = 0;
-  for (const Json& one : results) {
-    if (one["engine"] != rows[0].back()) {
-      rows[0].push_back(one["engine"]);
-      row = 0;
-    }
-    if (++row == rows.size())
-      rows.emplace_back(1, one["title"].get<std::string>());
-    rows[row].push_back(Number(one["value"].get<double>()));
-  }
-  std::cout << DescribeKvWorkloads(KvSizesOf(flags.sizes)) << "\n";
-  PrintRows(rows, [](size_t column) { return column == 0; });
-}
-
 void PrintTable(const Flags& flags, const Json& results) {
   const std::vector<std::string> head = {
       "engine", "ops/s",  "of",      "p50 us",  "p99 us",  "p99.9 us",
@@ -324,7 +273,7 @@ std::string Now() {
 }
 
 Json Heading(const Flags& flags, const std::string& command) {
-  return {{"bench", flags.public_api ? "db_bench --public" : "db_bench"},
+  return {{"bench", "db_bench"},
           {"command", command},
           {"label", flags.label},
           {"date", Now()},
@@ -346,9 +295,6 @@ void AddFlags(CLI::App* app, Flags* flags) {
   WorkloadSizes* const sizes = &flags->sizes;
   std::vector<std::string> engines = EngineNames();
   engines.emplace_back("strata-btree-fl");
-  engines.emplace_back(kStrataDb);
-  app->add_flag("--public", flags->public_api,
-                "Compares the public APIs; implied by --engine=strata-db.");
   app->add_option("--engine", flags->engines, "Engines, in this order.")
       ->delimiter(',')
       ->check(CLI::IsMember(engines))
@@ -402,36 +348,6 @@ void AddFlags(CLI::App* app, Flags* flags) {
   app->add_option("--label", flags->label, "For the JSON: a commit, a note.");
 }
 
-// Applies the defaults of --public. False, with a message, if a flag does not
-// go with it.
-bool CompletePublicFlags(const CLI::App& app, Flags* flags) {
-  if (std::ranges::count(flags->engines, kStrataDb) > 0)
-    flags->public_api = true;
-  if (!flags->public_api) return true;
-  for (const char* const name :
-       {"--workloads", "--compressible", "--sync_batch", "--range", "--threads",
-        "--cache_bytes"}) {
-    if (app.count(name) == 0) continue;
-    std::cerr << "db_bench: " << name << " applies only to the backends; "
-              << "remove it, or --public and strata-db\n";
-    return false;
-  }
-  const std::vector<std::string> stores = KvStoreNames();
-  if (app.count("--engine") == 0) flags->engines = stores;
-  for (const std::string& engine : flags->engines) {
-    if (std::ranges::count(stores, engine) > 0) continue;
-    std::cerr << "db_bench: --engine=" << engine << " has no public API; "
-              << "choose from strata-db, leveldb, rocksdb and lmdb\n";
-    return false;
-  }
-  const KvSizes defaults;
-  WorkloadSizes* const sizes = &flags->sizes;
-  if (app.count("--key_size") == 0) sizes->key_bytes = defaults.key_bytes;
-  if (app.count("--value_size") == 0) sizes->value_bytes = defaults.value_bytes;
-  if (app.count("--batch") == 0) sizes->batch = defaults.batch;
-  return true;
-}
-
 int Run(const Flags& flags, const std::string& command) {
   std::filesystem::create_directories(flags.directory);
   Json all = Heading(flags, command);
@@ -444,9 +360,9 @@ int Run(const Flags& flags, const std::string& command) {
       if (results) found.insert(found.end(), results->begin(), results->end());
     }
   }
-  all["results"] = Medians(found, flags.public_api ? "value" : "ops_per_s");
+  all["results"] = Medians(found, "ops_per_s");
   std::cout << all["machine"].get<std::string>() << "\n\n";
-  (flags.public_api ? PrintPublicTable : PrintTable)(flags, all["results"]);
+  PrintTable(flags, all["results"]);
   if (!flags.json.empty()) {
     std::ofstream out(flags.json);
     out << all.dump(1) << "\n";
@@ -464,7 +380,6 @@ int main(int argc, char** argv) {
   app.footer(strata::bench::kExamples);
   strata::bench::AddFlags(&app, &flags);
   CLI11_PARSE(app, argc, argv);
-  if (!strata::bench::CompletePublicFlags(app, &flags)) return 2;
   std::string command = "db_bench";
   for (int i = 1; i < argc; ++i) command += std::string(" ") + argv[i];
   return strata::bench::Run(flags, command);

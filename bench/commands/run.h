@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -44,7 +43,9 @@ struct RunExtension {
   std::function<void(Command* run)> add_flags = {};
   // Returns the targets that those flags name; perhaps none. If there are any,
   // embedded engines run only if --engine is given too.
-  std::function<StatusOr<std::vector<TargetSpec>>(const Context&)> targets = {};
+  std::function<StatusOr<std::vector<TargetSpec>>(const Context&,
+                                                  const RunOptions&)>
+      targets = {};
   std::vector<CustomWorkload> workloads = {};
 };
 

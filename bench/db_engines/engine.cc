@@ -12,10 +12,7 @@ bool IsDurable(const std::string& name) { return name != "strata-mem"; }
 std::unique_ptr<Engine> OpenEngine(const std::string& name,
                                    const EngineOptions& options) {
   if (name.starts_with("strata-")) return OpenStrata(name, options);
-  if (name == "lmdb") return OpenLmdb(options);
-  if (name == "leveldb") return OpenLevelDb(options);
-  if (name == "rocksdb") return OpenRocksDb(options);
-  return nullptr;
+  return OpenPeer(name, options);
 }
 
 }  // namespace strata::bench

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "bench/driver/target.h"
+
 namespace strata::bench {
 
 struct EngineOptions {
@@ -26,11 +28,7 @@ struct EngineOptions {
 // and may be made by any, but not while the engine is closed.
 class Engine {
  public:
-  struct Change {
-    bool erase = false;
-    std::string_view key;
-    std::string_view value;
-  };
+  using Change = bench::Change;
 
   // One state, that at its making.
   class Reader {
@@ -69,9 +67,8 @@ std::unique_ptr<Engine> OpenEngine(const std::string& name,
 // One file each.
 std::unique_ptr<Engine> OpenStrata(const std::string& name,
                                    const EngineOptions& options);
-std::unique_ptr<Engine> OpenLmdb(const EngineOptions& options);
-std::unique_ptr<Engine> OpenLevelDb(const EngineOptions& options);
-std::unique_ptr<Engine> OpenRocksDb(const EngineOptions& options);
+std::unique_ptr<Engine> OpenPeer(const std::string& name,
+                                 const EngineOptions& options);
 
 }  // namespace strata::bench
 

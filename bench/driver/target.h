@@ -40,6 +40,7 @@ class Call {
   Kind kind = Kind::kGet;
   std::string_view key;
   uint64_t limit = 0;
+  bool reverse = false;  // a scan starts at `key` and descends
   std::span<const Change> changes;
 
  protected:

@@ -17,7 +17,11 @@ void Monitor::SetHeading(std::string heading) {
 void Monitor::Show(const std::string& state) {
   if (terminal_ == nullptr) return;
   const Clock::time_point now = Clock::now();
-  if (now - shown_ < std::chrono::milliseconds(100)) return;
+  const std::string activity = state.substr(0, state.find(','));
+  if (activity == activity_ && now - shown_ < std::chrono::milliseconds(90)) {
+    return;
+  }
+  activity_ = activity;
   shown_ = now;
   // Line wrapping is off while it is written, so a long line stays one line.
   *terminal_ << "\r\x1b[K\x1b[?7l" + heading_ + (heading_.empty() ? "" : ": ") +

@@ -28,7 +28,8 @@ class Monitor {
 
   // The start of the progress line: "[3/12] ycsb-a on lmdb".
   void SetHeading(std::string heading);
-  // Shows "HEADING: STATE", at most ten times a second.
+  // Shows "HEADING: STATE", about ten times a second, or when the
+  // part of `state` before the first comma changes.
   void Show(const std::string& state);
   // Erases the line, so that something else can be printed.
   void Clear();
@@ -37,6 +38,7 @@ class Monitor {
   std::ostream* const terminal_;
   const std::atomic<bool>* const interrupted_;
   std::string heading_;
+  std::string activity_;
   Clock::time_point shown_;
 };
 

@@ -1,12 +1,14 @@
 #include "bench/measure/process_stat.h"
 
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/utsname.h>
 
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 #include <thread>
 
 namespace strata::bench {
@@ -62,6 +64,41 @@ uint64_t DirectoryBytes(const std::string& directory) {
     if (!gone) bytes += size;
   }
   return bytes;
+}
+
+uint64_t AllocatedBytes(const std::string& directory) {
+  constexpr uint64_t kBlockBytes = 512;
+  uint64_t bytes = 0;
+  std::error_code gone;
+  for (std::filesystem::recursive_directory_iterator at(directory, gone), end;
+       at != end; at.increment(gone)) {
+    struct stat file = {};
+    if (lstat(at->path().c_str(), &file) == 0) {
+      bytes += static_cast<uint64_t>(file.st_blocks) * kBlockBytes;
+    }
+  }
+  return bytes;
+}
+
+std::string FileSystemOf(const std::string& path) {
+  std::error_code error;
+  const std::string inside =
+      std::filesystem::canonical(path, error).string() + "/";
+  std::ifstream mounts("/proc/self/mounts");
+  std::string found = "unknown";
+  size_t longest = 0;
+  for (std::string line; !error && std::getline(mounts, line);) {
+    std::string device, point, type;
+    std::istringstream(line) >> device >> point >> type;
+    for (size_t at = 0; (at = point.find("\\040", at)) != std::string::npos;) {
+      point.replace(at, 4, " ");
+    }
+    if (point != "/") point += "/";
+    if (!inside.starts_with(point) || point.size() < longest) continue;
+    longest = point.size();
+    found = type;
+  }
+  return found;
 }
 
 std::string DescribeMachine() {

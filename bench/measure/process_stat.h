@@ -18,6 +18,12 @@ ProcessStat ReadProcessStat();
 // Of all files below `directory`, as `ls` shows their sizes.
 uint64_t DirectoryBytes(const std::string& directory);
 
+// The same, but the space that the files occupy on the disk.
+uint64_t AllocatedBytes(const std::string& directory);
+
+// "ext4", or "unknown".
+std::string FileSystemOf(const std::string& path);
+
 // "AMD EPYC ..., 2 cores, Linux 6.1.0, load 0.5"
 std::string DescribeMachine();
 

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "bench/measure/recorder.h"
@@ -35,6 +36,14 @@ struct Series {
   Recorder recorder = {};
 };
 
+// A quantity over time, such as the size of the database.
+struct Curve {
+  std::string name = {};
+  std::string unit = {};
+  // Seconds and values; none is negative.
+  std::vector<std::pair<double, double>> points = {};
+};
+
 // One round of one workload on one target.
 struct Measurement {
   std::string target = {};
@@ -48,6 +57,7 @@ struct Measurement {
   // The first is the one by which targets are ranked.
   std::vector<Metric> metrics = {};
   std::vector<Check> checks = {};
+  std::vector<Curve> curves = {};
 
   // Null if there is no such metric.
   const Metric* Find(std::string_view name) const;
@@ -67,7 +77,7 @@ struct Setting {
 // Everything that a command prints and writes.
 struct Report {
   std::string title = {};
-  // These three are set by Publish.
+  // RunExperiment and Publish set these three.
   std::string command = {};
   std::string date = {};
   std::string machine = {};

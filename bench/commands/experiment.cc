@@ -1,0 +1,129 @@
+#include "bench/commands/experiment.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <ctime>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
+#include <utility>
+
+#include "bench/commands/child_process.h"
+#include "bench/measure/process_stat.h"
+#include "bench/report/html_report.h"
+#include "bench/report/json_report.h"
+#include "bench/report/summary.h"
+#include "bench/report/text_report.h"
+
+namespace strata::bench {
+namespace {
+
+StatusOr<std::vector<Measurement>> RunTrial(const Trial& trial, int round,
+                                            const Monitor& monitor) {
+  if (!trial.in_child) return trial.run(round);
+  const auto work = [&]() -> StatusOr<std::string> {
+    Report report;
+    ASSIGN_OR_RETURN(report.measurements, trial.run(round));
+    return JsonReport(report);
+  };
+  ASSIGN_OR_RETURN(const std::string json, RunInChild(work, monitor));
+  ASSIGN_OR_RETURN(Report report, ParseJsonReport(json));
+  return std::move(report.measurements);
+}
+
+Status CheckWritable(const std::string& flag, const std::string& path) {
+  if (path.empty()) return Status::Ok();
+  std::error_code ignored;
+  if (std::filesystem::is_directory(path, ignored)) {
+    return InvalidArgumentError(flag + " " + path +
+                                " is a directory; name a file");
+  }
+  if (access(path.c_str(), W_OK) == 0) return Status::Ok();
+  const std::string parent =
+      (std::filesystem::path(path).parent_path() / ".").string();
+  if (errno == ENOENT && access(parent.c_str(), W_OK) == 0) return Status::Ok();
+  return ErrnoError("cannot write " + flag + " " + path, errno);
+}
+
+// Writes in place, so that the path may be a pipe or a device.
+Status WriteOutput(const std::string& path, const std::string& content) {
+  std::ofstream file(path, std::ios::binary);
+  file << content;
+  file.close();
+  return file.good() ? Status::Ok() : ErrnoError("cannot write " + path, errno);
+}
+
+std::string CurrentDate() {
+  const std::time_t now = std::time(nullptr);
+  std::tm parts{};
+  gmtime_r(&now, &parts);
+  char text[32];
+  std::strftime(text, sizeof text, "%Y-%m-%d %H:%M UTC", &parts);
+  return text;
+}
+
+}  // namespace
+
+Status RunExperiment(const Context& context, const std::vector<Trial>& trials,
+                     int rounds, Report* report) {
+  // Now, so that the load average is that of the other programs.
+  if (report->machine.empty()) report->machine = DescribeMachine();
+  Monitor& monitor = *context.monitor;
+  const std::string total = std::to_string(trials.size() * rounds);
+  int started = 0;
+  for (int round = 1; round <= rounds; ++round) {
+    for (size_t i = 0; i < trials.size(); ++i) {
+      const Trial& trial = trials[round % 2 == 1 ? i : trials.size() - 1 - i];
+      monitor.SetHeading("[" + std::to_string(++started) + "/" + total + "] " +
+                         ForTerminal(trial.name));
+      monitor.Show("starting");
+      auto measurements = RunTrial(trial, round, monitor);
+      monitor.Clear();
+      RETURN_IF_ERROR(monitor.CheckInterrupt());
+      RETURN_IF_ERROR(measurements.status().WithContext(trial.name));
+      for (Measurement& measurement : *measurements) {
+        measurement.round = round;
+        report->measurements.push_back(std::move(measurement));
+      }
+    }
+  }
+  return Status::Ok();
+}
+
+void AddOutputFlags(line::Flags* flags, OutputOptions* options) {
+  flags->Group("Output");
+  flags->Add("json", &options->json,
+             "Write all results to this file, for scripts and for compare");
+  flags->Add("html", &options->html,
+             "Write a self-contained report with charts to this file");
+}
+
+Status CheckOutput(const OutputOptions& options) {
+  if (!options.json.empty() && options.json == options.html) {
+    return InvalidArgumentError("--json and --html name the same file");
+  }
+  RETURN_IF_ERROR(CheckWritable("--json", options.json));
+  return CheckWritable("--html", options.html);
+}
+
+line::Outcome Publish(const Context& context, const OutputOptions& options,
+                      Report report) {
+  report.command = context.command_line;
+  report.date = CurrentDate();
+  if (report.machine.empty()) report.machine = DescribeMachine();
+  // The files come first, because a closed pipe ends the program.
+  const Status json = options.json.empty()
+                          ? Status::Ok()
+                          : WriteOutput(options.json, JsonReport(report));
+  const Status html = options.html.empty()
+                          ? Status::Ok()
+                          : WriteOutput(options.html, HtmlReport(report));
+  context.monitor->Clear();
+  *context.out << TextReport(report);
+  RETURN_IF_ERROR(json);
+  RETURN_IF_ERROR(html);
+  return line::Outcome::Silently(AllChecksPassed(report) ? 0 : 2);
+}
+
+}  // namespace strata::bench

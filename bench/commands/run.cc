@@ -1,0 +1,196 @@
+#include "bench/commands/run.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/strings.h"
+#include "base/text.h"
+#include "bench/commands/scratch_directory.h"
+#include "bench/commands/workload_flags.h"
+#include "bench/engines/embedded_suite.h"
+#include "bench/engines/engines.h"
+#include "bench/report/verdicts.h"
+#include "cmd/text/strings.h"
+
+namespace strata::bench {
+namespace {
+
+constexpr char kRunExamples[] = R"(
+A workload file is YAML, or a property file of YCSB:
+
+    keys: 1M
+    value-size: 4KiB
+    distribution: zipfian
+    read: 90%
+    update: 10%
+
+Examples:
+
+    stratabench run ycsb --engine strata,leveldb,rocksdb,lmdb --html ycsb.html
+    stratabench run ycsb-a --sync --concurrency 16 --dir /mnt/ssd
+    stratabench run ycsb-b --rate 20k --duration 30s --json b.json
+    stratabench run fillrandom readrandom --engine all --keys 1M
+    stratabench run my-workload.yaml)";
+
+// The indentation keeps packaging/manual.py from taking these for commands.
+std::string RunNotes(const RunExtension& extension) {
+  std::string text = "Workloads:\n\n";
+  const auto add = [&text](std::string name, const std::string& about) {
+    name.resize(std::max<size_t>(name.size(), 16), ' ');
+    text += "    " + name + "  " + about + "\n";
+  };
+  add("ycsb", "ycsb-a to ycsb-f");
+  for (const WorkloadSpec& spec : BuiltInWorkloads()) {
+    if (spec.name == "fillseq") add("db_bench", "fillseq to deleterandom");
+    add(spec.name, spec.about);
+  }
+  add(EmbeddedSuiteSpec().name, EmbeddedSuiteSpec().about);
+  for (const CustomWorkload& one : extension.workloads)
+    add(one.name, one.about);
+  return text + kRunExamples;
+}
+
+class RunCommand {
+ public:
+  RunCommand(Command* command, RunExtension extension)
+      : command_(command), extension_(std::move(extension)) {
+    command->flags.Group("Embedded engines");
+    command->flags
+        .Add("engine", &engines_,
+             "The engines to compare: " + text::Joined(StoreNames(), ", ") +
+                 ", or all")
+        ->words = StoreNames();
+    flags_.AddTo(&command->flags);
+    if (extension_.add_flags) extension_.add_flags(command);
+  }
+
+  line::Outcome Run(Context& context) {
+    if (context.arguments.empty()) {
+      return InvalidArgumentError(
+          "name a workload, as in 'stratabench run ycsb-a'; --help lists them");
+    }
+    RETURN_IF_ERROR(flags_.Validate());
+    for (const CustomWorkload& custom : extension_.workloads) {
+      if (std::ranges::count(context.arguments, custom.name) == 0) continue;
+      if (context.arguments.size() > 1) {
+        return InvalidArgumentError(custom.name + " must be the only workload");
+      }
+      return custom.run(context, flags_.options);
+    }
+    ASSIGN_OR_RETURN(Report report, Measure(context));
+    AddWinners("", &report);
+    return Publish(context, flags_.options.output, std::move(report));
+  }
+
+ private:
+  StatusOr<std::vector<std::string>> Engines(bool other_targets) const {
+    std::vector<std::string> engines;
+    if (other_targets && !command_->flags.Given("engine")) return engines;
+    const std::vector<std::string> known = StoreNames();
+    for (const std::string& name :
+         text::ParseList(Lower(JoinCommas(engines_)))) {
+      if (name == "all") return known;
+      if (std::ranges::count(known, name) == 0) {
+        return InvalidArgumentError("--engine: unknown engine " + Quoted(name) +
+                                    "; choose from " +
+                                    text::Joined(known, ", "));
+      }
+      if (std::ranges::count(engines, name) == 0) engines.push_back(name);
+    }
+    if (engines.empty()) return InvalidArgumentError("--engine is empty");
+    return engines;
+  }
+
+  static bool IsSuite(const WorkloadSpec& spec) {
+    const WorkloadSpec suite = EmbeddedSuiteSpec();
+    return spec.name == suite.name && spec.about == suite.about;
+  }
+
+  Trial EngineTrial(const std::string& engine, StoreOptions store,
+                    const WorkloadSpec& spec, Monitor* monitor) const {
+    store.sync = store.sync || spec.sync;
+    Trial trial =
+        flags_.MakeTrial(EmbeddedTarget(engine, store), spec, monitor);
+    if (!IsSuite(spec)) return trial;
+    trial.run = [engine, store, spec, monitor,
+                 seed = flags_.options.drive.seed](
+                    int round) -> StatusOr<std::vector<Measurement>> {
+      ASSIGN_OR_RETURN(
+          Measurement measurement,
+          RunEmbeddedSuite(engine, store, spec, seed + round - 1, monitor));
+      return std::vector{std::move(measurement)};
+    };
+    return trial;
+  }
+
+  StatusOr<Report> Measure(const Context& context) const {
+    std::vector<TargetSpec> others;
+    if (extension_.targets) {
+      ASSIGN_OR_RETURN(others, extension_.targets(context, flags_.options));
+    }
+    ASSIGN_OR_RETURN(const auto engines, Engines(!others.empty()));
+    ASSIGN_OR_RETURN(
+        const auto workloads,
+        flags_.Workloads(context.arguments, engines.empty() ? 64 : 1));
+    Report report{
+        .title = "stratabench: " + text::Joined(context.arguments, ", "),
+        .settings = {flags_.DescribeRounds()}};
+    std::vector<Setting>& settings = report.settings;
+    std::unique_ptr<ScratchDirectory> scratch;
+    StoreOptions store;
+    if (!engines.empty()) {
+      ASSIGN_OR_RETURN(scratch,
+                       ScratchDirectory::Create(flags_.options.directory,
+                                                SpaceNeeded(workloads)));
+      store = flags_.StoreOptionsIn(scratch->path());
+      for (const Setting& one : flags_.DescribeStorage())
+        settings.push_back(one);
+    }
+    for (const std::string& engine : engines) {
+      settings.push_back({engine, DescribeStore(engine, store)});
+    }
+    for (const TargetSpec& target : others) {
+      settings.push_back({target.name, target.settings});
+    }
+    std::vector<Trial> trials;
+    for (const WorkloadSpec& spec : workloads) {
+      if (IsSuite(spec) && !others.empty()) {
+        return InvalidArgumentError(
+            "the workload embedded runs only on --engine");
+      }
+      settings.push_back({spec.name, IsSuite(spec) ? DescribeEmbeddedSuite(spec)
+                                                   : DescribeWorkload(spec)});
+      for (const std::string& engine : engines) {
+        trials.push_back(EngineTrial(engine, store, spec, context.monitor));
+      }
+      for (const TargetSpec& target : others) {
+        trials.push_back(flags_.MakeTrial(target, spec, context.monitor));
+        // A client's threads would make the engines' forks unsafe.
+        trials.back().in_child = target.in_child || !engines.empty();
+      }
+    }
+    RETURN_IF_ERROR(
+        RunExperiment(context, trials, flags_.options.rounds, &report));
+    return report;
+  }
+
+  const Command* const command_;
+  const RunExtension extension_;
+  std::vector<std::string> engines_ = {"strata"};
+  WorkloadFlags flags_;
+};
+
+}  // namespace
+
+void AddRun(Command* root, const RunExtension& extension) {
+  Command* const command =
+      root->Add("run WORKLOAD... [flags]",
+                "Run workloads on embedded engines or clusters");
+  command->notes = RunNotes(extension);
+  // Shared, because a std::function must be copyable.
+  command->run = [run = std::make_shared<RunCommand>(command, extension)](
+                     Context& context) { return run->Run(context); };
+}
+
+}  // namespace strata::bench

@@ -1,0 +1,150 @@
+#include "bench/commands/sweep.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "bench/commands/experiment.h"
+#include "bench/commands/scratch_directory.h"
+#include "bench/commands/workload_flags.h"
+#include "bench/engines/embedded_suite.h"
+#include "bench/engines/engines.h"
+#include "bench/engines/strata_store.h"
+#include "bench/report/verdicts.h"
+#include "cmd/text/strings.h"
+
+namespace strata::bench {
+namespace {
+
+constexpr char kSweepNotes[] =
+    R"(The workload is ycsb-a unless you name others, as for run. Without --vary:
+
+    --vary freelist-type=array,map --vary mmap-populate=off,on
+    --vary page-size=4KiB,16KiB,64KiB --vary batch-interval=10ms,100ms,1s
+
+Pages become free only through compaction, so the freelist matters most with
+--set keep-revisions. mmap-populate matters most with --warm-up 0.
+
+Examples:
+
+    stratabench sweep --dir /mnt/ssd --html sweep.html
+    stratabench sweep overwrite --vary page-size=4KiB,8KiB --metric p99)";
+
+// An option of Strata, and the values to try.
+struct Variation {
+  std::string option;
+  std::vector<std::string> values;
+};
+
+class SweepCommand {
+ public:
+  explicit SweepCommand(Command* command) {
+    command->flags.AddCustom(
+        "vary", "",
+        "NAME=A,B,...: an option of --set, and its values; may be repeated",
+        [this](const std::string& text) { return AddVariation(text); });
+    command->flags.Add("metric", &metric_,
+                       "The row of the table that decides (default: "
+                       "throughput, or p99 with --rate)");
+    flags_.options.rounds = 5;
+    flags_.options.drive.duration = std::chrono::seconds(2);
+    flags_.AddTo(&command->flags);
+  }
+
+  line::Outcome Run(Context& context) {
+    RETURN_IF_ERROR(flags_.Validate());
+    if (context.arguments.empty()) context.arguments = {"ycsb-a"};
+    if (variations_.empty()) {
+      variations_ = {{"freelist-type", {"array", "map"}},
+                     {"mmap-populate", {"off", "on"}},
+                     {"page-size", {"4KiB", "16KiB", "64KiB"}},
+                     {"batch-interval", {"10ms", "100ms", "1s"}}};
+    }
+    ASSIGN_OR_RETURN(Report report, Measure(context));
+    AddWinners(metric_, &report);
+    return Publish(context, flags_.options.output, std::move(report));
+  }
+
+ private:
+  Status AddVariation(const std::string& text) {
+    ASSIGN_OR_RETURN(const Setting given, SplitSetting(text));
+    if (std::ranges::count(variations_, given.name, &Variation::option) > 0) {
+      return InvalidArgumentError("list all values of an option in one --vary");
+    }
+    Variation variation{given.name, {}};
+    for (const std::string& value : text::ParseList(given.value)) {
+      RETURN_IF_ERROR(CheckStrataOption({given.name, value}));
+      if (std::ranges::count(variation.values, value) > 0) continue;
+      variation.values.push_back(value);
+    }
+    if (variation.values.size() < 2) {
+      return InvalidArgumentError(
+          "expected two values or more, as in NAME=A,B");
+    }
+    variations_.push_back(std::move(variation));
+    return Status::Ok();
+  }
+
+  void AddTrials(const WorkloadSpec& workload, const StoreOptions& base,
+                 Monitor* monitor, std::vector<Trial>* trials) const {
+    for (const Variation& variation : variations_) {
+      WorkloadSpec spec = workload;
+      spec.name += " by " + variation.option;
+      for (const std::string& value : variation.values) {
+        StoreOptions store = base;
+        store.sync = store.sync || spec.sync;
+        store.tuning.push_back({variation.option, value});
+        TargetSpec target = EmbeddedTarget("strata", store);
+        target.name = value;
+        trials->push_back(flags_.MakeTrial(target, spec, monitor));
+      }
+    }
+  }
+
+  StatusOr<Report> Measure(const Context& context) const {
+    ASSIGN_OR_RETURN(const auto workloads,
+                     flags_.Workloads(context.arguments, /*concurrency=*/1));
+    ASSIGN_OR_RETURN(const auto scratch,
+                     ScratchDirectory::Create(flags_.options.directory,
+                                              SpaceNeeded(workloads)));
+    const StoreOptions store = flags_.StoreOptionsIn(scratch->path());
+    Report report{.title = "stratabench: sweep of " +
+                           text::Joined(context.arguments, ", "),
+                  .settings = flags_.DescribeStorage()};
+    report.settings.push_back(flags_.DescribeRounds());
+    report.settings.push_back({"engine", DescribeStore("strata", store)});
+    std::vector<Trial> trials;
+    for (const WorkloadSpec& spec : workloads) {
+      if (spec.about == EmbeddedSuiteSpec().about) {
+        return InvalidArgumentError(
+            "sweep cannot run the workload embedded; use run with --set");
+      }
+      report.settings.push_back({spec.name, DescribeWorkload(spec)});
+      AddTrials(spec, store, context.monitor, &trials);
+    }
+    RETURN_IF_ERROR(
+        RunExperiment(context, trials, flags_.options.rounds, &report));
+    return report;
+  }
+
+  std::vector<Variation> variations_;
+  std::string metric_;
+  WorkloadFlags flags_;
+};
+
+}  // namespace
+
+void AddSweep(Command* root) {
+  Command* const command =
+      root->Add("sweep [WORKLOAD...] [flags]",
+                "Vary Strata's options, and report which setting wins");
+  command->notes = kSweepNotes;
+  // Shared, because a std::function must be copyable.
+  command->run = [sweep = std::make_shared<SweepCommand>(command)](
+                     Context& context) { return sweep->Run(context); };
+}
+
+}  // namespace strata::bench

@@ -1,0 +1,13 @@
+#ifndef STRATA_BENCH_COMMANDS_SWEEP_H_
+#define STRATA_BENCH_COMMANDS_SWEEP_H_
+
+#include "bench/commands/context.h"
+
+namespace strata::bench {
+
+// Adds the command `sweep`, which varies Strata's options one at a time.
+void AddSweep(Command* root);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_COMMANDS_SWEEP_H_

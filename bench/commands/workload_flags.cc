@@ -1,0 +1,258 @@
+#include "bench/commands/workload_flags.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "base/env.h"
+#include "base/strings.h"
+#include "base/text.h"
+#include "bench/driver/driver.h"
+#include "bench/engines/embedded_suite.h"
+#include "bench/engines/engines.h"
+#include "bench/engines/strata_store.h"
+#include "bench/measure/format.h"
+#include "bench/measure/process_stat.h"
+#include "bench/workloads/workload_file.h"
+#include "cmd/text/byte_size.h"
+#include "cmd/text/strings.h"
+
+namespace strata::bench {
+namespace {
+
+bool IsInGroup(const std::string& workload, const std::string& group) {
+  if (workload.starts_with("ycsb-")) return group == "ycsb";
+  return group == "db_bench" && workload != "put" && workload != "get" &&
+         workload != "embedded";
+}
+
+StatusOr<std::vector<WorkloadSpec>> FindWorkloads(const std::string& name) {
+  std::vector<WorkloadSpec> known = BuiltInWorkloads();
+  known.push_back(EmbeddedSuiteSpec());
+  std::vector<WorkloadSpec> found;
+  std::vector<std::string> names = {"ycsb", "db_bench"};
+  for (const std::string& part : text::ParseList(Lower(name))) {
+    const size_t before = found.size();
+    for (const WorkloadSpec& spec : known) {
+      names.push_back(spec.name);
+      if (spec.name == part || IsInGroup(spec.name, part))
+        found.push_back(spec);
+    }
+    if (found.size() > before) continue;
+    found.clear();
+    break;
+  }
+  if (!found.empty()) return found;
+  if (!Env::Posix()->Exists(name)) {
+    const std::string hint = text::DidYouMean(name, names);
+    return NotFoundError(Quoted(name) + " is neither a workload nor a file" +
+                         (hint.empty()
+                              ? "; 'stratabench run --help' lists the workloads"
+                              : hint));
+  }
+  ASSIGN_OR_RETURN(const std::string bytes,
+                   ReadFile(Env::Posix(), name, 1 << 20));
+  const auto spec = ParseWorkloadFile(
+      bytes, ToUtf8(std::filesystem::path(name).stem().string()));
+  RETURN_IF_ERROR(spec.status().WithContext(name));
+  return std::vector{*spec};
+}
+
+// For a flag whose 0 would mean that it was not given.
+template <typename Number>
+line::Setter PositiveNumber(Number* target,
+                            StatusOr<uint64_t> (*parse)(std::string_view)) {
+  return [target, parse](const std::string& text) {
+    ASSIGN_OR_RETURN(const uint64_t number, parse(text));
+    *target = static_cast<Number>(number);
+    if (number == 0) return InvalidArgumentError("must be at least 1");
+    return *target == number ? Status::Ok()
+                             : InvalidArgumentError("is too large");
+  };
+}
+
+}  // namespace
+
+void WorkloadFlags::AddTo(line::Flags* flags) {
+  flags->Group("Embedded engines");
+  flags->Add("dir", &options.directory,
+             "A directory on the disk to measure. The run works in a new "
+             "subdirectory, and removes only that");
+  flags->Add("sync", &sync_, "Sync every write before it returns");
+  flags->AddCustom(
+      "set", "",
+      "NAME=VALUE: an option of the Strata engines; may be repeated. Names: " +
+          text::Joined(StrataOptionNames(), ", "),
+      [this](const std::string& text) {
+        ASSIGN_OR_RETURN(const Setting option, SplitSetting(text));
+        tuning_.push_back(option);
+        return CheckStrataOption(option);
+      });
+  DriveOptions& drive = options.drive;
+  flags->Group("Method");
+  flags->Add("duration", &drive.duration, "The measured time of a round");
+  flags->Add("warm-up", &drive.warm_up, "The unmeasured time before it");
+  flags->Add("rounds", &options.rounds,
+             "Rounds of each workload on each target");
+  flags->AddCustom("concurrency", "",
+                   "Requests in flight; for an embedded engine, threads "
+                   "(default: 1, or 64 for a cluster)",
+                   PositiveNumber(&drive.concurrency, ParseCount));
+  flags->AddCustom("rate", "",
+                   "Operations per second, whose latency counts from when each "
+                   "was due (default: a closed loop)",
+                   line::Store(&drive.rate, ParseCount));
+  flags->Add("seed", &drive.seed, "The seed of keys, values and operations");
+  AddWorkloadGroup(flags);
+  AddOutputFlags(flags, &options.output);
+}
+
+void WorkloadFlags::AddWorkloadGroup(line::Flags* flags) {
+  flags->Group("Changes to the workload");
+  flags->AddCustom("keys", "", "The number of keys, such as 250000 or 10M",
+                   PositiveNumber(&options.keys, ParseCount));
+  flags->AddCustom("key-size", "", "Bytes in a key",
+                   PositiveNumber(&options.key_bytes, text::ParseByteSize),
+                   line::Kind::kSize);
+  flags->AddCustom("value-size", "", "Bytes in a value, such as 256 or 10KiB",
+                   PositiveNumber(&options.value_bytes, text::ParseByteSize),
+                   line::Kind::kSize);
+  flags->AddCustom("operations", "",
+                   "End a round after this many operations, without a warm-up",
+                   PositiveNumber(&options.operations, ParseCount));
+  const auto add_field = [&](const std::string& name, const std::string& help) {
+    return flags->AddCustom(name, "", help,
+                            [this, name](const std::string& value) {
+                              fields_.push_back({name, value});
+                              WorkloadSpec trial;
+                              return SetWorkloadField(name, value, &trial);
+                            });
+  };
+  const std::vector<std::string> distributions(kDistributionNames.begin(),
+                                               kDistributionNames.end());
+  add_field("distribution", "Of keys: " + text::Joined(distributions, ", "))
+      ->words = distributions;
+  add_field("compressibility",
+            "The part of a value that compression can remove, such as 50%");
+  add_field("batch", "Changes in one write");
+}
+
+Status WorkloadFlags::Validate() const {
+  constexpr Duration kLongest = std::chrono::hours(1000);
+  const DriveOptions& drive = options.drive;
+  if (drive.duration <= Duration::zero() || drive.duration > kLongest) {
+    return InvalidArgumentError("--duration must be above 0 and at most 1000h");
+  }
+  if (drive.warm_up < Duration::zero() || drive.warm_up > kLongest) {
+    return InvalidArgumentError("--warm-up must be from 0 to 1000h");
+  }
+  if (options.rounds < 1 || options.rounds > 1000) {
+    return InvalidArgumentError("--rounds must be from 1 to 1000");
+  }
+  return CheckOutput(options.output);
+}
+
+Status WorkloadFlags::Override(WorkloadSpec* spec) const {
+  for (const auto& [given, field] :
+       {std::pair{options.keys, &spec->keys},
+        {options.key_bytes, &spec->key_bytes},
+        {options.value_bytes, &spec->value_bytes},
+        {options.operations, &spec->operations},
+        {options.drive.concurrency, &spec->concurrency}}) {
+    if (given != 0) *field = given;
+  }
+  for (const auto& [name, value] : fields_) {
+    RETURN_IF_ERROR(SetWorkloadField(name, value, spec));
+  }
+  return ValidateWorkload(*spec);
+}
+
+StatusOr<std::vector<WorkloadSpec>> WorkloadFlags::Workloads(
+    const std::vector<std::string>& names, uint64_t concurrency) const {
+  std::vector<WorkloadSpec> all;
+  for (const std::string& name : names) {
+    ASSIGN_OR_RETURN(std::vector<WorkloadSpec> found, FindWorkloads(name));
+    for (WorkloadSpec& spec : found) {
+      if (spec.concurrency == 0) spec.concurrency = concurrency;
+      RETURN_IF_ERROR(Override(&spec).WithContext(spec.name));
+      if (std::ranges::count(all, spec.name, &WorkloadSpec::name) > 0) {
+        return InvalidArgumentError("two workloads have the name " +
+                                    Quoted(spec.name) +
+                                    "; remove or rename one");
+      }
+      all.push_back(std::move(spec));
+    }
+  }
+  return all;
+}
+
+StoreOptions WorkloadFlags::StoreOptionsIn(const std::string& scratch) const {
+  return {.directory = JoinPath(scratch, "store"),
+          .sync = sync_,
+          .tuning = tuning_};
+}
+
+Trial WorkloadFlags::MakeTrial(const TargetSpec& target,
+                               const WorkloadSpec& spec,
+                               Monitor* monitor) const {
+  const auto run = [target, spec, monitor, drive = options.drive](
+                       int round) -> StatusOr<std::vector<Measurement>> {
+    DriveOptions seeded = drive;
+    seeded.seed += static_cast<uint64_t>(round - 1);
+    ASSIGN_OR_RETURN(Measurement measurement,
+                     RunRound(target, spec, seeded, monitor));
+    return std::vector{std::move(measurement)};
+  };
+  return {.name = spec.name + " on " + target.name,
+          .run = run,
+          .in_child = target.in_child};
+}
+
+Setting WorkloadFlags::DescribeRounds() const {
+  const DriveOptions& drive = options.drive;
+  const std::string load =
+      drive.rate == 0 ? "closed loop"
+                      : FormatNumber(static_cast<double>(drive.rate)) +
+                            " ops/s, corrected for coordinated omission";
+  return {"rounds", std::to_string(options.rounds) +
+                        ", interleaved; timed workloads run for " +
+                        DurationText(drive.duration) + " after a warm-up of " +
+                        DurationText(drive.warm_up) + "; " + load + "; seed " +
+                        std::to_string(drive.seed) +
+                        "; all reads are verified"};
+}
+
+std::vector<Setting> WorkloadFlags::DescribeStorage() const {
+  std::error_code ignored;
+  return {{"directory",
+           std::filesystem::canonical(options.directory, ignored).string() +
+               " (" + FileSystemOf(options.directory) + ")"},
+          {"durability",
+           sync_ ? "every engine syncs each write before it returns"
+                 : "no engine syncs a write before it returns, unless the "
+                   "workload says so; a write survives a crash of the process, "
+                   "but not a power loss (see --sync)"}};
+}
+
+StatusOr<Setting> SplitSetting(const std::string& text) {
+  const size_t equals = text.find('=');
+  if (equals == std::string::npos) {
+    return InvalidArgumentError("expected NAME=VALUE");
+  }
+  return Setting{Trimmed(text.substr(0, equals)),
+                 Trimmed(text.substr(equals + 1))};
+}
+
+uint64_t SpaceNeeded(const std::vector<WorkloadSpec>& workloads) {
+  uint64_t largest = 0;
+  for (const WorkloadSpec& spec : workloads) {
+    largest =
+        std::max(largest, spec.keys * (spec.key_bytes + spec.value_bytes));
+  }
+  // The data, its log, and a copy for compaction.
+  return 3 * largest + 2 * kReservedBytes;
+}
+
+}  // namespace strata::bench

@@ -1,0 +1,61 @@
+#ifndef STRATA_BENCH_COMMANDS_WORKLOAD_FLAGS_H_
+#define STRATA_BENCH_COMMANDS_WORKLOAD_FLAGS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/commands/experiment.h"
+#include "bench/commands/run.h"
+#include "bench/driver/target.h"
+#include "bench/engines/store.h"
+#include "bench/measure/result.h"
+#include "bench/workloads/spec.h"
+#include "cmd/line/flags.h"
+
+namespace strata::bench {
+
+// The flags that `run` and `sweep` share, and what follows from them. It must
+// not move after AddTo.
+class WorkloadFlags {
+ public:
+  // What `options` holds now are the defaults.
+  void AddTo(line::Flags* flags);
+  // Checks the values and the output files.
+  Status Validate() const;
+
+  // Looks up workloads, groups of them and files, and applies the flags.
+  // `concurrency` is the default.
+  StatusOr<std::vector<WorkloadSpec>> Workloads(
+      const std::vector<std::string>& names, uint64_t concurrency) const;
+
+  // For a store inside `scratch`.
+  StoreOptions StoreOptionsIn(const std::string& scratch) const;
+  Trial MakeTrial(const TargetSpec& target, const WorkloadSpec& spec,
+                  Monitor* monitor) const;
+
+  // For Report::settings.
+  Setting DescribeRounds() const;
+  std::vector<Setting> DescribeStorage() const;
+
+  RunOptions options;
+
+ private:
+  void AddWorkloadGroup(line::Flags* flags);
+  Status Override(WorkloadSpec* spec) const;
+
+  bool sync_ = false;
+  std::vector<Setting> tuning_;
+  std::vector<Setting> fields_;  // of a workload
+};
+
+// "NAME=VALUE"
+StatusOr<Setting> SplitSetting(const std::string& text);
+
+// The free space that an embedded engine needs to start these workloads.
+uint64_t SpaceNeeded(const std::vector<WorkloadSpec>& workloads);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_COMMANDS_WORKLOAD_FLAGS_H_

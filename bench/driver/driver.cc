@@ -1,0 +1,160 @@
+#include "bench/driver/driver.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "bench/driver/phase_runner.h"
+#include "bench/measure/format.h"
+
+namespace strata::bench {
+namespace {
+
+// An unmeasured phase on the keys of `spec`, in random order.
+WorkloadSpec UnmeasuredPhase(const WorkloadSpec& spec, Operation operation,
+                             const Target& target) {
+  WorkloadSpec phase{
+      .distribution = Distribution::kShuffled,
+      .keys = spec.keys,
+      .concurrency = target.asynchronous_sessions() > 0 ? 8U : 1U};
+  phase.share(operation) = 1;
+  return phase;
+}
+
+Status Preload(const Round& round, const WorkloadSpec& spec, uint64_t seed) {
+  WorkloadSpec load = UnmeasuredPhase(spec, Operation::kUpdate, *round.target);
+  load.one_pass = true;
+  // Within etcd's default limits for a transaction.
+  load.batch = std::clamp<uint64_t>((512 << 10) / spec.value_bytes, 1, 100);
+  return RunPhase(round, load, {.seed = seed}, "loading").status();
+}
+
+// Verifies workloads that only write, and that the data outlasts Settle.
+Status ReadBack(const Round& round, const WorkloadSpec& spec, uint64_t seed) {
+  WorkloadSpec check = UnmeasuredPhase(spec, Operation::kRead, *round.target);
+  check.operations = std::min<uint64_t>(spec.keys, 1000);
+  return RunPhase(round, check, {.seed = seed}, "verifying").status();
+}
+
+// Nothing if the counter is unknown, or was reset by a restart.
+template <typename Number>
+std::optional<double> Increase(std::optional<Number> from,
+                               std::optional<Number> to) {
+  if (!from.has_value() || !to.has_value() || *to < *from) return std::nullopt;
+  return static_cast<double>(*to - *from);
+}
+
+void AddResourceMetrics(const PhaseResult& run, const Usage& settled,
+                        uint64_t live_bytes, Measurement* measurement) {
+  const auto add = [&](const char* name, const char* unit, auto amount,
+                       double divisor) {
+    if (!amount.has_value() || divisor <= 0) return;
+    measurement->metrics.push_back(
+        {name, unit, static_cast<double>(*amount) / divisor});
+  };
+  add("CPU time", "µs/op",
+      Increase(run.after_warm_up.cpu_seconds, run.at_end.cpu_seconds),
+      static_cast<double>(measurement->all.operations()) / 1e6);
+  add("memory", "MiB", run.at_end.memory_bytes, kMebibyte);
+  add("mapped", "MiB", run.at_end.mapped_bytes, kMebibyte);
+  // Stores defer writes, so these cover the warm-up and the settling too.
+  const uint64_t put_bytes = run.tally.put_bytes + run.background.put_bytes;
+  if (put_bytes > 0) {
+    const auto written =
+        Increase(run.at_start.written_bytes, settled.written_bytes);
+    add("written", "B/op", written, static_cast<double>(run.tally.operations));
+    add("write amp", "", written, static_cast<double>(put_bytes));
+  }
+  add("disk", "MiB", settled.disk_bytes, kMebibyte);
+  add("space amp", "", settled.disk_bytes, static_cast<double>(live_bytes));
+}
+
+Measurement ToMeasurement(const WorkloadSpec& spec, const PhaseResult& run) {
+  Measurement measurement{
+      .workload = spec.name, .seconds = run.seconds, .all = run.tally.All()};
+  AddLatencyMetrics(&measurement);
+  const auto add_rate = [&](const char* name, const char* unit, uint64_t keys) {
+    measurement.metrics.push_back(
+        {name, unit, static_cast<double>(keys) / run.seconds, Better::kHigher});
+  };
+  if (spec.batch > 1 || spec.share(Operation::kScan) > 0) {
+    add_rate("keys", "keys/s", run.tally.keys);
+  }
+  if (spec.background_writer) {
+    add_rate("background writes", "ops/s", run.background.keys);
+  }
+  for (size_t i = 0; i < spec.shares.size(); ++i) {
+    if (spec.shares[i] == 0 || spec.shares[i] == 1) continue;
+    measurement.series.push_back(
+        {std::string(kOperationNames[i]), run.tally.by_operation[i]});
+  }
+  return measurement;
+}
+
+void AddRateResults(uint64_t rate, const PhaseResult& run,
+                    Measurement* measurement) {
+  const double reached = measurement->Find("throughput")->value;
+  measurement->series.push_back({"service time", run.tally.service});
+  measurement->checks.push_back(
+      {.name = "reaches 90% of --rate",
+       .observed = FormatNumber(reached) + " ops/s",
+       .passed = reached >= 0.9 * static_cast<double>(rate),
+       .reason = "Otherwise the backlog grows, and latency grows with "
+                 "--duration. Lower --rate, or raise --concurrency."});
+  // Every target has the same throughput, so latency ranks them.
+  std::vector<Metric>& metrics = measurement->metrics;
+  std::stable_partition(
+      metrics.begin(), metrics.end(),
+      [](const Metric& metric) { return metric.name == "p99"; });
+}
+
+StatusOr<Measurement> MeasureRound(const Round& round, const WorkloadSpec& spec,
+                                   const DriveOptions& options) {
+  const auto settle = [&round] {
+    round.monitor->Show("flushing");
+    return round.target->Settle();
+  };
+  if (spec.preload) {
+    // With the run's seed, the popular keys would be the first ones loaded.
+    RETURN_IF_ERROR(Preload(round, spec, ~options.seed));
+    RETURN_IF_ERROR(settle());
+  }
+  ASSIGN_OR_RETURN(const PhaseResult run,
+                   RunPhase(round, spec, options, "measuring"));
+  RETURN_IF_ERROR(settle());
+  const Usage settled = round.target->ReadUsage();
+  RETURN_IF_ERROR(ReadBack(round, spec, options.seed));
+  Measurement measurement = ToMeasurement(spec, run);
+  if (measurement.all.operations() == 0) {
+    return FailedPreconditionError(
+        "no operation completed after the warm-up; use a longer --duration");
+  }
+  AddResourceMetrics(
+      run, settled,
+      round.ledger->live_keys() * (spec.key_bytes + spec.value_bytes),
+      &measurement);
+  if (options.rate > 0) AddRateResults(options.rate, run, &measurement);
+  return measurement;
+}
+
+}  // namespace
+
+StatusOr<Measurement> RunRound(const TargetSpec& target,
+                               const WorkloadSpec& spec,
+                               const DriveOptions& options, Monitor* monitor) {
+  // Before the target is opened, so that this is not taken for its memory.
+  const Dataset dataset(spec, options.seed);
+  ASSIGN_OR_RETURN(const auto ledger, Ledger::Create(spec.capacity()));
+  ASSIGN_OR_RETURN(const std::unique_ptr<Target> opened, target.open());
+  StatusOr<Measurement> measurement = MeasureRound(
+      {opened.get(), &dataset, ledger.get(), monitor}, spec, options);
+  const Status closed = opened->Close();
+  if (!measurement.ok()) return measurement;
+  RETURN_IF_ERROR(closed);
+  measurement->target = target.name;
+  return measurement;
+}
+
+}  // namespace strata::bench

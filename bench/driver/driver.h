@@ -1,0 +1,23 @@
+#ifndef STRATA_BENCH_DRIVER_DRIVER_H_
+#define STRATA_BENCH_DRIVER_DRIVER_H_
+
+#include "base/status.h"
+#include "bench/driver/drive_options.h"
+#include "bench/driver/target.h"
+#include "bench/measure/monitor.h"
+#include "bench/measure/result.h"
+#include "bench/workloads/spec.h"
+
+namespace strata::bench {
+
+// Runs one round: opens the target, loads it, warms up, measures, reads a
+// sample of the keys back, and closes the target. Every read is verified; a
+// wrong result is DataLoss. The concurrency is that of `spec`.
+// REQUIRES: `spec` is valid
+StatusOr<Measurement> RunRound(const TargetSpec& target,
+                               const WorkloadSpec& spec,
+                               const DriveOptions& options, Monitor* monitor);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_DRIVER_DRIVER_H_

@@ -1,0 +1,169 @@
+#include "bench/engines/engines.h"
+
+#include <malloc.h>
+
+#include <algorithm>
+#include <atomic>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "base/env.h"
+#include "bench/engines/strata_store.h"
+#include "bench/measure/format.h"
+#include "bench/measure/process_stat.h"
+#include "strata/version.h"
+
+namespace strata::bench {
+namespace {
+
+StatusOr<std::unique_ptr<Store>> AsStore(
+    StatusOr<std::unique_ptr<PeerStore>> peer) {
+  if (!peer.ok()) return peer.status();
+  return *std::move(peer);
+}
+
+BackendKind BackendOf(const std::string& engine) {
+  if (engine == "strata-leveldb") return BackendKind::kLevelDb;
+  return engine == "strata-mem" ? BackendKind::kMem : BackendKind::kBtree;
+}
+
+class EmbeddedSession : public TargetSession {
+ public:
+  EmbeddedSession(Store* store, std::unique_ptr<StoreReader> reader,
+                  const std::atomic<bool>* disk_full)
+      : store_(store), reader_(std::move(reader)), disk_full_(disk_full) {}
+
+  void Start(Call* call) override { call->Done(Execute(call)); }
+
+ private:
+  Status Execute(Call* call) {
+    if (call->kind == Call::Kind::kWrite) {
+      if (!*disk_full_) return store_->Write(call->changes);
+      return ResourceExhaustedError(
+          "less than " + FormatBytes(kReservedBytes) +
+          " is left in --dir; free some space, or use a shorter --duration");
+    }
+    if (call->kind == Call::Kind::kScan) {
+      return reader_->Scan(
+          call->key, call->reverse, call->limit,
+          [call](std::string_view key, std::string_view value) {
+            call->Row(key, value);
+          });
+    }
+    ASSIGN_OR_RETURN(const auto value, reader_->Get(call->key));
+    if (value.has_value()) call->Row(call->key, *value);
+    return Status::Ok();
+  }
+
+  Store* const store_;
+  const std::unique_ptr<StoreReader> reader_;
+  const std::atomic<bool>* const disk_full_;
+};
+
+class StoreTarget : public Target {
+ public:
+  StoreTarget(std::string engine, StoreOptions options)
+      : engine_(std::move(engine)), options_(std::move(options)) {
+    malloc_trim(0);
+    baseline_ = ReadProcessStat();
+  }
+
+  StatusOr<std::unique_ptr<TargetSession>> NewSession() override {
+    ASSIGN_OR_RETURN(auto reader, store_->NewReader());
+    return std::make_unique<EmbeddedSession>(store_.get(), std::move(reader),
+                                             &disk_full_);
+  }
+
+  Usage ReadUsage() override {
+    const auto free = Env::Posix()->FreeBytes(options_.directory);
+    if (free.ok() && *free < kReservedBytes) disk_full_ = true;
+    const ProcessStat now = ReadProcessStat();
+    const auto above = [](uint64_t bytes, uint64_t baseline) {
+      return bytes - std::min(bytes, baseline);
+    };
+    Usage usage{
+        .cpu_seconds = now.cpu_seconds,
+        .memory_bytes = above(now.rss_anon_bytes, baseline_.rss_anon_bytes),
+        .mapped_bytes = above(now.rss_file_bytes, baseline_.rss_file_bytes),
+        .disk_bytes = AllocatedBytes(options_.directory)};
+    // Linux counts none on tmpfs, or without I/O accounting.
+    if (now.written_bytes > 0) usage.written_bytes = now.written_bytes;
+    return usage;
+  }
+
+  // Opens the store, after closing it if it is open. That is the one way to
+  // flush that all engines have.
+  Status Settle() override {
+    store_.reset();
+    malloc_trim(0);
+    ASSIGN_OR_RETURN(store_, OpenStore(engine_, options_));
+    return Status::Ok();
+  }
+
+  Status Close() override {
+    store_.reset();
+    return Env::Posix()->RemoveAll(options_.directory);
+  }
+
+ private:
+  const std::string engine_;
+  const StoreOptions options_;
+  ProcessStat baseline_;
+  std::unique_ptr<Store> store_;
+  std::atomic<bool> disk_full_ = false;
+};
+
+}  // namespace
+
+std::vector<std::string> StoreNames() {
+  return {"strata",  "strata-leveldb", "strata-mem", "leveldb",
+          "rocksdb", "lmdb",           "sqlite"};
+}
+
+StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
+                                           const StoreOptions& options) {
+  if (engine.starts_with("strata")) {
+    return OpenStrataDb(BackendOf(engine), options);
+  }
+  std::error_code ignored;  // the engine reports it
+  std::filesystem::create_directories(options.directory, ignored);
+  if (engine == "leveldb") return AsStore(OpenLevelDb(options));
+  if (engine == "rocksdb") return AsStore(OpenRocksDb(options));
+  if (engine == "lmdb") return AsStore(OpenLmdb(options));
+  CHECK_EQ(engine, "sqlite");
+  return OpenSqlite(options);
+}
+
+std::string DescribeStore(const std::string& engine,
+                          const StoreOptions& options) {
+  if (engine == "leveldb") return DescribeLevelDb(options.sync);
+  if (engine == "rocksdb") return DescribeRocksDb(options.sync);
+  if (engine == "lmdb") return DescribeLmdb(options.sync);
+  if (engine == "sqlite") return DescribeSqlite(options.sync);
+  const size_t dash = engine.find('-');
+  std::string text =
+      std::string("Strata ") + kVersion + ", " +
+      (dash == std::string::npos ? "btree" : engine.substr(dash + 1)) +
+      " backend, durability " + (options.sync ? "kEachWrite" : "kNone") +
+      ", keeps history";
+  for (const Setting& option : options.tuning) {
+    text += ", " + option.name + "=" + option.value;
+  }
+  return text;
+}
+
+TargetSpec EmbeddedTarget(const std::string& engine,
+                          const StoreOptions& options) {
+  const auto open = [engine, options]() -> StatusOr<std::unique_ptr<Target>> {
+    auto target = std::make_unique<StoreTarget>(engine, options);
+    RETURN_IF_ERROR(target->Settle());
+    return target;
+  };
+  return {.name = engine,
+          .settings = DescribeStore(engine, options),
+          .open = open,
+          .in_child = true};
+}
+
+}  // namespace strata::bench

@@ -1,0 +1,36 @@
+#ifndef STRATA_BENCH_ENGINES_ENGINES_H_
+#define STRATA_BENCH_ENGINES_ENGINES_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/driver/target.h"
+#include "bench/engines/store.h"
+
+namespace strata::bench {
+
+// A run stops before the file system has less free space than this.
+inline constexpr uint64_t kReservedBytes = 256 << 20;
+
+// The values of --engine.
+std::vector<std::string> StoreNames();
+
+// REQUIRES, for these three: `engine` is one of StoreNames()
+
+// Creates the directory and the store if they are missing.
+StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
+                                           const StoreOptions& options);
+// Its version and options, for a report.
+std::string DescribeStore(const std::string& engine,
+                          const StoreOptions& options);
+// The engine as a target. Its usage is that of the process, so it runs in a
+// child. Closing it removes options.directory.
+TargetSpec EmbeddedTarget(const std::string& engine,
+                          const StoreOptions& options);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_ENGINES_ENGINES_H_

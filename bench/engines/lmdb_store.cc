@@ -1,0 +1,193 @@
+#include <fcntl.h>
+#include <lmdb.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <utility>
+
+#include "bench/engines/store.h"
+#include "bench/workloads/spec.h"
+
+namespace strata::bench {
+namespace {
+
+Status FromLmdb(int result) {
+  return result == 0
+             ? Status::Ok()
+             : InternalError(std::string("LMDB: ") + mdb_strerror(result));
+}
+
+MDB_val ToVal(std::string_view bytes) {
+  return {bytes.size(), const_cast<char*>(bytes.data())};
+}
+
+std::string_view FromVal(const MDB_val& value) {
+  return {static_cast<const char*>(value.mv_data), value.mv_size};
+}
+
+// Unless it is a snapshot, it holds its transaction only during a call, so that
+// it keeps no pages from being reused.
+class LmdbReader : public StoreReader {
+ public:
+  LmdbReader(MDB_txn* txn, MDB_dbi table, bool snapshot)
+      : txn_(txn), table_(table), snapshot_(snapshot) {
+    Release();
+  }
+  ~LmdbReader() override { mdb_txn_abort(txn_); }
+
+  StatusOr<std::optional<std::string_view>> Get(std::string_view key) override {
+    RETURN_IF_ERROR(Acquire());
+    MDB_val name = ToVal(key);
+    MDB_val value = {};
+    const int result = mdb_get(txn_, table_, &name, &value);
+    std::optional<std::string_view> found;
+    if (result == 0) {
+      found = FromVal(value);
+      if (!snapshot_) found = copy_.assign(*found);
+    }
+    Release();
+    if (result != MDB_NOTFOUND) RETURN_IF_ERROR(FromLmdb(result));
+    return found;
+  }
+
+  Status Scan(std::string_view from, bool reverse, uint64_t limit,
+              const Visit& visit) override {
+    RETURN_IF_ERROR(Acquire());
+    MDB_cursor* cursor = nullptr;
+    MDB_val key = ToVal(from);
+    MDB_val value = {};
+    const auto move = [&](MDB_cursor_op how) {
+      return mdb_cursor_get(cursor, &key, &value, how);
+    };
+    int result = mdb_cursor_open(txn_, table_, &cursor);
+    if (result == 0) result = move(from.empty() ? MDB_FIRST : MDB_SET_RANGE);
+    if (reverse && result == MDB_NOTFOUND) {
+      result = move(MDB_LAST);
+    } else if (reverse && result == 0 && FromVal(key) != from) {
+      result = move(MDB_PREV);
+    }
+    for (; result == 0; result = move(reverse ? MDB_PREV : MDB_NEXT)) {
+      visit(FromVal(key), FromVal(value));
+      if (--limit == 0) break;
+    }
+    mdb_cursor_close(cursor);
+    Release();
+    return FromLmdb(result == MDB_NOTFOUND ? 0 : result);
+  }
+
+ private:
+  Status Acquire() { return FromLmdb(snapshot_ ? 0 : mdb_txn_renew(txn_)); }
+  void Release() {
+    if (!snapshot_) mdb_txn_reset(txn_);
+  }
+
+  MDB_txn* const txn_;
+  const MDB_dbi table_;
+  const bool snapshot_;
+  std::string copy_;
+};
+
+class LmdbStore : public PeerStore {
+ public:
+  explicit LmdbStore(StoreOptions options) : options_(std::move(options)) {}
+  ~LmdbStore() override { mdb_env_close(env_); }
+
+  Status Open() {
+    constexpr size_t kMapBytes = size_t{256} << 30;
+    RETURN_IF_ERROR(FromLmdb(mdb_env_create(&env_)));
+    RETURN_IF_ERROR(FromLmdb(mdb_env_set_mapsize(env_, kMapBytes)));
+    RETURN_IF_ERROR(
+        FromLmdb(mdb_env_set_maxreaders(env_, kMaxConcurrency + 2)));
+    const unsigned flags = MDB_NOTLS | (options_.sync ? 0 : MDB_NOSYNC) |
+                           (appends() ? MDB_NORDAHEAD : 0);
+    RETURN_IF_ERROR(
+        FromLmdb(mdb_env_open(env_, options_.directory.c_str(), flags, 0600)));
+    MDB_txn* txn = nullptr;
+    RETURN_IF_ERROR(FromLmdb(mdb_txn_begin(env_, nullptr, MDB_RDONLY, &txn)));
+    const int opened = mdb_dbi_open(txn, nullptr, 0, &table_);
+    LmdbReader reader(txn, table_, /*snapshot=*/true);
+    RETURN_IF_ERROR(FromLmdb(opened));
+    if (!appends()) return Status::Ok();
+    return reader.Scan("\xff", /*reverse=*/true, 1,
+                       [this](std::string_view key, auto) { last_ = key; });
+  }
+
+  Status Write(std::span<const Change> changes) override {
+    MDB_txn* txn = nullptr;
+    RETURN_IF_ERROR(FromLmdb(mdb_txn_begin(env_, nullptr, 0, &txn)));
+    for (const Change& change : changes) {
+      const int result = Apply(txn, change);
+      if (result == 0 || result == MDB_NOTFOUND) continue;
+      mdb_txn_abort(txn);
+      return FromLmdb(result);
+    }
+    return FromLmdb(mdb_txn_commit(txn));
+  }
+
+  StatusOr<std::unique_ptr<StoreReader>> NewReader() override {
+    return Begin(/*snapshot=*/false);
+  }
+  StatusOr<std::unique_ptr<StoreReader>> NewSnapshot() override {
+    return Begin(/*snapshot=*/true);
+  }
+  Status Sync() override { return FromLmdb(mdb_env_sync(env_, 1)); }
+
+  // LMDB shrinks only by a compact copy, which then replaces the file.
+  Status Shrink() override {
+    const std::string file = options_.directory + "/data.mdb";
+    const std::string copy = file + ".copy";
+    const int fd = open(copy.c_str(), O_RDWR | O_CREAT | O_TRUNC, 0600);
+    if (fd < 0) return ErrnoError("open " + copy, errno);
+    int result = mdb_env_copyfd2(env_, fd, MDB_CP_COMPACT);
+    if (result == 0 && fsync(fd) != 0) result = errno;
+    close(fd);
+    RETURN_IF_ERROR(FromLmdb(result));
+    mdb_env_close(std::exchange(env_, nullptr));
+    if (rename(copy.c_str(), file.c_str()) != 0) {
+      return ErrnoError("rename " + copy, errno);
+    }
+    return Open();
+  }
+
+ private:
+  bool appends() const { return options_.backend_cache_bytes.has_value(); }
+
+  int Apply(MDB_txn* txn, const Change& change) {
+    MDB_val key = ToVal(change.key);
+    MDB_val value = ToVal(change.value);
+    if (change.erase) return mdb_del(txn, table_, &key, nullptr);
+    // With MDB_APPEND, filled pages stay full.
+    const bool append = appends() && change.key > last_;
+    if (append) last_ = change.key;
+    return mdb_put(txn, table_, &key, &value, append ? MDB_APPEND : 0);
+  }
+
+  StatusOr<std::unique_ptr<StoreReader>> Begin(bool snapshot) {
+    MDB_txn* txn = nullptr;
+    RETURN_IF_ERROR(FromLmdb(mdb_txn_begin(env_, nullptr, MDB_RDONLY, &txn)));
+    return std::make_unique<LmdbReader>(txn, table_, snapshot);
+  }
+
+  const StoreOptions options_;
+  MDB_env* env_ = nullptr;
+  MDB_dbi table_ = 0;
+  std::string last_;  // the highest key; guarded by the write transaction
+};
+
+}  // namespace
+
+StatusOr<std::unique_ptr<PeerStore>> OpenLmdb(const StoreOptions& options) {
+  auto store = std::make_unique<LmdbStore>(options);
+  RETURN_IF_ERROR(store->Open());
+  return store;
+}
+
+std::string DescribeLmdb(bool sync) {
+  return "LMDB " + std::to_string(MDB_VERSION_MAJOR) + "." +
+         std::to_string(MDB_VERSION_MINOR) + "." +
+         std::to_string(MDB_VERSION_PATCH) +
+         (sync ? ", synced commits" : ", MDB_NOSYNC");
+}
+
+}  // namespace strata::bench

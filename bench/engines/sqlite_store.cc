@@ -1,0 +1,166 @@
+#include <sqlite3.h>
+
+#include <initializer_list>
+#include <map>
+#include <utility>
+
+#include "base/mutex.h"
+#include "bench/engines/store.h"
+
+namespace strata::bench {
+namespace {
+
+// A connection and its prepared statements. Used by one thread at a time.
+class SqliteConnection {
+ public:
+  SqliteConnection() = default;
+  SqliteConnection(const SqliteConnection&) = delete;
+  SqliteConnection& operator=(const SqliteConnection&) = delete;
+  ~SqliteConnection() {
+    for (const auto& prepared : statements_) sqlite3_finalize(prepared.second);
+    sqlite3_close(db_);
+  }
+
+  Status Open(const std::string& path) {
+    constexpr int kBusyTimeoutMs = 10'000;
+    const int flags =
+        SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
+    if (sqlite3_open_v2(path.c_str(), &db_, flags, nullptr) != SQLITE_OK) {
+      return Error();
+    }
+    sqlite3_busy_timeout(db_, kBusyTimeoutMs);
+    return Status::Ok();
+  }
+
+  // Runs a statement, and visits the first two columns of up to `limit` rows.
+  // REQUIRES: `sql` is a literal
+  Status Run(const char* sql,
+             std::initializer_list<std::string_view> blobs = {},
+             uint64_t limit = UINT64_MAX,
+             const StoreReader::Visit& visit = nullptr) {
+    sqlite3_stmt*& statement = statements_[sql];
+    if (statement == nullptr &&
+        sqlite3_prepare_v2(db_, sql, -1, &statement, nullptr) != SQLITE_OK) {
+      return Error();
+    }
+    int index = 0;
+    for (const std::string_view blob : blobs) {
+      // A null pointer would bind NULL.
+      sqlite3_bind_blob64(statement, ++index, blob.empty() ? "" : blob.data(),
+                          blob.size(), SQLITE_STATIC);
+    }
+    int result = SQLITE_ROW;
+    while (limit-- > 0 && (result = sqlite3_step(statement)) == SQLITE_ROW) {
+      if (visit != nullptr) visit(Column(statement, 0), Column(statement, 1));
+    }
+    Status status =
+        result == SQLITE_ROW || result == SQLITE_DONE ? Status::Ok() : Error();
+    sqlite3_reset(statement);
+    return status;
+  }
+
+ private:
+  static std::string_view Column(sqlite3_stmt* statement, int index) {
+    const void* const bytes = sqlite3_column_blob(statement, index);
+    return {static_cast<const char*>(bytes),
+            static_cast<size_t>(sqlite3_column_bytes(statement, index))};
+  }
+  Status Error() const {
+    return InternalError(std::string("SQLite: ") + sqlite3_errmsg(db_));
+  }
+
+  sqlite3* db_ = nullptr;
+  std::map<const char*, sqlite3_stmt*> statements_;
+};
+
+class SqliteReader : public StoreReader {
+ public:
+  Status Open(const std::string& path) { return connection_.Open(path); }
+
+  StatusOr<std::optional<std::string_view>> Get(std::string_view key) override {
+    std::optional<std::string_view> found;
+    RETURN_IF_ERROR(connection_.Run(
+        "SELECT key, value FROM kv WHERE key = ?", {key}, 1,
+        [&](auto, std::string_view value) { found = copy_.assign(value); }));
+    return found;
+  }
+
+  Status Scan(std::string_view from, bool reverse, uint64_t limit,
+              const Visit& visit) override {
+    return connection_.Run(
+        reverse ? "SELECT key, value FROM kv WHERE key <= ? ORDER BY key DESC"
+                : "SELECT key, value FROM kv WHERE key >= ? ORDER BY key",
+        {from}, limit, visit);
+  }
+
+ private:
+  SqliteConnection connection_;
+  std::string copy_;
+};
+
+// SQLite has one writer at a time. A mutex queues writers more fairly than its
+// busy handler, which sleeps.
+class SqliteStore : public Store {
+ public:
+  explicit SqliteStore(std::string path) : path_(std::move(path)) {}
+
+  Status Open(bool sync) {
+    const MutexLock lock(&mutex_);
+    RETURN_IF_ERROR(writer_.Open(path_));
+    RETURN_IF_ERROR(writer_.Run(sync ? "PRAGMA synchronous = FULL"
+                                     : "PRAGMA synchronous = OFF"));
+    RETURN_IF_ERROR(writer_.Run("PRAGMA journal_mode = WAL"));
+    // WITHOUT ROWID would take an overflow page for each value of 1 KB.
+    return writer_.Run(
+        "CREATE TABLE IF NOT EXISTS kv (key BLOB PRIMARY KEY, value BLOB)");
+  }
+
+  Status Write(std::span<const Change> changes) override {
+    const MutexLock lock(&mutex_);
+    if (changes.size() == 1) return Apply(changes[0]);
+    RETURN_IF_ERROR(writer_.Run("BEGIN"));
+    for (const Change& change : changes) {
+      Status applied = Apply(change);
+      if (applied.ok()) continue;
+      writer_.Run("ROLLBACK").IgnoreError();
+      return applied;
+    }
+    return writer_.Run("COMMIT");
+  }
+
+  StatusOr<std::unique_ptr<StoreReader>> NewReader() override {
+    auto reader = std::make_unique<SqliteReader>();
+    RETURN_IF_ERROR(reader->Open(path_));
+    return reader;
+  }
+
+ private:
+  Status Apply(const Change& change) REQUIRES(mutex_) {
+    if (change.erase) {
+      return writer_.Run("DELETE FROM kv WHERE key = ?", {change.key});
+    }
+    return writer_.Run(
+        "INSERT INTO kv VALUES (?, ?) "
+        "ON CONFLICT (key) DO UPDATE SET value = excluded.value",
+        {change.key, change.value});
+  }
+
+  const std::string path_;
+  Mutex mutex_;
+  SqliteConnection writer_ GUARDED_BY(mutex_);
+};
+
+}  // namespace
+
+StatusOr<std::unique_ptr<Store>> OpenSqlite(const StoreOptions& options) {
+  auto store = std::make_unique<SqliteStore>(options.directory + "/kv.sqlite");
+  RETURN_IF_ERROR(store->Open(options.sync));
+  return store;
+}
+
+std::string DescribeSqlite(bool sync) {
+  return std::string("SQLite ") + sqlite3_libversion() +
+         ", journal_mode=WAL, synchronous=" + (sync ? "FULL" : "OFF");
+}
+
+}  // namespace strata::bench

@@ -1,0 +1,85 @@
+#ifndef STRATA_BENCH_ENGINES_STORE_H_
+#define STRATA_BENCH_ENGINES_STORE_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/driver/target.h"
+#include "bench/measure/result.h"
+
+namespace strata::bench {
+
+struct StoreOptions {
+  std::string directory = {};  // it exists; empty, or the store's own
+  // If true, a write is on the disk when it returns. Otherwise it is in the
+  // page cache.
+  bool sync = false;
+  // For Strata's engines: options of StrataOptionNames().
+  std::vector<Setting> tuning = {};
+  // For db_bench. Sets the block cache of LevelDB and RocksDB, and tunes each
+  // engine for ascending keys as Strata's backends are.
+  std::optional<uint64_t> backend_cache_bytes = {};
+};
+
+// Used by one thread. It must be destroyed before its store.
+class StoreReader {
+ public:
+  using Visit =
+      std::function<void(std::string_view key, std::string_view value)>;
+
+  virtual ~StoreReader() = default;
+
+  // Returns nullopt for a missing key. The value is valid until the next call.
+  virtual StatusOr<std::optional<std::string_view>> Get(
+      std::string_view key) = 0;
+  // Visits up to `limit` keys from `from` on, in ascending order, or with
+  // `reverse` in descending order. REQUIRES: `from` is not empty if `reverse`
+  virtual Status Scan(std::string_view from, bool reverse, uint64_t limit,
+                      const Visit& visit) = 0;
+};
+
+// An embedded key-value store, used through its public API. Thread-safe. The
+// destructor closes it.
+class Store {
+ public:
+  virtual ~Store() = default;
+
+  // One atomic write.
+  virtual Status Write(std::span<const Change> changes) = 0;
+  // Each of its reads sees the latest write.
+  virtual StatusOr<std::unique_ptr<StoreReader>> NewReader() = 0;
+};
+
+// A store that db_bench compares with Strata's backends.
+class PeerStore : public Store {
+ public:
+  // All its reads see the current state, and its scans bypass the cache.
+  virtual StatusOr<std::unique_ptr<StoreReader>> NewSnapshot() = 0;
+  // Makes all writes durable.
+  virtual Status Sync() = 0;
+  // Returns free space to the file system. REQUIRES: no concurrent use
+  virtual Status Shrink() = 0;
+};
+
+// Each creates the store if it is missing.
+StatusOr<std::unique_ptr<PeerStore>> OpenLevelDb(const StoreOptions& options);
+StatusOr<std::unique_ptr<PeerStore>> OpenRocksDb(const StoreOptions& options);
+StatusOr<std::unique_ptr<PeerStore>> OpenLmdb(const StoreOptions& options);
+StatusOr<std::unique_ptr<Store>> OpenSqlite(const StoreOptions& options);
+
+// The library's version and its options: "LMDB 0.9.24, MDB_NOSYNC".
+std::string DescribeLevelDb(bool sync);
+std::string DescribeRocksDb(bool sync);
+std::string DescribeLmdb(bool sync);
+std::string DescribeSqlite(bool sync);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_ENGINES_STORE_H_

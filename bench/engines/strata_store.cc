@@ -1,0 +1,139 @@
+#include "bench/engines/strata_store.h"
+
+#include <bit>
+#include <optional>
+#include <utility>
+
+#include "base/text.h"
+#include "cmd/line/flags.h"
+#include "cmd/text/strings.h"
+#include "strata/db.h"
+
+namespace strata::bench {
+namespace {
+
+template <typename Enum>
+void AddEnumOption(line::Flags* flags, const std::string& name, Enum* target,
+                   const std::vector<std::string>& words) {
+  flags->AddCustom(name, "", "", [target, words](const std::string& value) {
+    for (size_t i = 0; i < words.size(); ++i) {
+      if (words[i] != value) continue;
+      *target = static_cast<Enum>(i);
+      return Status::Ok();
+    }
+    return InvalidArgumentError("expected one of " + JoinCommas(words));
+  });
+}
+
+line::Flags TunableOptions(DbOptions* options) {
+  line::Flags flags;
+  BtreeOptions& btree = options->btree;
+  AddEnumOption(&flags, "freelist-type", &btree.freelist_type,
+                {"array", "map"});
+  flags.Add("freelist-sync", &btree.freelist_sync, "");
+  AddEnumOption(&flags, "mmap-populate", &btree.mmap_populate,
+                {"off", "on", "auto"});
+  flags.AddSize("page-size", &btree.page_size, "");
+  flags.Add("batch-interval", &options->batch_interval, "");
+  flags.Add("batch-changes", &options->batch_changes, "");
+  flags.Add("keep-revisions", &options->auto_compaction.keep_revisions, "");
+  return flags;
+}
+
+Status SetStrataOption(const Setting& option, DbOptions* options) {
+  line::Flags flags = TunableOptions(options);
+  line::Flag* const flag = flags.Find(option.name);
+  if (flag == nullptr) {
+    return InvalidArgumentError("unknown option " + Quoted(option.name) +
+                                "; choose from " +
+                                text::Joined(flags.Names(), ", "));
+  }
+  Status status = flag->SetAsPflag(option.value);
+  const uint32_t page_bytes = options->btree.page_size;
+  if (status.ok() && page_bytes != 0 && !std::has_single_bit(page_bytes)) {
+    status = InvalidArgumentError("expected a power of two, such as 16KiB");
+  }
+  return status.WithContext(option.name + "=" + option.value);
+}
+
+class StrataDbReader : public StoreReader {
+ public:
+  explicit StrataDbReader(Db* db) : db_(db) {}
+
+  StatusOr<std::optional<std::string_view>> Get(std::string_view key) override {
+    ASSIGN_OR_RETURN(record_, db_->Get(key));
+    if (!record_.has_value()) return std::optional<std::string_view>();
+    return std::optional((*record_)->value);
+  }
+
+  Status Scan(std::string_view from, bool reverse, uint64_t limit,
+              const Visit& visit) override {
+    Iterator at = db_->NewIterator();
+    reverse ? at.SeekForPrev(from) : at.Seek(from);
+    for (; at.Valid(); reverse ? at.Prev() : at.Next()) {
+      visit(at.key(), at.value());
+      if (--limit == 0) break;
+    }
+    return at.status();
+  }
+
+ private:
+  Db* const db_;
+  std::optional<Record> record_;
+};
+
+class StrataDbStore : public Store {
+ public:
+  explicit StrataDbStore(std::unique_ptr<Db> db) : db_(std::move(db)) {}
+
+  Status Write(std::span<const Change> changes) override {
+    if (changes.size() == 1) {
+      const Change& change = changes[0];
+      return change.erase ? db_->Delete(change.key).status()
+                          : db_->Put(change.key, change.value).status();
+    }
+    WriteBatch batch;
+    for (const Change& change : changes) {
+      change.erase ? batch.Delete(change.key)
+                   : batch.Put(change.key, change.value);
+    }
+    return db_->Write(batch).status();
+  }
+
+  StatusOr<std::unique_ptr<StoreReader>> NewReader() override {
+    return std::make_unique<StrataDbReader>(db_.get());
+  }
+
+ private:
+  const std::unique_ptr<Db> db_;
+};
+
+}  // namespace
+
+StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
+                                              const StoreOptions& options) {
+  DbOptions db_options;
+  db_options.backend = backend;
+  db_options.durability.mode =
+      options.sync ? DurabilityMode::kEachWrite : DurabilityMode::kNone;
+  db_options.quota_bytes = -1;
+  db_options.max_request_bytes = 512 << 20;
+  db_options.max_txn_ops = 1'000'000;
+  for (const Setting& option : options.tuning) {
+    RETURN_IF_ERROR(SetStrataOption(option, &db_options));
+  }
+  ASSIGN_OR_RETURN(auto db, Db::Open(options.directory, std::move(db_options)));
+  return std::make_unique<StrataDbStore>(std::move(db));
+}
+
+std::vector<std::string> StrataOptionNames() {
+  DbOptions options;
+  return TunableOptions(&options).Names();
+}
+
+Status CheckStrataOption(const Setting& option) {
+  DbOptions options;
+  return SetStrataOption(option, &options);
+}
+
+}  // namespace strata::bench

@@ -1,0 +1,26 @@
+#ifndef STRATA_BENCH_ENGINES_STRATA_STORE_H_
+#define STRATA_BENCH_ENGINES_STRATA_STORE_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/engines/store.h"
+#include "bench/measure/result.h"
+#include "strata/storage_options.h"
+
+namespace strata::bench {
+
+// The public Db, without a quota or a limit on the size of a write.
+StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
+                                              const StoreOptions& options);
+
+// The options that StoreOptions::tuning may set, such as "page-size".
+std::vector<std::string> StrataOptionNames();
+// Returns InvalidArgument for an unknown option or an invalid value.
+Status CheckStrataOption(const Setting& option);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_ENGINES_STRATA_STORE_H_

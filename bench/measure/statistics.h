@@ -1,0 +1,37 @@
+#ifndef STRATA_BENCH_MEASURE_STATISTICS_H_
+#define STRATA_BENCH_MEASURE_STATISTICS_H_
+
+#include <span>
+#include <vector>
+
+namespace strata::bench {
+
+// The accepted probability of taking noise for a difference.
+inline constexpr double kSignificance = 0.05;
+
+// REQUIRES: `values` is not empty
+double Mean(std::span<const double> values);
+double Median(std::vector<double> values);
+
+// The probability that Student's t is at least as far from 0 as `t`.
+double StudentTail(double t, double degrees_of_freedom);
+
+// The result of Welch's t-test, which does not assume equal variances.
+struct Difference {
+  double mean = 0;    // of the second sample, less that of the first
+  double margin = 0;  // half the width of its 95 % confidence interval
+  double p = 1;       // two-sided
+};
+
+// A standard deviation counts as at least 0.5 % of its mean, because histograms
+// make nearby values equal. REQUIRES: each sample has two values or more
+Difference WelchTest(std::span<const double> first,
+                     std::span<const double> second);
+
+// Holm's correction. If a difference is accepted where the corrected p-value is
+// below x, the probability of accepting any false one is at most x.
+std::vector<double> HolmCorrected(const std::vector<double>& p_values);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_MEASURE_STATISTICS_H_

@@ -1,0 +1,16 @@
+#ifndef STRATA_BENCH_REPORT_HTML_REPORT_H_
+#define STRATA_BENCH_REPORT_HTML_REPORT_H_
+
+#include <string>
+
+#include "bench/measure/result.h"
+
+namespace strata::bench {
+
+// One page without scripts or external files. Each workload has a ranking,
+// latency curves, timelines and a table.
+std::string HtmlReport(const Report& report);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_REPORT_HTML_REPORT_H_

@@ -1,0 +1,20 @@
+#ifndef STRATA_BENCH_REPORT_JSON_REPORT_H_
+#define STRATA_BENCH_REPORT_JSON_REPORT_H_
+
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "bench/measure/result.h"
+
+namespace strata::bench {
+
+// The format "stratabench 1", which docs/stratabench.md describes.
+std::string JsonReport(const Report& report);
+
+// The inverse. Returns InvalidArgument for anything else.
+StatusOr<Report> ParseJsonReport(std::string_view bytes);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_REPORT_JSON_REPORT_H_

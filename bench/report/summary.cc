@@ -1,0 +1,100 @@
+#include "bench/report/summary.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "bench/measure/format.h"
+#include "bench/measure/statistics.h"
+
+namespace strata::bench {
+namespace {
+
+template <typename Named>
+Named& FindOrAdd(std::vector<Named>* all, const std::string& name) {
+  const auto found = std::ranges::find(*all, name, &Named::name);
+  return found != all->end() ? *found : all->emplace_back(Named{.name = name});
+}
+
+void AddValue(const Metric& metric, TargetSummary* target) {
+  MetricSummary& summary = FindOrAdd(&target->metrics, metric.name);
+  summary.unit = metric.unit;
+  summary.better = metric.better;
+  summary.values.push_back(metric.value);
+}
+
+void AddRound(const Measurement& round, TargetSummary* target) {
+  target->rounds.push_back(&round);
+  for (const Metric& metric : round.metrics) AddValue(metric, target);
+  for (const Series& series : round.series) {
+    const Histogram& latency = series.recorder.latency();
+    for (const auto& [suffix, fraction] :
+         {std::pair{" p50", 0.5}, {" p99", 0.99}}) {
+      const std::string name = series.name + suffix;
+      if (latency.total() == 0 || round.Find(name) != nullptr) continue;
+      AddValue(
+          {name, "µs", static_cast<double>(latency.Quantile(fraction)) / 1000},
+          target);
+    }
+  }
+  for (const Check& check : round.checks) {
+    const auto kept =
+        std::ranges::find(target->checks, check.name, &Check::name);
+    if (kept == target->checks.end()) {
+      target->checks.push_back(check);
+    } else if (kept->passed) {
+      *kept = check;
+    }
+  }
+}
+
+}  // namespace
+
+double MetricSummary::median() const { return Median(values); }
+double MetricSummary::min() const { return std::ranges::min(values); }
+double MetricSummary::max() const { return std::ranges::max(values); }
+
+std::string MetricSummary::Title() const {
+  return unit.empty() ? name : name + ", " + unit;
+}
+
+std::string MetricSummary::Spread() const {
+  if (values.size() < 2 || median() == 0) return "";
+  return "±" +
+         FormatNumber(std::round(50 * (max() - min()) / std::abs(median()))) +
+         "%";
+}
+
+const MetricSummary* TargetSummary::Find(std::string_view metric) const {
+  const auto found = std::ranges::find(metrics, metric, &MetricSummary::name);
+  return found == metrics.end() ? nullptr : &*found;
+}
+
+std::vector<const MetricSummary*> WorkloadSummary::Metrics() const {
+  std::vector<const MetricSummary*> all;
+  for (const TargetSummary& target : targets) {
+    for (const MetricSummary& metric : target.metrics) {
+      if (std::ranges::count(all, metric.name, &MetricSummary::name) == 0) {
+        all.push_back(&metric);
+      }
+    }
+  }
+  return all;
+}
+
+std::vector<WorkloadSummary> Summarize(const Report& report) {
+  std::vector<WorkloadSummary> workloads;
+  for (const Measurement& round : report.measurements) {
+    WorkloadSummary& workload = FindOrAdd(&workloads, round.workload);
+    AddRound(round, &FindOrAdd(&workload.targets, round.target));
+  }
+  return workloads;
+}
+
+bool AllChecksPassed(const Report& report) {
+  return std::ranges::all_of(report.measurements, [](const Measurement& round) {
+    return std::ranges::all_of(round.checks, &Check::passed);
+  });
+}
+
+}  // namespace strata::bench

@@ -1,0 +1,55 @@
+#ifndef STRATA_BENCH_REPORT_SUMMARY_H_
+#define STRATA_BENCH_REPORT_SUMMARY_H_
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "bench/measure/result.h"
+
+namespace strata::bench {
+
+// One metric over all rounds.
+struct MetricSummary {
+  std::string name = {};
+  std::string unit = {};
+  Better better = Better::kLower;
+  std::vector<double> values = {};  // not empty
+
+  double median() const;
+  double min() const;
+  double max() const;
+  std::string Title() const;  // "p99, µs"
+  // Half the range, relative to the median: "±3%". Empty for one round.
+  std::string Spread() const;
+};
+
+struct TargetSummary {
+  std::string name = {};
+  std::vector<const Measurement*> rounds = {};
+  // Those of the rounds, and the p50 and p99 of each series.
+  std::vector<MetricSummary> metrics = {};
+  // Each as in its first failed round, or else in its last round.
+  std::vector<Check> checks = {};
+
+  // Null if there is no such metric.
+  const MetricSummary* Find(std::string_view metric) const;
+};
+
+struct WorkloadSummary {
+  std::string name = {};
+  std::vector<TargetSummary> targets = {};
+
+  // One for each name that any target has.
+  std::vector<const MetricSummary*> Metrics() const;
+};
+
+// Groups the measurements, in the order of their first appearance. The result
+// points into `report`.
+std::vector<WorkloadSummary> Summarize(const Report& report);
+
+bool AllChecksPassed(const Report& report);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_REPORT_SUMMARY_H_

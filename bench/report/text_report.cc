@@ -1,0 +1,171 @@
+#include "bench/report/text_report.h"
+
+#include <algorithm>
+#include <cmath>
+#include <sstream>
+
+#include "base/text.h"
+#include "bench/measure/format.h"
+#include "bench/report/summary.h"
+
+namespace strata::bench {
+namespace {
+
+using TextRow = std::vector<std::string>;
+
+// `alignment` has a letter for each column: l for left, r for right, or a for
+// left and attached to the previous column.
+std::string Aligned(std::vector<TextRow> rows, const std::string& alignment) {
+  std::vector<size_t> widths(alignment.size());
+  for (TextRow& row : rows) {
+    for (size_t i = 0; i < row.size(); ++i) {
+      row[i] = ForTerminal(row[i]);
+      widths[i] = std::max(widths[i], DisplayWidth(row[i]));
+    }
+  }
+  std::string text;
+  for (const TextRow& row : rows) {
+    std::string line;
+    for (size_t i = 0; i < row.size(); ++i) {
+      if (widths[i] == 0) continue;
+      const std::string padding(widths[i] - DisplayWidth(row[i]), ' ');
+      if (i > 0) line += alignment[i] == 'a' ? " " : "  ";
+      line += alignment[i] == 'r' ? padding + row[i] : row[i] + padding;
+    }
+    text += line.erase(line.find_last_not_of(' ') + 1) + "\n";
+  }
+  return text;
+}
+
+// `start`, and then `text` in lines of 80 columns that are indented as far.
+std::string Paragraph(const std::string& start, const std::string& text) {
+  constexpr size_t kWidth = 80;
+  const size_t indent = DisplayWidth(start);
+  std::string out = start;
+  size_t column = indent;
+  std::istringstream words(ForTerminal(text));
+  for (std::string word; words >> word;) {
+    const size_t width = DisplayWidth(word);
+    if (column > indent && column + 1 + width > kWidth) {
+      out += "\n" + std::string(indent, ' ');
+      column = indent;
+    } else if (column > indent) {
+      out += ' ';
+      ++column;
+    }
+    out += word;
+    column += width;
+  }
+  return out + "\n";
+}
+
+std::string TextSettings(std::vector<Setting> settings) {
+  size_t width = 0;
+  for (Setting& setting : settings) {
+    setting.name = ForTerminal(setting.name);
+    width = std::max(width, std::min<size_t>(DisplayWidth(setting.name), 20));
+  }
+  std::string text;
+  for (const auto& [name, value] : settings) {
+    const size_t padding = width - std::min(width, DisplayWidth(name));
+    text += Paragraph(name + std::string(padding + 2, ' '), value);
+  }
+  return text;
+}
+
+std::string TextTable(const WorkloadSummary& workload) {
+  std::vector<TextRow> rows = {{workload.name}};
+  std::string alignment = "l";
+  for (const TargetSummary& target : workload.targets) {
+    rows[0].insert(rows[0].end(), {target.name, ""});
+    alignment += "ra";
+  }
+  for (const MetricSummary* metric : workload.Metrics()) {
+    TextRow& row = rows.emplace_back(1, "  " + metric->Title());
+    for (const TargetSummary& target : workload.targets) {
+      const MetricSummary* const cell = target.Find(metric->name);
+      row.push_back(cell == nullptr ? "-" : FormatNumber(cell->median()));
+      row.push_back(cell == nullptr ? "" : cell->Spread());
+    }
+  }
+  return Aligned(rows, alignment);
+}
+
+std::string TextChecks(const WorkloadSummary& workload) {
+  std::string text;
+  const bool several = workload.targets.size() > 1;
+  for (const TargetSummary& target : workload.targets) {
+    for (const Check& check : target.checks) {
+      text += Paragraph(check.passed ? "  pass  " : "  FAIL  ",
+                        (several ? target.name + ": " : "") + check.name +
+                            ": " + check.observed);
+      if (check.reason.empty() || (several && check.passed)) continue;
+      text += Paragraph("        ", check.reason);
+    }
+  }
+  return text.empty() ? "" : "\n" + text;
+}
+
+std::string Percent(double part, double whole) {
+  return FormatNumber(std::round(1000 * part / std::abs(whole)) / 10) + "%";
+}
+
+}  // namespace
+
+std::string ForTerminal(std::string_view text) {
+  std::string safe = ToUtf8(text);
+  for (size_t i = 0; i < safe.size(); ++i) {
+    const auto byte = static_cast<unsigned char>(safe[i]);
+    if (byte < 0x20 || byte == 0x7f) safe[i] = '?';
+    if (byte == 0xc2 && static_cast<unsigned char>(safe[i + 1]) < 0xa0) {
+      safe.replace(i, 2, "?");
+    }
+  }
+  return safe;
+}
+
+std::string TextReport(const Report& report) {
+  std::vector<Setting> settings = report.settings;
+  settings.insert(settings.begin(), {"machine", report.machine});
+  std::string text = TextSettings(settings);
+  bool has_spread = false;
+  for (const WorkloadSummary& workload : Summarize(report)) {
+    text += "\n" + TextTable(workload) + TextChecks(workload);
+    has_spread = has_spread || workload.targets[0].rounds.size() > 1;
+  }
+  if (has_spread) text += "\nMedians of the rounds, ± half their range.\n";
+  if (!report.conclusions.empty()) text += "\n";
+  for (const std::string& conclusion : report.conclusions) {
+    text += Paragraph("", conclusion);
+  }
+  return text;
+}
+
+std::string TextComparison(const std::vector<Comparison>& rows) {
+  constexpr const char* kVerdicts[] = {"needs 2 rounds", "within noise",
+                                       "better", "worse", "changed"};
+  std::vector<TextRow> table = {
+      {"workload", "target", "metric", "A", "B", "change", "", "p", "verdict"}};
+  for (const Comparison& row : rows) {
+    const bool tested = row.verdict != Verdict::kTooFewRounds;
+    const bool relative = row.before != 0;
+    const double change = row.after - row.before;
+    table.push_back(
+        {row.workload, row.target, row.metric, FormatNumber(row.before),
+         FormatNumber(row.after),
+         relative ? (change > 0 ? "+" : "") + Percent(change, row.before) : "-",
+         relative && tested ? "±" + Percent(row.margin, row.before) : "",
+         !tested         ? "-"
+         : row.p < 0.001 ? "<0.001"
+                         : FormatNumber(row.p),
+         kVerdicts[static_cast<int>(row.verdict)]});
+  }
+  return Aligned(table, "lllrrrarl") + "\n" +
+         Paragraph("",
+                   "Means of the rounds. ± is the 95% confidence interval of "
+                   "one change. p is from Welch's t-test, with Holm's "
+                   "correction for the number of rows; a change is real if p "
+                   "is below 0.05. More --rounds reveal smaller changes.");
+}
+
+}  // namespace strata::bench

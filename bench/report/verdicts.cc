@@ -1,0 +1,155 @@
+#include "bench/report/verdicts.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "bench/measure/format.h"
+#include "bench/measure/statistics.h"
+#include "bench/report/summary.h"
+#include "cmd/text/strings.h"
+
+namespace strata::bench {
+namespace {
+
+struct Contender {
+  std::string name;
+  const MetricSummary* metric = nullptr;
+
+  double mean() const { return Mean(metric->values); }
+};
+
+// `ranked` has two or more contenders, the best first.
+std::string Winner(const std::vector<Contender>& ranked) {
+  const Contender& best = ranked[0];
+  const std::string& metric = best.metric->name;
+  // The best was chosen after the fact, so every pair counts as a comparison.
+  const auto count = static_cast<double>(ranked.size());
+  const double threshold = kSignificance / (count * (count - 1) / 2);
+  std::vector<std::string> tied;
+  for (size_t i = 1; i < ranked.size(); ++i) {
+    const std::vector<double>& values = ranked[i].metric->values;
+    if (values.size() < 2 || best.metric->values.size() < 2) {
+      return best.name + " had the best " + metric +
+             ", but one round cannot tell a difference from noise.";
+    }
+    if (WelchTest(best.metric->values, values).p >= threshold) {
+      tied.push_back(ranked[i].name);
+    }
+  }
+  if (!tied.empty()) {
+    return "no winner. " + best.name + " had the best mean " + metric +
+           ", but the difference to " + text::Joined(tied, ", ") +
+           " is within the noise.";
+  }
+  const Contender& second = ranked[1];
+  const std::string ratio =
+      second.mean() == 0
+          ? ""
+          : ", with " + FormatNumber(best.mean() / second.mean()) +
+                " times that of " + second.name;
+  return best.name + " wins in " + metric + ratio + ".";
+}
+
+bool IsSelected(const std::string& metric, const TargetSummary& target,
+                const std::vector<std::string>& selection) {
+  if (!selection.empty()) {
+    return std::ranges::any_of(selection, [&](const std::string& name) {
+      return name == "all" || Lower(name) == Lower(metric);
+    });
+  }
+  const std::vector<std::string> usual = {"throughput", "p99", "CPU time"};
+  return std::ranges::count(usual, metric) > 0 ||
+         std::ranges::none_of(usual, [&](const std::string& name) {
+           return target.Find(name) != nullptr;
+         });
+}
+
+// The verdict is the one that holds if the difference proves significant.
+Comparison CompareMetric(const MetricSummary& before,
+                         const MetricSummary& after) {
+  Comparison row{.metric = before.Title(),
+                 .before = Mean(before.values),
+                 .after = Mean(after.values)};
+  if (before.values.size() < 2 || after.values.size() < 2) return row;
+  const Difference difference = WelchTest(before.values, after.values);
+  row.margin = difference.margin;
+  row.p = difference.p;
+  const bool improved =
+      (difference.mean > 0) == (before.better == Better::kHigher);
+  row.verdict = before.better == Better::kNeither ? Verdict::kChanged
+                : improved                        ? Verdict::kBetter
+                                                  : Verdict::kWorse;
+  return row;
+}
+
+void CompareWorkload(const WorkloadSummary& before,
+                     const WorkloadSummary& after,
+                     const std::vector<std::string>& selection,
+                     std::vector<Comparison>* rows) {
+  const bool single = before.targets.size() == 1 && after.targets.size() == 1;
+  for (const TargetSummary& a : before.targets) {
+    const auto b =
+        single ? after.targets.begin()
+               : std::ranges::find(after.targets, a.name, &TargetSummary::name);
+    if (b == after.targets.end()) continue;
+    for (const MetricSummary& metric : a.metrics) {
+      const MetricSummary* const other = b->Find(metric.name);
+      if (other == nullptr || !IsSelected(metric.name, a, selection)) continue;
+      Comparison& row = rows->emplace_back(CompareMetric(metric, *other));
+      row.workload = before.name;
+      row.target = a.name == b->name ? a.name : a.name + " to " + b->name;
+    }
+  }
+}
+
+}  // namespace
+
+void AddWinners(const std::string& metric, Report* report) {
+  for (const WorkloadSummary& workload : Summarize(*report)) {
+    const auto metrics = workload.Metrics();
+    if (metrics.empty() || workload.targets.size() < 2) continue;
+    const std::string name = metric.empty() ? metrics[0]->name : metric;
+    std::vector<Contender> ranked;
+    for (const TargetSummary& target : workload.targets) {
+      const MetricSummary* const found = target.Find(name);
+      if (found != nullptr) ranked.push_back({target.name, found});
+    }
+    std::ranges::stable_sort(ranked, {}, [](const Contender& one) {
+      return one.metric->better == Better::kHigher ? -one.mean() : one.mean();
+    });
+    report->conclusions.push_back(
+        workload.name + ": " +
+        (ranked.size() < 2 ? Quoted(name) + " is not a metric of its table."
+                           : Winner(ranked)));
+  }
+}
+
+StatusOr<std::vector<Comparison>> CompareReports(
+    const Report& before, const Report& after,
+    const std::vector<std::string>& metrics) {
+  const std::vector<WorkloadSummary> later = Summarize(after);
+  std::vector<Comparison> rows;
+  for (const WorkloadSummary& workload : Summarize(before)) {
+    const auto other =
+        std::ranges::find(later, workload.name, &WorkloadSummary::name);
+    if (other != later.end()) CompareWorkload(workload, *other, metrics, &rows);
+  }
+  if (rows.empty()) {
+    return InvalidArgumentError(
+        "the reports have no workload, target and metric in common; compare "
+        "two runs of the same workloads, and check --metric");
+  }
+  std::vector<double> p_values(rows.size());
+  std::ranges::transform(rows, p_values.begin(), &Comparison::p);
+  p_values = HolmCorrected(p_values);
+  for (size_t i = 0; i < rows.size(); ++i) {
+    rows[i].p = p_values[i];
+    if (rows[i].verdict != Verdict::kTooFewRounds &&
+        rows[i].p >= kSignificance) {
+      rows[i].verdict = Verdict::kNoise;
+    }
+  }
+  return rows;
+}
+
+}  // namespace strata::bench

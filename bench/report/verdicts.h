@@ -1,0 +1,41 @@
+#ifndef STRATA_BENCH_REPORT_VERDICTS_H_
+#define STRATA_BENCH_REPORT_VERDICTS_H_
+
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/measure/result.h"
+
+namespace strata::bench {
+
+// Adds a conclusion for each workload with several targets: which one won in
+// `metric`, or which ones are within the noise of the best. An empty `metric`
+// is each workload's first.
+void AddWinners(const std::string& metric, Report* report);
+
+enum class Verdict { kTooFewRounds, kNoise, kBetter, kWorse, kChanged };
+
+// One metric in two reports.
+struct Comparison {
+  std::string workload = {};
+  std::string target = {};
+  std::string metric = {};  // with its unit
+  double before = 0;        // the means of the rounds
+  double after = 0;
+  double margin = 0;  // of the difference, with 95 % confidence
+  double p = 1;       // corrected for the number of comparisons
+  Verdict verdict = Verdict::kTooFewRounds;
+};
+
+// Compares the targets of the same name in the workloads of the same name. If
+// each report has one target, their names may differ. Without `metrics` it uses
+// throughput, p99 and CPU time, or all metrics of a workload that has none of
+// those; "all" selects all. Fails if nothing can be compared.
+StatusOr<std::vector<Comparison>> CompareReports(
+    const Report& before, const Report& after,
+    const std::vector<std::string>& metrics);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_REPORT_VERDICTS_H_

@@ -1,0 +1,124 @@
+// stratabench: benchmarks for disks, embedded engines and clusters.
+
+#include <unistd.h>
+
+#include <atomic>
+#include <csignal>
+#include <iostream>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "bench/commands/compare.h"
+#include "bench/commands/context.h"
+#include "bench/commands/disk.h"
+#include "bench/commands/run.h"
+#include "bench/commands/sweep.h"
+#include "cmd/line/completion.h"
+#include "cmd/line/help.h"
+#include "cmd/line/parse.h"
+#include "cmd/line/process.h"
+#include "strata/version.h"
+
+namespace strata::bench {
+namespace {
+
+constexpr char kAbout[] =
+    "stratabench: benchmarks for disks, embedded key-value stores and "
+    "etcd-compatible clusters. It verifies every read, and tells differences "
+    "from noise.";
+
+constexpr char kNotes[] = R"(Examples:
+
+    stratabench disk /var/lib/strata
+    stratabench run ycsb --engine strata,leveldb,rocksdb,lmdb --html ycsb.html
+    stratabench sweep ycsb-a --vary page-size=4KiB,16KiB
+    stratabench compare before.json after.json
+
+Exit status: 0 on success, 1 for an error or a wrong result, 2 if a criterion
+is not met, and 130 after an interrupt.)";
+
+constexpr int kInterruptedStatus = 130;
+
+std::atomic<bool> interrupted = false;
+
+void CatchInterrupts() {
+  const auto handler = [](int /*signal*/) { interrupted = true; };
+  std::signal(SIGINT, handler);
+  std::signal(SIGTERM, handler);
+  if (std::signal(SIGHUP, handler) == SIG_IGN) {
+    std::signal(SIGHUP, SIG_IGN);  // under nohup
+  }
+}
+
+std::string ShellWord(const std::string& word) {
+  constexpr char kPlain[] =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789%+,-./:=_";
+  if (!word.empty() && word.find_first_not_of(kPlain) == std::string::npos) {
+    return word;
+  }
+  std::string quoted = "'";
+  for (const char byte : word) {
+    quoted += byte == '\'' ? "'\\''" : std::string(1, byte);
+  }
+  return quoted + "'";
+}
+
+// Reports are passed around, so they must not have the credentials.
+std::string CommandLine(const std::vector<std::string>& words) {
+  std::string line = "stratabench";
+  bool secret = false;
+  for (const std::string& word : words) {
+    const std::string name = word.substr(0, word.find('='));
+    const bool names_secret = name == "--user" || name == "--password";
+    line += " ";
+    line += secret                         ? "REDACTED"
+            : names_secret && name != word ? name + "=REDACTED"
+                                           : ShellWord(word);
+    secret = !secret && names_secret && name == word;
+  }
+  return line;
+}
+
+void AddCommands(Command* root) {
+  AddRun(root, {});
+  AddDisk(root);
+  AddSweep(root);
+  AddCompare(root);
+  root->Add("version", "Print the version")->print = [](const auto&) {
+    return std::string("stratabench version: ") + kVersion + "\n";
+  };
+  line::AddCompletion(root, "Commands");
+  line::AddHelp(root, "Commands");
+}
+
+line::Outcome Dispatch(const std::vector<std::string>& words) {
+  Command root("stratabench <command> [flags]", kAbout);
+  root.notes = kNotes;
+  root.has_version_flag = true;
+  AddCommands(&root);
+  line::ParsedLine parsed = line::Parse(&root, words);
+  if (parsed.version) parsed.command = root.Find("version");
+  if (const auto handled = HandleUsage(parsed, &std::cout)) return *handled;
+  Monitor monitor(isatty(STDERR_FILENO) != 0 ? &std::cerr : nullptr,
+                  &interrupted);
+  Context context{.out = &std::cout,
+                  .err = &std::cerr,
+                  .monitor = &monitor,
+                  .command_line = CommandLine(words),
+                  .arguments = std::move(parsed.arguments)};
+  CatchInterrupts();
+  return static_cast<const Command*>(parsed.command)->run(context);
+}
+
+}  // namespace
+}  // namespace strata::bench
+
+int main(int argc, char** argv) {
+  strata::line::CheckedOutput output;
+  const strata::line::Outcome outcome =
+      strata::bench::Dispatch({argv + 1, argv + argc});
+  const int status = strata::line::Report(outcome, &std::cout, &std::cerr);
+  const bool canceled = strata::bench::interrupted && !outcome.status().ok();
+  return output.Finish(canceled ? strata::bench::kInterruptedStatus : status);
+}

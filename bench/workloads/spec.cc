@@ -1,0 +1,167 @@
+#include "bench/workloads/spec.h"
+
+#include <algorithm>
+#include <cmath>
+#include <initializer_list>
+#include <numeric>
+#include <tuple>
+#include <utility>
+
+#include "bench/measure/format.h"
+
+namespace strata::bench {
+namespace {
+
+Status RequireRange(const std::string& name, uint64_t value, uint64_t low,
+                    uint64_t high) {
+  if (value >= low && value <= high) return Status::Ok();
+  return InvalidArgumentError(name + " is " + std::to_string(value) +
+                              "; it must be from " + std::to_string(low) +
+                              " to " + std::to_string(high));
+}
+
+WorkloadSpec Mix(std::string name, std::string about, Distribution distribution,
+                 std::initializer_list<std::pair<Operation, double>> shares) {
+  WorkloadSpec spec{.name = std::move(name),
+                    .about = std::move(about),
+                    .distribution = distribution};
+  for (const auto& [operation, share] : shares) spec.share(operation) = share;
+  return spec;
+}
+
+std::vector<WorkloadSpec> YcsbWorkloads() {
+  using enum Operation;
+  using enum Distribution;
+  std::vector<WorkloadSpec> all = {
+      Mix("ycsb-a", "50% reads, 50% updates", kZipfian,
+          {{kRead, 0.5}, {kUpdate, 0.5}}),
+      Mix("ycsb-b", "95% reads, 5% updates", kZipfian,
+          {{kRead, 0.95}, {kUpdate, 0.05}}),
+      Mix("ycsb-c", "only reads", kZipfian, {{kRead, 1}}),
+      Mix("ycsb-d", "95% reads of the latest keys, 5% inserts", kLatest,
+          {{kRead, 0.95}, {kInsert, 0.05}}),
+      Mix("ycsb-e", "95% scans of up to 100 keys, 5% inserts", kZipfian,
+          {{kScan, 0.95}, {kInsert, 0.05}}),
+      Mix("ycsb-f", "50% reads, 50% read-modify-writes", kZipfian,
+          {{kRead, 0.5}, {kReadModifyWrite, 0.5}})};
+  for (WorkloadSpec& spec : all) spec.value_bytes = 1000;  // ten fields of 100
+  return all;
+}
+
+void AddDbBenchWorkloads(std::vector<WorkloadSpec>* all) {
+  using enum Operation;
+  using enum Distribution;
+  const auto add = [all](const char* name, const char* about, Operation only,
+                         Distribution distribution) -> WorkloadSpec& {
+    return all->emplace_back(Mix(name, about, distribution, {{only, 1}}));
+  };
+  const auto fill = [&](const char* name, const char* about,
+                        Distribution distribution) -> WorkloadSpec& {
+    WorkloadSpec& spec = add(name, about, kUpdate, distribution);
+    spec.preload = false;
+    spec.one_pass = true;
+    return spec;
+  };
+  const auto scan = [&](const char* name, const char* about) -> WorkloadSpec& {
+    WorkloadSpec& spec = add(name, about, kScan, kSequential);
+    spec.scan_length = 1000;
+    spec.fixed_scan_length = true;
+    return spec;
+  };
+  fill("fillseq", "puts into an empty store, in order", kSequential);
+  fill("fillrandom", "the same in random order", kShuffled);
+  fill("fillbatch", "fillseq in batches of 100", kSequential).batch = 100;
+  WorkloadSpec& synced = fill("fillsync", "1,000 synced puts", kShuffled);
+  synced.keys = 1000;
+  synced.sync = true;
+  WorkloadSpec& large = fill("fill100k", "1,000 puts of 100 KB", kShuffled);
+  large.keys = 1000;
+  large.value_bytes = 100'000;
+  add("overwrite", "puts of random existing keys", kUpdate, kUniform);
+  add("readrandom", "gets of random keys", kRead, kUniform);
+  add("readmissing", "gets of keys that do not exist", kReadMissing, kUniform);
+  add("readhot", "gets from 1% of the keys", kRead, kHot);
+  scan("readseq", "consecutive scans of 1,000 keys");
+  scan("readreverse", "the same in descending order").reverse = true;
+  add("seekrandom", "scans of one key", kScan, kUniform).scan_length = 1;
+  add("readwhilewriting", "readrandom while another thread puts", kRead,
+      kUniform)
+      .background_writer = true;
+  add("deleteseq", "deletes all keys, in order", kDelete, kSequential)
+      .one_pass = true;
+  add("deleterandom", "the same in random order", kDelete, kShuffled).one_pass =
+      true;
+}
+
+}  // namespace
+
+Status ValidateWorkload(const WorkloadSpec& spec) {
+  constexpr uint64_t kMaxValueBytes = 16 << 20;
+  constexpr uint64_t kMaxWriteBytes = 256 << 20;
+  RETURN_IF_ERROR(RequireRange("keys", spec.keys, 1, kMaxKeys));
+  // A key has room for its number. LMDB's keys have at most 511 bytes.
+  RETURN_IF_ERROR(RequireRange("key-size", spec.key_bytes,
+                               std::to_string(spec.capacity() - 1).size(),
+                               500));
+  RETURN_IF_ERROR(
+      RequireRange("value-size", spec.value_bytes, 8, kMaxValueBytes));
+  RETURN_IF_ERROR(RequireRange(
+      "batch", spec.batch, 1,
+      std::min<uint64_t>(10'000, kMaxWriteBytes / spec.value_bytes)));
+  RETURN_IF_ERROR(RequireRange("scan-length", spec.scan_length, 1, 1'000'000));
+  RETURN_IF_ERROR(
+      RequireRange("concurrency", spec.concurrency, 1, kMaxConcurrency));
+  const double sum =
+      std::accumulate(spec.shares.begin(), spec.shares.end(), 0.0);
+  if (std::abs(sum - 1) <= 0.011) return Status::Ok();  // 33% three times
+  return InvalidArgumentError(
+      "the operations add up to " + FormatNumber(sum * 100) +
+      "%; they must add up to 100%, as in \"read: 95%\" and \"update: 5%\"");
+}
+
+std::string DescribeWorkload(const WorkloadSpec& spec) {
+  std::string text;
+  for (size_t i = 0; i < spec.shares.size(); ++i) {
+    if (spec.shares[i] == 0) continue;
+    text += (text.empty() ? "" : ", ") + FormatNumber(spec.shares[i] * 100) +
+            "% " + std::string(kOperationNames[i]);
+  }
+  text += "; ";
+  text += kDistributionNames[static_cast<size_t>(spec.distribution)];
+  text += "; " + FormatNumber(static_cast<double>(spec.keys)) + " keys of " +
+          FormatBytes(spec.key_bytes) + ", values of " +
+          FormatBytes(spec.value_bytes) + ", " +
+          FormatNumber(spec.compressibility * 100) + "% compressible";
+  if (!spec.preload) text += "; starts empty";
+  if (spec.share(Operation::kScan) > 0) {
+    text += std::string(spec.reverse ? "; descending" : ";") + " scans of " +
+            (spec.fixed_scan_length ? "" : "up to ") +
+            std::to_string(spec.scan_length);
+  }
+  if (spec.batch > 1) text += "; batches of " + std::to_string(spec.batch);
+  if (spec.sync) text += "; every write is synced";
+  if (spec.background_writer) text += "; one more thread writes";
+  text += "; " + std::to_string(spec.concurrency) + " in flight";
+  if (spec.operations > 0) {
+    text += "; " + FormatNumber(static_cast<double>(spec.operations)) +
+            " operations";
+  } else if (spec.one_pass) {
+    text += "; each key once";
+  }
+  return text;
+}
+
+std::vector<WorkloadSpec> BuiltInWorkloads() {
+  std::vector<WorkloadSpec> all = YcsbWorkloads();
+  AddDbBenchWorkloads(&all);
+  for (const auto& [name, about, operation] :
+       {std::tuple{"put", "overwrite with values of 256 bytes",
+                   Operation::kUpdate},
+        {"get", "readrandom with values of 256 bytes", Operation::kRead}}) {
+    all.push_back(Mix(name, about, Distribution::kUniform, {{operation, 1}}));
+    all.back().value_bytes = 256;
+  }
+  return all;
+}
+
+}  // namespace strata::bench

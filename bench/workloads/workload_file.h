@@ -1,0 +1,28 @@
+#ifndef STRATA_BENCH_WORKLOADS_WORKLOAD_FILE_H_
+#define STRATA_BENCH_WORKLOADS_WORKLOAD_FILE_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "bench/workloads/spec.h"
+
+namespace strata::bench {
+
+// "1000000", "1,000,000", "1_000_000", "1e6", "1M" or "1000k".
+StatusOr<uint64_t> ParseCount(std::string_view text);
+
+// Sets one field by its name in a workload file, such as "value-size".
+Status SetWorkloadField(const std::string& field, const std::string& value,
+                        WorkloadSpec* spec);
+
+// Parses YAML, JSON or a property file of YCSB; docs/stratabench.md lists the
+// settings. `name` is used unless the file has its own. Errors quote the line.
+// The caller validates the result.
+StatusOr<WorkloadSpec> ParseWorkloadFile(std::string_view bytes,
+                                         const std::string& name);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_WORKLOADS_WORKLOAD_FILE_H_
