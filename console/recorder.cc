@@ -25,6 +25,22 @@ Json DescribeCounts(const rpc::ClientTable::Counts& counts) {
           {"streams", counts.streams}};
 }
 
+// Like /metrics, this omits the URL and the error: the peer port needs no
+// login.
+Json DescribeArchive(const server::ArchiveStats& stats, int64_t wall_now) {
+  const auto age = [&](int64_t time) {
+    return time == 0 ? Json() : Json(Seconds(Duration(wall_now - time)));
+  };
+  return {{"uploading", stats.uploading},
+          {"failing", !stats.error.ok()},
+          {"revision", stats.revision.value()},
+          {"lag", Seconds(stats.lag)},
+          {"gaps", stats.gaps},
+          {"entry_age", age(stats.last_entry_time)},
+          {"base_age", age(stats.last_base_time)},
+          {"verified_age", age(stats.last_verified_time)}};
+}
+
 }  // namespace
 
 Recorder::Recorder(RecorderOptions options)
@@ -136,6 +152,10 @@ void Recorder::DescribeStatus(const rpc::HttpReply& reply) {
       {"installing", stats.installing},
       {"rejoining",
        options_.rejoin != nullptr && options_.rejoin->rejoining()}};
+  if (options_.archive != nullptr) {
+    status["archive"] =
+        DescribeArchive(options_.archive(), options_.loop->WallNow());
+  }
   node->DescribeFollowers(
       [node, reply, status = std::move(status)](
           const std::vector<server::FollowerState>& followers) mutable {

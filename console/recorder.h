@@ -15,6 +15,7 @@
 #include "rpc/peer/stats.h"
 #include "server/node/node.h"
 #include "server/rejoin/progress.h"
+#include "server/stats/archive_stats.h"
 
 namespace strata::console {
 
@@ -28,6 +29,7 @@ struct RecorderOptions {
   // Statistics of the other members; null if there are none.
   std::function<std::vector<rpc::peer::PeerStats>()> peers = nullptr;
   const server::rejoin::Progress* rejoin = nullptr;  // null: no --auto-rejoin
+  std::function<server::ArchiveStats()> archive = nullptr;  // null: none
 };
 
 // Keeps a member's recent past in bounded memory, for its own console and for
@@ -38,7 +40,9 @@ class Recorder {
     // {"strata":"0.1.0","version":"3.5.33","run":"1766761532000000000",
     //  "leader":"8e9e05c52164694d","last":17,"committed":17,"applied":17,
     //  "match":{"91bc3c398fb3c146":16},"disk_full":false,...}
-    // "run" changes with each start. Only the leader fills in "match".
+    // "run" changes with each start. Only the leader fills in "match". With
+    // an archive there is also "archive":{"uploading":true,"lag":0.4,
+    //  "entry_age":1.2,"verified_age":null,...}, in seconds; null is never.
     kStatus,
     kPlots,     // PlotHistory::Describe, and "run"
     kTimeline,  // Timeline::Describe

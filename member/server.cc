@@ -219,6 +219,7 @@ void RunningServer::StartRecorder() {
                                       .loop = worker_.get()};
   if (peers_ != nullptr) options.peers = [this] { return peers_->Stats(); };
   if (link_ != nullptr) options.rejoin = link_->progress;
+  options.archive = ArchiveStats();
   recorder_.emplace(std::move(options));
 }
 

@@ -3,10 +3,10 @@
 import {CHARTS} from './charts.js';
 import * as cluster from './cluster.js';
 import {button, choice, h, note, update} from './dom.js';
-import {count, percent, size, whole} from './format.js';
+import {count, percent, size, span, whole} from './format.js';
 import {membersTable} from './members.js';
 import {Plot} from './plot.js';
-import {problems, quotaUsed} from './problems.js';
+import {archiveOf, problems, quotaUsed} from './problems.js';
 import {Samples} from './samples.js';
 import {eventList, mergedEvents} from './timeline.js';
 
@@ -32,10 +32,26 @@ function tiles(view, own) {
   ];
 }
 
+const ago = (seconds) => seconds === null ? 'never' : `${span(seconds)} ago`;
+
+function backupTiles(archive) {
+  const restorable = archive.base_age !== null;
+  return [
+    tile('Last archived entry', ago(archive.entry_age), restorable && `revision ${whole(archive.revision)}`),
+    tile('Archive lag', archive.lag > 0 ? span(Math.ceil(archive.lag)) : 'none',
+         archive.lag > 0 ? 'newer changes are not archived yet' : 'every change is archived'),
+    tile('Last base', ago(archive.base_age), archive.gaps > 0 && `gaps since the start: ${whole(archive.gaps)}`),
+    tile('Last verified restore', ago(archive.verified_age), 'by stratautl archive verify'),
+  ];
+}
+
 export class Overview {
   constructor(main) {
     this.trouble = h('ul', {class: 'problems', 'aria-label': 'Problems'});
     this.tiles = h('dl', {class: 'tiles'});
+    this.backupTiles = h('dl', {class: 'tiles'});
+    this.backup = h('section', {class: 'backup', 'aria-label': 'Backup', hidden: true},
+                    h('h2', {}, 'Backup'), this.backupTiles);
     this.members = h('section', {class: 'members', 'aria-label': 'Members'}, note('wait', 'Loading members …'));
     this.events = h('section', {'aria-label': 'Timeline'});
     this.allEvents = false;
@@ -52,7 +68,7 @@ export class Overview {
       this.drawPlots();
     });
     main.append(h('h1', {class: 'hidden'}, 'Overview'), this.trouble, this.tiles,
-                h('h2', {}, 'Members'), this.members,
+                h('h2', {}, 'Members'), this.members, this.backup,
                 h('div', {class: 'section-head'}, h('h2', {}, 'Timeline'), this.more), this.events,
                 h('div', {class: 'section-head'}, h('h2', {}, 'Metrics'), this.plotted, spans), this.plotTrouble,
                 h('section', {class: 'plots', 'aria-label': 'Plots'}, this.plots.map((plot) => plot.element)));
@@ -71,6 +87,9 @@ export class Overview {
     if (own) update(this.tiles, tiles(view, own));
     update(this.trouble, problems(view).map(({text, todo}) => h('li', {}, h('strong', {}, text), ' ', todo)));
     update(this.members, [membersTable(view)]);
+    const archive = archiveOf(view);
+    this.backup.hidden = !archive;
+    if (archive) update(this.backupTiles, backupTiles(archive));
     const events = mergedEvents();
     update(this.events, [eventList(events, this.allEvents ? Infinity : FEW_EVENTS)]);
     this.more.hidden = events.length <= FEW_EVENTS;

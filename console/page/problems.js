@@ -2,7 +2,7 @@
 // docs/alerts.md, as far as the members report them.
 
 import {nameOf} from './cluster.js';
-import {percent} from './format.js';
+import {percent, span} from './format.js';
 import {healthOf} from './members.js';
 
 const ALARMS = {
@@ -24,6 +24,36 @@ const HEALTH = {
 
 export const quotaUsed = (status) => status?.quota > 0 ? status.in_use / status.quota : null;
 
+const MAX_LAG_S = 60;
+const MAX_VERIFIED_AGE_S = 50 * 3600;
+
+// The archive's state, preferably from the member that writes it; undefined if
+// no member has one.
+export function archiveOf(view) {
+  const all = view.members.map(({status}) => status?.archive).filter(Boolean);
+  all.sort((a, b) => b.uploading - a.uploading || b.revision - a.revision);
+  return all[0] && {...all[0], gaps: all.reduce((sum, {gaps}) => sum + gaps, 0)};
+}
+
+function archiveProblems(view) {
+  const found = [];
+  const failing = view.members.filter(({status}) => status?.archive?.failing).map(({name}) => name);
+  if (failing.length > 0) {
+    found.push({text: `${failing.join(', ')} cannot use the archive.`,
+                todo: 'The log says why. Writes are not affected.'});
+  }
+  const archive = archiveOf(view);
+  if (archive?.lag > MAX_LAG_S) {
+    found.push({text: `The changes of the last ${span(archive.lag)} are not archived.`,
+                todo: 'A restore would lose them. Check the destination and the network to it.'});
+  }
+  if (archive?.verified_age > MAX_VERIFIED_AGE_S) {
+    found.push({text: `No restore has been verified for ${span(archive.verified_age)}.`,
+                todo: 'Run this daily: stratautl archive verify'});
+  }
+  return found;
+}
+
 export function problems(view) {
   const found = view.alarms.map(({type, member}) => {
     const [text, todo] = ALARMS[type] || [`Alarm ${type}.`, ''];
@@ -38,5 +68,5 @@ export function problems(view) {
     found.push({text: `${percent(used)} of the quota is used.`,
                 todo: 'Puts are rejected at 100%. Compact, delete keys, or raise the quota.'});
   }
-  return found;
+  return [...found, ...archiveProblems(view)];
 }

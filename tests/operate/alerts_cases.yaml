@@ -247,6 +247,58 @@ tests:
           - exp_labels: {severity: warning, job: strata, instance: a, step: member_removed}
             exp_annotations: {summary: 'A member of strata lost its data, and a replaced it.'}
 
+  - name: an archive is briefly slow, then away until it has a gap
+    interval: 1m
+    input_series:
+      - {series: 'strata_archive_lag_seconds{job="strata", instance="a"}', values: '0x2 90 0x5 60+60x10 0x99'}
+      - {series: 'strata_archive_lag_seconds{job="strata", instance="b"}', values: '0x120'}
+      - {series: 'strata_archive_gaps_total{job="strata", instance="a"}', values: '0x20 1x99'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: StrataArchiveBehind, exp_alerts: []}
+      - eval_time: 14m
+        alertname: StrataArchiveBehind
+        exp_alerts:
+          - exp_labels: {severity: critical, job: strata}
+            exp_annotations: {summary: The changes of the last 5m 0s in strata are not archived.}
+      - {eval_time: 25m, alertname: StrataArchiveBehind, exp_alerts: []}
+      - {eval_time: 15m, alertname: StrataArchiveGap, exp_alerts: []}
+      - eval_time: 25m
+        alertname: StrataArchiveGap
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata}
+            exp_annotations: {summary: 'The archive of strata has a new gap, within which no point can be restored.'}
+      - {eval_time: 90m, alertname: StrataArchiveGap, exp_alerts: []}
+
+  - name: a member records a gap before its first scrape
+    interval: 1m
+    input_series:
+      - {series: 'strata_archive_gaps_total{job="strata", instance="a"}', values: '1x99'}
+      - {series: 'process_start_time_seconds{job="strata", instance="a"}', values: '0x99'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: StrataArchiveGap
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata}
+            exp_annotations: {summary: 'The archive of strata has a new gap, within which no point can be restored.'}
+      - {eval_time: 70m, alertname: StrataArchiveGap, exp_alerts: []}
+
+  - name: one archive is verified daily, another is not, and a third cluster has none
+    interval: 5m
+    input_series:
+      - {series: 'strata_archive_enabled{job="daily", instance="a"}', values: '1x620'}
+      - {series: 'strata_archive_last_verified_timestamp_seconds{job="daily", instance="a"}', values: '0x300 90000x300 180000x20'}
+      - {series: 'strata_archive_enabled{job="stale", instance="a"}', values: '1x620'}
+      - {series: 'strata_archive_last_verified_timestamp_seconds{job="stale", instance="a"}', values: '0x620'}
+      - {series: 'strata_archive_enabled{job="none", instance="a"}', values: '0x620'}
+      - {series: 'strata_archive_last_verified_timestamp_seconds{job="none", instance="a"}', values: '0x620'}
+    alert_rule_test:
+      - {eval_time: 49h, alertname: StrataArchiveNotVerified, exp_alerts: []}
+      - eval_time: 51h
+        alertname: StrataArchiveNotVerified
+        exp_alerts:
+          - exp_labels: {severity: warning, job: stale}
+            exp_annotations: {summary: No restore from the archive of stale has been verified for more than a day.}
+
   - name: a certificate enters its last three weeks and is renewed, another expires
     interval: 1m
     input_series:

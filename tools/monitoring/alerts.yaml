@@ -135,6 +135,33 @@ groups:
         annotations:
           summary: 'A member of {{ $labels.job }} lost its data, and {{ $labels.instance }} replaced it.'
 
+      # Not the age of the last archived entry, which also grows on an idle cluster.
+      - alert: StrataArchiveBehind
+        expr: max by (job) (strata_archive_lag_seconds) > 60
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The changes of the last {{ $value | humanizeDuration }} in {{ $labels.job }} are not archived.'
+
+      # The second part finds a gap that was recorded before the member's first scrape.
+      - alert: StrataArchiveGap
+        expr: |
+          count by (job) (increase(strata_archive_gaps_total[1h]) > 0
+            or (strata_archive_gaps_total > 0 and time() - process_start_time_seconds < 3600))
+        labels: {severity: warning}
+        annotations:
+          summary: 'The archive of {{ $labels.job }} has a new gap, within which no point can be restored.'
+
+      # The wait gives a new archive time for its first daily verification.
+      - alert: StrataArchiveNotVerified
+        expr: |
+          time() - max by (job) (strata_archive_last_verified_timestamp_seconds
+            and strata_archive_enabled == 1) > 24 * 3600
+        for: 26h
+        labels: {severity: warning}
+        annotations:
+          summary: 'No restore from the archive of {{ $labels.job }} has been verified for more than a day.'
+
       - alert: StrataFilesNearlyOut
         expr: |
           os_fd_used{job=~".*(strata|etcd).*"} / os_fd_limit{job=~".*(strata|etcd).*"} > 0.8
