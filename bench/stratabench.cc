@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "bench/cluster/commands.h"
 #include "bench/commands/compare.h"
 #include "bench/commands/context.h"
 #include "bench/commands/disk.h"
@@ -33,6 +34,7 @@ constexpr char kNotes[] = R"(Examples:
     stratabench disk /var/lib/strata
     stratabench run ycsb --engine strata,leveldb,rocksdb,lmdb --html ycsb.html
     stratabench sweep ycsb-a --vary page-size=4KiB,16KiB
+    stratabench run kubernetes --nodes 5000 --server stratad --server etcd
     stratabench compare before.json after.json
 
 Exit status: 0 on success, 1 for an error or a wrong result, 2 if a criterion
@@ -70,7 +72,8 @@ std::string CommandLine(const std::vector<std::string>& words) {
   bool secret = false;
   for (const std::string& word : words) {
     const std::string name = word.substr(0, word.find('='));
-    const bool names_secret = name == "--user" || name == "--password";
+    const bool names_secret =
+        name == "--user" || name == "--password" || name == "--auth-jwt-token";
     line += " ";
     line += secret                         ? "REDACTED"
             : names_secret && name != word ? name + "=REDACTED"
@@ -81,10 +84,12 @@ std::string CommandLine(const std::vector<std::string>& words) {
 }
 
 void AddCommands(Command* root) {
-  AddRun(root, {});
+  AddRun(root, ClusterRunExtension());
   AddDisk(root);
   AddSweep(root);
   AddCompare(root);
+  AddRecord(root);
+  AddReplay(root);
   root->Add("version", "Print the version")->print = [](const auto&) {
     return std::string("stratabench version: ") + kVersion + "\n";
   };

@@ -1,8 +1,9 @@
 #include "bench/cluster/cluster_target.h"
 
 #include <algorithm>
-#include <map>
 #include <string>
+#include <thread>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,10 @@
 namespace strata::bench {
 namespace {
 
+// Longer than the interval at which etcd and Strata commit their backend.
+constexpr Duration kSettleInterval = std::chrono::milliseconds(120);
+constexpr int kSettleIntervals = 20;
+
 // A request and, later, its response.
 struct Exchange {
   Call* call = nullptr;
@@ -23,7 +28,7 @@ struct Exchange {
 };
 
 // The keys and values that the echo pretends to have.
-using EchoData = std::map<std::string, std::string>;
+using EchoData = std::unordered_map<std::string, std::string>;
 
 class ClusterSession : public TargetSession {
  public:
@@ -37,6 +42,9 @@ class ClusterSession : public TargetSession {
   void Start(Call* call) override {
     Exchange exchange =
         call->kind == Call::Kind::kWrite ? ToWrite(call) : ToRead(call);
+    if (echo_ != nullptr && call->kind == Call::Kind::kScan) {
+      exchange.status = UnimplementedError("the echo server has no scans");
+    }
     if (!exchange.status.ok()) return call->Done(exchange.status);
     if (echo_ != nullptr) Pretend(&exchange);
     unsent_.push_back(std::move(exchange));
@@ -72,6 +80,12 @@ class ClusterSession : public TargetSession {
 
   Exchange ToRead(Call* call) const {
     const std::string key = Prefixed(call->key);
+    if (call->kind == Call::Kind::kScan && call->reverse) {
+      constexpr uint64_t kDescend = 2;
+      std::string request = EncodeRange(prefix_, key + '\0', call->limit);
+      wire::AppendUint(&request, 5, kDescend);
+      return {.call = call, .method = kRangeMethod, .bytes = request};
+    }
     return {.call = call,
             .method = kRangeMethod,
             .bytes = call->kind == Call::Kind::kGet
@@ -97,7 +111,7 @@ class ClusterSession : public TargetSession {
     return exchange;
   }
 
-  // A write is discarded. A read sends the response that it wants back.
+  // A write is discarded. A get sends the response that it wants back.
   void Pretend(Exchange* exchange) {
     const Call& call = *exchange->call;
     if (call.kind == Call::Kind::kWrite) {
@@ -110,16 +124,12 @@ class ClusterSession : public TargetSession {
     }
     exchange->method = kEchoMethod;
     exchange->bytes.clear();
-    const bool scan = call.kind == Call::Kind::kScan;
-    const std::string key = Prefixed(call.key);
-    auto at = scan ? echo_->lower_bound(key) : echo_->find(key);
-    for (uint64_t left = scan ? call.limit : 1; left > 0 && at != echo_->end();
-         --left, ++at) {
-      std::string row;
-      wire::AppendBytes(&row, 1, at->first);
-      wire::AppendBytes(&row, 5, at->second);
-      wire::AppendBytes(&exchange->bytes, kRowsField, row);
-    }
+    const auto found = echo_->find(Prefixed(call.key));
+    if (found == echo_->end()) return;
+    std::string row;
+    wire::AppendBytes(&row, 1, found->first);
+    wire::AppendBytes(&row, 5, found->second);
+    wire::AppendBytes(&exchange->bytes, kRowsField, row);
   }
 
   // Runs on the caller's thread, while Wait blocks.
@@ -172,6 +182,17 @@ class ClusterTarget : public Target {
         std::move(caller));
   }
   Usage ReadUsage() override { return cluster_->ReadUsage(); }
+  // Waits until local servers have flushed what they hold back.
+  Status Settle() override {
+    const LocalServers* const servers = cluster_->servers();
+    if (servers == nullptr || cluster_->is_echo()) return Status::Ok();
+    for (int i = 0; i < kSettleIntervals; ++i) {
+      const auto written = servers->ReadUsage().written_bytes;
+      std::this_thread::sleep_for(kSettleInterval);
+      if (servers->ReadUsage().written_bytes == written) break;
+    }
+    return Status::Ok();
+  }
   Status Close() override { return cluster_->Close(); }
 
  private:

@@ -19,7 +19,6 @@ constexpr double kGrowthLimit = 0.2;
 // are reused after the third.
 constexpr int kCompactionsToJudge = 5;
 constexpr uint32_t kCreatesInFlight = 128;
-// Five API servers allow 3,000 requests in flight by default.
 constexpr uint32_t kRequestsInFlight = 1024;
 constexpr double kBusyGeneratorCores = 0.85;
 
@@ -29,13 +28,7 @@ std::string MillisecondsText(Duration duration) {
 
 void CheckGrowth(double bytes_per_second, PaceResult* result) {
   const auto& sizes = result->sizes;
-  const double seconds = sizes.back().first;
-  double before = sizes.front().second, after = 0;
-  for (const auto& [at, bytes] : sizes) {
-    if (at <= seconds * 2 / 3) before = std::max(before, bytes);
-    after = std::max(after, bytes);
-  }
-  const double growth = (after - before) / (bytes_per_second * seconds / 3);
+  const double growth = LateGrowth(sizes, bytes_per_second);
   constexpr size_t kShown = 6;
   std::string observed;
   for (size_t i = 0; i < kShown; ++i) {
@@ -68,6 +61,18 @@ void CheckLatencies(PaceResult* result) {
 }
 
 }  // namespace
+
+double LateGrowth(const std::vector<std::pair<double, double>>& sizes,
+                  double bytes_per_second) {
+  const double seconds = sizes.back().first;
+  double before = sizes.front().second, after = 0;
+  for (const auto& [at, bytes] : sizes) {
+    if (at <= seconds * 2 / 3) before = std::max(before, bytes);
+    after = std::max(after, bytes);
+  }
+  return after > before ? (after - before) / (bytes_per_second * seconds / 3)
+                        : 0;
+}
 
 bool JudgesGrowth(const KubernetesOptions& options, const DriveOptions& drive) {
   return options.compact_every > Duration::zero() &&

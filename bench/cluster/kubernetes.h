@@ -2,6 +2,8 @@
 #define STRATA_BENCH_CLUSTER_KUBERNETES_H_
 
 #include <cstdint>
+#include <utility>
+#include <vector>
 
 #include "base/status.h"
 #include "bench/cluster/cluster.h"
@@ -27,6 +29,11 @@ struct KubernetesResult {
   // It failed, and the generator was out of CPU time or late in sending.
   bool generator_was_limit = false;
 };
+
+// How much the largest of the `sizes` grew in the last third of the time, as a
+// share of the bytes written in that third. REQUIRES: !sizes.empty()
+double LateGrowth(const std::vector<std::pair<double, double>>& sizes,
+                  double bytes_per_second);
 
 // Whether the run has enough compactions to tell if the database stops growing.
 bool JudgesGrowth(const KubernetesOptions& options, const DriveOptions& drive);

@@ -27,7 +27,7 @@ constexpr double kGetRate = 0.05;
 
 constexpr uint64_t kEventsPerLease = 1000;
 constexpr Duration kEventTtl = std::chrono::hours(1);
-constexpr Duration kShortestEventTtl = std::chrono::seconds(20);
+constexpr Duration kShortestEventTtl = std::chrono::seconds(30);
 // Kubernetes compacts every five minutes, which is a twelfth of the TTL.
 constexpr int kCompactionsPerTtl = 12;
 // A lease gets new events for this share of the TTL.

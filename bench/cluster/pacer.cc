@@ -75,6 +75,11 @@ StatusOr<PaceResult> Pacer::Run(Cluster* cluster, Caller* caller,
   result.send_delay = Duration(pacer.send_delay_.Quantile(0.99));
   AddLatencyMetrics(&measurement);
   pacer.AddUsageMetrics(first, last);
+  if (!result.sizes.empty()) {
+    Curve curve{"database", "MiB", result.sizes};
+    for (auto& [seconds, size] : curve.points) size /= 1 << 20;
+    measurement.curves.push_back(std::move(curve));
+  }
   if (!result.overload.ok()) {
     measurement.checks.push_back({.name = "the cluster keeps up",
                                   .observed = result.overload.message()});
@@ -130,10 +135,13 @@ void Pacer::Send(int series, Clock::time_point due, std::string_view method,
   }
   if (failed()) return;
   ++in_flight_;
+  const bool compacts = method == kCompactMethod;
   caller_->Call(method, std::move(request),
-                [this, series, due, verify = std::move(verify)](
+                [this, series, due, compacts, verify = std::move(verify)](
                     const Status& status, std::string_view response) {
                   --in_flight_;
+                  // A later compaction, perhaps another client's, came first.
+                  if (compacts && status.code() == Code::kOutOfRange) return;
                   if (status.ok()) Complete(series, due);
                   Fail(status.ok() ? verify(response) : status);
                 });

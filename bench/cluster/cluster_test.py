@@ -1,0 +1,390 @@
+"""stratabench against real servers: cluster_test.py STRATABENCH STRATAD ECHO_SERVER PAGE [TEST...]
+
+The machine may be busy, so no test expects a latency check to pass.
+"""
+import base64
+import json
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(os.path.abspath(__file__)).parents[2] / "tests/harness"))
+
+import certificates
+import server
+from cluster import wait
+from gateway import encoded
+
+BENCH, STRATAD, ECHO, PAGE = map(os.path.abspath, sys.argv[1:5])
+SERVERS = {"strata": STRATAD, "etcd": server.ETCD_3_5}
+CHECK_FAILED = 2
+SHORT = ["--duration=1s", "--warm-up=0s", "--rounds=1"]
+KUBERNETES = ["run", "kubernetes", "--nodes=100", "--api-servers=2", *SHORT]
+EVERYTHING = {"key": encoded("\0"), "range_end": encoded("\0")}
+
+
+def fields(message, at, end):
+    """Yields (position of the tag, number, end) for the fields of a protobuf message."""
+    def varint():
+        nonlocal at
+        value = shift = 0
+        while message[at] & 0x80:
+            value, shift, at = value | (message[at] & 0x7f) << shift, shift + 7, at + 1
+        at += 1
+        return value | message[at - 1] << shift
+
+    while at < end:
+        start, tag, value = at, varint(), varint()
+        if tag & 7 == 2:
+            at += value
+            yield start, tag >> 3, at
+
+
+class Tamperer:
+    """A TCP relay that damages the `nth` field `number` in the server's gRPC messages, without changing a length.
+
+    A watch event (11) becomes an unknown field, which a client skips. A key-value (2) gets a wrong last byte.
+    """
+
+    def __init__(self, port, number, nth):
+        self.port, self.number, self.left = port, number, nth
+        self.listener = socket.create_server(("127.0.0.1", server.free_port()))
+        self.endpoint = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        while True:
+            client = self.listener.accept()[0]
+            threading.Thread(target=self.serve, args=(client,), daemon=True).start()
+
+    def serve(self, client):
+        with client, socket.create_connection(("127.0.0.1", self.port)) as upstream:
+            http2 = client.recv(3, socket.MSG_PEEK | socket.MSG_WAITALL) == b"PRI"
+            threading.Thread(target=self.copy, args=(upstream, client, http2), daemon=True).start()
+            self.copy(client, upstream, False)
+
+    def copy(self, source, sink, frames):
+        sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        try:
+            while data := source.recv(9, socket.MSG_WAITALL) if frames else source.recv(1 << 16):
+                if frames and (size := int.from_bytes(data[:3], "big")):
+                    payload = bytearray(source.recv(size, socket.MSG_WAITALL))
+                    if data[3] == 0:
+                        self.damage(payload)
+                    data += payload
+                sink.sendall(data)
+            sink.shutdown(socket.SHUT_WR)
+        except OSError:
+            pass  # the other side is gone
+
+    def damage(self, payload):
+        end = 5 + int.from_bytes(payload[1:5], "big")
+        if payload[:3] != b"\0\0\0" or payload[5:6] != b"\n" or end > len(payload):
+            return  # not a whole response
+        for start, number, stop in list(fields(payload, 5, end)):
+            if number == self.number and stop - start > 200:
+                self.left -= 1
+                if self.left == 0 and number == 11:
+                    payload[start] = 15 << 3 | 2
+                elif self.left == 0:
+                    payload[stop - 1] ^= 1
+
+
+class Case(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        self.root = server.scratch("stratabench-")
+        self.addCleanup(shutil.rmtree, self.root)
+        self.data = self.root / "data"
+        self.data.mkdir()
+
+    def serve(self, program=STRATAD, flags=()):
+        return self.enterContext(server.Server(program, flags=flags, level=None))
+
+    def start(self, *words, **variables):
+        process = subprocess.Popen([BENCH, *words], cwd=self.root, text=True, stdin=subprocess.DEVNULL,
+                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                   env=server.clean_environment() | variables)
+        self.addCleanup(process.kill)
+        return process
+
+    def finish(self, process, statuses=(0, CHECK_FAILED)):
+        output = process.communicate(timeout=120)[0]
+        self.assertIn(process.returncode, statuses, output)
+        return output
+
+    def report(self):
+        return json.loads((self.root / "report.json").read_text())
+
+    def measure(self, *words, **variables):
+        self.finish(self.start(*words, "--json=report.json", **variables))
+        return self.report()
+
+    def fails(self, message, *words):
+        self.assertRegex(self.finish(self.start(*words), statuses=(1, 128)), message)
+
+    @staticmethod
+    def metrics(measurement):
+        return {metric["name"]: metric["value"] for metric in measurement["metrics"]}
+
+    @staticmethod
+    def contents(member):
+        return member.ask("kv/range", EVERYTHING).get("kvs", []), member.ask("lease/leases", {}).get("leases", [])
+
+    @staticmethod
+    def revision(member):
+        return int(member.ask("kv/range", {"key": encoded("none")})["header"]["revision"])
+
+
+class Measuring(Case):
+    def test_kubernetes_on_local_clusters(self):
+        for client, members in (("strata", 3), ("grpc", 1)):
+            report = self.measure(*KUBERNETES, "--relist", f"--members={members}", f"--client={client}", "--dir=data",
+                                  *(f"--server={name}={program}" for name, program in SERVERS.items()),
+                                  ETCD_NAME="would be refused next to the flag")
+            self.assertEqual([one["target"] for one in report["measurements"]], list(SERVERS))
+            for one in report["measurements"]:
+                found = self.metrics(one)
+                # A quarter of a request per node and second; each of the five streams rounds up.
+                self.assertAlmostEqual(found["throughput"] * one["seconds"], 26, delta=0.1)
+                for name in ("CPU time", "peak memory", "database", "watch lag"):
+                    self.assertGreater(found[name], 0, name)
+                self.assertEqual([check["name"] for check in one["checks"]],
+                                 ["p99 under 50 ms", "watch lag under 1 s", "the database stops growing"])
+                self.assertGreater(one["curves"][0]["points"][-1][1], 1)
+            self.assertIn("client: gRPC's" if client == "grpc" else "client: Strata's", str(report["settings"]))
+            self.assertEqual(list(self.data.iterdir()), [])
+
+    def test_the_echo_is_a_target_too(self):
+        for client in ("strata", "grpc"):
+            report = self.measure("run", "put", "get", *SHORT, "--duration=100ms", "--keys=50", "--server-tls",
+                                  f"--client={client}", f"--server={STRATAD}", f"--server={ECHO}", "--dir=data")
+            self.assertLessEqual({(w, t) for w in ("put", "get") for t in ("stratad", "echo_server")},
+                                 {(one["workload"], one["target"]) for one in report["measurements"]})
+
+    def test_a_stall_is_charged_to_every_request_that_it_delays(self):
+        member = self.serve()
+        run = self.start(*KUBERNETES, "--nodes=400", "--api-servers=1", "--duration=3s", "--concurrency=1",
+                         f"--endpoints={member.endpoint}", "--json=report.json")
+        wait("the load", lambda: self.revision(member) > 3 * 400 + 10, 60)
+        member.process.send_signal(signal.SIGSTOP)
+        time.sleep(0.1)
+        member.process.send_signal(signal.SIGCONT)
+        self.assertIn("fails: p99 under 50 ms", self.finish(run, statuses=[CHECK_FAILED]))
+        # Only one request was in flight. Without the correction, the 99th percentile of 300 would not show it.
+        found = self.metrics(self.report()["measurements"][0])
+        self.assertGreater(found["p99"], 50_000)
+        self.assertGreater(found["max"], 85_000)
+        self.assertGreater(found["watch lag"], 70)
+
+    def test_find_max_reports_each_step(self):
+        report = self.measure(*KUBERNETES, "--nodes=20", "--find-max", "--max-steps=2", "--keep", "--dir=data",
+                              f"--server={STRATAD} --wal-dir={{dir}}/log")
+        self.assertEqual(len(list(self.data.glob("*/log"))), 2)
+        steps = {int(nodes): verdict for nodes, verdict in
+                 re.findall(r"with (\d+) nodes (passes|fails)", " ".join(report["conclusions"]))}
+        self.assertEqual(len(steps), 2)
+        self.assertEqual(self.metrics(report["measurements"][0])["nodes"],
+                         max((nodes for nodes in steps if steps[nodes] == "passes"), default=0))
+
+    def test_a_large_store_goes_through_all_steps(self):
+        report = self.measure("run", "large", "--size=6MB", *(f"--server={program}" for program in SERVERS.values()))
+        self.assertEqual([one["workload"] for one in report["measurements"]],
+                         ["fill", "list", "compact", "restart", "join"] * 2)
+        for one in report["measurements"]:
+            self.assertGreater(self.metrics(one)["peak memory"], 1)
+            self.assertGreater(self.metrics(one)["database"], 0)
+
+    def test_mistakes_are_explained(self):
+        self.fails("name a cluster with --endpoints", "run", "kubernetes")
+        self.fails("not found, or not executable", "run", "kubernetes", "--server=./missing")
+        self.fails("no-such-flag", "run", "kubernetes", f"--server={STRATAD} --no-such-flag")
+        self.fails("two targets are called", "run", "put", f"--server={STRATAD}", f"--server={STRATAD}")
+        self.fails("--nodes is only for `run kubernetes`", "run", "put", "--nodes=5", f"--server={STRATAD}")
+        self.fails("--nodes must be", "run", "kubernetes", "--nodes=0", f"--server={STRATAD}")
+        nobody = f"--endpoints=127.0.0.1:{server.free_port()}"
+        self.fails("restart needs --server", "run", "large", "--steps=restart", nobody)
+        self.fails("cannot read --prefix", "run", "large", nobody, "--command-timeout=100ms")
+        self.assertEqual(list(self.root.iterdir()), [self.data])
+
+
+class Verifying(Case):
+    def test_a_wrong_value_fails_the_run(self):
+        member = self.serve()
+        for words in (KUBERNETES, [*KUBERNETES, "--client=grpc"], ["run", "large", "--keys=5", "--value-size=300"],
+                      ["run", "get", "--keys=5", "--value-size=300", *SHORT]):
+            self.fails("wrong value", *words, "--endpoints=" + Tamperer(member.client_port, 2, nth=1).endpoint)
+            self.assertEqual(self.contents(member), ([], []))
+
+    def test_a_dropped_watch_event_fails_the_run(self):
+        for program, client in ((STRATAD, "grpc"), (server.ETCD_3_5, "strata")):
+            relay = Tamperer(self.serve(program).client_port, 11, nth=3)
+            self.fails(r"a watch of .* delivered \d+ events for \d+ writes", *KUBERNETES, f"--client={client}",
+                       f"--endpoints={relay.endpoint}")
+
+
+class Sharing(Case):
+    """On a cluster that has other users."""
+
+    def test_nothing_else_changes_and_nothing_is_left(self):
+        for program in SERVERS.values():
+            member = self.serve(program)
+            lease = member.ask("lease/grant", {"TTL": 1000})["ID"]
+            member.ask("kv/put", {"key": encoded("/app/leased"), "lease": lease})
+            for key in ("/a", "/app/", "/app/x", "/app0"):
+                member.put(key, "theirs")
+            before = self.contents(member)
+            target = [f"--endpoints={member.endpoint}", "--prefix=/app/"]
+            found = self.metrics(self.measure(*KUBERNETES, *target)["measurements"][0])
+            self.assertLessEqual({"CPU time", "peak memory", "database"}, found.keys())
+            self.measure("run", "large", "--keys=2100", "--value-size=10", *target)  # more than one page to delete
+            self.measure("run", "ycsb-e", "--keys=20", *SHORT, "--duration=100ms", *target)
+            for workload in (KUBERNETES, ["run", "put", "--keys=20", "--rate=100"]):
+                start = self.revision(member)
+                run = self.start(*workload, "--duration=1h" if "put" in workload else "--duration=5m", *target)
+                wait("the load", lambda: self.revision(member) > start + (30 if "put" in workload else 305), 60)
+                run.send_signal(signal.SIGINT)
+                self.assertIn("interrupted", self.finish(run, statuses=set(range(1, 256)) - {CHECK_FAILED}))
+            self.assertEqual(self.contents(member), before)
+            member.ask("kv/range", {"key": encoded("/a"), "revision": 2})  # raises if it was compacted
+            self.measure(*KUBERNETES, *target, "--compact-every=200ms")
+            self.assertIn(b"compacted", member.ctl("get", "/a", "--rev=2").stderr)
+
+    def test_the_quota_is_never_filled(self):
+        for program in SERVERS.values():
+            member = self.serve(program, ["--quota-backend-bytes=8000000"])
+            target = f"--endpoints={member.endpoint}"
+            self.fails("would fill more than 80% of the cluster's quota, 8.0 MB", "run", "kubernetes", target)
+            self.assertEqual(self.revision(member), 1)
+            self.fails("stopped, because further writes would fill", "run", "put", "--keys=5", "--value-size=50000",
+                       "--duration=1m", target)
+            self.assertEqual(member.must("alarm", "list"), "")
+            self.assertEqual(self.contents(member), ([], []))
+
+    def test_tls_and_a_user_who_has_only_the_prefix(self):
+        authority = certificates.Authority(self.root / "ca")
+        theirs, ours = authority.issue("server", hosts=["127.0.0.1"]), authority.issue("client")
+        for program in SERVERS.values():
+            plain, secure = server.free_port(), server.free_port()
+            member = self.enterContext(server.Server(program, level=None, client_port=plain, flags=[
+                f"--listen-client-urls=http://127.0.0.1:{plain},https://127.0.0.1:{secure}",
+                f"--cert-file={theirs.cert}", f"--key-file={theirs.key}", f"--trusted-ca-file={authority.cert}"]))
+            for command in ("user add root:root", "user grant-role root root", "user add tester:secret", "role add own",
+                            "role grant-permission own --prefix readwrite /own/", "user grant-role tester own",
+                            "auth enable"):
+                member.must(*command.split())
+            target = [f"--endpoints=127.0.0.1:{secure}", f"--cacert={authority.cert}", f"--cert={ours.cert}",
+                      f"--key={ours.key}"]
+            for client in ("strata", "grpc"):
+                report = self.measure(*KUBERNETES, *target, f"--client={client}", "--prefix=/own/", "--user=tester",
+                                      ETCDCTL_PASSWORD="secret")
+                self.assertLessEqual({"CPU time", "database"}, self.metrics(report["measurements"][0]).keys())
+            report = self.measure("run", "large", "--keys=1", *target, "--prefix=/own/", "--user=tester:secret")
+            self.assertNotIn("secret", json.dumps(report))
+            self.fails("--prefix .* permission denied", *KUBERNETES, *target, "--user=tester:secret")
+            self.assertEqual(member.must("--user=root:root", "get", "", "--prefix"), "")
+            self.assertIn("found 0 leases", member.must("--user=root:root", "lease", "list"))
+
+
+class Recording(Case):
+    def record(self, member, name, *flags):
+        run = self.start("record", name, f"--endpoints={member.endpoint}", *flags)
+        wait("the watch", lambda: (self.root / name).exists() and (self.root / name).read_text(), 60)
+        return run
+
+    def stop(self, run, name, count):
+        wait("the writes", lambda: (self.root / name).read_text().count("\n") > count, 60)
+        run.send_signal(signal.SIGINT)
+        self.finish(run, statuses=[0])
+        header, *lines = (self.root / name).read_text().splitlines()
+        self.assertEqual(header, "stratabench recording 1")
+        return [line.split(" ") for line in lines]
+
+    def test_a_replay_has_the_recorded_pattern_and_no_values(self):
+        source, sink = self.serve(server.ETCD_3_5), self.serve()
+        source.put("/app/my users/old", "before")
+        run = self.record(source, "first", "--prefix=/app/")
+        source.put("/other", "not watched")
+        source.put("/app/my users/alice", "password")
+        source.put("/app/my users/old", "password" * 100)
+        time.sleep(1)
+        lease = source.ask("lease/grant", {"TTL": 1000})["ID"]
+        source.ask("kv/txn", {"success": [
+            {"request_put": {"key": encoded("/app/tokens/deep/bob"), "value": encoded("x"), "lease": lease}},
+            {"request_delete_range": {"key": encoded("/app/my users/alice")}}]})
+        source.ask("lease/revoke", {"ID": lease})
+        first = self.stop(run, "first", 5)
+        self.assertEqual([(txn, kind, size, lease != "0", re.sub("[0-9a-f]{12}", "#", key))
+                          for _, txn, kind, size, lease, key in first],
+                         [("1", "create", "8", False, "/app/my%20users/#"),
+                          ("2", "update", "800", False, "/app/my%20users/#"),
+                          ("3", "create", "1", True, "/app/tokens/#/#"),
+                          ("3", "delete", "0", False, "/app/my%20users/#"),
+                          ("4", "delete", "0", False, "/app/tokens/#/#")])
+        self.assertEqual(first[0][5], first[3][5])
+
+        # One request at a time keeps the order of different keys too.
+        run = self.record(sink, "second")
+        report = self.measure("replay", "first", "--speed=2", "--concurrency=1", f"--endpoints={sink.endpoint}")
+        created, *second, cleaned = self.stop(run, "second", 7)
+        self.assertEqual((created[2], cleaned[2], created[5]), ("create", "delete", second[1][5]))
+
+        def pattern(lines):
+            return [(int(txn) - int(lines[0][1]), kind, size, lease != "0", [line[5] for line in lines].index(key))
+                    for _, txn, kind, size, lease, key in lines]
+
+        self.assertEqual(pattern(second), pattern(first))
+        self.assertGreaterEqual(report["measurements"][0]["seconds"], int(first[-1][0]) / 2e6)
+        self.assertEqual(self.contents(sink), ([], []))
+        self.fails("File exists", "record", "first", f"--endpoints={source.endpoint}")
+
+    def test_the_speed_and_kept_keys(self):
+        member = self.serve()
+        (self.root / "slow").write_text("stratabench recording 1\n0 1 create 3 0 a\n600000000 2 create 9 0 b%00\n7 3 cr")
+        report = self.measure("replay", "slow", "--speed=2000", "--keep", f"--endpoints={member.endpoint}")
+        self.assertTrue(0.3 <= report["measurements"][0]["seconds"] < 100)
+        self.assertEqual([(base64.b64decode(kv["key"]).split(b"/")[-1], len(base64.b64decode(kv["value"])))
+                          for kv in self.contents(member)[0]], [(b"a", 3), (b"b\0", 9)])
+
+    def test_damaged_files_are_refused_before_any_write(self):
+        member = self.serve()
+        for text, message in (("hello\n", "was not written by"), ("stratabench recording 2\n", "format version 2"),
+                              ("stratabench recording 1\n", "has no writes"),
+                              ("stratabench recording 1\n5 1 create 1 0 a\n4 2 create 1 0 b\n", "bad:3: expected"),
+                              ("stratabench recording 1\n5 1 create 1 0 a%4\n", "bad:2: expected")):
+            (self.root / "bad").write_text(text)
+            self.fails(message, "replay", "bad", f"--endpoints={member.endpoint}")
+        self.assertEqual(self.revision(member), 1)
+
+
+class Manual(Case):
+    def test_the_commands_of_the_page_run(self):
+        """With flags at their end that make them small."""
+        member = self.serve()
+        page = pathlib.Path(PAGE).read_text()
+        (self.root / "example").write_text(re.search(r"```text\n(stratabench recording.*?)```", page, re.DOTALL)[1])
+        smaller = {"kubernetes": ["--nodes=10", "--max-steps=1", *SHORT, "--duration=200ms"], "large": ["--size=1kB"],
+                   "put": ["--keys=10", *SHORT, "--duration=50ms"]}
+        commands = re.findall(r"^stratabench (?!recording).*", page, re.MULTILINE)
+        self.assertGreater(len(commands), 4)
+        for command in commands:
+            names = {"db1:2379": member.endpoint, "stratad": STRATAD, "etcd": server.ETCD_3_5, "/mnt/data": "data"}
+            words = [names.get(word, word) for word in shlex.split(command)[1:]]
+            if words[0] == "replay":
+                words[1] = "example"
+            words += ["--duration=10ms"] if words[0] == "record" else smaller.get(words[1], [])
+            self.finish(self.start(*words))
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[5:])

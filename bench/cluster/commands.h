@@ -1,0 +1,18 @@
+#ifndef STRATA_BENCH_CLUSTER_COMMANDS_H_
+#define STRATA_BENCH_CLUSTER_COMMANDS_H_
+
+#include "bench/commands/context.h"
+#include "bench/commands/run.h"
+
+namespace strata::bench {
+
+// Clusters as targets of `run`, and the workloads `kubernetes` and `large`.
+RunExtension ClusterRunExtension();
+
+// Add the commands `record` and `replay`.
+void AddRecord(Command* root);
+void AddReplay(Command* root);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_CLUSTER_COMMANDS_H_

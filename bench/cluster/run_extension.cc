@@ -1,0 +1,301 @@
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "base/text.h"
+#include "bench/cluster/cluster_flags.h"
+#include "bench/cluster/cluster_target.h"
+#include "bench/cluster/commands.h"
+#include "bench/cluster/kubernetes.h"
+#include "bench/cluster/large_store.h"
+#include "bench/cluster/node_search.h"
+#include "bench/cluster/trials.h"
+
+namespace strata::bench {
+namespace {
+
+constexpr Duration kKubernetesDuration = std::chrono::seconds(30);
+constexpr Duration kSearchStepDuration = std::chrono::seconds(10);
+constexpr int kCompactionsPerRun = 6;
+constexpr uint32_t kMaxApiServers = 100, kMaxPodsPerNode = 250;
+constexpr uint64_t kLargeValueBytes = 10'000;
+constexpr uint32_t kLargeInFlight = 128, kDefaultInFlight = 64;
+
+// "passes", or "fails: p99 under 50 ms (63.0 ms)".
+std::string Verdict(const KubernetesResult& result) {
+  if (result.passed) return "passes";
+  std::string text = "fails";
+  for (const Check& check : result.paced.measurement.checks) {
+    if (check.passed) continue;
+    text += text == "fails" ? ": " : "; ";
+    text += check.name + " (" + check.observed + ")";
+  }
+  return text + (result.generator_was_limit
+                     ? ". The generator was short of CPU time, so the cluster "
+                       "may hold more"
+                     : ". The generator was not the limit");
+}
+
+class ClusterRun {
+ public:
+  void AddFlags(line::Flags* flags) {
+    flags_ = flags;
+    clusters_.AddTargetFlags(flags);
+    flags->Group("Workload kubernetes");
+    flags->Add("nodes", &kubernetes_.nodes, "Nodes; all rates follow from it");
+    flags->Add("api-servers", &kubernetes_.api_servers,
+               "API servers, each of which watches everything");
+    flags->Add("pods-per-node", &kubernetes_.pods_per_node,
+               "Pods of 10 KB that exist at any time, per node");
+    flags->Add("compact-every", &kubernetes_.compact_every,
+               "Compact the whole cluster at this interval (default: never "
+               "with --endpoints, six times per run with --server)");
+    flags->Add("relist", &kubernetes_.relist,
+               "List all objects at half time, as a restarted API server does");
+    flags->Add("find-max", &find_max_,
+               "Search for the most nodes that pass, starting at --nodes");
+    flags->Add("max-steps", &max_steps_, "The most runs of one --find-max");
+    flags->Group("Workload large");
+    flags->AddSize("size", &large_bytes_,
+                   "Bytes of values to write, unless --keys is given");
+    flags->Add("steps", &steps_,
+               "After the fill: list, compact, restart, join (default: list "
+               "with --endpoints, all with --server)");
+  }
+
+  StatusOr<std::vector<TargetSpec>> Targets(const Context& context,
+                                            const RunOptions& options) {
+    RETURN_IF_ERROR(RefuseFlagsOfOthers(""));
+    ASSIGN_OR_RETURN(const auto specs, clusters_.Specs(options.directory));
+    const uint32_t in_flight = InFlight(options, kDefaultInFlight);
+    std::vector<TargetSpec> targets;
+    for (const ClusterSpec& spec : specs) {
+      const auto open = [spec, in_flight, monitor = context.monitor] {
+        return OpenClusterTarget(spec, in_flight, monitor);
+      };
+      // gRPC's threads would prevent the embedded engines from forking.
+      targets.push_back({.name = spec.name,
+                         .settings = DescribeCluster(spec),
+                         .open = open,
+                         .in_child = true});
+    }
+    return targets;
+  }
+
+  line::Outcome Kubernetes(const Context& context, RunOptions options) {
+    const auto specs = Prepare("kubernetes", &options);
+    if (!specs.ok()) return {specs.status(), line::Exit::kBadArguments};
+    if (!flags_->Given("duration")) {
+      options.drive.duration =
+          find_max_ ? kSearchStepDuration : kKubernetesDuration;
+    }
+    Report report{.title = "kubernetes"};
+    report.settings.push_back(
+        {"load", "fixed rate, " + DurationText(options.drive.duration) +
+                     " after a warm-up of " +
+                     DurationText(options.drive.warm_up) + ", " +
+                     std::to_string(kubernetes_.api_servers) + " API servers"});
+    for (const ClusterSpec& spec : *specs) {
+      if (JudgesGrowth(ModelFor(spec, options.drive), options.drive)) continue;
+      report.conclusions.push_back(
+          "The growth of " + spec.name +
+          " is not judged: that needs five intervals of --compact-every.");
+    }
+    RETURN_IF_ERROR(RunOnClusters(
+        context, *specs, options.rounds,
+        [&](const ClusterSpec& spec) {
+          return find_max_ ? Search(context, spec, options.drive, &report)
+                           : RunOnce(context, spec, options.drive, &report);
+        },
+        &report));
+    return Publish(context, options.output, std::move(report));
+  }
+
+  line::Outcome Large(const Context& context, RunOptions options) {
+    const auto specs = Prepare("large", &options);
+    if (!specs.ok()) return {specs.status(), line::Exit::kBadArguments};
+    const uint64_t bytes =
+        options.value_bytes != 0 ? options.value_bytes : kLargeValueBytes;
+    const LargeStoreOptions large{
+        .keys = options.keys != 0 ? options.keys
+                                  : std::max<uint64_t>(1, large_bytes_ / bytes),
+        .value_bytes = bytes,
+        .in_flight = InFlight(options, kLargeInFlight),
+        .steps = steps_};
+    Report report{.title = "large"};
+    report.settings.push_back(
+        {"load", std::to_string(large.keys) + " values of " +
+                     std::to_string(bytes) + " bytes, " +
+                     std::to_string(large.in_flight) + " puts in flight"});
+    RETURN_IF_ERROR(RunOnClusters(
+        context, *specs, options.rounds,
+        [&](const ClusterSpec& spec) {
+          return WithCluster(spec, context.monitor, [&](Cluster* cluster) {
+            return RunLargeStore(cluster, large);
+          });
+        },
+        &report));
+    return Publish(context, options.output, std::move(report));
+  }
+
+ private:
+  using Measurements = StatusOr<std::vector<Measurement>>;
+
+  static uint32_t InFlight(const RunOptions& options, uint32_t otherwise) {
+    return options.drive.concurrency != 0 ? options.drive.concurrency
+                                          : otherwise;
+  }
+
+  // A flag that has no effect would make the report misleading.
+  Status RefuseFlagsOfOthers(const std::string& workload) const {
+    for (const line::Flag& flag : flags_->all()) {
+      constexpr std::string_view kGroup = "Workload ";
+      if (flag.given && flag.group.starts_with(kGroup) &&
+          flag.group.substr(kGroup.size()) != workload) {
+        return InvalidArgumentError("--" + flag.name + " is only for `run " +
+                                    flag.group.substr(kGroup.size()) + "`");
+      }
+    }
+    if (workload.empty()) return Status::Ok();
+    std::vector<std::string> unused = {"engine", "rate", "operations",
+                                       "key-size"};
+    if (workload == "kubernetes") {
+      unused.insert(unused.end(), {"keys", "value-size"});
+    }
+    for (const std::string& name : unused) {
+      if (!flags_->Given(name)) continue;
+      return InvalidArgumentError("`run " + workload + "` does not use --" +
+                                  name);
+    }
+    return Status::Ok();
+  }
+
+  StatusOr<std::vector<ClusterSpec>> Prepare(const std::string& workload,
+                                             RunOptions* options) {
+    RETURN_IF_ERROR(RefuseFlagsOfOthers(workload));
+    if (kubernetes_.nodes < 1 || kubernetes_.nodes > kMaxNodes ||
+        kubernetes_.api_servers > kMaxApiServers ||
+        kubernetes_.pods_per_node > kMaxPodsPerNode || max_steps_ < 1) {
+      return InvalidArgumentError(
+          "--nodes must be from 1 to 10000000, --api-servers at most 100, "
+          "--pods-per-node at most 250, and --max-steps at least 1");
+    }
+    if (kubernetes_.compact_every != Duration::zero() &&
+        kubernetes_.compact_every < std::chrono::milliseconds(100)) {
+      return InvalidArgumentError(
+          "--compact-every must be 0 or at least 100ms");
+    }
+    if (!flags_->Given("rounds")) options->rounds = 1;
+    ASSIGN_OR_RETURN(auto specs, clusters_.Specs(options->directory));
+    RETURN_IF_ERROR(CheckRealClusters(specs));
+    for (const ClusterSpec& spec : specs) {
+      RETURN_IF_ERROR(CheckLargeStoreSteps(steps_, spec.servers.has_value()));
+    }
+    return specs;
+  }
+
+  KubernetesOptions ModelFor(const ClusterSpec& spec,
+                             const DriveOptions& drive) const {
+    KubernetesOptions model = kubernetes_;
+    model.fail_early = find_max_;
+    if (spec.servers && !flags_->Given("compact-every")) {
+      model.compact_every =
+          (drive.warm_up + drive.duration) / kCompactionsPerRun;
+    }
+    return model;
+  }
+
+  StatusOr<KubernetesResult> RunNodes(const Context& context,
+                                      const ClusterSpec& spec, uint32_t nodes,
+                                      const DriveOptions& drive,
+                                      Report* report) const {
+    KubernetesOptions model = ModelFor(spec, drive);
+    model.nodes = nodes;
+    ASSIGN_OR_RETURN(KubernetesResult result,
+                     WithCluster(spec, context.monitor, [&](Cluster* cluster) {
+                       return RunKubernetes(cluster, model, drive);
+                     }));
+    result.paced.measurement.workload = "kubernetes";
+    report->conclusions.push_back(spec.name + " with " + std::to_string(nodes) +
+                                  " nodes " + Verdict(result) + ".");
+    return result;
+  }
+
+  Measurements RunOnce(const Context& context, const ClusterSpec& spec,
+                       const DriveOptions& drive, Report* report) const {
+    ASSIGN_OR_RETURN(KubernetesResult result,
+                     RunNodes(context, spec, kubernetes_.nodes, drive, report));
+    return std::vector{std::move(result.paced.measurement)};
+  }
+
+  // Returns the largest run that passed.
+  Measurements Search(const Context& context, const ClusterSpec& spec,
+                      const DriveOptions& drive, Report* report) const {
+    NodeSearch search(kubernetes_.nodes);
+    Measurement best{.workload = "kubernetes"};
+    bool generator_was_limit = false;
+    for (uint32_t step = 0; step < max_steps_; ++step) {
+      const auto nodes = search.next();
+      if (!nodes) break;
+      auto result = RunNodes(context, spec, *nodes, drive, report);
+      if (result.status().code() == Code::kResourceExhausted && step > 0) {
+        report->conclusions.push_back(
+            "The search ended at " + std::to_string(*nodes) +
+            " nodes: " + result.status().message() + ".");
+        break;
+      }
+      RETURN_IF_ERROR(result.status());
+      PaceResult& paced = result->paced;
+      search.Take(result->passed,
+                  spec.servers
+                      ? std::thread::hardware_concurrency() /
+                            (paced.server_cores + paced.generator_cores)
+                      : 0);
+      if (result->passed) best = std::move(paced.measurement);
+      if (!result->passed) generator_was_limit = result->generator_was_limit;
+    }
+    best.metrics.insert(
+        best.metrics.begin(),
+        {{"nodes", "", 1.0 * search.passed(), Better::kHigher},
+         {"failed at", "", 1.0 * search.failed(), Better::kNeither},
+         {"generator limit", "", generator_was_limit ? 1.0 : 0.0,
+          Better::kNeither}});
+    return std::vector{std::move(best)};
+  }
+
+  line::Flags* flags_ = nullptr;
+  ClusterFlags clusters_;
+  KubernetesOptions kubernetes_;
+  bool find_max_ = false;
+  uint32_t max_steps_ = 8;
+  uint64_t large_bytes_ = 1'000'000'000;
+  std::vector<std::string> steps_;
+};
+
+}  // namespace
+
+RunExtension ClusterRunExtension() {
+  // Shared by the functions, which the command tree owns.
+  const auto run = std::make_shared<ClusterRun>();
+  return {
+      .add_flags = [run](Command* command) { run->AddFlags(&command->flags); },
+      .targets =
+          [run](const Context& context, const RunOptions& options) {
+            return run->Targets(context, options);
+          },
+      .workloads = {{"kubernetes",
+                     "a control plane's load for --nodes, on a cluster",
+                     [run](Context& context, const RunOptions& options) {
+                       return run->Kubernetes(context, options);
+                     }},
+                    {"large",
+                     "fill a cluster to --size; list, compact, restart, join",
+                     [run](Context& context, const RunOptions& options) {
+                       return run->Large(context, options);
+                     }}}};
+}
+
+}  // namespace strata::bench

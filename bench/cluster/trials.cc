@@ -1,0 +1,41 @@
+#include "bench/cluster/trials.h"
+
+#include "bench/cluster/cluster_flags.h"
+#include "bench/commands/experiment.h"
+
+namespace strata::bench {
+
+Status CheckRealClusters(const std::vector<ClusterSpec>& specs) {
+  if (specs.empty()) {
+    return InvalidArgumentError(
+        "name a cluster with --endpoints, or a program to start with --server");
+  }
+  for (const ClusterSpec& spec : specs) {
+    if (spec.servers && spec.servers->is_echo()) {
+      return InvalidArgumentError(
+          "the echo server has no revisions or watches; use it with `run put` "
+          "or `run get`");
+    }
+  }
+  return Status::Ok();
+}
+
+Status RunOnClusters(
+    const Context& context, const std::vector<ClusterSpec>& specs, int rounds,
+    const std::function<StatusOr<std::vector<Measurement>>(const ClusterSpec&)>&
+        round,
+    Report* report) {
+  std::vector<Trial> trials;
+  for (const ClusterSpec& spec : specs) {
+    report->settings.push_back({spec.name, DescribeCluster(spec)});
+    const auto run = [&](int) -> StatusOr<std::vector<Measurement>> {
+      ASSIGN_OR_RETURN(std::vector<Measurement> measurements, round(spec));
+      for (Measurement& one : measurements) one.target = spec.name;
+      return measurements;
+    };
+    trials.push_back({.name = report->title + " on " + spec.name, .run = run});
+  }
+  return RunExperiment(context, trials, rounds, report);
+}
+
+}  // namespace strata::bench

@@ -1,0 +1,28 @@
+#ifndef STRATA_BENCH_CLUSTER_TRIALS_H_
+#define STRATA_BENCH_CLUSTER_TRIALS_H_
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/cluster/cluster.h"
+#include "bench/commands/context.h"
+#include "bench/measure/result.h"
+
+namespace strata::bench {
+
+// Fails unless there is at least one cluster, and each one stores data.
+Status CheckRealClusters(const std::vector<ClusterSpec>& specs);
+
+// Runs `round` for each cluster, in interleaved rounds. Appends the
+// measurements, with their targets set, and the clusters' settings to `report`.
+Status RunOnClusters(
+    const Context& context, const std::vector<ClusterSpec>& specs, int rounds,
+    const std::function<StatusOr<std::vector<Measurement>>(const ClusterSpec&)>&
+        round,
+    Report* report);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_CLUSTER_TRIALS_H_

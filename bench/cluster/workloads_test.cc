@@ -1,0 +1,72 @@
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "bench/cluster/kubernetes.h"
+#include "bench/cluster/messages.h"
+#include "bench/cluster/node_search.h"
+#include "bench/cluster/recording.h"
+#include "client/store/codec.h"
+
+namespace strata::bench {
+namespace {
+
+TEST(GeneratedValues, AnyChangeIsDetected) {
+  for (const size_t size : {1, 7, 16, 10'000, 3'000'000}) {
+    const std::string put =
+        EncodePut({.key = "key", .value_bytes = size, .stamp = 42});
+    const std::string value(client::BytesIn(put, 2));
+    EXPECT_TRUE(VerifyRow({.key = "key", .value = value}, size).ok()) << size;
+    EXPECT_FALSE(VerifyRow({.key = "other", .value = value}, size).ok());
+    EXPECT_FALSE(VerifyRow({.key = "key", .value = value}, size + 1).ok());
+    for (const size_t at : {size_t{0}, size / 2, size - 1}) {
+      std::string changed = value;
+      changed[at] ^= 1;
+      EXPECT_FALSE(VerifyRow({.key = "key", .value = changed}, size).ok());
+    }
+  }
+}
+
+TEST(NodeSearch, BracketsTheLimitInFewSteps) {
+  for (const uint32_t limit : {0, 1, 700, 4000, 31'000, 250'000}) {
+    NodeSearch search(4000);
+    int steps = 0;
+    while (const auto nodes = search.next()) {
+      search.Take(*nodes <= limit, 0.7 * limit / *nodes);
+      ASSERT_LT(++steps, limit < 700 ? 16 : 9) << limit;
+    }
+    EXPECT_LE(search.passed(), limit);
+    EXPECT_GE(search.passed() * 1.15, limit);
+    EXPECT_GT(search.failed(), limit);
+  }
+}
+
+TEST(LateGrowth, IsTheShareOfTheWritesThatStayedInTheLastThird) {
+  std::vector<std::pair<double, double>> steady, growing, sawtooth;
+  for (int second = 0; second <= 30; ++second) {
+    steady.emplace_back(second, 100 * std::min(second, 12));
+    growing.emplace_back(second, 100 * second);
+    sawtooth.emplace_back(second, 100 * (second % 7));
+  }
+  EXPECT_EQ(LateGrowth(steady, 100), 0);
+  EXPECT_EQ(LateGrowth(sawtooth, 100), 0);
+  EXPECT_EQ(LateGrowth(growing, 100), 1);
+  EXPECT_EQ(LateGrowth(growing, 200), 0.5);
+}
+
+TEST(HashKeyName, KeepsTheShapeAndHidesTheNames) {
+  const std::string name = HashKeyName("/a/b/team/a-rather-long-name", 2, "s");
+  EXPECT_EQ(name.substr(0, 5), "/a/b/");
+  EXPECT_EQ(name.size(), size_t{5 + 12 + 1 + 18});
+  EXPECT_EQ(HashKeyName("/a/b/team/", 2, "s"), name.substr(0, 5 + 12 + 1));
+  EXPECT_NE(HashKeyName("/a/b/team/", 2, "t"), name.substr(0, 5 + 12 + 1));
+  EXPECT_EQ(HashKeyName("token", 9, "s").find("token"), std::string::npos);
+  EXPECT_EQ(HashKeyName("/top/x", 0, "s").find("top"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace strata::bench

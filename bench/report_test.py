@@ -1,0 +1,37 @@
+"""report.py writes its tables from stratabench's results: report_test.py FLAG of report.py..."""
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+TOP = pathlib.Path(__file__).absolute().parents[1]
+SMALL = ["--rounds=1", "--seconds=0.05", "--keys=20", "--large-keys=100", "--nodes=30", "--search-steps=1",
+         "--step-seconds=0.2"]
+# The other sections with servers use the same code as the goals.
+SECTIONS = ["goals", "kubernetes", "large store", "embedded"]
+
+
+class ReportTest(unittest.TestCase):
+    def test_it_fills_the_page_and_the_readme(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        page = pathlib.Path(shutil.copyfile(TOP / "docs/benchmarks.md", folder / "page.md"))
+        readme = pathlib.Path(shutil.copyfile(TOP / "README.md", folder / "README.md"))
+        before = page.read_text()
+        subprocess.run([sys.executable, TOP / "bench/report.py", *sys.argv[1:], *SMALL, "--write", f"--page={page}",
+                        f"--readme={readme}", f"--scratch={folder}", f"--out={folder}",
+                        *(f"--only={name}" for name in SECTIONS)], check=True)
+
+        def sections(text):
+            return dict(re.findall(r"<!-- begin ([\w ]+) -->\n(.*?)<!-- end", text, re.DOTALL))
+
+        old, new = sections(before), sections(page.read_text())
+        self.assertEqual([name for name in new if new[name] != old[name]], SECTIONS)
+        self.assertRegex(new["goals"], r"put, three members +(\| +[\d.,]+ ){3}\| +≤0.2 \| +[\d.,]+ \|")
+        self.assertRegex(sections(readme.read_text())["headline"], r"stock gRPC client(.|\n)*etcd 3\.5")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
