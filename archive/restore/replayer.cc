@@ -139,7 +139,7 @@ StatusOr<std::unique_ptr<Replayer>> Replayer::Open(
 Status Replayer::OpenStore(const std::string& directory) {
   ASSIGN_OR_RETURN(std::unique_ptr<engine::Backend> backend,
                    engine::OpenBtreeBackend(options_.env, database_,
-                                            {.fsync = false}, Logger::Null()));
+                                            kScratchBtree, Logger::Null()));
   snapshot::Membership membership;
   raft::ConfState conf_state;
   {

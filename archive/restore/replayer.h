@@ -16,8 +16,13 @@
 #include "base/status.h"
 #include "engine/store/store.h"
 #include "server/state/command.h"
+#include "strata/storage_options.h"
 
 namespace strata::archive {
+
+// For a db file that is lost anyway if the machine crashes.
+inline constexpr BtreeOptions kScratchBtree = {.initial_mmap_bytes = 0,
+                                               .fsync = false};
 
 // A base, opened as a store, to which entries are applied as a member applies
 // them. No timer runs: a lease ends only by its entry. Nothing is synced. Used

@@ -57,7 +57,7 @@ StatusOr<Database> MakeDatabase(const Archive& archive, const RestorePlan& plan,
       .restored = {position, std::max(new_revision, position.revision)}};
   ASSIGN_OR_RETURN(database.backend,
                    engine::OpenBtreeBackend(options.env, database.path,
-                                            {.fsync = false}, Logger::Null()));
+                                            kScratchBtree, Logger::Null()));
   engine::Batch batch;
   batch.Erase(engine::Table::kMeta, engine::meta::kIndexFile);
   if (new_revision != Revision()) server::BumpRevision(new_revision, &batch);
