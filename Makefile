@@ -97,7 +97,7 @@ test-arm64: setup ## The engine, the log and the programs for arm64, under qemu-
 	  $(foreach program,$(ARM64_PROGRAMS),--test_arg=$(abspath $(program)))
 
 bench: setup ## The benchmarks, next to etcd and the bare disk: ARGS='--rounds 5'
-	@$(BAZEL) build $(CALM) $(FLAGS) //cmd:stratad //bench/...
+	@$(BAZEL) build $(CALM) $(FLAGS) //cmd:stratad //cmd:stratautl //bench/...
 	@tools/bench $(ARGS)
 
 asan ubsan tsan: setup

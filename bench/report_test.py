@@ -1,4 +1,5 @@
-"""report.py writes its tables from stratabench's results: report_test.py FLAG of report.py..."""
+"""report.py writes its tables from stratabench's results: report_test.py STRATABENCH STRATAD STRATAUTL ECHO_SERVER"""
+import os
 import pathlib
 import re
 import shutil
@@ -7,11 +8,13 @@ import sys
 import tempfile
 import unittest
 
-TOP = pathlib.Path(__file__).absolute().parents[1]
+TOP = pathlib.Path(__file__).resolve().parents[1]
+PROGRAMS = [f"--{flag}={os.path.abspath(path)}"
+            for flag, path in zip(["stratabench", "stratad", "stratautl", "echo"], sys.argv[1:])]
 SMALL = ["--rounds=1", "--seconds=0.05", "--keys=20", "--large-keys=100", "--nodes=30", "--search-steps=1",
          "--step-seconds=0.2"]
 # The other sections with servers use the same code as the goals.
-SECTIONS = ["goals", "kubernetes", "large store", "embedded"]
+SECTIONS = ["goals", "kubernetes", "large store", "backup", "embedded"]
 
 
 class ReportTest(unittest.TestCase):
@@ -20,7 +23,7 @@ class ReportTest(unittest.TestCase):
         page = pathlib.Path(shutil.copyfile(TOP / "docs/benchmarks.md", folder / "page.md"))
         readme = pathlib.Path(shutil.copyfile(TOP / "README.md", folder / "README.md"))
         before = page.read_text()
-        subprocess.run([sys.executable, TOP / "bench/report.py", *sys.argv[1:], *SMALL, "--write", f"--page={page}",
+        subprocess.run([sys.executable, TOP / "bench/report.py", *PROGRAMS, *SMALL, "--write", f"--page={page}",
                         f"--readme={readme}", f"--scratch={folder}", f"--out={folder}",
                         *(f"--only={name}" for name in SECTIONS)], check=True)
 

@@ -174,14 +174,14 @@ class Measuring(Case):
 
     def test_a_stall_is_charged_to_every_request_that_it_delays(self):
         member = self.serve()
-        run = self.start(*KUBERNETES, "--nodes=400", "--api-servers=1", "--duration=3s", "--concurrency=1",
+        run = self.start(*KUBERNETES, "--nodes=1000", "--api-servers=1", "--duration=3s", "--concurrency=1",
                          f"--endpoints={member.endpoint}", "--json=report.json")
-        wait("the load", lambda: self.revision(member) > 3 * 400 + 10, 60)
+        wait("the load", lambda: self.revision(member) > 3 * 1000 + 10, 60)
         member.process.send_signal(signal.SIGSTOP)
         time.sleep(0.1)
         member.process.send_signal(signal.SIGCONT)
-        self.assertIn("fails: p99 under 50 ms", self.finish(run, statuses=[CHECK_FAILED]))
-        # Only one request was in flight. Without the correction, the 99th percentile of 300 would not show it.
+        self.assertRegex(self.finish(run, statuses=[CHECK_FAILED]), "FAIL .*p99 under 50 ms")
+        # Only one request was in flight. Without the correction, the 99th percentile of 750 would not show it.
         found = self.metrics(self.report()["measurements"][0])
         self.assertGreater(found["p99"], 50_000)
         self.assertGreater(found["max"], 85_000)
@@ -223,7 +223,7 @@ class Verifying(Case):
         member = self.serve()
         for words in (KUBERNETES, [*KUBERNETES, "--client=grpc"], ["run", "large", "--keys=5", "--value-size=300"],
                       ["run", "get", "--keys=5", "--value-size=300", *SHORT]):
-            self.fails("wrong value", *words, "--endpoints=" + Tamperer(member.client_port, 2, nth=1).endpoint)
+            self.fails("wrong (value|result)", *words, "--endpoints=" + Tamperer(member.client_port, 2, nth=1).endpoint)
             self.assertEqual(self.contents(member), ([], []))
 
     def test_a_dropped_watch_event_fails_the_run(self):

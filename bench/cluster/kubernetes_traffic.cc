@@ -285,7 +285,7 @@ Status KubernetesTraffic::VerifyGet(Kind* kind, uint64_t number,
 // Like Kubernetes, it compacts to the revision that it saw one interval ago.
 void KubernetesTraffic::Compact(uint64_t, Clock::time_point due) {
   const int64_t revision = std::exchange(compact_to_, revision_);
-  if (revision == 0 || revision == revision_) return;
+  if (revision == 0) return;
   for (Kind& kind : kinds_) kind.audit.Compacting(revision);
   pacer_->Send(Pacer::kUntimed, due, kCompactMethod,
                EncodeCompact(revision, /*physical=*/false),
