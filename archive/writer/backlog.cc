@@ -210,25 +210,26 @@ void Backlog::SetArchived(LogIndex index, LogIndex keep_from) {
 
 void Backlog::CountWaiting() {
   uint64_t bytes = 0;
-  std::optional<Time> since;
+  std::optional<Header> next;
   const auto count = [&, archived = archived_](const Header& header,
                                                std::string_view data) {
     if (header.point.position.index > archived) {
-      since = header.applied_at;
+      next = header;
     } else {
       bytes += sizeof header + data.size();
     }
-    return !since.has_value();
+    return !next.has_value();
   };
   for (const auto& chunk : sealed_) {
     if (!ForEach(*chunk, count)) break;
   }
-  if (!since) ForEach(open_, count);
+  if (!next) ForEach(open_, count);
   archived_bytes_ = bytes;
+  // If the next entry was dropped, the earlier time is the best estimate.
   if (archived_ >= last_.position.index) {
     waiting_since_.reset();
-  } else if (since) {
-    waiting_since_ = since;
+  } else if (next && next->point.position.index == archived_ + 1) {
+    waiting_since_ = next->applied_at;
   } else if (!waiting_since_) {
     waiting_since_ = clock_->Now();
   }

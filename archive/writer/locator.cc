@@ -34,7 +34,7 @@ Locator::Locator(Deps deps, LogIndex opened)
 }
 
 void Locator::Join(std::unique_ptr<TimelineWriter> timeline,
-                   const char* message) {
+                   const std::string& message) {
   Leave();
   timeline_ = std::move(timeline);
   const Timeline& record = timeline_->record();
@@ -43,7 +43,6 @@ void Locator::Join(std::unique_ptr<TimelineWriter> timeline,
   RestartWaiting();
   deps_.logger->Info(message, {{"url", deps_.archive->UrlOf("")},
                                {"timeline", TimelineText(record.id)},
-                               {"reason", record.reason},
                                {"index", timeline_->archived().value()}});
 }
 
@@ -118,7 +117,7 @@ Status Locator::BeginIfDue(bool undecided) {
   }
   RETURN_IF_ERROR(deps_.source->CheckIntact());
   Origin parent;
-  const char* reason = "no timeline has this store's history";
+  std::string reason = "no timeline has this store's history";
   if (restored) {
     parent = *origin;
     reason = "restore or promotion";
@@ -131,7 +130,7 @@ Status Locator::BeginIfDue(bool undecided) {
   ASSIGN_OR_RETURN(std::unique_ptr<TimelineWriter> begun,
                    finder_.Begin(parent, reason, deps_.loop->WallNow()));
   ++timelines_begun_;
-  Join(std::move(begun), "began a new timeline of the archive");
+  Join(std::move(begun), "began a new timeline of the archive: " + reason);
   return Status::Ok();
 }
 

@@ -62,7 +62,8 @@ class Locator {
   void SaveBookmark(bool now);
 
  private:
-  void Join(std::unique_ptr<TimelineWriter> timeline, const char* message);
+  void Join(std::unique_ptr<TimelineWriter> timeline,
+            const std::string& message);
   void Leave();
   void CatchUp();
   Status BeginIfDue(bool undecided);

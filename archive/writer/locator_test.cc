@@ -1,0 +1,184 @@
+// Which timeline a member continues, and when it begins one.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <string>
+
+#include "archive/writer/testing/sim_fixture.h"
+
+namespace strata::archive {
+namespace {
+
+using namespace std::chrono_literals;
+
+class LocatorTest : public testing::Test, protected ArchiveSim {
+ protected:
+  // Leaves entries 1 to 5 in the archive.
+  SimMember& StartAlone() {
+    SimMember& member = AddAlone();
+    member.Start();
+    Pass(0s);
+    Load(2);
+    return member;
+  }
+};
+
+TEST_F(LocatorTest, AfterACrashTheLogFillsIn) {
+  SimMember& member = StartAlone();
+  member.SetCutOff(true);
+  Load(3);
+  member.Kill();
+  member.SetCutOff(false);
+  CHECK_OK(member.env.Remove("data/member/archive-bookmark"));
+  member.Start();
+  Pass(1s);
+  EXPECT_EQ(Ranges(), "1-11");
+}
+
+TEST_F(LocatorTest, TheBookmarkProvesWhatTheLogNoLongerHas) {
+  SimMember& member = StartAlone();
+  member.Stop();
+  member.TrimLog();
+  member.Start();
+  Load(1);
+  EXPECT_EQ(Ranges(), "1-7");
+}
+
+TEST_F(LocatorTest, WithoutAnyProofATimelineBegins) {
+  SimMember& member = StartAlone();
+  member.Stop();
+  member.TrimLog();
+  member.env.FlipBit("data/member/archive-bookmark", 33, 0);
+  member.Start();
+  Pass(1s);
+  EXPECT_EQ(Ranges(), "1-5 | 5-5");
+}
+
+TEST_F(LocatorTest, WritesWithoutTheArchiveLeaveAGap) {
+  SimMember& member = StartAlone();
+  member.Stop();
+  for (int i = 0; i < 4; ++i) Write(&log);
+  member.SetLog(&log, 9);
+  member.TrimLog();
+  member.Start();
+  Pass(1s);
+  Load(1);
+  EXPECT_EQ(Ranges(), "1-5 9-11");
+}
+
+TEST_F(LocatorTest, EqualEmptyEntriesAreNoProof) {
+  SimLog other = log;
+  SimMember& member = AddAlone();
+  member.Start();
+  Pass(0s);
+  Write(&log);
+  NewTerm(&log);
+  Pass(1s);
+  member.Stop();
+  Write(&other);
+  NewTerm(&other);
+  AddAlone(&other).Start();
+  Pass(1s);
+  EXPECT_EQ(Ranges(), "1-3 | 3-3");
+}
+
+TEST_F(LocatorTest, AnOlderCopyDoesNotTakeTheArchivesRevisionsForItsOwn) {
+  SimMember& member = StartAlone();
+  member.Stop();
+  SimLog copy(log.begin(), log.begin() + 3);
+  member.SetLog(&copy, 3);
+  member.Start();
+  Pass(1s);
+  EXPECT_LE(member.progress().stats.revision, Revision(3));
+  Write(&copy);
+  Pass(2s);
+  EXPECT_EQ(Ranges(), "1-5 | 4-4");
+  EXPECT_EQ(Timelines()[1].record.parent.timeline, Timelines()[0].id());
+}
+
+TEST_F(LocatorTest, AnEmptiedArchiveIsNoticedEvenWhileIdle) {
+  StartAlone();
+  for (const auto& [name, _] : bucket.objects()) CHECK_OK(store->Delete(name));
+  Pass(62s);
+  EXPECT_EQ(Ranges(), "5-5");
+  for (const auto& [name, _] : bucket.objects()) CHECK_OK(store->Delete(name));
+  Load(2);
+  EXPECT_THAT(Ranges(), testing::MatchesRegex("[6-9]-9"));
+}
+
+TEST_F(LocatorTest, AForcedClusterIsRememberedUntilItsTimelineBegins) {
+  SimMember& member = StartAlone();
+  member.Stop();
+  member.forced = true;
+  member.SetCutOff(true);
+  member.Start();
+  Pass(1s);
+  member.Kill();
+  member.forced = false;
+  member.SetCutOff(false);
+  member.Start();
+  Pass(1s);
+  EXPECT_EQ(Ranges(), "1-5 | 5-5");
+}
+
+TEST_F(LocatorTest, AMissingKeyIsAnErrorAndBeginsNothing) {
+  SimMember& member = AddAlone();
+  member.keys = *Keys::Parse(std::string(64, 'a'), "old");
+  member.Start();
+  Pass(1s);
+  member.Stop();
+  const auto objects = bucket.objects();
+  member.keys = *Keys::Parse(std::string(64, 'b'), "new");
+  member.Start();
+  Load(5);
+  EXPECT_EQ(member.progress().stats.error.code(), Code::kFailedPrecondition);
+  EXPECT_EQ(bucket.objects(), objects);
+}
+
+// Stores are copied, set back and restarted, and all write to one URL.
+TEST(LocatorSimulationTest, NoTimelineMixesTwoHistories) {
+  for (uint64_t seed = 1; seed <= 15; ++seed) {
+    SCOPED_TRACE(seed);
+    Random random(seed);
+    ArchiveSim sim(seed);
+    std::deque<SimLog> histories(2, sim.log);
+    std::vector<SimLog*> current = {&histories[0], &histories[1]};
+    for (const SimLog* history : current) sim.AddAlone(history).Start();
+    for (int step = 0; step < 40; ++step) {
+      const size_t which = random.Below(2);
+      SimMember& member = sim.members[which];
+      if (random.OneIn(3)) {
+        member.Kill();
+        SimLog& copy = histories.emplace_back(*current[random.Below(2)]);
+        copy.resize(copy.size() -
+                    random.Below(std::min<size_t>(4, copy.size())));
+        ArchiveSim::NewTerm(&copy);
+        // A copy of another directory comes without this one's bookmark.
+        member.env.Remove("data/member/archive-bookmark").IgnoreError();
+        current[which] = &copy;
+        member.SetLog(&copy, copy.size());
+        member.Start();
+      }
+      member.SetCutOff(random.OneIn(4));
+      for (uint64_t n = random.Below(3); n > 0; --n) sim.Write(current[which]);
+      sim.Pass(std::chrono::milliseconds(random.Below(1500)));
+    }
+    for (SimMember& member : sim.members) member.SetCutOff(false);
+    sim.Pass(5s);
+    for (const TimelineInfo& timeline : sim.Timelines()) {
+      ASSERT_TRUE(std::ranges::any_of(histories, [&](const SimLog& history) {
+        return sim.IsPartOf(timeline, history);
+      }));
+    }
+    for (size_t i = 0; i < 2; ++i) {
+      ASSERT_EQ(sim.members[i].progress().restorable.value(),
+                current[i]->size());
+    }
+  }
+}
+
+}  // namespace
+}  // namespace strata::archive

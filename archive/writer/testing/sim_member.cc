@@ -1,0 +1,165 @@
+#include "archive/writer/testing/sim_member.h"
+
+#include <algorithm>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "base/check.h"
+#include "wal/wal.h"
+
+namespace strata::archive {
+namespace {
+
+// One member's way to the bucket.
+class Link final : public ObjectStore {
+ public:
+  Link(MemoryBucket* bucket, const bool* cut)
+      : store_(bucket->NewStore()), cut_(cut) {}
+
+  Status Put(const std::string& name, std::string_view bytes) override {
+    RETURN_IF_ERROR(Check());
+    return store_->Put(name, bytes);
+  }
+  StatusOr<std::string> Get(const std::string& name) override {
+    RETURN_IF_ERROR(Check());
+    return store_->Get(name);
+  }
+  StatusOr<std::vector<ObjectInfo>> List(const std::string& folder,
+                                         const std::string& after,
+                                         size_t limit) override {
+    RETURN_IF_ERROR(Check());
+    return store_->List(folder, after, limit);
+  }
+  Status Delete(const std::string& name) override {
+    RETURN_IF_ERROR(Check());
+    return store_->Delete(name);
+  }
+  void Cancel() override { store_->Cancel(); }
+  std::string UrlOf(std::string_view name) const override {
+    return store_->UrlOf(name);
+  }
+
+ private:
+  Status Check() const {
+    return *cut_ ? UnavailableError("cut off") : Status::Ok();
+  }
+
+  const std::unique_ptr<ObjectStore> store_;
+  const bool* const cut_;
+};
+
+class SimImage final : public engine::StoreImage {
+ public:
+  explicit SimImage(LogIndex applied) : applied_(applied) {}
+
+  LogIndex applied() const override { return applied_; }
+  StatusOr<std::vector<std::pair<std::string, std::string>>> List(
+      engine::Table /*table*/) const override {
+    return UnimplementedError("a simulated image has no tables");
+  }
+  Status Write(const engine::Backend::Sink& sink) const override {
+    return sink("database");
+  }
+
+ private:
+  const LogIndex applied_;
+};
+
+}  // namespace
+
+SimMember::SimMember(SimWorld* world, MemoryBucket* bucket, const SimLog* log,
+                     uint64_t seed)
+    : world_(world),
+      bucket_(bucket),
+      log_(log),
+      random_(seed),
+      applied_(log->size()) {
+  CHECK_OK(env.MakeDirs("data/member"));
+}
+
+server::AppliedPoint SimMember::Point() const {
+  return {applied(), log_->at(applied_ - 1).term,
+          Revision(static_cast<int64_t>(applied_) + revision_offset)};
+}
+
+void SimMember::Start() {
+  if (env.Exists("wal")) CHECK_OK(env.RemoveAll("wal"));
+  const auto wal =
+      Wal::Create(&env, "wal", "", {.segment_bytes = 1 << 20}, Logger::Null());
+  CHECK_OK(wal);
+  if (log_after_ > 0) {
+    (*wal)->AppendSnapshot({LogIndex(log_after_), Term(1)});
+  }
+  (*wal)->Append(std::span(*log_).subspan(log_after_, applied_ - log_after_),
+                 {.term = Point().term, .commit = applied()});
+  CHECK_OK((*wal)->Sync());
+  loop_ = world_->NewLoop("archive");
+  worker_ = world_->NewLoop("worker");
+  store_ = std::make_unique<Link>(bucket_, &cut_off_);
+  archive_.emplace(store_.get(), keys, [this](std::span<char> bytes) {
+    for (char& byte : bytes) byte = static_cast<char>(random_.Next());
+  });
+  backlog_.emplace(options.max_backlog_bytes, loop_.get());
+  backlog_->OnReset(Point());
+  archiver_ = std::make_unique<Archiver>(
+      options, Archiver::Deps{.backlog = &*backlog_,
+                              .source = this,
+                              .loop = loop_.get(),
+                              .archive = &*archive_,
+                              .worker = worker_.get(),
+                              .worker_archive = &*archive_,
+                              .env = &env,
+                              .data_dir = "data",
+                              .wal_dir = "wal",
+                              .force_new_cluster = forced,
+                              .logger = Logger::Null(),
+                              .random_seed = random_.Next()});
+}
+
+void SimMember::Kill() {
+  if (!running()) return;
+  loop_->Halt();
+  worker_->Halt();
+  archiver_.reset();
+}
+
+void SimMember::Stop() {
+  archiver_->Hurry();
+  world_->RunUntilIdle();
+  loop_->Post([this] { archiver_->Close(/*upload=*/true); });
+  world_->RunUntilIdle();
+  Kill();
+}
+
+void SimMember::Apply() {
+  if (!running()) return;
+  while (applied_ < log_->size()) {
+    const raft::Entry& entry = (*log_)[applied_++];
+    backlog_->OnApplied(Point(), entry.type, entry.data);
+  }
+  backlog_->OnBatchEnd();
+}
+
+void SimMember::InstallSnapshot() {
+  log_after_ = applied_ = log_->size();
+  backlog_->OnReset(Point());
+}
+
+void SimMember::SetLog(const SimLog* log, uint64_t applied) {
+  log_ = log;
+  applied_ = applied;
+  log_after_ = std::min(log_after_, applied);
+}
+
+void SimMember::CatchUp(Done done) {
+  Apply();
+  done(Status::Ok());
+}
+
+StatusOr<std::shared_ptr<const engine::StoreImage>> SimMember::Image() const {
+  return std::shared_ptr<const engine::StoreImage>(
+      std::make_shared<SimImage>(applied()));
+}
+
+}  // namespace strata::archive

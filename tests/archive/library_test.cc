@@ -1,0 +1,211 @@
+// DbOptions::archive, in Db::Open and in Member::Start.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <future>
+#include <memory>
+#include <string>
+#include <thread>
+
+#include "archive/restore/open.h"
+#include "archive/restore/scratch_store.h"
+#include "archive/store/testing/memory_store.h"
+#include "archive/writer/s3_driver.h"
+#include "base/check.h"
+#include "base/testing/fake_env.h"
+#include "engine/key_value.h"
+#include "strata/db.h"
+#include "strata/member.h"
+#include "tests/harness/memory_log.h"
+
+namespace strata::archive {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::HasSubstr;
+
+constexpr Duration kPatience = 60s;
+
+class LibraryTest : public testing::Test {
+ protected:
+  LibraryTest() {
+    CHECK_OK(env_.MakeDirs("/archive"));
+    CHECK_OK(env_.SyncDir("/"));
+  }
+
+  std::unique_ptr<Db> Open() {
+    auto db = Db::Open("data", options_);
+    CHECK_OK(db);
+    return *std::move(db);
+  }
+
+  // The keys of each timeline's latest state: "a b | a c ".
+  std::string Restored() {
+    const auto clock = NewThreadedLoop("clock");
+    const auto opened = OpenArchive(
+        options_.archive, {.env = options_.env, .clock = clock.get()});
+    CHECK_OK(opened);
+    const StatusOr<Catalog> catalog = ReadCatalog(opened->archive);
+    CHECK_OK(catalog);
+    std::string text;
+    for (const TimelineInfo& timeline : catalog->timelines) {
+      const auto plan = PlanRestore(opened->archive, *catalog,
+                                    {.timeline = TimelineText(timeline.id())});
+      CHECK_OK(plan);
+      const auto scratch = ScratchStore::Open(
+          opened->archive, *plan, testing::TempDir(), {.env = Env::Posix()});
+      CHECK_OK(scratch);
+      const auto range = (*scratch)->store().Range({.range = {"a", "z"}});
+      CHECK_OK(range);
+      if (!text.empty()) text += "| ";
+      for (const auto& kv : range->kvs) {
+        text += std::string(engine::DecodeKeyValue(kv)->key) + " ";
+      }
+    }
+    return text;
+  }
+
+  // Replaces the archive by a bucket whose calls a test can delay.
+  MemoryBucket* UseBucket() {
+    static MemoryBucket* bucket = nullptr;
+    static constexpr S3Driver kDriver = {
+        [](std::string_view, const S3Options&,
+           const StoreDeps&) -> StatusOr<std::unique_ptr<ObjectStore>> {
+          return bucket->NewStore();
+        }};
+    options_.archive.url = "s3://bucket/prefix";
+    options_.archive.s3.driver = &kDriver;
+    return bucket = &bucket_;
+  }
+
+  FakeEnv env_;
+  MemoryBucket bucket_;
+  DbOptions options_ = {.btree = {.initial_mmap_bytes = 1 << 20},
+                        .env = &env_,
+                        .on_fatal = [](const Status&) {},
+                        .archive = {.url = "file:///archive", .interval = 1h}};
+};
+
+TEST_F(LibraryTest, CloseUploadsEverythingAndAReopenContinues) {
+  for (const char* key : {"a", "b", "c"}) {
+    const auto db = Open();
+    // Large enough for Close to trim the log.
+    CHECK_OK(db->Put(key, std::string(400'000, 'v')));
+    CHECK_OK(db->Close());
+    EXPECT_EQ(db->GetArchiveStatus().status().code(), Code::kUnavailable);
+  }
+  EXPECT_EQ(Restored(), "a b c ");
+}
+
+TEST_F(LibraryTest, WaitArchivedDoesNotWaitForTheInterval) {
+  const auto db = Open();
+  CHECK_OK(db->WaitArchived(Revision(), kPatience));
+  const Revision revision = db->Put("a", "1")->revision;
+  EXPECT_GT(db->GetArchiveStatus()->backlog_bytes, 0U);
+  CHECK_OK(db->WaitArchived(revision, kPatience));
+  const ArchiveStatus status = *db->GetArchiveStatus();
+  EXPECT_EQ(status.revision, revision);
+  EXPECT_EQ(status.lag, 0s);
+  EXPECT_EQ(status.backlog_bytes, 0U);
+  EXPECT_EQ(Restored(), "a ");
+  EXPECT_EQ(db->WaitArchived(revision + 1, 10ms).code(),
+            Code::kDeadlineExceeded);
+  EXPECT_EQ(db->WaitArchived(Revision(-1), 0s).code(), Code::kInvalidArgument);
+}
+
+TEST_F(LibraryTest, AMemberArchivesEncrypted) {
+  CHECK_OK(WriteFileAtomically(&env_, "keys", std::string(64, 'a') + "\n"));
+  options_.archive.key_file = "keys";
+  const auto member = Member::Start("data", {.db = options_});
+  CHECK_OK(member);
+  CHECK_OK((*member)->Put("a", "1"));
+  CHECK_OK((*member)->WaitArchived(Revision(), kPatience));
+  EXPECT_EQ((*member)->GetArchiveStatus()->revision, Revision(2));
+  CHECK_OK((*member)->Put("b", "1"));
+  CHECK_OK((*member)->Close());
+  EXPECT_EQ(Restored(), "a b ");
+}
+
+TEST_F(LibraryTest, APowerLossThatTakesArchivedWritesBeginsATimeline) {
+  options_.durability.mode = DurabilityMode::kNone;
+  options_.batch_interval = 1h;
+  std::unique_ptr<FakeEnv> after;
+  {
+    const auto db = Open();
+    CHECK_OK(db->WaitArchived(Revision(), kPatience));
+    CHECK_OK(db->Put("a", "1"));
+    CHECK_OK(db->WaitArchived(Revision(), kPatience));
+    after = env_.AfterPowerLoss(PowerLoss::Nothing());
+  }
+  options_.env = after.get();
+  const auto db = Open();
+  ASSERT_EQ(db->revision(), Revision(1));
+  CHECK_OK(db->Put("b", "1"));
+  CHECK_OK(db->Close());
+  EXPECT_EQ(Restored(), "a | b ");
+}
+
+TEST_F(LibraryTest, AMissingDestinationFailsOnlyTheWait) {
+  options_.archive.url = "file:///missing";
+  const auto db = Open();
+  CHECK_OK(db->Put("a", "1"));
+  while (db->GetArchiveStatus()->error.ok()) std::this_thread::sleep_for(1ms);
+  const Status status = db->WaitArchived(Revision(), 10ms);
+  EXPECT_EQ(status.code(), Code::kDeadlineExceeded);
+  EXPECT_THAT(status.message(),
+              HasSubstr(db->GetArchiveStatus()->error.message()));
+  EXPECT_GT(db->GetArchiveStatus()->lag, 0s);
+  EXPECT_TRUE(db->Close().ok());
+}
+
+TEST_F(LibraryTest, AHangingDestinationBlocksNeitherWritesNorClose) {
+  MemoryBucket* const bucket = UseBucket();
+  options_.archive.max_backlog_bytes = 64 << 10;
+  const auto db = Open();
+  CHECK_OK(db->WaitArchived(Revision(), kPatience));
+  bucket->Inject({.delay = 1h});
+  CHECK_OK(db->Put("a", "1"));
+  auto waiter = std::async(std::launch::async, [&] {
+    return db->WaitArchived(Revision(), Duration::max());
+  });
+  for (int i = 0; i < 100; ++i) CHECK_OK(db->Put("a", std::string(2000, 'v')));
+  EXPECT_LE(db->GetArchiveStatus()->backlog_bytes, 64U << 10);
+  EXPECT_TRUE(db->Close().ok());
+  EXPECT_EQ(waiter.get().code(), Code::kUnavailable);
+  bucket->ClearFaults();
+  CHECK_OK(Open()->WaitArchived(Revision(), kPatience));
+}
+
+TEST_F(LibraryTest, RefusesWhatItCannotArchive) {
+  const auto refusal = [&](const auto& change) {
+    DbOptions options = options_;
+    change(options);
+    const Status status = Db::Open("data", options).status();
+    EXPECT_FALSE(env_.Exists("data"));
+    return status.code() == Code::kInvalidArgument ? status.message() : "";
+  };
+  EXPECT_THAT(refusal([](auto& o) { o.in_memory = true; }),
+              HasSubstr("empty with in_memory"));
+  EXPECT_THAT(refusal([](auto& o) { o.read_only = true; }),
+              HasSubstr("empty with read_only"));
+  EXPECT_THAT(refusal([](auto& o) { o.backend = BackendKind::kLevelDb; }),
+              HasSubstr("btree"));
+  EXPECT_THAT(refusal([](auto& o) {
+                o.replication = std::make_shared<MemoryLog>()->Connect();
+              }),
+              HasSubstr("empty with a replication plug-in"));
+  EXPECT_THAT(refusal([](auto& o) { o.archive.url = "s3://bucket/prefix"; }),
+              HasSubstr("GetS3Driver"));
+  EXPECT_THAT(refusal([](auto& o) { o.archive.interval = 2h; }),
+              HasSubstr("ArchiveOptions::interval"));
+  EXPECT_THAT(refusal([](auto& o) { o.archive.retention = -1s; }),
+              HasSubstr("ArchiveOptions::retention"));
+  options_.archive.url.clear();
+  const auto db = Open();
+  EXPECT_EQ(db->GetArchiveStatus().status().code(), Code::kFailedPrecondition);
+  EXPECT_EQ(db->WaitArchived(Revision(), 0s).code(), Code::kFailedPrecondition);
+}
+
+}  // namespace
+}  // namespace strata::archive
