@@ -233,11 +233,11 @@ StatusOr<ServerOptions> ToServerOptions(const std::string& directory,
   ServerOptions server;
   ASSIGN_OR_RETURN(server.node, embed::ToNodeOptions(directory, db));
   server.env = db.env;
-  server.archive = db.archive;
   RETURN_IF_ERROR(SetPeers(options, &server));
   RETURN_IF_ERROR(SetClients(options, &server));
   SetRaft(options, &server.node);
   SetLimits(db, &server);
+  server.archive = db.archive;
   return server;
 }
 

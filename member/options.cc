@@ -16,6 +16,8 @@ void FitToMachine(ServerOptions* options) {
     // A start holds the log since the last snapshot in memory.
     node.snapshot_bytes = std::min(node.snapshot_bytes, memory / 4);
     node.max_log_bytes = std::min(node.max_log_bytes, memory / 8);
+    uint64_t& backlog = options->archive.max_backlog_bytes;
+    backlog = std::min(backlog, memory / 8);
   }
   // At times there are two files, and the database wants memory too.
   options->node.index_file.resident_bytes = memory / 4;

@@ -3,6 +3,12 @@
 #include <string_view>
 
 namespace strata::archive {
+namespace {
+
+// A part is in memory several times: plain, compressed and encrypted.
+constexpr uint64_t kUploadPartBytes = 16 << 20;
+
+}  // namespace
 
 std::optional<LogIndex> BaseTaker::needed_from() const {
   if (state_ == State::kIdle || uploading()) return std::nullopt;
@@ -44,7 +50,8 @@ bool BaseTaker::Launch(TimelineWriter* timeline) {
   state_ = State::kUploading;
   const BaseDescription description = {.position = point->position,
                                        .term = point->term,
-                                       .settings = deps_.source->settings()};
+                                       .settings = deps_.source->settings(),
+                                       .part_bytes = kUploadPartBytes};
   deps_.worker->Post([this, record = timeline->record(), description,
                       image = std::move(image_)]() mutable {
     const StatusOr<Manifest> result = Upload(record, description, *image);

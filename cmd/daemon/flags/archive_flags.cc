@@ -13,13 +13,15 @@ void AddArchiveFlags(ArchiveOptions* archive, line::Flags* flags) {
              "Interval between uploads of new changes, from 10ms to 1h.");
   flags->Add("archive-base-interval", &archive->base_interval,
              "Take a new base (a full snapshot) after this time if there are "
-             "changes, or earlier if they outgrow the last one.");
+             "changes, or earlier if they reach 64 MiB and twice the size of "
+             "the database.");
   flags->Add("archive-retention", &archive->retention,
              "Keep every point within this time restorable, and delete older "
              "bases with their changes (0: delete nothing).");
   flags->AddSize("archive-max-backlog-bytes", &archive->max_backlog_bytes,
                  "Memory for changes that are not yet archived. Beyond it the "
-                 "archive has a gap until the next base.");
+                 "archive has a gap until the next base. The default is at "
+                 "most an eighth of the memory limit.");
   line::AddArchiveAccessFlags(archive, flags);
 }
 
