@@ -23,6 +23,7 @@ PROGRAMS := $(patsubst %.cc,bazel-bin/%,$(wildcard cmd/*.cc))
 STATIC_PROGRAMS := $(patsubst cmd/%.cc,bazel-bin/cmd/static/%,$(wildcard cmd/*.cc))
 ARM64_PROGRAMS := $(STATIC_PROGRAMS:bazel-bin/%=bazel-arm64-bin/%)
 LIBRARY := bazel-bin/packaging/libstrata
+BENCH := bazel-bin/bench/stratabench
 
 CALM := --ui_event_filters=-info,-debug --noshow_loading_progress --show_result=0
 
@@ -31,7 +32,7 @@ QUICK := attr(size, small, tests(//...)) - attr(tags, "manual|tidy", //...) \
   + //engine:store_model_test + //engine/btree:btree_test + //wal:wal_test
 
 .PHONY: help setup server programs build install uninstall deb wheel dist image run cluster
-.PHONY: check test test-arm64 bench
+.PHONY: check test test-arm64 bench stratabench install-stratabench deb-stratabench
 .PHONY: asan ubsan tsan coverage compdb format
 
 help: ## This list.
@@ -61,6 +62,18 @@ uninstall: ## Remove what was installed: PREFIX=/usr/local DESTDIR=
 deb: build ## Build, and make Debian packages in dist/.
 	@tools/setup packaging
 	@packaging/deb dist $(PROGRAMS) $(LIBRARY)
+
+stratabench: ## Build the benchmark tool in bazel-bin/bench/.
+	@tools/setup programs bench
+	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //bench:stratabench
+
+install-stratabench: ## Install it once it is built: PREFIX=/usr/local DESTDIR=
+	@test -x $(BENCH) || { echo '$(BENCH) is missing; run make stratabench' >&2; exit 1; }
+	@DESTDIR='$(DESTDIR)' packaging/install '$(PREFIX)' $(BENCH)
+
+deb-stratabench: stratabench ## Build it, and make its Debian package in dist/.
+	@tools/setup packaging
+	@packaging/deb dist $(BENCH)
 
 wheel: ## Build the Python wheel in dist/.
 	@tools/setup programs library

@@ -35,6 +35,7 @@ FILES = {
     "/etc/default/etcd": ("Environment variables of etcd.service.", ("strata-adopt",)),
     "/var/lib/strata/adopted": ("The previous settings and directories, for --back.", ("strata-adopt",)),
     "/var/lib/strata-backup": ("Default directory for backups.", ("strata-backup",)),
+    "DIR/stratabench-XXXXXX": ("The data of a run; removed when it ends.", ("stratabench",)),
 }
 # By program: what each example does, and its command.
 EXAMPLES = {
@@ -53,6 +54,10 @@ EXAMPLES = {
         "Verify the database of a stopped member": "stratautl db check --data-dir /var/lib/strata/default",
         "List the recovery options after damage": "stratautl db advice --data-dir /var/lib/strata/default",
         "Restore a backup": "stratautl snapshot restore backup.db --data-dir restored",
+    },
+    "stratabench": {
+        "Test a disk": "stratabench disk /var/lib/strata",
+        "Compare engines": "stratabench run ycsb --engine strata,lmdb --html ycsb.html",
     },
     "strata-adopt": {
         "Print the migration plan": "strata-adopt --dry-run",

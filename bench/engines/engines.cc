@@ -28,6 +28,20 @@ BackendKind BackendOf(const std::string& engine) {
   return engine == "strata-mem" ? BackendKind::kMem : BackendKind::kBtree;
 }
 
+// Linux counts a write when a clean page becomes dirty, so a phase must start
+// with clean pages.
+Status SyncFiles(const std::string& directory) {
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator at(directory, error), end;
+       at != end; at.increment(error)) {
+    if (!at->is_regular_file(error)) continue;
+    ASSIGN_OR_RETURN(const auto file,
+                     Env::Posix()->Open(at->path(), OpenMode::kReadWrite));
+    RETURN_IF_ERROR(file->Sync());
+  }
+  return Status::Ok();
+}
+
 class EmbeddedSession : public TargetSession {
  public:
   EmbeddedSession(Store* store, std::unique_ptr<StoreReader> reader,
@@ -97,6 +111,7 @@ class StoreTarget : public Target {
   Status Settle() override {
     store_.reset();
     malloc_trim(0);
+    RETURN_IF_ERROR(SyncFiles(options_.directory));
     ASSIGN_OR_RETURN(store_, OpenStore(engine_, options_));
     return Status::Ok();
   }

@@ -1,0 +1,124 @@
+"""stratabench as its users run it: program_test.py STRATABENCH MANUAL"""
+
+import json
+import os
+import pathlib
+import pty
+import shlex
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+
+sys.path.insert(0, "tests/checks")
+import docs_check  # noqa: E402
+
+PROGRAM = os.path.abspath(sys.argv.pop(1))
+MANUAL = pathlib.Path(sys.argv.pop(1)).read_text()
+SMALL = "--keys 120 --operations 40 --rounds 1"
+
+
+class ProgramTest(unittest.TestCase):
+    def setUp(self):
+        scratch = tempfile.TemporaryDirectory()
+        self.addCleanup(scratch.cleanup)
+        self.folder = pathlib.Path(scratch.name)
+        (self.folder / "stratabench-mine").write_text("keep")
+
+    def tearDown(self):
+        self.assertEqual([path.name for path in self.folder.glob("stratabench-*")], ["stratabench-mine"])
+
+    def bench(self, line, statuses=(0,)):
+        done = subprocess.run([PROGRAM, *shlex.split(line)], cwd=self.folder, capture_output=True, text=True,
+                              check=False)
+        self.assertIn(done.returncode, statuses, f"{line}\n{done.stdout}{done.stderr}")
+        return done.stdout + done.stderr
+
+    def summary(self, line):
+        self.bench(line + " --json out.json")
+        rows = json.loads((self.folder / "out.json").read_text())["summary"]
+        return {(row["workload"], row["target"]): {name: one["median"] for name, one in row["metrics"].items()}
+                for row in rows}
+
+    def test_each_engine_does_each_operation_from_several_threads(self):
+        (self.folder / "mix.yaml").write_text("read: 20\nupdate: 20\ninsert: 10\nscan: 10\ndelete: 20\n"
+                                              "read-modify-write: 10\nread-missing: 10\nbatch: 3\n")
+        (self.folder / "back.yaml").write_text("base: readreverse\nscan: 50%\ndelete: 50%\nscan-length: 5\n")
+        rows = self.summary("run mix.yaml back.yaml --engine all --keys 100 --operations 400 --concurrency 4 "
+                            "--rounds 1")
+        self.assertEqual(len(rows), 14)
+        for name, metrics in rows.items():
+            for metric in ("throughput", "p50", "p99.9", "CPU time", "memory", "space amp", "delete p99"):
+                self.assertGreater(metrics[metric], 0, (name, metric))
+
+    def test_db_bench_has_its_workloads(self):
+        self.assertEqual(len(self.summary("run db_bench --engine lmdb --keys 120 --operations 40 --rounds 1")), 15)
+
+    def test_the_embedded_table_has_its_rows(self):
+        rows = self.summary("run embedded --engine strata,leveldb,rocksdb,lmdb --keys 50 --rounds 1")
+        self.assertEqual([set(row) for row in rows.values()],
+                         4 * [{"create", "reopen", "put", "put-batch", "put-sync", "get", "scan", "scan-memory"}])
+
+    def test_sync_and_options_reach_the_engine(self):
+        line = "run overwrite --engine strata,leveldb,rocksdb,lmdb,sqlite --keys 10 --operations 300 --rounds 1"
+        synced, unsynced = self.summary(line + " --sync"), self.summary(line)
+        for name, metrics in synced.items():
+            if "written" in metrics:  # tmpfs counts none
+                self.assertGreater(metrics["written"], max(512, unsynced[name]["written"]), name)
+        self.assertIn("page", self.bench(f"run put --set page-size=2 {SMALL}", (1,)))
+
+    def test_the_manuals_commands_work(self):
+        blocks = [(language, text) for language, _, text in docs_check.blocks(MANUAL.split("\n## Clusters")[0])]
+        (self.folder / "sessions.yaml").write_text(next(text for _, text in blocks if text.startswith("# sessions")))
+        smaller = {"run": SMALL, "sweep": SMALL, "disk": "--duration 30ms --rounds 1", "compare": ""}
+        said = {}
+        for line in (line for language, text in blocks if language == "sh" for line in text.splitlines()):
+            if line.startswith("stratabench "):
+                command = line.split()[1]
+                # A busy machine may miss a rate, or a criterion for disks.
+                said[command] = self.bench(f"{line.split(maxsplit=1)[1]} {smaller[command]}", (0, 2))
+        self.assertRegex(said["disk"], "(Yes: this disk is|No: this disk is not) good enough")
+        self.assertIn("needs 2 rounds", said["compare"])
+        self.assertIn("by page-size: ", said["sweep"])
+
+    def test_compare_can_fail_a_script(self):
+        self.bench(f"run get --engine lmdb {SMALL} --rounds 2 --json a.json")
+        report = json.loads((self.folder / "a.json").read_text())
+        for name, value in (("a", 1000), ("b", 500)):
+            for measurement in report["measurements"]:
+                measurement["metrics"][0]["value"] = value + measurement["round"]
+            (self.folder / f"{name}.json").write_text(json.dumps(report))
+        self.assertRegex(self.bench("compare a.json b.json --fail-if-worse", (2,)), "throughput.* -49.9% .* worse")
+        self.assertRegex(self.bench("compare b.json a.json --fail-if-worse"), "throughput.* better")
+
+    def test_mistakes_are_named(self):
+        for line, message in (("run", "name a workload"),
+                              ("run ycsb-g", "did you mean"),
+                              ("run get --engine rocks", "unknown engine"),
+                              ("run get --dir missing", "cannot work in missing"),
+                              ("run get --keys 1G --value-size 1MB", "this run needs"),
+                              ("run get --html missing/a.html", "cannot write --html"),
+                              ("run get --duration 0", "--duration must be"),
+                              ("run get --set pagesize=1", "choose from"),
+                              ("sweep --vary page-size=4KiB", "two values"),
+                              ("compare stratabench-mine stratabench-mine", "not a report")):
+            self.assertIn(message, self.bench(line, (1,)))
+
+    def test_shows_progress_and_cleans_up_after_an_interrupt(self):
+        for number in (signal.SIGINT, signal.SIGTERM):
+            screen, terminal = pty.openpty()
+            self.addCleanup(os.close, screen)
+            with subprocess.Popen([PROGRAM, "run", "put", "--keys=100", "--rate=100", "--warm-up=0", "--duration=4m"],
+                                  cwd=self.folder, stderr=terminal) as process:
+                os.close(terminal)
+                shown = b""
+                while b"[1/3] put on strata: measuring" not in shown:
+                    shown += os.read(screen, 4096)
+                self.assertEqual(len(list(self.folder.glob("stratabench-*/store"))), 1)
+                process.send_signal(number)
+            self.assertEqual(process.returncode, 130)
+
+
+if __name__ == "__main__":
+    unittest.main()

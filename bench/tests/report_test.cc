@@ -1,0 +1,146 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "base/random.h"
+#include "bench/measure/statistics.h"
+#include "bench/report/html_report.h"
+#include "bench/report/json_report.h"
+#include "bench/report/text_report.h"
+#include "bench/report/verdicts.h"
+
+namespace strata::bench {
+namespace {
+
+TEST(Recorder, StaysBoundedAndKeepsQuantiles) {
+  Recorder early, late;
+  for (int i = 1; i <= 1000; ++i) {
+    (i <= 10 ? early : late)
+        .Add(std::chrono::seconds(i), std::chrono::microseconds(i));
+  }
+  early.Merge(late);
+  EXPECT_NEAR(early.latency().Quantile(0.5), 501'000, 4000);
+  EXPECT_NEAR(early.latency().Quantile(0.99), 991'000, 8000);
+  EXPECT_EQ(early.latency().Quantile(1), 1'000'000U);
+  EXPECT_LE(early.timeline().size(), Recorder::kMaxIntervals);
+  EXPECT_EQ(early.step(), std::chrono::milliseconds(6400));
+  EXPECT_EQ(early.timeline()[1].operations, 6U);  // seconds 7 to 12
+  EXPECT_EQ(early.timeline()[1].slowest_ns, 12'000U);
+}
+
+TEST(Statistics, AgreesWithPublishedTables) {
+  EXPECT_NEAR(StudentTail(12.706, 1), 0.05, 1e-4);
+  EXPECT_NEAR(StudentTail(2.776, 4), 0.05, 1e-4);
+  EXPECT_NEAR(StudentTail(-3.169, 10), 0.01, 1e-4);
+  EXPECT_NEAR(StudentTail(1.962, 1000), 0.05, 1e-4);
+  // Four degrees of freedom, and a standard error of sqrt(2/3).
+  const Difference difference =
+      WelchTest(std::vector{1.0, 2.0, 3.0}, std::vector{4.0, 5.0, 6.0});
+  EXPECT_EQ(difference.mean, 3);
+  EXPECT_NEAR(difference.margin, 2.267, 1e-3);
+  EXPECT_NEAR(difference.p, 0.0213, 1e-4);
+  EXPECT_THAT(HolmCorrected({0.25, 0.125, 0.3125}),
+              testing::ElementsAre(0.5, 0.375, 0.5));
+}
+
+// Adds rounds that vary by up to 5 %.
+void AddNoisyRounds(const std::string& target, double speed, int rounds,
+                    Random* random, Report* report) {
+  const auto noisy = [random](double value) {
+    return value * (0.95 + 0.05 * (random->Fraction() + random->Fraction()));
+  };
+  for (int i = 0; i < rounds; ++i) {
+    report->measurements.push_back(
+        {.target = target,
+         .workload = "w",
+         .metrics = {
+             {"throughput", "ops/s", noisy(1000 * speed), Better::kHigher},
+             {"p99", "µs", noisy(50 / speed)},
+             {"CPU time", "µs/op", noisy(10)}}});
+  }
+}
+
+std::vector<Verdict> VerdictsAt(double speed, int rounds, Random* random) {
+  Report before, after;
+  AddNoisyRounds("a", 1, rounds, random, &before);
+  AddNoisyRounds("a", speed, rounds, random, &after);
+  std::vector<Verdict> verdicts;
+  for (const Comparison& row : CompareReports(before, after, {}).value()) {
+    verdicts.push_back(row.verdict);
+  }
+  return verdicts;
+}
+
+TEST(Compare, RarelyTakesNoiseForADifference) {
+  Random random(1);
+  int false_alarms = 0;
+  for (int i = 0; i < 200; ++i) {
+    if (VerdictsAt(1, 5, &random) != std::vector(3, Verdict::kNoise))
+      ++false_alarms;
+  }
+  EXPECT_LE(false_alarms, 16);  // 10 are expected; without Holm's, 29
+}
+
+TEST(Compare, FindsARealDifference) {
+  using enum Verdict;
+  Random random(1);
+  EXPECT_EQ(VerdictsAt(1.1, 5, &random),
+            (std::vector{kBetter, kBetter, kNoise}));
+  EXPECT_EQ(VerdictsAt(0.9, 5, &random), (std::vector{kWorse, kWorse, kNoise}));
+  EXPECT_EQ(VerdictsAt(2, 1, &random), std::vector(3, kTooFewRounds));
+}
+
+TEST(Winners, NeedMoreThanNoise) {
+  Random random(1);
+  Report report;
+  AddNoisyRounds("a", 1, 5, &random, &report);
+  AddNoisyRounds("b", 1, 5, &random, &report);
+  AddWinners("", &report);
+  AddNoisyRounds("c", 1.5, 5, &random, &report);
+  AddWinners("", &report);
+  AddWinners("p99", &report);
+  EXPECT_THAT(
+      report.conclusions,
+      testing::ElementsAre(testing::HasSubstr("within the noise"),
+                           testing::StartsWith("w: c wins in throughput"),
+                           testing::StartsWith("w: c wins in p99")));
+}
+
+Report ReportFullOf(const std::string& text) {
+  Recorder recorder;
+  recorder.Add(std::chrono::seconds(1), std::chrono::nanoseconds(123'456));
+  recorder.Add(std::chrono::seconds(2), std::chrono::nanoseconds(7'654'321));
+  Measurement round{.target = text,
+                    .workload = text,
+                    .all = recorder,
+                    .series = {{text, recorder}},
+                    .metrics = {{text, text, 1.5}},
+                    .checks = {{text, text, false, text}},
+                    .curves = {{text, text, {{0, 1}, {1, 2}}}}};
+  Report report{text, text, text, text, {{text, text}}, {round, round}, {text}};
+  report.measurements[1].target += "2";
+  return report;
+}
+
+TEST(Reports, KeepTextAsText) {
+  const Report report = ReportFullOf("\"><img src=x>\x1b[2J\xff");
+  EXPECT_THAT(HtmlReport(report), testing::HasSubstr("&#34;&#62;&#60;img"));
+  EXPECT_THAT(HtmlReport(report), testing::Not(testing::HasSubstr("<img")));
+  EXPECT_THAT(TextReport(report), testing::Not(testing::HasSubstr("\x1b")));
+  EXPECT_TRUE(ParseJsonReport(JsonReport(report)).ok());
+}
+
+TEST(Reports, SurviveJson) {
+  const std::string json = JsonReport(ReportFullOf("é"));
+  EXPECT_EQ(JsonReport(ParseJsonReport(json).value()), json);
+  for (const std::string& wrong :
+       {json.substr(0, 200), std::string("[]"), std::string("{}")}) {
+    EXPECT_EQ(ParseJsonReport(wrong).status().code(), Code::kInvalidArgument);
+  }
+}
+
+}  // namespace
+}  // namespace strata::bench
