@@ -133,6 +133,11 @@ class RunCommand {
     ASSIGN_OR_RETURN(
         const auto workloads,
         flags_.Workloads(context.arguments, engines.empty() ? 64 : 1));
+    if (command_->flags.Given("set") &&
+        JoinCommas(engines).find("strata") == std::string::npos) {
+      return InvalidArgumentError(
+          "--set applies only to --engine strata; add that, or remove --set");
+    }
     Report report{
         .title = "stratabench: " + text::Joined(context.arguments, ", "),
         .settings = {flags_.DescribeRounds()}};

@@ -76,6 +76,7 @@ line::Setter PositiveNumber(Number* target,
 }  // namespace
 
 void WorkloadFlags::AddTo(line::Flags* flags) {
+  flags_ = flags;
   flags->Group("Embedded engines");
   flags->Add("dir", &options.directory,
              "A directory on the disk to measure. The run works in a new "
@@ -155,6 +156,7 @@ Status WorkloadFlags::Validate() const {
 }
 
 Status WorkloadFlags::Override(WorkloadSpec* spec) const {
+  if (flags_->Given("duration")) spec->operations = 0;  // overrides a file
   for (const auto& [given, field] :
        {std::pair{options.keys, &spec->keys},
         {options.key_bytes, &spec->key_bytes},

@@ -45,6 +45,7 @@ class WorkloadFlags {
   void AddWorkloadGroup(line::Flags* flags);
   Status Override(WorkloadSpec* spec) const;
 
+  const line::Flags* flags_ = nullptr;
   bool sync_ = false;
   std::vector<Setting> tuning_;
   std::vector<Setting> fields_;  // of a workload

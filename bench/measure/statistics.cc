@@ -9,14 +9,14 @@ namespace strata::bench {
 namespace {
 
 // The square of the standard error of the mean.
-double SquaredError(std::span<const double> values) {
+double SquaredError(std::span<const double> values, bool logarithms) {
   constexpr double kResolution = 0.005;
   const double mean = Mean(values);
   const auto count = static_cast<double>(values.size());
   double squares = 0;
   for (const double value : values) squares += std::pow(value - mean, 2);
-  return std::max(squares / (count - 1), std::pow(mean * kResolution, 2)) /
-         count;
+  const double resolution = logarithms ? kResolution : mean * kResolution;
+  return std::max(squares / (count - 1), resolution * resolution) / count;
 }
 
 // The t whose two-sided tail is kSignificance, by bisection.
@@ -29,6 +29,21 @@ double CriticalT(double degrees_of_freedom) {
         middle;
   }
   return high;
+}
+
+Difference Welch(std::span<const double> first, std::span<const double> second,
+                 bool logarithms) {
+  const double a = SquaredError(first, logarithms);
+  const double b = SquaredError(second, logarithms);
+  if (a + b == 0) return {};  // all values are 0
+  const double freedom = (a + b) * (a + b) /
+                         (a * a / static_cast<double>(first.size() - 1) +
+                          b * b / static_cast<double>(second.size() - 1));
+  const double mean = Mean(second) - Mean(first);
+  const double error = std::sqrt(a + b);
+  return {.mean = mean,
+          .margin = CriticalT(freedom) * error,
+          .p = StudentTail(mean / error, freedom)};
 }
 
 }  // namespace
@@ -60,17 +75,16 @@ double StudentTail(double t, double degrees_of_freedom) {
 
 Difference WelchTest(std::span<const double> first,
                      std::span<const double> second) {
-  const double a = SquaredError(first);
-  const double b = SquaredError(second);
-  if (a + b == 0) return {};  // all values are 0
-  const double freedom = (a + b) * (a + b) /
-                         (a * a / static_cast<double>(first.size() - 1) +
-                          b * b / static_cast<double>(second.size() - 1));
-  const double mean = Mean(second) - Mean(first);
-  const double error = std::sqrt(a + b);
-  return {.mean = mean,
-          .margin = CriticalT(freedom) * error,
-          .p = StudentTail(mean / error, freedom)};
+  return Welch(first, second, /*logarithms=*/false);
+}
+
+double RatioTest(std::vector<double> first, std::vector<double> second) {
+  if (std::ranges::min(first) <= 0 || std::ranges::min(second) <= 0) {
+    return WelchTest(first, second).p;
+  }
+  for (double& value : first) value = std::log(value);
+  for (double& value : second) value = std::log(value);
+  return Welch(first, second, /*logarithms=*/true).p;
 }
 
 std::vector<double> HolmCorrected(const std::vector<double>& p_values) {

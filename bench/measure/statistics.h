@@ -28,6 +28,10 @@ struct Difference {
 Difference WelchTest(std::span<const double> first,
                      std::span<const double> second);
 
+// The p-value of the same test on the logarithms, if all values are positive.
+// It finds a large ratio although the larger values also vary more.
+double RatioTest(std::vector<double> first, std::vector<double> second);
+
 // Holm's correction. If a difference is accepted where the corrected p-value is
 // below x, the probability of accepting any false one is at most x.
 std::vector<double> HolmCorrected(const std::vector<double>& p_values);

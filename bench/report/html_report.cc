@@ -52,12 +52,15 @@ table{border-collapse:collapse;font-size:14px;white-space:nowrap;width:100%;
 td,th{padding:4px 8px;text-align:right;border-bottom:1px solid var(--line)}
 tr>:first-child{text-align:left;font-weight:400;position:sticky;left:0;
  background:var(--card);padding-left:0}
-td small,th small{display:inline-block;min-width:3.4em;text-align:left;margin-left:4px;
+td small,th small{display:inline-block;min-width:4em;text-align:left;margin-left:4px;
  font-weight:400}
 .best{font-weight:700}.pass{color:var(--good)}.fail{color:var(--bad)}
 dl{display:grid;grid-template-columns:fit-content(30%) minmax(0,1fr);
  gap:4px 16px;margin:0}dd{margin:0}
-@media(max-width:500px){body{padding:8px}section{padding:12px}}
+@media(max-width:600px){body{padding:8px}section{padding:12px}
+ table{font-size:12px}td,th{padding:3px 4px}th small,th .key:before{display:none}
+ td small{display:block;min-width:0;margin:0;text-align:right}
+ tr>:first-child{white-space:normal}}
 </style>
 )";
 
@@ -113,7 +116,10 @@ std::string Ranking(const WorkloadSummary& workload) {
       first.better == Better::kHigher  ? "; higher is better"
       : first.better == Better::kLower ? "; lower is better"
                                        : "";
-  return TextElement("small", first.Title() + direction) +
+  return TextElement(
+             "small",
+             first.Title() + direction +
+                 (first.values.size() > 1 ? "; lines span the rounds" : "")) +
          Element("div", ClassOf("bars"), bars);
 }
 
@@ -180,7 +186,13 @@ std::string Charts(const WorkloadSummary& workload, const std::string& series) {
     for (size_t at = 0; at < merged.timeline().size(); ++at) {
       const uint64_t slowest = merged.timeline()[at].slowest_ns;
       if (slowest == 0) continue;
-      stalls.back().points.emplace_back(Seconds(merged.step()) * at, slowest);
+      auto& points = stalls.back().points;
+      // The last interval is incomplete, so it joins the one before.
+      if (at + 1 == merged.timeline().size() && points.size() > 1) {
+        points.back().second = std::max<double>(points.back().second, slowest);
+        break;
+      }
+      points.emplace_back(Seconds(merged.step()) * at, slowest);
     }
     std::ranges::sort(rounds, {}, &Recorder::operations);
     const Recorder& median = *rounds[rounds.size() / 2];

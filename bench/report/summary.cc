@@ -37,7 +37,10 @@ void AddRound(const Measurement& round, TargetSummary* target) {
           target);
     }
   }
-  for (const Check& check : round.checks) {
+  for (Check check : round.checks) {
+    if (round.round > 1 || !check.passed) {
+      check.observed += " in round " + std::to_string(round.round);
+    }
     const auto kept =
         std::ranges::find(target->checks, check.name, &Check::name);
     if (kept == target->checks.end()) {

@@ -21,7 +21,7 @@ std::string Coordinate(double value) {
   return text;
 }
 
-// Maps values to the range from 0 to 1, between two ticks that enclose them.
+// Maps values to the range from 0 to 1, from the first tick to the last.
 class Scale {
  public:
   Scale(const ChartAxis& axis, const std::vector<double>& values)
@@ -37,7 +37,9 @@ class Scale {
         if (unit * factor * 5 >= highest) step_ = unit * factor;
       }
     }
-    steps_ = std::max(1, static_cast<int>(std::ceil((highest - low_) / step_)));
+    // A line may reach a little into the margin, to save an almost empty step.
+    const double steps = 0.96 * (highest - low_) / step_;
+    steps_ = std::max(1, static_cast<int>(std::ceil(steps)));
   }
 
   double Fraction(double value) const {

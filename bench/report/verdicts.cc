@@ -32,14 +32,14 @@ std::string Winner(const std::vector<Contender>& ranked) {
       return best.name + " had the best " + metric +
              ", but one round cannot tell a difference from noise.";
     }
-    if (WelchTest(best.metric->values, values).p >= threshold) {
+    if (RatioTest(best.metric->values, values) >= threshold) {
       tied.push_back(ranked[i].name);
     }
   }
   if (!tied.empty()) {
     return "no winner. " + best.name + " had the best mean " + metric +
            ", but the difference to " + text::Joined(tied, ", ") +
-           " is within the noise.";
+           " is within the noise. More --rounds may decide it.";
   }
   const Contender& second = ranked[1];
   const std::string ratio =

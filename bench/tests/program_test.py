@@ -101,6 +101,7 @@ class ProgramTest(unittest.TestCase):
                               ("run get --html missing/a.html", "cannot write --html"),
                               ("run get --duration 0", "--duration must be"),
                               ("run get --set pagesize=1", "choose from"),
+                              ("run get --set page-size=8KiB --engine lmdb", "only to --engine strata"),
                               ("sweep --vary page-size=4KiB", "two values"),
                               ("compare stratabench-mine stratabench-mine", "not a report")):
             self.assertIn(message, self.bench(line, (1,)))

@@ -42,6 +42,7 @@ TEST(Statistics, AgreesWithPublishedTables) {
   EXPECT_EQ(difference.mean, 3);
   EXPECT_NEAR(difference.margin, 2.267, 1e-3);
   EXPECT_NEAR(difference.p, 0.0213, 1e-4);
+  EXPECT_NEAR(RatioTest({10, 100, 1e3}, {1e4, 1e5, 1e6}), 0.0213, 1e-4);
   EXPECT_THAT(HolmCorrected({0.25, 0.125, 0.3125}),
               testing::ElementsAre(0.5, 0.375, 0.5));
 }

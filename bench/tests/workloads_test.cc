@@ -128,6 +128,10 @@ TEST(WorkloadFile, AcceptsManySpellings) {
   }
 }
 
+TEST(WorkloadFile, AnotherMixDoesNotWaitForAFillToEnd) {
+  EXPECT_FALSE(ParseWorkloadFile("base: fillseq\nread: 1", "w")->one_pass);
+}
+
 TEST(WorkloadFile, NamesEachMistake) {
   for (const auto& [file, message] :
        std::vector<std::pair<std::string, std::string>>{

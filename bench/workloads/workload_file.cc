@@ -177,7 +177,10 @@ class WorkloadBuilder {
       ycsb_ = true;
     }
     // A file's mix replaces that of its base.
-    if (IsOperation(field) && !std::exchange(has_mix_, true)) spec_.shares = {};
+    if (IsOperation(field) && !std::exchange(has_mix_, true)) {
+      spec_.shares = {};
+      spec_.one_pass = false;
+    }
     return SetWorkloadField(field, value, &spec_);
   }
 

@@ -19,8 +19,8 @@ class PackageTest(unittest.TestCase):
         self.folder = pathlib.Path(scratch.name)
 
     def output(self, *command):
-        done = subprocess.run(command, cwd=self.folder, env={"PATH": "/usr/bin:/bin"}, capture_output=True,
-                              text=True, check=False)
+        environment = {"PATH": "/usr/bin:/bin", "DPKG_DEB_COMPRESSOR_TYPE": "none"}  # xz is slow
+        done = subprocess.run(command, cwd=self.folder, env=environment, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 
