@@ -1,8 +1,9 @@
 #include "bench/report/json_report.h"
 
+#include <algorithm>
 #include <chrono>
+#include <exception>
 #include <nlohmann/json.hpp>
-#include <stdexcept>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,7 @@ namespace {
 using ReportJson = nlohmann::ordered_json;
 
 constexpr char kJsonFormat[] = "stratabench 1";
+constexpr char kNotAReport[] = "not a report of stratabench --json: ";
 constexpr const char* kBetterNames[] = {"lower", "higher", "neither"};
 
 template <typename Items, typename Convert>
@@ -102,10 +104,9 @@ Recorder RecorderFromJson(const ReportJson& json) {
   for (const ReportJson& interval : json.at("timeline")) {
     timeline.push_back({interval.at(0), interval.at(1)});
   }
-  const Duration step(json.at("step_ns").get<int64_t>());
-  if (step <= Duration::zero() || step > std::chrono::hours(1000)) {
-    throw std::out_of_range("step_ns is out of range");
-  }
+  const Duration step =
+      std::clamp<Duration>(Duration(json.at("step_ns").get<int64_t>()),
+                           Duration(1), std::chrono::hours(1000));
   return {std::move(latency), std::move(timeline), step, json.at("errors")};
 }
 
@@ -138,10 +139,10 @@ Measurement MeasurementFromJson(const ReportJson& json) {
   return round;
 }
 
-Report ReportFromJson(const ReportJson& json) {
+StatusOr<Report> ReportFromJson(const ReportJson& json) {
   if (!json.is_object() || json.value("format", "") != kJsonFormat) {
-    throw std::invalid_argument(std::string("its format is not ") +
-                                kJsonFormat);
+    return InvalidArgumentError(std::string(kNotAReport) +
+                                "its format is not " + kJsonFormat);
   }
   Report report{.title = json.at("title"),
                 .command = json.at("command"),
@@ -182,8 +183,7 @@ StatusOr<Report> ParseJsonReport(std::string_view bytes) {
   try {
     return ReportFromJson(ReportJson::parse(text::DecodeText(bytes)));
   } catch (const std::exception& error) {
-    return InvalidArgumentError(
-        std::string("not a report of stratabench --json: ") + error.what());
+    return InvalidArgumentError(std::string(kNotAReport) + error.what());
   }
 }
 

@@ -69,7 +69,7 @@ class ProgramTest(unittest.TestCase):
         self.assertIn("page", self.bench(f"run put --set page-size=2 {SMALL}", (1,)))
 
     def test_the_manuals_commands_work(self):
-        blocks = [(language, text) for language, _, text in docs_check.blocks(MANUAL.split("\n## Clusters")[0])]
+        blocks = [(language, text) for language, _, text in docs_check.blocks(MANUAL)]
         (self.folder / "sessions.yaml").write_text(next(text for _, text in blocks if text.startswith("# sessions")))
         smaller = {"run": SMALL, "sweep": SMALL, "disk": "--duration 30ms --rounds 1", "compare": ""}
         said = {}

@@ -22,6 +22,8 @@ _DATA_PATH = re.compile(r"member/[\w/-]+")
 _COMMENT = re.compile(r"^\s*(?://|#(?!include)).*$", re.MULTILINE)
 _COMMENT_PATH = re.compile(r"(?<![\w/.])((?:[\w-]+/)+[\w.-]+\.(?:md|h|cc|py|txt|sh))\b")
 NEWCOMERS_TOOLS = ("sudo", "apt-get", "git", "cd")
+# Programs that a page first tells its reader to install.
+INSTALLED = ("stratabench",)
 CODE = (".cc", ".h", ".py", ".bzl", ".bazel", ".sh", ".proto")
 LANGUAGES = ("", "sh", "console", "c", "cpp", "python", "text")
 
@@ -92,7 +94,7 @@ def command_problem(top, command):
     words = shlex.split(command, comments=True)
     while words and re.match(r"\w+=", words[0]):
         words.pop(0)
-    if not words or words[0] in NEWCOMERS_TOOLS:
+    if not words or words[0] in NEWCOMERS_TOOLS + INSTALLED:
         return None
     if words[0] == "make":
         return make_problem(top, words)
