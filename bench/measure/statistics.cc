@@ -78,13 +78,15 @@ Difference WelchTest(std::span<const double> first,
   return Welch(first, second, /*logarithms=*/false);
 }
 
-double RatioTest(std::vector<double> first, std::vector<double> second) {
+Ratio RatioTest(std::vector<double> first, std::vector<double> second) {
   if (std::ranges::min(first) <= 0 || std::ranges::min(second) <= 0) {
-    return WelchTest(first, second).p;
+    return {Mean(first), Mean(second), {}, WelchTest(first, second).p};
   }
   for (double& value : first) value = std::log(value);
   for (double& value : second) value = std::log(value);
-  return Welch(first, second, /*logarithms=*/true).p;
+  const Difference difference = Welch(first, second, /*logarithms=*/true);
+  return {std::exp(Mean(first)), std::exp(Mean(second)),
+          std::exp(difference.margin), difference.p};
 }
 
 std::vector<double> HolmCorrected(const std::vector<double>& p_values) {

@@ -1,6 +1,7 @@
 #ifndef STRATA_BENCH_MEASURE_STATISTICS_H_
 #define STRATA_BENCH_MEASURE_STATISTICS_H_
 
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -28,9 +29,17 @@ struct Difference {
 Difference WelchTest(std::span<const double> first,
                      std::span<const double> second);
 
-// The p-value of the same test on the logarithms, if all values are positive.
-// It finds a large ratio although the larger values also vary more.
-double RatioTest(std::vector<double> first, std::vector<double> second);
+// The same test on the logarithms. It finds a large ratio although the larger
+// values also vary more. If a value is not positive, it tests the values
+// themselves, and returns arithmetic means and no interval.
+struct Ratio {
+  double first = 0;  // geometric means
+  double second = 0;
+  // second / first is within this factor of the truth, with 95 % confidence.
+  std::optional<double> uncertainty = {};
+  double p = 1;
+};
+Ratio RatioTest(std::vector<double> first, std::vector<double> second);
 
 // Holm's correction. If a difference is accepted where the corrected p-value is
 // below x, the probability of accepting any false one is at most x.

@@ -106,8 +106,10 @@ std::string TextChecks(const WorkloadSummary& workload) {
   return text.empty() ? "" : "\n" + text;
 }
 
-std::string Percent(double part, double whole) {
-  return FormatNumber(std::round(1000 * part / std::abs(whole)) / 10) + "%";
+// 1.25 is "+25%".
+std::string ChangeText(double ratio) {
+  return (ratio > 1 ? "+" : "") +
+         FormatNumber(std::round(1000 * (ratio - 1)) / 10) + "%";
 }
 
 }  // namespace
@@ -144,28 +146,34 @@ std::string TextReport(const Report& report) {
 std::string TextComparison(const std::vector<Comparison>& rows) {
   constexpr const char* kVerdicts[] = {"needs 2 rounds", "within noise",
                                        "better", "worse", "changed"};
-  std::vector<TextRow> table = {
-      {"workload", "target", "metric", "A", "B", "change", "", "p", "verdict"}};
+  std::vector<TextRow> table = {{"workload", "target", "metric", "A", "B",
+                                 "change", "95% interval", "p", "verdict"}};
   for (const Comparison& row : rows) {
-    const bool tested = row.verdict != Verdict::kTooFewRounds;
-    const bool relative = row.before != 0;
-    const double change = row.after - row.before;
+    const auto& [before, after, uncertainty, p] = row.ratio;
+    // It would be significant if it were the only row.
+    const bool unclear =
+        row.verdict == Verdict::kNoise && uncertainty.has_value() &&
+        std::max(after / before, before / after) > *uncertainty;
     table.push_back(
-        {row.workload, row.target, row.metric, FormatNumber(row.before),
-         FormatNumber(row.after),
-         relative ? (change > 0 ? "+" : "") + Percent(change, row.before) : "-",
-         relative && tested ? "±" + Percent(row.margin, row.before) : "",
-         !tested         ? "-"
-         : row.p < 0.001 ? "<0.001"
-                         : FormatNumber(row.p),
-         kVerdicts[static_cast<int>(row.verdict)]});
+        {row.workload, row.target, row.metric, FormatNumber(before),
+         FormatNumber(after), before == 0 ? "-" : ChangeText(after / before),
+         uncertainty.has_value()
+             ? ChangeText(after / before / *uncertainty) + " to " +
+                   ChangeText(after / before * *uncertainty)
+             : "-",
+         row.verdict == Verdict::kTooFewRounds ? "-"
+         : p < 0.001                           ? "<0.001"
+                                               : FormatNumber(p),
+         unclear ? "unclear" : kVerdicts[static_cast<int>(row.verdict)]});
   }
-  return Aligned(table, "lllrrrarl") + "\n" +
+  return Aligned(table, "lllrrrrrl") + "\n" +
          Paragraph("",
-                   "Means of the rounds. ± is the 95% confidence interval of "
-                   "one change. p is from Welch's t-test, with Holm's "
-                   "correction for the number of rows; a change is real if p "
-                   "is below 0.05. More --rounds reveal smaller changes.");
+                   "Geometric means of the rounds. p is from Welch's t-test on "
+                   "their logarithms. "
+                   "Unlike the interval, it is corrected for the number of "
+                   "rows (Holm); a change "
+                   "counts if p is below 0.05. More --rounds reveal smaller "
+                   "changes.");
 }
 
 }  // namespace strata::bench

@@ -32,7 +32,7 @@ std::string Winner(const std::vector<Contender>& ranked) {
       return best.name + " had the best " + metric +
              ", but one round cannot tell a difference from noise.";
     }
-    if (RatioTest(best.metric->values, values) >= threshold) {
+    if (RatioTest(best.metric->values, values).p >= threshold) {
       tied.push_back(ranked[i].name);
     }
   }
@@ -68,14 +68,11 @@ bool IsSelected(const std::string& metric, const TargetSummary& target,
 Comparison CompareMetric(const MetricSummary& before,
                          const MetricSummary& after) {
   Comparison row{.metric = before.Title(),
-                 .before = Mean(before.values),
-                 .after = Mean(after.values)};
+                 .ratio = {Mean(before.values), Mean(after.values)}};
   if (before.values.size() < 2 || after.values.size() < 2) return row;
-  const Difference difference = WelchTest(before.values, after.values);
-  row.margin = difference.margin;
-  row.p = difference.p;
-  const bool improved =
-      (difference.mean > 0) == (before.better == Better::kHigher);
+  row.ratio = RatioTest(before.values, after.values);
+  const bool improved = (row.ratio.second > row.ratio.first) ==
+                        (before.better == Better::kHigher);
   row.verdict = before.better == Better::kNeither ? Verdict::kChanged
                 : improved                        ? Verdict::kBetter
                                                   : Verdict::kWorse;
@@ -140,12 +137,13 @@ StatusOr<std::vector<Comparison>> CompareReports(
         "two runs of the same workloads, and check --metric");
   }
   std::vector<double> p_values(rows.size());
-  std::ranges::transform(rows, p_values.begin(), &Comparison::p);
+  std::ranges::transform(rows, p_values.begin(),
+                         [](const Comparison& row) { return row.ratio.p; });
   p_values = HolmCorrected(p_values);
   for (size_t i = 0; i < rows.size(); ++i) {
-    rows[i].p = p_values[i];
+    rows[i].ratio.p = p_values[i];
     if (rows[i].verdict != Verdict::kTooFewRounds &&
-        rows[i].p >= kSignificance) {
+        rows[i].ratio.p >= kSignificance) {
       rows[i].verdict = Verdict::kNoise;
     }
   }

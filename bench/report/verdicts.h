@@ -6,6 +6,7 @@
 
 #include "base/status.h"
 #include "bench/measure/result.h"
+#include "bench/measure/statistics.h"
 
 namespace strata::bench {
 
@@ -21,10 +22,7 @@ struct Comparison {
   std::string workload = {};
   std::string target = {};
   std::string metric = {};  // with its unit
-  double before = 0;        // the means of the rounds
-  double after = 0;
-  double margin = 0;  // of the difference, with 95 % confidence
-  double p = 1;       // corrected for the number of comparisons
+  Ratio ratio = {};         // its p is corrected for the number of comparisons
   Verdict verdict = Verdict::kTooFewRounds;
 };
 

@@ -42,7 +42,11 @@ TEST(Statistics, AgreesWithPublishedTables) {
   EXPECT_EQ(difference.mean, 3);
   EXPECT_NEAR(difference.margin, 2.267, 1e-3);
   EXPECT_NEAR(difference.p, 0.0213, 1e-4);
-  EXPECT_NEAR(RatioTest({10, 100, 1e3}, {1e4, 1e5, 1e6}), 0.0213, 1e-4);
+  const Ratio ratio = RatioTest({10, 100, 1e3}, {1e4, 1e5, 1e6});
+  EXPECT_NEAR(ratio.second / ratio.first, 1000, 1e-6);
+  EXPECT_NEAR(ratio.uncertainty.value_or(0), 185, 1);  // 10^2.267
+  EXPECT_NEAR(ratio.p, 0.0213, 1e-4);
+  EXPECT_EQ(RatioTest({0, 0}, {0, 0}).p, 1);
   EXPECT_THAT(HolmCorrected({0.25, 0.125, 0.3125}),
               testing::ElementsAre(0.5, 0.375, 0.5));
 }
@@ -92,6 +96,15 @@ TEST(Compare, FindsARealDifference) {
             (std::vector{kBetter, kBetter, kNoise}));
   EXPECT_EQ(VerdictsAt(0.9, 5, &random), (std::vector{kWorse, kWorse, kNoise}));
   EXPECT_EQ(VerdictsAt(2, 1, &random), std::vector(3, kTooFewRounds));
+}
+
+TEST(Compare, DoesNotCallAnUndecidedChangeNoise) {
+  const auto text = [](double uncertainty) {
+    return TextComparison(
+        {{.ratio = {1, 2, uncertainty, 0.1}, .verdict = Verdict::kNoise}});
+  };
+  EXPECT_THAT(text(1.5), testing::HasSubstr("unclear"));
+  EXPECT_THAT(text(2.5), testing::HasSubstr("within noise"));
 }
 
 TEST(Winners, NeedMoreThanNoise) {
