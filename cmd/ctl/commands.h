@@ -14,6 +14,9 @@ void AddTxn(Command* root);
 void AddCompaction(Command* root);
 void AddWatch(Command* root);
 
+// undo/
+void AddUndo(Command* root);
+
 // concurrency/
 void AddLease(Command* root);
 void AddLock(Command* root);

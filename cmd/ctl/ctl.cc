@@ -25,6 +25,7 @@ void AddCommands(Command* root) {
   AddTxn(root);
   AddCompaction(root);
   AddWatch(root);
+  AddUndo(root);
   AddLease(root);
   AddLock(root);
   AddElect(root);

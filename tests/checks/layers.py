@@ -68,7 +68,7 @@ FOLDERS = {
             "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live", "cmd/utl/reading",
             "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
             "cmd/ctl/concurrency", "cmd/ctl/cluster", "cmd/ctl/access",
-            "cmd/ctl/tools", "cmd"],
+            "cmd/ctl/tools", "cmd/ctl/undo", "cmd"],
 }
 # Headers that moved, under the names by which embedding programs may include
 # them. Nothing here does.

@@ -8,6 +8,7 @@ import ssl
 import subprocess
 import threading
 import time
+from collections.abc import Sequence
 from typing import Any
 
 import certificates
@@ -27,7 +28,8 @@ CONTROLLERS = "statefulset,job,disruption,garbagecollector,serviceaccount,pvc-pr
 class ControlPlane:
     """Its namespace enforces the restricted Pod Security level."""
 
-    def __init__(self, folder: pathlib.Path, stratad: pathlib.Path) -> None:
+    def __init__(self, folder: pathlib.Path, stratad: pathlib.Path, controllers: str = CONTROLLERS,
+                 stratad_flags: Sequence[str] = ()) -> None:
         self.folder = folder
         authority = certificates.Authority(folder / "authority")
         pair = authority.issue("server", hosts=["127.0.0.1"])
@@ -45,7 +47,7 @@ class ControlPlane:
         self.environment = {"HOME": str(folder), "KUBECONFIG": str(config),
                             "PATH": f"{conda.BIN}:{stratad.parent}:{os.defpath}"}
         self.processes: list[subprocess.Popen[bytes]] = []
-        self.start(stratad, f"--data-dir={folder}/data", "--unsafe-no-fsync")
+        self.start(stratad, f"--data-dir={folder}/data", "--unsafe-no-fsync", *stratad_flags)
         self.start(conda.BIN / "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--secure-port={PORT}",
                    "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
                    f"--tls-cert-file={pair.cert}", f"--tls-private-key-file={pair.key}",
@@ -54,7 +56,7 @@ class ControlPlane:
                    f"--service-account-signing-key-file={pair.key}")
         self.wait_for("/readyz")
         self.start(conda.BIN / "kube-controller-manager", f"--kubeconfig={config}", "--leader-elect=false",
-                   "--secure-port=0", f"--controllers={CONTROLLERS}")
+                   "--secure-port=0", f"--controllers={controllers}")
         self.wait_for(f"{CORE}/serviceaccounts/default")
         self.run("kubectl", "label", "namespace", NAMESPACE, "pod-security.kubernetes.io/enforce=restricted",
                  "pod-security.kubernetes.io/warn=restricted")

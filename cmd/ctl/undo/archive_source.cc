@@ -1,0 +1,228 @@
+#include "cmd/ctl/undo/archive_source.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "archive/format/catalog.h"
+#include "archive/format/names.h"
+#include "archive/restore/open.h"
+#include "archive/restore/plan.h"
+#include "archive/restore/scratch_store.h"
+#include "base/bytes.h"
+#include "base/loop.h"
+#include "base/random.h"
+#include "base/text.h"
+#include "engine/changes.h"
+#include "engine/store/store.h"
+
+namespace strata::ctl::undo {
+namespace {
+
+constexpr uint64_t kArchivePageBytes = 4 << 20;
+constexpr int64_t kHistorySampleKeys = 256;
+// A namespace changes a few times in its life.
+constexpr size_t kMaxKeyChanges = 1 << 16;
+constexpr char kForeignAdvice[] =
+    "; check --archive and --timeline, or pass --allow-foreign-archive to use "
+    "it anyway";
+
+class ReplayedArchive : public ArchiveSource {
+ public:
+  explicit ReplayedArchive(ArchiveSourceOptions options)
+      : options_(std::move(options)), clock_(NewThreadedLoop("undo")) {}
+
+  Status ReadCatalog() {
+    ASSIGN_OR_RETURN(
+        archive::OpenedArchive made,
+        archive::OpenArchive(options_.archive,
+                             {.env = options_.env,
+                              .clock = clock_.get(),
+                              .random_seed = Random::SeedFromSystem(),
+                              .variables = options_.variables}));
+    opened_.emplace(std::move(made));
+    ASSIGN_OR_RETURN(catalog_, archive::ReadCatalog(opened().archive));
+    return Status::Ok();
+  }
+
+  StatusOr<int64_t> SeekTime(std::optional<int64_t> time) override {
+    RETURN_IF_ERROR(Replay({.time = time}));
+    const archive::Position end = catalog_.Find(timeline_)->End();
+    if (time && *time > end.time &&
+        store().revision().value() < options_.cluster_revision) {
+      warnings_.push_back("the archive ends at " + archive::PositionText(end) +
+                          ", before that time; the cluster's later revisions "
+                          "are undone too, whenever they were written");
+    }
+    return store().revision().value();
+  }
+
+  Status SeekRevision(int64_t revision) override {
+    const auto has_it = [&] {
+      return scratch_ != nullptr && revision <= store().revision().value() &&
+             revision >= store().compact_revision().value();
+    };
+    if (!has_it()) RETURN_IF_ERROR(Replay({.revision = Revision(revision)}));
+    if (has_it()) return Status::Ok();
+    return OutOfRangeError("the archive does not have revision " +
+                           std::to_string(revision) + "; the nearest is " +
+                           std::to_string(store().revision().value()));
+  }
+
+  StatusOr<etcdserverpb::RangeResponse> Range(
+      const etcdserverpb::RangeRequest& request) override {
+    RETURN_IF_ERROR(SeekRevision(request.revision()));
+    ASSIGN_OR_RETURN(
+        const RangeResult result,
+        store().Range({.range = {request.key(), request.range_end()},
+                       .limit = request.limit(),
+                       .revision = Revision(request.revision()),
+                       .keys_only = request.keys_only(),
+                       .uncounted = true,
+                       .max_bytes = kArchivePageBytes}));
+    etcdserverpb::RangeResponse response;
+    response.set_more(result.more);
+    for (const std::string_view bytes : result.kvs) {
+      if (!response.add_kvs()->ParseFromArray(bytes.data(),
+                                              static_cast<int>(bytes.size()))) {
+        return DataLossError("the archive has an invalid key-value: " +
+                             Printable(bytes));
+      }
+    }
+    return response;
+  }
+
+  // Each base begins a stretch of history; they are searched newest first.
+  StatusOr<int64_t> LastDeletion(const std::string& key,
+                                 int64_t until) override {
+    RETURN_IF_ERROR(SeekRevision(until));
+    while (true) {
+      for (const engine::KeyChange& change :
+           store().KeyChanges(key, Revision(until), kMaxKeyChanges)) {
+        if (change.version == 0) return change.revision.value();
+      }
+      // A compaction drops a deletion at its own revision too.
+      const int64_t oldest = store().compact_revision().value();
+      until = std::min(oldest, until - 1);
+      if (until <= 1) return NotFoundError("the archive has no deletion of it");
+      const Status earlier = Replay({.revision = Revision(until)});
+      if (earlier.code() == Code::kOutOfRange) {
+        return NotFoundError(
+            "the archive has no deletion of it after revision " +
+            std::to_string(oldest));
+      }
+      RETURN_IF_ERROR(earlier);
+      until = std::min(until, store().revision().value());
+    }
+  }
+
+  std::string Describe(int64_t revision) const override {
+    const archive::Position end = scratch_->position();
+    return "timeline " + archive::TimelineText(timeline_) + " of " +
+           options_.archive.url +
+           (store().revision().value() == revision
+                ? ", " + archive::TimeText(end.time)
+                : "");
+  }
+
+  const std::vector<std::string>& warnings() const override {
+    return warnings_;
+  }
+
+ private:
+  const archive::OpenedArchive& opened() const { return *opened_; }
+  const engine::Store& store() const { return scratch_->store(); }
+
+  // Whether `id` is a timeline of the live cluster, or an ancestor of one.
+  bool LeadsToCluster(archive::TimelineId id) const {
+    for (const archive::TimelineInfo& own : catalog_.timelines) {
+      if (own.record.cluster.value() != options_.cluster_id) continue;
+      const archive::TimelineInfo* at = &own;
+      for (size_t i = 0; at != nullptr && i < catalog_.timelines.size(); ++i) {
+        if (at->id() == id) return true;
+        at = catalog_.Find(at->record.parent.timeline);
+      }
+    }
+    return false;
+  }
+
+  Status Replay(archive::Target target) {
+    target.timeline = options_.timeline;
+    ASSIGN_OR_RETURN(const archive::RestorePlan plan,
+                     archive::PlanRestore(opened().archive, catalog_, target));
+    if (options_.cluster_id != 0 && !LeadsToCluster(plan.timeline)) {
+      return FailedPreconditionError(
+          "timeline " + archive::TimelineText(plan.timeline) + " of " +
+          options_.archive.url + " belongs to cluster " +
+          HexId(plan.cluster.value()) + ", but this is cluster " +
+          HexId(options_.cluster_id) + kForeignAdvice);
+    }
+    scratch_.reset();
+    timeline_ = plan.timeline;
+    warnings_ = plan.warnings;
+    const archive::ReplayOptions replay = {
+        .env = options_.env,
+        .progress =
+            [this](const archive::Progress& now) {
+              const uint64_t total =
+                  std::max({now.total, now.done, uint64_t{1}});
+              return options_.progress(std::string(now.phase) + ", " +
+                                       std::to_string(100 * now.done / total) +
+                                       "%");
+            },
+        .warn =
+            [this](const Status& why) { warnings_.push_back(why.message()); },
+        .keep_history = true};
+    ASSIGN_OR_RETURN(scratch_,
+                     archive::ScratchStore::Open(opened().archive, plan,
+                                                 options_.temp_dir, replay));
+    return Status::Ok();
+  }
+
+  const ArchiveSourceOptions options_;
+  const std::unique_ptr<Loop> clock_;
+  std::optional<archive::OpenedArchive> opened_;
+  archive::Catalog catalog_;
+  std::unique_ptr<archive::ScratchStore> scratch_;
+  archive::TimelineId timeline_;
+  std::vector<std::string> warnings_;
+};
+
+}  // namespace
+
+StatusOr<std::unique_ptr<ArchiveSource>> ArchiveSource::Open(
+    ArchiveSourceOptions options) {
+  auto source = std::make_unique<ReplayedArchive>(std::move(options));
+  RETURN_IF_ERROR(source->ReadCatalog());
+  return std::unique_ptr<ArchiveSource>(std::move(source));
+}
+
+Status CheckSameHistory(const KeyValue* archived, const KeyValue* live,
+                        int64_t revision) {
+  if (live == nullptr || live->mod_revision() > revision) return Status::Ok();
+  if (archived != nullptr && archived->mod_revision() == live->mod_revision() &&
+      archived->value() == live->value()) {
+    return Status::Ok();
+  }
+  return FailedPreconditionError(
+      "the archive is not this cluster's history: at revision " +
+      std::to_string(revision) + " they differ in key " +
+      QuotedShort(live->key(), 256) + kForeignAdvice);
+}
+
+Status CheckSampleOfHistory(State archived, State live) {
+  KeyCursor keys(live, Interval::OfPrefix(""));
+  for (int64_t i = 0; i < kHistorySampleKeys; ++i, keys.Advance()) {
+    const StatusOr<KeyValue*> kv = keys.Peek();
+    if (kv.status().code() == Code::kPermissionDenied) break;
+    RETURN_IF_ERROR(kv.status());
+    if (*kv == nullptr) break;
+    ASSIGN_OR_RETURN(const auto past,
+                     archived.source->Get((*kv)->key(), archived.revision));
+    RETURN_IF_ERROR(
+        CheckSameHistory(past ? &*past : nullptr, *kv, archived.revision));
+  }
+  return Status::Ok();
+}
+
+}  // namespace strata::ctl::undo

@@ -1,0 +1,130 @@
+#include "cmd/ctl/undo/cluster.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+
+#include "cmd/ctl/live/inbox.h"
+#include "cmd/ctl/live/watch_feed.h"
+
+namespace strata::ctl::undo {
+namespace {
+
+constexpr uint64_t kMaxResponseBytes = 32 << 20;
+constexpr size_t kMaxCachedLeases = 65536;
+constexpr size_t kMaxQueuedResponses = 16;
+constexpr Duration kProgressInterval = std::chrono::milliseconds(100);
+// Older releases of etcd report progress while a watch is still behind. They
+// catch up every 100 ms, so this many reports in a row leave them time to.
+constexpr int kProgressReports = 10;
+
+}  // namespace
+
+Cluster::Cluster(Context* context) : context_(*context) {
+  context_.client.max_answer_bytes =
+      std::max(kMaxResponseBytes, 2 * context_.max_request_bytes);
+}
+
+StatusOr<etcdserverpb::RangeResponse> Cluster::Range(
+    const etcdserverpb::RangeRequest& request) {
+  return Call<etcdserverpb::RangeResponse>(context_, "/etcdserverpb.KV/Range",
+                                           request, {.is_read = true});
+}
+
+StatusOr<etcdserverpb::ResponseHeader> Cluster::Header(const std::string& key) {
+  etcdserverpb::RangeRequest request;
+  request.set_key(key);
+  request.set_count_only(true);
+  ASSIGN_OR_RETURN(const auto response, Range(request));
+  return response.header();
+}
+
+StatusOr<etcdserverpb::TxnResponse> Cluster::Txn(
+    const etcdserverpb::TxnRequest& request) {
+  return Call<etcdserverpb::TxnResponse>(context_, "/etcdserverpb.KV/Txn",
+                                         request);
+}
+
+StatusOr<bool> Cluster::HasLease(int64_t id) {
+  if (const auto found = leases_.find(id); found != leases_.end()) {
+    return found->second;
+  }
+  etcdserverpb::LeaseTimeToLiveRequest request;
+  request.set_id(id);
+  ASSIGN_OR_RETURN(const auto response,
+                   Call<etcdserverpb::LeaseTimeToLiveResponse>(
+                       context_, "/etcdserverpb.Lease/LeaseTimeToLive", request,
+                       {.is_read = true}));
+  if (leases_.size() == kMaxCachedLeases) leases_.clear();
+  return leases_[id] = response.ttl() >= 0;
+}
+
+StatusOr<int64_t> Cluster::VisitEvents(
+    const std::vector<std::string>& keys, int64_t from, int64_t until,
+    const std::function<void(const mvccpb::Event&)>& visit) {
+  using etcdserverpb::WatchResponse;
+  ASSIGN_OR_RETURN(client::Channel* const channel, context_.channel());
+  Inbox<WatchResponse> inbox(kMaxQueuedResponses);
+  WatchFeed feed(channel);
+  inbox.set_on_room([&feed] { feed.ReadMore(); });
+  for (const std::string& key : keys) {
+    etcdserverpb::WatchCreateRequest request;
+    request.set_key(key);
+    request.set_start_revision(from);
+    feed.Add(request, [&inbox](const WatchResponse& response) {
+      return inbox.Push(response);
+    });
+  }
+  Duration silence{};
+  for (size_t reports = 0; reports < kProgressReports * keys.size();) {
+    const auto response = inbox.PopWithin(kProgressInterval);
+    if (!response.has_value()) {
+      silence += kProgressInterval;
+      if (silence > 4 * call_timeout()) {
+        return Status(Code::kDeadlineExceeded,
+                      "timed out reading the cluster's history; raise "
+                      "--command-timeout");
+      }
+      feed.RequestProgress();
+      continue;
+    }
+    if (response->compact_revision() != 0) return response->compact_revision();
+    if (response->canceled()) {
+      return FailedPreconditionError("cannot watch the cluster's history: " +
+                                     response->cancel_reason());
+    }
+    for (const mvccpb::Event& event : response->events()) visit(event);
+    if (response->events().empty() && response->header().revision() < until) {
+      continue;
+    }
+    silence = {};
+    reports += response->events().empty() ? 1 : 0;
+  }
+  return int64_t{0};
+}
+
+StatusOr<int64_t> Cluster::LastDeletion(const std::string& key, int64_t until) {
+  int64_t last = 0;
+  const auto visit = [&](const mvccpb::Event& event) {
+    const int64_t revision = event.kv().mod_revision();
+    if (event.type() == mvccpb::Event::DELETE && revision <= until) {
+      last = revision;
+    }
+  };
+  int64_t from = 1;
+  while (from <= until) {
+    ASSIGN_OR_RETURN(const int64_t oldest,
+                     VisitEvents({key}, from, until, visit));
+    if (oldest <= from) break;
+    from = oldest;
+  }
+  if (last != 0) return last;
+  return NotFoundError(
+      from == 1
+          ? "the cluster's history has no deletion of it"
+          : "the cluster's history begins at revision " + std::to_string(from) +
+                " and has no deletion of it; pass --archive URL to "
+                "search the archive");
+}
+
+}  // namespace strata::ctl::undo

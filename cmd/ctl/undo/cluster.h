@@ -1,0 +1,55 @@
+#ifndef STRATA_CMD_CTL_UNDO_CLUSTER_H_
+#define STRATA_CMD_CTL_UNDO_CLUSTER_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "base/loop.h"
+#include "base/status.h"
+#include "cmd/ctl/command.h"
+#include "cmd/ctl/undo/key_source.h"
+#include "proto/rpc.pb.h"
+
+namespace strata::ctl::undo {
+
+// The live cluster, through etcd's API only. Reads are linearizable.
+class Cluster : public KeySource {
+ public:
+  // Limits the size of responses. REQUIRES: `context` has no channel yet.
+  explicit Cluster(Context* context);
+
+  StatusOr<etcdserverpb::RangeResponse> Range(
+      const etcdserverpb::RangeRequest& request) override;
+  StatusOr<int64_t> LastDeletion(const std::string& key,
+                                 int64_t until) override;
+
+  // The cluster's ID and revision. The user must be allowed to read `key`.
+  StatusOr<etcdserverpb::ResponseHeader> Header(const std::string& key);
+  // Sent at most once; after an outage it may or may not have been applied.
+  StatusOr<etcdserverpb::TxnResponse> Txn(
+      const etcdserverpb::TxnRequest& request);
+
+  // The result is cached until ForgetLeases.
+  StatusOr<bool> HasLease(int64_t id);
+  void ForgetLeases() { leases_.clear(); }
+
+  // Visits the events of `keys` from revision `from` on, at least up to
+  // `until`. Returns 0, or the oldest available revision if `from` has been
+  // compacted. REQUIRES: 0 < from <= until <= the cluster's revision
+  StatusOr<int64_t> VisitEvents(
+      const std::vector<std::string>& keys, int64_t from, int64_t until,
+      const std::function<void(const mvccpb::Event&)>& visit);
+
+  Duration call_timeout() const { return context_.client.call_timeout; }
+
+ private:
+  Context& context_;
+  std::unordered_map<int64_t, bool> leases_;
+};
+
+}  // namespace strata::ctl::undo
+
+#endif  // STRATA_CMD_CTL_UNDO_CLUSTER_H_

@@ -1,0 +1,28 @@
+#ifndef STRATA_CMD_CTL_UNDO_DELETION_H_
+#define STRATA_CMD_CTL_UNDO_DELETION_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "cmd/ctl/undo/key_source.h"
+#include "cmd/ctl/undo/selection.h"
+
+// Kubernetes deletes a namespace over many revisions: it marks the namespace as
+// terminating, deletes its objects, and then the namespace itself. An undo must
+// go back to before the mark. REQUIRES: the selection has a namespace.
+namespace strata::ctl::undo {
+
+// The revision before the namespace's most recent deletion began, searching
+// backwards from `latest`.
+StatusOr<int64_t> RevisionBeforeDeletion(const Selection& selection,
+                                         State latest);
+
+// Reasons why going back from `now` to `past` may not restore the namespace.
+StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
+                                                     State past, State now);
+
+}  // namespace strata::ctl::undo
+
+#endif  // STRATA_CMD_CTL_UNDO_DELETION_H_

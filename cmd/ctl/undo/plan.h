@@ -1,0 +1,80 @@
+#ifndef STRATA_CMD_CTL_UNDO_PLAN_H_
+#define STRATA_CMD_CTL_UNDO_PLAN_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/env.h"
+#include "base/status.h"
+#include "cmd/ctl/undo/change_file.h"
+
+namespace strata::ctl::undo {
+
+struct PlanHeader {
+  uint64_t cluster_id = 0;
+  int64_t target = 0;          // the revision to go back to
+  int64_t revision = 0;        // the cluster's, in the state that is shown
+  std::string origin = {};     // describes the archive; empty: none
+  std::string arguments = {};  // Selection::Arguments
+  std::string any_key = {};    // Selection::AnyKey
+  bool temporary = false;      // the file is removed when the plan is finished
+  std::vector<std::string> warnings = {};
+};
+
+// How far a plan has been applied.
+struct Checkpoint {
+  uint64_t next = 0;  // the offset of the first change that may be unwritten
+  // The cluster's revision before the first write; 0: writing has not begun.
+  int64_t undo_revision = 0;
+  // The changes from `next` on were not written up to this revision.
+  int64_t known_revision = 0;
+  uint64_t written = 0;
+  uint64_t conflicts = 0;
+  uint64_t too_large = 0;
+  uint64_t expired = 0;  // their lease ended after the plan was made
+};
+
+// A file with the changes of one undo, in the order of writing. It is locked
+// while it is open. Used by one thread.
+class Plan {
+ public:
+  // `fill` adds the changes. Fails if `path` exists, and otherwise leaves no
+  // file behind on an error.
+  static StatusOr<std::unique_ptr<Plan>> Create(
+      Env* env, const std::string& path, PlanHeader header,
+      const std::function<Status(ChangeWriter*)>& fill);
+  static StatusOr<std::unique_ptr<Plan>> Open(Env* env,
+                                              const std::string& path);
+
+  const std::string& path() const { return file_->path(); }
+  const PlanHeader& header() const { return header_; }
+  const Checkpoint& checkpoint() const { return checkpoint_; }
+  bool started() const { return checkpoint_.undo_revision != 0; }
+  bool finished() const { return checkpoint_.next >= end_; }
+  // The changes from the checkpoint on.
+  ChangeReader Remaining() const {
+    return {file_.get(), checkpoint_.next, end_};
+  }
+
+  // Atomic and durable.
+  Status Save(const Checkpoint& checkpoint);
+
+ private:
+  explicit Plan(std::unique_ptr<File> file) : file_(std::move(file)) {}
+
+  Status Write(const std::function<Status(ChangeWriter*)>& fill);
+  Status Read();
+
+  const std::unique_ptr<File> file_;
+  PlanHeader header_;
+  Checkpoint checkpoint_;
+  uint64_t end_ = 0;
+};
+
+}  // namespace strata::ctl::undo
+
+#endif  // STRATA_CMD_CTL_UNDO_PLAN_H_

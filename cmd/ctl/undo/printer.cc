@@ -1,0 +1,213 @@
+#include "cmd/ctl/undo/printer.h"
+
+#include <cstddef>
+#include <string_view>
+#include <utility>
+
+#include "base/base64.h"
+#include "base/bytes.h"
+#include "cmd/ctl/output/json_writer.h"
+#include "cmd/ctl/output/text.h"
+#include "cmd/ctl/undo/selection.h"
+
+namespace strata::ctl::undo {
+namespace {
+
+constexpr uint64_t kListedKeys = 100;  // of each action
+
+struct ActionWords {
+  const char* json = "";
+  const char* column = "";
+  const char* count = "";
+};
+
+constexpr std::array<ActionWords, kActions> kActionWords = {{
+    {"create", "create", "to create"},
+    {"change", "change", "to change"},
+    {"delete", "delete", "to delete"},
+    {"keep", "keep  ", "new and kept"},
+    {"lease_gone", "skip  ", "skipped because the lease is gone"},
+}};
+
+size_t IndexOf(Action action) { return static_cast<size_t>(action); }
+
+struct FateWords {
+  const char* json = "";
+  const char* text = "";
+};
+
+FateWords WordsOf(Fate fate) {
+  switch (fate) {
+    case Fate::kUnknown:
+      return {"conflict",
+              "it may have been restored and deleted again, and the history "
+              "is compacted"};
+    case Fate::kTooLarge:
+      return {"too_large",
+              "it is too large; raise --max-request-bytes on the server and "
+              "here"};
+    case Fate::kExpired:
+      return {"lease_gone", "its lease is gone"};
+    default:
+      return {"conflict", "it has changed since the plan was made"};
+  }
+}
+
+std::string KeyText(const Change& change) {
+  return Printable(change.key, SIZE_MAX);
+}
+
+class TextPrinter : public Printer {
+ public:
+  TextPrinter(std::ostream* out, std::string program, bool all_keys)
+      : out_(*out), program_(std::move(program)), all_keys_(all_keys) {}
+
+  Status Show(const Plan& plan, const Counts& counts) override {
+    const PlanHeader& header = plan.header();
+    out_ << (plan.started() ? "Resuming the undo of " : "Undo of ")
+         << header.arguments << " from revision " << header.revision
+         << " to revision " << header.target
+         << (header.origin.empty() ? "" : " (" + header.origin + ")") << ":\n";
+    RETURN_IF_ERROR(ListKeys(plan));
+    std::string summary;
+    for (size_t i = 0; i < kActions; ++i) {
+      if (!IsWrite(static_cast<Action>(i)) && counts.by_action[i] == 0)
+        continue;
+      summary += (i == 0 ? "" : ", ") + std::to_string(counts.by_action[i]) +
+                 " " + kActionWords[i].count;
+    }
+    out_ << summary << "\n" << std::flush;
+    return Status::Ok();
+  }
+
+  void NotWritten(const Change& change, Fate fate) override {
+    out_ << "Not written: " << KeyText(change) << " (" << WordsOf(fate).text
+         << ")\n"
+         << std::flush;
+  }
+
+  void Finish(const Plan& plan, bool kept, const Status& /*status*/) override {
+    const Checkpoint& done = plan.checkpoint();
+    if (plan.started()) {
+      out_ << "Restored " << done.written
+           << (done.written == 1 ? " key" : " keys")
+           << ". To reverse this: " << program_ << " undo "
+           << plan.header().arguments << " --to-revision " << done.undo_revision
+           << "\n";
+    } else if (kept) {
+      out_ << "Nothing was written. To apply this plan: " << program_
+           << " undo --resume " << ShellWord(plan.path()) << "\n";
+    }
+  }
+
+ private:
+  Status ListKeys(const Plan& plan) {
+    std::array<uint64_t, kActions> seen = {};
+    uint64_t unlisted = 0;
+    for (ChangeReader reader = plan.Remaining(); !reader.done();) {
+      ASSIGN_OR_RETURN(const Change change, reader.Next());
+      const size_t action = IndexOf(change.action);
+      if (++seen[action] > kListedKeys && !all_keys_) {
+        ++unlisted;
+        continue;
+      }
+      out_ << "  " << kActionWords[action].column << "  " << KeyText(change);
+      if (change.action == Action::kLeaseGone) {
+        out_ << " (lease " << LeaseText(change.lease) << " is gone)";
+      }
+      out_ << "\n";
+    }
+    if (unlisted > 0) {
+      out_ << "  and " << unlisted << " more, which --dry-run lists\n";
+    }
+    return Status::Ok();
+  }
+
+  std::ostream& out_;
+  const std::string program_;
+  const bool all_keys_;
+};
+
+class JsonPrinter : public Printer {
+ public:
+  explicit JsonPrinter(std::ostream* out) : out_(*out) {}
+
+  Status Show(const Plan& plan, const Counts& counts) override {
+    const PlanHeader& header = plan.header();
+    JsonWriter json(JsonWriter::Escape::kNeeded);
+    json.Begin('{');
+    json.Name("revision").Add(header.revision);
+    json.Name("to_revision").Add(header.target);
+    json.Name("archive").Add(header.origin);
+    json.Name("warnings").Begin('[');
+    for (const std::string& warning : header.warnings) json.Add(warning);
+    json.End(']');
+    json.Name("counts").Begin('{');
+    for (size_t i = 0; i < kActions; ++i) {
+      json.Name(kActionWords[i].json).Add(counts.by_action[i]);
+    }
+    json.End('}');
+    json.Name("changes").Begin('[');
+    out_ << json.Take();
+    for (ChangeReader reader = plan.Remaining(); !reader.done();) {
+      ASSIGN_OR_RETURN(const Change change, reader.Next());
+      AddKey("action", kActionWords[IndexOf(change.action)].json, change);
+    }
+    out_ << "],\"not_written\":[" << std::flush;
+    first_ = true;
+    return Status::Ok();
+  }
+
+  void NotWritten(const Change& change, Fate fate) override {
+    AddKey("reason", WordsOf(fate).json, change);
+    out_ << std::flush;
+  }
+
+  void Finish(const Plan& plan, bool kept, const Status& status) override {
+    const Checkpoint& done = plan.checkpoint();
+    JsonWriter json(JsonWriter::Escape::kNeeded);
+    json.Name("written").Add(done.written);
+    json.Name("conflicts").Add(done.conflicts);
+    json.Name("undo_revision").Add(done.undo_revision);
+    json.Name("plan").Add(kept ? plan.path() : "");
+    json.Name("error").Add(status.message());
+    out_ << "]," << json.Take() << "}\n";
+  }
+
+ private:
+  void AddKey(std::string_view name, const char* word, const Change& change) {
+    JsonWriter json(JsonWriter::Escape::kNeeded);
+    json.Begin('{');
+    json.Name(name).Add(word);
+    json.Name("key").Add(EncodeBase64(change.key));
+    json.Name("text").Add(KeyText(change));
+    json.End('}');
+    out_ << (std::exchange(first_, false) ? "" : ",") << json.Take();
+  }
+
+  std::ostream& out_;
+  bool first_ = true;  // of the open array
+};
+
+}  // namespace
+
+StatusOr<Counts> CountChanges(const Plan& plan) {
+  Counts counts;
+  for (ChangeReader reader = plan.Remaining(); !reader.done();) {
+    ASSIGN_OR_RETURN(const Change change, reader.Next());
+    ++counts.by_action[IndexOf(change.action)];
+    counts.writes += IsWrite(change.action) ? 1 : 0;
+  }
+  return counts;
+}
+
+std::unique_ptr<Printer> Printer::Text(std::ostream* out, std::string program,
+                                       bool all_keys) {
+  return std::make_unique<TextPrinter>(out, std::move(program), all_keys);
+}
+
+std::unique_ptr<Printer> Printer::Json(std::ostream* out) {
+  return std::make_unique<JsonPrinter>(out);
+}
+
+}  // namespace strata::ctl::undo

@@ -1,0 +1,46 @@
+#ifndef STRATA_CMD_CTL_UNDO_PRINTER_H_
+#define STRATA_CMD_CTL_UNDO_PRINTER_H_
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <ostream>
+#include <string>
+
+#include "base/status.h"
+#include "cmd/ctl/undo/apply.h"
+#include "cmd/ctl/undo/change_file.h"
+#include "cmd/ctl/undo/plan.h"
+
+namespace strata::ctl::undo {
+
+// The remaining changes of a plan.
+struct Counts {
+  std::array<uint64_t, kActions> by_action = {};
+  uint64_t writes = 0;
+};
+
+// Reads them all, and so finds damage before anything is written.
+StatusOr<Counts> CountChanges(const Plan& plan);
+
+// Prints an undo as it goes, without holding its keys in memory. The methods
+// are called in their order here.
+class Printer {
+ public:
+  // Lists the first keys of each action, or all. `program` is for commands that
+  // it suggests.
+  static std::unique_ptr<Printer> Text(std::ostream* out, std::string program,
+                                       bool all_keys);
+  // Prints one object, which lists all keys.
+  static std::unique_ptr<Printer> Json(std::ostream* out);
+  virtual ~Printer() = default;
+
+  virtual Status Show(const Plan& plan, const Counts& counts) = 0;
+  virtual void NotWritten(const Change& change, Fate fate) = 0;
+  // `kept`: the plan's file remains.
+  virtual void Finish(const Plan& plan, bool kept, const Status& status) = 0;
+};
+
+}  // namespace strata::ctl::undo
+
+#endif  // STRATA_CMD_CTL_UNDO_PRINTER_H_

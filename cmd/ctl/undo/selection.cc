@@ -1,0 +1,122 @@
+#include "cmd/ctl/undo/selection.h"
+
+#include <algorithm>
+#include <cctype>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/strings.h"
+#include "cmd/ctl/undo/kubernetes.h"
+
+namespace strata::ctl::undo {
+namespace {
+
+// Small kinds share a request. Of a large one, the other keys are skipped.
+constexpr int64_t kKindSearchKeys = 256;
+
+Status AddKindPrefixes(State state, const std::string& root,
+                       std::set<std::string>* kinds) {
+  Interval rest = Interval::OfPrefix(root);
+  while (true) {
+    etcdserverpb::RangeRequest request = rest.Request(state.revision);
+    request.set_keys_only(true);
+    request.set_limit(kKindSearchKeys);
+    ASSIGN_OR_RETURN(const auto page, state.source->Range(request));
+    for (const KeyValue& kv : page.kvs()) {
+      const std::optional<ObjectKey> key = ParseObjectKey(root, kv.key());
+      if (key.has_value()) kinds->emplace(key->kind_prefix);
+      rest.begin = key ? PrefixEnd(key->kind_prefix) : kv.key() + '\0';
+    }
+    if (!page.more() || page.kvs().empty()) return Status::Ok();
+  }
+}
+
+std::vector<Interval> Merged(std::vector<Interval> intervals) {
+  std::ranges::sort(intervals, {}, &Interval::begin);
+  std::vector<Interval> merged;
+  for (Interval& next : intervals) {
+    if (!merged.empty() && merged.back().end.empty()) break;
+    if (merged.empty() || merged.back().end < next.begin) {
+      merged.push_back(std::move(next));
+    } else if (next.end.empty() || merged.back().end < next.end) {
+      merged.back().end = std::move(next.end);
+    }
+  }
+  return merged;
+}
+
+}  // namespace
+
+std::string Selection::AnyKey() const {
+  return space.empty() ? Interval::OfPrefix(prefixes.front()).begin
+                       : NamespaceKey();
+}
+
+std::string Selection::Arguments() const {
+  std::string text;
+  for (const std::string& prefix : prefixes) {
+    text += prefix.empty() ? " --all" : " --prefix " + ShellWord(prefix);
+  }
+  if (!space.empty()) text += " --namespace " + ShellWord(space);
+  if (root != kDefaultRoot) text += " --etcd-prefix " + ShellWord(root);
+  return Trimmed(text);
+}
+
+StatusOr<std::vector<Interval>> Selection::Intervals(State past,
+                                                     State now) const {
+  std::vector<Interval> intervals;
+  intervals.reserve(prefixes.size());
+  for (const std::string& prefix : prefixes) {
+    intervals.push_back(Interval::OfPrefix(prefix));
+  }
+  if (!space.empty()) {
+    std::set<std::string> kinds;
+    RETURN_IF_ERROR(AddKindPrefixes(past, root, &kinds));
+    RETURN_IF_ERROR(AddKindPrefixes(now, root, &kinds));
+    for (const std::string& kind : kinds) {
+      intervals.push_back(Interval::OfPrefix(kind + space + "/"));
+    }
+    intervals.push_back(
+        {.begin = NamespaceKey(), .end = NamespaceKey() + '\0'});
+  }
+  return Merged(std::move(intervals));
+}
+
+bool Selection::Contains(const KeyValue& kv) const {
+  for (const std::string& prefix : prefixes) {
+    if (kv.key().starts_with(prefix)) return true;
+  }
+  if (kv.key() == NamespaceKey()) return true;
+  const std::optional<ObjectKey> key = ParseObjectKey(root, kv.key());
+  if (!key || key->space != space ||
+      key->name.find('/') != std::string_view::npos) {
+    return false;
+  }
+  // An extension API server may lay out its keys differently, so the object
+  // has the last word if it is readable.
+  const std::optional<ObjectMeta> meta = ParseObjectMeta(kv.value());
+  return !meta || meta->space == space;
+}
+
+std::string ShellWord(std::string_view word) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 ||
+           std::string_view("/._-:=,+@").find(c) != std::string_view::npos;
+  };
+  if (!word.empty() && std::ranges::all_of(word, is_plain)) {
+    return std::string(word);
+  }
+  const std::string printable = Printable(word, SIZE_MAX);
+  if (printable == word && word.find('\'') == std::string_view::npos) {
+    return "'" + printable + "'";
+  }
+  std::string quoted = "$'";
+  for (const char c : printable)
+    quoted += c == '\'' ? "\\'" : std::string(1, c);
+  return quoted + "'";
+}
+
+}  // namespace strata::ctl::undo

@@ -1,0 +1,41 @@
+#ifndef STRATA_CMD_CTL_UNDO_SELECTION_H_
+#define STRATA_CMD_CTL_UNDO_SELECTION_H_
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "cmd/ctl/undo/key_source.h"
+
+namespace strata::ctl::undo {
+
+// The keys that an undo covers: those with one of the prefixes, and those of
+// the Kubernetes namespace.
+struct Selection {
+  static constexpr char kDefaultRoot[] = "/registry/";
+
+  std::vector<std::string> prefixes = {};  // "" selects all keys
+  std::string space = {};                  // the namespace; empty: none
+  std::string root = kDefaultRoot;         // --etcd-prefix, with a final slash
+
+  std::string NamespaceKey() const { return root + "namespaces/" + space; }
+  // A key that a user who may read the selection may read.
+  std::string AnyKey() const;
+  // The options that select the same keys, quoted for a shell.
+  std::string Arguments() const;
+
+  // Sorted, disjoint intervals that hold every selected key of either state.
+  // Finds the kinds of Kubernetes objects by reading a few keys of each, and no
+  // values.
+  StatusOr<std::vector<Interval>> Intervals(State past, State now) const;
+  // Whether a key from those intervals is selected.
+  bool Contains(const KeyValue& kv) const;
+};
+
+// `word` as one argument in a shell, with only printable characters.
+std::string ShellWord(std::string_view word);
+
+}  // namespace strata::ctl::undo
+
+#endif  // STRATA_CMD_CTL_UNDO_SELECTION_H_

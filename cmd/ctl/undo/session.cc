@@ -1,0 +1,180 @@
+#include "cmd/ctl/undo/session.h"
+
+#include <atomic>
+#include <cstdint>
+#include <cstdlib>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/strings.h"
+#include "cmd/ctl/live/interrupts.h"
+#include "cmd/ctl/undo/apply.h"
+#include "cmd/ctl/undo/printer.h"
+#include "cmd/utl/reading/progress.h"
+
+namespace strata::ctl::undo {
+namespace {
+
+line::Outcome Stopped(const std::string& why) {
+  return {Status(Code::kCanceled, why), line::Exit::kInterrupted};
+}
+
+class Session {
+ public:
+  Session(Context* context, const SessionOptions& options)
+      : context_(*context),
+        options_(options),
+        path_(options.request.path),
+        cluster_(context),
+        printer_(options.json ? Printer::Json(context->out)
+                              : Printer::Text(context->out, context->program,
+                                              options.dry_run)),
+        terminal_{.err = context->err,
+                  .err_is_terminal = context->err_is_terminal} {}
+
+  line::Outcome Run() {
+    RETURN_IF_ERROR(context_.channel().status());  // may ask for a password
+    const Interrupts interrupts([this] { OnInterrupt(); });
+    const Status opened = options_.resume ? OpenPlan() : NewPlan();
+    stage_ = plan_ && plan_->started() ? Stage::kWriting : Stage::kShowing;
+    if (interrupted_) OnInterrupt();
+    RETURN_IF_ERROR(opened);
+    line::Outcome outcome = ShowAndApply();
+    const bool needed = plan_->started() ? !plan_->finished() : options_.resume;
+    const bool kept = needed || !plan_->header().temporary;
+    if (!kept) context_.env->Remove(path_).IgnoreError();
+    if (shown_) printer_->Finish(*plan_, kept, outcome.status());
+    return outcome;
+  }
+
+ private:
+  enum class Stage { kPlanning, kShowing, kWriting };
+
+  // Any thread. The plan is consistent at every instant, so the process can
+  // just exit.
+  void OnInterrupt() {
+    interrupted_ = true;
+    const Stage stage = stage_;
+    // An archive's scratch store must be removed first.
+    if (stage == Stage::kPlanning && !options_.request.archive.url.empty()) {
+      return;
+    }
+    if (stage != Stage::kWriting && options_.request.temporary) {
+      context_.env->Remove(path_).IgnoreError();
+    }
+    *context_.err << "\nError: interrupted; "
+                  << (stage == Stage::kWriting ? ResumeAdvice()
+                                               : "nothing was written")
+                  << std::endl;
+    std::_Exit(static_cast<int>(line::Exit::kInterrupted));
+  }
+
+  std::string ResumeAdvice() const {
+    return "continue with: " + context_.program + " undo --resume " +
+           ShellWord(path_);
+  }
+
+  Status NewPlan() {
+    utl::Progress progress(terminal_, "planning", "", 0);
+    ASSIGN_OR_RETURN(plan_, MakePlan(context_, &cluster_, options_.request,
+                                     [&](const std::string& text) {
+                                       progress.Say(text);
+                                       return interrupted_
+                                                  ? Status(Code::kCanceled,
+                                                           "interrupted")
+                                                  : Status::Ok();
+                                     }));
+    return Status::Ok();
+  }
+
+  // The plan's guards are revisions, which mean nothing in another history.
+  Status OpenPlan() {
+    ASSIGN_OR_RETURN(plan_, Plan::Open(context_.env, path_));
+    ASSIGN_OR_RETURN(const auto now, cluster_.Header(plan_->header().any_key));
+    if (now.cluster_id() != plan_->header().cluster_id) {
+      return FailedPreconditionError(
+          path_ + " is a plan for cluster " +
+          HexId(plan_->header().cluster_id) + ", but this is cluster " +
+          HexId(now.cluster_id()) + "; check --endpoints");
+    }
+    if (now.revision() < plan_->checkpoint().known_revision) {
+      return FailedPreconditionError(
+          "the cluster is at revision " + std::to_string(now.revision()) +
+          ", but " + path_ + " has seen revision " +
+          std::to_string(plan_->checkpoint().known_revision) +
+          "; check --endpoints, or start a new undo if it was restored");
+    }
+    return Status::Ok();
+  }
+
+  line::Outcome ShowAndApply() {
+    ASSIGN_OR_RETURN(const Counts counts, CountChanges(*plan_));
+    RETURN_IF_ERROR(printer_->Show(*plan_, counts));
+    shown_ = true;
+    for (const std::string& warning : plan_->header().warnings) {
+      *context_.err << "Warning: " << warning << "\n";
+    }
+    if (options_.dry_run || (counts.writes == 0 && !plan_->started()))
+      return {};
+    if (!options_.yes && counts.writes > 0) {
+      *context_.err << "Apply these changes? [y/N] " << std::flush;
+      std::string answer;
+      if (!std::getline(*context_.in, answer)) {
+        *context_.err << "\n";
+        return Stopped("not confirmed; pass --yes to apply without a prompt");
+      }
+      answer = Lower(Trimmed(answer));
+      if (answer != "y" && answer != "yes") return Stopped("not confirmed");
+    }
+    return Apply(counts.writes);
+  }
+
+  line::Outcome Apply(uint64_t writes) {
+    stage_ = Stage::kWriting;
+    if (writes > 0) {
+      *context_.err << "If this is interrupted, " << ResumeAdvice() << "\n";
+    }
+    utl::Progress progress(terminal_, "writing", "keys", writes);
+    Status status =
+        ApplyPlan(&cluster_, plan_.get(), [&](const Change& change, Fate fate) {
+          if (fate != Fate::kWritten) {
+            if (context_.err_is_terminal) *context_.err << "\r\x1b[K";
+            printer_->NotWritten(change, fate);
+          }
+          progress.Add(1);
+        });
+    if (!status.ok()) {
+      if (!plan_->started()) return status;
+      return Status(status.code(), status.message() + "; " + ResumeAdvice());
+    }
+    const Checkpoint& done = plan_->checkpoint();
+    if (done.conflicts + done.too_large == 0) return {};
+    return {
+        Status(Code::kAborted,
+               "some keys were not written (" + std::to_string(done.conflicts) +
+                   " in conflict, " + std::to_string(done.too_large) +
+                   " too large); a new undo shows what still differs"),
+        kExitNotWritten};
+  }
+
+  Context& context_;
+  const SessionOptions& options_;
+  const std::string path_;
+  Cluster cluster_;
+  const std::unique_ptr<Printer> printer_;
+  const utl::Context terminal_;
+  std::unique_ptr<Plan> plan_;
+  bool shown_ = false;
+  std::atomic<Stage> stage_ = Stage::kPlanning;
+  std::atomic<bool> interrupted_ = false;
+};
+
+}  // namespace
+
+line::Outcome RunSession(Context& context, const SessionOptions& options) {
+  return Session(&context, options).Run();
+}
+
+}  // namespace strata::ctl::undo

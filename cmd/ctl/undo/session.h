@@ -1,0 +1,27 @@
+#ifndef STRATA_CMD_CTL_UNDO_SESSION_H_
+#define STRATA_CMD_CTL_UNDO_SESSION_H_
+
+#include "cmd/ctl/command.h"
+#include "cmd/ctl/undo/planner.h"
+#include "cmd/line/outcome.h"
+
+namespace strata::ctl::undo {
+
+// The exit status when the undo finished, but could not write some keys.
+inline constexpr auto kExitNotWritten = static_cast<line::Exit>(7);
+
+struct SessionOptions {
+  PlanRequest request = {};
+  bool resume = false;  // request.path exists; the rest of it is unused
+  bool dry_run = false;
+  bool yes = false;
+  bool json = false;
+};
+
+// One run of the command: makes or opens a plan, shows it, asks, and applies
+// it.
+line::Outcome RunSession(Context& context, const SessionOptions& options);
+
+}  // namespace strata::ctl::undo
+
+#endif  // STRATA_CMD_CTL_UNDO_SESSION_H_

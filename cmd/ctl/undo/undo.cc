@@ -1,0 +1,227 @@
+// The command line of `undo`.
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/env.h"
+#include "base/random.h"
+#include "cmd/ctl/command.h"
+#include "cmd/ctl/commands.h"
+#include "cmd/ctl/undo/session.h"
+#include "cmd/line/archive_flags.h"
+#include "cmd/text/point_in_time.h"
+
+namespace strata::ctl {
+namespace {
+
+struct UndoFlags {
+  undo::SessionOptions session = {};
+  bool all = false;
+  std::string resume = {};
+};
+
+void AddSelectionFlags(UndoFlags* undo, Flags* flags) {
+  undo::Selection* const selection = &undo->session.request.selection;
+  flags->Group("Which keys");
+  flags->AddCustom(
+      "prefix", "", "The keys with this prefix; may be repeated",
+      [selection](const std::string& prefix) {
+        // It may come from an unset shell variable.
+        if (prefix.empty()) {
+          return InvalidArgumentError("it is empty; --all selects all keys");
+        }
+        selection->prefixes.push_back(prefix);
+        return Status::Ok();
+      },
+      line::Kind::kText);
+  flags->AddCustom(
+      "namespace", "", "This Kubernetes namespace and its objects",
+      [selection](const std::string& name) {
+        if (!selection->space.empty()) {
+          return InvalidArgumentError("an undo takes only one namespace");
+        }
+        if (name.empty() || Printable(name, name.size()) != name ||
+            name.find('/') != std::string::npos) {
+          return InvalidArgumentError("it is not a valid namespace name");
+        }
+        selection->space = name;
+        return Status::Ok();
+      },
+      line::Kind::kText);
+  flags->AddCustom(
+      "etcd-prefix", "/registry", "The Kubernetes API server's --etcd-prefix",
+      [selection](std::string root) {
+        // As the API server does.
+        if (!root.starts_with('/')) root.insert(0, 1, '/');
+        if (!root.ends_with('/')) root += '/';
+        selection->root = std::move(root);
+        return Status::Ok();
+      },
+      line::Kind::kText);
+  flags->Add("all", &undo->all, "All keys");
+  flags->Add("keep-new", &undo->session.request.keep_new,
+             "Keep keys that were created since, instead of deleting them");
+}
+
+void AddPointFlags(undo::PlanRequest* request, Flags* flags) {
+  flags->Group("Back to when");
+  flags->Add("to-revision", &request->to_revision,
+             "The state at this revision");
+  flags->AddCustom(
+      "to-time", "",
+      "The state at this time: RFC 3339, or \"10 minutes ago\"; needs "
+      "--archive",
+      [request](const std::string& text) {
+        const std::chrono::nanoseconds now =
+            std::chrono::system_clock::now().time_since_epoch();
+        ASSIGN_OR_RETURN(const text::PointInTime time,
+                         text::ParsePointInTime(text, now.count()));
+        request->to_time = time.nanos;
+        return Status::Ok();
+      },
+      line::Kind::kText);
+  flags->Add("before-deletion", &request->before_deletion,
+             "The state before the namespace's last deletion began");
+  flags->Group("Archive");
+  flags->Add("archive", &request->archive.url,
+             "Read the past from this archive, not from the cluster's history");
+  flags->Add(
+      "timeline", &request->timeline,
+      "The archive's timeline; by default the newest that has the point");
+  flags->Add("allow-foreign-archive", &request->allow_foreign_archive,
+             "Accept an archive that is not this cluster's history");
+  line::AddArchiveAccessFlags(&request->archive, flags);
+}
+
+void AddRunFlags(UndoFlags* undo, Flags* flags) {
+  flags->Group("Options");
+  flags->Add("dry-run", &undo->session.dry_run,
+             "List all changes, and write nothing");
+  flags->Add("yes,y", &undo->session.yes, "Do not ask for confirmation");
+  flags->Add("plan", &undo->session.request.path,
+             "Save the plan in this new file, and keep it");
+  flags->Add("resume", &undo->resume,
+             "Apply or continue the plan in this file");
+  flags->Add("temp-dir", &undo->session.request.temp_dir,
+             "The directory for temporary files; by default $TMPDIR or /tmp");
+}
+
+// Returns what is wrong, or nothing.
+std::string CheckResumeFlags(const Flags& flags) {
+  for (const Flag& flag : flags.all()) {
+    if (flag.given && flag.name != "resume" && flag.name != "yes" &&
+        flag.name != "dry-run") {
+      return "--resume applies a saved plan, so it does not take --" +
+             flag.name;
+    }
+  }
+  return "";
+}
+
+std::string CheckPlanFlags(const Flags& flags,
+                           const undo::PlanRequest& request) {
+  if (request.selection.prefixes.empty() && request.selection.space.empty()) {
+    return "undo needs --prefix, --namespace or --all";
+  }
+  const int points = int{flags.Given("to-revision")} +
+                     int{flags.Given("to-time")} + int{request.before_deletion};
+  if (points != 1) {
+    return "undo needs one of --to-revision, --to-time and --before-deletion";
+  }
+  if (flags.Given("to-revision") && request.to_revision <= 0) {
+    return "--to-revision must be positive";
+  }
+  if (request.before_deletion && request.selection.space.empty()) {
+    return "--before-deletion needs --namespace";
+  }
+  if (!request.archive.url.empty()) return "";
+  if (request.to_time.has_value()) {
+    return "--to-time needs --archive URL, because a cluster does not record "
+           "the times of its revisions; without an archive, pass --to-revision "
+           "N, or --before-deletion for a namespace";
+  }
+  for (const Flag& flag : flags.all()) {
+    if (flag.given && flag.group == "Archive") {
+      return "--" + flag.name + " needs the URL of an archive in --archive";
+    }
+  }
+  return "";
+}
+
+Status ChoosePaths(const Context& context, undo::PlanRequest* request) {
+  if (request->temp_dir.empty()) {
+    const auto found = context.variables.find("TMPDIR");
+    const bool is_set =
+        found != context.variables.end() && !found->second.empty();
+    request->temp_dir = is_set ? found->second : "/tmp";
+  }
+  if (!context.env->Exists(request->temp_dir)) {
+    return NotFoundError("the directory " + request->temp_dir +
+                         " does not exist; pass --temp-dir");
+  }
+  const std::string stem = JoinPath(
+      request->temp_dir, "stratactl-undo-" + HexId(Random::SeedFromSystem()));
+  request->temp_file = stem + ".tmp";
+  request->temporary = request->path.empty();
+  if (request->temporary) request->path = stem + ".plan";
+  if (!context.env->Exists(request->path)) return Status::Ok();
+  return Status(Code::kAlreadyExists,
+                request->path + " exists; pass it to --resume, or remove it");
+}
+
+line::Outcome RunUndo(Context& context, UndoFlags* undo) {
+  undo::SessionOptions& session = undo->session;
+  const Flags& flags = context.command->flags;
+  const Format format = context.output->options().format;
+  session.json = format == Format::kJson || format == Format::kPlain;
+  if (!session.json && format != Format::kSimple) {
+    return {InvalidArgumentError("undo prints only -w simple, json or plain"),
+            line::Exit::kBadFeature};
+  }
+  if (undo->all) session.request.selection.prefixes = {""};
+  session.resume = flags.Given("resume");
+  std::string problem = session.resume ? CheckResumeFlags(flags)
+                                       : CheckPlanFlags(flags, session.request);
+  if (!context.arguments.empty()) {
+    problem = "undo takes no arguments; select keys with --prefix " +
+              undo::ShellWord(context.arguments[0]);
+  }
+  if (problem.empty() && session.json && !session.yes && !session.dry_run) {
+    problem = "with JSON output, undo needs --yes or --dry-run";
+  }
+  if (!problem.empty()) return line::Outcome::BadArguments(problem);
+  if (session.resume) {
+    session.request.path = undo->resume;
+  } else {
+    RETURN_IF_ERROR(ChoosePaths(context, &session.request));
+  }
+  return undo::RunSession(context, session);
+}
+
+}  // namespace
+
+void AddUndo(Command* root) {
+  const auto undo = std::make_shared<UndoFlags>();
+  Command* const command =
+      root->Add("undo", "Puts keys back to their state at a revision or time",
+                Group::kKeys);
+  AddSelectionFlags(undo.get(), &command->flags);
+  AddPointFlags(&undo->session.request, &command->flags);
+  AddRunFlags(undo.get(), &command->flags);
+  command->notes =
+      "Shows the difference and asks before it writes. A key that changes in "
+      "the\n"
+      "meantime is never overwritten. Exits with 5 if it was declined or\n"
+      "interrupted, and with 7 if some keys were not written. Examples\n"
+      "  undo --prefix /app/ --to-revision 1200\n"
+      "  undo --namespace shop --before-deletion\n"
+      "  undo --prefix /app/ --to-time '10 minutes ago' --archive "
+      "s3://backups/prod";
+  command->run = [undo](Context& context) {
+    return RunUndo(context, undo.get());
+  };
+}
+
+}  // namespace strata::ctl

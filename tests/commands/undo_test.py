@@ -1,0 +1,349 @@
+"""`stratactl undo` from a cluster's own history, on Strata and on etcd."""
+import base64
+import json
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import unittest
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+
+from programs import STRATACTL, server
+from undo_support import (ENCRYPTED, NAMESPACE, Relay, UndoCase, delete_namespace, json_object, listed,
+                          protobuf_object)
+
+KEYS = {f"/app/{number:03}": f"value {number}" for number in range(300)}
+
+
+class AnyServer:
+    """What depends on the server's behavior."""
+
+    def lose_keys(self, *flags):
+        """Returns the arguments that bring KEYS back."""
+        revision = self.serve(*flags).put_all(KEYS, batch=4)
+        self.store.delete_all()
+        return "--prefix", "/app/", "--to-revision", revision
+
+    def hold_response(self, transactions, *arguments):
+        """An undo whose last transaction is applied, though it does not know."""
+        relay = Relay(self.store.member, self.store.revision() + transactions)
+        self.addCleanup(relay.close)
+        process = self.start(*arguments, "--yes", endpoint=relay.endpoint)
+        self.assertTrue(relay.holding.wait(120))
+        return process, relay
+
+    def kill_after(self, transactions, *arguments):
+        """Returns the plan's path."""
+        process, _ = self.hold_response(transactions, *arguments)
+        process.kill()
+        return re.search(r"undo --resume (\S+)", self.finish(process, status=-signal.SIGKILL)[1])[1]
+
+    def test_shows_the_difference_writes_it_and_can_be_reversed(self):
+        store = self.serve()
+        target = store.put_all({"/a/gone": "1", "/a/changed": "2", "/a/same": "3", "/b,c/x": "", "/other": "4"})
+        store.delete("/a/gone")
+        store.delete("/b,c/x")
+        now = store.put_all({"/a/changed": "new", "/a/same": "3", "/a/new": "5", "/other": "later"})
+        before = store.values()
+        out, err = self.undo("--prefix", "/b,c/", "--prefix", "/a/", "--prefix", "/a/c", "--to-revision", target,
+                             answer="y\n")
+        selection = "--prefix /b,c/ --prefix /a/ --prefix /a/c"
+        self.assertEqual(out.splitlines(), [
+            f"Undo of {selection} from revision {now} to revision {target}:",
+            "  change  /a/changed", "  create  /a/gone", "  create  /b,c/x", "  delete  /a/new",
+            "2 to create, 1 to change, 1 to delete",
+            f"Restored 4 keys. To reverse this: stratactl undo {selection} --to-revision {now}"])
+        self.assertRegex(err, r"^Apply these changes\? \[y/N\] If this is interrupted, continue with: .*\n$")
+        self.assertEqual(store.values(), store.values(target) | {"/other": "later"})
+        self.assertEqual(store.revision(), now + 1)
+        self.undo(*shlex.split(out.rpartition("stratactl undo")[2]), "--yes")
+        self.assertEqual(store.values(), before)
+        self.assertEqual(os.listdir(self.temp), [])
+
+    def test_keys_that_changed_after_the_plan_was_shown_are_not_overwritten(self):
+        store = self.serve()
+        target = store.put_all({"a": "old", "b": "old", "d": "old", "e": "old", "f": "old"})
+        for key in "aef":
+            store.delete(key)
+        store.put_all({"b": "new", "c": "new", "d": "new"})
+        process = self.until_prompt("--all", "--to-revision", target)
+        store.put_all({"a": "theirs", "b": "theirs", "c": "theirs", "e": "old"})
+        store.delete("d")
+        out, err = self.finish(process, "yes\n", status=7)
+        self.assertEqual(re.findall(r"Not written: (\w) \(it has changed", out), list("abdc"))
+        self.assertIn("4 in conflict", err)
+        self.assertEqual(store.values(), {"a": "theirs", "b": "theirs", "c": "theirs", "e": "old", "f": "old"})
+
+    def test_keys_get_their_lease_back_unless_it_is_gone(self):
+        store = self.serve()
+        leases = {key: store.grant() for key in ("alive", "gone", "going")}
+        for key, lease in leases.items():
+            store.put(key, "1", lease)
+        target = store.put("plain", "1")
+        store.delete_all()
+        store.call("lease/revoke", ID=leases["gone"])
+        process = self.until_prompt("--all", "--to-revision", target)
+        store.call("lease/revoke", ID=leases["going"])
+        out, _ = self.finish(process, "y\n")
+        self.assertIn(f"  skip    gone (lease {int(leases['gone']):016x} is gone)\n", out)
+        self.assertIn("Not written: going (its lease is gone)\n", out)
+        self.assertEqual({key: kv.get("lease") for key, kv in store.records().items()},
+                         {"alive": leases["alive"], "plain": None})
+
+    def test_transactions_stay_within_the_limits_of_the_server(self):
+        store = self.serve("--max-txn-ops=5", "--max-request-bytes=20000")
+        store.put_all(dict(list(KEYS.items())[:20]), batch=5)
+        store.put_all({f"/app/large{number}": "x" * 9000 for number in range(5)}, batch=1)
+        # It fits into a put, but not together with a compare.
+        huge = "/app/" + "h" * 12000
+        target = store.put(huge, "x")
+        store.delete_all()
+        report = self.undo_json("--all", "--to-revision", target, "--yes", status=7)
+        self.assertEqual(listed(report, "not_written"), [("too_large", huge)])
+        self.assertEqual(store.values() | {huge: "x"}, store.values(target))
+
+    def test_a_compacted_revision_points_to_the_archive(self):
+        arguments = self.lose_keys()
+        self.store.compact()
+        self.fails(f"has been compacted: the cluster's history begins at {self.store.revision()}; pass --archive",
+                   *arguments, "--yes")
+
+    def test_resuming_after_kill_9_keeps_later_changes(self):
+        plan = self.kill_after(2, *self.lose_keys())
+        self.assertEqual(len(self.store.values()), 256)
+        # One key of the acknowledged transaction, two of the one in doubt, and one that is not written yet.
+        self.store.delete("/app/000")
+        self.store.delete("/app/200")
+        self.store.put_all({"/app/201": "theirs", "/app/299": "theirs"})
+        report = self.undo_json("--resume", plan, "--yes", status=7)
+        self.assertEqual(listed(report, "not_written"), [("conflict", f"/app/{n}") for n in (200, 201, 299)])
+        self.assertEqual((report["written"], self.store.values(report["undo_revision"])), (297, {}))
+        expected = KEYS | {"/app/201": "theirs", "/app/299": "theirs"}
+        del expected["/app/000"], expected["/app/200"]
+        self.assertEqual(self.store.values(), expected)
+        self.assertEqual(os.listdir(self.temp), [])
+
+    def test_finds_the_revision_before_a_namespace_was_deleted(self):
+        store = self.serve()
+        pods = ["/registry/pods/shop/a", "/registry/pods/shop/b"]
+        for generation in ("first", "second"):
+            store.put_all({NAMESPACE: protobuf_object("ns", "")} | {pod: protobuf_object(generation) for pod in pods})
+            began = delete_namespace(store, *pods)
+        report = self.undo_json("--namespace", "shop", "--to-revision", began + 2, "--dry-run")
+        self.assertRegex(report["warnings"][0], f"already terminating.* pass --to-revision {began - 1} ")
+        self.fails("history has no deletion", "--namespace", "other", "--before-deletion")
+        report = self.undo_json("--namespace", "shop", "--before-deletion", "--yes")
+        self.assertEqual((report["to_revision"], report["warnings"]), (began - 1, []))
+        self.assertEqual(store.values(), store.values(began - 1))
+        store.compact()
+        self.fails("pass --archive", "--namespace", "shop", "--before-deletion")
+
+
+class OnEtcd(AnyServer, UndoCase):
+    binary = server.ETCD_3_5
+
+
+class OnStrata(AnyServer, UndoCase):
+    def test_nothing_is_written_without_confirmation(self):
+        arguments = self.lose_keys()
+        self.fails("not confirmed; pass --yes", *arguments, status=5)
+        out, _ = self.undo(*arguments, answer="n\n", status=5)
+        self.assertIn("/app/099\n  and 200 more, which --dry-run lists\n300 to create", out)
+        self.assertEqual(self.undo(*arguments, "--dry-run", "--yes")[0].count("  create  "), 300)
+        process = self.until_prompt(*arguments)
+        process.send_signal(signal.SIGINT)
+        process.wait(60)
+        self.assertIn("nothing was written", self.finish(process, status=5)[1])
+        self.assertEqual((self.store.values(), os.listdir(self.temp)), ({}, []))
+
+    def test_keep_new(self):
+        store = self.serve()
+        target = store.put("old", "1")
+        store.put_all({"old": "2", "new": "2"})
+        report = self.undo_json("--all", "--to-revision", target, "--keep-new", "--yes")
+        self.assertEqual(listed(report), [("keep", "new"), ("change", "old")])
+        self.assertEqual(store.values(), {"old": "1", "new": "2"})
+
+    def test_keys_are_printed_as_safe_text(self):
+        prefix = "it's\x1b[2J\n$(false) \\"
+        key = prefix.encode() + b"\xff"
+        target = self.serve().put(key, b"\0\xff")
+        self.store.delete_all()
+        report = self.undo_json("--prefix", prefix, "--to-revision", target, "--dry-run")
+        self.assertEqual(base64.b64decode(report["changes"][0]["key"]), key)
+        out, _ = self.undo("--prefix", prefix, "--to-revision", target, "--yes")
+        self.assertIn("  create  it's\\x1b[2J\\x0a$(false) \\x5c\\xff\n", out)
+        self.assertNotIn("\x1b", out)
+        self.assertEqual(self.store.values(), self.store.values(target))
+        reverse = f"{STRATACTL} --endpoints {self.endpoint} {out.rpartition('stratactl')[2].strip()} --yes"
+        subprocess.run(["bash", "-c", reverse], check=True, capture_output=True, env={"TMPDIR": str(self.temp)})
+        self.assertEqual(self.store.values(), {})
+
+    def test_mistakes_in_the_arguments(self):
+        self.serve().put("a", "1")
+        for pattern, status, *arguments in [
+                ("needs --prefix, --namespace or --all", 128, "--to-revision=1"),
+                ("needs one of --to-revision", 128, "--all"),
+                ("needs one of --to-revision", 128, "--namespace=a", "--to-revision=1", "--before-deletion"),
+                ("must be positive", 128, "--all", "--to-revision=0"),
+                ("--all selects all keys", 1, "--prefix=", "--to-revision=1"),
+                ("not a valid namespace name", 1, "--namespace=a/b", "--to-revision=1"),
+                ("only one namespace", 1, "--namespace=a", "--namespace=b", "--to-revision=1"),
+                ("--to-time needs --archive.*pass --to-revision", 128, "--all", "--to-time=10 minutes ago"),
+                ("--timeline needs the URL", 128, "--all", "--to-revision=1", "--timeline=ab"),
+                ("--before-deletion needs --namespace", 128, "--all", "--before-deletion"),
+                ("select keys with --prefix /app/", 128, "/app/", "--to-revision=1"),
+                ("needs --yes or --dry-run", 128, "--all", "--to-revision=1", "-w", "json"),
+                ("prints only", 4, "--all", "--to-revision=1", "-w", "table"),
+                ("does not take --all", 128, "--all", "--resume=plan"),
+                ("pass --temp-dir", 1, "--all", "--to-revision=1", f"--temp-dir={self.temp}/missing"),
+                ("revision 9 is in the future: the cluster is at revision 2", 1, "--all", "--to-revision=9"),
+                ("Warning: no key matches --prefix b", 0, "--prefix=b", "--to-revision=1"),
+                ("namespace b did not exist at revision 1", 0, "--namespace=b", "--to-revision=1")]:
+            with self.subTest(pattern):
+                self.fails(pattern, *arguments, status=status)
+
+    def test_a_saved_plan_is_checked_before_it_is_applied(self):
+        plan = self.temp / "saved"
+        arguments = *self.lose_keys(), "--plan", plan, "--dry-run"
+        own = self.store, self.endpoint
+        self.assertIn(f"undo --resume {plan}", self.undo(*arguments)[0])
+        self.assertEqual(plan.stat().st_mode & 0o777, 0o600)
+        self.fails("saved exists", *arguments)
+        intact = plan.read_bytes()
+        for offset in (20, 40, 530, len(intact) - 1):
+            plan.write_bytes(intact[:offset] + bytes([intact[offset] ^ 1]) + intact[offset + 1:])
+            self.fails(r"saved: the record at offset \d+ is damaged", "--resume", plan, "--yes")
+        for size, pattern in ((0, "not a complete undo plan"), (len(intact) - 1, "truncated at offset")):
+            plan.write_bytes(intact[:size])
+            self.fails(pattern, "--resume", plan, "--yes")
+        plan.write_bytes(intact)
+        self.serve("--initial-cluster-token=other")
+        self.fails("is a plan for cluster", "--resume", plan, "--yes")
+        self.serve()
+        self.fails("the cluster is at revision 1, but", "--resume", plan, "--yes")
+        self.store, self.endpoint = own
+        process = self.until_prompt("--resume", plan)
+        self.fails("lock", "--resume", plan, "--yes")
+        self.finish(process, "y\n")
+        self.assertEqual(self.store.values(), KEYS)
+        # A finished plan is not applied again.
+        self.store.delete_all()
+        self.fails("^$", "--resume", plan, "--yes", status=0)
+
+    def test_a_lost_response_is_no_conflict(self):
+        process, relay = self.hold_response(1, *self.lose_keys(), "-w", "json")
+        revision = self.store.revision()
+        relay.cut.set()
+        self.assertEqual(json.loads(self.finish(process)[0])["written"], 300)
+        self.assertEqual((self.store.values(), self.store.revision()), (KEYS, revision + 2))
+
+    def test_an_interrupted_undo_keeps_its_plan(self):
+        process, _ = self.hold_response(1, *self.lose_keys())
+        process.send_signal(signal.SIGTERM)
+        plan = re.search(r"interrupted; continue with: stratactl undo --resume (\S+)",
+                         self.finish(process, status=5)[1])[1]
+        self.assertIn("Resuming the undo", self.undo("--resume", plan, answer="y\n")[0])
+        self.assertEqual(self.store.values(), KEYS)
+
+    def test_a_key_in_doubt_is_not_written_once_its_history_is_compacted(self):
+        plan = self.kill_after(1, *self.lose_keys())
+        self.store.delete("/app/001")
+        self.store.put("other", "1")
+        self.store.compact()
+        self.assertEqual(listed(self.undo_json("--resume", plan, "--yes", status=7), "not_written"),
+                         [("conflict", "/app/001")])
+        self.assertEqual(set(KEYS) - set(self.store.values()), {"/app/001"})
+
+    def test_a_user_needs_access_only_to_the_prefix(self):
+        arguments = self.lose_keys()
+        for command in ("user add root:secret", "user grant-role root root", "user add app:secret", "role add app",
+                        "role grant-permission app readwrite /app/ --prefix", "user grant-role app app", "auth enable"):
+            self.store.member.must(*command.split())
+        self.assertIn("permission denied", self.undo(*arguments, "--all", "--user=app:secret", status=1)[1])
+        self.assertEqual(self.undo_json(*arguments, "--yes", "--user=app:secret")["written"], 300)
+
+    def test_a_namespace_has_exactly_its_own_objects(self):
+        store = self.serve()
+        own = {"namespaces/specs": protobuf_object("1", ""), "pods/specs/a": protobuf_object("2", "specs"),
+               "secrets/specs/a": ENCRYPTED, "services/specs/specs/a": ENCRYPTED,
+               "services/endpoints/specs/a": ENCRYPTED, "example.com/widgets/specs/a": json_object("3", "specs"),
+               "serving.knative.dev/services/specs/a": ENCRYPTED, "zzz/specs/a.b": ENCRYPTED}
+        others = dict.fromkeys([
+            "namespaces/specs2", "namespaces/spec", "pods/specs2/a", "pods/other/specs", "services/specs/other/a",
+            "services/specs/other/specs", "clusterroles/specs", "minions/specs", "example.com/specs/cluster-scoped",
+            "example.com/gadgets/specs", "example.com/specs/other/a", "extension/specs/other/a", "health",
+            *(f"configmaps/large/{number}" for number in range(600))], ENCRYPTED)
+        others["extension/specs/cluster-scoped"] = protobuf_object("4", "")
+        target = store.put_all({f"/{root}/{key}": value for key, value in (own | others).items()
+                                for root in ("registry", "custom")})
+        store.delete_all()
+        store.put("/custom/leases/specs/new", ENCRYPTED)
+        for root, flags, more in (("registry", [], []),
+                                  ("custom", ["--etcd-prefix=custom"], [("delete", "/custom/leases/specs/new")])):
+            report = self.undo_json("--namespace=specs", *flags, "--to-revision", target, "--dry-run")
+            self.assertCountEqual(listed(report), [("create", f"/{root}/{key}") for key in own] + more)
+        report = self.undo_json("--namespace=specs", "--prefix=/registry/minions/", "--to-revision", target, "--yes")
+        self.assertEqual(report["written"], len(own) + 1)
+
+    def written_order(self, objects):
+        """Restores them one per transaction."""
+        store = self.serve("--max-txn-ops=1")
+        target = store.put_all({"/registry/" + key: value for key, value in objects.items()}, batch=1)
+        store.delete_all()
+        self.undo("--namespace=shop", "--to-revision", target, "--yes")
+        self.assertEqual(store.values(), store.values(target))
+        records = store.records()
+        return sorted(objects, key=lambda key: int(records["/registry/" + key]["mod_revision"]))
+
+    def test_owners_are_written_before_what_they_own(self):
+        chain = {"pods/shop/z": protobuf_object("1", owners=[("Node", "n", "not restored")]),
+                 "example.com/widgets/shop/y": json_object("2", owners=[("Pod", "z", "1")]),
+                 "example.com/widgets/shop/x": json_object("3", owners=[("Widget", "y", "2")]),
+                 "networkpolicies/shop/w": ENCRYPTED,
+                 "configmaps/shop/v": protobuf_object("5", owners=[("NetworkPolicy", "w", "4"), ("Widget", "x", "3")])}
+        cycle = {"configmaps/shop/a": protobuf_object("a", owners=[("ConfigMap", "b", "b")]),
+                 "configmaps/shop/b": protobuf_object("b", owners=[("ConfigMap", "a", "a")])}
+        order = self.written_order(cycle | chain | {"namespaces/shop": protobuf_object("ns", "")})
+        self.assertEqual(order, ["namespaces/shop", *chain, *cycle])
+
+    def test_encrypted_objects_are_ordered_by_kind(self):
+        order = ["namespaces/shop", "serviceaccounts/shop/default", "example.com/widgets/shop/a", "deployments/shop/a",
+                 "replicasets/shop/a", "pods/shop/a", "configmaps/shop/a", "secrets/shop/a"]
+        self.assertEqual(self.written_order(dict.fromkeys(order, ENCRYPTED)), order)
+
+    def test_warns_while_the_namespace_is_still_being_deleted(self):
+        store = self.serve()
+        target = store.put(NAMESPACE, protobuf_object("ns", ""))
+        store.put(NAMESPACE, protobuf_object("ns", "", terminating=True))
+        report = self.undo_json("--namespace=shop", "--before-deletion", "--dry-run")
+        self.assertEqual(report["to_revision"], target)
+        self.assertIn("is still being deleted", report["warnings"][0])
+
+    def test_memory_does_not_grow_with_the_data(self):
+        """Small values come first, so the pages have grown when the large ones begin."""
+        store = self.serve()
+        peaks = []
+        for prefix, count in (("/small/", 16), ("/large/", 160)):
+            store.put_all({f"{prefix}a{number}": "" for number in range(300)})
+            for number in range(count):
+                store.member.must("put", f"{prefix}b{number}", stdin=b"x" * 1_000_000)
+            target = store.revision()
+            store.delete_all()
+            process = self.start("--prefix", prefix, "--to-revision", target, "--yes",
+                                 wrap=["/usr/bin/python3", "-Sc", PEAK_MEMORY])
+            out, _ = self.finish(process)
+            self.assertIn(f"Restored {300 + count} keys", out)
+            peaks.append(int(out.split()[-1]) >> 10)
+            store.delete_all()
+        self.assertLess(peaks[1] - peaks[0], 72, f"{peaks} MiB")
+
+
+# A small parent, because a child's peak includes its parent's size at the fork.
+PEAK_MEMORY = "import os, sys; print(os.wait4(os.spawnv(os.P_NOWAIT, sys.argv[1], sys.argv[1:]), 0)[2].ru_maxrss)"
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2, warnings="ignore")

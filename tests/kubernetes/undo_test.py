@@ -1,0 +1,139 @@
+"""`stratactl undo` brings a deleted namespace back, under a real API server and real controllers.
+
+undo_test.py STRATAD STRATACTL
+"""
+import json
+import os
+import pathlib
+import shlex
+import sys
+import types
+import unittest
+
+HERE = pathlib.Path(os.path.abspath(__file__)).parent
+sys.path[:0] = [str(HERE), str(HERE.parent / "harness"), str(HERE.parent / "archive")]
+
+import conda
+import containers
+import harness
+from containers import wait_until
+from control_plane import CORE, ControlPlane
+
+STRATAD, STRATACTL = (pathlib.Path(name).absolute() for name in sys.argv[1:])
+PAGE = (HERE.parents[1] / "docs/undo.md").read_text()
+CONTROLLERS = "namespace,garbagecollector,serviceaccount,root-ca-cert-publisher,deployment,replicaset"
+MEMBER = types.SimpleNamespace(endpoint="127.0.0.1:2379", log_tail=str)  # ControlPlane's stratad
+SHOP = "/api/v1/namespaces/shop"
+APPS = "/apis/apps/v1/namespaces/shop"
+WIDGETS = "/apis/example.com/v1/namespaces/shop/widgets"
+LISTS = [f"{SHOP}/{kind}" for kind in ("configmaps", "secrets", "serviceaccounts", "services", "pods")] + [
+    f"{APPS}/deployments", f"{APPS}/replicasets", WIDGETS]
+# More than a transaction holds, and their keys sort before that of their owner.
+OWNED = 140
+
+
+def owned_by_widget(name, uid):
+    return {"metadata": {"name": name, "ownerReferences": [
+        {"apiVersion": "example.com/v1", "kind": "Widget", "name": "owner", "uid": uid}]}, "data": {"name": name}}
+
+
+def without_pods(objects):
+    return {(path, name): content for (path, name), content in objects.items() if not path.endswith("/pods")}
+
+
+@conda.needed
+class Undo(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        (SCRATCH / "archive").mkdir()
+        self.archive = f"file://{SCRATCH}/archive"
+        self.api = ControlPlane(SCRATCH, STRATAD, CONTROLLERS, [f"--archive-url={self.archive}"])
+        self.addCleanup(self.api.close)
+        self.api.define("example.com", "Widget")
+        harness.wait_archived(MEMBER)
+
+    def create(self, path, body):
+        status, text = self.api.request("POST", path, body)
+        self.assertEqual(status, 201, text)
+        return json.loads(text)["metadata"]["uid"]
+
+    def fill_namespace(self):
+        self.create("/api/v1/namespaces", {"metadata": {"name": "shop"}})
+        self.api.wait_for(f"{SHOP}/serviceaccounts/default")
+        self.api.wait_for(f"{SHOP}/configmaps/kube-root-ca.crt")
+        self.create(f"{SHOP}/secrets", {"metadata": {"name": "password"}, "stringData": {"password": "secret"}})
+        self.create(f"{SHOP}/services", {"metadata": {"name": "web"}, "spec": {"ports": [{"port": 80}]}})
+        labels = {"app": "web"}
+        self.create(f"{APPS}/deployments", {"metadata": {"name": "web"}, "spec": {
+            "replicas": 2, "selector": {"matchLabels": labels},
+            "template": {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "web", "image": "web"}]}}}})
+        uid = self.create(WIDGETS, {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "owner"}})
+        for number in range(OWNED):
+            self.create(f"{SHOP}/configmaps", owned_by_widget(f"part-{number}", uid))
+        wait_until("the pods exist", lambda: len(self.api.get(f"{SHOP}/pods")["items"]) == 2)
+
+    def objects(self):
+        return {(path, item["metadata"]["name"]): (item["metadata"]["uid"], item.get("data"), item.get("spec"))
+                for path in LISTS for item in self.api.get(path)["items"]}
+
+    def delete_namespace(self):
+        self.api.call("DELETE", SHOP)
+        wait_until("the namespace is gone", lambda: self.api.get(SHOP) is None)
+        self.assertEqual(self.objects(), {})
+
+    def change_elsewhere(self, name):
+        """Also objects whose keys contain the namespace's name."""
+        self.create(f"{CORE}/configmaps", {"metadata": {"name": name}})
+        for path in (f"{CORE}/configmaps", "/apis/rbac.authorization.k8s.io/v1/clusterroles"):
+            self.api.call("POST", path, {"metadata": {"name": "shop"}})
+            self.api.call("PATCH", f"{path}/shop", {"metadata": {"labels": {"changed": name}}})
+        return self.elsewhere()
+
+    def elsewhere(self):
+        return (self.api.get(f"{CORE}/configmaps")["items"],
+                self.api.get("/apis/rbac.authorization.k8s.io/v1/clusterroles/shop"))
+
+    def undo(self, command, *more):
+        """`command` is one of the manual's."""
+        self.assertIn(command + "\n", PAGE)
+        return self.api.run(STRATACTL, *shlex.split(command.replace("s3://backups/prod", self.archive))[1:], *more,
+                            "--command-timeout=60s", f"--temp-dir={SCRATCH}", input="y\n")
+
+    def check_restored(self, objects, elsewhere):
+        self.assertEqual(self.api.get(SHOP)["status"]["phase"], "Active")
+        # Once this is collected, the garbage collector has seen the restored objects.
+        self.create(f"{SHOP}/configmaps", owned_by_widget("orphan", "00000000-0000-0000-0000-000000000000"))
+        wait_until("the orphan is collected", lambda: self.api.get(f"{SHOP}/configmaps/orphan") is None)
+        # The ReplicaSet may have started pods before its own were back, and keeps any two.
+        wait_until("there are two pods", lambda: len(self.api.get(f"{SHOP}/pods")["items"]) == 2)
+        self.assertEqual(without_pods(self.objects()), without_pods(objects))
+        self.assertEqual(self.elsewhere(), elsewhere)
+
+    def test_a_deleted_namespace_comes_back_from_history_and_from_the_archive(self):
+        self.fill_namespace()
+        objects = self.objects()
+        self.delete_namespace()
+        elsewhere = self.change_elsewhere("first")
+        command = "stratactl undo --namespace shop --before-deletion"
+        planned = self.undo(command, "--dry-run")
+        for _, name in objects:
+            self.assertRegex(planned, f"  create  /registry/.*/shop/{name}\n")
+        self.undo(command)
+        self.check_restored(objects, elsewhere)
+
+        self.delete_namespace()
+        elsewhere = self.change_elsewhere("second")
+        revision = json.loads(self.api.run(STRATACTL, "get", "none", "-w", "json"))["header"]["revision"]
+        self.api.run(STRATACTL, "compaction", revision)
+        with self.assertRaisesRegex(AssertionError, "pass --archive"):
+            self.undo(command)
+        harness.wait_archived(MEMBER, revision)
+        self.undo(command + " --archive s3://backups/prod")
+        self.check_restored(objects, elsewhere)
+
+
+if __name__ == "__main__":
+    if conda.INSTALLED:
+        SCRATCH = containers.enter_namespaces()
+    unittest.main(argv=sys.argv[:1], verbosity=2, warnings="ignore")
