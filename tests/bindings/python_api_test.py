@@ -332,6 +332,16 @@ class OpenTest(stores.Case):
         strata.open(self.folder / "db", error_if_exists=True).close()
         self.assertRaises(strata.AlreadyExistsError, strata.open, self.folder / "db", error_if_exists=True)
 
+    def test_archive_options(self):
+        archive, keys_file = self.folder / "archive", self.folder / "keys"
+        archive.mkdir()
+        keys_file.write_text("ab" * 32 + "\n")
+        options = {"archive_url": f"file://{archive}", "archive_key_file": keys_file, "archive_retention": 3600}
+        self.assertRaises(strata.InvalidArgumentError, strata.open, self.folder / "db", archive_interval=0, **options)
+        with strata.open(self.folder / "db", archive_interval=0.5, **options) as db:
+            db.put(b"k", b"v")
+        self.assertEqual(1, len(list(archive.rglob("*.base"))))
+
     def test_automatic_compaction_in_memory(self):
         for options, kept in [({"keep_revisions": 3}, 3), ({"keep_age": 0.05}, 0)]:
             with strata.open(in_memory=True, **options) as db:
