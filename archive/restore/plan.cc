@@ -234,13 +234,16 @@ StatusOr<RestorePlan> PlanRestore(const Archive& archive,
   }
   if (plan.bases.empty()) return NoBase(archive, *timeline);
   std::ranges::reverse(plan.bases);
+  plan.end = plan.bases.front().position;
+  Status found = FindEnd(archive, *timeline, &plan);
   if (timeline->head.ok() && timeline->head->base &&
       std::ranges::count(timeline->bases, *timeline->head->base) == 0) {
     plan.warnings.push_back(archive.UrlOf(timeline->head->base->ToString()) +
                             " is missing");
+    found =
+        found.WithContext(plan.warnings.back() + ", and from an older base");
   }
-  plan.end = plan.bases.front().position;
-  RETURN_IF_ERROR(FindEnd(archive, *timeline, &plan));
+  RETURN_IF_ERROR(found);
   return plan;
 }
 

@@ -101,6 +101,7 @@ Replayer::Replayer(const Archive& archive, const Manifest& manifest,
       database_(JoinPath(directory, "db")),
       options_(options),
       position_(manifest.name.position),
+      term_(manifest.term),
       commands_(engine::Store::kPrefetchKeys),
       flusher_(NewThreadedLoop("flusher")) {}
 
@@ -244,6 +245,7 @@ Status Replayer::ApplyOne(const ArchivedEntry& archived,
                          " when it was archived");
   }
   position_ = {entry.index, revision, archived.time};
+  term_ = entry.term;
   return Status::Ok();
 }
 
@@ -318,6 +320,12 @@ StatusOr<bool> Replayer::CheckHash(const HashCheckpoint& recorded) {
         std::to_string(recorded.hash));
   }
   return false;
+}
+
+Status Replayer::Compact(Revision revision) {
+  Status status = store_->Compact(revision, nullptr);
+  store_->EndEntry(position_.index, term_);
+  return status;
 }
 
 Status Replayer::Close() {

@@ -45,6 +45,8 @@ class Replayer {
   // DataLoss if a compaction that was replayed here had another hash. Returns
   // whether there was one to compare.
   StatusOr<bool> CheckHash(const HashCheckpoint& recorded);
+  // Compacts without an entry, as `stratautl db compact` does.
+  Status Compact(Revision revision);
   // Writes all changes to the db file, and closes it.
   Status Close();
 
@@ -76,6 +78,7 @@ class Replayer {
   const ReplayOptions options_;
   Level level_ = Level::V3_5();
   Position position_;
+  Term term_;
   Revision deferred_compaction_;           // by ReplayOptions::keep_history
   std::deque<Revision> compactions_;       // that may not have finished
   std::vector<server::Command> commands_;  // reused for each group

@@ -207,6 +207,16 @@ TEST_F(RestoreTest, VerifyComparesKeysWithLaterBasesAndHashes) {
   EXPECT_THAT(Problems(), HasSubstr("at the compaction of revision 2"));
 }
 
+TEST_F(RestoreTest, VerifyAcceptsAnOfflineCompaction) {
+  PutAndCut("a");
+  const Position last = PutAndCut("a").last;
+  ASSERT_TRUE(source_.store()->Compact(last.revision, nullptr).ok());
+  source_.store()->EndEntry(last.index, Term(2));
+  source_.Base();
+  PutAndCut("b");
+  EXPECT_EQ(Problems(), "");
+}
+
 TEST_F(RestoreTest, VerifyComparesUsersAndLeases) {
   etcdserverpb::InternalRaftRequest user;
   user.mutable_auth_user_add()->set_name("ann");

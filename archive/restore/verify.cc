@@ -30,6 +30,10 @@ class Verifier {
 
   StatusOr<Verification> Run() {
     if (timeline_.expired_before == kWholeTimeline) return result_;
+    // A missing key comes first, as it explains the other problems.
+    if (timeline_.record_status.code() == Code::kFailedPrecondition) {
+      Report(timeline_.record_status);
+    }
     while (next_base_ < timeline_.bases.size()) {
       RETURN_IF_ERROR(ReplayFromNextBase());
     }
@@ -92,7 +96,7 @@ class Verifier {
 
   Status Replay(Cursor* cursor, Replayer* replayer) {
     const LogIndex start = timeline_.bases.front().position.index;
-    RETURN_IF_ERROR(CompareWithBases(*replayer));
+    RETURN_IF_ERROR(CompareWithBases(replayer));
     for (;;) {
       RETURN_IF_ERROR(
           options_.Report({"replaying", replayer->position().index - start,
@@ -120,29 +124,35 @@ class Verifier {
       RETURN_IF_ERROR(replayer->Apply(entries.first(count)));
       result_.entries += count;
       entries = entries.subspan(count);
-      RETURN_IF_ERROR(CompareWithBases(*replayer));
+      RETURN_IF_ERROR(CompareWithBases(replayer));
     }
     return Status::Ok();
   }
 
   // Compares with the bases at the replay's position.
-  Status CompareWithBases(const Replayer& replayer) {
+  Status CompareWithBases(Replayer* replayer) {
     while (next_base_ < timeline_.bases.size() &&
            timeline_.bases[next_base_].position.index ==
-               replayer.position().index) {
+               replayer->position().index) {
       const BaseName& base = timeline_.bases[next_base_++];
       const auto other =
           Replayer::Open(archive_, base, dir_.Path("compared"), options_);
       RETURN_IF_ERROR(ReportIfBad(other.status()));
       if (!other.ok()) continue;
+      // The store may have been compacted offline, which the log does not show.
+      const Revision compacted = (*other)->store().compact_revision();
+      if (compacted > replayer->store().compact_revision() &&
+          compacted <= replayer->position().revision) {
+        RETURN_IF_ERROR(replayer->Compact(compacted));
+      }
       ASSIGN_OR_RETURN(const std::string difference,
-                       DifferenceOf(**other, replayer));
+                       DifferenceOf(**other, *replayer));
       ++result_.comparisons;
       if (difference.empty()) continue;
-      Report(DataLossError(archive_.UrlOf(base.ToString()) +
-                           " does not match the replay from " +
-                           archive_.UrlOf(replayer.manifest().name.ToString()) +
-                           ": " + difference));
+      Report(DataLossError(
+          archive_.UrlOf(base.ToString()) + " does not match the replay from " +
+          archive_.UrlOf(replayer->manifest().name.ToString()) + ": " +
+          difference));
     }
     return Status::Ok();
   }

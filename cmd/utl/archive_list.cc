@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -12,18 +13,24 @@
 namespace strata::utl {
 namespace {
 
-// People get whole seconds, rounded up: --to-time then includes the point.
-Json TimeCell(const Context& context, int64_t time) {
-  constexpr int64_t kSecond = 1'000'000'000;
-  const bool exact = context.format == Format::kJson || time % kSecond == 0;
-  return archive::TimeText(exact ? time : time - time % kSecond + kSecond);
+constexpr int64_t kWholeSecond = 1'000'000'000;
+
+// People get the whole seconds inside the range, if it has any.
+std::pair<int64_t, int64_t> ShownTimes(const Context& context,
+                                       const archive::RestorableRange& range) {
+  const int64_t first = range.first.time;
+  const int64_t last = std::max(first, range.last.time);
+  const int64_t to = last - last % kWholeSecond;
+  if (context.format == Format::kJson || to < first) return {first, last};
+  return {to - (to - first) / kWholeSecond * kWholeSecond, to};
 }
 
 Json ParentCell(const archive::Timeline& timeline) {
   const archive::Origin& parent = timeline.parent;
   if (parent.timeline == archive::TimelineId()) return Json();
-  return archive::TimelineText(parent.timeline) + "@" +
-         std::to_string(parent.position.revision.value());
+  const int64_t revision = parent.position.revision.value();
+  return archive::TimelineText(parent.timeline) +
+         (revision == 0 ? "" : "@" + std::to_string(revision));
 }
 
 // `range` is null for a timeline of which nothing can be restored.
@@ -36,14 +43,18 @@ std::vector<Json> RangeRow(const Context& context,
     const bool was_verified = verified.ok() &&
                               verified->timeline == timeline.id &&
                               verified->position.index >= range->first.index;
+    const auto [from, to] = ShownTimes(context, *range);
+    const bool for_people = context.format != Format::kJson;
     row.insert(
         row.end(),
         {range->first.revision.value(), range->last.revision.value(),
-         TimeCell(context, range->first.time),
-         TimeCell(context, range->last.time), range->bases, range->segments,
-         context.format == Format::kJson ? Json(range->bytes)
-                                         : Json(HumanBytes(range->bytes)),
-         was_verified ? TimeCell(context, verified->time) : Json()});
+         archive::TimeText(from), archive::TimeText(to), range->bases,
+         range->segments,
+         for_people ? Json(HumanBytes(range->bytes)) : Json(range->bytes)});
+    if (was_verified) {
+      row.emplace_back(
+          archive::TimeText(verified->time - verified->time % kWholeSecond));
+    }
   }
   row.resize(9);
   row.push_back(ParentCell(timeline));
@@ -84,7 +95,7 @@ line::Outcome ListArchive(const Context& context, ArchiveSession* session) {
 void AddArchiveList(Command* archive) {
   auto options = std::make_shared<ArchiveOptions>();
   Command* command = archive->Add(
-      "list URL", "Show the timelines, and what can be restored of each");
+      "list", "Show the timelines, and what can be restored of each");
   ArchiveSession::AddFlags(options.get(), command);
   command->notes =
       "Prints one row for each range without a gap, the oldest first. Every\n"

@@ -289,7 +289,7 @@ void AddArchiveRestoreFlags(ArchiveRestoreOptions* options,
 void AddArchiveRestore(Command* archive) {
   auto options = std::make_shared<ArchiveRestoreOptions>();
   Command* command = archive->Add(
-      "restore URL", "Restore a revision or time to a new data directory");
+      "restore", "Restore a revision or time to a new data directory");
   AddArchiveRestoreFlags(options.get(), &command->flags);
   ArchiveSession::AddFlags(&options->archive, command);
   command->notes = kArchiveRestoreNotes;

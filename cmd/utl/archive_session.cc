@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
 #include <utility>
 
 #include "base/random.h"
@@ -76,12 +77,20 @@ Status ArchiveSession::ReportProblems(const std::vector<Status>& problems) {
   HideProgress();
   if (problems.empty()) return Status::Ok();
   context_.out->flush();
+  // A missing key is reported with the first object that needs it.
+  std::set<std::string> causes;
+  size_t count = 0;
   for (const Status& problem : problems) {
-    *context_.err << "problem: " << problem.message() << "\n";
+    const std::string& text = problem.message();
+    if (problem.code() == Code::kFailedPrecondition &&
+        !causes.insert(text.substr(text.find(" is ") + 1)).second) {
+      continue;
+    }
+    *context_.err << "problem: " << text << "\n";
+    ++count;
   }
-  return DataLossError(archive().UrlOf("") + " has " +
-                       std::to_string(problems.size()) +
-                       (problems.size() == 1 ? " problem" : " problems"));
+  return DataLossError(archive().UrlOf("") + " has " + std::to_string(count) +
+                       (count == 1 ? " problem" : " problems"));
 }
 
 }  // namespace strata::utl

@@ -168,10 +168,12 @@ TEST_P(ArchiveCommandTest, AFailedRestoreNamesTheObjectAndTheLastPoint) {
   Write();
   expect_failure("entries 9 to 10", 8);
   source_->Upload(LogIndex(9), LogIndex(10));
-  const std::string part =
-      opened_->archive.ListBases(source_->timeline().id)->back().PartName(0);
-  ASSERT_TRUE(opened_->store->Delete(part).ok());
-  expect_failure(part, 5);
+  const archive::BaseName base =
+      opened_->archive.ListBases(source_->timeline().id)->back();
+  for (const std::string& name : {base.PartName(0), base.ToString()}) {
+    ASSERT_TRUE(opened_->store->Delete(name).ok());
+    expect_failure(name, 5);
+  }
   EXPECT_EQ(RunJson("restore --to-revision 5")["data_dir"], "default.etcd");
 }
 

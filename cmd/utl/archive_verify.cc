@@ -120,7 +120,7 @@ line::Outcome VerifyArchive(const Context& context,
 void AddArchiveVerify(Command* archive) {
   auto options = std::make_shared<ArchiveVerifyOptions>();
   Command* command =
-      archive->Add("verify URL", "Rehearse a restore, and check every object");
+      archive->Add("verify", "Rehearse a restore, and check every object");
   command->flags.Add("timeline", &options->timeline,
                      "Verify only this timeline: its id, or the first digits");
   command->flags.Add("scratch-dir", &options->scratch_dir,
