@@ -62,6 +62,12 @@ Status CheckRestoreFlags(const line::Flags& flags,
   return Status::Ok();
 }
 
+std::string ClusterOfOne(const server::RestoreOptions& member) {
+  std::vector<std::string> pairs = member.initial_advertise_peer_urls;
+  for (std::string& url : pairs) url.insert(0, member.name + "=");
+  return JoinCommas(pairs);
+}
+
 // The arguments that restore exactly this state, whatever is archived later.
 std::string ExactArguments(const archive::Origin& origin) {
   return "--timeline " + archive::TimelineText(origin.timeline) +
@@ -282,6 +288,7 @@ void AddArchiveRestoreFlags(ArchiveRestoreOptions* options,
              "data directory");
   flags->Group("The new member");
   AddNewMemberFlags(&options->member, flags);
+  flags->Find("initial-cluster")->shown_default = "only this member";
 }
 
 }  // namespace
@@ -295,6 +302,10 @@ void AddArchiveRestore(Command* archive) {
   command->notes = kArchiveRestoreNotes;
   command->run = [options, command](const Context& context) -> line::Outcome {
     RETURN_IF_ERROR(CheckRestoreFlags(command->flags, *options));
+    server::RestoreOptions& member = options->member;
+    if (!command->flags.Given("initial-cluster")) {
+      member.initial_cluster = ClusterOfOne(member);
+    }
     return ArchiveSession::Run(
         context, options->archive, [&](ArchiveSession* session) {
           return ArchiveRestore(&context, &command->flags, options.get(),

@@ -200,6 +200,7 @@ TEST_P(ArchiveCommandTest, ADryRunWritesNothing) {
   real.erase("seconds");
   EXPECT_EQ(dry, real);
   EXPECT_THAT(Run("restore --dry-run").err, HasSubstr("not empty"));
+  EXPECT_EQ(RunJson("restore --dry-run --name m")["data_dir"], "m.etcd");
 }
 
 TEST_P(ArchiveCommandTest, RefusesWhatItWouldHaveToGuess) {
@@ -207,8 +208,8 @@ TEST_P(ArchiveCommandTest, RefusesWhatItWouldHaveToGuess) {
        {"--to-revision=0", "--to-revision=", "--to-time=", "--to-revision=11",
         "--to-revision=2", "--to-revision=4 --to-index=4", "--timeline=f",
         "--to-time=2200-01-01T00:00:00Z", "--new-revision=10",
-        "--new-revision=99 --keep-revision", "--snapshot=key",
-        "--snapshot=", "--snapshot=s --data-dir=d", "--name=stranger"}) {
+        "--new-revision=99 --keep-revision", "--snapshot=key", "--snapshot=",
+        "--snapshot=s --data-dir=d", "--initial-cluster=a=http://a:1"}) {
     EXPECT_EQ(Run(std::string("restore ") + flags).code, 1) << flags;
     EXPECT_FALSE(env_.Exists("default.etcd")) << flags;
   }
