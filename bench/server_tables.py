@@ -124,16 +124,19 @@ class ServerTables:
         return table(rows, ["Per request, stock client", "Strata", "etcd", "Ratio", "Goal", "Floor"])
 
     def kubernetes(self) -> str:
-        def cell(found: dict[str, float]) -> str:
-            return ("≥" if found["generator limit"] or not found["failed at"] else "") + f"{found['nodes']:,.0f}"
+        def cells(found: dict[str, float] | None) -> list[str]:
+            if found is None:
+                return ["-", "-"]
+            failed = f"{found['failed at']:,.0f}" if found["failed at"] else "-"
+            return [f"{found['nodes']:,.0f}", failed + ("*" if found["generator limit"] else "")]
 
         rows = []
         for title, members in (("One member", 1), ("Three members", 3)):
             found = self.search(members)
             theirs = found.get("etcd", {}).get("nodes")
-            rows.append([title, cell(found["Strata"]), cell(found["etcd"]) if "etcd" in found else "-",
+            rows.append([title, *cells(found["Strata"]), *cells(found.get("etcd")),
                          f"{found['Strata']['nodes'] / theirs:.1f}" if theirs else "-", f"≥{NODES_GOAL}"])
-        return table(rows, ["Most nodes, Strata's client", "Strata", "etcd", "Ratio", "Goal"])
+        return table(rows, ["Most nodes, Strata's client", "Strata", "Failed at", "etcd", "Failed at", "Ratio", "Goal"])
 
     def large_store(self) -> str:
         args = self.args

@@ -27,6 +27,7 @@ from gateway import encoded
 BENCH, STRATAD, ECHO, PAGE = map(os.path.abspath, sys.argv[1:5])
 SERVERS = {"strata": STRATAD, "etcd": server.ETCD_3_5}
 CHECK_FAILED = 2
+ROW, EVENT = 2, 11  # fields of RangeResponse and WatchResponse
 SHORT = ["--duration=1s", "--warm-up=0s", "--rounds=1"]
 KUBERNETES = ["run", "kubernetes", "--nodes=100", "--api-servers=2", *SHORT]
 EVERYTHING = {"key": encoded("\0"), "range_end": encoded("\0")}
@@ -52,11 +53,11 @@ def fields(message, at, end):
 class Tamperer:
     """A TCP relay that damages the `nth` field `number` in the server's gRPC messages, without changing a length.
 
-    A watch event (11) becomes an unknown field, which a client skips. A key-value (2) gets a wrong last byte.
+    To `drop` the field, it makes it an unknown one, which a client skips. Otherwise it changes the last byte.
     """
 
-    def __init__(self, port, number, nth):
-        self.port, self.number, self.left = port, number, nth
+    def __init__(self, port, number, nth=1, drop=False):
+        self.port, self.number, self.left, self.drop = port, number, nth, drop
         self.listener = socket.create_server(("127.0.0.1", server.free_port()))
         self.endpoint = f"127.0.0.1:{self.listener.getsockname()[1]}"
         threading.Thread(target=self.accept, daemon=True).start()
@@ -93,7 +94,7 @@ class Tamperer:
         for start, number, stop in list(fields(payload, 5, end)):
             if number == self.number and stop - start > 200:
                 self.left -= 1
-                if self.left == 0 and number == 11:
+                if self.left == 0 and self.drop:
                     payload[start] = 15 << 3 | 2
                 elif self.left == 0:
                     payload[stop - 1] ^= 1
@@ -221,14 +222,24 @@ class Measuring(Case):
 class Verifying(Case):
     def test_a_wrong_value_fails_the_run(self):
         member = self.serve()
+        (self.root / "one").write_text("stratabench recording 1\n0 1 create 300 0 a\n")
         for words in (KUBERNETES, [*KUBERNETES, "--client=grpc"], ["run", "large", "--keys=5", "--value-size=300"],
-                      ["run", "get", "--keys=5", "--value-size=300", *SHORT]):
-            self.fails("wrong (value|result)", *words, "--endpoints=" + Tamperer(member.client_port, 2, nth=1).endpoint)
+                      ["run", "get", "--keys=5", "--value-size=300", *SHORT], ["replay", "one"]):
+            self.fails("wrong (value|result)", *words, "--endpoints=" + Tamperer(member.client_port, ROW).endpoint)
             self.assertEqual(self.contents(member), ([], []))
+
+    def test_a_wrong_event_or_a_missing_key_fails_the_run(self):
+        port = self.serve().client_port
+        for message, words, relay in (
+                ("watch: the server returned a wrong value", KUBERNETES, Tamperer(port, EVENT)),
+                ("get did not return the acknowledged write", KUBERNETES, Tamperer(port, ROW, drop=True)),
+                ("a list returned 4 of 5 keys", ["run", "large", "--keys=5", "--value-size=300"],
+                 Tamperer(port, ROW, drop=True))):
+            self.fails(message, *words, f"--endpoints={relay.endpoint}")
 
     def test_a_dropped_watch_event_fails_the_run(self):
         for program, client in ((STRATAD, "grpc"), (server.ETCD_3_5, "strata")):
-            relay = Tamperer(self.serve(program).client_port, 11, nth=3)
+            relay = Tamperer(self.serve(program).client_port, EVENT, nth=3, drop=True)
             self.fails(r"a watch of .* delivered \d+ events for \d+ writes", *KUBERNETES, f"--client={client}",
                        f"--endpoints={relay.endpoint}")
 
@@ -350,7 +361,8 @@ class Recording(Case):
 
     def test_the_speed_and_kept_keys(self):
         member = self.serve()
-        (self.root / "slow").write_text("stratabench recording 1\n0 1 create 3 0 a\n600000000 2 create 9 0 b%00\n7 3 cr")
+        (self.root / "slow").write_text(
+            "stratabench recording 1\n0 1 create 3 0 a\n600000000 2 create 9 0 b%00\n7 3 cr")
         report = self.measure("replay", "slow", "--speed=2000", "--keep", f"--endpoints={member.endpoint}")
         self.assertTrue(0.3 <= report["measurements"][0]["seconds"] < 100)
         self.assertEqual([(base64.b64decode(kv["key"]).split(b"/")[-1], len(base64.b64decode(kv["value"])))
