@@ -1,7 +1,6 @@
 #include "bench/cluster/cluster.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <filesystem>
 #include <iostream>
 #include <thread>
@@ -10,6 +9,7 @@
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/cluster/messages.h"
+#include "bench/measure/format.h"
 #include "client/refusals.h"
 #include "client/store/codec.h"
 
@@ -177,14 +177,13 @@ Usage Cluster::ReadUsage(bool scrape) {
 Status Cluster::QuotaError(const std::string& what) const {
   return ResourceExhaustedError(
       what + " would fill more than 80% of " + quota_name_ + ", " +
-      MegabytesText(static_cast<double>(quota_bytes_)) +
+      FormatBytes(quota_bytes_) +
       "; choose a smaller or shorter load, or make space");
 }
 
 Status Cluster::CheckFits(uint64_t bytes) const {
   if (charged_bytes_ + SpaceFor(bytes) <= allowed_bytes_) return Status::Ok();
-  return QuotaError("this load writes about " +
-                    MegabytesText(static_cast<double>(bytes)) + ", which");
+  return QuotaError("this load writes about " + FormatBytes(bytes) + ", which");
 }
 
 Status Cluster::Charge(uint64_t bytes) {
@@ -281,16 +280,6 @@ Status Cluster::Close() {
                                 Quoted(prefix_) + " with `stratactl del`");
   }
   return status;
-}
-
-std::string FixedText(double value, int digits) {
-  char text[64];
-  std::snprintf(text, sizeof text, "%.*f", digits, value);
-  return text;
-}
-
-std::string MegabytesText(double bytes) {
-  return FixedText(bytes / 1e6, bytes < 1e8 ? 1 : 0) + " MB";
 }
 
 }  // namespace strata::bench

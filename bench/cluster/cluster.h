@@ -115,11 +115,6 @@ auto WithCluster(const ClusterSpec& spec, Monitor* monitor, Use use)
   return closed.WithContext(result.status().message());
 }
 
-// "12.3 MB"
-std::string MegabytesText(double bytes);
-// `value` with this many digits after the point.
-std::string FixedText(double value, int digits);
-
 }  // namespace strata::bench
 
 #endif  // STRATA_BENCH_CLUSTER_CLUSTER_H_

@@ -275,7 +275,7 @@ class Sharing(Case):
         for program in SERVERS.values():
             member = self.serve(program, ["--quota-backend-bytes=8000000"])
             target = f"--endpoints={member.endpoint}"
-            self.fails("would fill more than 80% of the cluster's quota, 8.0 MB", "run", "kubernetes", target)
+            self.fails("would fill more than 80% of the cluster's quota, 7.63 MiB", "run", "kubernetes", target)
             self.assertEqual(self.revision(member), 1)
             self.fails("stopped, because further writes would fill", "run", "put", "--keys=5", "--value-size=50000",
                        "--duration=1m", target)

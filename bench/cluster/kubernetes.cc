@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "bench/cluster/kubernetes_traffic.h"
+#include "bench/measure/format.h"
 
 namespace strata::bench {
 namespace {
@@ -22,23 +23,21 @@ constexpr uint32_t kCreatesInFlight = 128;
 constexpr uint32_t kRequestsInFlight = 1024;
 constexpr double kBusyGeneratorCores = 0.85;
 
-std::string MillisecondsText(Duration duration) {
-  return FixedText(Seconds(duration) * 1e3, 1) + " ms";
-}
-
 void CheckGrowth(double bytes_per_second, PaceResult* result) {
   const auto& sizes = result->sizes;
   const double growth = LateGrowth(sizes, bytes_per_second);
   constexpr size_t kShown = 6;
   std::string observed;
   for (size_t i = 0; i < kShown; ++i) {
-    observed += FixedText(sizes[i * sizes.size() / kShown].second / 1e6, 0);
+    observed +=
+        FormatNumber(sizes[i * sizes.size() / kShown].second / kMebibyte);
     observed += ", ";
   }
   result->measurement.metrics.push_back({"growth", "%", 100 * growth});
   result->measurement.checks.push_back(
       {.name = "the database stops growing",
-       .observed = observed + MegabytesText(sizes.back().second),
+       .observed =
+           observed + FormatNumber(sizes.back().second / kMebibyte) + " MiB",
        .passed = growth < kGrowthLimit});
 }
 
@@ -53,10 +52,10 @@ void CheckLatencies(PaceResult* result) {
                                  Seconds(result->send_delay) * 1e3,
                                  Better::kNeither});
   measurement.checks.push_back({.name = "p99 under 50 ms",
-                                .observed = MillisecondsText(p99),
+                                .observed = FormatLatency(Seconds(p99) * 1e9),
                                 .passed = p99 < kP99Limit});
   measurement.checks.push_back({.name = "watch lag under 1 s",
-                                .observed = MillisecondsText(lag),
+                                .observed = FormatLatency(Seconds(lag) * 1e9),
                                 .passed = lag < kLagLimit});
 }
 

@@ -147,8 +147,9 @@ class LargeStore {
         return Status(Code::kDeadlineExceeded,
                       "not done after " + DurationText(kStepTimeout));
       }
-      cluster_->monitor()->Show(activity + " " + FixedText(Seconds(waited), 0) +
-                                " s");
+      cluster_->monitor()->Show(
+          activity + " " + std::to_string(waited / std::chrono::seconds(1)) +
+          " s");
       if (servers != nullptr) {
         RETURN_IF_ERROR(servers->CheckRunning());
         KeepPeak(servers->ReadUsage(), &peak);

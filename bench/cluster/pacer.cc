@@ -3,9 +3,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cmath>
 
 #include "base/text.h"
 #include "bench/cluster/messages.h"
+#include "bench/measure/format.h"
 #include "client/refusals.h"
 
 namespace strata::bench {
@@ -77,7 +79,7 @@ StatusOr<PaceResult> Pacer::Run(Cluster* cluster, Caller* caller,
   pacer.AddUsageMetrics(first, last);
   if (!result.sizes.empty()) {
     Curve curve{"database", "MiB", result.sizes};
-    for (auto& [seconds, size] : curve.points) size /= 1 << 20;
+    for (auto& [seconds, size] : curve.points) size /= kMebibyte;
     measurement.curves.push_back(std::move(curve));
   }
   if (!result.overload.ok()) {
@@ -107,8 +109,8 @@ Clock::time_point Pacer::SendDue() {
       return std::clamp(due, now + kShortestSleep, now + kLongestSleep);
     } else if (now > end_ + kCatchUpTime) {
       Fail(Status(Code::kAborted, "the load ended " +
-                                      FixedText(Seconds(now - due), 1) +
-                                      " s behind its schedule"));
+                                      FormatLatency(Seconds(now - due) * 1e9) +
+                                      " behind its schedule"));
     } else if (in_flight_ + held_ >= options_.in_flight) {
       blocked_ = true;
       break;
@@ -191,12 +193,13 @@ Pacer::Sample Pacer::SampleUntilEnd(const std::future<void>& load) {
         Clock::now() >= end_;
     const Sample sample = TakeSample(/*scrape=*/last);
     const double seconds = std::max(0.0, Seconds(sample.at - begin_));
-    std::string state = options_.activity + " " + FixedText(seconds, 0) +
-                        " s, " + std::to_string(sample.completed) + " requests";
+    std::string state = options_.activity + " " +
+                        FormatNumber(std::floor(seconds)) + " s, " +
+                        std::to_string(sample.completed) + " requests";
     if (sample.usage.disk_bytes) {
       const auto bytes = static_cast<double>(*sample.usage.disk_bytes);
       if (last || count % stride == 0) sizes.emplace_back(seconds, bytes);
-      state += ", database " + MegabytesText(bytes);
+      state += ", database " + FormatBytes(*sample.usage.disk_bytes);
     }
     if (last) return sample;
     cluster_->monitor()->Show(state);
@@ -243,7 +246,7 @@ void AddSpaceMetrics(const Usage& usage, Measurement* measurement) {
                        Better better) {
     if (!bytes) return;
     measurement->metrics.push_back(
-        {name, "MiB", static_cast<double>(*bytes) / (1 << 20), better});
+        {name, "MiB", static_cast<double>(*bytes) / kMebibyte, better});
   };
   add("peak memory", usage.memory_bytes, Better::kLower);
   add("mapped", usage.mapped_bytes, Better::kNeither);
