@@ -16,6 +16,8 @@ constexpr Duration kLagLimit = std::chrono::seconds(1);
 // bytes written. Without compaction it grows by more than all of them; the
 // events, which outlive a short run, are a twentieth.
 constexpr double kGrowthLimit = 0.2;
+// Under a small load, a few scattered pages would exceed that share.
+constexpr double kNegligibleGrowthBytes = 1 << 20;
 // The history reaches its full size after two compactions, and the freed pages
 // are reused after the third.
 constexpr int kCompactionsToJudge = 5;
@@ -26,6 +28,7 @@ constexpr double kBusyGeneratorCores = 0.85;
 void CheckGrowth(double bytes_per_second, PaceResult* result) {
   const auto& sizes = result->sizes;
   const double growth = LateGrowth(sizes, bytes_per_second);
+  const double grown = growth * bytes_per_second * sizes.back().first / 3;
   constexpr size_t kShown = 6;
   std::string observed;
   for (size_t i = 0; i < kShown; ++i) {
@@ -38,7 +41,7 @@ void CheckGrowth(double bytes_per_second, PaceResult* result) {
       {.name = "the database stops growing",
        .observed =
            observed + FormatNumber(sizes.back().second / kMebibyte) + " MiB",
-       .passed = growth < kGrowthLimit});
+       .passed = growth < kGrowthLimit || grown < kNegligibleGrowthBytes});
 }
 
 void CheckLatencies(PaceResult* result) {

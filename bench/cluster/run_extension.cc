@@ -24,14 +24,14 @@ constexpr uint32_t kMaxApiServers = 100, kMaxPodsPerNode = 250;
 constexpr uint64_t kLargeValueBytes = 10'000;
 constexpr uint32_t kLargeInFlight = 128, kDefaultInFlight = 64;
 
-// "passes", or "fails: p99 under 50 ms (63.0 ms)".
+// "passes", or "fails 'p99 under 50 ms' (63.0 ms)" and why.
 std::string Verdict(const KubernetesResult& result) {
   if (result.passed) return "passes";
   std::string text = "fails";
   for (const Check& check : result.paced.measurement.checks) {
     if (check.passed) continue;
-    text += text == "fails" ? ": " : "; ";
-    text += check.name + " (" + check.observed + ")";
+    text += text == "fails" ? " " : " and ";
+    text += "'" + check.name + "' (" + check.observed + ")";
   }
   return text + (result.generator_was_limit
                      ? ". The generator was short of CPU time, so the cluster "
