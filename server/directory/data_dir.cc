@@ -448,8 +448,25 @@ DataPaths::DataPaths(const NodeOptions& options)
       index(JoinPath(member, "index")),
       shared(JoinPath(member, "shared-log")) {}
 
+std::string StandbyPath(const NodeOptions& options) {
+  return JoinPath(options.data_dir, "standby");
+}
+
+Status CheckNotStandby(Env* env, const NodeOptions& options) {
+  if (!env->Exists(JoinPath(StandbyPath(options), "member/snap")) ||
+      env->Exists(DataPaths(options).snap)) {
+    return Status::Ok();
+  }
+  return FailedPreconditionError(
+      options.data_dir +
+      " is the data directory of a standby. To use its data, start stratad "
+      "with --standby-of, and run `stratactl standby promote`; to discard it, "
+      "empty the directory");
+}
+
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
                               const NodeWorld& world) {
+  RETURN_IF_ERROR(CheckNotStandby(world.env, options));
   const DataPaths paths(options);
   if (world.env->Exists(paths.shared)) {
     return FailedPreconditionError(

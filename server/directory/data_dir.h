@@ -50,6 +50,11 @@ struct DataDir {
   std::unique_ptr<File> shared_lock;  // of DataPaths::shared, if that exists
 };
 
+// The folder in which a member with --standby-of keeps its files.
+std::string StandbyPath(const NodeOptions& options);
+// Fails if the directory is a standby's, and has not been promoted.
+Status CheckNotStandby(Env* env, const NodeOptions& options);
+
 // Opens the tables in the directory, creating them if there are none.
 StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
     const NodeOptions& options, const NodeWorld& world, const DataPaths& paths);

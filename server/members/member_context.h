@@ -12,6 +12,7 @@
 #include "server/members/damage_alarms.h"
 #include "server/members/timers.h"
 #include "server/options.h"
+#include "server/replication/entry_source.h"
 #include "server/replication/replicator.h"
 #include "server/state/cluster.h"
 #include "server/stats/node_stats.h"
@@ -46,9 +47,10 @@ struct MemberContext {
     world.on_fatal(status);
   }
 
-  // Unimplemented if this member is alone for good. Any thread.
+  // Fails if this member cannot have peers. Any thread.
   Status CheckTransport() const {
     if (world.transport != nullptr) return Status::Ok();
+    if (world.source != nullptr) return StandbyRefusal();
     return UnimplementedError(
         "members can be added to a single-node cluster only if it was started "
         "with --listen-peer-urls or --initial-cluster");

@@ -15,6 +15,8 @@
 #include "server/replication/raft_replicator.h"
 #include "server/replication/shared/shared_dir.h"
 #include "server/replication/shared/shared_replicator.h"
+#include "server/replication/standby/standby_dir.h"
+#include "server/replication/standby/standby_replicator.h"
 
 namespace strata::server {
 namespace {
@@ -44,6 +46,7 @@ Replicators::~Replicators() = default;
 StatusOr<DataDir> Replicators::OpenDir(
     const NodeOptions& options, const NodeWorld& world,
     const std::function<Status()>& flush_standalone) {
+  if (world.source != nullptr) return OpenStandbyDir(options, world);
   if (world.replication == nullptr) return OpenDataDir(options, world);
   return OpenSharedDir(options, world, flush_standalone);
 }
@@ -53,6 +56,7 @@ Status Replicators::AwaitStart() {
 }
 
 Status Replicators::Start(DataDir* dir) {
+  if (member_->world.source != nullptr) return StartStandby(*dir);
   if (member_->world.replication != nullptr) return StartShared(dir);
   return dir->alone ? StartAlone(dir) : StartMember(dir);
 }
@@ -148,6 +152,28 @@ Status Replicators::StartShared(DataDir* dir) {
   return Status::Ok();
 }
 
+// A standby needs no workers either: compactions arrive as entries.
+Status Replicators::StartStandby(const DataDir& dir) {
+  MemberMachine* const machine = parts_.machine;
+  machine->applied()->Advance(dir.applied, dir.last_term);
+  standby_ = std::make_unique<StandbyReplicator>(StandbyReplicator::Deps{
+      .options = &member_->options,
+      .world = &member_->world,
+      .self = member_->self,
+      .term = dir.last_term,
+      .store = parts_.store,
+      .cluster = &member_->cluster,
+      .machine = machine,
+      .query = [this, machine](const auto& request) {
+        StatusOr<ApplyResult> result = machine->applier()->Query(request);
+        if (request.has_alarm()) member_->damage.Applied(request, &result);
+        return result;
+      }});
+  Use(standby_.get());
+  standby_->Start();
+  return Status::Ok();
+}
+
 void Replicators::MakeRaft(RaftReplicatorOptions options,
                            std::unique_ptr<Wal> wal) {
   const NodeOptions& given = member_->options;
@@ -238,7 +264,9 @@ void Replicators::Stop() {
     parts_.workers->StopChecker();
   }
   parts_.proposals->replicator()->Stop();
-  if (shared_ != nullptr) RunOnLoop([this] { member_->timers.Stop(); });
+  if (shared_ != nullptr || standby_ != nullptr) {
+    RunOnLoop([this] { member_->timers.Stop(); });
+  }
 }
 
 // Nothing runs on the loop any more, so this thread may use the log.

@@ -23,12 +23,14 @@ namespace strata::server {
 class LocalReplicator;         // server/replication/local_replicator.h
 class RaftReplicator;          // server/replication/raft_replicator.h
 class SharedReplicator;        // server/replication/shared/shared_replicator.h
+class StandbyReplicator;       // server/replication/standby/
 struct RaftReplicatorOptions;  // server/replication/raft_replicator_options.h
 
 // Chooses, builds, starts and stops the replicator, with the parts that it
 // needs. No other file of the node knows which one runs. A single member uses
 // its local log, and switches to raft when another member is to be added.
-// With NodeWorld::replication, a plug-in orders the entries instead.
+// With NodeWorld::replication, a plug-in orders the entries instead, and with
+// NodeWorld::source another cluster has done so.
 //
 // Before this object is destroyed, it must be stopped or its loops must have
 // ended. It is destroyed before the parts that the replicators call.
@@ -77,6 +79,7 @@ class Replicators {
   Status StartAlone(DataDir* dir);
   Status StartMember(DataDir* dir);
   Status StartShared(DataDir* dir);
+  Status StartStandby(const DataDir& dir);
   void MakeRaft(RaftReplicatorOptions options, std::unique_ptr<Wal> wal);
   void Use(Replicator* replicator);
   Status GrowNow();  // on the loop
@@ -93,6 +96,7 @@ class Replicators {
   std::unique_ptr<RaftReplicator> raft_;
   std::unique_ptr<File> shared_lock_;
   std::unique_ptr<SharedReplicator> shared_;
+  std::unique_ptr<StandbyReplicator> standby_;
 };
 
 }  // namespace strata::server

@@ -51,6 +51,12 @@ class Applier {
   StatusOr<ApplyResult> Apply(const etcdserverpb::InternalRaftRequest& request,
                               LogIndex index, Term term, Waiter waiter);
 
+  // Answers a request that changes no table, without an entry.
+  StatusOr<ApplyResult> Query(
+      const etcdserverpb::InternalRaftRequest& request) {
+    return Admit(request, store_->applied(), Waiter::kClient);
+  }
+
   // Replays an entry. What it asked for may be refused, as it was the first
   // time; not OK only if the entry cannot be applied at all.
   Status Replay(const raft::Entry& entry);

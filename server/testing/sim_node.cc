@@ -39,7 +39,8 @@ Status SimNode::Open() {
       .transport = transport_,
       .log = log_.get(),
       .logger = Logger::Null(),
-      .on_fatal = [this](const Status& status) { fatal_ = status; }};
+      .on_fatal = [this](const Status& status) { fatal_ = status; },
+      .source = source_};
   ASSIGN_OR_RETURN(node_, Node::Open(options_, world));
   return Status::Ok();
 }

@@ -24,6 +24,8 @@ class SimNode {
   NodeOptions& options() { return options_; }
   // Sets the transport to the other members; takes effect at the next Open.
   void set_transport(Transport* transport) { transport_ = transport; }
+  // Makes the node a standby; takes effect at the next Open.
+  void set_source(EntrySource* source) { source_ = source; }
   Status Open();
   // As a kill -9: what was posted is dropped, nothing is flushed.
   void Kill();
@@ -45,6 +47,7 @@ class SimNode {
   NodeOptions options_;
   SimWorld world_;
   Transport* transport_ = nullptr;
+  EntrySource* source_ = nullptr;
   std::unique_ptr<SimLoop> loop_, log_, flusher_, background_;
   Status fatal_;
   std::unique_ptr<Node> node_;

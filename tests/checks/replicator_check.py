@@ -14,7 +14,7 @@ HOME = "server/replication/"
 CHOOSER = ("server/node/replicators.h", "server/node/replicators.cc")
 
 _DOWNCAST = re.compile(r"_cast\s*<[^>]*\wReplicator\b")
-_NAME = re.compile(r"\b(Local|Raft|Shared)Replicator\w*|\balone\s*\(\s*\)|"
+_NAME = re.compile(r"\b(Local|Raft|Shared|Standby)Replicator\w*|\balone\s*\(\s*\)|"
                    r"\bworld\w*(\.|->)replication\s*[!=]=")
 _HEADER = re.compile(rf'#\s*include\s+"{HOME}(\w+_replicator|raft_|shared/)[^"]*"')
 
