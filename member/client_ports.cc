@@ -78,7 +78,10 @@ ClientPorts::ClientPorts(const ServerOptions& options, const Parts& parts)
               .logger = parts.logger,
               .metrics = [this] { return MetricsPage(); },
               .command_line = options.command_line,
-              .file_descriptor_limit = FileLimit()}) {}
+              .file_descriptor_limit = FileLimit(),
+              .standby = parts.extension == nullptr
+                             ? nullptr
+                             : parts.extension->StandbyCheck()}) {}
 
 ClientPorts::~ClientPorts() = default;
 
@@ -107,11 +110,19 @@ StatusOr<std::unique_ptr<ClientPorts>> ClientPorts::Open(
   return ports;
 }
 
+std::vector<rpc::UnaryMethod> ClientPorts::Methods() {
+  std::vector<rpc::UnaryMethod> methods =
+      calls_.Observe(parts_.services->Methods());
+  if (parts_.extension != nullptr) {
+    parts_.extension->Extend(parts_.node, &methods);
+  }
+  return methods;
+}
+
 Status ClientPorts::Start(const ServerOptions& options,
                           rpc::Listeners listeners) {
   server::Node* const node = parts_.node;
-  const std::vector<rpc::UnaryMethod> methods =
-      calls_.Observe(parts_.services->Methods());
+  const std::vector<rpc::UnaryMethod> methods = Methods();
   const std::vector<rpc::StreamMethod> streams =
       calls_.Observe(parts_.services->Streams());
   parts_.recorder->SetCalls(&calls_);
@@ -241,6 +252,7 @@ std::string ClientPorts::MetricsPage() const {
                            .features = features_,
                            .handling_times = handling_times_}) +
          rpc::RejoinMetricsText(parts_.rejoin) +
+         (parts_.extension == nullptr ? "" : parts_.extension->MetricsText()) +
          rpc::ArchiveMetricsText(parts_.archive ? parts_.archive()
                                                 : server::ArchiveStats());
 }

@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "console/console.h"
 #include "member/options.h"
+#include "member/server.h"
 #include "rpc/front.h"
 #include "rpc/gateway/leader_streams.h"
 #include "rpc/grpc/grpc_server.h"
@@ -53,6 +54,7 @@ class ClientPorts {
     Logger* logger = Logger::Null();
     const server::rejoin::Progress* rejoin = nullptr;  // with --auto-rejoin
     std::function<server::ArchiveStats()> archive = nullptr;  // null: none
+    const ServerExtension* extension = nullptr;               // may be null
   };
 
   // Binds the ports. Clients that connect wait until Open serves them.
@@ -72,6 +74,7 @@ class ClientPorts {
  private:
   ClientPorts(const ServerOptions& options, const Parts& parts);
 
+  std::vector<rpc::UnaryMethod> Methods();
   Status Start(const ServerOptions& options, rpc::Listeners listeners);
   std::vector<rpc::FrontAddress> Addresses(const ServerOptions& options) const;
   void LogServing(const ServerOptions& options) const;

@@ -36,6 +36,14 @@ struct BootstrapOptions {
   bool any() const { return !srv_domain.empty() || by_discovery(); }
 };
 
+// For member/standby/standby.h. A standby reaches the archive with the S3
+// options and the key file of ServerOptions::archive.
+struct StandbyOptions {
+  std::string url = {};       // of the archive; empty: not a standby
+  std::string timeline = {};  // empty: the archive's current one
+  Duration max_lag = std::chrono::seconds(30);  // for /readyz
+};
+
 // The configuration of a Server, from stratad's flags or from MemberOptions.
 struct ServerOptions {
   server::NodeOptions node;
@@ -64,6 +72,7 @@ struct ServerOptions {
   bool join_existing = false;  // --initial-cluster-state=existing
   BootstrapOptions bootstrap = {};
   ArchiveOptions archive = {};
+  StandbyOptions standby = {};
 };
 
 // Sets the thread counts and memory limits for this machine or container.

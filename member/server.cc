@@ -21,6 +21,7 @@
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
 #include "rpc/services.h"
+#include "server/directory/data_dir.h"
 
 namespace strata::member {
 namespace {
@@ -104,7 +105,7 @@ class RunningServer final : public Server {
 
  private:
   Status PreparePeers(server::NodeOptions* node, rpc::Listeners* listeners);
-  Status OpenDirectory(const server::NodeOptions& node);
+  Status OpenDirectory(server::NodeOptions node);
   void StartRecorder();
   Status ServePeers();
   Status ServeClients(rpc::Listeners listeners);
@@ -190,7 +191,7 @@ Status RunningServer::PreparePeers(server::NodeOptions* node,
   return Status::Ok();
 }
 
-Status RunningServer::OpenDirectory(const server::NodeOptions& node) {
+Status RunningServer::OpenDirectory(server::NodeOptions node) {
   flusher_ = NewThreadedLoop("flusher");
   background_ = NewThreadedLoop("background");
   worker_ = NewThreadedLoop("worker", ThreadPriority::kLow);
@@ -209,6 +210,7 @@ Status RunningServer::OpenDirectory(const server::NodeOptions& node) {
   logins_ = AddLoginThreads(&world);
   if (peers_ != nullptr) peers_->AddTo(&world);
   if (archive_ != nullptr) world.observer = archive_->observer();
+  if (hooks_.extension != nullptr) hooks_.extension->Configure(&node, &world);
   ASSIGN_OR_RETURN(node_, server::Node::Open(node, world));
   if (archive_ != nullptr) archive_->Start(node_.get());
   return Status::Ok();
@@ -272,6 +274,7 @@ Status RunningServer::ServeClients(rpc::Listeners listeners) {
       .logger = logger_};
   if (link_ != nullptr) parts.rejoin = link_->progress;
   parts.archive = ArchiveStats();
+  parts.extension = hooks_.extension;
   if (peers != nullptr) parts.peers = [peers] { return peers->Stats(); };
   ASSIGN_OR_RETURN(ports_,
                    ClientPorts::Open(options_, parts, std::move(listeners)));
@@ -341,6 +344,9 @@ Status CheckArchive(const ServerOptions& options, Logger* logger) {
 
 StatusOr<std::unique_ptr<Server>> Server::Start(ServerOptions options,
                                                 ServerHooks hooks) {
+  if (options.standby.url.empty()) {
+    RETURN_IF_ERROR(server::CheckNotStandby(options.env, options.node));
+  }
   if (!options.serve_peers)
     return StartNode(options, std::move(hooks), nullptr);
   if (options.node.auto_rejoin) {

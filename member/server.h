@@ -3,12 +3,15 @@
 
 #include <functional>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/loop/combining_loop.h"
 #include "base/status.h"
 #include "member/options.h"
+#include "rpc/api/unary.h"
 #include "server/node/node.h"
 #include "server/replication/transport.h"
 
@@ -17,6 +20,21 @@ class Service;  // archive/writer/service.h
 }
 
 namespace strata::member {
+
+// What the owner of a Server adds to it. Thread-safe, and outlives the Server.
+class ServerExtension {
+ public:
+  virtual ~ServerExtension() = default;
+  // Called just before the node is opened.
+  virtual void Configure(server::NodeOptions* node,
+                         server::NodeWorld* world) const = 0;
+  // Adds or wraps methods of the client API.
+  virtual void Extend(server::Node* node,
+                      std::vector<rpc::UnaryMethod>* methods) const = 0;
+  // The check "standby" of /readyz, or null.
+  virtual std::function<Status()> StandbyCheck() const = 0;
+  virtual std::string MetricsText() const = 0;
+};
 
 // An open node, and the loops that it runs on.
 struct OpenNode {
@@ -44,6 +62,7 @@ struct ServerHooks {
   // Called once, on any thread, when the member can serve all calls.
   std::function<void()> on_ready = nullptr;
   std::function<void(const Status&)> after_flush = nullptr;  // see NodeWorld
+  const ServerExtension* extension = nullptr;
 };
 
 // Returns the error, if any, with which Start would refuse `options.archive`.

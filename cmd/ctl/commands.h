@@ -31,6 +31,7 @@ void AddMember(Command* root);
 void AddMemberDrain(Command* member);
 void AddMemberPrune(Command* member);
 void AddMoveLeader(Command* root);
+void AddStandby(Command* root);
 
 // access/
 void AddAuth(Command* root);

@@ -32,6 +32,7 @@ void AddCommands(Command* root) {
   AddMember(root);
   AddEndpoint(root);
   AddMoveLeader(root);
+  AddStandby(root);
   AddAlarm(root);
   AddDefrag(root);
   AddDowngrade(root);

@@ -20,6 +20,7 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "member/server.h"
+#include "member/standby/standby.h"
 #include "member/tls.h"
 #include "rpc/members/names.h"
 #include "rpc/monitor/certificate_monitor.h"
@@ -186,6 +187,9 @@ Status CheckAll(const StratadOptions& options, Logger* logger) {
         "--auto-rejoin does not work with --discovery-endpoints; use "
         "--initial-cluster or --discovery-srv");
   }
+  RETURN_IF_ERROR(options.standby.url.empty()
+                      ? server::CheckNotStandby(options.env, node)
+                      : member::CheckStandby(options));
   const std::unique_ptr<Loop> loop = NewThreadedLoop("check");
   RETURN_IF_ERROR(CheckPortTls(options.client_tls, options.tls,
                                AllClientUrls(options),

@@ -8,6 +8,7 @@
 #include "cmd/daemon/flags/feature_gates.h"
 #include "cmd/daemon/notify.h"
 #include "member/server.h"
+#include "member/standby/standby.h"
 #include "strata/version.h"
 
 namespace strata::daemon {
@@ -38,12 +39,12 @@ Status Serve(const StratadOptions& options, Logger* logger,
       logger->Warn("failed to notify systemd", {{"error", sent}});
     }
   };
-  ASSIGN_OR_RETURN(
-      const std::unique_ptr<member::Server> server,
-      member::Server::Start(std::move(server_options), {.logger = logger,
-                                                        .pause = pause,
-                                                        .on_fatal = on_fatal,
-                                                        .on_ready = notify}));
+  ASSIGN_OR_RETURN(const std::unique_ptr<member::Server> server,
+                   member::StartWithStandby(std::move(server_options),
+                                            {.logger = logger,
+                                             .pause = pause,
+                                             .on_fatal = on_fatal,
+                                             .on_ready = notify}));
   wait();
   return server->Stop();
 }

@@ -131,6 +131,10 @@ std::vector<HttpRoute> PlainHttp::MetricsRoutes() {
   if (options_.node->level().ExplainsHealth()) {
     ready.push_back({"non_learner", no_learner});
   }
+  if (options_.standby != nullptr) {
+    ready.push_back(
+        {"standby", [this](const auto& done) { done(options_.standby()); }});
+  }
   AddChecks("readyz", ready, &routes);
   return routes;
 }

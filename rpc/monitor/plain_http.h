@@ -26,6 +26,8 @@ struct PlainHttpOptions {
   // For /debug/vars; without the program's name.
   std::vector<std::string> command_line = {};
   uint64_t file_descriptor_limit = 0;
+  // If set, /readyz has this check too. Must not block.
+  std::function<Status()> standby = nullptr;
 };
 
 // The outcomes of the health checks that clients requested.

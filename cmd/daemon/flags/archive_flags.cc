@@ -25,4 +25,16 @@ void AddArchiveFlags(ArchiveOptions* archive, line::Flags* flags) {
   line::AddArchiveAccessFlags(archive, flags);
 }
 
+void AddStandbyFlags(member::StandbyOptions* standby, line::Flags* flags) {
+  flags->Group("Standby (Strata only)");
+  flags->Add("standby-of", &standby->url,
+             "Follow the archive at this URL and serve it read-only, until "
+             "`stratactl standby promote`. Uses --archive-key-file and "
+             "--archive-s3-*.");
+  flags->Add("standby-timeline", &standby->timeline,
+             "Follow this timeline even if the archive has a newer one.");
+  flags->Add("standby-max-lag", &standby->max_lag,
+             "Fail /readyz while the standby is further behind the archive.");
+}
+
 }  // namespace strata::daemon

@@ -113,6 +113,7 @@ Flags::Flags(StratadOptions* options) {
   AddCorruptionFlags(options, &set);
   AddSnapshotSendFlags(&options->node, &set);
   AddArchiveFlags(&options->archive, &set);
+  AddStandbyFlags(&options->standby, &set);
   AddLoggingFlags(&options->log, &log_rotation, &set);
   AddIgnoredFlags(&options->warnings, &set);
   set.Group("Configuration file");

@@ -182,6 +182,9 @@ Status CompleteOptions(const line::Flags& flags, StratadOptions* options) {
                    ParseListenUrls(options->listen_client_http_urls));
   ASSIGN_OR_RETURN(options->metrics_urls,
                    ParseListenUrls(options->listen_metrics_urls));
+  if (options->standby.url.empty() && !options->standby.timeline.empty()) {
+    return InvalidArgumentError("--standby-timeline requires --standby-of");
+  }
   RETURN_IF_ERROR(CompleteClientTls(options));
   RETURN_IF_ERROR(CompleteCluster(flags, options));
   return Status::Ok();

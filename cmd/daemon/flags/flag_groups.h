@@ -13,6 +13,7 @@ void AddMemberFlags(StratadOptions* options, line::Flags* flags);
 
 // archive_flags.cc
 void AddArchiveFlags(ArchiveOptions* archive, line::Flags* flags);
+void AddStandbyFlags(member::StandbyOptions* standby, line::Flags* flags);
 
 // backend_flags.cc
 void AddBackendFlags(StratadOptions* options, line::Flags* flags);

@@ -1,0 +1,85 @@
+#ifndef STRATA_ARCHIVE_STANDBY_ARCHIVE_SOURCE_H_
+#define STRATA_ARCHIVE_STANDBY_ARCHIVE_SOURCE_H_
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "archive/format/archive.h"
+#include "archive/format/cursor.h"
+#include "archive/store/object_store.h"
+#include "base/env.h"
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/status.h"
+#include "server/replication/entry_source.h"
+
+namespace strata::archive {
+
+// One timeline of an archive, as the source of a standby. It never writes to
+// the archive. At the timeline's end, Read fails with FailedPrecondition if a
+// newer timeline has replaced it.
+class ArchiveSource final : public server::EntrySource {
+ public:
+  // The pointees outlive the source.
+  struct Options {
+    Env* env = nullptr;
+    const Loop* clock = nullptr;
+    Logger* logger = Logger::Null();
+    std::string key_file = {};  // reread when a key is missing
+    // A timeline's id, or its first digits. If set, others are ignored.
+    std::string timeline = {};
+  };
+
+  // Does not contact the archive.
+  static StatusOr<std::unique_ptr<ArchiveSource>> New(
+      std::unique_ptr<ObjectStore> store, Options options);
+  ~ArchiveSource() override { store_->Cancel(); }
+
+  // One of these two must succeed before the source is used. The first selects
+  // the archive's current timeline, or returns NotFound if it has no base yet.
+  Status Choose();
+  Status Resume(const std::string& history);
+
+  // EntrySource.
+  std::string history() const override { return TimelineText(timeline_); }
+  StatusOr<Batch> Read(LogIndex after) override;
+  Status FetchDatabase(LogIndex after, const std::string& path) override;
+  void Cancel() override { store_->Cancel(); }
+
+  // Lost objects and newer timelines are looked for only every few seconds.
+  // This makes the next Read that reaches the end do so. Any thread.
+  void CheckEndSoon() { check_end_ = true; }
+  // The highest revision of any timeline. Blocks. Any thread.
+  StatusOr<Revision> HighestRevision() const;
+
+ private:
+  ArchiveSource(std::unique_ptr<ObjectStore> store, Options options);
+
+  StatusOr<std::unique_ptr<Archive>> OpenArchive() const;
+  StatusOr<Batch> ReadSegment(LogIndex after);
+  Status CheckEnd();
+  Status CheckNotReplaced();
+  Status Download(const BaseName& base, const std::string& path) const;
+
+  const std::unique_ptr<ObjectStore> store_;
+  const Options options_;
+  TimelineId timeline_ = {};
+  std::atomic<bool> check_end_ = true;
+
+  // Used by the thread that reads.
+  std::unique_ptr<Archive> archive_;
+  std::optional<Cursor> cursor_;
+  LogIndex returned_ = {};  // the last entry that came from the cursor
+  Time end_checked_ = {};
+  std::set<TimelineId> older_timelines_;
+};
+
+// The id that ArchiveSource::history() stands for.
+StatusOr<TimelineId> ParseHistory(const std::string& history);
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_STANDBY_ARCHIVE_SOURCE_H_

@@ -1,0 +1,56 @@
+#include "archive/standby/catch_up.h"
+
+#include <cstdint>
+#include <optional>
+
+namespace strata::archive {
+namespace {
+
+constexpr Duration kLookInterval = std::chrono::milliseconds(20);
+// How long an archive that is known to be away gets to respond.
+constexpr Duration kOutagePatience = std::chrono::seconds(3);
+// Under constant load no read may come back empty. After this long, an entry
+// from after the call is accepted as proof, though it compares two clocks.
+constexpr Duration kEmptyReadPatience = std::chrono::seconds(30);
+
+Status StoppingError() {
+  return Status(Code::kCanceled, "the standby is stopping");
+}
+
+}  // namespace
+
+Status CatchUp::AwaitEnd() const {
+  const Time asked = clock->Now();
+  const int64_t asked_wall = clock->WallNow();
+  do {
+    const server::StandbyProgress progress = source->progress();
+    const Duration waited = clock->Now() - asked;
+    if (progress.caught_up >= asked) return Status::Ok();
+    if (progress.error.ok()) {
+      if (waited > kEmptyReadPatience &&
+          progress.entry_wall_nanos > asked_wall) {
+        return Status::Ok();
+      }
+    } else if (progress.attempted >= asked ||
+               (progress.error.code() == Code::kUnavailable &&
+                waited > kOutagePatience)) {
+      return progress.error;
+    }
+  } while (!pause(kLookInterval));
+  return StoppingError();
+}
+
+Status CatchUp::AwaitQuiet(Time started) const {
+  const std::optional<Time> advanced = source->progress().advanced;
+  const Time quiet_at = advanced.value_or(started) + kQuietTime;
+  if (clock->Now() >= quiet_at) return Status::Ok();
+  while (clock->Now() < quiet_at && source->progress().advanced == advanced) {
+    if (pause(kLookInterval)) return StoppingError();
+  }
+  if (source->progress().advanced == advanced) RETURN_IF_ERROR(AwaitEnd());
+  if (source->progress().advanced == advanced) return Status::Ok();
+  return FailedPreconditionError(
+      "the primary is still archiving changes; stop it first");
+}
+
+}  // namespace strata::archive

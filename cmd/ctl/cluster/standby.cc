@@ -1,0 +1,92 @@
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "archive/standby/promote_call.h"
+#include "cmd/ctl/command.h"
+#include "cmd/ctl/commands.h"
+#include "cmd/ctl/live/patience.h"
+
+namespace strata::ctl {
+namespace {
+
+struct StandbyPromoteOptions {
+  archive::PromoteRequest request = {};
+  Duration wait = std::chrono::minutes(10);
+};
+
+StatusOr<archive::PromoteResponse> CallPromote(
+    Context& context, const StandbyPromoteOptions& options) {
+  ASSIGN_OR_RETURN(
+      const std::string bytes,
+      context.CallBytes(archive::kPromoteMethod, options.request.Encode(),
+                        {.timeout = options.wait, .is_read = true}));
+  return archive::PromoteResponse::Decode(bytes);
+}
+
+line::Outcome PromoteStandby(Context& context,
+                             const StandbyPromoteOptions& options) {
+  if (!context.arguments.empty() || context.client.endpoints.size() != 1) {
+    return line::Outcome::BadArguments(
+        "standby promote takes no arguments, and the standby as the only one "
+        "of --endpoints");
+  }
+  const std::string endpoint = context.client.endpoints.front();
+  // Fails within --command-timeout if the standby is unreachable.
+  RETURN_IF_ERROR(
+      context
+          .CallBytes("/etcdserverpb.Maintenance/Status", "", {.is_read = true})
+          .status());
+  const Patience patience(options.wait);
+  StatusOr<archive::PromoteResponse> response = CallPromote(context, options);
+  if (response.status().code() == Code::kUnimplemented) {
+    return FailedPreconditionError(
+        endpoint + " is not a standby: it runs without --standby-of");
+  }
+  RETURN_IF_ERROR(response.status());
+  while (!response.ok() || !response->promoted) {
+    if (!patience.Pause()) {
+      return UnavailableError(
+          "the promotion of " + endpoint +
+          " has begun, but has not finished within --wait; see its log. It "
+          "continues, also after a restart");
+    }
+    response = CallPromote(context, options);
+    if (IsRefusal(response.status())) return response.status();
+  }
+  *context.out << endpoint
+               << " is promoted. It has the primary's changes up to "
+               << "revision " << response->last_revision
+               << ", and continued at revision " << response->first_revision
+               << ".\n";
+  return {};
+}
+
+}  // namespace
+
+void AddStandby(Command* root) {
+  Command* const standby =
+      root->Add("standby <command>", "Manages a member that follows an archive",
+                Group::kCluster);
+  const auto options = std::make_shared<StandbyPromoteOptions>();
+  Command* const promote =
+      standby->Add("promote", "Turns a standby into a writable cluster");
+  promote->flags.Add("force", &options->request.force,
+                     "Promote even if the archive cannot be read to its end, "
+                     "or the primary is still archiving");
+  promote->flags.Add("keep-revision", &options->request.keep_revision,
+                     "Continue at the standby's revision and keep the history; "
+                     "clients may then see a revision twice");
+  promote->flags.Add("wait", &options->wait,
+                     "How long to wait for the promotion to finish");
+  promote->notes =
+      "Stop the primary first. The standby applies the rest of the archive,\n"
+      "moves its revision beyond any that the primary gave out, and restarts\n"
+      "as a cluster of one member. Repeating the command is safe. Example\n"
+      "  standby promote --endpoints standby:2379";
+  promote->run = [options](Context& context) {
+    return PromoteStandby(context, *options);
+  };
+}
+
+}  // namespace strata::ctl

@@ -1,0 +1,314 @@
+"""A standby and its promotion, with real processes: standby_test.py STRATAD STRATACTL"""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import threading
+import unittest
+import urllib.error
+import urllib.request
+
+HERE = pathlib.Path(os.path.abspath(__file__)).parent
+sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
+
+import cluster
+import harness
+import server
+from gateway import encoded
+
+STRATAD, STRATACTL = (os.path.abspath(path) for path in sys.argv[1:3])
+REFUSAL = "read-only standby"
+ROOT = "--user=root:secret"
+
+
+def ctl(member, *arguments):
+    return subprocess.run([STRATACTL, "--endpoints", member.endpoint, "--command-timeout=30s", *arguments], text=True,
+                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          env=server.clean_environment(), check=False, timeout=120)
+
+
+def page(member, path):
+    try:
+        with urllib.request.urlopen(f"http://{member.endpoint}{path}", timeout=30) as response:
+            return response.status, response.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
+
+
+def metric(member, name):
+    return harness.metrics(member)[name]
+
+
+def revision(member):
+    return int(metric(member, "etcd_debugging_mvcc_current_revision"))
+
+
+def files(directory):
+    return {path: path.read_bytes() for path in directory.rglob("*") if path.is_file()}
+
+
+@contextlib.contextmanager
+def load(member):
+    """Puts continuously."""
+    done = threading.Event()
+
+    def put():
+        while not done.wait(0.02):
+            member.put("load", "x")
+
+    thread = threading.Thread(target=put)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
+class StandbyTest(unittest.TestCase):
+    def setUp(self):
+        self.archive = harness.Destination()
+        self.addCleanup(self.archive.close)
+        self.url = self.archive.url
+        self.archiving = self.archive.flags()
+
+    def member(self, name, *flags, binary=STRATAD, data_dir=None):
+        member = cluster.Member(binary, name, flags=flags, level=None, data_dir=data_dir)
+        member.initial = f"{name}={member.peer_url}"
+        self.addCleanup(member.close)
+        return member
+
+    def primary(self, *flags):
+        member = self.member("primary", *self.archiving, *flags)
+        member.start()
+        return member
+
+    def standby(self, *flags):
+        member = self.member("standby", f"--standby-of={self.url}", *flags)
+        member.start()
+        return member
+
+    def must(self, member, *arguments):
+        done = ctl(member, *arguments)
+        self.assertEqual(done.returncode, 0, f"{arguments}: {done.stdout}\n{member.log_tail()}")
+        return done.stdout
+
+    def fails(self, member, text, *arguments):
+        done = ctl(member, *arguments)
+        self.assertNotEqual(done.returncode, 0, arguments)
+        self.assertIn(text, done.stdout)
+
+    def refuses_to_start(self, member, text):
+        member.launch()
+        self.assertNotEqual(member.process.wait(30), 0)
+        self.assertIn(text, member.log())
+
+    def await_copy(self, standby, primary, *user):
+        """Until both have the same keys and history."""
+        wanted = revision(primary)
+        standby.wait(f"revision {wanted}", lambda: revision(standby) >= wanted)
+        hashes = [self.must(member, *user, "endpoint", "hashkv", f"--rev={wanted}").split(", ")[1]
+                  for member in (standby, primary)]
+        self.assertEqual(*hashes)
+
+    def await_unready(self, standby, text):
+        standby.wait(f"/readyz says {text}", lambda: text in page(standby, "/readyz")[1])
+        self.assertEqual(page(standby, "/readyz")[0], 503)
+
+    def put_archived(self, primary, key):
+        """Returns the segment that has the put."""
+        primary.put(key, "value")
+        harness.wait_archived(primary)
+        return max(self.archive.directory.glob("timeline-*/**/*.seg"))
+
+    def test_serves_reads_and_watches_and_refuses_writes(self):
+        standby = self.member("standby", f"--standby-of={self.url}")
+        standby.launch()
+        standby.wait("waits", lambda: "waiting for a base" in standby.log())
+        primary = self.primary()
+        standby.wait("healthy", standby.healthy)
+        lease = self.must(primary, "lease", "grant", "600").split()[1]
+        watch = json.dumps({"create_request": {"key": encoded("key")}}).encode()
+        with urllib.request.urlopen(f"http://{standby.endpoint}/v3/watch", watch, timeout=30) as events:
+            self.assertTrue(json.loads(events.readline())["result"]["created"])
+            self.must(primary, "put", "key", "value", f"--lease={lease}")
+            event = json.loads(events.readline())["result"]["events"][0]
+        self.assertEqual(event["kv"], primary.ask("kv/range", {"key": encoded("key")})["kvs"][0])
+        self.assertIn("remaining(600s), attached keys([key])", self.must(standby, "lease", "timetolive", lease, "--keys"))
+        for write in (["put", "a", "b"], ["del", "key"], ["compaction", "2"], ["lease", "grant", "5"],
+                      ["lease", "revoke", lease], ["lease", "keep-alive", "--once", lease], ["role", "add", "r"],
+                      ["member", "add", "m", "--peer-urls=http://127.0.0.1:1"], ["lock", "l"]):
+            self.fails(standby, REFUSAL, *write)
+        self.assertIn(f"{REFUSAL}: lag ", standby.must("endpoint", "status"))  # by etcdctl
+        self.assertIn(standby.endpoint, self.must(standby, "member", "list"))
+        self.assertEqual(page(standby, "/readyz"), (200, "ok\n"))
+        self.assertEqual(metric(standby, "strata_standby_active"), 1)
+        self.assertLess(metric(standby, "strata_standby_lag_seconds"), 30)
+        self.fails(primary, "is not a standby", "standby", "promote")
+
+    def test_follows_a_cluster_through_crashes_and_leader_changes(self):
+        with cluster.Cluster([STRATAD] * 3, flags=self.archiving, level="3.6") as primary:
+            standby = self.standby()
+            for turn in range(2):
+                leader = primary.leader()
+                with load(leader):
+                    before = revision(standby)
+                    standby.wait("progress", lambda: revision(standby) > before)
+                    standby.kill()
+                    standby.start()
+                self.must(leader, "compaction", str(revision(leader) - 1))
+                leader.kill()
+                leader.start()
+                self.must(leader, "put", "turn", str(turn))
+            self.must(leader, "member", "add", "new", "--learner", f"--peer-urls=http://127.0.0.1:{server.free_port()}")
+            self.must(leader, "put", "last", "value")
+            self.await_copy(standby, leader)
+            self.assertEqual(len(self.must(standby, "member", "list").splitlines()), 1)
+
+    def test_promotion(self):
+        primary = self.primary()
+        standby, other = self.standby(*self.archiving), self.standby()
+        with load(primary):
+            self.fails(standby, "the primary is still archiving", "standby", "promote")
+        lease = self.must(primary, "lease", "grant", "600").split()[1]
+        for command in ("user add root:secret", "user grant-role root root", "user add guest:word", "auth enable"):
+            self.must(primary, *command.split())
+        self.must(primary, ROOT, "put", "key", "value", f"--lease={lease}")
+        last = revision(primary)
+        self.await_copy(standby, primary, ROOT)
+        self.assertIn("guest", self.must(standby, ROOT, "user", "list"))
+        self.fails(standby, "authentication failed", "--user=root:wrong", "get", "key")
+        self.fails(standby, "permission denied", "--user=guest:word", "get", "key")
+        self.fails(standby, "permission denied", "--user=guest:word", "standby", "promote")
+        self.must(primary, ROOT, "put", "last", "value")
+        self.assertEqual(primary.stop(), 0)
+
+        said = self.must(standby, ROOT, "standby", "promote")
+        self.assertIn(f"up to revision {last + 1},", said)
+        self.assertGreater(revision(standby), last + 10**9)
+        self.fails(standby, "compacted", ROOT, "get", "key", f"--rev={last}")
+        self.assertRegex(self.must(standby, ROOT, "lease", "timetolive", lease), r"remaining\((5[6-9].|60.)s\)")
+        self.must(standby, ROOT, "put", "new", "value")
+        self.assertEqual(metric(standby, "strata_standby_active"), 0)
+
+        self.await_unready(other, "has the newer timeline")
+        self.assertEqual(revision(other), last + 1)
+        self.fails(other, "has the newer timeline", ROOT, "standby", "promote")
+        timeline = re.search(r"--standby-timeline (\w+)", page(other, "/readyz")[1]).group(1)
+        other.stop()
+        other.flags.append(f"--standby-timeline={timeline}")
+        other.start()
+        other.wait("ready", lambda: page(other, "/readyz")[0] == 200)
+        self.await_copy(self.standby(), standby, ROOT)
+
+        standby.kill()
+        standby.start()
+        self.assertEqual(self.must(standby, ROOT, "standby", "promote"), said)
+        second = self.member("second")
+        second.initial, second.state = f"{standby.initial},{second.initial}", "existing"
+        self.must(standby, ROOT, "member", "add", "second", f"--peer-urls={second.peer_url}")
+        second.start()
+        self.must(second, ROOT, "put", "grown", "value")
+
+    def test_serves_while_the_archive_is_away_and_is_promoted_only_by_force(self):
+        primary = self.primary()
+        standby = self.standby("--standby-max-lag=1s")
+        primary.put("key", "value")
+        self.await_copy(standby, primary)
+        primary.kill()
+        self.archive.go_away()
+        self.await_unready(standby, self.url)
+        self.assertEqual(metric(standby, "strata_standby_failing"), 1)
+        self.archive.come_back()
+        standby.wait("ready", lambda: page(standby, "/readyz")[0] == 200)
+        standby.stop()
+        self.archive.go_away()
+        standby.start()
+        self.await_unready(standby, "lag unknown")
+        self.assertEqual(self.must(standby, "get", "key"), "key\nvalue\n")
+        self.fails(standby, "--force", "standby", "promote")
+        self.must(standby, "standby", "promote", "--force", "--keep-revision")
+        self.assertEqual(standby.put("key", "again")["header"]["revision"], "3")
+        self.assertEqual(self.must(standby, "get", "key", "--rev=2"), "key\nvalue\n")
+
+    def test_names_a_damaged_segment_and_skips_what_has_expired(self):
+        primary = self.primary()
+        standby = self.standby()
+        standby.stop()
+        segment = self.put_archived(primary, "first")
+        self.put_archived(primary, "second")
+        content = segment.read_bytes()
+        segment.write_bytes(content[:-1] + bytes([content[-1] ^ 1]))
+        standby.start()
+        self.await_unready(standby, segment.name)
+        self.assertIn(segment.name, standby.log())
+        self.assertEqual(revision(standby), 1)
+        segment.write_bytes(content)
+        self.await_copy(standby, primary)
+
+        standby.stop()
+        segment = self.put_archived(primary, "third")
+        primary.stop()
+        primary.flags += ["--archive-base-interval=1s", "--archive-retention=1s"]
+        primary.start()
+        with load(primary):
+            primary.wait("retention", lambda: not segment.exists(), 60)
+        standby.start()
+        self.await_copy(standby, primary)
+        self.assertGreater(metric(standby, "strata_standby_bases_installed_total"), 0)
+
+    def test_a_promotion_that_is_killed_resumes(self):
+        primary = self.primary()
+        standby = self.standby()
+        primary.put("key", "value")
+        self.await_copy(standby, primary)
+        state = standby.data_dir / "standby/state"
+        command = [STRATACTL, "--endpoints", standby.endpoint, "standby", "promote", "--force"]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, env=server.clean_environment()) as promote:
+            while "following" in state.read_text():
+                self.assertIsNone(promote.poll())
+            standby.kill()
+            promote.kill()
+        standby.start()
+        self.assertGreater(int(standby.put("new", "value")["header"]["revision"]), 10**9)
+        self.assertEqual(self.must(standby, "get", "key"), "key\nvalue\n")
+
+    def test_directories_are_not_mixed_up(self):
+        primary = self.primary()
+        standby = self.standby()
+        standby.stop()
+        before = files(standby.data_dir)
+        for binary, text in ((STRATAD, "--standby-of"), (server.ETCD, "member"), (server.ETCD_3_5, "member")):
+            self.refuses_to_start(self.member("plain", binary=binary, data_dir=standby.data_dir), text)
+        self.assertEqual(files(standby.data_dir), before)
+        primary.stop()
+        self.refuses_to_start(self.member("primary", f"--standby-of={self.url}", data_dir=primary.data_dir),
+                              "holds an ordinary member's data")
+        self.assertFalse((primary.data_dir / "standby").exists())
+        several = self.member("several", f"--standby-of={self.url}")
+        several.initial += ",other=http://127.0.0.1:1"
+        self.refuses_to_start(several, "runs a single member")
+        self.assertFalse(several.data_dir.exists())
+
+    def test_an_encrypted_archive_needs_its_keys(self):
+        old, new = "11" * 32 + "\n", "22" * 32 + "\n"
+        theirs, ours = self.archive.root / "primary.key", self.archive.root / "standby.key"
+        theirs.write_text(old)
+        ours.write_text(old)
+        primary = self.primary(f"--archive-key-file={theirs}")
+        standby = self.standby(f"--archive-key-file={ours}")
+        self.refuses_to_start(self.member("keyless", f"--standby-of={self.url}"), "key")
+        primary.stop()
+        theirs.write_text(new + old)
+        primary.start()
+        primary.put("key", "value")
+        self.await_unready(standby, str(ours))
+        ours.write_text(new + old)
+        self.await_copy(standby, primary)
+
+
+if __name__ == "__main__":
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
