@@ -137,7 +137,8 @@ class StandbyTest(unittest.TestCase):
             self.must(primary, "put", "key", "value", f"--lease={lease}")
             event = json.loads(events.readline())["result"]["events"][0]
         self.assertEqual(event["kv"], primary.ask("kv/range", {"key": encoded("key")})["kvs"][0])
-        self.assertIn("remaining(600s), attached keys([key])", self.must(standby, "lease", "timetolive", lease, "--keys"))
+        self.assertIn("remaining(600s), attached keys([key])",
+                      self.must(standby, "lease", "timetolive", lease, "--keys"))
         for write in (["put", "a", "b"], ["del", "key"], ["compaction", "2"], ["lease", "grant", "5"],
                       ["lease", "revoke", lease], ["lease", "keep-alive", "--once", lease], ["role", "add", "r"],
                       ["member", "add", "m", "--peer-urls=http://127.0.0.1:1"], ["lock", "l"]):

@@ -9,6 +9,7 @@ happens there:
     <!-- test: full -->      puts until the quota is used
     <!-- test: serve -->     a single member named "default" starts, as by `make run`
     <!-- test: failover -->  the leader is killed and restarted; strata.log is its successor's log
+    <!-- test: s3 -->        s3.example serves my-bucket; without MinIO the block is skipped
 """
 import os
 import pathlib
@@ -25,6 +26,8 @@ sys.path[:0] = [str(HERE.parent / "harness"), str(HERE.parent / "checks")]
 
 import console
 import docs_check
+import private_network
+import s3_server
 import server
 
 PAGE = pathlib.Path(sys.argv[1])
@@ -52,6 +55,7 @@ class World:
     def __init__(self, *programs: str) -> None:
         self.root = server.scratch("strata-manual-")
         self.running: dict[str, subprocess.Popen[bytes]] = {}  # by name
+        self.s3: s3_server.S3Server | None = None
         # The loopback address comes first, because the others are replaced by it.
         self.places = {LOCAL: f"127.0.0.1:{server.free_port()}", "/var/lib/strata": f"{self.root}/data",
                        "/backup": f"{self.root}/backup", "/etc/strata": f"{self.root}/etc"}
@@ -123,10 +127,20 @@ class World:
             self.variables["ETCDCTL_ENDPOINTS"] = self.here(LOCAL)
         elif what == "failover":
             self.fail_over()
+        elif what == "s3":
+            self.serve_s3()
         for name in names:
             self.end(name, signal.SIGKILL if what == "lost" else signal.SIGTERM)
             if what == "lost":
                 shutil.rmtree(self.root / "data" / name)
+
+    def serve_s3(self) -> None:
+        self.s3 = s3_server.S3Server()
+        self.s3.start()
+        self.s3.client.create_bucket(Bucket="my-bucket")
+        self.places.update({"https://s3.example:9000": self.s3.endpoint, "eu-west-1": s3_server.REGION})
+        shutil.copy(self.s3.credentials_file, self.root / "etc/s3-credentials")
+        shutil.copy(self.s3.authority.cert, self.root / "etc/s3-ca.crt")
 
     def leader(self) -> str:
         """The member that won the latest election, according to the logs."""
@@ -153,6 +167,8 @@ class World:
     def close(self) -> None:
         for name in list(self.running):
             self.end(name, signal.SIGKILL)
+        if self.s3:
+            self.s3.close()
         shutil.rmtree(self.root, ignore_errors=True)
 
 
@@ -173,6 +189,9 @@ def blocks(text: str) -> list[tuple[int, str, list[str]]]:
 def problem(world: World, text: str) -> str:
     """The first one; what comes after it builds on what failed."""
     for line, block, events in blocks(text):
+        if "s3" in events and not s3_server.MINIO.exists():
+            print(f"{line}: SKIPPED: needs MinIO from conda-forge", flush=True)
+            continue
         members = ["a"]
         for event in events:
             if event.startswith("also "):
@@ -191,6 +210,8 @@ def main() -> int:
     text = PAGE.read_text()
     assert said(["a...c", "..."], "abc\nd \n") and not said(["a"], "b"), "no comparison"
     assert len(EVENT.findall(text)) == sum(len(events) for _, _, events in blocks(text)), "a comment without a block"
+    if "s3" in EVENT.findall(text) and s3_server.MINIO.exists():
+        private_network.enter()
     world = World(*map(os.path.abspath, sys.argv[2:]))
     try:
         found = problem(world, text)
