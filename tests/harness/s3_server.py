@@ -5,7 +5,6 @@
         s3.client.create_bucket(Bucket="backup")
         s3.endpoint, s3.credentials_file, s3.authority.cert
 """
-import os
 import pathlib
 import shutil
 import socket
@@ -18,7 +17,6 @@ import botocore.exceptions
 import botocore.session
 
 import certificates
-import private_network
 import server
 
 # In the source tree: where the link to this file in the runfiles leads.
@@ -35,12 +33,13 @@ DOMAIN = "s3.test"
 class S3Server:
     """Serves TLS with a certificate from its own authority. Its objects survive kill() and start()."""
 
-    def __init__(self, port=None):
-        if private_network.INSIDE not in os.environ or [name for _, name in socket.if_nameindex()] != ["lo"]:
-            raise server.ServerError("call private_network.enter() before starting MinIO")
+    def __init__(self, port=None, region=REGION):
+        if [name for _, name in socket.if_nameindex()] != ["lo"]:
+            raise server.ServerError("MinIO runs only in a network with nothing but loopback: see private_network.py")
         self.directory = server.scratch("s3-")
         self.port = port or server.free_port()
         self.endpoint = f"https://127.0.0.1:{self.port}"
+        self.region = region
         self.process = None
         self.authority = certificates.Authority(self.directory / "ca")
         pair = self.authority.issue("s3", hosts=["127.0.0.1", DOMAIN, "*." + DOMAIN])
@@ -55,8 +54,8 @@ class S3Server:
     def new_client(self, service):
         config = botocore.config.Config(retries={"max_attempts": 0}, proxies={}, s3={"addressing_style": "path"})
         return botocore.session.Session().create_client(
-            service, region_name=REGION, endpoint_url=self.endpoint, verify=str(self.authority.cert), config=config,
-            aws_access_key_id=ACCESS_KEY, aws_secret_access_key=SECRET_KEY)
+            service, region_name=self.region, endpoint_url=self.endpoint, verify=str(self.authority.cert),
+            config=config, aws_access_key_id=ACCESS_KEY, aws_secret_access_key=SECRET_KEY)
 
     def __enter__(self):
         try:
@@ -71,7 +70,7 @@ class S3Server:
 
     def start(self, timeout_s=120):
         environment = {"HOME": str(self.directory), "MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY,
-                       "MINIO_SITE_REGION": REGION, "MINIO_DOMAIN": DOMAIN, "MINIO_BROWSER": "off",
+                       "MINIO_SITE_REGION": self.region, "MINIO_DOMAIN": DOMAIN, "MINIO_BROWSER": "off",
                        "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off"}
         with open(self.directory / "log", "ab") as log:
             self.process = subprocess.Popen(
@@ -97,5 +96,5 @@ class S3Server:
 
     def flags(self, prefix="--archive-s3-"):
         """The flags with which Strata's programs reach this server."""
-        return [f"{prefix}endpoint={self.endpoint}", f"{prefix}region={REGION}",
+        return [f"{prefix}endpoint={self.endpoint}", f"{prefix}region={self.region}",
                 f"{prefix}ca-file={self.authority.cert}", f"{prefix}credentials-file={self.credentials_file}"]

@@ -18,6 +18,8 @@ TOP = HERE.parents[1]
 CHART = TOP / "packaging/helm/strata"
 EVERYTHING = {"tls": {"source": "certManager"}, "auth": {"enabled": True, "passwordSecret": "root"},
               "monitoring": {"serviceMonitor": True, "alerts": True}}
+ARCHIVE = {"archive": {"url": "s3://b/$(POD_NAME)", "keySecret": "k", "restore": {"url": "s3://old"},
+                       "s3": {"credentialsSecret": "c", "caSecret": "a", "endpoint": "https://[::1]:9000"}}}
 NO_TLS = {"tls": {"source": "none"}}
 
 
@@ -35,7 +37,7 @@ class ChartTest(unittest.TestCase):
         return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(done.stdout) if one}
 
     def test_lint(self) -> None:
-        for values in ({}, NO_TLS, EVERYTHING):
+        for values in ({}, NO_TLS, EVERYTHING, ARCHIVE):
             done = helm("lint", "--strict", CHART, values=values)
             self.assertEqual(0, done.returncode, done.stdout + done.stderr)
 
@@ -45,6 +47,10 @@ class ChartTest(unittest.TestCase):
                                 ({"tls": {"source": "secrets", "memberSecret": "a"}}, "needs tls.clientSecret"),
                                 ({"pruneMembers": False, "persistence": {"whenScaled": "Delete"}},
                                  "needs pruneMembers"),
+                                ({"archive": {"url": "s3://id:secret@b"}}, "/archive/url"),
+                                ({"archive": {"url": "s3://b"}}, "needs archive.s3.credentialsSecret"),
+                                ({"archive": {"url": "file:///a"}}, "needs archive.volumeClaim"),
+                                ({"archive": {"restore": {"extraArgs": ["--x"]}}}, "needs archive.restore.url"),
                                 ({**EVERYTHING, **NO_TLS}, "auth.enabled needs TLS")):
             with self.subTest(values):
                 done = helm("template", "strata", CHART, values=values)
@@ -90,6 +96,43 @@ class ChartTest(unittest.TestCase):
         own = self.render({"tls": {"source": "certManager", "issuerRef": {"name": "a", "kind": "ClusterIssuer"}}})
         self.assertEqual([{"name": "a", "kind": "ClusterIssuer"}] * 2,
                          [one["spec"]["issuerRef"] for one in own.values() if "cert-manager" in one["apiVersion"]])
+
+    def archive_pods(self, values: dict) -> list[dict]:
+        """The pods of the members, of the verification and of the restore."""
+        objects = self.render({**NO_TLS, **values})
+        return [one["spec"]["template"]["spec"] for one in (
+            objects["StatefulSet/strata"], objects["CronJob/strata-verify"]["spec"]["jobTemplate"],
+            objects["Job/strata-restore"])]
+
+    def test_every_pod_of_an_archive_mounts_its_secrets(self) -> None:
+        urls = ("--archive-url=s3://b/$$(POD_NAME)", "s3://b/$$(POD_NAME)", "s3://old")
+        for pod, url in zip(self.archive_pods(ARCHIVE), urls):
+            container, = pod["containers"]
+            self.assertLessEqual({url, "--archive-s3-endpoint=https://[::1]:9000"}, set(container["args"]))
+            secrets = {volume["name"]: volume["secret"] for volume in pod["volumes"] if "secret" in volume}
+            mounted = {mount["mountPath"]: secrets.get(mount["name"]) for mount in container["volumeMounts"]}
+            flags = dict(flag.split("=", 1) for flag in container["args"] if "-file=" in flag)
+            self.assertEqual({f"--archive-{flag}-file": {"secretName": secret, "defaultMode": 0o440}
+                              for flag, secret in (("key", "k"), ("s3-credentials", "c"), ("s3-ca", "a"))},
+                             {flag: mounted[os.path.dirname(path)] for flag, path in flags.items()})
+
+    def test_a_directory_archive_is_the_root_of_its_claim(self) -> None:
+        url = "file:///backup/"
+        for pod in self.archive_pods({"archive": {"url": url, "volumeClaim": "nfs", "restore": {"url": url}}}):
+            self.assertIn({"name": "archive", "mountPath": "/backup"}, pod["containers"][0]["volumeMounts"])
+            self.assertIn({"name": "archive", "persistentVolumeClaim": {"claimName": "nfs"}}, pod["volumes"])
+
+    def test_archive_objects_exist_only_when_they_are_needed(self) -> None:
+        plain = self.render(NO_TLS)
+        self.assertEqual(plain, self.render({**NO_TLS, "archive": None}))  # as with an older chart's values
+        settings = {"s3": {"credentialsSecret": "c"}, "verify": {"enabled": False}}
+        self.assertEqual(plain.keys(), self.render({**NO_TLS, "archive": {**settings, "url": "s3://b"}}).keys())
+        rehearsal = self.render({**NO_TLS, "archive": {**settings, "restore": {"url": "s3://b"}}})
+        self.assertEqual(plain["StatefulSet/strata"], rehearsal["StatefulSet/strata"])
+        self.assertEqual({"Job/strata-restore", "PersistentVolumeClaim/data-strata-0"}, rehearsal.keys() - plain.keys())
+        upgrade = helm("template", "strata", CHART, "--is-upgrade", values={**NO_TLS, **ARCHIVE})
+        self.assertEqual((0, False), (upgrade.returncode, "strata-restore" in upgrade.stdout))
+        self.assertIn(f"CronJob/etcd{'a' * 41}-verify", self.render({**NO_TLS, **ARCHIVE}, release="etcd" + "a" * 46))
 
     def test_only_clusters_that_survive_an_eviction_have_a_budget(self) -> None:
         self.assertNotIn("PodDisruptionBudget/strata", self.render({**NO_TLS, "replicas": 2}))

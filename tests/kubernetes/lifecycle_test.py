@@ -9,6 +9,7 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import threading
@@ -22,6 +23,8 @@ import conda
 import console
 import containers
 import docs_check
+import relay
+import s3_server
 from control_plane import CORE, ControlPlane
 from node import Node
 
@@ -62,6 +65,7 @@ class Writer(threading.Thread):
 
 
 @conda.needed
+@s3_server.needed
 class LifecycleTest(unittest.TestCase):
 
     def setUp(self) -> None:
@@ -139,6 +143,7 @@ class LifecycleTest(unittest.TestCase):
             self.check_upgrade(self.check_lost_volume(ids))
             self.writer.close()
             print(f"{len(self.writer.acknowledged)} writes acknowledged; errors: {self.writer.errors}")
+            self.check_backup()
             self.check_other_values()
             self.assertEqual(set(), self.unread)
         except Exception:
@@ -169,6 +174,7 @@ class LifecycleTest(unittest.TestCase):
         notes = self.succeed(f"helm upgrade strata {CHART} --reuse-values --set replicas=1,pruneMembers=false"
                              " --dry-run=server")
         self.assertNotIn("kubectl delete pvc", notes)
+        self.api.call("DELETE", f"{CORE}/persistentvolumeclaims/data-strata-4")
 
     def leader(self) -> str:
         leader = self.control("endpoint status")[0]["Status"]["leader"]
@@ -191,6 +197,53 @@ class LifecycleTest(unittest.TestCase):
                          [stop[:2] for stop in self.node.pre_stops], self.node.pre_stops)
         self.assertEqual(["3.6"] * 3,
                          [one["Status"]["version"][:3] for one in self.control("endpoint status --cluster")])
+
+    def check_backup(self) -> None:
+        s3 = self.enterContext(s3_server.S3Server(region="us-east-1"))
+        s3.client.create_bucket(Bucket="backup")
+        host = self.node.network.add_host()
+        relay.start(host, 443, s3.port)
+        self.node.other_names.append((host.address, s3_server.DOMAIN))
+        shutil.copy(s3.credentials_file, self.folder / "credentials")
+        shutil.copy(s3.authority.cert, self.folder / "s3-ca.crt")
+        self.follow("Backup")
+        self.succeed("kubectl exec strata-0 -- stratactl put /app/last value")
+        before = self.control("get --prefix /app/")
+        containers.wait_until("the last write is archived", lambda: self.metric("strata_archive_revision") >=
+                              before["header"]["revision"])
+        self.follow("Verify the backup")
+        containers.wait_until("a member has seen the verification",
+                              lambda: self.metric("strata_archive_last_verified_timestamp_seconds") > 0)
+
+        self.follow("Restore a cluster")
+        containers.wait_until("all members vote", lambda: [None] * 3 == [
+            member.get("isLearner") for member in self.control("member list")["members"]])
+        after = self.control("get --prefix /app/")
+        self.assertEqual(before["kvs"], after["kvs"])
+        self.assertGreater(after["header"]["revision"], before["header"]["revision"])
+        self.assertIn("permission denied", self.writer.container.execute("stratactl", "get", "greeting")[1])
+        self.assertEqual((0, "OK\n"), self.writer.container.execute("stratactl", "put", "/app/new", "value"))
+        containers.wait_until("the new cluster archives", lambda: self.metric("strata_archive_revision") >
+                              after["header"]["revision"])
+
+        # Neither a second attempt nor an upgrade turns a failed restore into an empty cluster.
+        values = f"{CHART} --values backup.yaml --set archive.restore.url=s3://backup/nothing"
+        self.assertIn("strata-b-restore", self.fail_with(f"helm install strata-b {values}"))
+        self.assertIn("the restore has not succeeded", self.fail_with(f"helm upgrade --install strata-b {values}"))
+        self.succeed("helm uninstall strata-b")
+        self.assertIn("--namespace default data-strata-b-0", self.fail_with(f"helm install strata-b {values}"))
+
+    def fail_with(self, command: str) -> str:
+        status, output = self.shell(command)
+        self.assertNotEqual(0, status, output)
+        return output
+
+    def metric(self, name: str) -> float:
+        """Its value on the first member."""
+        host = self.node.pod("strata-0").host
+        with host.entered():
+            text = containers.run("curl", "--silent", "--noproxy", "*", f"http://{host.address}:2381/metrics")
+        return float(re.search(rf"^{name} (.*)", text, re.MULTILINE)[1])
 
     def check_other_values(self) -> None:
         for group, kind in (("cert-manager.io", "Issuer"), ("cert-manager.io", "Certificate"),

@@ -63,7 +63,7 @@ class Pod(threading.Thread):
 
     def variables(self) -> dict[str, str]:
         found: dict[str, str] = {}
-        for variable in self.wanted["env"]:
+        for variable in self.wanted.get("env", []):
             match variable.get("valueFrom"):
                 case None:
                     value = expand(variable["value"], found)
@@ -81,7 +81,8 @@ class Pod(threading.Thread):
     def volume(self, name: str) -> pathlib.Path:
         volume, = (volume for volume in self.spec["volumes"] if volume["name"] == name)
         if "secret" not in volume:
-            folder = self.node.folder / self.claims[volume["persistentVolumeClaim"]["claimName"]]
+            folder = self.node.folder / (f"{self.metadata['uid']}.{name}" if "emptyDir" in volume else
+                                         self.claims[volume["persistentVolumeClaim"]["claimName"]])
             folder.mkdir(exist_ok=True)
             return folder
         folder = self.node.folder / f"{self.metadata['uid']}.{self.starts}.{name}"
@@ -143,6 +144,7 @@ class Node(threading.Thread):
         self.network = containers.Network()
         self.pods: dict[str, Pod] = {}  # by uid, in the order of their creation
         self.pre_stops: list[tuple[str, int, str]] = []  # pod, exit status, output
+        self.other_names: list[tuple[str, str]] = []  # address and name of hosts that are no pods
         self.problems: list[str] = []
         self.closed = threading.Event()
 
@@ -186,7 +188,7 @@ class Node(threading.Thread):
 
     def publish(self, pods: list[Pod]) -> None:
         """A Service's name resolves to its pods' addresses; there is no proxy between."""
-        names = []
+        names = list(self.other_names)
         for service in self.api.get(f"{CORE}/services")["items"]:
             name, spec = service["metadata"]["name"], service["spec"]
             domain = f"{name}.{NAMESPACE}.svc.cluster.local"

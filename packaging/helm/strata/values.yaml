@@ -49,6 +49,36 @@ persistence:
   # Delete needs pruneMembers. With it, `kubectl scale --replicas=0` destroys all data.
   whenScaled: Retain
 
+# Continuous backup. Its other flags, such as --archive-retention, go into extraArgs.
+archive:
+  # s3://BUCKET/PREFIX, or file:///PATH with volumeClaim. Empty: nothing is archived.
+  url: ""
+  # An existing ReadWriteMany claim, which is mounted at PATH.
+  volumeClaim: ""
+  # A Secret with the encryption keys in `key`. Empty: no encryption.
+  keySecret: ""
+  s3:
+    # A Secret with a file like ~/.aws/credentials in `credentials`. Changes need no restart.
+    credentialsSecret: ""
+    # Empty: AWS, and us-east-1.
+    endpoint: ""
+    region: ""
+    # auto, path or host.
+    addressing: auto
+    # A Secret with the endpoint's CA in `ca.crt`. Empty: the public CAs.
+    caSecret: ""
+  # A CronJob that runs `stratautl archive verify`. It needs a member's resources, and space for
+  # two copies of the database on its node.
+  verify:
+    enabled: true
+    schedule: "17 3 * * *"
+  # Only for `helm install`: the new cluster starts with the data of this archive.
+  restore:
+    # It is opened with the settings above. Empty: the cluster starts empty.
+    url: ""
+    # Flags of `stratautl archive restore`, such as --to-revision=N. Empty: the latest point.
+    extraArgs: []
+
 # Runs the hook that removes surplus members when `replicas` shrinks.
 pruneMembers: true
 

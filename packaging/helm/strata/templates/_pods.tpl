@@ -36,6 +36,17 @@ securityContext:
     defaultMode: 288 # 0440
 {{- end }}
 
+{{/* The spec of a member's PersistentVolumeClaim. */}}
+{{- define "strata.claim" -}}
+accessModes: [ReadWriteOnce]
+{{- with .Values.persistence.storageClass }}
+storageClassName: {{ quote . }}
+{{- end }}
+resources:
+  requests:
+    storage: {{ .Values.persistence.size | quote }}
+{{- end }}
+
 {{/* With these variables, stratactl is the user root. */}}
 {{- define "strata.clientVariables" -}}
 - {name: ETCDCTL_CACERT, value: /etc/strata/client/ca.crt}

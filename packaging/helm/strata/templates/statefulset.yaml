@@ -3,6 +3,8 @@
 {{- $tls := ne .Values.tls.source "none" }}
 {{- $selector := include "strata.selector" . | fromYaml }}
 {{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $selector) }}
+{{- $archiveUrl := (include "strata.archiveValues" . | fromJson).url }}
+{{- $archive := include "strata.archiveAccess" (list . $archiveUrl) | fromJson }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -62,7 +64,10 @@ spec:
             - {{ print "--peer-cert-allowed-cn=" .Values.tls.memberCommonName | quote }}
             {{- end }}
             {{- /* The kubelet expands $(NAME), and turns $$ into $. */}}
-            {{- range .Values.extraArgs }}
+            {{- with $archiveUrl }}
+            - {{ print "--archive-url=" . | replace "$" "$$" | toJson }}
+            {{- end }}
+            {{- range concat $archive.args .Values.extraArgs }}
             - {{ replace "$" "$$" . | toJson }}
             {{- end }}
           env:
@@ -104,12 +109,22 @@ spec:
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/strata}
-      {{- if $tls }}
+            {{- if $tls }}
             - {name: member, mountPath: /etc/strata/member, readOnly: true}
             - {name: client, mountPath: /etc/strata/client, readOnly: true}
+            {{- end }}
+            {{- range $archive.mounts }}
+            - {{ toJson . }}
+            {{- end }}
+      {{- if or $tls $archive.volumes }}
       volumes:
+        {{- if $tls }}
         {{- include "strata.certificateVolume" (list . "member") | nindent 8 }}
         {{- include "strata.certificateVolume" (list . "client") | nindent 8 }}
+        {{- end }}
+        {{- range $archive.volumes }}
+        - {{ toJson . }}
+        {{- end }}
       {{- end }}
   volumeClaimTemplates:
     - apiVersion: v1
@@ -117,10 +132,4 @@ spec:
       metadata:
         name: data
       spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.persistence.storageClass }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests:
-            storage: {{ .Values.persistence.size | quote }}
+        {{- include "strata.claim" . | nindent 8 }}
