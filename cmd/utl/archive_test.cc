@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -23,7 +24,24 @@ using ::testing::ContainsRegex;
 using ::testing::HasSubstr;
 using Words = std::vector<std::string>;
 
-constexpr char kUrl[] = "file:///archive";
+// An empty archive: a directory, or a new prefix on the server that
+// tests/s3/archive_test.py describes in variables.
+ArchiveOptions NewDestination(Env* env) {
+  const char* const endpoint = std::getenv("S3_ENDPOINT");
+  if (endpoint == nullptr) {
+    EXPECT_TRUE(env->MakeDirs("/archive").ok());
+    return {.url = "file:///archive"};
+  }
+  for (const char* name : {"S3_CA_FILE", "S3_CREDENTIALS_FILE"}) {
+    const std::string content = Content(Env::Posix(), std::getenv(name));
+    EXPECT_TRUE(WriteFileAtomically(env, name, content).ok());
+  }
+  static int count = 0;
+  return {.url = "s3://backup/" + std::to_string(++count),
+          .s3 = {.endpoint = endpoint,
+                 .ca_file = "S3_CA_FILE",
+                 .credentials_file = "S3_CREDENTIALS_FILE"}};
+}
 
 Words Split(const std::string& text) {
   Words words;
@@ -37,12 +55,11 @@ Words Split(const std::string& text) {
 class ArchiveCommandTest : public ::testing::TestWithParam<bool> {
  protected:
   void SetUp() override {
-    ASSERT_TRUE(env_.MakeDirs("/archive").ok());
     ASSERT_TRUE(WriteFileAtomically(&env_, "key", std::string(64, 'a')).ok());
     key_file_ = GetParam() ? "key" : "";
-    opened_.emplace(
-        *archive::OpenArchive({.url = kUrl, .key_file = key_file_},
-                              {.env = &env_, .clock = clock_.get()}));
+    opened_.emplace(*archive::OpenArchive(
+        {.url = where_.url, .s3 = where_.s3, .key_file = key_file_},
+        {.env = &env_, .clock = clock_.get()}));
     source_.emplace(&opened_->archive);
     source_->Base();
     Write();
@@ -64,7 +81,11 @@ class ArchiveCommandTest : public ::testing::TestWithParam<bool> {
   }
   LineResult Run(const std::string& line, const Words& more = {}) {
     Words words = Split("archive " + line);
-    words.insert(words.end(), {kUrl, "--archive-key-file=" + key_file_});
+    words.insert(words.end(), {where_.url, "--archive-key-file=" + key_file_,
+                               "--archive-s3-endpoint=" + where_.s3.endpoint,
+                               "--archive-s3-ca-file=" + where_.s3.ca_file,
+                               "--archive-s3-credentials-file=" +
+                                   where_.s3.credentials_file});
     words.insert(words.end(), more.begin(), more.end());
     return RunLine(&env_, words);
   }
@@ -86,6 +107,7 @@ class ArchiveCommandTest : public ::testing::TestWithParam<bool> {
   }
 
   FakeEnv env_;
+  const ArchiveOptions where_ = NewDestination(&env_);
   const std::unique_ptr<Loop> clock_ = NewThreadedLoop("clock");
   std::string key_file_;
   std::optional<archive::OpenedArchive> opened_;

@@ -94,7 +94,7 @@ class S3Server:
         self.kill()
         shutil.rmtree(self.directory)
 
-    def flags(self, prefix="--archive-s3-"):
+    def flags(self):
         """The flags with which Strata's programs reach this server."""
-        return [f"{prefix}endpoint={self.endpoint}", f"{prefix}region={self.region}",
-                f"{prefix}ca-file={self.authority.cert}", f"{prefix}credentials-file={self.credentials_file}"]
+        return [f"--archive-s3-endpoint={self.endpoint}", f"--archive-s3-region={self.region}",
+                f"--archive-s3-ca-file={self.authority.cert}", f"--archive-s3-credentials-file={self.credentials_file}"]
