@@ -54,5 +54,5 @@ spec:
           (printf "--initial-cluster=%s=%s" $member $peer) (print "--initial-advertise-peer-urls=" $peer)
           (printf "--initial-cluster-token=%s/%s" .Release.Namespace $name) }}
     {{- $volume := dict "persistentVolumeClaim" (dict "claimName" (print "data-" $member)) }}
-    {{- include "strata.archivePod" (dict "root" . "verb" "restore" "url" $restore.url "args" (concat $args $restore.extraArgs) "volume" $volume) | nindent 4 }}
+    {{- include "strata.archivePod" (dict "root" . "verb" "restore" "url" $restore.url "args" (concat $args ($restore.extraArgs | default list)) "volume" $volume) | nindent 4 }}
 {{- end }}
