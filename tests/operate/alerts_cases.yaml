@@ -299,6 +299,19 @@ tests:
           - exp_labels: {severity: warning, job: stale}
             exp_annotations: {summary: No restore from the archive of stale has been verified for more than a day.}
 
+  - name: one standby catches up, another never reads its archive
+    interval: 1m
+    input_series:
+      - {series: 'strata_standby_lag_seconds{job="strata", instance="a"}', values: '100x5 1x20'}
+      - {series: 'strata_standby_lag_seconds{job="strata", instance="b"}', values: '+Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: StrataStandbyBehind, exp_alerts: []}
+      - eval_time: 11m
+        alertname: StrataStandbyBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, instance: b}
+            exp_annotations: {summary: The standby b of strata does not keep up with its archive.}
+
   - name: a certificate enters its last three weeks and is renewed, another expires
     interval: 1m
     input_series:

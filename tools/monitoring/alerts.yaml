@@ -162,6 +162,13 @@ groups:
         annotations:
           summary: 'No restore from the archive of {{ $labels.job }} has been verified for more than a day.'
 
+      - alert: StrataStandbyBehind
+        expr: strata_standby_lag_seconds > 60
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The standby {{ $labels.instance }} of {{ $labels.job }} does not keep up with its archive.'
+
       - alert: StrataFilesNearlyOut
         expr: |
           os_fd_used{job=~".*(strata|etcd).*"} / os_fd_limit{job=~".*(strata|etcd).*"} > 0.8
