@@ -11,6 +11,7 @@
 #include "rpc/api/propose.h"
 #include "server/errors.h"
 #include "server/load/budgeted_reads.h"
+#include "server/load/call_origin.h"
 #include "server/state/convert.h"
 #include "server/state/validate.h"
 #include "server/stats/describe_request.h"
@@ -151,11 +152,17 @@ void AnswerReadTxn(server::Node* node, server::ReadPool* pool,
 }  // namespace
 
 template <typename Answer>
-void KvService::Read(bool serializable, Answer answer, Reply reply) {
+void KvService::Read(bool serializable, server::CallOrigin* origin,
+                     Answer answer, Reply reply) {
   if (serializable) return answer(reply);
   if (node_->is_learner()) return reply(errors::NotSupportedForLearner());
-  node_->ReadIndex([answer, reply = std::move(reply)](const Status& status) {
-    status.ok() ? answer(reply) : reply(status);
+  node_->ReadIndex([origin, answer = std::move(answer),
+                    reply = std::move(reply)](const Status& status) mutable {
+    if (!status.ok()) return reply(status);
+    if (origin == nullptr) return answer(reply);
+    origin->Resume([answer = std::move(answer), reply = std::move(reply)] {
+      answer(reply);
+    });
   });
 }
 
@@ -164,10 +171,13 @@ void KvService::Range(const server::Credentials& credentials,
   if (Status status = server::CheckRange(*request); !status.ok()) {
     return reply(std::move(status));
   }
-  const auto answer = [this, credentials, request](const Reply& send) {
-    AnswerRange(node_, pool_.get(), credentials, request, send);
+  // An abandoned HTTP request may outlive this service.
+  auto answer = [node = node_, pool = pool_, credentials,
+                 request](const Reply& send) {
+    AnswerRange(node, pool.get(), credentials, request, send);
   };
-  Read(request->serializable(), answer, std::move(reply));
+  Read(request->serializable(), credentials.origin, std::move(answer),
+       std::move(reply));
 }
 
 void KvService::Put(const server::Credentials& credentials,
@@ -220,10 +230,12 @@ void KvService::Txn(const server::Credentials& credentials,
                                       node->slow_log()->Now() - began);
     reply(std::move(answer));
   };
-  const auto answer = [this, credentials, request](const Reply& send) {
-    AnswerReadTxn(node_, pool_.get(), credentials, request, send);
+  auto answer = [node = node_, pool = pool_, credentials,
+                 request](const Reply& send) {
+    AnswerReadTxn(node, pool.get(), credentials, request, send);
   };
-  Read(IsSerializable(*request), answer, std::move(reply));
+  Read(IsSerializable(*request), credentials.origin, std::move(answer),
+       std::move(reply));
 }
 
 void KvService::Compact(etcdserverpb::CompactionRequest* request, Reply reply) {

@@ -43,7 +43,8 @@ class KvService {
  private:
   // Calls `answer(reply)` once the store may be read.
   template <typename Answer>
-  void Read(bool serializable, Answer answer, Reply reply);
+  void Read(bool serializable, server::CallOrigin* origin, Answer answer,
+            Reply reply);
 
   server::Node* const node_;
   const std::shared_ptr<server::ReadPool> pool_;

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "rpc/testing/listening_testing.h"
+#include "server/load/call_origin.h"
 
 namespace strata::rpc {
 namespace {
@@ -124,6 +125,35 @@ TEST_F(GrpcServerTest, AnswersAndErrors) {
   EXPECT_EQ(client_->Call("/etcdserverpb.Watch/Watch", ""),
             "Unimplemented: unknown method Watch for service "
             "etcdserverpb.Watch");
+}
+
+TEST_F(GrpcServerTest, CallsOfABusyPollerResumeOnIt) {
+  constexpr size_t kCalls = 4;
+  std::vector<std::function<void()>> waiting;  // the poller's, until all wait
+  std::promise<void> all_wait;
+  Start({{"/test.Test/Wait",
+          [&](const server::Credentials& credentials, auto, auto, Reply reply) {
+            const auto rest = [reply, poller = std::this_thread::get_id()] {
+              reply(std::string(
+                  std::this_thread::get_id() == poller ? "poller" : "caller"));
+            };
+            waiting.emplace_back(
+                [origin = credentials.origin, rest] { origin->Resume(rest); });
+            if (waiting.size() == kCalls) all_wait.set_value();
+          }}},
+        {.threads = 1});
+  std::vector<std::future<std::string>> calls;
+  for (size_t i = 0; i < kCalls; ++i) {
+    calls.push_back(std::async(std::launch::async, [this] {
+      return client_->Call("/test.Test/Wait", "");
+    }));
+  }
+  all_wait.get_future().wait();
+  for (const auto& resume : waiting) resume();
+  size_t on_poller = 0;
+  for (auto& call : calls) on_poller += call.get() == "poller" ? 1 : 0;
+  // The last two may find the poller idle.
+  EXPECT_GE(on_poller, kCalls - 2);
 }
 
 // Both kinds of slices: copied, and handed over.

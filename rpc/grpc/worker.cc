@@ -114,6 +114,12 @@ void GrpcWorker::Post(std::vector<CallEvent> events) {
   });
 }
 
+// This costs no wake-up: the response would be left to the poller otherwise.
+void GrpcWorker::Resume(std::function<void()> rest) {
+  if (AnswersNow()) return rest();
+  Leave([&](Mail* mail) { mail->tasks.push_back(std::move(rest)); });
+}
+
 void GrpcWorker::AskFlush(std::shared_ptr<GrpcConnection> connection) {
   if (InRound()) return dirty_.push_back(std::move(connection));
   Leave([&](Mail* mail) { mail->flushes.push_back(std::move(connection)); });

@@ -22,6 +22,7 @@
 #include "rpc/grpc/poller_turns.h"
 #include "rpc/grpc/shared.h"
 #include "rpc/grpc/unary_call.h"
+#include "server/load/call_origin.h"
 
 namespace strata::rpc {
 
@@ -37,10 +38,10 @@ namespace strata::rpc {
 // Waking the poller is the main cost of a response. So with few calls being
 // served, the responding thread sends. With many, responses come in batches,
 // which the poller gathers and sends.
-class GrpcWorker {
+class GrpcWorker final : public server::CallOrigin {
  public:
   explicit GrpcWorker(GrpcShared* shared);
-  ~GrpcWorker();
+  ~GrpcWorker() override;
 
   GrpcWorker(const GrpcWorker&) = delete;
   GrpcWorker& operator=(const GrpcWorker&) = delete;
@@ -71,6 +72,7 @@ class GrpcWorker {
 
   // Has the poller deliver `events` to their calls.
   void Post(std::vector<CallEvent> events);
+  void Resume(std::function<void()> rest) override;
   // Has the poller flush the connection.
   void AskFlush(std::shared_ptr<GrpcConnection> connection);
   // Whether the caller is the poller, which will flush after its current work.

@@ -7,6 +7,7 @@
 namespace strata::server {
 
 class CallBudget;  // server/load/budget.h
+class CallOrigin;  // server/load/call_origin.h
 
 // What a call says of who makes it. Borrowed from the call.
 struct Credentials {
@@ -15,6 +16,8 @@ struct Credentials {
   std::string_view certificate_name = {};
   // What the response is charged to; null for a call without a transport.
   CallBudget* budget = nullptr;
+  // Null: the call continues on whichever thread ends its wait.
+  CallOrigin* origin = nullptr;
 };
 
 // The same, to be kept after the call.

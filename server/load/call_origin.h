@@ -1,0 +1,21 @@
+#ifndef STRATA_SERVER_LOAD_CALL_ORIGIN_H_
+#define STRATA_SERVER_LOAD_CALL_ORIGIN_H_
+
+#include <functional>
+
+namespace strata::server {
+
+// The thread that received a call. A call that has waited for the node's loop
+// returns there for the rest of its work, which then spreads over the cores and
+// does not delay the applying of entries.
+class CallOrigin {
+ public:
+  virtual ~CallOrigin() = default;
+  // Runs `rest` once: on that thread, or at once if waking it would cost more.
+  // Any thread. REQUIRES: the call has not been answered.
+  virtual void Resume(std::function<void()> rest) = 0;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_LOAD_CALL_ORIGIN_H_
