@@ -198,12 +198,17 @@ void Database::SearchBeside(const Batch& batch) {
   for (const Batch::Change& change : batch.changes()) {
     bytes += change.key.size() + change.value.size();
   }
-  const uint64_t grown =
-      current.mark().grown_pages + bytes / current.meta().page_size;
+  const uint64_t pages = bytes / current.meta().page_size;
+  const uint64_t grown = current.mark().grown_pages + pages;
   const bool too_much = static_cast<double>(grown) >
                         static_cast<double>(current.meta().high_water) *
                             search_options_.growth_max;
-  SearchFreePages(too_much ? UINT64_MAX : search_options_.pages_per_commit);
+  // At this pace the search ends before the file has grown too much, so no
+  // single commit has to wait for all of it.
+  const auto paced = static_cast<uint64_t>(static_cast<double>(pages) /
+                                           search_options_.growth_max);
+  SearchFreePages(too_much ? UINT64_MAX
+                           : std::max(paced, search_options_.pages_per_commit));
 }
 
 // Twice the room that is needed, so that more is seldom asked for.

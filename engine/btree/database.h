@@ -19,7 +19,7 @@ struct SearchOptions {
   // refused, and the free pages are known at once. So is one without the mark.
   uint64_t walked_bytes = 16 << 20;
   // Else they are searched for while the file is in use. Each commit reads so
-  // many pages for it; the rest is done by scrubs and shrinkings.
+  // many pages for it, or more if it is large. Scrubs and shrinking help too.
   uint64_t pages_per_commit = 256;
   // By this share of it the file may grow although it has free pages, in all
   // its opens together. Then the search comes before the commit.

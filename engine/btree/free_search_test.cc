@@ -213,6 +213,17 @@ TEST_F(FreeSearchTest, CommitsBringItToItsEnd) {
   ExpectSound();
 }
 
+// So the limit on growth, at which one commit does all the rest, is not
+// reached.
+TEST_F(FreeSearchTest, CommitsSearchInProportionToTheirSize) {
+  MakeFile();
+  Open({.walked_bytes = 0, .pages_per_commit = 0});
+  const uint64_t before = backend_->Sizes().file_bytes;
+  for (int i = 0; i < 30; ++i) Put(1000 + i * 21, 1021 + i * 21, 'e');
+  EXPECT_LT(backend_->Sizes().file_bytes - before, before / 16 * 3 / 4);
+  ExpectSound();
+}
+
 // A batch that is large beside the file does not make it longer.
 TEST_F(FreeSearchTest, ALargeCommitWaitsForIt) {
   MakeFile();
