@@ -171,7 +171,8 @@ bool Compactor::StageStep(Compaction* job, Duration* pause) {
 
 bool Compactor::busy() const {
   const MutexLock lock(&mutex_);
-  return !queue_.empty() && queue_.front().began.has_value();
+  return !queue_.empty() && queue_.front().began.has_value() &&
+         !queue_.front().erased_all;
 }
 
 void Compactor::BeginStage(Compaction* job) {

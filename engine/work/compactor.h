@@ -85,7 +85,8 @@ class Compactor {
 
   // --- work ---
 
-  // Whether a compaction is under way in the index or the key table.
+  // Whether a compaction is under way in the index or the key table. The end
+  // of its hash, which reads all older data, does not count.
   bool busy() const REQUIRES(kWork);
   // Tombstones in the key table that no index entry leads to.
   const std::vector<RemovedChange>& orphans() const REQUIRES(kWork) {
