@@ -19,7 +19,7 @@ Status TooLargeError(uint64_t size, uint64_t max) {
 uint64_t MessageReader::length() const {
   uint64_t length = 0;
   for (size_t i = 1; i < kMessageHeadBytes; ++i) {
-    length = length << 8 | static_cast<uint8_t>(partial_[i]);
+    length = length << 8 | static_cast<uint8_t>(head_[i]);
   }
   return length;
 }
@@ -30,10 +30,10 @@ Status MessageReader::CheckHead() const {
                                   std::to_string(length()) + " vs. " +
                                   std::to_string(max_message_bytes_) + ")");
   }
-  if (partial_[0] == 0) return Status::Ok();
-  if (partial_[0] != 1) {
+  if (head_[0] == 0) return Status::Ok();
+  if (head_[0] != 1) {
     return InternalError("grpc: received unexpected payload format " +
-                         std::to_string(static_cast<uint8_t>(partial_[0])));
+                         std::to_string(static_cast<uint8_t>(head_[0])));
   }
   if (gzip_) return Status::Ok();
   return InternalError(
@@ -64,19 +64,20 @@ Status MessageReader::Add(std::string_view bytes,
                           std::vector<std::string>* messages) {
   grown_bytes_ = 0;
   while (!bytes.empty()) {
-    const bool has_head = partial_.size() >= kMessageHeadBytes;
-    const size_t wanted =
-        has_head ? kMessageHeadBytes + length() : kMessageHeadBytes;
-    const size_t taken = std::min(bytes.size(), wanted - partial_.size());
+    if (head_bytes_ < kMessageHeadBytes) {
+      const size_t taken = bytes.copy(head_.data() + head_bytes_,
+                                      kMessageHeadBytes - head_bytes_);
+      bytes.remove_prefix(taken);
+      head_bytes_ += taken;
+      if (head_bytes_ < kMessageHeadBytes) break;
+      RETURN_IF_ERROR(CheckHead());
+    }
+    const size_t taken = std::min(bytes.size(), length() - partial_.size());
     partial_.append(bytes.substr(0, taken));
     bytes.remove_prefix(taken);
-    if (partial_.size() < wanted) break;
-    if (!has_head) {
-      RETURN_IF_ERROR(CheckHead());
-      if (length() > 0) continue;
-    }
-    const bool compressed = partial_[0] != 0;
-    partial_.erase(0, kMessageHeadBytes);
+    if (partial_.size() < length()) break;
+    head_bytes_ = 0;
+    const bool compressed = head_[0] != 0;
     if (compressed) RETURN_IF_ERROR(Decompress(&partial_));
     messages->push_back(std::exchange(partial_, {}));
   }

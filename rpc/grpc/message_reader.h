@@ -1,6 +1,7 @@
 #ifndef STRATA_RPC_GRPC_MESSAGE_READER_H_
 #define STRATA_RPC_GRPC_MESSAGE_READER_H_
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -29,7 +30,7 @@ class MessageReader {
   Status Add(std::string_view bytes, std::vector<std::string>* messages);
 
   // Bytes buffered for an incomplete message.
-  size_t kept_bytes() const { return partial_.size(); }
+  size_t kept_bytes() const { return head_bytes_ + partial_.size(); }
   // Bytes by which decompression grew the messages of the last Add.
   int64_t grown_bytes() const { return grown_bytes_; }
 
@@ -43,7 +44,10 @@ class MessageReader {
   const uint64_t max_message_bytes_;
   const bool gzip_;
   int64_t grown_bytes_ = 0;
-  std::string partial_;  // the incomplete message, with its prefix
+  // The incomplete message.
+  std::array<char, kMessageHeadBytes> head_ = {};
+  size_t head_bytes_ = 0;
+  std::string partial_;
 };
 
 }  // namespace strata::rpc
