@@ -22,7 +22,7 @@ void LeaderSnapshots::Postpone(MemberId to) {
   offers_.Failed(to, world_.loop->Now());
 }
 
-// The log keeps only so many bytes of what follows a snapshot. Half of them may
+// Only so many bytes of what follows a snapshot fit in memory. Half of them may
 // come during the transfer, and the rest while the member installs it. If the
 // last snapshot came too late all the same, this one is due at once.
 std::function<double()> LeaderSnapshots::Due(MemberId to) const {
@@ -45,7 +45,7 @@ void LeaderSnapshots::Hand(MemberId to, Term term,
   }
   const LogIndex index = snapshot->message.snapshot->metadata.index;
   snapshot->due = Due(to);
-  holds_.Sending(to, index);
+  holds_.Sending(to, index, snapshot->database_bytes);
   snapshot->done = [this, to, term](bool ok) {
     inbox_->Run([this, to, term, ok] { Sent(to, term, ok); });
   };
@@ -78,7 +78,15 @@ void LeaderSnapshots::ReportFailures() {
   }
 }
 
+void LeaderSnapshots::FollowProgress(LogIndex needed) {
+  if (holds_.empty() || !raft_->is_leader()) return;
+  for (const raft::Peer& peer : std::get<raft::Leader>(raft_->role()).peers) {
+    holds_.Matched(peer.id, peer.progress.match(), needed, world_.loop->Now());
+  }
+}
+
 LogIndex LeaderSnapshots::LimitRelease(LogIndex wanted) {
+  if (holds_.empty()) return wanted;
   return holds_.Limit(wanted, world_.loop->Now());
 }
 

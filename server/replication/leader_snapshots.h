@@ -44,6 +44,8 @@ class LeaderSnapshots {
   void Postpone(MemberId to);
   // Tells raft of the failures whose pause is over. Does nothing at a follower.
   void ReportFailures();
+  // Renews the holds of members that are catching up: see LogHolds::Matched.
+  void FollowProgress(LogIndex needed);
   // The log has grown by so much, which hastens the snapshots on their way.
   void Logged(uint64_t bytes) {
     logged_bytes_->fetch_add(bytes, std::memory_order_relaxed);

@@ -7,9 +7,10 @@
 namespace strata::server {
 
 RaftLog::RaftLog(LogIndex before, Term term, std::vector<raft::Entry> entries,
-                 uint64_t max_bytes, Newest newest)
+                 uint64_t max_bytes, Newest newest, LogSpill* spill)
     : max_bytes_(max_bytes),
       newest_(std::move(newest)),
+      spill_(spill),
       before_(before),
       before_term_(term) {
   Append(std::move(entries));
@@ -32,6 +33,7 @@ void RaftLog::Append(std::vector<raft::Entry> entries) {
 }
 
 void RaftLog::Restart(LogIndex index, Term term) {
+  if (spilled()) spill_->Clear();
   entries_.clear();
   bytes_ = 0;
   before_ = index;
@@ -46,30 +48,38 @@ void RaftLog::PopFront() {
 }
 
 void RaftLog::ReleaseTo(LogIndex index) {
+  if (spilled()) spill_->ReleaseTo(index);
   while (!entries_.empty() && entries_.front().index <= index) PopFront();
 }
 
-void RaftLog::Bound(LogIndex applied) {
+void RaftLog::Bound(LogIndex applied, LogIndex held) {
+  if (spilled()) spill_->ReleaseTo(held);
   while (bytes_ > max_bytes_ && !entries_.empty() &&
          entries_.front().index <= applied) {
+    // Once a held entry is lost, the later ones are of no use.
+    if (spilled() || (spill_ != nullptr && before_ == held)) {
+      spill_->Add(entries_.front(), before_term_);
+    }
     PopFront();
   }
 }
 
 std::optional<Term> RaftLog::TermAt(LogIndex index) const {
   if (index == before_) return before_term_;
-  if (index < before_ || index > LastIndex()) return std::nullopt;
+  if (index < FirstIndex() - 1 || index > LastIndex()) return std::nullopt;
+  if (index < before_) return spill_->TermAt(index);
   return entries_[index - before_ - 1].term;
 }
 
 Status RaftLog::Entries(LogIndex low, LogIndex high, uint64_t max_bytes,
                         std::vector<raft::Entry>* entries) const {
-  if (low <= before_) {
+  if (low < FirstIndex()) {
     return OutOfRangeError("the log no longer has entry " +
                            std::to_string(low.value()));
   }
+  if (low <= before_) return spill_->Entries(low, high, max_bytes, entries);
   const auto place = [this](LogIndex index) {
-    return entries_.begin() + static_cast<ptrdiff_t>(index - FirstIndex());
+    return entries_.begin() + static_cast<ptrdiff_t>(index - FirstInMemory());
   };
   const auto first = place(low);
   const auto limit = place(high);

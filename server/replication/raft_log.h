@@ -7,22 +7,25 @@
 #include <vector>
 
 #include "raft/log_storage.h"
+#include "server/replication/leadership/log_spill.h"
 
 namespace strata::server {
 
 // The newest part of a member's log, in memory: what raft reads when it brings
 // another member up to date. It has each output's entries from the moment they
 // are taken, and releases old entries when a snapshot covers them or the byte
-// limit is exceeded. Bound to the node's loop.
+// limit is exceeded. Those that are held then move to a LogSpill. Bound to the
+// node's loop.
 class RaftLog final : public raft::LogStorage {
  public:
   // The state as it is applied now: what would be sent to a member for whom the
   // log does not go back far enough.
   using Newest = std::function<raft::SnapshotMetadata()>;
 
-  // `entries` follow the entry at index `before`, whose term is `term`.
+  // `entries` follow the entry at index `before`, whose term is `term`. `spill`
+  // outlives this object; if it is null, nothing is held.
   RaftLog(LogIndex before, Term term, std::vector<raft::Entry> entries,
-          uint64_t max_bytes, Newest newest);
+          uint64_t max_bytes, Newest newest, LogSpill* spill = nullptr);
 
   // Appends `entries`, replacing any existing ones from their first index on.
   // REQUIRES: the first entry's index has not been released
@@ -32,12 +35,16 @@ class RaftLog final : public raft::LogStorage {
   // Releases entries up to `index`.
   void ReleaseTo(LogIndex index);
   // Releases the oldest entries, up to `applied`, while the log exceeds
-  // `max_bytes`.
-  void Bound(LogIndex applied);
+  // `max_bytes`. Those after `held` stay readable if the spill can take them.
+  void Bound(LogIndex applied, LogIndex held = LogIndex(UINT64_MAX));
 
+  // Of the entries in memory.
   uint64_t bytes() const { return bytes_; }
+  LogIndex FirstInMemory() const { return before_ + 1; }
 
-  LogIndex FirstIndex() const override { return before_ + 1; }
+  LogIndex FirstIndex() const override {
+    return spilled() ? spill_->first() : FirstInMemory();
+  }
   LogIndex LastIndex() const override { return before_ + entries_.size(); }
   std::optional<Term> TermAt(LogIndex index) const override;
   Status Entries(LogIndex low, LogIndex high, uint64_t max_bytes,
@@ -45,10 +52,12 @@ class RaftLog final : public raft::LogStorage {
   raft::SnapshotMetadata NewestSnapshot() const override { return newest_(); }
 
  private:
+  bool spilled() const { return spill_ != nullptr && !spill_->empty(); }
   void PopFront();
 
   const uint64_t max_bytes_;
   const Newest newest_;
+  LogSpill* const spill_;  // if not empty, it ends at `before_`
   LogIndex before_;
   Term before_term_;
   std::deque<raft::Entry> entries_;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/check.h"
+#include "base/testing/fake_env.h"
 
 namespace strata::server {
 namespace {
@@ -58,6 +59,79 @@ TEST(RaftLogTest, LetsGoOfOldEntriesOnlyWhenTheyAreApplied) {
   log.Restart(LogIndex(100), Term(9));
   EXPECT_EQ(log.LastIndex(), LogIndex(100));
   EXPECT_EQ(log.TermAt(LogIndex(100)), Term(9));
+}
+
+// Entries 1 to 400 of 10 KB each, in terms of 50, of which memory holds nine.
+class SpilledLogTest : public testing::Test {
+ protected:
+  static constexpr uint64_t kLast = 400;
+  static constexpr LogIndex kHeld{20};
+
+  SpilledLogTest() { CHECK_OK(env_.MakeDirs("/snap")); }
+
+  static raft::Entry EntryAt(uint64_t index) {
+    raft::Entry entry = MakeEntry(index, 1 + index / 50, 10'000);
+    entry.data += std::to_string(index);
+    return entry;
+  }
+  void Fill() {
+    for (uint64_t index = 1; index <= kLast; ++index) {
+      log_.Append({EntryAt(index)});
+      log_.Bound(LogIndex(index), kHeld);
+      ASSERT_LE(log_.bytes(), 100'000U);
+    }
+  }
+
+  FakeEnv env_;
+  LogSpill spill_{&env_, "/snap", /*background=*/nullptr, Logger::Null()};
+  RaftLog log_{LogIndex(0),
+               Term(0),
+               {},
+               100'000,
+               [] { return raft::SnapshotMetadata{}; },
+               &spill_};
+};
+
+TEST_F(SpilledLogTest, HeldEntriesStayReadable) {
+  Fill();
+  EXPECT_TRUE(env_.List("/snap")->empty());
+  EXPECT_EQ(log_.FirstIndex(), kHeld + 1);
+  EXPECT_EQ(log_.TermAt(kHeld - 1), std::nullopt);
+  for (LogIndex next = kHeld + 1; next <= LogIndex(kLast);) {
+    EXPECT_EQ(log_.TermAt(next - 1), EntryAt(next.value() - 1).term);
+    std::vector<raft::Entry> entries;
+    ASSERT_TRUE(log_.Entries(next, LogIndex(kLast + 1), 75'000, &entries).ok());
+    ASSERT_TRUE(!entries.empty() && entries.size() <= 7);
+    for (const raft::Entry& entry : entries) {
+      ASSERT_EQ(entry, EntryAt(next.value()));
+      ++next;
+    }
+    log_.Bound(LogIndex(kLast), next - 1);
+    EXPECT_EQ(log_.FirstIndex(), std::min(next, log_.FirstInMemory()));
+  }
+  EXPECT_EQ(env_.UsedBytes(), 0U);
+}
+
+TEST_F(SpilledLogTest, TheyGoWhenNothingHoldsThem) {
+  Fill();
+  log_.Bound(LogIndex(kLast));
+  EXPECT_EQ(log_.FirstIndex(), LogIndex(kLast - 8));
+  EXPECT_EQ(env_.UsedBytes(), 0U);
+}
+
+TEST_F(SpilledLogTest, TheyTakeAtMostAQuarterOfTheFreeSpace) {
+  env_.SetCapacity(12'000'000);
+  Fill();
+  EXPECT_EQ(log_.FirstIndex(), LogIndex(kLast - 8));
+  EXPECT_EQ(env_.UsedBytes(), 0U);
+}
+
+TEST_F(SpilledLogTest, OneThatCannotBeReadCallsForASnapshot) {
+  Fill();
+  env_.Inject({.operation = DiskOperation::kRead});
+  std::vector<raft::Entry> entries;
+  EXPECT_EQ(log_.Entries(kHeld + 1, kHeld + 2, 1, &entries).code(),
+            Code::kOutOfRange);
 }
 
 }  // namespace

@@ -38,9 +38,11 @@ RaftShell::RaftShell(RaftReplicatorOptions* options,
       machine_(machine),
       inbox_(inbox),
       events_(std::move(events)),
-      log_(options->log_before, options->log_before_term,
-           std::exchange(options->entries, {}), options->max_log_bytes,
-           [machine] { return machine->Applied(); }),
+      spill_(world.env, options->snap_directory, world.log, world.logger),
+      log_(
+          options->log_before, options->log_before_term,
+          std::exchange(options->entries, {}), options->max_log_bytes,
+          [machine] { return machine->Applied(); }, &spill_),
       raft_(MakeRaftOptions(*options), options->start, &log_),
       proposals_(world.loop, inbox->in_flight(), world.counters),
       reads_(world.counters),
@@ -244,6 +246,7 @@ void RaftShell::CatchUp() {
 
 void RaftShell::OnTick() {
   snapshots_.ReportFailures();
+  snapshots_.FollowProgress(std::max(releasable_, log_.FirstInMemory() - 1));
   releasable_ =
       std::max(releasable_, std::min(space_.Tick(), apply_.applied()));
   ReleaseLog();
@@ -259,10 +262,15 @@ void RaftShell::SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
 }
 
 void RaftShell::ReleaseLog() {
-  log_.Bound(apply_.applied());
+  constexpr LogIndex kAll(UINT64_MAX);
+  const LogIndex held = snapshots_.LimitRelease(kAll);
+  // Clients' writes have the first claim to the disk.
+  const bool scarce = held != kAll && world_.space != nullptr &&
+                      world_.space->ScarceHeadroom().has_value();
+  log_.Bound(apply_.applied(), scarce ? kAll : held);
   if (releasable_ < log_.FirstIndex()) return;
-  log_.ReleaseTo(std::min(snapshots_.LimitRelease(releasable_),
-                          log_.FirstIndex() + kReleasedEntries));
+  log_.ReleaseTo(
+      std::min({releasable_, held, log_.FirstInMemory() + kReleasedEntries}));
 }
 
 void RaftShell::Publish() {

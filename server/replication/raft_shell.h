@@ -119,6 +119,7 @@ class RaftShell {
   RaftInbox* const inbox_;
   const Events events_;
 
+  LogSpill spill_;
   RaftLog log_;
   raft::Raft raft_;
   raft::Output output_;  // its memory is used again

@@ -77,7 +77,32 @@ TEST_F(RaftReplicatorTest, WhatFollowsASnapshotIsKeptForIt) {
   }
 }
 
-// The log does not keep more than so many bytes for it.
+// The member takes its time, but each step renews its hold.
+TEST_F(RaftReplicatorTest, MoreMayFollowASnapshotThanFitsInMemory) {
+  FallBehind();
+  const OutgoingSnapshot offer = NextOffer();
+  for (int i = 0; i < 30; ++i) {
+    Propose(kMaxLogBytes / 10);
+    Settle();
+  }
+  TakeSnapshot();
+  offer.done(true);
+  for (uint64_t step = 0; step < 4; ++step) {
+    RunSettled(14s);
+    if (step == 3) deaf_ = MemberId();
+    transport_.receiver()->Receive(
+        {.type = MessageType::kAppendResponse,
+         .to = kSelf,
+         .from = kOthers[1],
+         .term = replicator_->GetStatus().term,
+         .index = offer.message.snapshot->metadata.index + step});
+  }
+  transport_.receiver()->Unreachable(kOthers[1]);
+  RunSettled(1s);
+  EXPECT_TRUE(transport_.snapshots.empty());
+  EXPECT_EQ(replicator_->MatchOf(kOthers[1]), replicator_->last_index());
+}
+
 TEST_F(RaftReplicatorTest, OneThatCameTooLateIsFollowedByAFastOne) {
   FallBehind();
   const OutgoingSnapshot offer = NextOffer();

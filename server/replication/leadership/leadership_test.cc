@@ -135,6 +135,14 @@ TEST(LogHoldsTest, TheLogStaysForTheReceiverOfASnapshot) {
   EXPECT_EQ(holds.Limit(LogIndex(50), 2h), LogIndex(50));
 }
 
+TEST(LogHoldsTest, ALargeSnapshotHasTimeToBeInstalled) {
+  LogHolds holds;
+  holds.Sending(kMembers[1], LogIndex(20), uint64_t{30} << 30);
+  holds.Sent(kMembers[1], 0s);
+  EXPECT_EQ(holds.Limit(LogIndex(50), 20min), LogIndex(20));
+  EXPECT_EQ(holds.Limit(LogIndex(50), 30min), LogIndex(50));
+}
+
 TEST(SnapshotOffersTest, EachFailureDoublesThePause) {
   SnapshotOffers offers;
   offers.Failed(kMembers[1], 0s);

@@ -4,13 +4,25 @@
 
 namespace strata::server {
 
-void LogHolds::Sending(MemberId to, LogIndex index) {
-  holds_[to] = {.index = index};
+void LogHolds::Sending(MemberId to, LogIndex index, uint64_t bytes) {
+  holds_[to] = {
+      .index = index,
+      .installation = std::chrono::seconds(bytes / kInstalledBytesPerSecond)};
 }
 
 void LogHolds::Sent(MemberId to, Time now) {
   const auto at = holds_.find(to);
-  if (at != holds_.end()) at->second.until = now + kAfterwards;
+  if (at == holds_.end()) return;
+  at->second.until = now + kAfterwards + at->second.installation;
+}
+
+void LogHolds::Matched(MemberId to, LogIndex match, LogIndex needed, Time now) {
+  const auto at = holds_.find(to);
+  if (at == holds_.end()) return;
+  Hold& hold = at->second;
+  if (!hold.until || match <= hold.index) return;
+  hold.index = match;
+  if (match < needed) hold.until = std::max(*hold.until, now + kAfterwards);
 }
 
 bool LogHolds::WasSent(MemberId to) const {
