@@ -59,8 +59,8 @@ class FreeSearchTest : public testing::Test {
   static std::string Key(int i) { return std::to_string(100000 + i); }
 
   // 3000 keys, in a file of which a half is free in many places.
-  void MakeFile() {
-    Open();
+  void MakeFile(const SearchOptions& search = kByHand) {
+    Open(search);
     Put(0, 3000, 'a');
     Put(0, 3000, 'b', 2);
     Erase(1000, 2000);
@@ -216,11 +216,12 @@ TEST_F(FreeSearchTest, CommitsBringItToItsEnd) {
 // So the limit on growth, at which one commit does all the rest, is not
 // reached.
 TEST_F(FreeSearchTest, CommitsSearchInProportionToTheirSize) {
-  MakeFile();
+  MakeFile(SearchOptions());
   Open({.walked_bytes = 0, .pages_per_commit = 0});
-  const uint64_t before = backend_->Sizes().file_bytes;
+  const auto pages = [this] { return LayoutOf(File()).meta.high_water; };
+  const uint64_t before = pages();
   for (int i = 0; i < 30; ++i) Put(1000 + i * 21, 1021 + i * 21, 'e');
-  EXPECT_LT(backend_->Sizes().file_bytes - before, before / 16 * 3 / 4);
+  EXPECT_LT(pages() - before, before / 16 * 3 / 4);
   ExpectSound();
 }
 
