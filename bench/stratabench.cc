@@ -91,7 +91,7 @@ void AddCommands(Command* root) {
   AddRecord(root);
   AddReplay(root);
   root->Add("version", "Print the version")->print = [](const auto&) {
-    return std::string("stratabench version: ") + kVersion + "\n";
+    return std::string("stratabench version: ").append(kVersion).append("\n");
   };
   line::AddCompletion(root, "Commands");
   line::AddHelp(root, "Commands");

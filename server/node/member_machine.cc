@@ -205,7 +205,8 @@ void MemberMachine::ObserveProposed(const CommittedEntry& entry) {
       reinterpret_cast<uint8_t*>(encoded_.data()));
   observer_->OnApplied(PointAt(entry.index, entry.term),
                        raft::EntryType::kNormal, encoded_);
-  if (encoded_.size() > limits::kMaxLogBatchBytes) std::string().swap(encoded_);
+  encoded_.clear();
+  if (encoded_.capacity() > limits::kMaxLogBatchBytes) encoded_.shrink_to_fit();
 }
 
 // Counts the request and logs it if it was slow. Returns the current time,
