@@ -126,6 +126,31 @@ class AnyServer:
         self.assertEqual(self.store.values(), expected)
         self.assertEqual(os.listdir(self.temp), [])
 
+    def test_a_plan_is_not_applied_to_another_cluster_with_the_same_id(self):
+        plan = self.temp / "saved"
+        self.serve().put("/marker", "1")
+        target = self.store.put("/app/secret", "1")
+        self.store.delete("/app/secret")
+        self.undo("--prefix=/app/", "--to-revision", target, "--dry-run", "--plan", plan)
+        own = self.store, self.endpoint
+        # The other cluster's keys are all newer than the plan, or one is older.
+        for old_key in ("gone", "/marker"):
+            other = self.serve()
+            other.put("gone", "1")
+            other.put(old_key, "1")
+            other.delete("gone")
+            other.put("later", "1")
+            self.fails("another cluster with the same ID: at revision 4 .*/marker", "--resume", plan, "--yes")
+        other.compact()
+        self.fails("another cluster with the same ID", "--resume", plan, "--yes")
+        other.delete("/marker")
+        self.fails("Warning: only the cluster ID", "--resume", plan, status=5)
+        self.store, self.endpoint = own
+        self.store.put_all({"/marker": "2", "/first": "1"})
+        self.store.compact()
+        self.assertNotIn("Warning", self.undo("--resume", plan, "--yes")[1])
+        self.assertIn("/app/secret", self.store.values())
+
     def test_finds_the_revision_before_a_namespace_was_deleted(self):
         store = self.serve()
         pods = ["/registry/pods/shop/a", "/registry/pods/shop/b"]
@@ -159,6 +184,12 @@ class OnStrata(AnyServer, UndoCase):
         self.assertIn("nothing was written", self.finish(process, status=5)[1])
         self.assertEqual((self.store.values(), os.listdir(self.temp)), ({}, []))
 
+    def test_a_dry_run_into_a_closed_pipe_leaves_no_plan(self):
+        process = self.start(*self.lose_keys(), "--dry-run")
+        process.stdout.close()
+        process.wait(120)
+        self.assertEqual(os.listdir(self.temp), [])
+
     def test_keep_new(self):
         store = self.serve()
         target = store.put("old", "1")
@@ -187,6 +218,8 @@ class OnStrata(AnyServer, UndoCase):
         for pattern, status, *arguments in [
                 ("needs --prefix, --namespace or --all", 128, "--to-revision=1"),
                 ("needs one of --to-revision", 128, "--all"),
+                ("remove --all", 128, "--all", "--namespace=a", "--to-revision=1", "--yes"),
+                ("remove --all", 128, "--all", "--prefix=b", "--to-revision=1", "--yes"),
                 ("needs one of --to-revision", 128, "--namespace=a", "--to-revision=1", "--before-deletion"),
                 ("must be positive", 128, "--all", "--to-revision=0"),
                 ("--all selects all keys", 1, "--prefix=", "--to-revision=1"),
@@ -263,8 +296,10 @@ class OnStrata(AnyServer, UndoCase):
         for command in ("user add root:secret", "user grant-role root root", "user add app:secret", "role add app",
                         "role grant-permission app readwrite /app/ --prefix", "user grant-role app app", "auth enable"):
             self.store.member.must(*command.split())
-        self.assertIn("permission denied", self.undo(*arguments, "--all", "--user=app:secret", status=1)[1])
-        self.assertEqual(self.undo_json(*arguments, "--yes", "--user=app:secret")["written"], 300)
+        self.assertIn("permission denied", self.undo(*arguments[2:], "--all", "--user=app:secret", status=1)[1])
+        plan = self.temp / "saved"
+        self.undo(*arguments, "--plan", plan, "--dry-run", "--user=app:secret")
+        self.assertEqual(self.undo_json("--resume", plan, "--yes", "--user=app:secret")["written"], 300)
 
     def test_a_namespace_has_exactly_its_own_objects(self):
         store = self.serve()
@@ -322,6 +357,15 @@ class OnStrata(AnyServer, UndoCase):
         report = self.undo_json("--namespace=shop", "--before-deletion", "--dry-run")
         self.assertEqual(report["to_revision"], target)
         self.assertIn("is still being deleted", report["warnings"][0])
+
+    def test_warns_if_the_namespace_was_created_again(self):
+        store = self.serve()
+        store.put(NAMESPACE, protobuf_object("first", ""))
+        delete_namespace(store)
+        store.put(NAMESPACE, protobuf_object("second", ""))
+        arguments = "--namespace=shop", "--before-deletion", "--yes"
+        self.assertIn("has been created again", self.undo_json(*arguments)["warnings"][0])
+        self.assertEqual(self.undo_json(*arguments)["warnings"], [])
 
     def test_memory_does_not_grow_with_the_data(self):
         """Small values come first, so the pages have grown when the large ones begin."""

@@ -4,6 +4,9 @@
 #include <chrono>
 #include <optional>
 
+#include "base/text.h"
+#include "base/wire.h"
+#include "client/refusals.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
 
@@ -17,6 +20,55 @@ constexpr Duration kProgressInterval = std::chrono::milliseconds(100);
 // Older releases of etcd report progress while a watch is still behind. They
 // catch up every 100 ms, so this many reports in a row leave them time to.
 constexpr int kProgressReports = 10;
+constexpr int64_t kFingerprintKeys = 128;
+
+enum FingerprintField : uint32_t {
+  kPrefixField = 1,
+  kFirstKeysField = 2,  // a RangeResponse
+};
+
+StatusOr<etcdserverpb::RangeResponse> FirstKeys(State state,
+                                                const std::string& prefix) {
+  etcdserverpb::RangeRequest request =
+      Interval::OfPrefix(prefix).Request(state.revision);
+  request.set_keys_only(true);
+  request.set_limit(kFingerprintKeys);
+  return state.source->Range(request);
+}
+
+// The user may not read the keys, or they are too long for one response.
+bool IsUnreadable(const Status& status) {
+  return status.code() == Code::kPermissionDenied ||
+         status.code() == Code::kResourceExhausted;
+}
+
+Status HistoriesDiffer(const KeyValue& kv, int64_t revision) {
+  return FailedPreconditionError("at revision " + std::to_string(revision) +
+                                 " they differ in key " +
+                                 QuotedShort(kv.key(), 256));
+}
+
+// A key in `live` that was created by `revision` must be in `saved`, if that
+// reaches so far. Returns whether there is such a key.
+StatusOr<bool> MatchOldKeys(const etcdserverpb::RangeResponse& saved,
+                            const etcdserverpb::RangeResponse& live,
+                            int64_t revision) {
+  bool matched = false;
+  for (const KeyValue& kv : live.kvs()) {
+    if (kv.create_revision() > revision) continue;
+    const auto old = std::ranges::find_if(
+        saved.kvs(), [&](const auto& one) { return one.key() >= kv.key(); });
+    if (old == saved.kvs().end() && saved.more()) break;
+    if (old == saved.kvs().end() || old->key() != kv.key() ||
+        old->create_revision() != kv.create_revision() ||
+        (kv.mod_revision() <= revision &&
+         old->mod_revision() != kv.mod_revision())) {
+      return HistoriesDiffer(kv, revision);
+    }
+    matched = true;
+  }
+  return matched;
+}
 
 }  // namespace
 
@@ -125,6 +177,45 @@ StatusOr<int64_t> Cluster::LastDeletion(const std::string& key, int64_t until) {
           : "the cluster's history begins at revision " + std::to_string(from) +
                 " and has no deletion of it; pass --archive URL to "
                 "search the archive");
+}
+
+StatusOr<std::string> TakeFingerprint(State state, const std::string& any_key) {
+  std::string bytes;
+  for (const std::string& prefix : {std::string(), any_key}) {
+    StatusOr<etcdserverpb::RangeResponse> keys = FirstKeys(state, prefix);
+    if (IsUnreadable(keys.status())) continue;
+    RETURN_IF_ERROR(keys.status());
+    keys->clear_header();
+    wire::AppendBytes(&bytes, kPrefixField, prefix);
+    wire::AppendBytes(&bytes, kFirstKeysField, keys->SerializeAsString());
+    break;
+  }
+  return bytes;
+}
+
+StatusOr<bool> MatchFingerprint(const std::string& fingerprint, State state) {
+  if (fingerprint.empty()) return false;
+  std::string prefix;
+  etcdserverpb::RangeResponse saved;
+  wire::Reader reader(fingerprint);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == kPrefixField) prefix = field.bytes;
+    if (field.number == kFirstKeysField &&
+        !saved.ParseFromString(std::string(field.bytes))) {
+      return false;
+    }
+  }
+  StatusOr<etcdserverpb::RangeResponse> live = FirstKeys(state, prefix);
+  const bool compacted =
+      client::Mentions(live.status(), "required revision has been compacted");
+  if (compacted) live = FirstKeys({state.source, /*revision=*/0}, prefix);
+  if (IsUnreadable(live.status())) return false;
+  RETURN_IF_ERROR(live.status());
+  ASSIGN_OR_RETURN(const bool matched,
+                   MatchOldKeys(saved, *live, state.revision));
+  if (compacted) return matched;
+  RETURN_IF_ERROR(MatchOldKeys(*live, saved, state.revision).status());
+  return true;
 }
 
 }  // namespace strata::ctl::undo

@@ -50,6 +50,17 @@ class Cluster : public KeySource {
   std::unordered_map<int64_t, bool> leases_;
 };
 
+// Clusters that were created with the same flags have the same ID. Their
+// fingerprints differ: the first few keys and their revisions, without values.
+// It covers only the prefix `any_key` if the user may not read all keys, and is
+// empty if the user may not read that either.
+StatusOr<std::string> TakeFingerprint(State state, const std::string& any_key);
+
+// Compares `fingerprint` with `state`, which has the revision that it was taken
+// at. If that is compacted, compares the keys that still exist. Returns
+// FailedPrecondition if the histories differ, and false if it cannot tell.
+StatusOr<bool> MatchFingerprint(const std::string& fingerprint, State state);
+
 }  // namespace strata::ctl::undo
 
 #endif  // STRATA_CMD_CTL_UNDO_CLUSTER_H_

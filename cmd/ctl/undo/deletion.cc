@@ -12,6 +12,7 @@ enum class Phase { kAbsent, kActive, kTerminating, kUnreadable };
 struct NamespaceVersion {
   Phase phase = Phase::kAbsent;
   int64_t mod_revision = 0;
+  std::string uid = {};
 };
 
 StatusOr<NamespaceVersion> ReadNamespace(const Selection& selection,
@@ -23,7 +24,8 @@ StatusOr<NamespaceVersion> ReadNamespace(const Selection& selection,
   return NamespaceVersion{.phase = !meta               ? Phase::kUnreadable
                                    : meta->terminating ? Phase::kTerminating
                                                        : Phase::kActive,
-                          .mod_revision = kv->mod_revision()};
+                          .mod_revision = kv->mod_revision(),
+                          .uid = meta ? meta->uid : ""};
 }
 
 StatusOr<int64_t> SearchBeforeDeletion(const Selection& selection, State at) {
@@ -86,6 +88,12 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
                        " is still being deleted, so Kubernetes may delete "
                        "restored objects; wait until it is gone, or stop "
                        "kube-controller-manager first");
+  } else if (current.phase == Phase::kActive &&
+             before.phase == Phase::kActive && current.uid != before.uid) {
+    warnings.push_back(subject +
+                       " has been created again; the old objects replace the "
+                       "new ones, and other new objects are deleted unless you "
+                       "pass --keep-new");
   }
   return warnings;
 }

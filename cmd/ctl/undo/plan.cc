@@ -22,6 +22,7 @@ enum HeaderField : uint32_t {
   kAnyKeyField = 6,
   kTemporaryField = 7,
   kWarningField = 8,
+  kFingerprintField = 9,
 };
 
 std::string EncodeHeader(const PlanHeader& header) {
@@ -36,6 +37,7 @@ std::string EncodeHeader(const PlanHeader& header) {
   for (const std::string& warning : header.warnings) {
     wire::AppendBytes(&bytes, kWarningField, warning);
   }
+  wire::AppendBytes(&bytes, kFingerprintField, header.fingerprint);
   return bytes;
 }
 
@@ -51,6 +53,7 @@ PlanHeader DecodeHeader(std::string_view bytes) {
     if (field.number == kArgumentsField) header.arguments = field.bytes;
     if (field.number == kAnyKeyField) header.any_key = field.bytes;
     if (field.number == kTemporaryField) header.temporary = number != 0;
+    if (field.number == kFingerprintField) header.fingerprint = field.bytes;
     if (field.number == kWarningField)
       header.warnings.emplace_back(field.bytes);
   }

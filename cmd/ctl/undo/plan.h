@@ -23,6 +23,7 @@ struct PlanHeader {
   std::string any_key = {};    // Selection::AnyKey
   bool temporary = false;      // the file is removed when the plan is finished
   std::vector<std::string> warnings = {};
+  std::string fingerprint = {};  // of the cluster at `revision`
 };
 
 // How far a plan has been applied.

@@ -108,6 +108,8 @@ class Planner {
 
   Status Compare(WriteOrder* order) {
     RETURN_IF_ERROR(CheckTarget());
+    ASSIGN_OR_RETURN(header_.fingerprint,
+                     TakeFingerprint(now(), header_.any_key));
     uint64_t compared = 0;
     const auto inspect = [&](const KeyValue* before, const KeyValue* after) {
       if (++compared % kKeysPerProgress == 0) {

@@ -86,6 +86,10 @@ class Session {
                                                            "interrupted")
                                                   : Status::Ok();
                                      }));
+    // The open file suffices for a dry run, which a closed pipe may end.
+    if (options_.dry_run && options_.request.temporary) {
+      return context_.env->Remove(path_);
+    }
     return Status::Ok();
   }
 
@@ -106,7 +110,24 @@ class Session {
           std::to_string(plan_->checkpoint().known_revision) +
           "; check --endpoints, or start a new undo if it was restored");
     }
-    return Status::Ok();
+    return CheckFingerprint();
+  }
+
+  Status CheckFingerprint() {
+    const PlanHeader& header = plan_->header();
+    const StatusOr<bool> same =
+        MatchFingerprint(header.fingerprint, {&cluster_, header.revision});
+    if (same.status().code() == Code::kFailedPrecondition) {
+      return FailedPreconditionError(
+          path_ + " is a plan for another cluster with the same ID: " +
+          same.status().message() +
+          "; check --endpoints, or start a new undo if it was restored");
+    }
+    if (same.ok() && !*same) {
+      *context_.err << "Warning: only the cluster ID shows that " << path_
+                    << " is a plan for this cluster; check --endpoints\n";
+    }
+    return same.status();
   }
 
   line::Outcome ShowAndApply() {

@@ -60,7 +60,7 @@ void AddSelectionFlags(UndoFlags* undo, Flags* flags) {
         return Status::Ok();
       },
       line::Kind::kText);
-  flags->Add("all", &undo->all, "All keys");
+  flags->Add("all", &undo->all, "All keys of the cluster");
   flags->Add("keep-new", &undo->session.request.keep_new,
              "Keep keys that were created since, instead of deleting them");
 }
@@ -120,10 +120,15 @@ std::string CheckResumeFlags(const Flags& flags) {
   return "";
 }
 
-std::string CheckPlanFlags(const Flags& flags,
+std::string CheckPlanFlags(const Flags& flags, bool all,
                            const undo::PlanRequest& request) {
   if (request.selection.prefixes.empty() && request.selection.space.empty()) {
     return "undo needs --prefix, --namespace or --all";
+  }
+  // To kubectl, --all --namespace means all objects of that namespace.
+  if (all && (flags.Given("prefix") || flags.Given("namespace"))) {
+    return "--all selects every key of the cluster, so it does not go with "
+           "--prefix or --namespace; remove --all";
   }
   const int points = int{flags.Given("to-revision")} +
                      int{flags.Given("to-time")} + int{request.before_deletion};
@@ -180,10 +185,11 @@ line::Outcome RunUndo(Context& context, UndoFlags* undo) {
     return {InvalidArgumentError("undo prints only -w simple, json or plain"),
             line::Exit::kBadFeature};
   }
-  if (undo->all) session.request.selection.prefixes = {""};
+  if (undo->all) session.request.selection.prefixes.emplace_back();
   session.resume = flags.Given("resume");
-  std::string problem = session.resume ? CheckResumeFlags(flags)
-                                       : CheckPlanFlags(flags, session.request);
+  std::string problem = session.resume
+                            ? CheckResumeFlags(flags)
+                            : CheckPlanFlags(flags, undo->all, session.request);
   if (!context.arguments.empty()) {
     problem = "undo takes no arguments; select keys with --prefix " +
               undo::ShellWord(context.arguments[0]);
