@@ -59,6 +59,9 @@ class GrpcProxyImpl : public GrpcProxy {
       watches_ = nullptr;
       keep_alives_ = nullptr;
     });
+    // A late response would use calls_ and the layers, which are destroyed
+    // before the channel.
+    if (cluster_ != nullptr) cluster_->Shutdown();
   }
 
   Status Start() {
