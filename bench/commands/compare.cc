@@ -7,6 +7,7 @@
 
 #include "base/env.h"
 #include "bench/report/json_report.h"
+#include "bench/report/summary.h"
 #include "bench/report/text_report.h"
 #include "bench/report/verdicts.h"
 
@@ -58,6 +59,24 @@ std::string ChangedSettings(const Report& before, const Report& after) {
   return text.empty() ? "" : text + "\n";
 }
 
+// The workloads and targets of `before` that the comparison leaves out.
+std::vector<std::string> MissingResults(const Report& before,
+                                        const Report& after) {
+  const std::vector<WorkloadSummary> later = Summarize(after);
+  std::vector<std::string> missing;
+  for (const WorkloadSummary& a : Summarize(before)) {
+    const auto b = std::ranges::find(later, a.name, &WorkloadSummary::name);
+    for (const TargetSummary& target : a.targets) {
+      if (b == later.end() || (a.targets.size() + b->targets.size() > 2 &&
+                               std::ranges::count(b->targets, target.name,
+                                                  &TargetSummary::name) == 0)) {
+        missing.push_back(a.name + " on " + target.name);
+      }
+    }
+  }
+  return missing;
+}
+
 line::Outcome RunCompare(const Context& context,
                          const CompareOptions& options) {
   ASSIGN_OR_RETURN(const Report before, ReadReport(options.before));
@@ -65,6 +84,9 @@ line::Outcome RunCompare(const Context& context,
   ASSIGN_OR_RETURN(const auto rows,
                    CompareReports(before, after, options.metrics));
   *context.out << ChangedSettings(before, after) << TextComparison(rows);
+  for (const std::string& name : MissingResults(before, after)) {
+    *context.out << "Not compared: B has no " << ForTerminal(name) << ".\n";
+  }
   const auto has = [&rows](Verdict verdict) {
     return std::ranges::count(rows, verdict, &Comparison::verdict) > 0;
   };

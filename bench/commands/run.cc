@@ -107,6 +107,16 @@ class RunCommand {
     return spec.name == suite.name && spec.about == suite.about;
   }
 
+  // The report would state these settings, but the suite has its own.
+  Status CheckSuiteFlags() const {
+    for (const std::string name : {"sync", "rate", "concurrency"}) {
+      if (!command_->flags.Given(name)) continue;
+      return InvalidArgumentError("the workload embedded does not take --" +
+                                  name + "; remove it, or run put or get");
+    }
+    return Status::Ok();
+  }
+
   Trial EngineTrial(const std::string& engine, StoreOptions store,
                     const WorkloadSpec& spec, Monitor* monitor) const {
     store.sync = store.sync || spec.sync;
@@ -164,6 +174,7 @@ class RunCommand {
         return InvalidArgumentError(
             "the workload embedded runs only on --engine");
       }
+      if (IsSuite(spec)) RETURN_IF_ERROR(CheckSuiteFlags());
       settings.push_back({spec.name, IsSuite(spec) ? DescribeEmbeddedSuite(spec)
                                                    : DescribeWorkload(spec)});
       for (const std::string& engine : engines) {

@@ -64,7 +64,9 @@ void AddResourceMetrics(const PhaseResult& run, const Usage& settled,
   if (put_bytes > 0) {
     const auto written =
         Increase(run.at_start.written_bytes, settled.written_bytes);
-    add("written", "B/op", written, static_cast<double>(run.tally.operations));
+    // If only the background writer writes, the bytes are not the reads'.
+    const Tally& writer = run.tally.put_bytes > 0 ? run.tally : run.background;
+    add("written", "B/op", written, static_cast<double>(writer.operations));
     add("write amp", "", written, static_cast<double>(put_bytes));
   }
   add("disk", "MiB", settled.disk_bytes, kMebibyte);

@@ -53,6 +53,12 @@ double Mean(std::span<const double> values) {
          static_cast<double>(values.size());
 }
 
+double GeometricMean(std::vector<double> values) {
+  if (std::ranges::min(values) <= 0) return Mean(values);
+  for (double& value : values) value = std::log(value);
+  return std::exp(Mean(values));
+}
+
 double Median(std::vector<double> values) {
   std::ranges::sort(values);
   return (values[(values.size() - 1) / 2] + values[values.size() / 2]) / 2;

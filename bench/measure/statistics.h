@@ -12,6 +12,8 @@ inline constexpr double kSignificance = 0.05;
 
 // REQUIRES: `values` is not empty
 double Mean(std::span<const double> values);
+// The arithmetic mean if a value is not positive.
+double GeometricMean(std::vector<double> values);
 double Median(std::vector<double> values);
 
 // The probability that Student's t is at least as far from 0 as `t`.

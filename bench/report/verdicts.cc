@@ -1,6 +1,7 @@
 #include "bench/report/verdicts.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/text.h"
 #include "bench/measure/format.h"
@@ -15,7 +16,9 @@ struct Contender {
   std::string name;
   const MetricSummary* metric = nullptr;
 
-  double mean() const { return Mean(metric->values); }
+  // The mean that RatioTest compares; an outlier could reverse the arithmetic
+  // one.
+  double mean() const { return GeometricMean(metric->values); }
 };
 
 // `ranked` has two or more contenders, the best first.
@@ -99,6 +102,23 @@ void CompareWorkload(const WorkloadSummary& before,
   }
 }
 
+// A mistyped name must not pass as a metric that has not changed.
+Status CheckMetricNames(const std::vector<std::string>& names,
+                        const std::vector<WorkloadSummary>& workloads) {
+  std::set<std::string> known = {"all"};
+  for (const WorkloadSummary& workload : workloads) {
+    for (const MetricSummary* metric : workload.Metrics()) {
+      known.insert(Lower(metric->name));
+    }
+  }
+  for (const std::string& name : names) {
+    if (known.contains(Lower(name))) continue;
+    return InvalidArgumentError("--metric: the second report has no metric " +
+                                Quoted(name) + "; name a row of its tables");
+  }
+  return Status::Ok();
+}
+
 }  // namespace
 
 void AddWinners(const std::string& metric, Report* report) {
@@ -125,6 +145,7 @@ StatusOr<std::vector<Comparison>> CompareReports(
     const Report& before, const Report& after,
     const std::vector<std::string>& metrics) {
   const std::vector<WorkloadSummary> later = Summarize(after);
+  RETURN_IF_ERROR(CheckMetricNames(metrics, later));
   std::vector<Comparison> rows;
   for (const WorkloadSummary& workload : Summarize(before)) {
     const auto other =

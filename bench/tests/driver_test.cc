@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <map>
@@ -14,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/mutex.h"
 #include "base/random.h"
 #include "bench/driver/ledger.h"
 
@@ -257,6 +259,54 @@ TEST(Driver, ComputesAmplification) {
   EXPECT_EQ(result->Find("write amp")->value, 2);
   EXPECT_EQ(result->Find("space amp")->value, 3);
   EXPECT_EQ(result->Find("memory"), nullptr);
+}
+
+// A map that threads share. Each write counts 232 bytes.
+class SharedMapTarget : public Target {
+ public:
+  StatusOr<std::unique_ptr<TargetSession>> NewSession() override {
+    return std::make_unique<Session>(this);
+  }
+  Usage ReadUsage() override { return {.written_bytes = writes_ * 232}; }
+  Status Settle() override { return Status::Ok(); }
+  Status Close() override { return Status::Ok(); }
+
+ private:
+  class Session : public TargetSession {
+   public:
+    explicit Session(SharedMapTarget* target) : target_(target) {}
+    // Reads wait for a write, so there is one on a busy machine too.
+    void Start(Call* call) override {
+      if (call->kind == Call::Kind::kWrite) ++target_->writes_;
+      target_->writes_.notify_all();
+      target_->writes_.wait(0);
+      {
+        const MutexLock lock(&target_->mutex_);
+        target_->store_.Apply(call);
+      }
+      call->Done(Status::Ok());
+    }
+
+   private:
+    SharedMapTarget* const target_;
+  };
+
+  std::atomic<uint64_t> writes_ = 0;
+  Mutex mutex_;
+  MapStore store_ GUARDED_BY(mutex_);
+};
+
+TEST(Driver, DividesABackgroundWritersBytesByItsWrites) {
+  WorkloadSpec spec = Small("readwhilewriting");
+  spec.preload = false;
+  spec.concurrency = 1;
+  Monitor monitor;
+  const auto open = []() -> StatusOr<std::unique_ptr<Target>> {
+    return std::make_unique<SharedMapTarget>();
+  };
+  const auto result = RunRound({.open = open}, spec, {}, &monitor);
+  ASSERT_TRUE(result.ok()) << result.status();
+  EXPECT_EQ(result->Find("written")->value, 232);
 }
 
 TEST(Ledger, OnlyAnAcknowledgedWriteMakesAValueStale) {

@@ -91,6 +91,11 @@ class ProgramTest(unittest.TestCase):
             (self.folder / f"{name}.json").write_text(json.dumps(report))
         self.assertRegex(self.bench("compare a.json b.json --fail-if-worse", (2,)), "throughput.* -49.9% .* worse")
         self.assertRegex(self.bench("compare b.json a.json --fail-if-worse"), "throughput.* better")
+        self.assertIn('no metric "p999"', self.bench("compare b.json a.json --metric throughput,p999", (1,)))
+        self.assertNotIn("Not compared", self.bench("compare a.json b.json --metric P99"))
+        report["measurements"].append(report["measurements"][0] | {"workload": "put"})
+        (self.folder / "more.json").write_text(json.dumps(report))
+        self.assertIn("Not compared: B has no put on lmdb.", self.bench("compare more.json b.json"))
 
     def test_mistakes_are_named(self):
         for line, message in (("run", "name a workload"),
@@ -102,6 +107,8 @@ class ProgramTest(unittest.TestCase):
                               ("run get --duration 0", "--duration must be"),
                               ("run get --set pagesize=1", "choose from"),
                               ("run get --set page-size=8KiB --engine lmdb", "only to --engine strata"),
+                              ("run embedded --keys 50 --sync", "does not take --sync"),
+                              ("run put --keys 1G --value-size 16MiB --concurrency 4096", "exceeds 4"),
                               ("sweep --vary page-size=4KiB", "two values"),
                               ("compare stratabench-mine stratabench-mine", "not a report")):
             self.assertIn(message, self.bench(line, (1,)))

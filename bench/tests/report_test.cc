@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -121,6 +122,20 @@ TEST(Winners, NeedMoreThanNoise) {
       testing::ElementsAre(testing::HasSubstr("within the noise"),
                            testing::StartsWith("w: c wins in throughput"),
                            testing::StartsWith("w: c wins in p99")));
+}
+
+TEST(Winners, AreNotReversedByAnOutlier) {
+  Report report;
+  for (int round = 0; round < 40; ++round) {
+    for (const auto& [target, latency] :
+         {std::pair{"a", round == 0 ? 100.0 : 1.0}, {"b", 2.0}}) {
+      report.measurements.push_back({.target = target,
+                                     .workload = "w",
+                                     .metrics = {{"p99", "µs", latency}}});
+    }
+  }
+  AddWinners("", &report);
+  EXPECT_THAT(report.conclusions.at(0), testing::StartsWith("w: a wins"));
 }
 
 Report ReportFullOf(const std::string& text) {

@@ -98,6 +98,7 @@ void AddDbBenchWorkloads(std::vector<WorkloadSpec>* all) {
 Status ValidateWorkload(const WorkloadSpec& spec) {
   constexpr uint64_t kMaxValueBytes = 16 << 20;
   constexpr uint64_t kMaxWriteBytes = 256 << 20;
+  constexpr uint64_t kMaxBytesInFlight = uint64_t{4} << 30;
   RETURN_IF_ERROR(RequireRange("keys", spec.keys, 1, kMaxKeys));
   // A key has room for its number. LMDB's keys have at most 511 bytes.
   RETURN_IF_ERROR(RequireRange("key-size", spec.key_bytes,
@@ -111,6 +112,11 @@ Status ValidateWorkload(const WorkloadSpec& spec) {
   RETURN_IF_ERROR(RequireRange("scan-length", spec.scan_length, 1, 1'000'000));
   RETURN_IF_ERROR(
       RequireRange("concurrency", spec.concurrency, 1, kMaxConcurrency));
+  if (spec.concurrency * spec.batch * spec.value_bytes > kMaxBytesInFlight) {
+    return InvalidArgumentError(
+        "concurrency times batch times value-size exceeds " +
+        FormatBytes(kMaxBytesInFlight) + " of memory; lower one of them");
+  }
   const double sum =
       std::accumulate(spec.shares.begin(), spec.shares.end(), 0.0);
   if (std::abs(sum - 1) <= 0.011) return Status::Ok();  // 33% three times
