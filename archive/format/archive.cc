@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <deque>
 
 #include "archive/format/envelope.h"
 #include "base/bytes.h"
@@ -157,6 +158,14 @@ Status Archive::PutGap(const GapName& name, const Gap& gap) const {
   return Put(name.ToString(), EncodeRecord(gap)).status();
 }
 
+Status Archive::PutJump(const JumpName& name) const {
+  return Put(name.ToString(), "").status();
+}
+
+Status Archive::PutReservation(const Reservation& reservation) const {
+  return Put(reservation.ToString(), "").status();
+}
+
 // Concurrent calls may lose an update, which leaves an older but true record.
 Status Archive::AdvanceHead(TimelineId timeline, const Head& newest) const {
   const StatusOr<Head> old = GetHead(timeline);
@@ -246,6 +255,23 @@ StatusOr<std::vector<BaseName>> Archive::ListBases(TimelineId id) const {
 
 StatusOr<std::vector<GapName>> Archive::ListGaps(TimelineId id) const {
   return ListNames<GapName>(*this, GapFolder(id));
+}
+
+StatusOr<std::vector<JumpName>> Archive::ListJumps(TimelineId id) const {
+  return ListNames<JumpName>(*this, JumpFolder(id));
+}
+
+StatusOr<std::vector<Reservation>> Archive::ListReservations() const {
+  std::deque<Reservation> highest;
+  RETURN_IF_ERROR(
+      ForEachObject("", kReservationPrefix, [&](const ObjectInfo& object) {
+        if (const auto name = Reservation::Parse(object.name)) {
+          highest.push_back(*name);
+        }
+        if (highest.size() > kMaxListed) highest.pop_front();
+        return object.name.starts_with(kReservationPrefix);
+      }));
+  return std::vector<Reservation>(highest.begin(), highest.end());
 }
 
 StatusOr<LogIndex> Archive::ExpiredBefore(TimelineId id) const {

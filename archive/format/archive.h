@@ -55,6 +55,10 @@ class Archive {
   // Entries that are in no segment and in no gap are reported as lost, even
   // if a base follows. So record a gap before whatever comes after it.
   Status PutGap(const GapName& name, const Gap& gap) const;
+  // Record it before the segment that begins with its entry.
+  Status PutJump(const JumpName& name) const;
+  // Later restores and promotions move beyond this revision.
+  Status PutReservation(const Reservation& reservation) const;
   // Merges `newest`, whose objects must exist, into the head record. Call it
   // now and then, and before stopping. Two requests.
   Status AdvanceHead(TimelineId timeline, const Head& newest) const;
@@ -72,6 +76,8 @@ class Archive {
   StatusOr<std::vector<TimelineId>> ListTimelines() const;
   StatusOr<std::vector<BaseName>> ListBases(TimelineId id) const;
   StatusOr<std::vector<GapName>> ListGaps(TimelineId id) const;
+  StatusOr<std::vector<JumpName>> ListJumps(TimelineId id) const;
+  StatusOr<std::vector<Reservation>> ListReservations() const;
   // The newest ExpiryName::before; 0 if there is none.
   StatusOr<LogIndex> ExpiredBefore(TimelineId id) const;
   // Visits the segments that end after `after`, in order, while `visit` returns

@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "archive/format/holes.h"
+
 namespace strata::archive {
 namespace {
 
@@ -34,6 +36,7 @@ Status ListObjects(const Archive& archive, TimelineInfo* info) {
   ASSIGN_OR_RETURN(info->bases, archive.ListBases(info->id()));
   ASSIGN_OR_RETURN(info->last_segment, FindLastSegment(archive, *info));
   ASSIGN_OR_RETURN(info->gaps, archive.ListGaps(info->id()));
+  ASSIGN_OR_RETURN(info->jumps, archive.ListJumps(info->id()));
   ASSIGN_OR_RETURN(info->expired_before, archive.ExpiredBefore(info->id()));
   std::erase_if(info->bases, [info](const BaseName& base) {
     return base.position.index < info->expired_before;
@@ -62,14 +65,24 @@ Revision TimelineInfo::HighestRevision() const {
 }
 
 Status TimelineInfo::CheckEnd(const Archive& archive) const {
-  if (!head.ok() || expired_before == kWholeTimeline) return Status::Ok();
+  if (expired_before == kWholeTimeline) return Status::Ok();
   const LogIndex end = End().index;
+  if (!head.ok()) return CheckNoGapAfter(archive, end);
   if (head->segment && head->segment->last.index > end) {
     return DataLossError(archive.UrlOf(head->segment->ToString()) +
                          " is missing");
   }
   if (head->base && (bases.empty() || head->base->position.index > end)) {
     return DataLossError(archive.UrlOf(head->base->ToString()) + " is missing");
+  }
+  return CheckNoGapAfter(archive, end);
+}
+
+Status TimelineInfo::CheckNoGapAfter(const Archive& archive,
+                                     LogIndex index) const {
+  for (const GapName& gap : gaps) {
+    if (gap.last <= index) continue;
+    return ExplainHole(archive, id(), gaps, gap.last, gap.last);
   }
   return Status::Ok();
 }
@@ -95,7 +108,7 @@ uint64_t Catalog::NextNumber() const {
   return std::max<uint64_t>(last, timelines.size()) + 1;
 }
 
-Revision Catalog::HighestRevision() const {
+Revision Catalog::HighestArchivedRevision() const {
   Revision highest;
   for (const TimelineInfo& timeline : timelines) {
     highest = std::max(highest, timeline.HighestRevision());
@@ -103,9 +116,27 @@ Revision Catalog::HighestRevision() const {
   return highest;
 }
 
+Revision Catalog::HighestRevision() const {
+  return std::max(
+      HighestArchivedRevision(),
+      reservations.empty() ? Revision() : reservations.back().revision);
+}
+
+// The bound ends a cycle.
+std::vector<TimelineId> Catalog::Lineage(TimelineId id) const {
+  std::vector<TimelineId> lineage;
+  while (id != TimelineId() && lineage.size() <= timelines.size()) {
+    lineage.push_back(id);
+    const TimelineInfo* const timeline = Find(id);
+    id = timeline == nullptr ? TimelineId() : timeline->record.parent.timeline;
+  }
+  return lineage;
+}
+
 StatusOr<Catalog> ReadCatalog(const Archive& archive) {
   ASSIGN_OR_RETURN(const std::vector<TimelineId> ids, archive.ListTimelines());
   Catalog catalog;
+  ASSIGN_OR_RETURN(catalog.reservations, archive.ListReservations());
   for (const TimelineId id : ids) {
     ASSIGN_OR_RETURN(TimelineInfo timeline, ReadTimeline(archive, id));
     catalog.timelines.push_back(std::move(timeline));

@@ -21,6 +21,7 @@ struct TimelineInfo {
   std::vector<BaseName> bases = {};  // oldest first, without expired ones
   std::vector<GapName> gaps = {};
   std::optional<SegmentName> last_segment = std::nullopt;
+  std::vector<JumpName> jumps = {};
 
   TimelineId id() const { return record.id; }
   // The end of the last segment or base.
@@ -28,21 +29,29 @@ struct TimelineInfo {
   // The highest revision known to have existed, even if its object is lost.
   Revision HighestRevision() const;
   // DataLoss if an object that the head record names is missing and the
-  // timeline ends before it.
+  // timeline ends before it. Otherwise as CheckNoGapAfter its end.
   Status CheckEnd(const Archive& archive) const;
+  // OutOfRange if a gap record says that entries after `index` were dropped.
+  Status CheckNoGapAfter(const Archive& archive, LogIndex index) const;
 };
 
-// About six requests.
+// About seven requests.
 StatusOr<TimelineInfo> ReadTimeline(const Archive& archive, TimelineId id);
 
 struct Catalog {
   // Oldest first; those without a readable record come before all others.
   std::vector<TimelineInfo> timelines = {};
+  std::vector<Reservation> reservations = {};  // the lowest first
 
   const TimelineInfo* Find(TimelineId id) const;
   // For Timeline::number.
   uint64_t NextNumber() const;
+  // Of all timelines, and of all timelines and reservations.
+  Revision HighestArchivedRevision() const;
   Revision HighestRevision() const;
+  // `id`, its parent, and so on. The last one may have expired. Timelines are
+  // related if their lineages end with the same id.
+  std::vector<TimelineId> Lineage(TimelineId id) const;
 };
 
 StatusOr<Catalog> ReadCatalog(const Archive& archive);

@@ -209,7 +209,8 @@ Status Cursor::CheckEnd() {
   if (timeline.End().index <= position_.index) {
     const bool has_all = !timeline.head.ok() || !timeline.head->segment ||
                          timeline.head->segment->last.index <= position_.index;
-    return has_all ? Status::Ok() : timeline.CheckEnd(*archive_);
+    return has_all ? timeline.CheckNoGapAfter(*archive_, position_.index)
+                   : timeline.CheckEnd(*archive_);
   }
   // The segments up to that base may still be in flight, or never come.
   return OutOfRangeError(archive_->UrlOf(timeline.bases.back().ToString()) +

@@ -49,7 +49,7 @@ class Cursor {
   StatusOr<Segment> Next();
 
   // Call after Next returned no entries. OutOfRange if the timeline has a later
-  // base, and DataLoss if its newest segment is lost.
+  // base or gap, and DataLoss if its newest segment is lost.
   Status CheckEnd();
   // Compares the entries up to `index`, which Next has returned, with the
   // overlapping segments that it has not yet read. Call it last.

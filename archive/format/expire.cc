@@ -14,6 +14,7 @@ std::optional<LogIndex> LastIndexOf(std::string_view name) {
   if (const auto base = BaseName::Parse(name)) return base->position.index;
   if (const auto base = BaseName::ParsePart(name)) return base->position.index;
   if (const auto gap = GapName::Parse(name)) return gap->last;
+  if (const auto jump = JumpName::Parse(name)) return jump->index;
   if (const auto expiry = ExpiryName::Parse(name)) return expiry->before;
   return std::nullopt;
 }
@@ -46,7 +47,7 @@ StatusOr<bool> ExpireBefore(const Archive& archive, TimelineId timeline,
   RETURN_IF_ERROR(archive.Put(record, "").status());
   for (const std::string& folder :
        {BaseFolder(timeline), PartFolder(timeline), SegmentFolder(timeline),
-        GapFolder(timeline), ExpiryFolder(timeline)}) {
+        GapFolder(timeline), JumpFolder(timeline), ExpiryFolder(timeline)}) {
     ASSIGN_OR_RETURN(const bool done,
                      ExpireFolder(archive, folder, base, &limit));
     if (!done) return false;

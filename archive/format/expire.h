@@ -9,7 +9,7 @@
 namespace strata::archive {
 
 // Deletes the timeline's bases before the one at index `base`, and the segments
-// and gap records that end before it; all of the timeline for kWholeTimeline.
+// and records that end before it; all of the timeline for kWholeTimeline.
 // It first writes an expiry record, so readers report none of this as lost.
 //
 // Deletes at most `limit` objects, and returns whether it is done. After false,

@@ -49,6 +49,14 @@ TEST(Names, AreAsDocumented) {
   EXPECT_EQ(BaseName::Parse(base.ToString()), base);
   EXPECT_EQ(BaseName::ParsePart(base.PartName(3)), base);
   EXPECT_FALSE(BaseName::Parse(base.PartName(3)));
+  const std::string jump =
+      "timeline-00000000000000a1/jumps/00000000000000000005-70-30.jump";
+  EXPECT_EQ((JumpName{kId, LogIndex(5), 70, 30}).ToString(), jump);
+  EXPECT_TRUE(JumpName::Parse(jump).value().backward());
+  EXPECT_EQ(
+      Reservation::Parse("reserved-00000000002000000000-"
+                         "00000000000000c1-00000000000000d2"),
+      (Reservation{Revision(2'000'000'000), ClusterId(0xc1), MemberId(0xd2)}));
   EXPECT_EQ(TimeText(1772359200'000000000), "2026-03-01T10:00:00Z");
   EXPECT_EQ(TimeText(1772359210'050000000), "2026-03-01T10:00:10.05Z");
 }

@@ -37,13 +37,13 @@ std::string BaseStem(const BaseName& base) {
          Padded(HexId(base.upload), kIdDigits);
 }
 
-// The numbers that begin the last part of `name`, in these bases. Any character
+// The numbers after the character at `offset`, in these bases. Any character
 // separates them: callers print the name again, and compare.
 template <size_t kCount>
-std::optional<std::array<uint64_t, kCount>> NumbersOf(
-    std::string_view name, const std::array<int, kCount>& bases) {
-  if (!TimelineOf(name)) return std::nullopt;
-  const char* at = name.data() + name.rfind('/');
+std::optional<std::array<uint64_t, kCount>> NumbersAfter(
+    std::string_view name, size_t offset,
+    const std::array<int, kCount>& bases) {
+  const char* at = name.data() + offset;
   const char* const end = name.data() + name.size();
   std::array<uint64_t, kCount> numbers = {};
   for (size_t i = 0; i < kCount; ++i) {
@@ -53,6 +53,14 @@ std::optional<std::array<uint64_t, kCount>> NumbersOf(
     at = read.ptr;
   }
   return numbers;
+}
+
+// Those that begin the last part of a name in a timeline's folder.
+template <size_t kCount>
+std::optional<std::array<uint64_t, kCount>> NumbersOf(
+    std::string_view name, const std::array<int, kCount>& bases) {
+  if (!TimelineOf(name)) return std::nullopt;
+  return NumbersAfter(name, name.rfind('/'), bases);
 }
 
 Position PositionOf(uint64_t index, uint64_t revision, uint64_t time) {
@@ -156,6 +164,39 @@ std::optional<GapName> GapName::Parse(std::string_view name) {
   return parsed;
 }
 
+std::string JumpName::ToString() const {
+  return JumpFolder(timeline) + Decimal(index.value(), kIndexDigits) + "-" +
+         std::to_string(from) + "-" + std::to_string(to) + ".jump";
+}
+
+std::optional<JumpName> JumpName::Parse(std::string_view name) {
+  const auto numbers = NumbersOf<3>(name, {10, 10, 10});
+  if (!numbers) return std::nullopt;
+  const auto [index, from, to] = *numbers;
+  const JumpName parsed{*TimelineOf(name), LogIndex(index),
+                        static_cast<int64_t>(from), static_cast<int64_t>(to)};
+  if (index > INT64_MAX || parsed.ToString() != name) return std::nullopt;
+  return parsed;
+}
+
+std::string Reservation::ToString() const {
+  return kReservationPrefix +
+         Padded(std::to_string(revision.value()), kIndexDigits) + "-" +
+         Padded(HexId(cluster.value()), kIdDigits) + "-" +
+         Padded(HexId(member.value()), kIdDigits);
+}
+
+std::optional<Reservation> Reservation::Parse(std::string_view name) {
+  if (!name.starts_with(kReservationPrefix)) return std::nullopt;
+  const auto numbers = NumbersAfter<3>(name, name.find('-'), {10, 16, 16});
+  if (!numbers) return std::nullopt;
+  const auto [revision, cluster, member] = *numbers;
+  const Reservation parsed{Revision(static_cast<int64_t>(revision)),
+                           ClusterId(cluster), MemberId(member)};
+  if (parsed.ToString() != name) return std::nullopt;
+  return parsed;
+}
+
 std::string ExpiryName::ToString() const {
   return ExpiryFolder(timeline) + Decimal(before.value(), kIndexDigits);
 }
@@ -179,6 +220,7 @@ std::string SegmentFolder(TimelineId id) { return TimelineFolder(id) + "log/"; }
 std::string BaseFolder(TimelineId id) { return TimelineFolder(id) + "bases/"; }
 std::string PartFolder(TimelineId id) { return TimelineFolder(id) + "parts/"; }
 std::string GapFolder(TimelineId id) { return TimelineFolder(id) + "gaps/"; }
+std::string JumpFolder(TimelineId id) { return TimelineFolder(id) + "jumps/"; }
 std::string ExpiryFolder(TimelineId id) {
   return TimelineFolder(id) + "expired/";
 }

@@ -69,6 +69,35 @@ struct GapName {
   static std::optional<GapName> Parse(std::string_view name);
 };
 
+// The entry before `index` has the time `from`, and `index` has `to`. If that
+// is earlier, a clock went back. If it is later, the entries from `index` on
+// that have this time were applied at unknown times in between.
+struct JumpName {
+  TimelineId timeline = {};
+  LogIndex index = {};
+  int64_t from = 0;
+  int64_t to = 0;
+
+  bool backward() const { return to < from; }
+  std::string ToString() const;
+  static std::optional<JumpName> Parse(std::string_view name);
+};
+
+// A restore or a promotion has moved a store to `revision`. The ids are 0
+// unless that store is one of several members; `cluster` depends only on their
+// flags.
+struct Reservation {
+  Revision revision = {};
+  ClusterId cluster = {};
+  MemberId member = {};
+
+  std::string ToString() const;
+  static std::optional<Reservation> Parse(std::string_view name);
+
+  friend bool operator==(const Reservation&, const Reservation&) = default;
+};
+inline constexpr char kReservationPrefix[] = "reserved-";
+
 // Bases before `before`, and segments that end before it, are being deleted or
 // have been.
 struct ExpiryName {
@@ -90,6 +119,7 @@ std::string SegmentFolder(TimelineId id);
 std::string BaseFolder(TimelineId id);
 std::string PartFolder(TimelineId id);
 std::string GapFolder(TimelineId id);
+std::string JumpFolder(TimelineId id);
 std::string ExpiryFolder(TimelineId id);
 // The timeline in whose folder an object is.
 std::optional<TimelineId> TimelineOf(std::string_view name);

@@ -45,6 +45,8 @@ struct ApplySettings {
   std::string level = {};  // Level::ToString(); empty: the cluster's version
   int64_t min_lease_ttl_seconds = limits::kMinLeaseTtlSeconds;
   bool persist_lease_checkpoints = false;
+
+  friend bool operator==(const ApplySettings&, const ApplySettings&) = default;
 };
 
 // The manifest of a base.

@@ -2,18 +2,55 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <utility>
 
 #include "archive/format/cursor.h"
 #include "archive/format/holes.h"
+#include "archive/restore/doubts.h"
 #include "base/text.h"
 
 namespace strata::archive {
 namespace {
 
 constexpr int64_t kRevisionMargin = 1'000'000'000;
-// A timeline has replaced another once it has outlived it by this long.
+// A timeline has replaced another that ended within this time of its beginning,
+// once it has outlived it by as long.
 constexpr int64_t kOutlivedNanos = int64_t{60} * 1'000'000'000;
+
+// A target within the entries from `first` to before `limit`, whose times do
+// not go back. Earlier entries come before it, and later ones are beyond it.
+struct Search {
+  Target target = {};
+  LogIndex first = {};
+  LogIndex limit = LogIndex(UINT64_MAX);
+
+  bool IsBeyond(const Position& position) const {
+    return position.index >= limit ||
+           (position.index >= first && target.IsBeyond(position));
+  }
+};
+
+// One search for each stretch of the timeline that has the target. Never empty.
+std::vector<Search> SearchesFor(const TimelineInfo& timeline,
+                                const Target& target) {
+  std::vector<Search> searches = {{.target = target}};
+  if (!target.time) return searches;
+  for (const JumpName& jump : timeline.jumps) {
+    if (!jump.backward()) continue;
+    if (Search& last = searches.back(); last.limit > jump.index) {
+      last.limit = jump.index;
+      if (jump.from <= *target.time) searches.pop_back();
+    }
+    if (jump.to <= *target.time) searches.push_back({target, jump.index});
+  }
+  return searches;
+}
+
+bool AreRelated(const Catalog& catalog, const TimelineInfo& a,
+                const TimelineInfo& b) {
+  return catalog.Lineage(a.id()).back() == catalog.Lineage(b.id()).back();
+}
 
 bool HadBase(const TimelineInfo& timeline) {
   return !timeline.bases.empty() ||
@@ -72,15 +109,23 @@ Status CheckUnambiguous(const Catalog& catalog, const TimelineInfo& chosen,
     const int64_t other_end = std::min(other.End().time, limit);
     const bool overlaps = other_end > chosen.record.created;
     if (overlaps && !other.record_status.ok()) return UnreadableRecord(other);
-    const bool concurrent =
-        overlaps && MayHave(other, target) &&
-        std::min(chosen.End().time, limit) - kOutlivedNanos < other_end;
-    if (!concurrent && !target.index) continue;
+    const bool competes = other.record_status.ok() && MayHave(other, target);
+    const bool replaced =
+        other_end - kOutlivedNanos <= chosen.record.created &&
+        other_end <= std::min(chosen.End().time, limit) - kOutlivedNanos;
+    std::string why;
+    if (competes && overlaps && !replaced) {
+      why = "; both were written at the same time";
+    } else if (competes && other.record.cluster != chosen.record.cluster &&
+               !AreRelated(catalog, chosen, other)) {
+      why = "; they belong to different clusters";
+    } else if (!target.index) {
+      continue;
+    }
     return FailedPreconditionError(
         "timeline " + TimelineText(other.id()) + " ends at " +
         PositionText(other.End()) + ", and timeline " +
-        TimelineText(chosen.id()) + " at " + PositionText(chosen.End()) +
-        (concurrent ? "; both were written at the same time" : "") +
+        TimelineText(chosen.id()) + " at " + PositionText(chosen.End()) + why +
         ", so choose one with --timeline");
   }
   return Status::Ok();
@@ -90,6 +135,7 @@ std::vector<std::string> WarningsAbout(const Catalog& catalog,
                                        const TimelineInfo& chosen,
                                        const Target& target) {
   std::vector<std::string> warnings;
+  if (target.time) warnings = DoubtsAboutTime(catalog, chosen, *target.time);
   for (const Status& status : {chosen.record_status, chosen.head.status()}) {
     if (!status.ok()) warnings.push_back(status.message());
   }
@@ -100,8 +146,18 @@ std::vector<std::string> WarningsAbout(const Catalog& catalog,
         other.expired_before != kWholeTimeline) {
       warnings.push_back(name + " is newer, but has no base to restore from");
     }
-    if (&other != &chosen && target.revision && MayHave(other, target)) {
+    if (&other == &chosen || !MayHave(other, target)) continue;
+    if (target.revision) {
       warnings.push_back(name + " has that revision too (see --timeline)");
+    } else if (!AreRelated(catalog, chosen, other)) {
+      warnings.push_back(name + " ends at " + PositionText(other.End()) +
+                         ", and is not known to be related to the chosen one; "
+                         "either may be another cluster's (see --timeline)");
+    } else if (other.End().time > chosen.record.created) {
+      warnings.push_back(name +
+                         " was still written after the chosen one had "
+                         "begun, up to " +
+                         PositionText(other.End()) + " (see --timeline)");
     }
   }
   return warnings;
@@ -119,8 +175,47 @@ Status NoBase(const Archive& archive, const TimelineInfo& timeline) {
                     "; no point of this timeline can be restored");
 }
 
+// A base may have its time from another member's clock, so the segments decide.
+StatusOr<bool> IsBaseBeyond(const Archive& archive, const BaseName& base,
+                            const Search& search) {
+  const LogIndex index = base.position.index;
+  const bool by_name = search.IsBeyond(base.position);
+  if (!search.target.time || index == LogIndex()) return by_name;
+  std::optional<SegmentName> next;
+  RETURN_IF_ERROR(archive.ForEachSegment(base.timeline, index - 1,
+                                         [&next](const SegmentName& name) {
+                                           next = name;
+                                           return false;
+                                         }));
+  if (next && !search.IsBeyond(next->last)) return false;
+  if (!next || by_name || next->first > index) return by_name;
+  const StatusOr<Segment> segment = archive.GetSegment(*next);
+  if (IsBadObject(segment.status())) return by_name;
+  RETURN_IF_ERROR(segment.status());
+  return search.IsBeyond(segment->entries[index - next->first].position());
+}
+
+// Newest first.
+StatusOr<std::vector<BaseName>> BasesUpTo(const Archive& archive,
+                                          const TimelineInfo& timeline,
+                                          const Search& search) {
+  std::vector<BaseName> bases;
+  for (auto base = timeline.bases.rbegin(); base != timeline.bases.rend();
+       ++base) {
+    if (search.target.revision && base->position.revision == Revision())
+      continue;
+    if (bases.empty()) {
+      ASSIGN_OR_RETURN(const bool beyond, IsBaseBeyond(archive, *base, search));
+      if (beyond) continue;
+    }
+    bases.push_back(*base);
+  }
+  return bases;
+}
+
 // Advances plan->end over whole segments, by their names.
-Status SkipSegments(const Archive& archive, LogIndex until, RestorePlan* plan) {
+Status SkipSegments(const Archive& archive, LogIndex until,
+                    const Search& search, RestorePlan* plan) {
   size_t unconnected = 0;
   return archive.ForEachSegment(plan->timeline, plan->end.index,
                                 [&](const SegmentName& name) {
@@ -132,8 +227,7 @@ Status SkipSegments(const Archive& archive, LogIndex until, RestorePlan* plan) {
                                   unconnected = 0;
                                   ++plan->segments;
                                   plan->segment_bytes += name.bytes;
-                                  if (plan->target.IsBeyond(name.last))
-                                    return false;
+                                  if (search.IsBeyond(name.last)) return false;
                                   plan->end = name.last;
                                   return true;
                                 });
@@ -141,7 +235,7 @@ Status SkipSegments(const Archive& archive, LogIndex until, RestorePlan* plan) {
 
 // Advances plan->end entry by entry. Returns whether one is beyond the target.
 StatusOr<bool> SkipEntries(const Archive& archive, const TimelineInfo& timeline,
-                           RestorePlan* plan) {
+                           const Search& search, RestorePlan* plan) {
   const LogIndex last = timeline.End().index;
   Cursor cursor(&archive, {.timeline = plan->timeline,
                            .after = plan->end,
@@ -154,7 +248,7 @@ StatusOr<bool> SkipEntries(const Archive& archive, const TimelineInfo& timeline,
                          plan->end.index + 1, last);
     }
     for (const ArchivedEntry& archived : segment.entries) {
-      if (plan->target.IsBeyond(archived.position())) return true;
+      if (search.IsBeyond(archived.position())) return true;
       plan->end = archived.position();
     }
   }
@@ -163,11 +257,12 @@ StatusOr<bool> SkipEntries(const Archive& archive, const TimelineInfo& timeline,
 }
 
 Status FindEnd(const Archive& archive, const TimelineInfo& timeline,
-               RestorePlan* plan) {
-  const Target& target = plan->target;
-  RETURN_IF_ERROR(SkipSegments(archive, timeline.End().index, plan));
+               const Search& search, RestorePlan* plan) {
+  const Target& target = search.target;
+  plan->end = plan->bases.front().position;
+  RETURN_IF_ERROR(SkipSegments(archive, timeline.End().index, search, plan));
   if (target.index == plan->end.index) return Status::Ok();
-  const StatusOr<bool> found = SkipEntries(archive, timeline, plan);
+  const StatusOr<bool> found = SkipEntries(archive, timeline, search, plan);
   if (found.ok() && *found) return Status::Ok();
   if (!found.ok() && !EndsTimeline(found.status())) return found.status();
   if (target.revision == plan->end.revision ||
@@ -183,6 +278,20 @@ Status FindEnd(const Archive& archive, const TimelineInfo& timeline,
       archive.UrlOf(TimelineFolder(plan->timeline)) +
       " does not reach that far; the last point that can be restored is " +
       PositionText(plan->end));
+}
+
+// Where times repeat, takes the point that is closest to the target.
+Status FindPoint(const Archive& archive, const TimelineInfo& timeline,
+                 RestorePlan* plan) {
+  const RestorePlan empty = *plan;
+  for (const Search& search : SearchesFor(timeline, empty.target)) {
+    RestorePlan found = empty;
+    ASSIGN_OR_RETURN(found.bases, BasesUpTo(archive, timeline, search));
+    if (found.bases.empty()) continue;
+    RETURN_IF_ERROR(FindEnd(archive, timeline, search, &found));
+    if (found.end.time >= plan->end.time) *plan = std::move(found);
+  }
+  return plan->bases.empty() ? NoBase(archive, timeline) : Status::Ok();
 }
 
 }  // namespace
@@ -227,16 +336,8 @@ StatusOr<RestorePlan> PlanRestore(const Archive& archive,
                    .cluster = timeline->record.cluster,
                    .target = target,
                    .warnings = WarningsAbout(catalog, *timeline, target)};
-  for (const BaseName& base : timeline->bases) {
-    const bool unknown =
-        target.revision && base.position.revision == Revision();
-    if (!unknown && !target.IsBeyond(base.position)) plan.bases.push_back(base);
-  }
-  if (plan.bases.empty()) return NoBase(archive, *timeline);
-  std::ranges::reverse(plan.bases);
-  plan.end = plan.bases.front().position;
-  Status found = FindEnd(archive, *timeline, &plan);
-  if (timeline->head.ok() && timeline->head->base &&
+  Status found = FindPoint(archive, *timeline, &plan);
+  if (!timeline->bases.empty() && timeline->head.ok() && timeline->head->base &&
       std::ranges::count(timeline->bases, *timeline->head->base) == 0) {
     plan.warnings.push_back(archive.UrlOf(timeline->head->base->ToString()) +
                             " is missing");

@@ -25,8 +25,9 @@ struct Target {
   bool IsBeyond(const Position& position) const;
 };
 
-// The timeline that `target` means. FailedPrecondition if two were written
-// concurrently and none is named; NotFound if the archive has no base.
+// The timeline that `target` means. FailedPrecondition if none is named, and
+// two were written concurrently or by unrelated clusters; NotFound if the
+// archive has no base.
 StatusOr<const TimelineInfo*> ChooseTimeline(const Archive& archive,
                                              const Catalog& catalog,
                                              const Target& target);
@@ -56,7 +57,7 @@ bool EndsTimeline(const Status& status);
 // Adds the last point that can be restored to such an error.
 Status WithLastPoint(const Status& error, const Position& last);
 
-// A revision beyond any that was given out: a round number, at least a billion
+// The revision for a new cluster: a round number, at least a billion
 // above `highest`, such as Catalog::HighestRevision().
 Revision RevisionBeyond(Revision highest);
 

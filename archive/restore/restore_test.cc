@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "archive/format/cursor.h"
 #include "archive/restore/scratch_store.h"
 #include "archive/restore/testing/source.h"
 #include "archive/restore/verify.h"
@@ -285,6 +286,105 @@ TEST_F(RestoreTest, ChoosesTheTimelineThatHasThePoint) {
   source_.Cut();
   EXPECT_THAT(Plan({}).ToString(), HasSubstr("choose one with --timeline"));
   EXPECT_EQ(StateAt({.timeline = TimelineText(old)}), Latest());
+}
+
+TEST_F(RestoreTest, ATimelineThatWasWrittenAlongsideIsNeverChosenSilently) {
+  const int64_t later = TestSource::kCreated + 100 * kSecond;
+  TestSource copy(&archive_, {.id = TimelineId(0xb2),
+                              .number = 2,
+                              .created = later,
+                              .parent = {.timeline = source_.timeline().id}});
+  copy.Base();
+  const auto write = [&](TestSource* source, int64_t seconds) {
+    source->Put("k", "v");
+    source->entry(source->position().index).time = later + seconds * kSecond;
+    source->Cut();
+  };
+  write(&copy, 9000);
+  EXPECT_THAT(Plan({})->warnings, IsEmpty());
+  write(&source_, 5);
+  EXPECT_THAT(Plan({})->warnings, ElementsAre(HasSubstr("still written")));
+  write(&source_, 3600);
+  EXPECT_THAT(Plan({}).ToString(), HasSubstr("choose one with --timeline"));
+}
+
+TEST_F(RestoreTest, AnUnrelatedTimelineIsNeverChosenSilently) {
+  Timeline record = {TimelineId(0xb2), 2, TestSource::kCreated * 2};
+  TestSource(&archive_, record).Base();
+  EXPECT_THAT(Plan({})->warnings, ElementsAre(HasSubstr("another cluster")));
+  record.cluster = ClusterId(9);
+  ASSERT_TRUE(archive_.PutTimeline(record).ok());
+  EXPECT_THAT(Plan({}).ToString(), HasSubstr("choose one with --timeline"));
+  // Two restores of the first timeline, each with its own cluster id.
+  record.parent.timeline = source_.timeline().id;
+  ASSERT_TRUE(archive_.PutTimeline(record).ok());
+  TestSource(&archive_, {TimelineId(0xc3), 3, TestSource::kCreated * 3,
+                         ClusterId(10), record.parent})
+      .Base();
+  EXPECT_THAT(Plan({})->warnings, IsEmpty());
+}
+
+TEST_F(RestoreTest, ATimeBetweenTimelinesIsExactOnlyBeforeARestore) {
+  const Position end = PutAndCut("a").last;
+  Timeline record = {.id = TimelineId(0xb2),
+                     .number = 2,
+                     .created = end.time + 9000 * kSecond,
+                     .parent = {source_.timeline().id, {.index = end.index}}};
+  TestSource(&archive_, record).Base();
+  EXPECT_THAT(Plan({.time = end.time})->warnings, IsEmpty());
+  const Target between = {.time = end.time + 3600 * kSecond};
+  EXPECT_THAT(Plan(between)->warnings,
+              ElementsAre(HasSubstr("nothing was archived")));
+  record.parent.position = end;
+  ASSERT_TRUE(archive_.PutTimeline(record).ok());
+  EXPECT_THAT(Plan(between)->warnings, IsEmpty());
+}
+
+TEST_F(RestoreTest, ABaseWithAWrongTimeGivesNoLaterState) {
+  const Position wanted = PutAndCut("a").last;
+  const std::string state = Latest();
+  source_.Put("b", "v");
+  Position early = source_.position();
+  early.time = TestSource::kCreated;
+  source_.Base(early);
+  PutAndCut("c");
+  EXPECT_EQ(StateAt({.time = wanted.time}), state);
+}
+
+TEST_F(RestoreTest, AGapAtTheEndIsReported) {
+  const Position last = PutAndCut("a").last;
+  source_.Put("lost", "v");
+  const std::string gap = source_.Drop().ToString();
+  const auto refusal =
+      AllOf(HasSubstr(gap), HasSubstr("restored is revision 2 "));
+  EXPECT_THAT(StateAt({}), refusal);
+  EXPECT_THAT(StateAt({.time = source_.position().time}), refusal);
+  EXPECT_TRUE(Open({.revision = last.revision}).ok());
+  Cursor cursor(&archive_, {.timeline = source_.timeline().id, .after = last});
+  EXPECT_THAT(cursor.CheckEnd().message(), HasSubstr(gap));
+  source_.Base();
+  EXPECT_EQ(StateAt({}), Latest());
+}
+
+TEST_F(RestoreTest, TwoCopiesThatBothAppendedAreReported) {
+  TestSource copy(&archive_);
+  for (TestSource* each : {&source_, &copy}) {
+    each->Put("shared", "v");
+    each->Cut();
+  }
+  const std::string shared = Latest();
+  const std::string mine = PutAndCut("mine").ToString();
+  // The copy's segment ends at the same entry, and then there is a longer one.
+  for (int i = 0; i < 2; ++i) {
+    copy.Put("theirs", "v");
+    copy.Upload(LogIndex(3), copy.position().index);
+    const auto report = AllOf(HasSubstr(mine), HasSubstr("3 it disagrees"),
+                              HasSubstr("restored is revision 2 "));
+    EXPECT_THAT(StateAt({}), report);
+    EXPECT_THAT(StateAt({.revision = Revision(3)}), report);
+    EXPECT_THAT(Problems(), report);
+    EXPECT_EQ(StateAt({.revision = Revision(2)}), shared);
+  }
 }
 
 // kubernetes#118501

@@ -172,7 +172,8 @@ class Verifier {
       if (WasRead(*segment)) return Status::Ok();
       return UnlessDeleted(archive_.GetSegment(*segment).status());
     }
-    if (GapName::Parse(name) || ExpiryName::Parse(name)) {
+    if (GapName::Parse(name) || JumpName::Parse(name) ||
+        ExpiryName::Parse(name)) {
       return UnlessDeleted(archive_.Get(name).status());
     }
     if (BaseName::Parse(name) || BaseName::ParsePart(name) ||

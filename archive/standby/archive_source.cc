@@ -197,4 +197,9 @@ StatusOr<Revision> ArchiveSource::HighestRevision() const {
   return catalog.HighestRevision();
 }
 
+Status ArchiveSource::Reserve(Revision revision) const {
+  ASSIGN_OR_RETURN(const auto archive, OpenArchive());
+  return archive->PutReservation({.revision = revision});
+}
+
 }  // namespace strata::archive

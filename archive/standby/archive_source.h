@@ -54,6 +54,8 @@ class ArchiveSource final : public server::EntrySource {
   void CheckEndSoon() { check_end_ = true; }
   // The highest revision of any timeline. Blocks. Any thread.
   StatusOr<Revision> HighestRevision() const;
+  // Keeps later restores from moving to `revision` too. Needs write access.
+  Status Reserve(Revision revision) const;
 
  private:
   ArchiveSource(std::unique_ptr<ObjectStore> store, Options options);

@@ -75,6 +75,12 @@ line::Outcome ListArchive(const Context& context, ArchiveSession* session) {
                      archive::SurveyTimeline(archive, timeline));
     problems.insert(problems.end(), survey.problems.begin(),
                     survey.problems.end());
+    const Status open_gap = timeline.CheckNoGapAfter(
+        archive,
+        survey.ranges.empty() ? LogIndex() : survey.ranges.back().last.index);
+    if (!open_gap.ok()) {
+      session->Warn(open_gap.message() + ", which no base has closed");
+    }
     for (const archive::RestorableRange& range : survey.ranges) {
       rows.push_back(RangeRow(context, timeline.record, &range, verified));
     }

@@ -118,6 +118,10 @@ class ArchiveRestore {
         server::ParseInitialCluster(options_.member.initial_cluster,
                                     options_.member.initial_cluster_token));
     has_peers_ = members.size() > 1;
+    if (!has_peers_) return Status::Ok();
+    reservation_.member = member_.member;
+    ASSIGN_OR_RETURN(reservation_.cluster,
+                     archive::RestoredClusterId(options_.member, {}));
     return Status::Ok();
   }
 
@@ -138,6 +142,11 @@ class ArchiveRestore {
                                   archive::TimeText(time->nanos) +
                                   " is in the future; check the time zone");
     }
+    if (latest - kClockSkewNanos > began_) {
+      session_.Warn("the archive ends at " + archive::TimeText(latest) +
+                    ", which is in the future; a clock is wrong, so the state "
+                    "may be that of another time");
+    }
     target.time = time->nanos;
     is_relative_ = time->relative;
     return target;
@@ -150,17 +159,41 @@ class ArchiveRestore {
     return has_peers_ && id.ok() && *id == parent.cluster;
   }
 
+  // Whether a member with the same cluster flags was restored to `revision`,
+  // and no timeline has reached it yet.
+  bool IsReservedForCluster(Revision revision) const {
+    const archive::Catalog& catalog = session_.catalog();
+    const auto matches = [&](const archive::Reservation& each) {
+      return each.revision == revision && each.cluster == reservation_.cluster;
+    };
+    return has_peers_ && revision > catalog.HighestArchivedRevision() &&
+           std::ranges::any_of(catalog.reservations, matches);
+  }
+
+  // Each member gets a reserved revision only once. So a second restore of the
+  // cluster cannot have a majority at the revision of the first.
+  Revision DefaultRevision() const {
+    const Revision highest = session_.catalog().HighestRevision();
+    archive::Reservation own = reservation_;
+    own.revision = highest;
+    const bool joins =
+        IsReservedForCluster(highest) &&
+        std::ranges::count(session_.catalog().reservations, own) == 0;
+    return joins ? highest : archive::RevisionBeyond(highest);
+  }
+
   Status ChooseRevision() {
     if (options_.keep_revision) return Status::Ok();
     const Revision highest = session_.catalog().HighestRevision();
     origin_.new_revision = options_.new_revision > 0
                                ? Revision(options_.new_revision)
-                               : archive::RevisionBeyond(highest);
+                               : DefaultRevision();
     const auto joins = [this](const archive::TimelineInfo& timeline) {
       return IsOfThisCluster(timeline) &&
              ExactArguments(timeline.record.parent) == ExactArguments(origin_);
     };
     if (origin_.new_revision > highest ||
+        IsReservedForCluster(origin_.new_revision) ||
         std::ranges::any_of(session_.catalog().timelines, joins)) {
       return Status::Ok();
     }
@@ -207,7 +240,20 @@ class ArchiveRestore {
                                   options_.snapshot, replay));
     origin_.position = restored.position;
     member_ = restored.member;
+    if (!options_.keep_revision) Reserve();
     return Status::Ok();
+  }
+
+  // Read access must be enough for a restore.
+  void Reserve() {
+    reservation_.revision = origin_.new_revision;
+    const Status put = session_.archive().PutReservation(reservation_);
+    if (put.ok()) return;
+    session_.Warn(
+        "cannot record the new revision in the archive: " + put.message() +
+        "; until the new cluster has archived, give any other restore a "
+        "--new-revision well above " +
+        std::to_string(origin_.new_revision.value()));
   }
 
   void Print() const {
@@ -251,18 +297,23 @@ class ArchiveRestore {
   bool is_relative_ = false;
   archive::RestorePlan plan_;
   archive::Origin origin_;
+  archive::Reservation reservation_;
 };
 
 constexpr char kArchiveRestoreNotes[] =
     "Restores keys, history, leases and users; by default the latest state.\n"
-    "The revision moves beyond any that was given out, and earlier ones are\n"
-    "marked compacted, so that watchers and caches resynchronize. The result\n"
-    "appears whole or not at all. Example:\n\n"
+    "The revision moves a billion beyond any in the archive, and earlier ones\n"
+    "are marked compacted, so that watchers and caches resynchronize. The\n"
+    "result appears whole or not at all. Example:\n\n"
     "  stratautl archive restore s3://backups/prod --data-dir new.etcd \\\n"
     "    --to-time \"10 minutes ago\"\n\n"
     "For a cluster, stop the old members and restore each new one with its\n"
     "own --name. The first prints the arguments that give the others exactly\n"
-    "the same state. Members with different states refuse each other.";
+    "the same state. Members with different states refuse each other.\n\n"
+    "The new revision is recorded in the archive. Two restores give out the\n"
+    "same revisions only if they run concurrently, if the first could not\n"
+    "write that record (it warns), with --keep-revision, or if --new-revision\n"
+    "is repeated or too close to an earlier one.";
 
 void AddArchiveRestoreFlags(ArchiveRestoreOptions* options,
                             line::Flags* flags) {

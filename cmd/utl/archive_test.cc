@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <cstdlib>
 #include <map>
 #include <memory>
@@ -235,6 +236,70 @@ TEST_P(ArchiveCommandTest, RefusesWhatItWouldHaveToGuess) {
     EXPECT_EQ(Run(std::string("restore ") + flags).code, 1) << flags;
     EXPECT_FALSE(env_.Exists("default.etcd")) << flags;
   }
+}
+
+TEST_P(ArchiveCommandTest, TwoRestoresNeverGiveOutTheSameRevisions) {
+  int64_t highest = 0;
+  const auto expect_new = [&](const std::string& flags) {
+    const int64_t revision = RunJson("restore " + flags)["new_revision"];
+    EXPECT_GE(revision, highest + 1'000'000'000) << flags;
+    highest = revision;
+  };
+  expect_new("--data-dir one");
+  expect_new("--snapshot two --to-revision 4");
+  EXPECT_EQ(Run("restore --new-revision " + std::to_string(highest)).code, 1);
+  for (const std::string round : {"1", "2"}) {
+    expect_new(Member("a") + "--data-dir a" + round);
+    EXPECT_EQ(RunJson("restore" + Member("b") + "--data-dir b" +
+                      round)["new_revision"],
+              highest);
+  }
+}
+
+TEST_P(ArchiveCommandTest, ARestoreWithoutWriteAccessWarns) {
+  env_.Inject(
+      {.operation = DiskOperation::kCreate, .path_part = "/archive/.inc"});
+  const LineResult result = Run("restore");
+  EXPECT_EQ(result.code, 0);
+  EXPECT_THAT(result.err, HasSubstr("--new-revision well above 2000000000"));
+}
+
+TEST_P(ArchiveCommandTest, ChangesFromTheFutureAreAWarning) {
+  source_->Put("ahead", "v");
+  source_->entry(source_->position().index).time *= 4;
+  source_->Cut();
+  EXPECT_THAT(Run("restore --dry-run", {"--to-time", "1 second ago"}).err,
+              HasSubstr("a clock is wrong"));
+}
+
+TEST_P(ArchiveCommandTest, VerifyReadsJumpRecords) {
+  const archive::JumpName jump = {source_->timeline().id,
+                                  source_->position().index, 2, 1};
+  ASSERT_TRUE(opened_->archive.PutJump(jump).ok());
+  EXPECT_EQ(Run("verify").code, 0);
+  ASSERT_TRUE(opened_->store->Put(jump.ToString(), "x").ok());
+  EXPECT_THAT(Run("verify").err, HasSubstr(jump.ToString() + " is "));
+}
+
+TEST_P(ArchiveCommandTest, ReportsAGapAtTheEnd) {
+  source_->Put("lost", "v");
+  const std::string gap = source_->Drop().ToString();
+  EXPECT_THAT(Run("list").err, HasSubstr(gap));
+  for (const char* command : {"verify", "restore"}) {
+    const LineResult result = Run(command);
+    EXPECT_EQ(result.code, 1) << command;
+    EXPECT_THAT(result.err, HasSubstr(gap));
+  }
+}
+
+TEST_P(ArchiveCommandTest, ListsAParentWithoutAnUnknownRevision) {
+  const archive::TestSource next(
+      &opened_->archive,
+      {.id = archive::TimelineId(0xb2),
+       .number = 2,
+       .parent = {source_->timeline().id, {.index = LogIndex(3)}}});
+  EXPECT_THAT(Run("list -w json").out,
+              HasSubstr("\"parent\":\"00000000000000a1\""));
 }
 
 TEST_P(ArchiveCommandTest, MembersRestoredSeparatelyAgreeOrAreRefused) {

@@ -60,10 +60,11 @@ Status CheckReachesEnd(const archive::Archive& archive,
                        const archive::Verification& result) {
   const std::string url = archive.UrlOf(archive::TimelineFolder(newest.id()));
   if (!result.restored) return NotFoundError(url + " has no base yet");
-  if (result.restored->index >= newest.End().index) return Status::Ok();
-  return archive::WithLastPoint(
-      OutOfRangeError(url + " has a gap that no base has closed yet"),
-      *result.restored);
+  const Status end =
+      result.restored->index >= newest.End().index
+          ? newest.CheckEnd(archive)
+          : OutOfRangeError(url + " has a gap that no base has closed yet");
+  return end.ok() ? end : archive::WithLastPoint(end, *result.restored);
 }
 
 // A bad record is reported once, as the new one replaces it.

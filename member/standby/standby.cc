@@ -312,8 +312,19 @@ Status StandbyServer::Commit(const archive::PromoteRequest& request) {
   node_->store()->Flush(
       [flushed](Status status) { flushed->set_value(std::move(status)); });
   RETURN_IF_ERROR(flushed->get_future().get());
-  const int64_t bump =
-      archive::RevisionBeyond(highest).value() - revision.value();
+  const Revision new_revision = archive::RevisionBeyond(highest);
+  if (!request.keep_revision) {
+    const Status reserved = safe.code() == Code::kUnavailable
+                                ? safe
+                                : source_->Reserve(new_revision);
+    if (!reserved.ok()) {
+      logger_->Warn(
+          "cannot record the new revision in the archive; give a later restore "
+          "from it a higher --new-revision",
+          {{"revision", new_revision.value()}, {"error", reserved}});
+    }
+  }
+  const int64_t bump = new_revision.value() - revision.value();
   const int64_t entry_time = source_->progress().entry_wall_nanos;
   return directory_->BeginPromotion(
       request.keep_revision ? 0 : static_cast<uint64_t>(bump),

@@ -59,7 +59,7 @@ class RestoreTest(unittest.TestCase):
             data = self.root / f"data{number}"
             self.tool.archive("restore", "--to-revision=3", f"--data-dir={data}", *ALONE)
             with server.Server(binary, data_dir=data, level="3.5") as member:
-                self.check(member, 2 * 10**9)
+                self.check(member, (number + 1) * 2 * 10**9)
 
     def test_etcd_restores_the_snapshot(self):
         for revision, flags in [(2 * 10**9, []), (3, ["--keep-revision"])]:

@@ -1,7 +1,7 @@
 """Archives in version 1 of the format restore and verify: archive1_test.py STRATAUTL TARBALL
 
-The tarball has the archives `plain` and `encrypted`, which have every kind of object, the file `key`, and
-answers.json with what the server responded at some revisions of each. It must never be written again.
+The tarball has the archives `plain` and `encrypted`, which have every kind of object that has content, the file
+`key`, and answers.json with what the server responded at some revisions of each. It must never be written again.
 """
 import json
 import os
