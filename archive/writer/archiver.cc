@@ -26,7 +26,8 @@ Archiver::Archiver(const ArchiveOptions& options, Deps deps)
     : options_(options),
       deps_(std::move(deps)),
       takeover_delay_(TakeoverDelay(options.interval, deps_.random_seed)),
-      retention_(deps_.worker_archive, options.retention),
+      retention_(deps_.worker_archive, options.retention,
+                 options.base_interval),
       history_(deps_.backlog, deps_.env, deps_.wal_dir, deps_.logger),
       locator_({.archive = deps_.archive,
                 .history = &history_,
@@ -41,6 +42,7 @@ Archiver::Archiver(const ArchiveOptions& options, Deps deps)
                 .on_leave =
                     [this] {
                       bases_.Cancel();
+                      other_settings_.reset();
                       current_.restorable = {};
                       current_.stats.revision = {};
                     }},
@@ -123,6 +125,7 @@ Status Archiver::Step(bool hurry) {
   TimelineWriter* const timeline = locator_.timeline();
   if (timeline == nullptr) return Status::Ok();
   if (current_.stats.uploading || hurry) RETURN_IF_ERROR(UploadSegments());
+  RETURN_IF_ERROR(CompareSettings());
   // Another member may have uploaded the base that this one could not.
   if (!base_error_.ok() && !detached_ && !IsBaseDue()) base_error_ = {};
   if (current_.stats.uploading && !detached_) {
@@ -233,14 +236,33 @@ Status Archiver::UploadSegments() {
   return Status::Ok();
 }
 
+// A restore applies entries with the settings of its base.
+Status Archiver::CompareSettings() {
+  const std::optional<BaseName>& base = locator_.timeline()->end().base;
+  if (!current_.stats.uploading) other_settings_.reset();
+  if (!current_.stats.uploading || detached_ || other_settings_.has_value() ||
+      !base) {
+    return Status::Ok();
+  }
+  const StatusOr<Manifest> manifest = deps_.archive->GetManifest(*base);
+  if (!IsBadObject(manifest.status())) RETURN_IF_ERROR(manifest.status());
+  other_settings_ =
+      !manifest.ok() || manifest->settings != deps_.source->settings();
+  return Status::Ok();
+}
+
 // A base costs as much CPU time per byte as changes do. Waiting for twice its
 // size bounds that to a third of the total.
 bool Archiver::IsBaseDue() const {
   const TimelineEnd& end = locator_.timeline()->end();
-  if (!end.restorable() || locator_.edited()) return true;
+  if (!end.restorable() || locator_.edited() ||
+      other_settings_.value_or(false)) {
+    return true;
+  }
   if (end.position().index == end.base->position.index) return false;
+  // It is negative if a clock was wrong.
   const Duration age(deps_.loop->WallNow() - end.base->position.time);
-  return age >= options_.base_interval ||
+  return std::chrono::abs(age) >= options_.base_interval ||
          bytes_since_base_ >=
              std::max(kMinBytesPerBase, 2 * deps_.source->database_bytes());
 }
@@ -257,6 +279,8 @@ void Archiver::OnBaseDone(const StatusOr<Manifest>& base) {
   if (base.ok()) {
     locator_.timeline()->AddBase(base->name);
     locator_.BaseTaken();
+    other_settings_ = false;
+    next_retention_ = {};  // the base ages from when the retention sees it
     base_backoff_ = {};
     bytes_since_base_ = 0;
     current_.stats.uploaded_bytes += base->stored_bytes;
@@ -273,19 +297,22 @@ void Archiver::OnBaseDone(const StatusOr<Manifest>& base) {
 }
 
 void Archiver::ApplyRetention() {
-  if (options_.retention == Duration::zero() || bases_.busy() ||
+  if (options_.retention == Duration::zero() || bases_.busy() || expiring_ ||
       deps_.loop->Now() < next_retention_) {
     return;
   }
-  next_retention_ = Time::max();
+  expiring_ = true;
   deps_.worker->Post([this, record = locator_.timeline()->record()] {
-    const Status status = retention_.Apply(record, deps_.worker->WallNow());
-    deps_.loop->Post([this, status] {
+    const StatusOr<bool> done = retention_.Apply(record, deps_.worker->Now());
+    deps_.loop->Post([this, done] {
       if (detached_) return;
-      Report(status, &retention_error_, "delete expired objects");
+      expiring_ = false;
+      Report(done.status(), &retention_error_, "delete expired objects");
+      // The next step continues, unless a base is due.
+      if (done.ok() && !*done) return;
       next_retention_ =
           deps_.loop->Now() + std::clamp(options_.retention / 8, kSecond,
-                                         (status.ok() ? 3600 : 60) * kSecond);
+                                         (done.ok() ? 3600 : 60) * kSecond);
     });
   });
 }

@@ -76,6 +76,7 @@ class Archiver {
   bool ShouldTakeOver();
   bool WaitsForOthers();
   Status UploadSegments();
+  Status CompareSettings();
   bool IsBaseDue() const;
   void TakeBase();
   void OnBaseDone(const StatusOr<Manifest>& base);
@@ -104,6 +105,10 @@ class Archiver {
   Time next_retention_ = {};
   Time no_takeover_until_ = {};
   std::optional<Time> hole_since_;  // this member lacks the next entries
+  bool expiring_ = false;           // the worker applies the retention
+  // Whether the newest base has other settings than this member. Read once each
+  // time that it begins to upload, so two members do not keep replacing bases.
+  std::optional<bool> other_settings_;
   Duration base_backoff_ = {};
   uint64_t bytes_since_base_ = 0;  // that this member has uploaded
   Revision hashed_;                // of the last hash in a segment

@@ -184,6 +184,19 @@ TEST_F(ArchiverTest, ChangesThatOutgrowTheDatabaseLeadToABase) {
   EXPECT_EQ(Timelines().front().bases.size(), 2U);
 }
 
+TEST_F(ArchiverTest, OtherSettingsLeadToOneBase) {
+  SimMember& member = AddAlone();
+  for (const int64_t ttl : {2, 2, 9, 9}) {
+    member.apply_settings.min_lease_ttl_seconds = ttl;
+    member.Start();
+    Pass(3min);
+    const BaseName newest = Timelines().front().bases.back();
+    EXPECT_EQ(reader.GetManifest(newest)->settings.min_lease_ttl_seconds, ttl);
+    member.Stop();
+  }
+  EXPECT_EQ(Timelines().front().bases.size(), 2U);
+}
+
 void InjectRandomFault(ArchiveSim* sim, Random* random) {
   SimMember& member = sim->members[random->Below(3)];
   switch (random->Below(7)) {

@@ -48,7 +48,9 @@ bool BaseTaker::Launch(TimelineWriter* timeline) {
   }
   timeline->BeginBase(index);
   state_ = State::kUploading;
-  const BaseDescription description = {.position = point->position,
+  Position position = point->position;
+  position.time = timeline->BaseTime(position);
+  const BaseDescription description = {.position = position,
                                        .term = point->term,
                                        .settings = deps_.source->settings(),
                                        .part_bytes = kUploadPartBytes};

@@ -39,6 +39,8 @@ class History {
         logger_(logger) {}
 
   LogIndex last() const { return backlog_->last().position.index; }
+  // Entries up to this one come from the write-ahead log.
+  LogIndex opened() const { return backlog_->opened().position.index; }
   LogIndex CompleteAfter() const { return backlog_->CompleteAfter(); }
   // As Backlog::Read.
   void Read(LogIndex from, const EntryVisitor& visit);

@@ -80,6 +80,7 @@ Status Locator::Survey(bool may_begin) {
     return Status::Ok();
   }
   Leave();
+  RETURN_IF_ERROR(finder_.CheckKeys());
   return may_begin ? BeginIfDue(found.undecided) : Status::Ok();
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <deque>
 #include <string>
 
@@ -136,6 +137,37 @@ TEST_F(LocatorTest, AMissingKeyIsAnErrorAndBeginsNothing) {
   Load(5);
   EXPECT_EQ(member.progress().stats.error.code(), Code::kFailedPrecondition);
   EXPECT_EQ(bucket.objects(), objects);
+}
+
+TEST_F(LocatorTest, AWrongKeyShowsInTheStatsFromTheStart) {
+  StartAlone().Stop();
+  SimMember& follower = Add();
+  follower.keys = *Keys::Parse(std::string(64, 'b'), "wrong");
+  follower.Start();
+  Pass(0s);
+  for (uint64_t second = 0; second < 70; ++second, Pass(1s)) {
+    const server::ArchiveStats stats = follower.progress().stats;
+    ASSERT_EQ(stats.error.code(), Code::kFailedPrecondition) << second;
+    ASSERT_GT(stats.errors, second);
+    ASSERT_EQ(stats.lag, std::chrono::seconds(second));
+  }
+}
+
+TEST_F(LocatorTest, ARetiredKeyOfAnEndedTimelineStopsNothing) {
+  StartAlone().Stop();
+  Pass(1s);
+  SimLog other;
+  Write(&other);
+  SimMember& member = AddAlone(&other);
+  const std::string key(64, 'a');
+  for (const std::string& keys : {key + "\nunencrypted", key}) {
+    member.keys = *Keys::Parse(keys, "keys");
+    member.forced = true;
+    member.Start();
+    Pass(2s);
+    EXPECT_EQ(member.progress().restorable, LogIndex(1)) << keys;
+    member.Stop();
+  }
 }
 
 // Stores are copied, set back and restarted, and all write to one URL.

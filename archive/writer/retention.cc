@@ -2,20 +2,20 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstddef>
-#include <optional>
+#include <iterator>
 #include <string>
 #include <vector>
 
+#include "archive/format/catalog.h"
 #include "archive/format/expire.h"
-#include "archive/writer/proof.h"
 
 namespace strata::archive {
 namespace {
 
 // No upload of a base is assumed to take longer.
 constexpr Duration kAbandonedAge = std::chrono::hours(24);
-constexpr size_t kMaxAncestors = 1000;
+// A base waits for at most this many deletions.
+constexpr uint64_t kMaxDeletions = 500;
 
 struct StoredPart {
   BaseName base = {};
@@ -53,19 +53,15 @@ StatusOr<bool> IsComplete(const Archive& archive, const BaseName& base,
   return bytes == manifest->stored_bytes;
 }
 
+// `old` is the newest base that is older than kAbandonedAge.
 Status DeleteAbandoned(const Archive& archive,
                        const std::vector<BaseName>& bases,
-                       const std::vector<StoredPart>& parts, int64_t wall_now) {
+                       const std::vector<StoredPart>& parts,
+                       const BaseName& old) {
   for (const StoredPart& part : parts) {
     const bool has_manifest = std::ranges::any_of(
         bases, [&](const auto& base) { return IsSameUpload(base, part.base); });
-    // The time of a base is that of its last entry, which may be long ago. A
-    // later base shows when the upload had begun at the latest.
-    const bool superseded = std::ranges::any_of(bases, [&](const auto& base) {
-      return base.position.index >= part.base.position.index &&
-             base.position.time < wall_now - kAbandonedAge.count();
-    });
-    if (has_manifest || !superseded) continue;
+    if (has_manifest || part.base.position.index > old.position.index) continue;
     RETURN_IF_ERROR(archive.store()->Delete(part.object.name));
   }
   return Status::Ok();
@@ -73,45 +69,84 @@ Status DeleteAbandoned(const Archive& archive,
 
 }  // namespace
 
-Status Retention::Apply(const Timeline& own, int64_t wall_now) {
-  const int64_t cutoff = wall_now - period_.count();
+// A base ages from when it is first seen. Those that exist at the start already
+// have an age: the sum of the steps between the later ones. A clock that jumped
+// adds at most max_step_ to that, which is therefore subtracted.
+void Retention::Observe(TimelineId id, const std::vector<BaseName>& bases,
+                        Time now) {
+  const bool at_start = std::exchange(observed_, id) != id;
+  std::map<uint64_t, Time> taken;
+  Duration steps = {};
+  for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
+    if (at_start && base != bases.rbegin()) {
+      const Duration step(std::prev(base)->position.time - base->position.time);
+      steps += std::clamp(step, Duration(), max_step_);
+    }
+    const Duration span(bases.back().position.time - base->position.time);
+    const Duration age =
+        std::max(Duration(), std::min(span, steps - max_step_));
+    const auto known = taken_.find(base->upload);
+    taken[base->upload] = known != taken_.end() ? known->second : now - age;
+  }
+  taken_ = std::move(taken);
+}
+
+StatusOr<bool> Retention::Apply(const Timeline& own, Time now) {
   ASSIGN_OR_RETURN(const auto parts, ListParts(*archive_, own.id));
   ASSIGN_OR_RETURN(const auto bases, archive_->ListBases(own.id));
-  RETURN_IF_ERROR(DeleteAbandoned(*archive_, bases, parts, wall_now));
+  Observe(own.id, bases, now);
+  const auto age = [&](const BaseName& base) {
+    return now - taken_[base.upload];
+  };
+  const auto old = std::find_if(
+      bases.rbegin(), bases.rend(),
+      [&](const BaseName& base) { return age(base) > kAbandonedAge; });
+  if (old != bases.rend()) {
+    RETURN_IF_ERROR(DeleteAbandoned(*archive_, bases, parts, *old));
+  }
   for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
-    if (base->position.time > cutoff) continue;
+    if (age(*base) < period_) continue;
     ASSIGN_OR_RETURN(const bool complete, IsComplete(*archive_, *base, parts));
     if (!complete) continue;
     const std::pair expiry(own.id, base->position.index);
     if (expiry != finished_) {
-      RETURN_IF_ERROR(ExpireBefore(*archive_, own.id, expiry.second).status());
-      finished_ = expiry;
+      ASSIGN_OR_RETURN(
+          const bool done,
+          ExpireBefore(*archive_, own.id, expiry.second, kMaxDeletions));
+      if (done) finished_ = expiry;
+      return false;
     }
-    return ExpireAncestors(own, cutoff);
+    return ExpireRelative(own,
+                          base->position.time + (age(*base) - period_).count());
   }
-  return Status::Ok();
+  return true;
 }
 
-// The oldest go first, so that the others can still be found.
-Status Retention::ExpireAncestors(const Timeline& own, int64_t cutoff) {
-  std::vector<TimelineId> ancestors;
-  for (TimelineId id = own.parent.timeline; id != TimelineId() &&
-                                            id != own.id &&
-                                            ancestors.size() < kMaxAncestors;) {
-    const StatusOr<Timeline> record = archive_->GetTimeline(id);
-    if (record.status().code() == Code::kNotFound) break;
-    RETURN_IF_ERROR(record.status());
-    ancestors.push_back(id);
-    id = record->parent.timeline;
+// Returns true if there is none. Side branches go first and then the oldest
+// ancestors, so that those which remain are still connected.
+StatusOr<bool> Retention::ExpireRelative(const Timeline& own,
+                                         int64_t cutoff) const {
+  ASSIGN_OR_RETURN(const Catalog catalog, ReadCatalog(*archive_));
+  const std::vector<TimelineId> lineage = catalog.Lineage(own.id);
+  const TimelineInfo* oldest_ancestor = nullptr;
+  const TimelineInfo* ended = nullptr;
+  for (const TimelineInfo& other : catalog.timelines) {
+    if (other.record.number >= own.number ||
+        catalog.Lineage(other.id()).back() != lineage.back()) {
+      continue;
+    }
+    if (std::ranges::count(lineage, other.id()) == 0) {
+      if (other.End().time <= cutoff) ended = &other;
+    } else if (oldest_ancestor == nullptr) {
+      oldest_ancestor = &other;
+    }
   }
-  for (auto id = ancestors.rbegin(); id != ancestors.rend(); ++id) {
-    ASSIGN_OR_RETURN(const TimelineEnd end,
-                     ReadEnd(*archive_, *id, std::nullopt));
-    // Its last state was current until the next timeline began.
-    if (std::max(end.position().time, own.created) > cutoff) break;
-    RETURN_IF_ERROR(ExpireBefore(*archive_, *id, kWholeTimeline).status());
-  }
-  return Status::Ok();
+  if (ended == nullptr) ended = oldest_ancestor;
+  if (ended == nullptr || ended->End().time > cutoff) return true;
+  RETURN_IF_ERROR(
+      ExpireBefore(*archive_, ended->id(), kWholeTimeline, kMaxDeletions)
+          .status());
+  return false;
 }
 
 }  // namespace strata::archive

@@ -73,6 +73,36 @@ TEST_F(RetentionTest, DeletesEndedAncestorsButNoOtherTimeline) {
   EXPECT_EQ(Ranges(), "1-1 | 5-5");
 }
 
+TEST_F(RetentionTest, DeletesAnAbandonedRestoreOfItsAncestor) {
+  SimMember& member = StartWith(30s);
+  Load(2);
+  member.Stop();
+  CHECK_OK(reader.PutTimeline({.id = TimelineId(2),
+                               .number = 2,
+                               .parent = {.timeline = Timelines()[0].id()}}));
+  member.forced = true;
+  member.Start();
+  Pass(25s);
+  EXPECT_EQ(Timelines().size(), 3U);
+  Pass(15s);
+  EXPECT_EQ(Timelines().size(), 1U);
+}
+
+// A base has to wait for the worker.
+TEST_F(RetentionTest, DeletesALongChainInShortSteps) {
+  SimMember& member = AddAlone();
+  member.options.interval = 500ms;
+  member.options.base_interval = 600s;
+  member.options.retention = 8s;
+  member.Start();
+  Load(600);
+  ASSERT_TRUE(world.RunUntil(
+      [&] { return bucket.calls(StoreCall::kDelete) > 0; }, 20s));
+  EXPECT_LE(bucket.calls(StoreCall::kDelete), 500U);
+  Pass(2s);
+  EXPECT_LT(bucket.objects().size(), 20U);
+}
+
 TEST_F(RetentionTest, DeletesThePartsOfAnAbandonedBase) {
   bucket.Inject({.call = StoreCall::kPut, .name_part = ".base", .count = 2});
   SimMember& member = AddAlone();

@@ -10,14 +10,14 @@ Status TimelineFinder::List() {
   ASSIGN_OR_RETURN(const std::vector<TimelineId> ids,
                    archive_->ListTimelines());
   std::map<TimelineId, Timeline> records;
-  unreadable_ = Status::Ok();
+  unreadable_.clear();
   for (const TimelineId id : ids) {
     const auto known = records_.find(id);
     StatusOr<Timeline> record =
         known != records_.end() ? known->second : archive_->GetTimeline(id);
     const Code code = record.status().code();
     if (code == Code::kFailedPrecondition) {
-      unreadable_ = record.status();
+      unreadable_[id] = record.status();
     } else if (code != Code::kNotFound && code != Code::kDataLoss) {
       RETURN_IF_ERROR(record.status());
       highest_number_ = std::max(highest_number_, record->number);
@@ -75,9 +75,20 @@ bool TimelineFinder::HasChildOf(const Origin& origin) const {
       records_, [&](const auto& each) { return each.second.parent == origin; });
 }
 
+Status TimelineFinder::CheckKeys() const {
+  for (const auto& [id, error] : unreadable_) {
+    ASSIGN_OR_RETURN(const TimelineEnd end,
+                     ReadEnd(*archive_, id, std::nullopt));
+    const auto began_later = [&end](const auto& each) {
+      return each.second.created > end.position().time;
+    };
+    if (std::ranges::none_of(records_, began_later)) return error;
+  }
+  return Status::Ok();
+}
+
 StatusOr<std::unique_ptr<TimelineWriter>> TimelineFinder::Begin(
     const Origin& parent, const std::string& reason, int64_t wall_now) {
-  RETURN_IF_ERROR(unreadable_);
   const Timeline record = {.id = TimelineId(archive_->RandomId()),
                            .number = highest_number_ + 1,
                            .created = wall_now,

@@ -47,8 +47,10 @@ class TimelineFinder {
   void MarkForeign(TimelineId id) { foreign_.insert(id); }
   bool HasChildOf(const Origin& origin) const;
   bool Has(TimelineId id) const { return records_.contains(id); }
-  // Fails if a timeline cannot be read with the keys: it may be the store's
-  // own, and the new one could not be ordered after it.
+  // Fails if the keys cannot read a timeline that may be the newest: it may be
+  // the store's own, and a new one could not be ordered after it.
+  Status CheckKeys() const;
+  // REQUIRES: CheckKeys() has succeeded
   StatusOr<std::unique_ptr<TimelineWriter>> Begin(const Origin& parent,
                                                   const std::string& reason,
                                                   int64_t wall_now);
@@ -60,7 +62,7 @@ class TimelineFinder {
   History* const history_;
   const ClusterId cluster_;
   std::map<TimelineId, Timeline> records_;
-  Status unreadable_;
+  std::map<TimelineId, Status> unreadable_;
   std::set<TimelineId> foreign_;
   uint64_t highest_number_ = 0;  // ever seen
 };

@@ -5,6 +5,9 @@
 namespace strata::archive {
 namespace {
 
+// A time that goes back by no more than this is raised instead.
+constexpr int64_t kMaxRaisedNanos = int64_t{10} * 1'000'000'000;
+
 LogIndex EndOf(const std::optional<SegmentName>& segment) {
   return segment ? segment->last.index : LogIndex();
 }
@@ -71,20 +74,35 @@ StatusOr<Verdict> TimelineWriter::Refresh(bool thorough) {
   return verdict;
 }
 
+std::optional<JumpName> TimelineWriter::JumpTo(const Position& next) const {
+  const JumpName jump = {record_.id, next.index, end_.position().time,
+                         std::max<int64_t>(next.time, 0)};
+  const bool recovered =
+      next.index <= history_->opened() && jump.from != 0 && jump.from < jump.to;
+  if (recovered || jump.from - jump.to > kMaxRaisedNanos) return jump;
+  return std::nullopt;
+}
+
 Status TimelineWriter::Append(const std::vector<HashCheckpoint>& hashes,
                               LogIndex hashes_at, int64_t wall_now,
                               Appended* appended) {
   const LogIndex next = EndIndex() + 1;
   LogIndex first = history_->last() + 1;
   std::optional<SegmentBuilder> segment;
+  std::optional<JumpName> jump;
+  int64_t latest = 0;  // of the segment's entries
   history_->Read(next, [&](const LocalEntry& entry) {
     const Position& at = entry.position;
     if (!segment) {
       first = at.index;
       const bool follows = end_.segment && EndOf(end_.segment) + 1 == first;
-      segment.emplace(follows ? end_.segment->checksum : 0,
-                      end_.position().time);
+      jump = JumpTo(at);
+      latest = jump ? jump->to : end_.position().time;
+      segment.emplace(follows ? end_.segment->checksum : 0, latest);
+    } else if (latest - std::max<int64_t>(at.time, 0) > kMaxRaisedNanos) {
+      return false;  // the next segment begins with a jump
     }
+    latest = std::max(latest, at.time);
     segment->Add(at.index, entry.term, entry.type, entry.data, at.revision,
                  at.time);
     return !segment->full();
@@ -98,6 +116,7 @@ Status TimelineWriter::Append(const std::vector<HashCheckpoint>& hashes,
     appended->gap = gap;
   }
   if (!segment) return Status::Ok();
+  if (jump) RETURN_IF_ERROR(archive_->PutJump(*jump));
   if (segment->Name(record_.id).last.index >= hashes_at) {
     for (const HashCheckpoint& hash : hashes) segment->AddHash(hash);
   }
@@ -107,6 +126,18 @@ Status TimelineWriter::Append(const std::vector<HashCheckpoint>& hashes,
   appended->entry_bytes = segment->bytes();
   appended->stored_bytes = end_.segment->bytes;
   return Status::Ok();
+}
+
+// Of two bases at one index, the later one must sort last.
+int64_t TimelineWriter::BaseTime(const Position& point) const {
+  int64_t time = point.time;
+  if (end_.position().index <= point.index) {
+    time = std::max(time, end_.position().time);
+  }
+  if (end_.base && end_.base->position.index == point.index) {
+    time = std::max(time, end_.base->position.time + 1);
+  }
+  return time;
 }
 
 void TimelineWriter::BeginBase(LogIndex index) {

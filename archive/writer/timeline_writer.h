@@ -52,10 +52,12 @@ class TimelineWriter {
   // Whether Append would record a gap.
   bool NeedsGap() const { return NextAvailable() > accounted() + 1; }
   // Uploads the next segment, after a gap record if entries are missing before
-  // it. `hashes` are included if the segment reaches `hashes_at`.
-  // REQUIRES: CanAppend(history->last())
+  // it, and a jump record if its time does not follow. `hashes` are included if
+  // the segment reaches `hashes_at`. REQUIRES: CanAppend(history->last())
   Status Append(const std::vector<HashCheckpoint>& hashes, LogIndex hashes_at,
                 int64_t wall_now, Appended* appended);
+  // The time for a base at `point`: not before what the timeline has up to it.
+  int64_t BaseTime(const Position& point) const;
   // This member uploads a base at `index`. REQUIRES: index <= accounted()
   void BeginBase(LogIndex index);
   void AddBase(const BaseName& base);
@@ -65,6 +67,7 @@ class TimelineWriter {
  private:
   LogIndex EndIndex() const;
   LogIndex NextAvailable() const;
+  std::optional<JumpName> JumpTo(const Position& next) const;
 
   const Archive* const archive_;
   History* const history_;

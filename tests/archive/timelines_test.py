@@ -144,6 +144,20 @@ class TimelinesTest(unittest.TestCase):
             cluster.wait("the verification", lambda: harness.metric(member, "last_verified_timestamp_seconds") > 0, 60)
         self.check("a")
 
+    def test_a_wrong_key_shows_in_the_metrics_from_the_start(self):
+        key = self.root / "key"
+        key.write_text("a" * 64)
+        with self.single("data", f"--archive-key-file={key}") as member:
+            self.write(member, "a")
+            member.stop()
+            key.write_text("b" * 64)
+            member.start()
+            cluster.wait("errors", lambda: harness.metric(member, "errors_total") > 2)
+            lag = harness.metric(member, "lag_seconds")
+            cluster.wait("more lag without a write", lambda: harness.metric(member, "lag_seconds") > lag > 0)
+            self.assertEqual(harness.metric(member, "revision"), 0)
+            self.assertNotIn("the archive works again", member.log())
+
     def test_wrong_flags_are_refused_before_anything_is_created(self):
         (self.root / "keys").write_text("not-a-key\n")
         for flag, message in (("--archive-url=/no/scheme", "file:///"), ("--archive-interval=1ms", "from 10 ms"),

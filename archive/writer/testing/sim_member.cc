@@ -68,6 +68,28 @@ class SimImage final : public engine::StoreImage {
 
 }  // namespace
 
+class SimMember::SkewedLoop final : public Loop {
+ public:
+  SkewedLoop(std::unique_ptr<SimLoop> loop, const Duration* error)
+      : loop_(std::move(loop)), error_(error) {}
+
+  Time Now() const override { return loop_->Now(); }
+  int64_t WallNow() const override {
+    return loop_->WallNow() + error_->count();
+  }
+  void Post(Function function) override { loop_->Post(std::move(function)); }
+  TimerId After(Duration delay, Function function) override {
+    return loop_->After(delay, std::move(function));
+  }
+  void Cancel(TimerId timer) override { loop_->Cancel(timer); }
+  bool InLoop() const override { return loop_->InLoop(); }
+  void Halt() { loop_->Halt(); }
+
+ private:
+  const std::unique_ptr<SimLoop> loop_;
+  const Duration* const error_;
+};
+
 SimMember::SimMember(SimWorld* world, MemoryBucket* bucket, const SimLog* log,
                      uint64_t seed)
     : world_(world),
@@ -77,6 +99,8 @@ SimMember::SimMember(SimWorld* world, MemoryBucket* bucket, const SimLog* log,
       applied_(log->size()) {
   CHECK_OK(env.MakeDirs("data/member"));
 }
+
+SimMember::~SimMember() { Kill(); }
 
 server::AppliedPoint SimMember::Point() const {
   return {applied(), log_->at(applied_ - 1).term,
@@ -94,8 +118,10 @@ void SimMember::Start() {
   (*wal)->Append(std::span(*log_).subspan(log_after_, applied_ - log_after_),
                  {.term = Point().term, .commit = applied()});
   CHECK_OK((*wal)->Sync());
-  loop_ = world_->NewLoop("archive");
-  worker_ = world_->NewLoop("worker");
+  loop_ =
+      std::make_unique<SkewedLoop>(world_->NewLoop("archive"), &clock_error);
+  worker_ =
+      std::make_unique<SkewedLoop>(world_->NewLoop("worker"), &clock_error);
   store_ = std::make_unique<Link>(bucket_, &cut_off_);
   archive_.emplace(store_.get(), keys, [this](std::span<char> bytes) {
     for (char& byte : bytes) byte = static_cast<char>(random_.Next());

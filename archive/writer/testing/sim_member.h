@@ -26,7 +26,7 @@ class SimMember final : public Source {
   // The pointers must outlive the member.
   SimMember(SimWorld* world, MemoryBucket* bucket, const SimLog* log,
             uint64_t seed);
-  ~SimMember() override { Kill(); }
+  ~SimMember() override;
 
   // Starts at the entry that was applied last.
   void Start();
@@ -52,12 +52,14 @@ class SimMember final : public Source {
   bool forced = false;
   Status damage;
   int64_t revision_offset = 0;
+  Duration clock_error = {};  // of its wall clock
+  ApplySettings apply_settings;
   FakeEnv env;
 
   // Source.
   ClusterId cluster() const override { return ClusterId(7); }
   MemberId member() const override { return MemberId(1); }
-  ApplySettings settings() const override { return {}; }
+  ApplySettings settings() const override { return apply_settings; }
   bool IsLeader() const override { return leads; }
   bool IsOnlyMember() const override { return alone; }
   Status CheckIntact() const override { return damage; }
@@ -71,6 +73,8 @@ class SimMember final : public Source {
   StatusOr<std::shared_ptr<const engine::StoreImage>> Image() const override;
 
  private:
+  class SkewedLoop;
+
   server::AppliedPoint Point() const;
 
   SimWorld* const world_;
@@ -81,8 +85,8 @@ class SimMember final : public Source {
   uint64_t log_after_ = 0;
   bool cut_off_ = false;
 
-  std::unique_ptr<SimLoop> loop_;
-  std::unique_ptr<SimLoop> worker_;
+  std::unique_ptr<SkewedLoop> loop_;
+  std::unique_ptr<SkewedLoop> worker_;
   std::unique_ptr<ObjectStore> store_;
   std::optional<Archive> archive_;
   std::optional<Backlog> backlog_;
