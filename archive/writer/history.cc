@@ -82,6 +82,17 @@ std::optional<EntryDigest> History::Digest(LogIndex index) {
   return digest;
 }
 
+std::optional<LogIndex> History::NewestUnique() {
+  const LogIndex top = last();
+  for (LogIndex index = top;
+       index > LogIndex() && top - index < kMaxProofEntries; --index) {
+    const std::optional<EntryDigest> digest = Digest(index);
+    if (!digest) break;
+    if (digest->unique) return index;
+  }
+  return std::nullopt;
+}
+
 void History::ForgetLog() {
   log_forgotten_ = true;
   std::vector<raft::Entry>().swap(window_);

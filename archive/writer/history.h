@@ -45,6 +45,8 @@ class History {
   // As Backlog::Read.
   void Read(LogIndex from, const EntryVisitor& visit);
   std::optional<EntryDigest> Digest(LogIndex index);
+  // The newest entry that has a request id, if a proof would reach it.
+  std::optional<LogIndex> NewestUnique();
   // The write-ahead log is not needed again.
   void ForgetLog();
 

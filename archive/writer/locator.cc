@@ -13,7 +13,7 @@ constexpr Duration kBookmarkPeriod = std::chrono::seconds(10);
 Locator::Locator(Deps deps, LogIndex opened)
     : deps_(std::move(deps)),
       path_(JoinPath(deps_.data_dir, "member/archive-bookmark")),
-      finder_(deps_.archive, deps_.history, deps_.source->cluster()),
+      finder_(deps_.archive, deps_.history, deps_.source),
       forced_(deps_.force_new_cluster) {
   const StatusOr<Bookmark> read = ReadBookmark(deps_.env, path_);
   if (!read.ok()) {

@@ -139,6 +139,21 @@ TEST_F(LocatorTest, AMissingKeyIsAnErrorAndBeginsNothing) {
   EXPECT_EQ(bucket.objects(), objects);
 }
 
+TEST_F(LocatorTest, ARollingStartOfAnIdleClusterBeginsOneTimeline) {
+  Write(&log);
+  NewTerm(&log);
+  for (int i = 0; i < 3; ++i) {
+    if (i == 2) NewTerm(&log);
+    SimMember& member = Add();
+    member.leads = i == 2;
+    member.Start();
+    Pass(30s);
+    EXPECT_EQ(member.progress().stats.lag, 0s);
+  }
+  Load(10);
+  EXPECT_EQ(Ranges(), "3-" + Last());
+}
+
 TEST_F(LocatorTest, AWrongKeyShowsInTheStatsFromTheStart) {
   StartAlone().Stop();
   SimMember& follower = Add();

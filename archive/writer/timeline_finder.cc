@@ -39,6 +39,17 @@ std::vector<const Timeline*> TimelineFinder::NewestFirst() const {
   return timelines;
 }
 
+// The other members can prove a timeline only by an entry with a request id,
+// and an idle cluster writes none. So the first segment reaches back to one.
+LogIndex TimelineFinder::Floor() const {
+  const std::optional<LogIndex> unique =
+      source_->IsOnlyMember() ? std::nullopt : history_->NewestUnique();
+  const LogIndex complete = history_->CompleteAfter();
+  return unique && complete == history_->opened()
+             ? std::min(complete, *unique - 1)
+             : complete;
+}
+
 StatusOr<TimelineFinder::Found> TimelineFinder::Find(const Last& last) {
   Found found;
   const std::vector<const Timeline*> timelines = NewestFirst();
@@ -58,7 +69,7 @@ StatusOr<TimelineFinder::Found> TimelineFinder::Find(const Last& last) {
                              is_last ? last.proven : std::nullopt, history_));
       if (verdict == Verdict::kOwn) {
         return Found{.timeline = std::make_unique<TimelineWriter>(
-                         archive_, history_, *record, end, top)};
+                         archive_, history_, *record, end, top, Floor())};
       }
       if (verdict == Verdict::kForeign) MarkForeign(record->id);
       if (record == timelines.front()) {
@@ -99,7 +110,7 @@ StatusOr<std::unique_ptr<TimelineWriter>> TimelineFinder::Begin(
   highest_number_ = record.number;
   records_[record.id] = record;
   return std::make_unique<TimelineWriter>(archive_, history_, record,
-                                          TimelineEnd(), LogIndex());
+                                          TimelineEnd(), LogIndex(), Floor());
 }
 
 }  // namespace strata::archive

@@ -11,6 +11,7 @@
 
 #include "archive/format/archive.h"
 #include "archive/writer/history.h"
+#include "archive/writer/source.h"
 #include "archive/writer/timeline_writer.h"
 #include "base/status.h"
 
@@ -36,9 +37,12 @@ class TimelineFinder {
     bool undecided = false;
   };
 
-  // `archive` and `history` must outlive this object.
-  TimelineFinder(const Archive* archive, History* history, ClusterId cluster)
-      : archive_(archive), history_(history), cluster_(cluster) {}
+  // The pointers must outlive this object.
+  TimelineFinder(const Archive* archive, History* history, const Source* source)
+      : archive_(archive),
+        history_(history),
+        source_(source),
+        cluster_(source->cluster()) {}
 
   // Reads which timelines exist. The calls below use its result.
   Status List();
@@ -57,9 +61,11 @@ class TimelineFinder {
 
  private:
   std::vector<const Timeline*> NewestFirst() const;
+  LogIndex Floor() const;
 
   const Archive* const archive_;
   History* const history_;
+  const Source* const source_;
   const ClusterId cluster_;
   std::map<TimelineId, Timeline> records_;
   std::map<TimelineId, Status> unreadable_;

@@ -16,11 +16,11 @@ LogIndex EndOf(const std::optional<SegmentName>& segment) {
 
 TimelineWriter::TimelineWriter(const Archive* archive, History* history,
                                Timeline record, const TimelineEnd& end,
-                               LogIndex proven)
+                               LogIndex proven, LogIndex floor)
     : archive_(archive),
       history_(history),
       record_(std::move(record)),
-      floor_(end.segment || end.base ? LogIndex() : history->CompleteAfter()),
+      floor_(end.segment || end.base ? LogIndex() : floor),
       end_(end),
       proven_(std::max(proven, floor_)) {}
 

@@ -26,9 +26,9 @@ class TimelineWriter {
   };
 
   // `archive` and `history` must outlive this object. `end` is proven up to
-  // `proven`.
+  // `proven`. If it is empty, the timeline begins after the entry `floor`.
   TimelineWriter(const Archive* archive, History* history, Timeline record,
-                 const TimelineEnd& end, LogIndex proven);
+                 const TimelineEnd& end, LogIndex proven, LogIndex floor);
 
   const Timeline& record() const { return record_; }
   const TimelineEnd& end() const { return end_; }

@@ -130,6 +130,18 @@ class TimelinesTest(unittest.TestCase):
             self.assertEqual(len(self.tool.archive("list")), 1)
             self.check("abc")
 
+    def test_a_rolling_restart_turns_archiving_on_with_one_timeline(self):
+        with cluster.Cluster([STRATAD] * 3, level="3.5") as members:
+            leader = members.leader()
+            leader.put("a", "value")
+            for member in sorted(members.members, key=lambda each: each is leader):
+                member.stop()
+                member.flags = [*member.flags, *self.destination.flags()]
+                member.start()
+                cluster.wait("a base", lambda each=member: harness.metric(each, "last_base_timestamp_seconds") > 0, 60)
+            self.write(members.leader(), "b")
+            self.check("ab")
+
     def test_starts_and_writes_while_the_destination_is_away(self):
         self.destination.go_away()
         with self.single() as member:
