@@ -11,6 +11,7 @@
 #include "archive/format/keys.h"
 #include "archive/restore/plan.h"
 #include "base/bytes.h"
+#include "strata/level.h"
 
 namespace strata::archive {
 namespace {
@@ -26,6 +27,19 @@ Status ReplacedError(const Timeline& followed, const Timeline& newer) {
       "); empty the data directory to follow that one, or restart with "
       "--standby-timeline " +
       TimelineText(followed.id) + " to ignore it");
+}
+
+// Whether the error is about the access to the archive, not about one object.
+bool IsOutage(const Status& status) {
+  return status.code() == Code::kUnavailable ||
+         status.code() == Code::kPermissionDenied ||
+         status.code() == Code::kCanceled;
+}
+
+bool StoresLeaseCheckpoints(const ApplySettings& settings) {
+  const StatusOr<Level> level = Level::Parse(settings.level);
+  return settings.persist_lease_checkpoints ||
+         (level.ok() && level->StoresLeaseCheckpoints());
 }
 
 }  // namespace
@@ -91,29 +105,81 @@ StatusOr<server::EntrySource::Batch> ArchiveSource::Read(LogIndex after) {
 
 StatusOr<server::EntrySource::Batch> ArchiveSource::ReadSegment(
     LogIndex after) {
-  if (!cursor_.has_value() || returned_ != after) {
+  if (returned_.index != after) cursor_.reset();
+  RETURN_IF_ERROR(RefreshSettings(after));
+  Segment segment;
+  if (!cursor_.has_value()) {
+    StatusOr<Segment> rest = OpenCursor(after);
+    if (!rest.ok()) cursor_.reset();
+    ASSIGN_OR_RETURN(segment, std::move(rest));
+  }
+  if (segment.entries.empty()) {
+    ASSIGN_OR_RETURN(segment, cursor_->Next());
+  }
+  if (segment.entries.empty()) RETURN_IF_ERROR(CheckEnd());
+  Batch batch = {.revision_before = returned_.revision,
+                 .min_lease_ttl_seconds = settings_.min_lease_ttl_seconds,
+                 .stores_lease_checkpoints = StoresLeaseCheckpoints(settings_)};
+  batch.entries.reserve(segment.entries.size());
+  for (ArchivedEntry& archived : segment.entries) {
+    returned_ = archived.position();
+    batch.wall_nanos = archived.time;
+    batch.revision = archived.revision;
+    batch.entries.push_back(std::move(archived.entry));
+  }
+  return batch;
+}
+
+// Reads entry `after` again, and returns the rest of its segment. That gives
+// the revision that the standby must have, and lets the cursor notice segments
+// of another history, also after a restart.
+StatusOr<Segment> ArchiveSource::OpenCursor(LogIndex after) {
+  const auto start_after = [this](LogIndex index) {
     const auto warn = [logger = options_.logger](const Status& error) {
       logger->Warn("skipped a bad segment; another one has its entries",
                    {{"error", error}});
     };
     cursor_.emplace(archive_.get(),
                     CursorOptions{.timeline = timeline_,
-                                  .after = {.index = after},
+                                  .after = {.index = index},
                                   .prefetch = kPrefetchedSegments,
                                   .on_skipped = warn});
-    returned_ = after;
+  };
+  if (after > LogIndex()) {
+    start_after(after - 1);
+    StatusOr<Segment> segment = cursor_->Next();
+    if (segment.ok() && !segment->entries.empty()) {
+      returned_ = segment->entries.front().position();
+      segment->entries.erase(segment->entries.begin());
+      return segment;
+    }
+    if (IsOutage(segment.status())) return segment;
   }
-  ASSIGN_OR_RETURN(Segment segment, cursor_->Next());
-  if (segment.entries.empty()) RETURN_IF_ERROR(CheckEnd());
-  Batch batch;
-  batch.entries.reserve(segment.entries.size());
-  for (ArchivedEntry& archived : segment.entries) {
-    returned_ = archived.entry.index;
-    batch.wall_nanos = archived.time;
-    batch.revision = archived.revision;
-    batch.entries.push_back(std::move(archived.entry));
+  // The entry is only in a base, has expired, or is unreadable.
+  start_after(after);
+  returned_ = {.index = after};
+  return Segment();
+}
+
+// Like a restore, uses the settings of the last base before the entries.
+Status ArchiveSource::RefreshSettings(LogIndex after) {
+  const Time now = options_.clock->Now();
+  if (cursor_.has_value() && now - settings_read_ < kEndCheckInterval) {
+    return Status::Ok();
   }
-  return batch;
+  ASSIGN_OR_RETURN(const auto bases, archive_->ListBases(timeline_));
+  for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
+    if (base->position.index > after && base + 1 != bases.rend()) continue;
+    if (base->ToString() == settings_base_) break;
+    const StatusOr<Manifest> manifest = archive_->GetManifest(*base);
+    if (IsOutage(manifest.status())) return manifest.status();
+    if (!manifest.ok()) continue;
+    settings_ = manifest->settings;
+    settings_base_ = base->ToString();
+    break;
+  }
+  settings_read_ = now;
+  return Status::Ok();
 }
 
 Status ArchiveSource::CheckEnd() {

@@ -9,6 +9,7 @@
 
 #include "archive/format/archive.h"
 #include "archive/format/cursor.h"
+#include "archive/format/records.h"
 #include "archive/store/object_store.h"
 #include "base/env.h"
 #include "base/logger.h"
@@ -18,9 +19,9 @@
 
 namespace strata::archive {
 
-// One timeline of an archive, as the source of a standby. It never writes to
-// the archive. At the timeline's end, Read fails with FailedPrecondition if a
-// newer timeline has replaced it.
+// One timeline of an archive, as the source of a standby. Only Reserve writes
+// to the archive. At the timeline's end, Read fails with FailedPrecondition if
+// a newer timeline has replaced it.
 class ArchiveSource final : public server::EntrySource {
  public:
   // The pointees outlive the source.
@@ -62,6 +63,8 @@ class ArchiveSource final : public server::EntrySource {
 
   StatusOr<std::unique_ptr<Archive>> OpenArchive() const;
   StatusOr<Batch> ReadSegment(LogIndex after);
+  StatusOr<Segment> OpenCursor(LogIndex after);
+  Status RefreshSettings(LogIndex after);
   Status CheckEnd();
   Status CheckNotReplaced();
   Status Download(const BaseName& base, const std::string& path) const;
@@ -74,7 +77,10 @@ class ArchiveSource final : public server::EntrySource {
   // Used by the thread that reads.
   std::unique_ptr<Archive> archive_;
   std::optional<Cursor> cursor_;
-  LogIndex returned_ = {};  // the last entry that came from the cursor
+  Position returned_ = {};  // the last entry that came from the cursor
+  ApplySettings settings_;
+  std::string settings_base_;  // the name of the base that they came from
+  Time settings_read_ = {};
   Time end_checked_ = {};
   std::set<TimelineId> older_timelines_;
 };

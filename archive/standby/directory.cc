@@ -38,8 +38,8 @@ std::string EncodeState(const StandbyState& state) {
   std::ostringstream text;
   text << kStateHeader << "\n"
        << kPhaseNames[static_cast<size_t>(state.phase)] << " " << state.timeline
-       << " " << state.revision_bump << " " << state.entry_time << " "
-       << state.first_revision.value() << "\n"
+       << " " << state.new_revision.value() << " " << state.entry_time << " "
+       << state.last_revision.value() << "\n"
        << state.wal_dir << "\n";
   return text.str();
 }
@@ -49,15 +49,16 @@ StatusOr<StandbyState> DecodeState(const std::string& bytes,
   std::istringstream text(bytes);
   StandbyState state;
   std::string header, phase;
-  int64_t revision = 0;
+  int64_t new_revision = 0, last_revision = 0;
   std::getline(text, header);
-  text >> phase >> state.timeline >> state.revision_bump >> state.entry_time >>
-      revision;
+  text >> phase >> state.timeline >> new_revision >> state.entry_time >>
+      last_revision;
   std::getline(text.ignore(), state.wal_dir);
   const auto* const found = std::ranges::find(kPhaseNames, phase);
   if (found != kPhaseNames.end()) {
     state.phase = static_cast<Phase>(found - kPhaseNames.begin());
-    state.first_revision = Revision(revision);
+    state.new_revision = Revision(new_revision);
+    state.last_revision = Revision(last_revision);
     if (EncodeState(state) == bytes) return state;
   }
   return DataLossError(path + " is damaged, or was written by a later release");
@@ -73,13 +74,42 @@ std::string InitialCluster(const server::NodeOptions& member) {
   return JoinCommas(parts);
 }
 
-Status CheckWalDirIsFree(Env* env, const std::string& wal_dir) {
-  if (wal_dir.empty() || !env->Exists(wal_dir)) return Status::Ok();
+Status CheckWalDirIsFree(Env* env, const server::NodeOptions& member) {
+  const std::string& wal_dir = member.wal_dir;
+  if (wal_dir.empty()) return Status::Ok();
+  ASSIGN_OR_RETURN(const std::string path, AbsolutePath(env, wal_dir));
+  for (const std::string& folder :
+       {server::DataPaths(member).member, server::StandbyPath(member)}) {
+    ASSIGN_OR_RETURN(const std::string replaced, AbsolutePath(env, folder));
+    if (!(path + "/").starts_with(replaced + "/")) continue;
+    return FailedPreconditionError(
+        "--wal-dir " + wal_dir + " is in " + folder +
+        ", which a promotion replaces; leave the flag out, or name another "
+        "directory");
+  }
+  if (!env->Exists(wal_dir)) return Status::Ok();
   ASSIGN_OR_RETURN(const auto names, env->List(wal_dir));
   if (names.empty()) return Status::Ok();
   return FailedPreconditionError(
       "--wal-dir " + wal_dir +
       " is not empty; a standby creates its log there when it is promoted");
+}
+
+// Takes the steps that create a log, and leaves an empty directory.
+Status ProbeWalDir(Env* env, const server::NodeOptions& member) {
+  if (member.wal_dir.empty()) return Status::Ok();
+  RETURN_IF_ERROR(CheckWalDirIsFree(env, member));
+  const std::string temporary = member.wal_dir + ".tmp";
+  Status status = env->RemoveAll(temporary);
+  if (status.ok()) status = env->MakeDirs(temporary);
+  if (status.ok()) status = env->Rename(temporary, member.wal_dir);
+  if (status.ok()) return status;
+  env->Remove(temporary).IgnoreError();  // it may not exist
+  return FailedPreconditionError(
+      "a promotion could not create its log in --wal-dir " + member.wal_dir +
+      ": " + status.message() +
+      "; name a directory whose parent is writable, and that is neither a "
+      "mount point nor a link");
 }
 
 }  // namespace
@@ -132,9 +162,10 @@ StatusOr<StandbyState> StandbyDirectory::ReadState(
         " was promoted, but its folder \"member\" is missing; empty the "
         "directory to start a new standby, or remove --standby-of");
   }
-  if (state.phase == Phase::kFollowing) {
-    RETURN_IF_ERROR(CheckWalDirIsFree(env, member.wal_dir));
-  } else if (state.phase != Phase::kPromoted &&
+  if (state.phase == Phase::kFollowing ||
+      (state.phase == Phase::kPromoting && state.wal_dir != member.wal_dir)) {
+    RETURN_IF_ERROR(CheckWalDirIsFree(env, member));
+  } else if (state.phase == Phase::kRestored &&
              state.wal_dir != member.wal_dir) {
     return FailedPreconditionError("the promotion of " + member.data_dir +
                                    " began with --wal-dir \"" + state.wal_dir +
@@ -154,12 +185,20 @@ StatusOr<std::unique_ptr<StandbyDirectory>> StandbyDirectory::Open(
   RETURN_IF_ERROR(dir->lock_->Lock());
   // The previous holder of the lock may have changed it.
   ASSIGN_OR_RETURN(dir->state_, ReadState(env, member));
+  if (dir->state_.phase == Phase::kPromoting &&
+      dir->state_.wal_dir != member.wal_dir) {
+    RETURN_IF_ERROR(ProbeWalDir(env, member));
+    StandbyState moved = dir->state_;
+    moved.wal_dir = member.wal_dir;
+    RETURN_IF_ERROR(dir->Save(moved));
+  }
   if (dir->state_.phase != Phase::kFollowing) return dir;
   RETURN_IF_ERROR(env->MakeDirs(dir->snap_));
   const std::string guard = server::DataPaths(member).member;
   if (!env->Exists(guard)) {
     RETURN_IF_ERROR(WriteFileAtomically(env, guard, kGuardText));
   }
+  RETURN_IF_ERROR(ProbeWalDir(env, member));
   return dir;
 }
 
@@ -202,13 +241,13 @@ Status StandbyDirectory::CheckSpace() const {
                                 std::to_string(*free >> 20) + " MiB free");
 }
 
-Status StandbyDirectory::BeginPromotion(uint64_t revision_bump,
+Status StandbyDirectory::BeginPromotion(Revision new_revision,
                                         int64_t entry_time) {
-  RETURN_IF_ERROR(CheckWalDirIsFree(env_, member_.wal_dir));
+  RETURN_IF_ERROR(ProbeWalDir(env_, member_));
   RETURN_IF_ERROR(CheckSpace());
   return Save({.phase = Phase::kPromoting,
                .timeline = state_.timeline,
-               .revision_bump = revision_bump,
+               .new_revision = new_revision,
                .entry_time = entry_time,
                .wal_dir = member_.wal_dir});
 }
@@ -230,32 +269,24 @@ Status StandbyDirectory::Restore() {
            .initial_cluster_token = member_.initial_cluster_token,
            .initial_advertise_peer_urls = member_.initial_advertise_peer_urls,
            .skip_hash_check = true,
-           .bump_revision = state_.revision_bump,
-           .mark_compacted = state_.revision_bump > 0},
+           .new_revision = state_.new_revision},
           logger_));
-  RETURN_IF_ERROR(RecordOrigin(restored));
-  StandbyState next = state_;
-  next.phase = Phase::kRestored;
-  next.first_revision = restored.revision;
-  return Save(next);
-}
-
-// The promoted member names this as the parent of its timeline.
-Status StandbyDirectory::RecordOrigin(
-    const server::RestoredMember& restored) const {
   ASSIGN_OR_RETURN(
       const server::DatabaseSummary database,
       server::SummarizeDatabase(env_, JoinPath(snap_, "db"), logger_));
   ASSIGN_OR_RETURN(const TimelineId timeline, ParseHistory(state_.timeline));
-  const auto bump = static_cast<int64_t>(state_.revision_bump);
-  return WriteOrigin(
-      env_, staging_,
-      {.timeline = timeline,
-       .position = {.index = database.applied,
-                    .revision = Revision(restored.revision.value() - bump),
-                    .time = state_.entry_time},
-       .new_revision = bump > 0 ? restored.revision : Revision(),
-       .cluster = restored.cluster});
+  // The promoted member names this as the parent of its timeline.
+  RETURN_IF_ERROR(WriteOrigin(env_, staging_,
+                              {.timeline = timeline,
+                               .position = {.index = database.applied,
+                                            .revision = database.revision,
+                                            .time = state_.entry_time},
+                               .new_revision = state_.new_revision,
+                               .cluster = restored.cluster}));
+  StandbyState next = state_;
+  next.phase = Phase::kRestored;
+  next.last_revision = database.revision;
+  return Save(next);
 }
 
 Status StandbyDirectory::MoveIntoPlace() {

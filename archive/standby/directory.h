@@ -9,7 +9,6 @@
 #include "base/logger.h"
 #include "base/status.h"
 #include "base/types.h"
-#include "server/directory/restore.h"
 #include "server/options.h"
 #include "server/replication/entry_source.h"
 
@@ -22,11 +21,11 @@ struct StandbyState {
   Phase phase = Phase::kFollowing;
   std::string timeline = {};  // empty: not chosen yet
   // From kPromoting on.
-  uint64_t revision_bump = 0;
-  int64_t entry_time = 0;  // of the last entry from the archive
+  Revision new_revision = {};  // 0: the revision is kept
+  int64_t entry_time = 0;      // of the last entry from the archive
   std::string wal_dir = {};
-  // From kRestored on: the revision after the bump.
-  Revision first_revision = {};
+  // From kRestored on: the primary's last revision that the standby has.
+  Revision last_revision = {};
 };
 
 // The data directory of a member that runs with --standby-of, from its creation
@@ -53,8 +52,9 @@ class StandbyDirectory {
   Status Seed(server::EntrySource* source);
 
   // Commits to a promotion, unless FinishPromotion would predictably fail. The
-  // node must have flushed what it has applied.
-  Status BeginPromotion(uint64_t revision_bump, int64_t entry_time);
+  // node must have flushed what it has applied. The member continues at
+  // `new_revision`, or at its own if that is 0.
+  Status BeginPromotion(Revision new_revision, int64_t entry_time);
   // Makes this the directory of a new cluster with one member, or finishes an
   // interrupted attempt. REQUIRES: the phase is not kFollowing, and the node
   // that followed is stopped.
@@ -66,7 +66,6 @@ class StandbyDirectory {
   Status Save(const StandbyState& state);
   Status CheckSpace() const;
   Status Restore();
-  Status RecordOrigin(const server::RestoredMember& restored) const;
   Status MoveIntoPlace();
 
   Env* const env_;

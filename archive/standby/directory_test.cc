@@ -17,7 +17,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-constexpr uint64_t kBump = 1000;
+constexpr Revision kNewRevision(1000);
 
 class StandbyDirectoryTest : public ::testing::TestWithParam<std::string> {
  protected:
@@ -39,7 +39,7 @@ class StandbyDirectoryTest : public ::testing::TestWithParam<std::string> {
     if (dir->state().phase == StandbyState::Phase::kFollowing) {
       EXPECT_FALSE(committed_);
       if (!dir->HasDatabase()) RETURN_IF_ERROR(dir->Seed(&primary_));
-      RETURN_IF_ERROR(dir->BeginPromotion(kBump, /*entry_time=*/5));
+      RETURN_IF_ERROR(dir->BeginPromotion(kNewRevision, /*entry_time=*/5));
       committed_ = true;
     }
     return dir->FinishPromotion();
@@ -58,10 +58,10 @@ class StandbyDirectoryTest : public ::testing::TestWithParam<std::string> {
     if (committed_) {
       const auto copy = env->AfterPowerLoss(PowerLoss::Mask(0));
       const StatusOr<Revision> revision = OpenOrdinary(copy.get());
-      EXPECT_TRUE(!revision.ok() || *revision == Revision(2 + kBump));
+      EXPECT_TRUE(!revision.ok() || *revision == kNewRevision);
     }
     ASSERT_EQ(Live(env), Status::Ok());
-    EXPECT_EQ(*OpenOrdinary(env), Revision(2 + kBump));
+    EXPECT_EQ(*OpenOrdinary(env), kNewRevision);
     const Origin origin =
         ReadOrigin(env, options_.data_dir)->value_or(Origin());
     EXPECT_EQ(origin.timeline, TimelineId(0xaa));
@@ -114,7 +114,8 @@ TEST_P(StandbyDirectoryTest, DoesNotCommitToAPromotionThatCannotFit) {
   const auto dir = *Open(&env_);
   ASSERT_EQ(dir->Seed(&primary_), Status::Ok());
   env_.SetCapacity(env_.UsedBytes() + 4096);
-  EXPECT_EQ(dir->BeginPromotion(kBump, 0).code(), Code::kResourceExhausted);
+  EXPECT_EQ(dir->BeginPromotion(kNewRevision, 0).code(),
+            Code::kResourceExhausted);
   EXPECT_EQ(StandbyDirectory::ReadState(&env_, options_)->phase,
             StandbyState::Phase::kFollowing);
 }
@@ -123,13 +124,36 @@ TEST_P(StandbyDirectoryTest, NeverRemovesAnotherLog) {
   {
     const auto dir = *Open(&env_);
     ASSERT_EQ(dir->Seed(&primary_), Status::Ok());
-    ASSERT_EQ(dir->BeginPromotion(kBump, 0), Status::Ok());
+    ASSERT_EQ(dir->BeginPromotion(kNewRevision, 0), Status::Ok());
   }
   options_.wal_dir = "other";
   ASSERT_EQ(env_.MakeDirs("other/log"), Status::Ok());
   EXPECT_THAT(Open(&env_).status().message(), HasSubstr("--wal-dir"));
   options_.data_dir = "new";
   EXPECT_THAT(Open(&env_).status().message(), HasSubstr("is not empty"));
+}
+
+TEST_P(StandbyDirectoryTest, DoesNotCommitToALogThatCannotBeCreated) {
+  options_.wal_dir = "mount";
+  const auto dir = *Open(&env_);
+  ASSERT_EQ(dir->Seed(&primary_), Status::Ok());
+  env_.Inject({.operation = DiskOperation::kRename, .path_part = "mount"});
+  EXPECT_THAT(dir->BeginPromotion(kNewRevision, 0).message(),
+              HasSubstr("--wal-dir mount"));
+  EXPECT_EQ(dir->state().phase, StandbyState::Phase::kFollowing);
+}
+
+TEST_P(StandbyDirectoryTest, AFailedPromotionContinuesWithAnotherWalDir) {
+  options_.wal_dir = "broken";
+  {
+    const auto dir = *Open(&env_);
+    ASSERT_EQ(dir->Seed(&primary_), Status::Ok());
+    ASSERT_EQ(dir->BeginPromotion(kNewRevision, 5), Status::Ok());
+    env_.Inject({.operation = DiskOperation::kRemove, .path_part = "broken"});
+    ASSERT_FALSE(dir->FinishPromotion().ok());
+  }
+  options_.wal_dir = GetParam();
+  CheckRecovery(&env_);
 }
 
 TEST_P(StandbyDirectoryTest, ReportsADamagedStateFile) {

@@ -57,8 +57,10 @@ class StandbyServer final : public Server {
   Status OpenAndStart();
   Status CheckPromotedOptions() const;
   Status OpenSource();
+  // Repeats `step` while the archive is away or has no base.
+  Status AwaitArchive(const std::function<Status()>& step);
+  Status RunOnReader(const std::function<Status()>& step);
   Status Seed();
-  Status TrySeed();
   Status StartFollowing();
   Status AwaitFirstCatchUp();
   Status StartPromoted(const std::function<bool(Duration)>& pause);
@@ -111,6 +113,9 @@ Status StandbyServer::OpenAndStart() {
     // Mistakes in the options are found before anything is created.
     RETURN_IF_ERROR(OpenSource());
     RETURN_IF_ERROR(CheckPromotedOptions());
+    if (state.timeline.empty()) {
+      RETURN_IF_ERROR(AwaitArchive([this] { return source_->Choose(); }));
+    }
   }
   ASSIGN_OR_RETURN(directory_, archive::StandbyDirectory::Open(
                                    options_.env, options_.node, logger_));
@@ -155,32 +160,36 @@ Status StandbyServer::OpenSource() {
 }
 
 Status StandbyServer::Seed() {
+  return AwaitArchive([this] {
+    RETURN_IF_ERROR(source_->Choose());
+    return directory_->Seed(source_.get());
+  });
+}
+
+Status StandbyServer::AwaitArchive(const std::function<Status()>& step) {
   for (Status last;;) {
-    Status seeded = TrySeed();
-    const Code code = seeded.code();
-    if (code != Code::kNotFound && code != Code::kUnavailable) return seeded;
-    if (std::exchange(last, seeded).code() != code) {
-      logger_->Warn("waiting for a base in the archive", {{"error", seeded}});
+    Status status = RunOnReader(step);
+    const Code code = status.code();
+    if (code != Code::kNotFound && code != Code::kUnavailable) return status;
+    if (std::exchange(last, status).code() != code) {
+      logger_->Warn("waiting for a base in the archive", {{"error", status}});
     }
     if (hooks_.pause(kSeedRetryPause)) return StartCanceled();
   }
 }
 
-// The download runs on another thread, so that a signal can end it.
-Status StandbyServer::TrySeed() {
+// The step runs on another thread, so that a signal can end it.
+Status StandbyServer::RunOnReader(const std::function<Status()>& step) {
   const auto promise = std::make_shared<std::promise<Status>>();
-  std::future<Status> seeded = promise->get_future();
-  reader_->Post([this, promise] {
-    const Status chosen = source_->Choose();
-    promise->set_value(chosen.ok() ? directory_->Seed(source_.get()) : chosen);
-  });
-  while (seeded.wait_for(Duration::zero()) != std::future_status::ready) {
+  std::future<Status> done = promise->get_future();
+  reader_->Post([&step, promise] { promise->set_value(step()); });
+  while (done.wait_for(Duration::zero()) != std::future_status::ready) {
     if (!hooks_.pause(kStartLookInterval)) continue;
     source_->Cancel();
-    seeded.wait();
+    done.wait();
     return StartCanceled();
   }
-  return seeded.get();
+  return done.get();
 }
 
 Status StandbyServer::StartFollowing() {
@@ -219,8 +228,8 @@ Status StandbyServer::StartPromoted(
   source_ = nullptr;
   RETURN_IF_ERROR(directory_->FinishPromotion());
   const archive::StandbyState& state = directory_->state();
-  const int64_t first = state.first_revision.value();
-  const int64_t last = first - static_cast<int64_t>(state.revision_bump);
+  const int64_t last = state.last_revision.value();
+  const int64_t first = std::max(state.new_revision.value(), last);
   logger_->Info(
       "this standby was promoted; --standby-of has no more effect",
       {{"last-revision-of-primary", last}, {"first-revision", first}});
@@ -307,7 +316,6 @@ Status StandbyServer::Commit(const archive::PromoteRequest& request) {
   RETURN_IF_ERROR(node_->CheckDamage());
   if (!safe.ok() && !request.force) return NotPromoted(safe);
   if (!safe.ok()) logger_->Warn("forcing the promotion", {{"error", safe}});
-  const Revision revision = node_->store()->revision();
   const auto flushed = std::make_shared<std::promise<Status>>();
   node_->store()->Flush(
       [flushed](Status status) { flushed->set_value(std::move(status)); });
@@ -324,10 +332,9 @@ Status StandbyServer::Commit(const archive::PromoteRequest& request) {
           {{"revision", new_revision.value()}, {"error", reserved}});
     }
   }
-  const int64_t bump = new_revision.value() - revision.value();
   const int64_t entry_time = source_->progress().entry_wall_nanos;
   return directory_->BeginPromotion(
-      request.keep_revision ? 0 : static_cast<uint64_t>(bump),
+      request.keep_revision ? Revision() : new_revision,
       entry_time != 0 ? entry_time : reader_->WallNow());
 }
 

@@ -53,6 +53,9 @@ void StandbyService::Configure(server::NodeOptions* node,
   node->wal_dir.clear();
   // The primary enforces its quota, and its alarms arrive as entries.
   node->quota_backend_bytes = -1;
+  // The primary's settings apply: see server::ReadApplicable.
+  node->min_lease_ttl_seconds = 0;
+  node->persist_lease_checkpoints = true;
   world->source = source;
   world->log = reader;
 }

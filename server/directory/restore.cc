@@ -117,22 +117,6 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
   return file->Sync();
 }
 
-// The newest revision of the key table; 0 if there is none. The table is in the
-// order of revisions, so this is a binary search.
-StatusOr<Revision> NewestRevision(const engine::View& view) {
-  const auto keys = view.NewIterator(engine::Table::kKey);
-  uint64_t low = 0;  // a revision >= low exists, unless the table is empty
-  uint64_t high = uint64_t{1} << 63;
-  while (high - low > 1) {
-    const uint64_t middle = low + (high - low) / 2;
-    const engine::ChangeId id{.main = Revision(static_cast<int64_t>(middle))};
-    keys->Seek(engine::RevisionKey(id, /*tombstone=*/false).view());
-    RETURN_IF_ERROR(keys->status());
-    (keys->Valid() ? low : high) = middle;
-  }
-  return Revision(static_cast<int64_t>(low));
-}
-
 Status EraseAll(const engine::View& view, engine::Table table,
                 engine::Batch* batch) {
   const auto rows = view.NewIterator(table);
@@ -233,6 +217,21 @@ Status WriteLog(Env* env, const DataPaths& paths, const NewMember& made,
 }
 
 }  // namespace
+
+// The table is in the order of revisions, so this is a binary search.
+StatusOr<Revision> NewestRevision(const engine::View& view) {
+  const auto keys = view.NewIterator(engine::Table::kKey);
+  uint64_t low = 0;  // a revision >= low exists, unless the table is empty
+  uint64_t high = uint64_t{1} << 63;
+  while (high - low > 1) {
+    const uint64_t middle = low + (high - low) / 2;
+    const engine::ChangeId id{.main = Revision(static_cast<int64_t>(middle))};
+    keys->Seek(engine::RevisionKey(id, /*tombstone=*/false).view());
+    RETURN_IF_ERROR(keys->status());
+    (keys->Valid() ? low : high) = middle;
+  }
+  return Revision(static_cast<int64_t>(low));
+}
 
 // Like etcdutl, writes a change without a key at the bumped revision. That sets
 // the store's revision, and all earlier revisions are compacted.

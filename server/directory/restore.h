@@ -76,6 +76,10 @@ StatusOr<RestoredMember> CheckRestoreOptions(Env* env,
 ClusterId RestoredClusterId(const std::vector<snapshot::MemberRecord>& members,
                             uint64_t salt);
 
+// The newest revision of the key table; 0 if there is none. The store's own is
+// higher if its last changes were compacted away.
+StatusOr<Revision> NewestRevision(const engine::View& view);
+
 // Adds the changes that move a database to `revision`, which must be above its
 // own, and mark all earlier revisions compacted.
 void BumpRevision(Revision revision, engine::Batch* batch);

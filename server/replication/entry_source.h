@@ -46,6 +46,11 @@ class EntrySource {
     // that; 0: unknown.
     int64_t wall_nanos = 0;
     Revision revision = {};
+    // Its revision before the first one, also if there is none; 0: unknown.
+    Revision revision_before = {};
+    // Its settings, which decide what the entries do to leases.
+    int64_t min_lease_ttl_seconds = 0;
+    bool stores_lease_checkpoints = false;
   };
 
   virtual ~EntrySource() = default;
@@ -54,7 +59,8 @@ class EntrySource {
   virtual std::string history() const = 0;
   // Returns a bounded number of the entries that follow `after`, or none if
   // there are no more yet. OutOfRange if the next one is missing, and DataLoss
-  // if it is damaged: the node then tries FetchDatabase.
+  // if it is damaged or does not continue the entries up to `after`: the node
+  // then tries FetchDatabase.
   virtual StatusOr<Batch> Read(LogIndex after) = 0;
   // Writes a bbolt-format file with the state at an entry later than `after`,
   // and syncs it. NotFound if there is no such state.

@@ -65,7 +65,8 @@ class SimPrimary final : public EntrySource {
   std::string history() const override { return "00000000000000aa"; }
   StatusOr<Batch> Read(LogIndex after) override {
     RETURN_IF_ERROR(error);
-    Batch batch;
+    Batch batch = {.stores_lease_checkpoints = stores_lease_checkpoints};
+    if (log.contains(after)) batch.revision_before = log[after].revision;
     auto next = log.upper_bound(after);
     if (next != log.end() && next->first != after + 1) {
       return OutOfRangeError("gap");
@@ -84,6 +85,7 @@ class SimPrimary final : public EntrySource {
   void Cancel() override {}
 
   Env* standby_env = nullptr;
+  bool stores_lease_checkpoints = false;
   std::map<LogIndex, Batch> log;  // one entry each
   Status error;                   // of Read
 

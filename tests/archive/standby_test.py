@@ -4,6 +4,8 @@ import json
 import os
 import pathlib
 import re
+import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -293,6 +295,118 @@ class StandbyTest(unittest.TestCase):
         several.initial += ",other=http://127.0.0.1:1"
         self.refuses_to_start(several, "runs a single member")
         self.assertFalse(several.data_dir.exists())
+
+    def test_a_start_that_is_refused_leaves_no_directory(self):
+        missing = self.member("missing", f"--standby-of={self.url}-mistyped")
+        self.refuses_to_start(missing, "does not exist")
+        self.assertFalse(missing.data_dir.exists())
+        empty = self.member("empty", f"--standby-of={self.url}")
+        empty.launch()
+        empty.wait("waits", lambda: "waiting for a base" in empty.log())
+        empty.stop()
+        self.assertFalse(empty.data_dir.exists())
+
+    def test_refuses_a_wal_dir_that_a_promotion_cannot_use(self):
+        self.primary()
+        inside = self.member("inside", f"--standby-of={self.url}")
+        inside.flags.append(f"--wal-dir={inside.data_dir}/member/wal")
+        self.refuses_to_start(inside, "which a promotion replaces")
+        link = self.archive.root / "link"
+        (self.archive.root / "disk").mkdir()
+        link.symlink_to("disk")
+        self.refuses_to_start(self.member("linked", f"--standby-of={self.url}", f"--wal-dir={link}"), "nor a link")
+        self.assertTrue(link.is_symlink())
+
+    def test_leases_have_the_primarys_minimum_ttl(self):
+        primary = self.primary("--election-timeout=20000")
+        standbys = self.standby(), self.standby("--election-timeout=40000")
+        lease = self.must(primary, "lease", "grant", "1").split()[1]
+        primary.put("key", "value")
+        for standby in standbys:
+            self.await_copy(standby, primary)
+            self.assertIn("granted with TTL(30s)", self.must(standby, "lease", "timetolive", lease))
+
+    def test_a_restart_does_not_hide_segments_of_another_history(self):
+        primary = self.primary()
+        standby = self.standby()
+        self.put_archived(primary, "common")
+        primary.stop()
+        copies = {path: self.archive.root / f"copy-{path.name}" for path in (primary.data_dir, self.archive.directory)}
+        for path, copy in copies.items():
+            shutil.copytree(path, copy)
+        primary.start()
+        self.put_archived(primary, "ours")
+        self.await_copy(standby, primary)
+        standby.stop()
+        primary.stop()
+        ours = files(self.archive.directory)
+        for path, copy in copies.items():
+            shutil.rmtree(path)
+            copy.rename(path)
+        primary.start()
+        for key in ("theirs", "more"):
+            self.put_archived(primary, key)
+        primary.stop()
+        for path, content in ours.items():
+            if not path.exists():
+                path.write_bytes(content)
+        for _ in range(2):
+            standby.start()
+            self.assertEqual(self.must(standby, "get", "more"), "")
+            self.await_unready(standby, "is foreign")
+            self.fails(standby, "is foreign", "standby", "promote")
+            standby.stop()
+
+    def test_a_gap_beyond_the_last_segment_stops_a_promotion(self):
+        primary = self.primary()
+        standby = self.standby()
+        primary.put("key", "value")
+        self.await_copy(standby, primary)
+        primary.stop()
+        last = max(self.archive.directory.glob("timeline-*/**/*.seg"))
+        lost = int(last.name.split("-")[0]) + 1
+        gaps = next(self.archive.directory.glob("timeline-*")) / "gaps"
+        gaps.mkdir()
+        (gaps / f"{lost:020}-{lost + 9}.gap").touch()
+        self.fails(standby, "gap", "standby", "promote")
+        lag = metric(standby, "strata_standby_lag_seconds")
+        standby.wait("a growing lag, for the alert", lambda: metric(standby, "strata_standby_lag_seconds") > lag + 2)
+        self.must(standby, "standby", "promote", "--force")
+
+    def test_a_promotion_knows_a_revision_that_etcd_has_compacted_away(self):
+        etcd = self.member("primary", binary=server.ETCD)
+        etcd.start()
+        for command in ("put key value", "put brief value", "del brief", "compaction --physical 4"):
+            self.must(etcd, *command.split())
+        etcd.flags += self.archiving
+        etcd.become(STRATAD)
+        said = self.must(self.standby(), "standby", "promote", "--force")
+        self.assertIn("up to revision 4, and continued at revision 2000000000", said)
+
+    def test_a_watch_continues_across_an_installed_base(self):
+        primary = self.primary("--archive-base-interval=1s")
+        standby = self.standby()
+        watch = json.dumps({"create_request": {"key": encoded("key")}}).encode()
+        with urllib.request.urlopen(f"http://{standby.endpoint}/v3/watch", watch, timeout=30) as stream:
+            self.assertTrue(json.loads(stream.readline())["result"]["created"])
+            standby.process.send_signal(signal.SIGSTOP)
+            try:
+                for _ in range(2):
+                    primary.put("key", "value")
+                primary.wait("a base at revision 3", lambda: list(self.archive.directory.glob("**/*-3-*.base")))
+                primary.stop()
+                for segment in self.archive.directory.glob("**/*.seg"):
+                    segment.unlink()
+            finally:
+                standby.process.send_signal(signal.SIGCONT)
+            standby.wait("the base", lambda: metric(standby, "strata_standby_bases_installed_total") > 0)
+            primary.start()
+            primary.put("key", "value")
+            revisions = []
+            while len(revisions) < 3:
+                events = json.loads(stream.readline())["result"]["events"]
+                revisions += [event["kv"]["mod_revision"] for event in events]
+        self.assertEqual(revisions, ["2", "3", "4"])
 
     def test_an_encrypted_archive_needs_its_keys(self):
         old, new = "11" * 32 + "\n", "22" * 32 + "\n"

@@ -1,5 +1,6 @@
 #include "server/replication/standby/standby_dir.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -7,9 +8,11 @@
 
 #include "base/bytes.h"
 #include "engine/backends/btree_backend.h"
+#include "engine/key_value.h"
 #include "engine/meta.h"
 #include "engine/store/store.h"
 #include "server/directory/identity.h"
+#include "server/directory/restore.h"
 #include "server/directory/stored_cluster.h"
 #include "server/replication/incoming_snapshot.h"
 #include "server/state/cluster.h"
@@ -26,8 +29,26 @@ StatusOr<uint64_t> MetaNumber(const engine::View& view, std::string_view key) {
                        std::to_string(value->size()) + " bytes");
 }
 
+// A compaction may have removed all changes of the newest revisions.
+StatusOr<Revision> StoreRevision(const engine::View& view) {
+  ASSIGN_OR_RETURN(Revision revision, NewestRevision(view));
+  for (const std::string_view key :
+       {engine::meta::kScheduledCompact, engine::meta::kFinishedCompact}) {
+    ASSIGN_OR_RETURN(const auto value, view.Get(engine::Table::kMeta, key));
+    if (!value.has_value()) continue;
+    engine::ChangeId id = {};
+    bool tombstone = false;
+    if (!engine::ParseRevisionKey(*value, &id, &tombstone)) {
+      return DataLossError("meta: " + std::string(key) + " is not a revision");
+    }
+    revision = std::max(revision, id.main);
+  }
+  return std::max(revision, Revision(1));
+}
+
 StatusOr<DatabaseSummary> Summarize(const engine::View& view) {
   DatabaseSummary summary;
+  ASSIGN_OR_RETURN(summary.revision, StoreRevision(view));
   ASSIGN_OR_RETURN(const uint64_t applied,
                    MetaNumber(view, engine::meta::kConsistentIndex));
   summary.applied = LogIndex(applied);

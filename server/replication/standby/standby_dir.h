@@ -20,6 +20,7 @@ struct DatabaseSummary {
   LogIndex applied = {};
   Term term = Term(1);  // stays 1 at levels that do not store it
   std::string cluster_version = {};
+  Revision revision = {};  // of a store that opens it
 };
 
 // The file must not be in use.

@@ -111,6 +111,7 @@ void StandbyReplicator::OnRead(StatusOr<EntrySource::Batch> batch) {
     return Fetch(batch.status());
   }
   if (!batch.ok()) return Retry(batch.status(), kErrorPause);
+  if (!CheckRevision(batch->revision_before)) return Fetch(diverged_);
   if (batch->entries.empty()) {
     progress_.caught_up = read_began_;
     ReportSuccess();
@@ -147,16 +148,19 @@ void StandbyReplicator::ApplySome() {
   Read();
 }
 
-void StandbyReplicator::FinishBatch() {
+bool StandbyReplicator::CheckRevision(Revision expected) {
   const Revision revision = deps_.store->revision();
-  if (batch_.revision != Revision() && batch_.revision != revision) {
-    diverged_ = DataLossError(
-        "the standby has diverged: after entry " +
-        std::to_string(batch_.entries.back().index.value()) +
-        " it is at revision " + std::to_string(revision.value()) +
-        ", but the primary was at " + std::to_string(batch_.revision.value()));
-    return;
-  }
+  if (expected == Revision() || expected == revision) return true;
+  diverged_ = DataLossError(
+      "the standby has diverged: after entry " +
+      std::to_string(deps_.store->applied().value()) + " it is at revision " +
+      std::to_string(revision.value()) + ", but the primary was at " +
+      std::to_string(expected.value()));
+  return false;
+}
+
+void StandbyReplicator::FinishBatch() {
+  if (!CheckRevision(batch_.revision)) return;
   progress_.advanced = loop_->Now();
   if (batch_.wall_nanos != 0) progress_.entry_wall_nanos = batch_.wall_nanos;
   ReportSuccess();

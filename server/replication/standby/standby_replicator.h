@@ -29,6 +29,7 @@ namespace strata::server {
 // retries, while reads continue.
 //
 // There is no log: after a crash it reads on from the store's applied index.
+// Every read compares revisions, so a restart does not hide a divergence.
 class StandbyReplicator final : public Replicator {
  public:
   // The pointees outlive the replicator.
@@ -80,6 +81,8 @@ class StandbyReplicator final : public Replicator {
   // Runs `work` on the source's thread, then `done` on the node's loop.
   template <typename Work, typename Done>
   void CallSource(Work work, Done done);
+  // Sets diverged_ unless the store is at `expected`, or that is 0.
+  bool CheckRevision(Revision expected);
   void FinishBatch();
   void ReportSuccess();
 

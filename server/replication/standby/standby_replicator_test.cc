@@ -176,6 +176,36 @@ TEST_F(StandbyTest, NoticesThatItHasDivergedAndRepairsItself) {
   EXPECT_TRUE(HasAll());
 }
 
+TEST_F(StandbyTest, ARestartDoesNotHideADivergence) {
+  primary_.Put("key", "1");
+  primary_.log.rbegin()->second.entries.front().data.clear();
+  Follow();
+  standby_.Kill();
+  primary_.Report({});
+  ASSERT_EQ(standby_.Open(), Status::Ok());
+  ASSERT_EQ(standby_->store()->applied(), primary_.store()->applied());
+  Follow();
+  EXPECT_THAT(primary_.progress().error.message(), HasSubstr("diverged"));
+  EXPECT_FALSE(primary_.progress().caught_up.has_value());
+}
+
+TEST_F(StandbyTest, AppliesOnlyTheCheckpointsThatThePrimaryStores) {
+  InternalRaftRequest grant, checkpoint;
+  grant.mutable_lease_grant()->set_id(7);
+  grant.mutable_lease_grant()->set_ttl(600);
+  CHECK_OK(primary_.Propose(grant));
+  auto* const lease = checkpoint.mutable_lease_checkpoint()->add_checkpoints();
+  lease->set_id(7);
+  lease->set_remaining_ttl(300);
+  for (const bool stores : {false, true}) {
+    primary_.stores_lease_checkpoints = stores;
+    CHECK_OK(primary_.Propose(checkpoint));
+    Follow();
+    EXPECT_EQ(standby_->store()->leases().List().at(0).remaining_seconds,
+              stores ? 300 : 0);
+  }
+}
+
 TEST_F(StandbyTest, AppliesNoFasterThanItFlushes) {
   constexpr uint64_t kLimit = 1 << 20;
   standby_.options().max_memtable_bytes = kLimit;

@@ -14,7 +14,8 @@
 namespace strata::server {
 namespace {
 
-Status Prepare(LogIndex expected, raft::Entry* entry, Command* command) {
+Status Prepare(const EntrySource::Batch& batch, LogIndex expected,
+               raft::Entry* entry, Command* command) {
   if (entry->index != expected) {
     return InternalError(
         "the source returned entry " + std::to_string(entry->index.value()) +
@@ -22,11 +23,15 @@ Status Prepare(LogIndex expected, raft::Entry* entry, Command* command) {
   }
   RETURN_IF_ERROR(DecodeCommand(*entry, command));
   RETURN_IF_ERROR(CheckCommand(*command, entry->index));
-  const auto* const request =
-      std::get_if<etcdserverpb::InternalRaftRequest>(command);
-  if (request == nullptr || IsQuery(*request)) {
+  auto* const request = std::get_if<etcdserverpb::InternalRaftRequest>(command);
+  if (request == nullptr || IsQuery(*request) ||
+      (request->has_lease_checkpoint() && !batch.stores_lease_checkpoints)) {
     entry->type = raft::EntryType::kNormal;
     entry->data.clear();
+  } else if (request->has_lease_grant() &&
+             request->lease_grant().ttl() < batch.min_lease_ttl_seconds) {
+    request->mutable_lease_grant()->set_ttl(batch.min_lease_ttl_seconds);
+    entry->data = request->SerializeAsString();
   }
   return Status::Ok();
 }
@@ -47,7 +52,8 @@ StatusOr<EntrySource::Batch> ReadApplicable(EntrySource* source,
   ASSIGN_OR_RETURN(EntrySource::Batch batch, source->Read(after));
   Command command;
   for (size_t i = 0; i < batch.entries.size(); ++i) {
-    Status prepared = Prepare(after + 1 + i, &batch.entries[i], &command);
+    Status prepared =
+        Prepare(batch, after + 1 + i, &batch.entries[i], &command);
     if (prepared.ok()) continue;
     if (i == 0) return prepared;
     batch.entries.resize(i);

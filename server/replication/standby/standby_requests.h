@@ -23,6 +23,9 @@ bool IsQuery(const etcdserverpb::InternalRaftRequest& request);
 // cannot apply; if that is the next one, returns its error. Entries about the
 // other cluster's members become empty, and so do queries: a replayed login
 // would revive a token that has expired. Blocks.
+//
+// The source's lease settings are written into the entries. The node must
+// therefore have no minimum TTL, and store every checkpoint.
 StatusOr<EntrySource::Batch> ReadApplicable(EntrySource* source,
                                             LogIndex after);
 
