@@ -127,6 +127,7 @@ void Writer::AppendEncoded(LogIndex index, Term term, std::string_view entry) {
       << "entry " << index << " after " << gathered_.last_index;
   CHECK(term > Term(0)) << "entry " << index;
   gathered_.last_index = index;
+  zeros_.CountEntry();
   Gather(RecordType::kEntry, entry);
 }
 

@@ -14,6 +14,7 @@ constexpr uint64_t kPieceBytes = uint64_t{256} << 10;
 constexpr uint64_t kBlockBytes = 4096;
 // ZeroDemand decides whenever the log has done one of these.
 constexpr uint64_t kWindowBytes = uint64_t{1} << 20;
+constexpr uint64_t kWindowEntries = 512;
 constexpr uint64_t kWindowSyncs = 128;
 // What a busy log writes in about a second, and how much slower it is done
 // beyond.
@@ -32,10 +33,12 @@ uint64_t RoundUp(uint64_t bytes) {
 }  // namespace
 
 bool ZeroDemand::Update(uint64_t bytes, uint64_t syncs) {
-  const bool large = bytes - bytes_ >= kWindowBytes;
+  const bool large =
+      bytes - bytes_ >= kWindowBytes || entries_ >= kWindowEntries;
   if (!large && syncs - syncs_ < kWindowSyncs) return false;
   bytes_ = bytes;
   syncs_ = syncs;
+  entries_ = 0;
   return std::exchange(wanted_, !large) != !large;
 }
 

@@ -14,9 +14,10 @@ namespace strata::wal {
 
 // Decides whether zeros are worth writing. They double the bytes that the log
 // writes, and save each sync an update of the file's metadata. That pays only
-// while a sync covers less than 8 KiB on average.
+// while a sync covers less than 8 KiB and four entries on average.
 class ZeroDemand {
  public:
+  void CountEntry() { ++entries_; }
   // Takes the log's totals so far. Returns whether wanted() has changed.
   bool Update(uint64_t bytes, uint64_t syncs);
   bool wanted() const { return wanted_; }
@@ -24,6 +25,7 @@ class ZeroDemand {
  private:
   uint64_t bytes_ = 0;  // the totals at the last decision
   uint64_t syncs_ = 0;
+  uint64_t entries_ = 0;  // since then
   bool wanted_ = true;
 };
 

@@ -60,5 +60,19 @@ TEST_F(ZeroFillTest, AllOfItInTheEnd) {
   EXPECT_EQ(*file_->Size(), kSegmentBytes);
 }
 
+TEST(ZeroDemandTest, ConcurrentWritersNeedNoZeros) {
+  ZeroDemand demand;
+  uint64_t bytes = 0;
+  uint64_t syncs = 0;
+  for (const int writers : {1, 8, 3, 5, 1}) {
+    for (int batch = 0; batch < 300; ++batch) {
+      for (int i = 0; i < writers; ++i) demand.CountEntry();
+      bytes += uint64_t{300} * writers;
+      demand.Update(bytes, ++syncs);
+    }
+    EXPECT_EQ(demand.wanted(), writers < 4) << writers;
+  }
+}
+
 }  // namespace
 }  // namespace strata::wal
