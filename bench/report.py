@@ -112,10 +112,10 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--large-keys", type=int, default=1_000_000, help="keys for memory and restart time")
     parser.add_argument("--embedded-keys", type=int, action="append",
                         help="the size of an embedded table; may be repeated; by default --large-keys")
-    parser.add_argument("--nodes", type=int, default=6000,
+    parser.add_argument("--nodes", type=int, default=9000,
                         help="where the Kubernetes search starts; with three members, at a third of it")
     parser.add_argument("--search-steps", type=int, default=6, help="the most runs of one Kubernetes search")
-    parser.add_argument("--step-seconds", type=float, default=6, help="the length of each of those runs")
+    parser.add_argument("--step-seconds", type=float, default=12, help="the length of each of those runs")
     parser.add_argument("--failovers", type=int, default=3, help="how often the leader is killed")
     parser.add_argument("--skip", action="append", default=[], choices=SECTIONS, help="leave out a section")
     parser.add_argument("--only", action="append", choices=SECTIONS, help="measure only this section; may be repeated")

@@ -90,7 +90,9 @@ class ServerTables:
             args = self.args
             results = stratabench(args, "run", "kubernetes", *server_flags(servers(args)), f"--members={members}",
                                   "--find-max", f"--nodes={args.nodes // members}", f"--max-steps={args.search_steps}",
-                                  f"--duration={args.step_seconds}s", "--warm-up=1s")
+                                  f"--duration={args.step_seconds}s", "--warm-up=1s",
+                                  # With fewer intervals, a file that is still settling can look as if it grew.
+                                  f"--compact-every={args.step_seconds / 8}s")
             self.searches[members] = {name: results["kubernetes", name] for name in servers(args)}
         return self.searches[members]
 
