@@ -92,7 +92,7 @@ class ServerTables:
                                   "--find-max", f"--nodes={args.nodes // members}", f"--max-steps={args.search_steps}",
                                   f"--duration={args.step_seconds}s", "--warm-up=1s",
                                   # With fewer intervals, a file that is still settling can look as if it grew.
-                                  f"--compact-every={args.step_seconds / 8}s")
+                                  f"--compact-every={max(0.1, args.step_seconds / 8)}s")
             self.searches[members] = {name: results["kubernetes", name] for name in servers(args)}
         return self.searches[members]
 
