@@ -192,6 +192,7 @@ class StandbyTest(unittest.TestCase):
         said = self.must(standby, ROOT, "standby", "promote")
         self.assertIn(f"up to revision {last + 1},", said)
         self.assertGreater(revision(standby), last + 10**9)
+        self.assertTrue(list(self.archive.directory.glob(f"reserved-{revision(standby):020}-*")))
         self.fails(standby, "compacted", ROOT, "get", "key", f"--rev={last}")
         self.assertRegex(self.must(standby, ROOT, "lease", "timetolive", lease), r"remaining\((5[6-9].|60.)s\)")
         self.must(standby, ROOT, "put", "new", "value")
