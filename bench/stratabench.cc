@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <iostream>
@@ -97,12 +98,29 @@ void AddCommands(Command* root) {
   line::AddHelp(root, "Commands");
 }
 
+// The parser counts swapped letters as two mistakes, too many for a short name.
+void SuggestCommand(const Command& root, const std::string& word,
+                    Status* status) {
+  std::string message = status->message();
+  if (!message.starts_with("unknown command") ||
+      message.find("Did you mean") != std::string::npos) {
+    return;
+  }
+  for (const std::string& name : root.SubcommandNames()) {
+    if (!std::ranges::is_permutation(name, word)) continue;
+    message.append("\n\nDid you mean this?\n\t").append(name).append("\n");
+    *status = InvalidArgumentError(message);
+    return;
+  }
+}
+
 line::Outcome Dispatch(const std::vector<std::string>& words) {
   Command root("stratabench <command> [flags]", kAbout);
   root.notes = kNotes;
   root.has_version_flag = true;
   AddCommands(&root);
   line::ParsedLine parsed = line::Parse(&root, words);
+  if (!words.empty()) SuggestCommand(root, words[0], &parsed.status);
   if (parsed.version) parsed.command = root.Find("version");
   if (const auto handled = HandleUsage(parsed, &std::cout)) return *handled;
   Monitor monitor(isatty(STDERR_FILENO) != 0 ? &std::cerr : nullptr,

@@ -8,6 +8,7 @@
 #include "base/random.h"
 #include "base/strings.h"
 #include "base/text.h"
+#include "bench/cluster/endpoint_checks.h"
 #include "bench/cluster/messages.h"
 #include "bench/measure/format.h"
 #include "client/refusals.h"
@@ -22,6 +23,9 @@ constexpr Duration kProbeTimeout = std::chrono::seconds(1);
 constexpr uint64_t kDefaultQuotaBytes = uint64_t{2} << 30;
 // A write shows in the database's size within this time.
 constexpr Duration kSizeLag = std::chrono::seconds(1);
+// Several times the interval at which etcd and Strata commit their backend.
+constexpr Duration kStableSizeTime = std::chrono::milliseconds(350);
+constexpr Duration kStableSizeTimeout = std::chrono::seconds(5);
 // Larger deletes would stall the cluster's other users.
 constexpr uint64_t kKeysPerDelete = 2000;
 
@@ -63,6 +67,7 @@ Status Cluster::Connect() {
     return Status::Ok();
   }
   for (const std::string& endpoint : options.endpoints) {
+    RETURN_IF_ERROR(CheckConnects(channel_.get(), endpoint));
     const auto found =
         Call(kRangeMethod, EncodeRange(prefix_, PrefixEnd(prefix_), 1),
              {.is_read = true, .endpoint = endpoint});
@@ -73,6 +78,7 @@ Status Cluster::Connect() {
                                      " is in use; run the command again");
     }
   }
+  RETURN_IF_ERROR(CheckOneCluster(channel_.get(), options.endpoints, prefix_));
   ASSIGN_OR_RETURN(metrics_, MemberMetrics::New(options));
   return Status::Ok();
 }
@@ -172,6 +178,19 @@ Usage Cluster::ReadUsage(bool scrape) {
                      static_cast<int64_t>(*usage.disk_bytes);
   }
   return usage;
+}
+
+Status Cluster::AwaitStableSize(uint64_t at_least) {
+  const Clock::time_point deadline = Clock::now() + kStableSizeTimeout;
+  std::optional<uint64_t> size = ReadSize();
+  while (Clock::now() < deadline) {
+    RETURN_IF_ERROR(monitor_->CheckInterrupt());
+    monitor_->Show("waiting for the commit");
+    std::this_thread::sleep_for(kStableSizeTime);
+    const std::optional<uint64_t> before = std::exchange(size, ReadSize());
+    if (size == before && size.value_or(at_least) >= at_least) break;
+  }
+  return Status::Ok();
 }
 
 Status Cluster::QuotaError(const std::string& what) const {

@@ -67,6 +67,10 @@ class Cluster {
   // disk_bytes is the largest member's database size. Without `scrape` it does
   // not fetch /metrics for CPU time and memory, which is slow.
   Usage ReadUsage(bool scrape = true);
+  // Waits until the database has `at_least` bytes and its size stays the same.
+  // Other clients may keep writing, so it gives up after a few seconds. Fails
+  // only on an interrupt.
+  Status AwaitStableSize(uint64_t at_least = 0);
 
   // These return ResourceExhausted if writing `bytes` would take the database
   // beyond four fifths of its quota. A full one refuses everyone's writes.

@@ -132,7 +132,7 @@ class Case(unittest.TestCase):
         return self.report()
 
     def fails(self, message, *words):
-        self.assertRegex(self.finish(self.start(*words), statuses=(1, 128)), message)
+        self.assertRegex(self.finish(self.start(*words), statuses=(1,)), message)
 
     @staticmethod
     def metrics(measurement):
@@ -163,6 +163,7 @@ class Measuring(Case):
                 self.assertEqual([check["name"] for check in one["checks"]],
                                  ["p99 under 50 ms", "watch lag under 1 s", "the database stops growing"])
                 self.assertGreater(one["curves"][0]["points"][-1][1], 1)
+            self.assertIn("p99 means little, because the run had only 26 requests", report["conclusions"][-1])
             self.assertIn("client: gRPC's" if client == "grpc" else "client: Strata's", str(report["settings"]))
             self.assertEqual(list(self.data.iterdir()), [])
 
@@ -204,7 +205,14 @@ class Measuring(Case):
                          ["fill", "list", "compact", "restart", "join"] * 2)
         for one in report["measurements"]:
             self.assertGreater(self.metrics(one)["peak memory"], 1)
-            self.assertGreater(self.metrics(one)["database"], 0)
+            self.assertGreater(self.metrics(one)["database"] * 2**20, 6e6)
+
+    def test_the_fill_includes_its_commit(self):
+        member = self.serve(flags=["--backend-batch-interval=1s"])
+        report = self.measure("run", "large", "--size=2MB", f"--endpoints={member.endpoint}")
+        filled, listed = (self.metrics(one)["database"] for one in report["measurements"])
+        self.assertGreater(filled * 2**20, 2e6)
+        self.assertEqual(listed, filled)
 
     def test_mistakes_are_explained(self):
         self.fails("name a cluster with --endpoints", "run", "kubernetes")
@@ -215,7 +223,9 @@ class Measuring(Case):
         self.fails("--nodes must be", "run", "kubernetes", "--nodes=0", f"--server={STRATAD}")
         nobody = f"--endpoints=127.0.0.1:{server.free_port()}"
         self.fails("restart needs --server", "run", "large", "--steps=restart", nobody)
-        self.fails("cannot read --prefix", "run", "large", nobody, "--command-timeout=100ms")
+        refused = f"cannot connect to .*{nobody.split('=')[1]}.*refused"
+        self.fails(refused, "record", "writes", nobody, "--command-timeout=1h")
+        self.fails(refused, "run", "large", f"--endpoints={self.serve().endpoint}", nobody, "--command-timeout=1h")
         self.assertEqual(list(self.root.iterdir()), [self.data])
 
 
@@ -270,6 +280,21 @@ class Sharing(Case):
             member.ask("kv/range", {"key": encoded("/a"), "revision": 2})  # raises if it was compacted
             self.measure(*KUBERNETES, *target, "--compact-every=200ms")
             self.assertIn(b"compacted", member.ctl("get", "/a", "--rev=2").stderr)
+
+    def test_endpoints_of_two_clusters_are_refused(self):
+        # A cluster's ID follows from the peer URLs that it advertises.
+        url = f"http://127.0.0.1:{server.free_port()}"
+        same = ["--name=one", f"--initial-advertise-peer-urls={url}", f"--initial-cluster=one={url}"]
+        first, twin = self.serve(flags=same), self.serve(flags=same)
+        other = self.serve(server.ETCD_3_5)
+        for second, evidence, revision in ((other, "their cluster IDs differ", 1), (twin, "a key written", 3)):
+            self.fails(f"belong to different clusters: {evidence}", "run", "put", "--keys=20", *SHORT,
+                       f"--endpoints={first.endpoint},{second.endpoint}")
+            self.assertEqual((self.revision(first), self.revision(second)), (revision, 1))
+            self.assertEqual(self.contents(first), ([], []))
+        relay = Tamperer(first.client_port, ROW, nth=0)  # a second address, which damages nothing
+        self.measure("run", "large", "--keys=5", f"--endpoints={first.endpoint},{relay.endpoint}")
+        self.assertEqual(self.contents(first), ([], []))
 
     def test_the_quota_is_never_filled(self):
         for program in SERVERS.values():

@@ -41,7 +41,8 @@ void CheckGrowth(double bytes_per_second, PaceResult* result) {
       {.name = "the database stops growing",
        .observed =
            observed + FormatNumber(sizes.back().second / kMebibyte) + " MiB",
-       .passed = growth < kGrowthLimit || grown < kNegligibleGrowthBytes});
+       .passed = growth < kGrowthLimit || grown < kNegligibleGrowthBytes,
+       .badness = growth});
 }
 
 void CheckLatencies(PaceResult* result) {
@@ -56,10 +57,12 @@ void CheckLatencies(PaceResult* result) {
                                  Better::kNeither});
   measurement.checks.push_back({.name = "p99 under 50 ms",
                                 .observed = FormatLatency(Seconds(p99) * 1e9),
-                                .passed = p99 < kP99Limit});
+                                .passed = p99 < kP99Limit,
+                                .badness = Seconds(p99)});
   measurement.checks.push_back({.name = "watch lag under 1 s",
                                 .observed = FormatLatency(Seconds(lag) * 1e9),
-                                .passed = lag < kLagLimit});
+                                .passed = lag < kLagLimit,
+                                .badness = Seconds(lag)});
 }
 
 }  // namespace

@@ -61,7 +61,8 @@ class LargeStore {
     const size_t bytes = options_.value_bytes;
     Lister lister(cluster_->prefix(), bytes, Pacer::kNoSeries,
                   [bytes](const Row& row) { return VerifyRow(row, bytes); });
-    ASSIGN_OR_RETURN(Measurement measurement, Pace("listing", &lister));
+    ASSIGN_OR_RETURN(Measurement measurement,
+                     Pace({.activity = "listing"}, &lister));
     if (lister.rows() == options_.keys) return measurement;
     return DataLossError("a list returned " + std::to_string(lister.rows()) +
                          " of " + std::to_string(options_.keys) + " keys");
@@ -118,18 +119,20 @@ class LargeStore {
   StatusOr<Measurement> Put(const std::string& activity, uint64_t keys) {
     Filler filler(cluster_->prefix(), keys, options_.value_bytes,
                   static_cast<uint64_t>(revision_));
-    ASSIGN_OR_RETURN(Measurement measurement, Pace(activity, &filler));
+    ASSIGN_OR_RETURN(Measurement measurement,
+                     Pace({.activity = activity,
+                           .committed_bytes = keys * options_.value_bytes},
+                          &filler));
     revision_ = filler.revision;
     return measurement;
   }
 
-  StatusOr<Measurement> Pace(const std::string& activity, Traffic* traffic) {
+  StatusOr<Measurement> Pace(PaceOptions pace, Traffic* traffic) {
+    pace.in_flight = options_.in_flight;
     ASSIGN_OR_RETURN(const auto caller,
                      cluster_->NewCaller(options_.in_flight));
-    ASSIGN_OR_RETURN(
-        PaceResult result,
-        Pacer::Run(cluster_, caller.get(), traffic,
-                   {.activity = activity, .in_flight = options_.in_flight}));
+    ASSIGN_OR_RETURN(PaceResult result, Pacer::Run(cluster_, caller.get(),
+                                                   traffic, std::move(pace)));
     RETURN_IF_ERROR(result.overload);
     return std::move(result.measurement);
   }
@@ -157,6 +160,7 @@ class LargeStore {
       std::this_thread::sleep_for(std::chrono::milliseconds(5) + waited / 200);
     }
     Measurement measurement{.seconds = Seconds(Clock::now() - start)};
+    RETURN_IF_ERROR(cluster_->AwaitStableSize());
     KeepPeak(cluster_->ReadUsage(), &peak);
     AddSpaceMetrics(peak, &measurement);
     return measurement;

@@ -65,9 +65,17 @@ StatusOr<PaceResult> Pacer::Run(Cluster* cluster, Caller* caller,
     }
     first = pacer.TakeSample(/*scrape=*/true);
   }
-  const Sample last = pacer.SampleUntilEnd(load);
+  Sample last = pacer.SampleUntilEnd(load);
   load.wait();
   RETURN_IF_ERROR(pacer.error_);
+  if (const auto bytes = pacer.options_.committed_bytes) {
+    RETURN_IF_ERROR(cluster->AwaitStableSize(*bytes));
+    last = pacer.TakeSample(/*scrape=*/true);
+    if (const auto size = last.usage.disk_bytes) {
+      pacer.result_.sizes.emplace_back(Seconds(last.at - pacer.begin_),
+                                       static_cast<double>(*size));
+    }
+  }
 
   PaceResult& result = pacer.result_;
   Measurement& measurement = result.measurement;

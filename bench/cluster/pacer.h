@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <future>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -47,6 +48,9 @@ struct PaceOptions {
   // The run is cut short once more than `slow_max` requests took `slow`.
   Duration slow = Duration::max();
   uint64_t slow_max = 0;
+  // If set, the use of resources includes the commit of the last writes, which
+  // makes the database at least this large. The time does not include it.
+  std::optional<uint64_t> committed_bytes = {};
 };
 
 struct PaceResult {

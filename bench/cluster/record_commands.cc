@@ -23,7 +23,7 @@ line::Outcome RunRecord(const Context& context, RecordFlags* flags) {
   RecordOptions& options = flags->record;
   ASSIGN_OR_RETURN(options.caller, flags->cluster.Connection());
   if (options.caller.cluster.endpoints.empty()) {
-    return line::Outcome::BadArguments("name the cluster with --endpoints");
+    return InvalidArgumentError("name the cluster with --endpoints");
   }
   context.monitor->SetHeading("recording");
   const auto writes = Record(options, context.monitor);
@@ -61,8 +61,7 @@ StatusOr<std::vector<ClusterSpec>> CheckReplay(ReplayFlags* flags) {
 }
 
 line::Outcome RunReplay(const Context& context, ReplayFlags* flags) {
-  const auto specs = CheckReplay(flags);
-  if (!specs.ok()) return {specs.status(), line::Exit::kBadArguments};
+  ASSIGN_OR_RETURN(const auto specs, CheckReplay(flags));
   const ReplayOptions& options = flags->replay;
   RETURN_IF_ERROR(RecordingReader::Open(options.path).status());
   RETURN_IF_ERROR(CheckOutput(flags->output));
@@ -72,7 +71,7 @@ line::Outcome RunReplay(const Context& context, ReplayFlags* flags) {
                                                   : " at " + flags->speed +
                                                         " times its speed")});
   RETURN_IF_ERROR(RunOnClusters(
-      context, *specs, flags->rounds,
+      context, specs, flags->rounds,
       [&](const ClusterSpec& spec) -> StatusOr<std::vector<Measurement>> {
         ASSIGN_OR_RETURN(
             Measurement measurement,
@@ -90,8 +89,9 @@ line::Outcome RunReplay(const Context& context, ReplayFlags* flags) {
 
 void AddRecord(Command* root) {
   const auto flags = std::make_shared<RecordFlags>();
-  Command* const record = root->Add(
-      "record FILE", "Records a cluster's write pattern, without its values");
+  Command* const record =
+      root->Add("record [flags]",
+                "Records a cluster's write pattern, without its values");
   record->positionals.Add("FILE", &flags->record.path, "The file to create")
       ->required = true;
   record->flags.Add("prefix", &flags->record.prefix,
@@ -113,7 +113,7 @@ void AddRecord(Command* root) {
 void AddReplay(Command* root) {
   const auto flags = std::make_shared<ReplayFlags>();
   Command* const replay = root->Add(
-      "replay FILE", "Plays a recording on a cluster, and measures it");
+      "replay [flags]", "Plays a recording on a cluster, and measures it");
   replay->positionals.Add("FILE", &flags->replay.path, "A recording")
       ->required = true;
   replay->flags.Add("speed", &flags->speed,

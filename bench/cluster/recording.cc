@@ -13,7 +13,9 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/random.h"
+#include "bench/cluster/endpoint_checks.h"
 #include "bench/cluster/messages.h"
+#include "client/channel.h"
 #include "client/store/codec.h"
 
 namespace strata::bench {
@@ -199,6 +201,17 @@ class WatchRecorder {
   uint64_t writes_ = 0;
 };
 
+// A watch needs only one member.
+Status CheckAnyConnects(const ClientOptions& options) {
+  ASSIGN_OR_RETURN(const auto channel, client::Channel::New(options));
+  Status status;
+  for (const std::string& endpoint : options.endpoints) {
+    status = CheckConnects(channel.get(), endpoint);
+    if (status.ok()) break;
+  }
+  return status;
+}
+
 }  // namespace
 
 StatusOr<RecordingReader> RecordingReader::Open(const std::string& path) {
@@ -261,6 +274,7 @@ std::string HashKeyName(std::string_view key, uint32_t depth,
 }
 
 StatusOr<uint64_t> Record(const RecordOptions& options, Monitor* monitor) {
+  RETURN_IF_ERROR(CheckAnyConnects(options.caller.cluster));
   ASSIGN_OR_RETURN(const auto caller, Caller::New(options.caller));
   FILE* const file = std::fopen(options.path.c_str(), "wxe");
   if (file == nullptr) {

@@ -20,6 +20,7 @@ namespace {
 constexpr Duration kKubernetesDuration = std::chrono::seconds(30);
 constexpr Duration kSearchStepDuration = std::chrono::seconds(10);
 constexpr int kCompactionsPerRun = 6;
+constexpr uint64_t kRequestsForP99 = 1000;
 constexpr uint32_t kMaxApiServers = 100, kMaxPodsPerNode = 250;
 constexpr uint64_t kLargeValueBytes = 10'000;
 constexpr uint32_t kLargeInFlight = 128, kDefaultInFlight = 64;
@@ -86,8 +87,7 @@ class ClusterRun {
   }
 
   line::Outcome Kubernetes(const Context& context, RunOptions options) {
-    const auto specs = Prepare("kubernetes", &options);
-    if (!specs.ok()) return {specs.status(), line::Exit::kBadArguments};
+    ASSIGN_OR_RETURN(const auto specs, Prepare("kubernetes", &options));
     if (!flags_->Given("duration")) {
       options.drive.duration =
           find_max_ ? kSearchStepDuration : kKubernetesDuration;
@@ -98,14 +98,15 @@ class ClusterRun {
                      " after a warm-up of " +
                      DurationText(options.drive.warm_up) + ", " +
                      std::to_string(kubernetes_.api_servers) + " API servers"});
-    for (const ClusterSpec& spec : *specs) {
+    for (const ClusterSpec& spec : specs) {
       if (JudgesGrowth(ModelFor(spec, options.drive), options.drive)) continue;
       report.conclusions.push_back(
-          "The growth of " + spec.name +
-          " is not judged: that needs five intervals of --compact-every.");
+          spec.name +
+          ": whether the database stops growing is not judged; "
+          "that needs a run of five intervals of --compact-every.");
     }
     RETURN_IF_ERROR(RunOnClusters(
-        context, *specs, options.rounds,
+        context, specs, options.rounds,
         [&](const ClusterSpec& spec) {
           return find_max_ ? Search(context, spec, options.drive, &report)
                            : RunOnce(context, spec, options.drive, &report);
@@ -115,8 +116,7 @@ class ClusterRun {
   }
 
   line::Outcome Large(const Context& context, RunOptions options) {
-    const auto specs = Prepare("large", &options);
-    if (!specs.ok()) return {specs.status(), line::Exit::kBadArguments};
+    ASSIGN_OR_RETURN(const auto specs, Prepare("large", &options));
     const uint64_t bytes =
         options.value_bytes != 0 ? options.value_bytes : kLargeValueBytes;
     const LargeStoreOptions large{
@@ -131,7 +131,7 @@ class ClusterRun {
                      std::to_string(bytes) + " bytes, " +
                      std::to_string(large.in_flight) + " puts in flight"});
     RETURN_IF_ERROR(RunOnClusters(
-        context, *specs, options.rounds,
+        context, specs, options.rounds,
         [&](const ClusterSpec& spec) {
           return WithCluster(spec, context.monitor, [&](Cluster* cluster) {
             return RunLargeStore(cluster, large);
@@ -221,6 +221,13 @@ class ClusterRun {
     result.paced.measurement.workload = "kubernetes";
     report->conclusions.push_back(spec.name + " with " + std::to_string(nodes) +
                                   " nodes " + Verdict(result) + ".");
+    const uint64_t requests = result.paced.measurement.all.operations();
+    if (requests < kRequestsForP99 && result.paced.overload.ok()) {
+      report->conclusions.back()
+          .append(" Its p99 means little, because the run had only ")
+          .append(std::to_string(requests))
+          .append(" requests; raise --duration or --nodes to get 1,000.");
+    }
     return result;
   }
 

@@ -87,6 +87,8 @@ line::Outcome RunCompare(const Context& context,
   for (const std::string& name : MissingResults(before, after)) {
     *context.out << "Not compared: B has no " << ForTerminal(name) << ".\n";
   }
+  if (before.interrupted) *context.out << "Run A was interrupted.\n";
+  if (after.interrupted) *context.out << "Run B was interrupted.\n";
   const auto has = [&rows](Verdict verdict) {
     return std::ranges::count(rows, verdict, &Comparison::verdict) > 0;
   };

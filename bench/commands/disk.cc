@@ -72,11 +72,14 @@ line::Outcome RunDisk(const Context& context, const DiskOptions& options) {
   }
   RETURN_IF_ERROR(CheckOutput(options.output));
   ASSIGN_OR_RETURN(Report report, MeasureDisk(context, options));
-  report.conclusions.emplace_back(
-      AllChecksPassed(report)
-          ? "Yes: this disk is good enough for a member."
-          : "No: this disk is not good enough for a member. Use a local SSD, "
-            "or move other programs' I/O off this disk.");
+  if (!AllChecksPassed(report)) {
+    report.conclusions.emplace_back(
+        "No: this disk is not good enough for a member. Use a local SSD, "
+        "or move other programs' I/O off this disk.");
+  } else if (!report.interrupted) {
+    report.conclusions.emplace_back(
+        "Yes: this disk is good enough for a member.");
+  }
   return Publish(context, options.output, std::move(report));
 }
 

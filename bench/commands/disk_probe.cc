@@ -82,8 +82,8 @@ Check LatencyCheck(const std::string& what, uint64_t nanoseconds,
                    double limit_ms, std::string reason) {
   const auto observed = static_cast<double>(nanoseconds);
   return {what + " under " + FormatNumber(limit_ms) + " ms",
-          FormatLatency(observed), observed < limit_ms * 1e6,
-          std::move(reason)};
+          FormatLatency(observed), observed < limit_ms * 1e6, std::move(reason),
+          observed};
 }
 
 std::vector<Check> DiskChecks(const Histogram& log, const Histogram& commit,
@@ -105,7 +105,8 @@ std::vector<Check> DiskChecks(const Histogram& log, const Histogram& commit,
       {"bulk writes above 10 MB/s",
        FormatNumber(megabytes_per_second) + " MB/s", megabytes_per_second > 10,
        "A member that recovers receives the whole database. etcd advises 10 "
-       "MB/s, and 100 MB/s for a large cluster."}};
+       "MB/s, and 100 MB/s for a large cluster.",
+       -megabytes_per_second}};
 }
 
 }  // namespace

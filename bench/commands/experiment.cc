@@ -75,16 +75,29 @@ Status RunExperiment(const Context& context, const std::vector<Trial>& trials,
   for (int round = 1; round <= rounds; ++round) {
     for (size_t i = 0; i < trials.size(); ++i) {
       const Trial& trial = trials[round % 2 == 1 ? i : trials.size() - 1 - i];
-      monitor.SetHeading("[" + std::to_string(++started) + "/" + total + "] " +
-                         ForTerminal(trial.name));
+      std::string heading = "[";
+      heading.append(std::to_string(++started)).append("/").append(total);
+      heading.append("] ").append(ForTerminal(trial.name));
+      monitor.SetHeading(heading);
       monitor.Show("starting");
       auto measurements = RunTrial(trial, round, monitor);
       monitor.Clear();
-      RETURN_IF_ERROR(monitor.CheckInterrupt());
+      if (Status stop = monitor.CheckInterrupt(); !stop.ok()) {
+        if (report->measurements.empty()) return stop;
+        report->interrupted = true;
+        std::string note = "Interrupted: these results are only of the ";
+        note.append(std::to_string(started - 1)).append(" of ").append(total);
+        report->conclusions.insert(report->conclusions.begin(),
+                                   note.append(" rounds that were complete."));
+        return Status::Ok();
+      }
       RETURN_IF_ERROR(measurements.status().WithContext(trial.name));
       for (Measurement& measurement : *measurements) {
         measurement.round = round;
         report->measurements.push_back(std::move(measurement));
+      }
+      if (context.err != nullptr && !monitor.has_terminal()) {
+        *context.err << heading << ": round " << round << " done\n";
       }
     }
   }
@@ -123,6 +136,7 @@ line::Outcome Publish(const Context& context, const OutputOptions& options,
   *context.out << TextReport(report);
   RETURN_IF_ERROR(json);
   RETURN_IF_ERROR(html);
+  if (report.interrupted) return Status(Code::kCanceled, "interrupted");
   return line::Outcome::Silently(AllChecksPassed(report) ? 0 : 2);
 }
 

@@ -7,9 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "bench/commands/experiment.h"
 #include "bench/commands/scratch_directory.h"
 #include "bench/commands/workload_flags.h"
+#include "bench/driver/driver.h"
 #include "bench/engines/embedded_suite.h"
 #include "bench/engines/engines.h"
 #include "bench/engines/strata_store.h"
@@ -88,6 +90,16 @@ class SweepCommand {
     return Status::Ok();
   }
 
+  Status CheckMetric(const WorkloadSpec& spec) const {
+    const auto names = MetricNames(spec, flags_.options.drive);
+    if (metric_.empty() || std::ranges::count(names, metric_) > 0) {
+      return Status::Ok();
+    }
+    return InvalidArgumentError("--metric: " + spec.name + " has no metric " +
+                                Quoted(metric_) + "; choose from " +
+                                text::Joined(names, ", "));
+  }
+
   void AddTrials(const WorkloadSpec& workload, const StoreOptions& base,
                  Monitor* monitor, std::vector<Trial>* trials) const {
     for (const Variation& variation : variations_) {
@@ -122,6 +134,7 @@ class SweepCommand {
         return InvalidArgumentError(
             "sweep cannot run the workload embedded; use run with --set");
       }
+      RETURN_IF_ERROR(CheckMetric(spec));
       report.settings.push_back({spec.name, DescribeWorkload(spec)});
       AddTrials(spec, store, context.monitor, &trials);
     }

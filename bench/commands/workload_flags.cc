@@ -32,7 +32,7 @@ StatusOr<std::vector<WorkloadSpec>> FindWorkloads(const std::string& name) {
   std::vector<WorkloadSpec> known = BuiltInWorkloads();
   known.push_back(EmbeddedSuiteSpec());
   std::vector<WorkloadSpec> found;
-  std::vector<std::string> names = {"ycsb", "db_bench"};
+  std::vector<std::string> names;
   for (const std::string& part : text::ParseList(Lower(name))) {
     const size_t before = found.size();
     for (const WorkloadSpec& spec : known) {
@@ -46,6 +46,9 @@ StatusOr<std::vector<WorkloadSpec>> FindWorkloads(const std::string& name) {
   }
   if (!found.empty()) return found;
   if (!Env::Posix()->Exists(name)) {
+    // Last, so that a workload wins a tie with its family.
+    names.emplace_back("ycsb");
+    names.emplace_back("db_bench");
     const std::string hint = text::DidYouMean(name, names);
     return NotFoundError(Quoted(name) + " is neither a workload nor a file" +
                          (hint.empty()

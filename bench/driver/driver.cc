@@ -104,7 +104,8 @@ void AddRateResults(uint64_t rate, const PhaseResult& run,
        .observed = FormatNumber(reached) + " ops/s",
        .passed = reached >= 0.9 * static_cast<double>(rate),
        .reason = "Otherwise the backlog grows, and latency grows with "
-                 "--duration. Lower --rate, or raise --concurrency."});
+                 "--duration. Lower --rate, or raise --concurrency.",
+       .badness = -reached});
   // Every target has the same throughput, so latency ranks them.
   std::vector<Metric>& metrics = measurement->metrics;
   std::stable_partition(
@@ -142,6 +143,29 @@ StatusOr<Measurement> MeasureRound(const Round& round, const WorkloadSpec& spec,
 }
 
 }  // namespace
+
+std::vector<std::string> MetricNames(const WorkloadSpec& spec,
+                                     const DriveOptions& options) {
+  PhaseResult run;
+  run.seconds = 1;
+  const Measurement sample = ToMeasurement(spec, run);
+  std::vector<std::string> names = {"CPU time", "memory", "mapped", "disk",
+                                    "space amp"};
+  for (const Metric& metric : sample.metrics) names.push_back(metric.name);
+  if (spec.background_writer || spec.share(Operation::kUpdate) > 0 ||
+      spec.share(Operation::kInsert) > 0 ||
+      spec.share(Operation::kReadModifyWrite) > 0) {
+    names.emplace_back("written");
+    names.emplace_back("write amp");
+  }
+  const auto add_series = [&names](const std::string& name) {
+    names.push_back(name + " p50");
+    names.push_back(name + " p99");
+  };
+  for (const Series& series : sample.series) add_series(series.name);
+  if (options.rate > 0) add_series("service time");
+  return names;
+}
 
 StatusOr<Measurement> RunRound(const TargetSpec& target,
                                const WorkloadSpec& spec,

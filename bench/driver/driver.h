@@ -1,6 +1,9 @@
 #ifndef STRATA_BENCH_DRIVER_DRIVER_H_
 #define STRATA_BENCH_DRIVER_DRIVER_H_
 
+#include <string>
+#include <vector>
+
 #include "base/status.h"
 #include "bench/driver/drive_options.h"
 #include "bench/driver/target.h"
@@ -17,6 +20,10 @@ namespace strata::bench {
 StatusOr<Measurement> RunRound(const TargetSpec& target,
                                const WorkloadSpec& spec,
                                const DriveOptions& options, Monitor* monitor);
+
+// The rows of the table for such a round on an embedded engine.
+std::vector<std::string> MetricNames(const WorkloadSpec& spec,
+                                     const DriveOptions& options);
 
 }  // namespace strata::bench
 

@@ -24,6 +24,8 @@ class Monitor {
   // then cleans up and returns the error. Thread-safe and cheap.
   Status CheckInterrupt() const;
 
+  bool has_terminal() const { return terminal_ != nullptr; }
+
   // The others are used by one thread at a time.
 
   // The start of the progress line: "[3/12] ycsb-a on lmdb".

@@ -1,6 +1,7 @@
 #ifndef STRATA_BENCH_MEASURE_RESULT_H_
 #define STRATA_BENCH_MEASURE_RESULT_H_
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -28,6 +29,9 @@ struct Check {
   std::string observed = {};  // "12.3 ms"
   bool passed = false;
   std::string reason = {};  // why it matters; may be empty
+  // Orders the rounds: reports quote the highest. Not set if `observed` is no
+  // quantity.
+  std::optional<double> badness = {};
 };
 
 // The latencies of one kind of operation, such as "update" or "watch lag".
@@ -86,6 +90,8 @@ struct Report {
   std::vector<Measurement> measurements = {};
   // Sentences that answer the command's question.
   std::vector<std::string> conclusions = {};
+  // The measurements are only those that were complete at an interrupt.
+  bool interrupted = false;
 };
 
 }  // namespace strata::bench

@@ -285,7 +285,13 @@ std::string HtmlTable(const WorkloadSummary& workload) {
     }
     rows += Element("tr", "", row) + "\n";
   }
-  return Element("div", ClassOf("scroll"), Element("table", "", rows));
+  std::string html =
+      Element("div", ClassOf("scroll"), Element("table", "", rows));
+  if (rows.find(ClassOf("best")) != std::string::npos) {
+    html +=
+        TextElement("small", "Bold: better than the others in every round.");
+  }
+  return html;
 }
 
 std::string HtmlChecks(const WorkloadSummary& workload) {
@@ -309,9 +315,7 @@ std::string HtmlChecks(const WorkloadSummary& workload) {
 std::string Method(const Report& report) {
   std::vector<Setting> settings = report.settings;
   settings.insert(settings.begin(), {"command", report.command});
-  settings.push_back({"tables",
-                      "Medians of the rounds, ± half their range. Bold: better "
-                      "than the others in every round."});
+  settings.push_back({"tables", "Medians of the rounds, ± half their range."});
   std::string list;
   for (const auto& [name, value] : settings) {
     list += TextElement("dt", name) + TextElement("dd", value) + "\n";

@@ -49,10 +49,12 @@ ReportJson MeasurementToJson(const Measurement& round) {
             {"better", kBetterNames[static_cast<int>(one.better)]}};
   };
   const auto check = [](const Check& one) -> ReportJson {
-    return {{"name", one.name},
-            {"observed", one.observed},
-            {"passed", one.passed},
-            {"reason", one.reason}};
+    ReportJson json = {{"name", one.name},
+                       {"observed", one.observed},
+                       {"passed", one.passed},
+                       {"reason", one.reason}};
+    if (one.badness) json["badness"] = *one.badness;
+    return json;
   };
   const auto series = [](const Series& one) {
     ReportJson json = RecorderToJson(one.recorder);
@@ -131,6 +133,9 @@ Measurement MeasurementFromJson(const ReportJson& json) {
   for (const ReportJson& check : json.at("checks")) {
     round.checks.push_back({check.at("name"), check.at("observed"),
                             check.at("passed"), check.at("reason")});
+    if (check.contains("badness") && check.at("badness").is_number()) {
+      round.checks.back().badness = check.at("badness").get<double>();
+    }
   }
   for (const ReportJson& curve : json.at("curves")) {
     round.curves.push_back({curve.at("name"), curve.at("unit")});
@@ -147,7 +152,8 @@ StatusOr<Report> ReportFromJson(const ReportJson& json) {
   Report report{.title = json.at("title"),
                 .command = json.at("command"),
                 .date = json.at("date"),
-                .machine = json.at("machine")};
+                .machine = json.at("machine"),
+                .interrupted = json.value("interrupted", false)};
   for (const ReportJson& setting : json.at("settings")) {
     report.settings.push_back({setting.at("name"), setting.at("value")});
   }
@@ -172,6 +178,7 @@ std::string JsonReport(const Report& report) {
       {"command", report.command},
       {"date", report.date},
       {"machine", report.machine},
+      {"interrupted", report.interrupted},
       {"settings", ToArray(report.settings, setting)},
       {"conclusions", report.conclusions},
       {"summary", SummaryToJson(report)},
@@ -182,8 +189,14 @@ std::string JsonReport(const Report& report) {
 StatusOr<Report> ParseJsonReport(std::string_view bytes) {
   try {
     return ReportFromJson(ReportJson::parse(text::DecodeText(bytes)));
-  } catch (const std::exception& error) {
-    return InvalidArgumentError(std::string(kNotAReport) + error.what());
+  } catch (const ReportJson::parse_error& error) {
+    std::string message = kNotAReport;
+    message.append("invalid JSON at byte ").append(std::to_string(error.byte));
+    return InvalidArgumentError(message);
+  } catch (const std::exception&) {
+    std::string message = kNotAReport;
+    message.append("a field is missing or has the wrong type");
+    return InvalidArgumentError(message);
   }
 }
 

@@ -23,7 +23,7 @@ void AddValue(const Metric& metric, TargetSummary* target) {
   summary.values.push_back(metric.value);
 }
 
-void AddRound(const Measurement& round, TargetSummary* target) {
+void AddRound(const Measurement& round, bool several, TargetSummary* target) {
   target->rounds.push_back(&round);
   for (const Metric& metric : round.metrics) AddValue(metric, target);
   for (const Series& series : round.series) {
@@ -38,14 +38,16 @@ void AddRound(const Measurement& round, TargetSummary* target) {
     }
   }
   for (Check check : round.checks) {
-    if (round.round > 1 || !check.passed) {
-      check.observed += " in round " + std::to_string(round.round);
+    if (several && (check.badness || !check.passed)) {
+      check.observed.append(" in round ").append(std::to_string(round.round));
+      if (check.badness) check.observed += ", the worst";
     }
     const auto kept =
         std::ranges::find(target->checks, check.name, &Check::name);
     if (kept == target->checks.end()) {
       target->checks.push_back(check);
-    } else if (kept->passed) {
+    } else if (check.passed == kept->passed ? check.badness > kept->badness
+                                            : kept->passed) {
       *kept = check;
     }
   }
@@ -86,10 +88,13 @@ std::vector<const MetricSummary*> WorkloadSummary::Metrics() const {
 }
 
 std::vector<WorkloadSummary> Summarize(const Report& report) {
+  const bool several =
+      std::ranges::any_of(report.measurements,
+                          [](const Measurement& one) { return one.round > 1; });
   std::vector<WorkloadSummary> workloads;
   for (const Measurement& round : report.measurements) {
     WorkloadSummary& workload = FindOrAdd(&workloads, round.workload);
-    AddRound(round, &FindOrAdd(&workload.targets, round.target));
+    AddRound(round, several, &FindOrAdd(&workload.targets, round.target));
   }
   return workloads;
 }

@@ -29,7 +29,7 @@ struct TargetSummary {
   std::vector<const Measurement*> rounds = {};
   // Those of the rounds, and the p50 and p99 of each series.
   std::vector<MetricSummary> metrics = {};
-  // Each as in its first failed round, or else in its last round.
+  // Each as in its worst round.
   std::vector<Check> checks = {};
 
   // Null if there is no such metric.

@@ -37,8 +37,7 @@ class Scale {
         if (unit * factor * 5 >= highest) step_ = unit * factor;
       }
     }
-    // A line may reach a little into the margin, to save an almost empty step.
-    const double steps = 0.96 * (highest - low_) / step_;
+    const double steps = (highest - low_) / step_;
     steps_ = std::max(1, static_cast<int>(std::ceil(steps)));
   }
 

@@ -122,6 +122,7 @@ Status CheckMetricNames(const std::vector<std::string>& names,
 }  // namespace
 
 void AddWinners(const std::string& metric, Report* report) {
+  if (report->interrupted) return;  // the best target may be missing
   for (const WorkloadSummary& workload : Summarize(*report)) {
     const auto metrics = workload.Metrics();
     if (metrics.empty() || workload.targets.size() < 2) continue;

@@ -35,8 +35,8 @@ class ProgramTest(unittest.TestCase):
         self.assertIn(done.returncode, statuses, f"{line}\n{done.stdout}{done.stderr}")
         return done.stdout + done.stderr
 
-    def summary(self, line):
-        self.bench(line + " --json out.json")
+    def summary(self, line, statuses=(0,)):
+        self.bench(line + " --json out.json", statuses)
         rows = json.loads((self.folder / "out.json").read_text())["summary"]
         return {(row["workload"], row["target"]): {name: one["median"] for name, one in row["metrics"].items()}
                 for row in rows}
@@ -100,6 +100,11 @@ class ProgramTest(unittest.TestCase):
     def test_mistakes_are_named(self):
         for line, message in (("run", "name a workload"),
                               ("run ycsb-g", "did you mean"),
+                              ("run ycsba", "did you mean ycsb-a?"),
+                              ("rnu", "Did you mean this?\n\trun"),
+                              ("record a.rec", "name the cluster"),
+                              ("replay a.rec --speed 5x", "--speed must be"),
+                              ("sweep get --metric written", "get has no metric"),
                               ("run get --engine rocks", "unknown engine"),
                               ("run get --dir missing", "cannot work in missing"),
                               ("run get --keys 1G --value-size 1MB", "this run needs"),
@@ -110,8 +115,42 @@ class ProgramTest(unittest.TestCase):
                               ("run embedded --keys 50 --sync", "does not take --sync"),
                               ("run put --keys 1G --value-size 16MiB --concurrency 4096", "exceeds 4"),
                               ("sweep --vary page-size=4KiB", "two values"),
-                              ("compare stratabench-mine stratabench-mine", "not a report")):
+                              ("compare stratabench-mine stratabench-mine",
+                               "not a report of stratabench --json: invalid")):
             self.assertIn(message, self.bench(line, (1,)))
+
+    def test_sweep_accepts_exactly_the_rows_of_the_table(self):
+        for workload in ("ycsb-e --rate 5k", "readwhilewriting", "get"):
+            rows, = self.summary(f"run {workload} {SMALL}", (0, 2)).values()
+            refusal = self.bench(f"sweep {workload} {SMALL} --metric p98", (1,))
+            self.assertNotIn("round 1 done", refusal)
+            offered = set(refusal.strip().split("choose from ")[1].split(", "))
+            self.assertLessEqual(set(rows), offered)
+            # A short run may have no operation of a rare kind.
+            self.assertLessEqual(offered - set(rows), {"insert p50", "insert p99", "written", "write amp"})
+
+    def test_disk_quotes_its_worst_rounds(self):
+        said = self.bench("disk . --duration 30ms --rounds 3 --json out.json", (0, 2))
+        rounds = json.loads((self.folder / "out.json").read_text())["measurements"]
+        for index, metric, worst in ((1, "log sync p99", max), (2, "log sync max", max), (4, "bulk writes", min)):
+            check = worst(rounds, key=lambda one: next(m["value"] for m in one["metrics"] if m["name"] == metric))[
+                "checks"][index]
+            self.assertIn(f"{check['name']}: {check['observed']} in round", said)
+
+    def test_an_interrupt_keeps_the_complete_rounds(self):
+        with subprocess.Popen([PROGRAM, "run", "fillseq", "get", "--keys=20", "--rate=100", "--duration=4m",
+                               "--json=out.json", "--html=out.html"], cwd=self.folder, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+            progress = process.stderr.readline()
+            process.send_signal(signal.SIGINT)
+            printed = process.communicate()[0]
+        self.assertEqual((progress, process.returncode), ("[1/6] fillseq on strata: round 1 done\n", 130))
+        report = json.loads((self.folder / "out.json").read_text())
+        self.assertTrue(report["interrupted"])
+        self.assertEqual([one["workload"] for one in report["measurements"]], ["fillseq"])
+        for text in (printed, (self.folder / "out.html").read_text()):
+            self.assertIn("Interrupted: these results are only of the 1 of 6 rounds", text)
+            self.assertIn("100% put", text)
 
     def test_shows_progress_and_cleans_up_after_an_interrupt(self):
         for number in (signal.SIGINT, signal.SIGTERM):

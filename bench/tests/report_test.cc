@@ -162,6 +162,23 @@ TEST(Reports, KeepTextAsText) {
   EXPECT_TRUE(ParseJsonReport(JsonReport(report)).ok());
 }
 
+TEST(Reports, QuoteTheWorstRoundOfACriterion) {
+  for (const double limit : {1, 4, 10}) {
+    Report report;
+    int round = 0;
+    for (const int value : {5, 9, 3}) {
+      report.measurements.push_back(
+          {.round = ++round,
+           .checks = {{.name = "fast",
+                       .observed = std::to_string(value),
+                       .passed = value < limit,
+                       .badness = value}}});
+    }
+    EXPECT_THAT(TextReport(ParseJsonReport(JsonReport(report)).value()),
+                testing::HasSubstr("fast: 9 in round 2, the worst"));
+  }
+}
+
 TEST(Reports, SurviveJson) {
   const std::string json = JsonReport(ReportFullOf("é"));
   EXPECT_EQ(JsonReport(ParseJsonReport(json).value()), json);

@@ -129,8 +129,12 @@ std::string DescribeWorkload(const WorkloadSpec& spec) {
   std::string text;
   for (size_t i = 0; i < spec.shares.size(); ++i) {
     if (spec.shares[i] == 0) continue;
-    text += (text.empty() ? "" : ", ") + FormatNumber(spec.shares[i] * 100) +
-            "% " + std::string(kOperationNames[i]);
+    // A fill writes each key once, so it updates none.
+    const bool fills = i == static_cast<size_t>(Operation::kUpdate) &&
+                       spec.one_pass && !spec.preload;
+    text +=
+        (text.empty() ? "" : ", ") + FormatNumber(spec.shares[i] * 100) + "% ";
+    text += fills ? "put" : kOperationNames[i];
   }
   text += "; ";
   text += kDistributionNames[static_cast<size_t>(spec.distribution)];
@@ -141,8 +145,9 @@ std::string DescribeWorkload(const WorkloadSpec& spec) {
   if (!spec.preload) text += "; starts empty";
   if (spec.share(Operation::kScan) > 0) {
     text += std::string(spec.reverse ? "; descending" : ";") + " scans of " +
-            (spec.fixed_scan_length ? "" : "up to ") +
+            (spec.fixed_scan_length || spec.scan_length == 1 ? "" : "up to ") +
             std::to_string(spec.scan_length);
+    text += spec.scan_length == 1 ? " key" : " keys";
   }
   if (spec.batch > 1) text += "; batches of " + std::to_string(spec.batch);
   if (spec.sync) text += "; every write is synced";
