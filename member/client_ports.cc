@@ -4,13 +4,20 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
+#include <functional>
 #include <memory>
 #include <set>
+#include <string>
+#include <string_view>
 #include <utility>
 
+#include "archive/standby/status_field.h"
 #include "base/env.h"
 #include "base/limits.h"
 #include "base/posix/cpu_quota.h"
+#include "base/text.h"
+#include "base/wire.h"
 #include "console/console.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/http/access.h"
@@ -21,6 +28,30 @@
 
 namespace strata::member {
 namespace {
+
+void AddArchiveError(const std::function<server::ArchiveStats()>& stats,
+                     rpc::UnaryMethod* status) {
+  status->call = [stats, call = std::move(status->call)](
+                     const server::Credentials& credentials,
+                     std::string_view request, google::protobuf::Arena* arena,
+                     rpc::Reply reply) {
+    const server::ArchiveStats now = stats();
+    if (now.error.ok()) {
+      return call(credentials, request, arena, std::move(reply));
+    }
+    const std::string text =
+        "archiving fails: lag " +
+        DurationText(std::chrono::round<std::chrono::milliseconds>(now.lag)) +
+        "; " + ToUtf8(now.error.message());
+    call(credentials, request, arena,
+         [text, reply = std::move(reply)](StatusOr<std::string> response) {
+           if (response.ok()) {
+             wire::AppendBytes(&*response, archive::kArchiveErrorField, text);
+           }
+           reply(std::move(response));
+         });
+  };
+}
 
 uint64_t FileLimit() {
   rlimit limit = {};
@@ -113,6 +144,11 @@ StatusOr<std::unique_ptr<ClientPorts>> ClientPorts::Open(
 std::vector<rpc::UnaryMethod> ClientPorts::Methods() {
   std::vector<rpc::UnaryMethod> methods =
       calls_.Observe(parts_.services->Methods());
+  for (rpc::UnaryMethod& method : methods) {
+    if (parts_.archive && method.path == "/etcdserverpb.Maintenance/Status") {
+      AddArchiveError(parts_.archive, &method);
+    }
+  }
   if (parts_.extension != nullptr) {
     parts_.extension->Extend(parts_.node, &methods);
   }

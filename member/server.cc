@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/format/records.h"
 #include "archive/writer/service.h"
 #include "base/bytes.h"
 #include "base/env.h"
@@ -22,6 +23,7 @@
 #include "rpc/net/tls.h"
 #include "rpc/services.h"
 #include "server/directory/data_dir.h"
+#include "server/directory/identity.h"
 
 namespace strata::member {
 namespace {
@@ -64,6 +66,23 @@ void ShrinkAtStart(const ServerOptions& options, server::Node* node,
     if (progress.ok()) return;
     logger->Warn("failed to defragment", {{"error", progress.status()}});
   });
+}
+
+// --initial-cluster has no effect on an existing directory, so members that
+// were restored one by one would silently be separate clusters.
+void WarnIfRestoredAlone(const ServerOptions& options, const server::Node& node,
+                         Logger* logger) {
+  const auto listed = server::ParseInitialCluster(
+      options.node.initial_cluster, options.node.initial_cluster_token);
+  if (!listed.ok() || listed->size() < 2) return;
+  if (node.membership().members.size() != 1) return;
+  const auto origin = archive::ReadOrigin(options.env, options.node.data_dir);
+  if (!origin.ok() || !origin->has_value()) return;
+  logger->Warn(
+      "this directory was restored as a cluster of one member, and will not "
+      "join the others in --initial-cluster; for one cluster, restore every "
+      "member again with that --initial-cluster",
+      {{"initial-cluster", options.node.initial_cluster}});
 }
 
 std::unique_ptr<Loop> NewCompactor(BackendKind backend) {
@@ -162,6 +181,7 @@ Status RunningServer::Open() {
          .transport = peers_ == nullptr ? nullptr : peers_->transport(),
          .archive = archive_.get()}));
   }
+  WarnIfRestoredAlone(options_, *node_, logger_);
   ShrinkAtStart(options_, node_.get(), logger_);
   copier_ = NewThreadedLoop("copier", ThreadPriority::kLow);
   claims_ = NewThreadedLoop("claims");

@@ -100,6 +100,33 @@ Status UnreadableRecord(const TimelineInfo& timeline) {
       PositionText(timeline.End()));
 }
 
+// The first point of `timeline`, or of the oldest ancestor after `older` that
+// it continues without a restore.
+Position Beginning(const Catalog& catalog, const TimelineInfo& timeline,
+                   const TimelineInfo& older) {
+  Position first;
+  for (const TimelineId id : catalog.Lineage(timeline.id())) {
+    const TimelineInfo* const each = catalog.Find(id);
+    if (each == nullptr || each < &older) break;
+    if (!each->bases.empty()) first = each->bases.front().position;
+    if (each->record.parent.position.revision != Revision()) break;
+  }
+  return first;
+}
+
+// Empty if `newer` may have begun with the data of `older`, as after a restore
+// of its last snapshot, or a rejoin.
+std::string WhyNotContinued(const Catalog& catalog, const TimelineInfo& older,
+                            const TimelineInfo& newer) {
+  if (AreRelated(catalog, older, newer)) return "";
+  const Position first = Beginning(catalog, newer, older);
+  if (first.revision >= older.HighestRevision()) return "";
+  return "; the second began at " + PositionText(first) +
+         ", without the latest data of the first. Probably a member lost its "
+         "data and restarted empty, an older snapshot was restored, or another "
+         "cluster uses this URL";
+}
+
 Status CheckUnambiguous(const Catalog& catalog, const TimelineInfo& chosen,
                         const Target& target) {
   if (!chosen.record_status.ok()) return UnreadableRecord(chosen);
@@ -119,9 +146,10 @@ Status CheckUnambiguous(const Catalog& catalog, const TimelineInfo& chosen,
     } else if (competes && other.record.cluster != chosen.record.cluster &&
                !AreRelated(catalog, chosen, other)) {
       why = "; they belong to different clusters";
-    } else if (!target.index) {
-      continue;
+    } else if (competes) {
+      why = WhyNotContinued(catalog, other, chosen);
     }
+    if (why.empty() && !target.index) continue;
     return FailedPreconditionError(
         "timeline " + TimelineText(other.id()) + " ends at " +
         PositionText(other.End()) + ", and timeline " +

@@ -268,7 +268,10 @@ TEST_F(RestoreTest, ChoosesTheTimelineThatHasThePoint) {
   PutAndCut("a");
   PutAndCut("b");
   const int64_t later = TestSource::kCreated + 100 * kSecond;
-  TestSource next(&archive_, {TimelineId(0xb2), 2, later});
+  TestSource next(&archive_, {.id = TimelineId(0xb2),
+                              .number = 2,
+                              .created = later,
+                              .parent = {.timeline = source_.timeline().id}});
   EXPECT_THAT(Plan({})->warnings, ElementsAre(HasSubstr("has no base")));
   next.Base();
   next.Put("c", "v");
@@ -322,6 +325,32 @@ TEST_F(RestoreTest, AnUnrelatedTimelineIsNeverChosenSilently) {
                          ClusterId(10), record.parent})
       .Base();
   EXPECT_THAT(Plan({})->warnings, IsEmpty());
+}
+
+TEST_F(RestoreTest, ATimelineThatBeganWithoutTheOlderDataMustBeNamed) {
+  const Position end = PutAndCut("a").last;
+  Timeline record = {TimelineId(0xb2), 2, TestSource::kCreated * 2};
+  TestSource empty(&archive_, record);
+  empty.Base();
+  const auto refusal =
+      AllOf(HasSubstr(PositionText(end)), HasSubstr("restarted empty"),
+            HasSubstr("choose one with --timeline"));
+  EXPECT_THAT(Plan({}).ToString(), refusal);
+  EXPECT_TRUE(Plan({.time = end.time}).ok());
+  // It does not help to outgrow the old one, or to fork afterwards.
+  empty.Put("b", "v");
+  empty.Put("c", "v");
+  empty.Cut();
+  EXPECT_THAT(Plan({.revision = end.revision}).ToString(), refusal);
+  TestSource fork(&archive_, {.id = TimelineId(0xc3),
+                              .number = 3,
+                              .created = TestSource::kCreated * 3,
+                              .parent = {.timeline = record.id}});
+  fork.Put("d", "v");
+  fork.Base();
+  EXPECT_THAT(Plan({}).ToString(), refusal);
+  EXPECT_EQ(StateAt({.timeline = TimelineText(source_.timeline().id)}),
+            Latest());
 }
 
 TEST_F(RestoreTest, ATimeBetweenTimelinesIsExactOnlyBeforeARestore) {

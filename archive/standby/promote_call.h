@@ -2,6 +2,7 @@
 #define STRATA_ARCHIVE_STANDBY_PROMOTE_CALL_H_
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -18,6 +19,8 @@ inline constexpr char kPromoteMethod[] = "/strata.Standby/Promote";
 struct PromoteRequest {
   bool force = false;
   bool keep_revision = false;
+  // Not sent. In the server, until it replies: whether the client has gone.
+  std::function<bool()> abandoned = [] { return false; };
 
   std::string Encode() const {
     std::string bytes;

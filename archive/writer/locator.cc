@@ -131,6 +131,16 @@ Status Locator::BeginIfDue(bool undecided) {
   ASSIGN_OR_RETURN(std::unique_ptr<TimelineWriter> begun,
                    finder_.Begin(parent, reason, deps_.loop->WallNow()));
   ++timelines_begun_;
+  if (begun->record().number > 1 && !finder_.Has(parent.timeline)) {
+    deps_.logger->Warn(
+        "the archive already has a timeline that this store is not known to "
+        "continue. If this member has lost its data, stop it, find the old "
+        "timeline with `stratautl archive list`, and restore it with "
+        "--timeline. If another cluster uses this URL, give each its own. "
+        "After a snapshot restore or a rejoin, this is expected",
+        {{"url", deps_.archive->UrlOf("")},
+         {"new-timeline", TimelineText(begun->record().id)}});
+  }
   Join(std::move(begun), "began a new timeline of the archive: " + reason);
   return Status::Ok();
 }

@@ -3,8 +3,12 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <cctype>
+#include <cstdint>
 #include <iostream>
 
+#include "base/bytes.h"
 #include "cmd/text/encoding.h"
 
 namespace strata::ctl {
@@ -63,6 +67,34 @@ Status AsEtcdctl(const Status& status) {
   return Status(status.code(),
                 "rpc error: code = " + std::string(CodeName(status.code())) +
                     " desc = " + message);
+}
+
+std::string ShellWord(std::string_view word) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 ||
+           std::string_view("/._-:=,+@").find(c) != std::string_view::npos;
+  };
+  if (!word.empty() && std::ranges::all_of(word, is_plain)) {
+    return std::string(word);
+  }
+  const std::string printable = Printable(word, SIZE_MAX);
+  if (printable == word && word.find('\'') == std::string_view::npos) {
+    return "'" + printable + "'";
+  }
+  std::string quoted = "$'";
+  for (const char c : printable)
+    quoted += c == '\'' ? "\\'" : std::string(1, c);
+  return quoted + "'";
+}
+
+line::Outcome SuggestUser(line::Outcome outcome) {
+  const Status& status = outcome.status();
+  if (status.message().find("user name is empty") == std::string::npos) {
+    return outcome;
+  }
+  return Status(
+      status.code(),
+      status.message() + "; authentication is enabled, so pass --user");
 }
 
 StatusOr<std::string> Context::CallBytes(std::string_view method,

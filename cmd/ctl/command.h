@@ -66,6 +66,9 @@ class Context : public World {
   ContextsFile contexts;
   // --user without a password: it is asked for before the first call.
   bool ask_password = false;
+  // The command line's flags for reaching the cluster, without secrets, to
+  // append to a suggested command. Each has a space before it.
+  std::string connection_arguments;
 
   // Connects to it. Made when first asked for, so that a mistake in a command's
   // arguments is told before one in the endpoints.
@@ -91,6 +94,12 @@ class Context : public World {
 // The status of a call with the words that scripts look for in etcdctl's
 // errors. Call has it so.
 Status AsEtcdctl(const Status& status);
+
+// `word` as one argument in a shell, with only printable characters.
+std::string ShellWord(std::string_view word);
+
+// Adds advice to the error of a call that had no user.
+line::Outcome SuggestUser(line::Outcome outcome);
 
 // One question, one answer: messages of proto.
 //

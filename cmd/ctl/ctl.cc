@@ -2,8 +2,10 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
+#include "base/strings.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/contexts.h"
@@ -47,6 +49,29 @@ void AddCommands(Command* root) {
   AddContext(root);
   line::AddCompletion(root, Group::kTools);
   AddVersion(root);
+}
+
+// Call it before variables and the context have set any flags.
+std::string ConnectionArguments(const Settings& settings, const Flags& flags) {
+  const auto text = [](bool on) { return on ? "true" : "false"; };
+  const std::pair<std::string, std::string> values[] = {
+      {"endpoints ", JoinCommas(settings.endpoints)},
+      {"context ", settings.context},
+      {"user ", settings.user.substr(0, settings.user.find(':'))},
+      {"cacert ", settings.cacert},
+      {"cert ", settings.cert},
+      {"key ", settings.key},
+      {"discovery-srv ", settings.discovery_srv},
+      {"discovery-srv-name ", settings.discovery_srv_name},
+      {"insecure-discovery=", text(settings.insecure_discovery)},
+      {"insecure-transport=", text(settings.insecure_transport)},
+      {"insecure-skip-tls-verify=", text(settings.insecure_skip_tls_verify)}};
+  std::string arguments;
+  for (const auto& [name, value] : values) {
+    if (!flags.Given(name.substr(0, name.size() - 1))) continue;
+    arguments += " --" + name + ShellWord(value);
+  }
+  return arguments;
 }
 
 // One run of the program.
@@ -105,6 +130,7 @@ class Program {
     if (line.version) line.command = root_.Find("version");
     if (const auto handled = HandleUsage(line, world_.out)) return *handled;
     const auto& command = static_cast<const Command&>(*line.command);
+    context_.connection_arguments = ConnectionArguments(settings_, root_.flags);
     RETURN_IF_ERROR(ReadSettings(command));
     line::Outcome unprepared = Prepare(command);
     if (unprepared.exit_code() != 0) return unprepared;

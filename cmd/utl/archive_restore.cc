@@ -7,6 +7,7 @@
 #include "archive/restore/plan.h"
 #include "archive/restore/restore.h"
 #include "base/bytes.h"
+#include "base/env.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/text/point_in_time.h"
@@ -78,6 +79,13 @@ std::string ExactArguments(const archive::Origin& origin) {
                     std::to_string(origin.new_revision.value()));
 }
 
+constexpr char kClusterOfOneNote[] =
+    "note: this restore is a cluster of one member, whatever "
+    "--initial-cluster\n"
+    "stratad gets later. For several members, restore each with the same\n"
+    "--initial-cluster, and its own --name and "
+    "--initial-advertise-peer-urls.\n";
+
 // One run of the command.
 class ArchiveRestore {
  public:
@@ -101,18 +109,44 @@ class ArchiveRestore {
     if (!options_.dry_run) RETURN_IF_ERROR(Restore());
     session_.HideProgress();
     Print();
+    if (options_.snapshot.empty() && !flags_.Given("initial-cluster")) {
+      context_.out->flush();
+      *context_.err << kClusterOfOneNote;
+    }
     return Status::Ok();
   }
 
  private:
+  Status CheckNewMember() {
+    server::RestoreOptions member = options_.member;
+    const std::string dir =
+        member.data_dir.empty() ? member.name + ".etcd" : member.data_dir;
+    Status unused = server::CheckRestoreOptions(context_.env, member).status();
+    if (unused.message().ends_with("not empty or could not be read")) {
+      const Status listed = context_.env->List(dir).status();
+      unused = FailedPreconditionError(
+          "--data-dir " + Quoted(dir) +
+          (listed.ok() ? " is not empty; move it away, or choose another"
+                       : " cannot be read: " + listed.message()));
+    }
+    if (!options_.dry_run) RETURN_IF_ERROR(unused);
+    // The member's ids do not depend on its directories.
+    member.data_dir = JoinPath(dir, "unused" + std::to_string(began_));
+    member.wal_dir.clear();
+    ASSIGN_OR_RETURN(member_,
+                     server::CheckRestoreOptions(context_.env, member));
+    member_.data_dir = dir;
+    if (!unused.ok()) session_.Warn(unused.message());
+    return Status::Ok();
+  }
+
   Status CheckDestination() {
     if (!options_.snapshot.empty()) {
       if (!context_.env->Exists(options_.snapshot)) return Status::Ok();
       return FailedPreconditionError("--snapshot " + Quoted(options_.snapshot) +
                                      " exists; choose another name");
     }
-    ASSIGN_OR_RETURN(
-        member_, server::CheckRestoreOptions(context_.env, options_.member));
+    RETURN_IF_ERROR(CheckNewMember());
     ASSIGN_OR_RETURN(
         const auto members,
         server::ParseInitialCluster(options_.member.initial_cluster,
@@ -307,7 +341,8 @@ constexpr char kArchiveRestoreNotes[] =
     "result appears whole or not at all. Example:\n\n"
     "  stratautl archive restore s3://backups/prod --data-dir new.etcd \\\n"
     "    --to-time \"10 minutes ago\"\n\n"
-    "For a cluster, stop the old members and restore each new one with its\n"
+    "Without --initial-cluster, the result is a cluster of one member. For\n"
+    "several, stop the old ones and restore each with that flag and its\n"
     "own --name. The first prints the arguments that give the others exactly\n"
     "the same state. Members with different states refuse each other.\n\n"
     "The new revision is recorded in the archive. Two restores give out the\n"
@@ -323,9 +358,9 @@ void AddArchiveRestoreFlags(ArchiveRestoreOptions* options,
              "Restore the state at this time: RFC 3339, or \"10 minutes ago\"");
   flags->Add("to-index", &options->to_index,
              "Restore the state after this log entry");
-  flags->Add(
-      "timeline", &options->timeline,
-      "Its id, or the first digits (default: the newest with the point)");
+  flags->Add("timeline", &options->timeline,
+             "Its id, or the first digits (default: the newest with the point, "
+             "unless it began without an older one's data)");
   flags->Add("dry-run", &options->dry_run,
              "Show what would be restored, and write nothing");
   flags->Add("keep-revision", &options->keep_revision,

@@ -222,7 +222,11 @@ TEST_P(ArchiveCommandTest, ADryRunWritesNothing) {
   dry.erase("dry_run");
   real.erase("seconds");
   EXPECT_EQ(dry, real);
-  EXPECT_THAT(Run("restore --dry-run").err, HasSubstr("not empty"));
+  const LineResult used = Run("restore --dry-run");
+  EXPECT_EQ(used.code, 0);
+  EXPECT_THAT(used.out, HasSubstr("default.etcd"));
+  EXPECT_THAT(used.err, ContainsRegex("warning: --data-dir .* is not empty;"));
+  EXPECT_THAT(Run("restore").err, ContainsRegex("Error: .* is not empty;"));
   EXPECT_EQ(RunJson("restore --dry-run --name m")["data_dir"], "m.etcd");
 }
 

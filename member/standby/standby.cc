@@ -38,6 +38,10 @@ Status StartCanceled() {
   return Status(Code::kCanceled, "stopped before the standby had started");
 }
 
+Status PromotionAbandoned() {
+  return Status(Code::kCanceled, "not promoted: the command was interrupted");
+}
+
 Status NotPromoted(const Status& why) {
   return FailedPreconditionError(
       "not promoted: " + why.message() +
@@ -299,10 +303,12 @@ void StandbyServer::Promote(const archive::PromoteRequest& request,
 
 // Once this returns OK, the promotion happens even if the process crashes.
 Status StandbyServer::Commit(const archive::PromoteRequest& request) {
-  const archive::CatchUp catch_up = {
-      .source = source_.get(),
-      .clock = reader_.get(),
-      .pause = [this](Duration duration) { return Pause(duration); }};
+  const archive::CatchUp catch_up = {.source = source_.get(),
+                                     .clock = reader_.get(),
+                                     .pause = [&](Duration duration) {
+                                       return Pause(duration) ||
+                                              request.abandoned();
+                                     }};
   source_->CheckEndSoon();
   Status safe = catch_up.AwaitEnd();
   if (safe.ok() && !request.force) safe = catch_up.AwaitQuiet(started_);
@@ -313,6 +319,7 @@ Status StandbyServer::Commit(const archive::PromoteRequest& request) {
     if (safe.ok()) safe = archived.status();
   }
   if (Pause(Duration::zero())) return errors::Stopped();
+  if (request.abandoned()) return PromotionAbandoned();
   RETURN_IF_ERROR(node_->CheckDamage());
   if (!safe.ok() && !request.force) return NotPromoted(safe);
   if (!safe.ok()) logger_->Warn("forcing the promotion", {{"error", safe}});
@@ -332,6 +339,7 @@ Status StandbyServer::Commit(const archive::PromoteRequest& request) {
           {{"revision", new_revision.value()}, {"error", reserved}});
     }
   }
+  if (request.abandoned()) return PromotionAbandoned();
   const int64_t entry_time = source_->progress().entry_wall_nanos;
   return directory_->BeginPromotion(
       request.keep_revision ? Revision() : new_revision,

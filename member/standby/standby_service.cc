@@ -10,6 +10,7 @@
 #include "base/wire.h"
 #include "proto/rpc.pb.h"
 #include "rpc/monitor/metric_families.h"
+#include "server/load/budget.h"
 
 namespace strata::member {
 namespace {
@@ -73,8 +74,11 @@ void StandbyService::Extend(server::Node* node,
                                  google::protobuf::Arena*, rpc::Reply reply) {
     Status allowed = node->auth()->CheckRoot(credentials);
     if (!allowed.ok()) return reply(std::move(allowed));
-    const auto request = archive::PromoteRequest::Decode(bytes);
+    auto request = archive::PromoteRequest::Decode(bytes);
     if (!request.ok()) return reply(request.status());
+    request->abandoned = [budget = credentials.budget] {
+      return budget != nullptr && budget->cancelled();
+    };
     promote(*request, std::move(reply));
   };
   methods->push_back({.path = archive::kPromoteMethod, .call = call});

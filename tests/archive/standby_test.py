@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 import unittest
 import urllib.error
 import urllib.request
@@ -216,6 +217,48 @@ class StandbyTest(unittest.TestCase):
         self.must(standby, ROOT, "member", "add", "second", f"--peer-urls={second.peer_url}")
         second.start()
         self.must(second, ROOT, "put", "grown", "value")
+
+    def test_an_interrupted_command_does_not_promote(self):
+        primary = self.primary()
+        standby = self.standby()
+        primary.put("key", "value")
+        self.await_copy(standby, primary)
+        command = [STRATACTL, "--endpoints", standby.endpoint, "standby", "promote"]
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, env=server.clean_environment()) as process:
+            time.sleep(1.5)  # into the 5 s for which the archive must be quiet
+            process.send_signal(signal.SIGINT)
+            self.assertIn(f"run: stratactl endpoint status --endpoints {standby.endpoint}", process.communicate()[1])
+        self.assertEqual(process.returncode, 5)
+        standby.wait("the refusal", lambda: "the command was interrupted" in standby.log())
+        self.assertIn(REFUSAL, self.must(standby, "endpoint", "status"))
+        self.assertFalse(list(self.archive.directory.glob("reserved-*")))
+
+    def test_status_shows_failing_archiving_of_a_healthy_member(self):
+        self.archive.go_away()
+        primary = self.primary()
+        primary.wait("the error", lambda: "archiving fails: lag " in self.must(primary, "endpoint", "status"))
+        self.must(primary, "endpoint", "health")
+        self.assertNotIn("archiving", str(primary.ctl("endpoint", "status", "-w", "json").stdout))
+        self.archive.come_back()
+        primary.wait("no error", lambda: "archiving" not in self.must(primary, "endpoint", "status"))
+
+    def test_hints_name_the_endpoint_and_the_user(self):
+        primary = self.primary()
+        standby = self.standby()
+        for command in ("put key old", "put key new", "user add root:secret", "user grant-role root root",
+                        "auth enable"):
+            self.must(primary, *command.split())
+        self.must(primary, ROOT, "put", "other", "value")
+        self.await_copy(standby, primary, ROOT)
+        undo = "undo", "--prefix=key", "--to-revision=2", "--yes", f"--temp-dir={self.archive.root}"
+        self.fails(standby, "pass --user", "standby", "promote")
+        self.fails(primary, "pass --user", *undo)
+        refused = ctl(standby, ROOT, *undo).stdout
+        self.assertIn(REFUSAL, refused)
+        self.assertNotIn("To reverse", refused)
+        said = self.must(primary, ROOT, *undo)
+        self.assertEqual(said.count(f" --endpoints {primary.endpoint} --user root\n"), 2, said)
+        self.assertNotIn("secret", said)
 
     def test_serves_while_the_archive_is_away_and_is_promoted_only_by_force(self):
         primary = self.primary()

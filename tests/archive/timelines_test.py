@@ -86,6 +86,43 @@ class TimelinesTest(unittest.TestCase):
         self.assertIn(encoded("c"), self.tool.state(f"--timeline={rows[1]['timeline']}").keys)
         self.assertEqual(set(self.tool.state(f"--timeline={rows[2]['timeline']}").keys), set(map(encoded, "ad")))
 
+    def test_a_member_that_restarts_empty_does_not_hide_its_backup(self):
+        warning = "already has a timeline"
+        with self.single() as member:
+            self.write(member, "a")
+            member.must("snapshot", "save", str(self.root / "snapshot"))
+            self.assertNotIn(warning, member.log())
+        with self.single("empty") as member:
+            harness.wait_archived(member)
+            self.assertRegex(member.log(), f'"level":"warn".*{warning}')
+        done = run(STRATAUTL, "archive", "restore", self.destination.url, f"--data-dir={self.root}/restored")
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stdout, "revision 2 .*revision 1 .*restarted empty.*--timeline")
+        self.assertEqual(set(self.tool.state(f"--timeline={self.tool.timelines()[0]}").keys), {encoded("a")})
+        done = run(STRATAUTL, "snapshot", "restore", self.root / "snapshot", f"--data-dir={self.root}/old",
+                   f"--initial-cluster=default={server.ADVERTISED_PEER}",
+                   f"--initial-advertise-peer-urls={server.ADVERTISED_PEER}")
+        self.assertEqual(done.returncode, 0, done.stdout)
+        with self.single("old") as member:
+            self.write(member, "b")
+        self.assertEqual(set(self.tool.state().keys), set(map(encoded, "ab")))
+
+    def test_a_restore_of_one_member_says_so(self):
+        with self.single() as member:
+            self.write(member, "a")
+        done = run(STRATAUTL, "archive", "restore", self.destination.url, f"--data-dir={self.root}/alone",
+                   f"--initial-advertise-peer-urls={server.ADVERTISED_PEER}")
+        self.assertIn("a cluster of one member", done.stdout)
+        with self.single("alone", f"--initial-cluster=default={server.ADVERTISED_PEER},b=http://127.0.0.1:1") as member:
+            self.assertIn("restored as a cluster of one member", member.log())
+
+    def test_list_suggests_the_url_above_or_below(self):
+        with self.single() as member:
+            self.write(member, "a")
+        for wrong in (self.root, next(self.destination.directory.glob("timeline-*"))):
+            done = run(STRATAUTL, "archive", "list", f"file://{wrong}")
+            self.assertIn(f"; try {self.destination.url}\n", done.stdout)
+
     def test_a_forced_new_cluster_begins_a_timeline(self):
         with self.single() as member:
             self.write(member, "a")

@@ -55,7 +55,8 @@ class AnyServer:
             f"Undo of {selection} from revision {now} to revision {target}:",
             "  change  /a/changed", "  create  /a/gone", "  create  /b,c/x", "  delete  /a/new",
             "2 to create, 1 to change, 1 to delete",
-            f"Restored 4 keys. To reverse this: stratactl undo {selection} --to-revision {now}"])
+            f"Restored 4 keys. To reverse this: stratactl undo {selection} --to-revision {now}"
+            f" --endpoints {self.endpoint}"])
         self.assertRegex(err, r"^Apply these changes\? \[y/N\] If this is interrupted, continue with: .*\n$")
         self.assertEqual(store.values(), store.values(target) | {"/other": "later"})
         self.assertEqual(store.revision(), now + 1)

@@ -1,5 +1,8 @@
 #include <memory>
+#include <string>
 
+#include "archive/standby/status_field.h"
+#include "base/wire.h"
 #include "cmd/ctl/cluster/endpoints.h"
 #include "cmd/ctl/cluster/health.h"
 #include "cmd/ctl/command.h"
@@ -18,13 +21,32 @@ line::Outcome Health(Context& context, bool cluster) {
   return {};
 }
 
+// Scripts that call this program as etcdctl get only etcd's errors.
+StatusOr<etcdserverpb::StatusResponse> StatusWithArchiveError(
+    Context& context, const std::string& endpoint) {
+  ASSIGN_OR_RETURN(const std::string bytes,
+                   context.CallBytes("/etcdserverpb.Maintenance/Status", "",
+                                     {.is_read = true, .endpoint = endpoint}));
+  etcdserverpb::StatusResponse status;
+  if (!status.ParseFromString(bytes)) {
+    return DataLossError(
+        "cannot decode the response as /etcdserverpb.Maintenance/Status");
+  }
+  if (context.program == "etcdctl") return status;
+  wire::Reader reader(bytes);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == archive::kArchiveErrorField) {
+      status.add_errors(std::string(field.bytes));
+    }
+  }
+  return status;
+}
+
 line::Outcome Statuses(Context& context, bool cluster) {
   ASSIGN_OR_RETURN(const auto endpoints, Endpoints(context, cluster));
   std::vector<EndpointStatus> statuses;
   for (const std::string& endpoint : endpoints) {
-    const auto answer = Call<etcdserverpb::StatusResponse>(
-        context, "/etcdserverpb.Maintenance/Status",
-        etcdserverpb::StatusRequest(), {.is_read = true, .endpoint = endpoint});
+    const auto answer = StatusWithArchiveError(context, endpoint);
     if (answer.ok()) {
       statuses.push_back({endpoint, *answer});
     } else {
@@ -80,7 +102,7 @@ void AddEndpoint(Command* root) {
   Command* const status = endpoint->Add(
       "status", "Shows each endpoint's version, database size and raft status");
   status->notes =
-      "Example\n"
+      "The errors include a standby's lag, and why archiving fails. Example\n"
       "  endpoint status --cluster -w table";
   status->run = [cluster](Context& context) {
     return Statuses(context, *cluster);

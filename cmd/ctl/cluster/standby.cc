@@ -1,10 +1,13 @@
 #include <chrono>
+#include <cstdlib>
 #include <memory>
+#include <ostream>
 #include <string>
 
 #include "archive/standby/promote_call.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
+#include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/live/patience.h"
 
 namespace strata::ctl {
@@ -37,6 +40,17 @@ line::Outcome PromoteStandby(Context& context,
       context
           .CallBytes("/etcdserverpb.Maintenance/Status", "", {.is_read = true})
           .status());
+  // Exiting closes the connection, which cancels the call.
+  const Interrupts interrupts([&context] {
+    *context.err << "\nError: interrupted; the promotion is canceled unless it "
+                    "has already begun. To check, run: "
+                 << context.program << " endpoint status"
+                 << context.connection_arguments
+                 << "\nIt shows \"read-only standby\" if the member was not "
+                    "promoted."
+                 << std::endl;
+    std::_Exit(static_cast<int>(line::Exit::kInterrupted));
+  });
   const Patience patience(options.wait);
   StatusOr<archive::PromoteResponse> response = CallPromote(context, options);
   if (response.status().code() == Code::kUnimplemented) {
@@ -82,10 +96,11 @@ void AddStandby(Command* root) {
   promote->notes =
       "Stop the primary first. The standby applies the rest of the archive,\n"
       "moves its revision beyond any that the primary gave out, and restarts\n"
-      "as a cluster of one member. Repeating the command is safe. Example\n"
+      "as a cluster of one member. Repeating the command is safe. Ctrl-C\n"
+      "cancels a promotion that has not begun yet. Example\n"
       "  standby promote --endpoints standby:2379";
   promote->run = [options](Context& context) {
-    return PromoteStandby(context, *options);
+    return SuggestUser(PromoteStandby(context, *options));
   };
 }
 

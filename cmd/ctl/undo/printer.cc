@@ -6,9 +6,9 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "cmd/ctl/command.h"
 #include "cmd/ctl/output/json_writer.h"
 #include "cmd/ctl/output/text.h"
-#include "cmd/ctl/undo/selection.h"
 
 namespace strata::ctl::undo {
 namespace {
@@ -59,8 +59,12 @@ std::string KeyText(const Change& change) {
 
 class TextPrinter : public Printer {
  public:
-  TextPrinter(std::ostream* out, std::string program, bool all_keys)
-      : out_(*out), program_(std::move(program)), all_keys_(all_keys) {}
+  TextPrinter(std::ostream* out, std::string program, std::string connection,
+              bool all_keys)
+      : out_(*out),
+        program_(std::move(program)),
+        connection_(std::move(connection)),
+        all_keys_(all_keys) {}
 
   Status Show(const Plan& plan, const Counts& counts) override {
     const PlanHeader& header = plan.header();
@@ -88,15 +92,19 @@ class TextPrinter : public Printer {
 
   void Finish(const Plan& plan, bool kept, const Status& /*status*/) override {
     const Checkpoint& done = plan.checkpoint();
-    if (plan.started()) {
+    if (plan.started() && done.written == 0) {
+      // Until the plan is finished, a write may lack only its response.
+      if (plan.finished()) out_ << "Nothing was written.\n";
+    } else if (plan.started()) {
       out_ << "Restored " << done.written
            << (done.written == 1 ? " key" : " keys")
            << ". To reverse this: " << program_ << " undo "
            << plan.header().arguments << " --to-revision " << done.undo_revision
-           << "\n";
+           << connection_ << "\n";
     } else if (kept) {
       out_ << "Nothing was written. To apply this plan: " << program_
-           << " undo --resume " << ShellWord(plan.path()) << "\n";
+           << " undo --resume " << ShellWord(plan.path()) << connection_
+           << "\n";
     }
   }
 
@@ -125,6 +133,7 @@ class TextPrinter : public Printer {
 
   std::ostream& out_;
   const std::string program_;
+  const std::string connection_;
   const bool all_keys_;
 };
 
@@ -202,8 +211,9 @@ StatusOr<Counts> CountChanges(const Plan& plan) {
 }
 
 std::unique_ptr<Printer> Printer::Text(std::ostream* out, std::string program,
-                                       bool all_keys) {
-  return std::make_unique<TextPrinter>(out, std::move(program), all_keys);
+                                       std::string connection, bool all_keys) {
+  return std::make_unique<TextPrinter>(out, std::move(program),
+                                       std::move(connection), all_keys);
 }
 
 std::unique_ptr<Printer> Printer::Json(std::ostream* out) {

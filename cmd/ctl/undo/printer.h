@@ -27,10 +27,10 @@ StatusOr<Counts> CountChanges(const Plan& plan);
 // are called in their order here.
 class Printer {
  public:
-  // Lists the first keys of each action, or all. `program` is for commands that
-  // it suggests.
+  // Lists the first keys of each action, or all. The commands that it suggests
+  // begin with `program` and end with `connection`.
   static std::unique_ptr<Printer> Text(std::ostream* out, std::string program,
-                                       bool all_keys);
+                                       std::string connection, bool all_keys);
   // Prints one object, which lists all keys.
   static std::unique_ptr<Printer> Json(std::ostream* out);
   virtual ~Printer() = default;

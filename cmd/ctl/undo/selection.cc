@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
+#include "cmd/ctl/command.h"
 #include "cmd/ctl/undo/kubernetes.h"
 
 namespace strata::ctl::undo {
@@ -99,24 +100,6 @@ bool Selection::Contains(const KeyValue& kv) const {
   // has the last word if it is readable.
   const std::optional<ObjectMeta> meta = ParseObjectMeta(kv.value());
   return !meta || meta->space == space;
-}
-
-std::string ShellWord(std::string_view word) {
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 ||
-           std::string_view("/._-:=,+@").find(c) != std::string_view::npos;
-  };
-  if (!word.empty() && std::ranges::all_of(word, is_plain)) {
-    return std::string(word);
-  }
-  const std::string printable = Printable(word, SIZE_MAX);
-  if (printable == word && word.find('\'') == std::string_view::npos) {
-    return "'" + printable + "'";
-  }
-  std::string quoted = "$'";
-  for (const char c : printable)
-    quoted += c == '\'' ? "\\'" : std::string(1, c);
-  return quoted + "'";
 }
 
 }  // namespace strata::ctl::undo

@@ -33,9 +33,6 @@ struct Selection {
   bool Contains(const KeyValue& kv) const;
 };
 
-// `word` as one argument in a shell, with only printable characters.
-std::string ShellWord(std::string_view word);
-
 }  // namespace strata::ctl::undo
 
 #endif  // STRATA_CMD_CTL_UNDO_SELECTION_H_

@@ -30,6 +30,7 @@ class Session {
         cluster_(context),
         printer_(options.json ? Printer::Json(context->out)
                               : Printer::Text(context->out, context->program,
+                                              context->connection_arguments,
                                               options.dry_run)),
         terminal_{.err = context->err,
                   .err_is_terminal = context->err_is_terminal} {}
@@ -73,7 +74,7 @@ class Session {
 
   std::string ResumeAdvice() const {
     return "continue with: " + context_.program + " undo --resume " +
-           ShellWord(path_);
+           ShellWord(path_) + context_.connection_arguments;
   }
 
   Status NewPlan() {

@@ -192,7 +192,7 @@ line::Outcome RunUndo(Context& context, UndoFlags* undo) {
                             : CheckPlanFlags(flags, undo->all, session.request);
   if (!context.arguments.empty()) {
     problem = "undo takes no arguments; select keys with --prefix " +
-              undo::ShellWord(context.arguments[0]);
+              ShellWord(context.arguments[0]);
   }
   if (problem.empty() && session.json && !session.yes && !session.dry_run) {
     problem = "with JSON output, undo needs --yes or --dry-run";
@@ -226,7 +226,7 @@ void AddUndo(Command* root) {
       "  undo --prefix /app/ --to-time '10 minutes ago' --archive "
       "s3://backups/prod";
   command->run = [undo](Context& context) {
-    return RunUndo(context, undo.get());
+    return SuggestUser(RunUndo(context, undo.get()));
   };
 }
 

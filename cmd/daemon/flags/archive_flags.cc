@@ -8,7 +8,8 @@ void AddArchiveFlags(ArchiveOptions* archive, line::Flags* flags) {
   flags->Group("Continuous backup (Strata only)");
   flags->Add("archive-url", &archive->url,
              "Archive every change to file:///directory or s3://bucket/prefix. "
-             "The directory or bucket must exist.");
+             "Create the directory or bucket first; while it is missing, the "
+             "server starts anyway and retries.");
   flags->Add("archive-interval", &archive->interval,
              "Interval between uploads of new changes, from 10ms to 1h.");
   flags->Add("archive-base-interval", &archive->base_interval,

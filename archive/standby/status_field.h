@@ -1,0 +1,15 @@
+#ifndef STRATA_ARCHIVE_STANDBY_STATUS_FIELD_H_
+#define STRATA_ARCHIVE_STANDBY_STATUS_FIELD_H_
+
+#include <cstdint>
+
+namespace strata::archive {
+
+// The field of StatusResponse that says why archiving fails. etcd's clients
+// skip it, whereas some take any entry of `errors` for an unhealthy member.
+// server::StatusExtension has the numbers from 1001.
+inline constexpr uint32_t kArchiveErrorField = 1100;
+
+}  // namespace strata::archive
+
+#endif  // STRATA_ARCHIVE_STANDBY_STATUS_FIELD_H_
