@@ -90,7 +90,7 @@ StatusOr<Manifest> PutBase(const Archive& archive, const Timeline& timeline,
 
 Status ReadBase(const Archive& archive, const Manifest& manifest,
                 const snapshot::ByteSink& sink) {
-  const Status mismatch = DataLossError(
+  Status mismatch = DataLossError(
       archive.UrlOf(manifest.name.ToString()) +
       " is damaged: its parts do not have the size and SHA-256 that it names");
   if (manifest.bytes < snapshot::kSha256Bytes) return mismatch;

@@ -36,8 +36,7 @@ Status ReplayFromBase(const Archive& archive, const RestorePlan& plan,
                            .after = replayer->position(),
                            .until = plan.end.index,
                            .on_skipped = options.warn});
-  const Status status =
-      ReplaySegments(archive, plan, options, &cursor, replayer);
+  Status status = ReplaySegments(archive, plan, options, &cursor, replayer);
   const Position& applied = replayer->position();
   const Position& read = cursor.position();
   const bool reached = plan.target.revision == applied.revision;

@@ -80,7 +80,7 @@ class Verifier {
                    .after = replayer->position(),
                    .until = timeline_.End().index,
                    .on_skipped = [this](const Status& bad) { Report(bad); }});
-    const Status status = Replay(&cursor, replayer);
+    Status status = Replay(&cursor, replayer);
     if (!status.ok() && !EndsTimeline(status)) return status;
     const Position& last = cursor.position().index < replayer->position().index
                                ? cursor.position()

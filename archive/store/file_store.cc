@@ -113,7 +113,7 @@ Status FileStore::CheckRoot() {
     saw_incomplete_ = true;
     return Status::Ok();
   }
-  const Status listed = env_->List(root_).status();
+  Status listed = env_->List(root_).status();
   if (listed.code() == Code::kNotFound) {
     return FailedPreconditionError(
         "the directory " + root_ +

@@ -26,7 +26,7 @@ constexpr uint64_t kLargeValueBytes = 10'000;
 constexpr uint32_t kLargeInFlight = 128, kDefaultInFlight = 64;
 
 // "passes", or "fails 'p99 under 50 ms' (63.0 ms)" and why.
-std::string Verdict(const KubernetesResult& result) {
+std::string PassOrFail(const KubernetesResult& result) {
   if (result.passed) return "passes";
   std::string text = "fails";
   for (const Check& check : result.paced.measurement.checks) {
@@ -220,7 +220,7 @@ class ClusterRun {
                      }));
     result.paced.measurement.workload = "kubernetes";
     report->conclusions.push_back(spec.name + " with " + std::to_string(nodes) +
-                                  " nodes " + Verdict(result) + ".");
+                                  " nodes " + PassOrFail(result) + ".");
     const uint64_t requests = result.paced.measurement.all.operations();
     if (requests < kRequestsForP99 && result.paced.overload.ok()) {
       report->conclusions.back()

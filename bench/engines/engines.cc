@@ -158,7 +158,7 @@ std::string DescribeStore(const std::string& engine,
   if (engine == "sqlite") return DescribeSqlite(options.sync);
   const size_t dash = engine.find('-');
   std::string text =
-      std::string("Strata ") + kVersion + ", " +
+      std::string("Strata ") + strata::kVersion + ", " +
       (dash == std::string::npos ? "btree" : engine.substr(dash + 1)) +
       " backend, durability " + (options.sync ? "kEachWrite" : "kNone") +
       ", keeps history";

@@ -79,7 +79,7 @@ class StrataDbReader : public StoreReader {
 
  private:
   Db* const db_;
-  std::optional<Record> record_;
+  std::optional<strata::Record> record_;
 };
 
 class StrataDbStore : public Store {

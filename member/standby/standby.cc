@@ -249,7 +249,8 @@ Status StandbyServer::StartPromoted(
 
 Status StandbyServer::StartMember(ServerOptions options, ServerHooks hooks) {
   service_.options = options.standby;
-  service_.promote = [this](const auto& request, rpc::Reply reply) {
+  service_.promote = [this](const archive::PromoteRequest& request,
+                            rpc::Reply reply) {
     OnPromote(request, std::move(reply));
   };
   hooks.extension = &service_;

@@ -40,17 +40,6 @@ struct CertsOptions {
   std::string common_name = kMemberCommonName;
 };
 
-// As one word of a shell's command line.
-std::string ShellWord(const std::string& word) {
-  const auto plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '/' || c == '.' || c == '-' || c == '_';
-  };
-  if (std::ranges::all_of(word, plain)) return word;
-  std::string quoted = "'";
-  for (const char c : word) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-  return quoted + "'";
-}
-
 Status CheckCommonName(const std::string& name) {
   const auto control = [](unsigned char c) { return c < ' ' || c == 0x7f; };
   if (!name.empty() && name.size() <= kMaxCommonNameBytes &&
