@@ -65,6 +65,12 @@ class ControlPlane:
         with open(self.folder / f"{program.name}.log", "w") as log:
             self.processes.append(subprocess.Popen([program, *flags], stdout=log, stderr=log, env=self.environment))
 
+    def restart_controllers(self) -> None:
+        manager = self.processes.pop()
+        manager.kill()
+        manager.wait()
+        self.start(*manager.args)
+
     def close(self) -> None:
         for process in self.processes:
             process.kill()

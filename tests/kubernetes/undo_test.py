@@ -81,6 +81,13 @@ class Undo(unittest.TestCase):
         self.api.call("DELETE", SHOP)
         wait_until("the namespace is gone", lambda: self.api.get(SHOP) is None)
         self.assertEqual(self.objects(), {})
+        self.api.restart_controllers()  # as the manual says
+        self.await_collector(CORE)
+
+    def await_collector(self, namespace):
+        """Once an orphan is collected, the garbage collector has seen all earlier objects."""
+        self.create(f"{namespace}/configmaps", owned_by_widget("orphan", "00000000-0000-0000-0000-000000000000"))
+        wait_until("the orphan is collected", lambda: self.api.get(f"{namespace}/configmaps/orphan") is None)
 
     def change_elsewhere(self, name):
         """Also objects whose keys contain the namespace's name."""
@@ -102,9 +109,7 @@ class Undo(unittest.TestCase):
 
     def check_restored(self, objects, elsewhere):
         self.assertEqual(self.api.get(SHOP)["status"]["phase"], "Active")
-        # Once this is collected, the garbage collector has seen the restored objects.
-        self.create(f"{SHOP}/configmaps", owned_by_widget("orphan", "00000000-0000-0000-0000-000000000000"))
-        wait_until("the orphan is collected", lambda: self.api.get(f"{SHOP}/configmaps/orphan") is None)
+        self.await_collector(SHOP)
         # The ReplicaSet may have started pods before its own were back, and keeps any two.
         wait_until("there are two pods", lambda: len(self.api.get(f"{SHOP}/pods")["items"]) == 2)
         self.assertEqual(without_pods(self.objects()), without_pods(objects))
