@@ -9,6 +9,7 @@ began, and on its processors, for which each request is made again, alone.
 """
 import argparse
 import collections
+import importlib
 import pathlib
 import statistics
 import sys
@@ -18,8 +19,10 @@ from typing import Any
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "tests/harness"))
 import browser  # type: ignore[import]  # noqa: E402
-import cluster  # type: ignore[import]  # noqa: E402
 import gateway  # type: ignore[import]  # noqa: E402
+
+# mypy would take the folder bench/cluster for this module.
+cluster: Any = importlib.import_module("cluster")
 
 PUTS = 128  # in a transaction: as many as it may have
 LOADS = 9

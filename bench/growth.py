@@ -14,6 +14,7 @@ included, by a cgroup: this takes root. --memory-share=0 does without.
 """
 import argparse
 import contextlib
+import importlib
 import json
 import pathlib
 import resource
@@ -27,8 +28,10 @@ from typing import Any, NamedTuple
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "tests/harness"))
-import cluster  # type: ignore[import]  # noqa: E402
 from processor_time import cpu_seconds  # noqa: E402
+
+# mypy would take the folder bench/cluster for this module.
+cluster: Any = importlib.import_module("cluster")
 
 TIMES = 10  # as many keys in the large store as in the small one
 KEY_BYTES, VALUE_BYTES = 32, 256

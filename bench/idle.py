@@ -9,18 +9,22 @@ No client is connected. The figure is the sum over the three members.
 """
 import argparse
 import contextlib
+import importlib
 import pathlib
 import subprocess
 import sys
 import tempfile
 import time
+from typing import Any
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "tests/harness"))
-from cluster import Cluster  # type: ignore[import]  # noqa: E402
 from processor_time import cpu_seconds  # noqa: E402
 from server import ETCD_3_5  # type: ignore[attr-defined]  # noqa: E402
 from tables import table  # noqa: E402
+
+# mypy would take the folder bench/cluster for this module.
+cluster: Any = importlib.import_module("cluster")
 
 SETTLE_S = 45  # a new Strata member first fills its log files with zeros
 
@@ -41,7 +45,7 @@ def main() -> None:
     args = parser.parse_args()
     with contextlib.ExitStack() as stack:
         flags = tls_flags(stack.enter_context(tempfile.TemporaryDirectory()))
-        clusters = [stack.enter_context(Cluster([binary] * 3, flags=flags, level=None, scheme="https"))
+        clusters = [stack.enter_context(cluster.Cluster([binary] * 3, flags=flags, level=None, scheme="https"))
                     for binary in (args.etcd, args.stratad)]
 
         def used() -> list[float]:

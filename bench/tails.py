@@ -14,6 +14,7 @@ import argparse
 import bisect
 import concurrent.futures
 import contextlib
+import importlib
 import json
 import os
 import pathlib
@@ -28,8 +29,10 @@ from typing import Any
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "tests/harness"))
-import cluster  # type: ignore[import]  # noqa: E402
 from tables import table  # noqa: E402
+
+# mypy would take the folder bench/cluster for this module.
+cluster: Any = importlib.import_module("cluster")
 
 STRETCH_S = 0.002  # the load tells the slowest put of each
 PROBE_PAUSE_S = 0.005
@@ -73,7 +76,7 @@ def revision(member: Any) -> int:
 class Tails:
     """A member with a store, and the work that puts go on beside."""
 
-    def __init__(self, args: argparse.Namespace, members: cluster.Cluster) -> None:
+    def __init__(self, args: argparse.Namespace, members: Any) -> None:
         self.args, self.cluster, self.member = args, members, members.members[0]
         self.load = [args.bench, f"--target={self.member.endpoint}", f"--keys={args.keys}", "--key-bytes=32",
                      "--outstanding=512", "--connections=32"]
