@@ -11,7 +11,8 @@ namespace strata::engine {
 KeyRecord* KeyRecord::New(std::string_view key) {
   void* memory = ::operator new(sizeof(KeyRecord) + key.size());
   auto* record = new (memory) KeyRecord(key.size());
-  std::memcpy(static_cast<void*>(record + 1), key.data(), key.size());
+  // Not memcpy: the empty key may have a null pointer.
+  key.copy(reinterpret_cast<char*>(record + 1), key.size());
   return record;
 }
 
