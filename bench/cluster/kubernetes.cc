@@ -13,9 +13,10 @@ namespace {
 constexpr Duration kP99Limit = std::chrono::milliseconds(50);
 constexpr Duration kLagLimit = std::chrono::seconds(1);
 // In the last third of the run, the database may grow by this share of the
-// bytes written. Without compaction it grows by more than all of them; the
-// events, which outlive a short run, are a twentieth.
-constexpr double kGrowthLimit = 0.2;
+// bytes written. Without compaction it grows by more than all of them. Events
+// outlive a short run, and each can keep a whole page in use: that is a
+// quarter.
+constexpr double kGrowthLimit = 0.5;
 // Under a small load, a few scattered pages would exceed that share.
 constexpr double kNegligibleGrowthBytes = 1 << 20;
 // The history reaches its full size after two compactions, and the freed pages
