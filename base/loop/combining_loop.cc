@@ -47,10 +47,25 @@ void CombiningLoop::FindRunner() {
 }
 
 Loop::TimerId CombiningLoop::After(Duration delay, Function function) {
-  return helper_->After(delay,
-                        [this, function = std::move(function)]() mutable {
-                          Post(std::move(function));
-                        });
+  const MutexLock lock(&timers_mutex_);
+  const TimerId timer = ++last_timer_;
+  timers_[timer] = helper_->After(
+      delay, [this, timer, function = std::move(function)]() mutable {
+        Post([this, timer, function = std::move(function)] {
+          if (TakeTimer(timer).has_value()) function();
+        });
+      });
+  return timer;
+}
+
+void CombiningLoop::Cancel(TimerId timer) {
+  if (const auto helpers = TakeTimer(timer)) helper_->Cancel(*helpers);
+}
+
+std::optional<Loop::TimerId> CombiningLoop::TakeTimer(TimerId timer) {
+  const MutexLock lock(&timers_mutex_);
+  const auto node = timers_.extract(timer);
+  return node.empty() ? std::nullopt : std::optional(node.mapped());
 }
 
 bool CombiningLoop::InLoop() const {

@@ -2,7 +2,9 @@
 #define STRATA_BASE_LOOP_COMBINING_LOOP_H_
 
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <semaphore>
 #include <string>
 #include <thread>
@@ -36,7 +38,7 @@ class CombiningLoop : public Loop {
   int64_t WallNow() const override { return helper_->WallNow(); }
   void Post(Function function) override;
   TimerId After(Duration delay, Function function) override;
-  void Cancel(TimerId timer) override { helper_->Cancel(timer); }
+  void Cancel(TimerId timer) override;
   bool InLoop() const override;
 
   // Calls `start` on the caller's thread, then runs the loop's functions, or
@@ -85,6 +87,9 @@ class CombiningLoop : public Loop {
   bool RunPosted() RELEASE(mutex_);
   // Makes sure that some thread will run the posted functions.
   void FindRunner() RELEASE(mutex_);
+  // Returns the helper's id for a timer that has neither run nor been
+  // cancelled.
+  std::optional<TimerId> TakeTimer(TimerId timer) EXCLUDES(timers_mutex_);
   bool Nobody() const REQUIRES(mutex_) { return runner_ == std::thread::id(); }
 
   mutable Mutex mutex_;
@@ -98,6 +103,11 @@ class CombiningLoop : public Loop {
   bool taken_over_ GUARDED_BY(mutex_) = false;  // somebody is in AwaitHelper
   Sleepers sleepers_ GUARDED_BY(mutex_);
   std::vector<std::thread::id> own_callers_ GUARDED_BY(mutex_);  // RunOwnAfter
+
+  // A timer can be cancelled after the helper has posted its function.
+  Mutex timers_mutex_;
+  TimerId last_timer_ GUARDED_BY(timers_mutex_) = 0;
+  std::map<TimerId, TimerId> timers_ GUARDED_BY(timers_mutex_);
 
   // Constructed last and destroyed first, because it uses all of the above.
   std::unique_ptr<Loop> helper_;

@@ -4,7 +4,9 @@
 
 #include <atomic>
 #include <future>
+#include <memory>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace strata {
@@ -26,6 +28,28 @@ TEST(CombiningLoop, ACallerRunsWhatItWaitsFor) {
   });
   EXPECT_EQ(ran_on, self);
   EXPECT_FALSE(loop.InLoop());
+}
+
+TEST(CombiningLoop, CancelStopsATimerThatTheHelperHasPosted) {
+  bool ran = false;
+  {
+    std::unique_ptr<Loop> owned = NewThreadedLoop("helper");
+    Loop* const helper = owned.get();
+    CombiningLoop loop(std::move(owned));
+    bool done = false;
+    loop.RunUntilDone(&done, [&] {
+      loop.Post([&] {
+        const Loop::TimerId timer =
+            loop.After(milliseconds(1), [&ran] { ran = true; });
+        std::promise<void> posted;
+        helper->After(milliseconds(2), [&posted] { posted.set_value(); });
+        posted.get_future().wait();
+        loop.Cancel(timer);
+        done = true;
+      });
+    });
+  }
+  EXPECT_FALSE(ran);
 }
 
 TEST(CombiningLoop, RunsWhatNobodyWaitsFor) {
