@@ -42,15 +42,21 @@ Status Raft::HandleAppend(Message message) {
     return Status::Ok();
   }
   const LogIndex last = message.index + message.entries.size();
+  // The leader needs no response to a new commit index. If it lacks the last
+  // response, it asks again after a heartbeat, with the same commit index.
+  const bool only_commit = message.entries.empty() &&
+                           last == follower()->accepted &&
+                           std::min(message.commit, last) > log_.committed();
   RETURN_IF_ERROR(log_.Merge(std::move(message.entries)));
   log_.CommitTo(std::min(message.commit, last));
-  SendAccepted(last);
+  if (!only_commit) SendAccepted(last);
   return Status::Ok();
 }
 
 // It says up to `index` this member has, durably, what the leader of this term
 // has. When that is so already, nothing is to be waited for.
 void Raft::SendAccepted(LogIndex index) {
+  std::get<Follower>(role_).accepted = index;
   Message answer{
       .type = MessageType::kAppendResponse, .to = leader(), .index = index};
   if (index <= log_.stable() && durable_term_ == term_ && !log_.restoring()) {

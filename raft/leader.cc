@@ -161,8 +161,25 @@ bool Raft::CommittedInTerm() const {
 
 void Raft::HandleReadIndex(Message message) {
   if (message.entries.size() != 1) return;
+  std::string context = std::move(message.entries[0].data);
+  if (ConfirmsItself(message)) {
+    return AnswerRead({.from = message.from,
+                       .context = std::move(context),
+                       .index = log_.committed()});
+  }
   // With too many waiting it is lost; the reader asks again.
-  leading()->reads.Add(message.from, std::move(message.entries[0].data));
+  leading()->reads.Add(message.from, std::move(context));
+}
+
+// A heartbeat round shows that a quorum was still in our term after the read
+// began. The request itself shows that for its sender, and the two of us are a
+// quorum of three.
+bool Raft::ConfirmsItself(const Message& read) const {
+  if (read.log_term != term_ || !CommittedInTerm()) return false;
+  const auto confirms = [&](MemberId voter) -> std::optional<bool> {
+    return voter == options_.id || voter == read.from;
+  };
+  return configuration_.voters.Result(confirms) == VoteResult::kWon;
 }
 
 void Raft::StartReadRound() {
@@ -200,15 +217,18 @@ void Raft::ConfirmReads() {
         return peer == nullptr ? 0 : peer->progress.read_round;
       });
   for (ReadRounds::Request& request : self->reads.Confirm(round)) {
-    if (request.from == options_.id) {
-      local_reads_.Answer(request.context, request.index, &reads_);
-      continue;
-    }
-    Send({.type = MessageType::kReadIndexResponse,
-          .to = request.from,
-          .index = request.index,
-          .entries = {{.data = std::move(request.context)}}});
+    AnswerRead(std::move(request));
   }
+}
+
+void Raft::AnswerRead(ReadRounds::Request request) {
+  if (request.from == options_.id) {
+    return local_reads_.Answer(request.context, request.index, &reads_);
+  }
+  Send({.type = MessageType::kReadIndexResponse,
+        .to = request.from,
+        .index = request.index,
+        .entries = {{.data = std::move(request.context)}}});
 }
 
 void Raft::TransferLeadership(MemberId to) {

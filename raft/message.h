@@ -33,7 +33,9 @@ enum class MessageType : uint64_t {
   kHeartbeatResponse = 9,
   kTransferLeader = 13,  // to the leader; `from` is who shall lead (3.10)
   kTimeoutNow = 14,      // to who shall lead: campaign at once (thesis 3.10)
-  kReadIndex = 15,  // entries[0].data is the reader's context; term 0 (6.4)
+  // entries[0].data is the reader's context; term 0 (thesis 6.4). log_term is
+  // the reader's term, or 0 from etcd.
+  kReadIndex = 15,
   kReadIndexResponse = 16,  // the same context; index is what to wait for
   kPreVote = 17,  // term is the one that would be campaigned in (thesis 9.6)
   kPreVoteResponse = 18,

@@ -47,6 +47,7 @@ void Raft::FlushReads() {
     messages_.push_back({.type = MessageType::kReadIndex,
                          .to = to,
                          .from = options_.id,
+                         .log_term = term_,
                          .entries = {{.data = std::move(context)}}});
   }
   read_contexts_.clear();

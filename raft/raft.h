@@ -195,8 +195,10 @@ class Raft {
   bool MaybeCommit();
   bool CommittedInTerm() const;
   void HandleReadIndex(Message message);
+  bool ConfirmsItself(const Message& read) const;
   void StartReadRound();
   void ConfirmReads();
+  void AnswerRead(ReadRounds::Request request);
   void HandleTransfer(MemberId to);
   void FinishTransfer(Peer* peer);
 

@@ -18,7 +18,8 @@
 namespace strata::raft {
 
 struct Follower {
-  MemberId leader = {};  // 0: unknown
+  MemberId leader = {};    // 0: unknown
+  LogIndex accepted = {};  // in the last response to an append of that leader
 };
 
 struct Candidate {
