@@ -57,8 +57,9 @@ void RaftInbox::Propose(std::unique_ptr<Proposal> proposal) {
   }
   ++in_flight_;
   own_bytes_ += proposal->bytes;
-  proposals_.own.push_back(std::move(proposal));
-  if (!gathering_) Wake();
+  requests_.own.push_back(std::move(proposal));
+  ++requests_.proposals;
+  if (ProposalsAreDue()) Wake();
 }
 
 void RaftInbox::ReadIndex(Done done) {
@@ -66,9 +67,10 @@ void RaftInbox::ReadIndex(Done done) {
   {
     const MutexLock lock(&mutex_);
     stopped = stopped_;
-    if (!stopped && work_.reads.size() < limits::kMaxPendingReads) {
-      work_.reads.push_back(std::move(done));
-      return Wake();
+    if (!stopped && requests_.reads.size() < limits::kMaxPendingReads) {
+      requests_.reads.push_back(std::move(done));
+      if (ReadsAreDue()) Wake();
+      return;
     }
   }
   if (!stopped) ++counters_->reads_refused;
@@ -76,36 +78,59 @@ void RaftInbox::ReadIndex(Done done) {
 }
 
 bool RaftInbox::ForwardedFillBatch() const {
-  return proposals_.forwarded.size() >= limits::kMaxLogBatchEntries ||
+  return requests_.forwarded.size() >= limits::kMaxLogBatchEntries ||
          forwarded_bytes_ >= limits::kMaxLogBatchBytes;
 }
 
-bool RaftInbox::HasProposals(Turn turn) const {
-  return (turn != Turn::kNobodys && !proposals_.own.empty()) ||
-         (turn == Turn::kAll && !proposals_.forwarded.empty());
+bool RaftInbox::ProposalsAreDue() const {
+  if (!turn_.forwarded) return requests_.own.size() >= turn_.min_proposals;
+  return requests_.proposals >= turn_.min_proposals || ForwardedFillBatch();
 }
 
-RaftInbox::Proposals RaftInbox::TakeProposals(Turn turn) {
-  Proposals taken;
-  if (turn != Turn::kNobodys) {
-    taken.own.swap(proposals_.own);
-    own_bytes_ = 0;
-  }
-  if (turn == Turn::kAll) {
-    taken.forwarded.swap(proposals_.forwarded);
+bool RaftInbox::ReadsAreDue() const {
+  return turn_.reads && !requests_.reads.empty();
+}
+
+bool RaftInbox::Take(const Turn& turn, Work* work) {
+  const MutexLock lock(&mutex_);
+  turn_ = turn;
+  woken_ = !work_.empty() || ProposalsAreDue() || ReadsAreDue();
+  if (woken_) std::swap(*work, work_);
+  return woken_;
+}
+
+RaftInbox::Requests RaftInbox::TakeRequests(const Turn& turn) {
+  const MutexLock lock(&mutex_);
+  turn_ = turn;
+  Requests taken;
+  if (ReadsAreDue()) taken.reads.swap(requests_.reads);
+  if (!ProposalsAreDue()) return taken;
+  taken.own.swap(requests_.own);
+  own_bytes_ = 0;
+  if (turn.forwarded) {
+    taken.forwarded.swap(requests_.forwarded);
     forwarded_bytes_ = 0;
   }
+  taken.proposals = turn.forwarded ? requests_.proposals : taken.own.size();
+  requests_.proposals -= taken.proposals;
   return taken;
+}
+
+size_t RaftInbox::QueuedProposals() const {
+  const MutexLock lock(&mutex_);
+  return requests_.proposals;
 }
 
 bool RaftInbox::Receive(raft::Message message) {
   const MutexLock lock(&mutex_);
   if (stopped_) return true;
   if (message.type == raft::MessageType::kPropose) {
-    if (!Queue(std::move(message), &proposals_.forwarded, &forwarded_bytes_)) {
+    const size_t entries = message.entries.size();
+    if (!Queue(std::move(message), &requests_.forwarded, &forwarded_bytes_)) {
       return false;
     }
-    if (!gathering_ || ForwardedFillBatch()) Wake();
+    requests_.proposals += entries;
+    if (ProposalsAreDue()) Wake();
     return true;
   }
   if (!Queue(std::move(message), &work_.messages, &work_.message_bytes)) {

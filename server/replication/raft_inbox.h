@@ -2,6 +2,7 @@
 #define STRATA_SERVER_REPLICATION_RAFT_INBOX_H_
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -28,30 +29,37 @@ namespace strata::server {
 // itself.
 //
 // New work wakes the loop, once for everything that arrives before it runs.
-// Proposals wait for their turn. Those forwarded by followers are lost if raft
-// cannot take them, so they may wait longer than those of our own clients.
+// Requests wait for their turn, so that they form batches. Proposals forwarded
+// by followers are lost if raft cannot take them, so they may wait longer than
+// those of our own clients.
 class RaftInbox {
  public:
   using Done = std::function<void(const Status&)>;
   using Task = std::function<void()>;
 
-  // Whose proposals are taken now.
-  enum class Turn { kNobodys, kOwn, kAll };
-  struct Proposals {
+  // Which requests are taken now.
+  struct Turn {
+    static constexpr size_t kNever = SIZE_MAX;
+
+    // How many must wait. Forwarded proposals that fill a log batch are enough.
+    size_t min_proposals = 1;
+    bool reads = true;
+    bool forwarded = true;
+  };
+  struct Requests {
     std::vector<std::unique_ptr<Proposal>> own;
     std::vector<raft::Message> forwarded;  // of kind kPropose
+    size_t proposals = 0;  // own ones, and the entries of `forwarded`
+    std::vector<Done> reads;
   };
 
-  // Queued work other than proposals.
+  // Queued work other than requests.
   struct Work {
-    std::vector<Done> reads;
     std::vector<raft::Message> messages;
     std::vector<Task> tasks;
     uint64_t message_bytes = 0;
 
-    bool empty() const {
-      return reads.empty() && messages.empty() && tasks.empty();
-    }
+    bool empty() const { return messages.empty() && tasks.empty(); }
   };
 
   // `wake` is posted to `loop`. It must call Take until that says false, or
@@ -80,36 +88,17 @@ class RaftInbox {
 
   // --- The node's loop ---
 
-  // `turn` is told whether the forwarded proposals fill a log batch, and
-  // returns whose turn it is. It is a template parameter because each put calls
-  // it several times.
-
   // Moves the queued work to *work, which must be empty. Returns false if there
-  // is nothing to do; the next arrival then wakes the loop. If only proposals
-  // wait, *work stays empty: TakeProposals gives them.
-  template <typename AskTurn>
-  bool Take(const AskTurn& turn, Work* work) EXCLUDES(mutex_) {
-    const MutexLock lock(&mutex_);
-    woken_ = !work_.empty() || HasProposals(NextTurn(turn));
-    if (woken_) std::swap(*work, work_);
-    return woken_;
-  }
-  // The proposals whose turn it is, each kind in the order in which they came.
-  template <typename AskTurn>
-  Proposals TakeProposals(const AskTurn& turn) EXCLUDES(mutex_) {
-    const MutexLock lock(&mutex_);
-    return TakeProposals(NextTurn(turn));
-  }
+  // is nothing to do; the next work, or a request whose turn it is, then wakes
+  // the loop. If only requests wait, *work stays empty.
+  bool Take(const Turn& turn, Work* work) EXCLUDES(mutex_);
+  // The requests whose turn it is, each kind in the order in which they came.
+  Requests TakeRequests(const Turn& turn) EXCLUDES(mutex_);
+  size_t QueuedProposals() const EXCLUDES(mutex_);
 
  private:
-  template <typename AskTurn>
-  Turn NextTurn(const AskTurn& ask) REQUIRES(mutex_) {
-    const Turn turn = ask(ForwardedFillBatch());
-    gathering_ = turn == Turn::kNobodys;
-    return turn;
-  }
-  bool HasProposals(Turn turn) const REQUIRES(mutex_);
-  Proposals TakeProposals(Turn turn) REQUIRES(mutex_);
+  bool ProposalsAreDue() const REQUIRES(mutex_);
+  bool ReadsAreDue() const REQUIRES(mutex_);
   Status Admit(const Proposal& proposal) const REQUIRES(mutex_);
   bool ForwardedFillBatch() const REQUIRES(mutex_);
   void Wake() REQUIRES(mutex_);
@@ -119,13 +108,12 @@ class RaftInbox {
   const Task wake_;
   std::atomic<uint64_t> in_flight_{0};
 
-  Mutex mutex_;
+  mutable Mutex mutex_;
   Work work_ GUARDED_BY(mutex_);
-  Proposals proposals_ GUARDED_BY(mutex_);
+  Requests requests_ GUARDED_BY(mutex_);
   uint64_t own_bytes_ GUARDED_BY(mutex_) = 0;
   uint64_t forwarded_bytes_ GUARDED_BY(mutex_) = 0;
-  // Proposals are being batched, so a new one does not wake the loop.
-  bool gathering_ GUARDED_BY(mutex_) = false;
+  Turn turn_ GUARDED_BY(mutex_);  // the last one given
   // wake_ is posted or running.
   bool woken_ GUARDED_BY(mutex_) = false;
   bool stopped_ GUARDED_BY(mutex_) = false;

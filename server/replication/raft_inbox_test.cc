@@ -24,19 +24,9 @@ class RaftInboxTest : public testing::Test {
     };
     inbox_.Propose(std::move(proposal));
   }
-  RaftInbox::Turn TurnNow(bool full) const {
-    if (gathers_ && !full) return RaftInbox::Turn::kNobodys;
-    return has_leader_ ? RaftInbox::Turn::kAll : RaftInbox::Turn::kOwn;
-  }
-  bool Take(RaftInbox::Work* work) {
-    return inbox_.Take([this](bool full) { return TurnNow(full); }, work);
-  }
+  bool Take(RaftInbox::Work* work) { return inbox_.Take(turn_, work); }
   // How many, of both kinds.
-  size_t TakeProposals() {
-    const auto taken =
-        inbox_.TakeProposals([this](bool full) { return TurnNow(full); });
-    return taken.own.size() + taken.forwarded.size();
-  }
+  size_t TakeProposals() { return inbox_.TakeRequests(turn_).proposals; }
   // One that a follower sends on.
   bool Forward(uint64_t bytes = 1) {
     return inbox_.Receive({.type = raft::MessageType::kPropose,
@@ -56,8 +46,7 @@ class RaftInboxTest : public testing::Test {
   SimWorld world_;
   std::unique_ptr<SimLoop> loop_ = world_.NewLoop("node");
   NodeCounters counters_;
-  bool gathers_ = false;
-  bool has_leader_ = true;
+  RaftInbox::Turn turn_;
   int wakes_ = 0;
   std::vector<std::pair<std::string, Status>> refused_;
   RaftInbox inbox_{loop_.get(), &counters_, [this] { ++wakes_; }};
@@ -72,9 +61,10 @@ TEST_F(RaftInboxTest, WhatComesTogetherWakesTheLoopOnce) {
   RaftInbox::Work work;
   EXPECT_TRUE(Take(&work));
   EXPECT_EQ(work.tasks.size(), 1U);
-  EXPECT_EQ(work.reads.size(), 1U);
   EXPECT_EQ(work.messages.size(), 1U);
-  EXPECT_EQ(TakeProposals(), 1U);
+  const RaftInbox::Requests requests = inbox_.TakeRequests(turn_);
+  EXPECT_EQ(requests.own.size(), 1U);
+  EXPECT_EQ(requests.reads.size(), 1U);
   EXPECT_EQ(inbox_.proposals_in_flight(), 1U) << "it is not answered";
   ExpectEmpty();
   Propose("b");
@@ -82,7 +72,7 @@ TEST_F(RaftInboxTest, WhatComesTogetherWakesTheLoopOnce) {
 }
 
 TEST_F(RaftInboxTest, ProposalsThatGatherWakeNobody) {
-  gathers_ = true;
+  turn_.min_proposals = RaftInbox::Turn::kNever;
   ExpectEmpty();
   Propose("a");
   Propose("b");
@@ -91,13 +81,26 @@ TEST_F(RaftInboxTest, ProposalsThatGatherWakeNobody) {
   EXPECT_EQ(TakeProposals(), 0U);
   inbox_.Run([] {});
   EXPECT_EQ(Wakes(), 1) << "all else does";
-  gathers_ = false;
+  turn_.min_proposals = 1;
   EXPECT_EQ(TakeProposals(), 3U);
+}
+
+TEST_F(RaftInboxTest, TheRequestThatCompletesABatchWakesTheLoop) {
+  turn_ = {.min_proposals = 4, .reads = false};
+  ExpectEmpty();
+  inbox_.ReadIndex([](const Status&) {});
+  Propose("a");
+  inbox_.Receive({.type = raft::MessageType::kPropose, .entries = {{}, {}}});
+  EXPECT_EQ(Wakes(), 0);
+  Propose("b");
+  EXPECT_EQ(Wakes(), 1);
+  EXPECT_EQ(TakeProposals(), 4U);
+  EXPECT_EQ(inbox_.TakeRequests({}).reads.size(), 1U);
 }
 
 // Their proposers are not told if one is dropped, so none is for a full batch.
 TEST_F(RaftInboxTest, WhatFollowersSendOnGathersForOneBatch) {
-  gathers_ = true;
+  turn_.min_proposals = RaftInbox::Turn::kNever;
   ExpectEmpty();
   EXPECT_TRUE(Forward(limits::kMaxLogBatchBytes / 2));
   EXPECT_EQ(Wakes(), 0);
@@ -113,12 +116,12 @@ TEST_F(RaftInboxTest, WhatFollowersSendOnGathersForOneBatch) {
 }
 
 TEST_F(RaftInboxTest, WhatFollowersSendOnWaitsForALeader) {
-  has_leader_ = false;
+  turn_.forwarded = false;
   EXPECT_TRUE(Forward());
   Propose("a");
   EXPECT_EQ(TakeProposals(), 1U) << "our own can be tried again";
   ExpectEmpty();
-  has_leader_ = true;
+  turn_.forwarded = true;
   RaftInbox::Work work;
   EXPECT_TRUE(Take(&work));
   EXPECT_EQ(TakeProposals(), 1U);

@@ -40,7 +40,7 @@ RaftReplicator::RaftReplicator(Options options, const World& world,
       shell_(&options_, world, std::move(wal), machine, &inbox_,
              {.leader_changed =
                   [this](const raft::SoftState& now) { LeaderChanged(now); },
-              .failed = [this] { TakeProposals(); }}),
+              .failed = [this] { TakeRequests(); }}),
       first_election_(options_.election_ticks()),
       disk_(options_.election_timeout),
       receiver_(&options_, world, shell_.raft(), machine, &inbox_) {}
@@ -99,7 +99,7 @@ void RaftReplicator::Stop() {
   world_.loop->Post([this, &refused] {
     Drain();
     shell_.Stop();
-    TakeProposals();
+    TakeRequests();
     if (tick_) world_.loop->Cancel(*tick_);
     shell_.proposals()->GiveUpAll(errors::Stopped());
     shell_.reads()->GiveUpAll(errors::Stopped());
@@ -121,9 +121,7 @@ void RaftReplicator::Stop() {
 void RaftReplicator::Drain() {
   for (int round = 0; round < kMaxRounds; ++round) {
     RaftInbox::Work work;
-    if (!inbox_.Take([this](bool full) { return shell_.Turn(full); }, &work)) {
-      return;
-    }
+    if (!inbox_.Take(shell_.Turn(), &work)) return;
     Handle(std::move(work));
   }
   world_.loop->Post([this] { Drain(); });
@@ -137,17 +135,17 @@ void RaftReplicator::Handle(RaftInbox::Work work) {
   }
   for (const auto& task : work.tasks) task();
   shell_.NoteQuorum();
-  TakeProposals();
-  for (auto& read : work.reads) AddRead(std::move(read));
+  TakeRequests();
   shell_.HandleOutputs();
 }
 
-void RaftReplicator::TakeProposals() {
-  auto proposals =
-      inbox_.TakeProposals([this](bool full) { return shell_.Turn(full); });
-  for (auto& proposal : proposals.own) Add(std::move(proposal));
+void RaftReplicator::TakeRequests() {
+  RaftInbox::Requests requests = inbox_.TakeRequests(shell_.Turn());
+  for (auto& proposal : requests.own) Add(std::move(proposal));
+  for (auto& read : requests.reads) AddRead(std::move(read));
   if (shell_.ended()) return;
-  for (auto& message : proposals.forwarded) shell_.Step(std::move(message));
+  for (auto& message : requests.forwarded) shell_.Step(std::move(message));
+  shell_.NoteProposals(requests.proposals);
 }
 
 void RaftReplicator::Add(std::unique_ptr<Proposal> proposal) {
@@ -217,6 +215,7 @@ void RaftReplicator::AddRead(WaitingReads::Done done) {
     return reads->Refuse(done);
   }
   reads->Add(id, std::move(done), Deadline());
+  shell_.NoteRead();
 }
 
 void RaftReplicator::Reply(uint64_t id, StatusOr<ApplyResult>&& result,
@@ -260,7 +259,7 @@ void RaftReplicator::OnTick() {
   CheckPreference();
   shell_.OnTick();
   transfer_.Check(raft().leader(), world_.loop->Now());
-  TakeProposals();
+  TakeRequests();
   shell_.HandleOutputs();
 }
 

@@ -91,7 +91,7 @@ class RaftReplicator final : public Replicator {
   void StopListening();
   void Drain();
   void Handle(RaftInbox::Work work);
-  void TakeProposals();
+  void TakeRequests();
   void Add(std::unique_ptr<Proposal> proposal);
   // Gives the proposal to raft, or gives it up. False: it must wait for a
   // leader.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -114,6 +115,87 @@ TEST_F(RaftReplicatorTest, WhatComesBeforeAQuorumHasTheLastGathers) {
   ExpectAppends({50});
   Settle();
   ExpectAllTaken(ids);
+}
+
+class BatchingTest : public RaftReplicatorTest {
+ protected:
+  // Commits a batch of proposals, and leaves no message unanswered.
+  void Commit(size_t proposals, Duration round_trip) {
+    ProposeMany(proposals);
+    world_.RunFor(round_trip);
+    ExpectAppends({proposals});
+    Settle();
+  }
+  void Read() {
+    replicator_->ReadIndex(
+        [this](const Status& status) { reads_ += status.ok() ? 1 : 0; });
+    world_.RunUntilIdle();
+  }
+  // How many times reads were sent for confirmation since the last Settle.
+  size_t Rounds() const {
+    std::set<std::string> rounds;
+    for (const Message& message : transport_.sent) {
+      if (!message.context.empty()) rounds.insert(message.context);
+    }
+    return rounds.size();
+  }
+
+  int reads_ = 0;
+};
+
+TEST_F(BatchingTest, TheClientsOfALargeBatchShareTheNextOne) {
+  Commit(4, 300us);
+  ProposeMany(2);
+  ProposeThrough(kOthers[0]);
+  world_.RunFor(100us);
+  ExpectAppends({});
+  Propose();
+  world_.RunUntilIdle();
+  ExpectAppends({4});
+}
+
+TEST_F(BatchingTest, ABatchWaitsForTwoRoundTripsAndTwoMillisecondsAtMost) {
+  for (const auto& [round_trip, wait] :
+       {std::pair(300us, 600us), std::pair(1500us, 2000us)}) {
+    Commit(4, round_trip);
+    Propose();
+    world_.RunFor(wait - 1us);
+    ExpectAppends({});
+    world_.RunFor(2us);
+    ExpectAppends({1});
+    Settle();
+  }
+}
+
+TEST_F(BatchingTest, NothingWaitsAfterASmallBatch) {
+  Commit(3, 300us);
+  Propose();
+  world_.RunUntilIdle();
+  ExpectAppends({1});
+}
+
+TEST_F(BatchingTest, ReadsWaitForThoseInFlightOnlyOnAQuickNetwork) {
+  for (const auto& [round_trip, rounds] :
+       {std::pair(1ms, 1U), std::pair(3ms, 3U)}) {
+    Read();
+    world_.RunFor(round_trip);
+    Settle();
+    reads_ = 0;
+    for (int i = 0; i < 3; ++i) Read();
+    EXPECT_EQ(Rounds(), rounds);
+    Settle();
+    EXPECT_EQ(reads_, 3);
+  }
+}
+
+TEST_F(BatchingTest, ReadsWaitTwoTicksAtMostForALostRound) {
+  Read();
+  Settle();
+  Read();
+  Read();
+  EXPECT_EQ(Rounds(), 1U);
+  world_.RunFor(200ms);
+  EXPECT_EQ(Rounds(), 2U);
 }
 
 // What gathers does not wait for one that answers no more.

@@ -55,6 +55,8 @@ RaftShell::RaftShell(RaftReplicatorOptions* options,
               .failed = [this](const Status& status) { Fail(status); }}),
       snapshots_(world, options->max_log_bytes, &raft_, machine, inbox),
       pace_(world.loop),
+      write_pace_(world.loop, [inbox] { inbox->Run([] {}); }),
+      read_pace_(world.loop),
       space_(world.space, &raft_, &log_),
       preference_(options->avoid_leadership, options->election_ticks(), &raft_),
       writer_(std::move(wal), WriterOptions()) {}
@@ -121,10 +123,23 @@ bool RaftShell::Gathers() const {
 
 // Our own proposals are retried if raft refuses them. Forwarded ones are not,
 // so they stay in the inbox until there is a leader.
-RaftInbox::Turn RaftShell::Turn(bool full) const {
-  if (ended()) return RaftInbox::Turn::kAll;
-  if (!full && Gathers()) return RaftInbox::Turn::kNobodys;
-  return raft_.TakesProposals() ? RaftInbox::Turn::kAll : RaftInbox::Turn::kOwn;
+RaftInbox::Turn RaftShell::Turn() const {
+  if (ended()) return {};
+  return {.min_proposals =
+              Gathers() ? RaftInbox::Turn::kNever : write_pace_.wanted(),
+          .reads = !read_pace_.IsNear(options_.heartbeat_interval),
+          .forwarded = raft_.TakesProposals()};
+}
+
+void RaftShell::NoteProposals(size_t count) {
+  if (count > 0 && raft_.is_leader()) write_pace_.Began(count);
+}
+
+void RaftShell::NoteQuorum() {
+  pace_.Committed(raft_.log().committed());
+  if (write_pace_.in_flight() && !ended() && !Gathers()) {
+    write_pace_.Ended(inbox_->QueuedProposals());
+  }
 }
 
 void RaftShell::HandleOutputs() {
@@ -148,6 +163,7 @@ void RaftShell::HandleOutputs() {
 void RaftShell::HandleOutput(raft::Output* output) {
   if (output->soft_state) {
     snapshots_.Clear();
+    write_pace_.Stop();
     Publish();
     events_.leader_changed(*output->soft_state);
   }
@@ -159,6 +175,7 @@ void RaftShell::HandleOutput(raft::Output* output) {
   for (const raft::SafeRead& read : output->reads) {
     reads_.SafeFrom(read.index, read.id);
   }
+  if (!output->reads.empty()) read_pace_.Ended();
   for (const raft::ReadId id : output->lost_reads) reads_.Lost(id);
   AnswerReads();
 }
@@ -300,6 +317,7 @@ void RaftShell::Fail(const Status& status) {
 
 void RaftShell::Stop() {
   stopped_ = true;
+  write_pace_.Stop();
   snapshots_.Stop();
 }
 

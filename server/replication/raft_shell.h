@@ -2,6 +2,7 @@
 #define STRATA_SERVER_REPLICATION_RAFT_SHELL_H_
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -12,6 +13,7 @@
 #include "raft/raft.h"
 #include "server/replication/apply_queue.h"
 #include "server/replication/leader_snapshots.h"
+#include "server/replication/leadership/batch_pace.h"
 #include "server/replication/leadership/cluster_space.h"
 #include "server/replication/leadership/preference.h"
 #include "server/replication/leadership/quorum_pace.h"
@@ -64,14 +66,16 @@ class RaftShell {
   bool failed() const { return failed_; }
   // How long the oldest pending log write has waited.
   Duration LogWaits() const { return writer_.Waiting(); }
-  // Whose proposals are to be taken now. `full` means that the forwarded
-  // proposals fill a batch.
-  RaftInbox::Turn Turn(bool full) const;
+  // Which requests are to be taken now.
+  RaftInbox::Turn Turn() const;
+  // To be called when requests of a turn have been given to raft.
+  void NoteProposals(size_t count);
+  void NoteRead() { read_pace_.Began(); }
 
   // Passes a message from another member to raft.
   void Step(raft::Message message);
   // To be called when messages have been handled: a quorum may have the log.
-  void NoteQuorum() { pace_.Committed(raft_.log().committed()); }
+  void NoteQuorum();
   // Takes raft's outputs and does what they say, until there is no more, or
   // a member that is behind has had its piece: the rest then follows by itself.
   void HandleOutputs();
@@ -128,6 +132,8 @@ class RaftShell {
   ApplyQueue apply_;
   LeaderSnapshots snapshots_;
   QuorumPace pace_;
+  WritePace write_pace_;
+  ReadPace read_pace_;
   ClusterSpace space_;
   LeaderPreference preference_;
   LogWriter writer_;

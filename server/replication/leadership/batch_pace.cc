@@ -1,0 +1,46 @@
+#include "server/replication/leadership/batch_pace.h"
+
+#include <algorithm>
+
+#include "server/replication/leadership/quorum_pace.h"
+
+namespace strata::server {
+
+void WritePace::Began(size_t proposals) {
+  Stop();
+  began_ = loop_->Now();
+  proposals_ = proposals;
+}
+
+void WritePace::Ended(size_t waiting) {
+  const std::optional<Time> began = std::exchange(began_, std::nullopt);
+  if (!began.has_value() || proposals_ < kLargeBatch) return;
+  wanted_ = waiting + proposals_;
+  timer_ =
+      loop_->After(std::min(2 * (loop_->Now() - *began), kMaxWait), [this] {
+        timer_.reset();
+        waited_();
+      });
+}
+
+void WritePace::Stop() {
+  if (timer_.has_value()) loop_->Cancel(*timer_);
+  timer_.reset();
+  began_.reset();
+}
+
+void ReadPace::Began() {
+  if (!began_.has_value()) began_ = loop_->Now();
+}
+
+void ReadPace::Ended() {
+  if (!began_.has_value()) return;
+  quick_ = loop_->Now() - *began_ < QuorumPace::kQuick;
+  began_.reset();
+}
+
+bool ReadPace::IsNear(Duration patience) const {
+  return quick_ && began_.has_value() && loop_->Now() - *began_ < patience;
+}
+
+}  // namespace strata::server
