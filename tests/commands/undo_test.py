@@ -162,7 +162,8 @@ class AnyServer:
         self.assertRegex(report["warnings"][0], f"already terminating.* pass --to-revision {began - 1} ")
         self.fails("history has no deletion", "--namespace", "other", "--before-deletion")
         report = self.undo_json("--namespace", "shop", "--before-deletion", "--yes")
-        self.assertEqual((report["to_revision"], report["warnings"]), (began - 1, []))
+        self.assertEqual((report["to_revision"], len(report["warnings"])), (began - 1, 1))
+        self.assertIn("restart kube-controller-manager", report["warnings"][0])
         self.assertEqual(store.values(), store.values(began - 1))
         store.compact()
         self.fails("pass --archive", "--namespace", "shop", "--before-deletion")
@@ -367,6 +368,20 @@ class OnStrata(AnyServer, UndoCase):
         arguments = "--namespace=shop", "--before-deletion", "--yes"
         self.assertIn("has been created again", self.undo_json(*arguments)["warnings"][0])
         self.assertEqual(self.undo_json(*arguments)["warnings"], [])
+
+    def test_asks_for_a_restart_only_if_a_deleted_object_comes_back(self):
+        store = self.serve()
+        pod, elsewhere = "/registry/pods/shop/a", "/registry/pods/other/a"
+        target = store.put_all({NAMESPACE: protobuf_object("ns", ""), pod: protobuf_object("1"),
+                                elsewhere: protobuf_object("2", "other")})
+        arguments = "--namespace=shop", "--prefix", elsewhere, "--to-revision", target, "--dry-run"
+        store.delete(elsewhere)
+        store.put_all({pod: protobuf_object("1", terminating=True), pod + "2": protobuf_object("3")})
+        self.assertEqual(self.undo_json(*arguments)["warnings"], [])
+        store.delete(pod)
+        self.assertIn("Warning: restart kube-controller-manager", self.undo(*arguments)[1])
+        store.put(pod, protobuf_object("another with the same name"))
+        self.assertIn("Warning: restart kube-controller-manager", self.undo(*arguments)[1])
 
     def test_memory_does_not_grow_with_the_data(self):
         """Small values come first, so the pages have grown when the large ones begin."""

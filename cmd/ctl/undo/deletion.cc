@@ -59,8 +59,22 @@ StatusOr<int64_t> RevisionBeforeDeletion(const Selection& selection,
       " began");
 }
 
+bool RevivesObject(const Selection& selection, const KeyValue* past,
+                   const KeyValue* now) {
+  // Only Events have a lease, and the collector ignores them.
+  if (past == nullptr || past->lease() != 0) return false;
+  if (now != nullptr && now->value() == past->value()) return false;
+  const auto key = ParseObjectKey(selection.root, past->key());
+  if (!key || key->space != selection.space) return false;
+  if (now == nullptr) return true;
+  const auto before = ParseObjectMeta(past->value());
+  const auto current = ParseObjectMeta(now->value());
+  return before && current && before->uid != current->uid;
+}
+
 StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
-                                                     State past, State now) {
+                                                     State past, State now,
+                                                     bool revives) {
   std::vector<std::string> warnings;
   const std::string subject = "namespace " + selection.space;
   const std::string then = " at revision " + std::to_string(past.revision);
@@ -94,6 +108,13 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
                        " has been created again; the old objects replace the "
                        "new ones, and other new objects are deleted unless you "
                        "pass --keep-new");
+  }
+  if (revives) {
+    warnings.push_back(
+        "restart kube-controller-manager before this undo, unless you have "
+        "done so since the deletion: its garbage collector may still have the "
+        "deleted objects of " +
+        subject + " in its queue, and would delete them again");
   }
   return warnings;
 }

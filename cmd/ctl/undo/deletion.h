@@ -19,9 +19,17 @@ namespace strata::ctl::undo {
 StatusOr<int64_t> RevisionBeforeDeletion(const Selection& selection,
                                          State latest);
 
+// Whether the undo of one key brings back a deleted object in the namespace,
+// which Kubernetes' garbage collector may delete again. Null: the key is
+// absent.
+bool RevivesObject(const Selection& selection, const KeyValue* past,
+                   const KeyValue* now);
+
 // Reasons why going back from `now` to `past` may not restore the namespace.
+// `revives` is whether RevivesObject holds for any key.
 StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
-                                                     State past, State now);
+                                                     State past, State now,
+                                                     bool revives);
 
 }  // namespace strata::ctl::undo
 

@@ -111,9 +111,14 @@ class Planner {
     ASSIGN_OR_RETURN(header_.fingerprint,
                      TakeFingerprint(now(), header_.any_key));
     uint64_t compared = 0;
+    const bool has_namespace = !request_.selection.space.empty();
+    bool revives = false;
     const auto inspect = [&](const KeyValue* before, const KeyValue* after) {
       if (++compared % kKeysPerProgress == 0) {
         RETURN_IF_ERROR(progress_(std::to_string(compared) + " keys compared"));
+      }
+      if (has_namespace && !revives) {
+        revives = RevivesObject(request_.selection, before, after);
       }
       return checks_history() ? CheckSameHistory(before, after, header_.target)
                               : Status::Ok();
@@ -131,9 +136,9 @@ class Planner {
                                  ", now or at revision " +
                                  std::to_string(header_.target));
     }
-    if (request_.selection.space.empty()) return Status::Ok();
-    ASSIGN_OR_RETURN(auto warnings,
-                     NamespaceWarnings(request_.selection, past(), now()));
+    if (!has_namespace) return Status::Ok();
+    ASSIGN_OR_RETURN(auto warnings, NamespaceWarnings(request_.selection,
+                                                      past(), now(), revives));
     for (std::string& warning : warnings) {
       header_.warnings.push_back(std::move(warning));
     }
