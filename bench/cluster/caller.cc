@@ -54,8 +54,9 @@ class StrataCaller : public Caller {
 
   void Subscribe(std::string_view method, std::string request,
                  Done each) override {
-    streams_.push_back(channel_->Open(
-        method, terms_, std::make_shared<Subscriber>(std::move(each))));
+    streams_.push_back(
+        channel_->Open(method, {.needs_leader = true},
+                       std::make_shared<Subscriber>(std::move(each))));
     streams_.back()->Write(std::move(request));
   }
 

@@ -56,7 +56,7 @@ class Caller {
   virtual void Call(std::string_view method, std::string request,
                     Done done) = 0;
   // Opens a stream and sends one request. `each` gets every message, and an
-  // error if the stream ends.
+  // error if the stream ends, as it does at a member without a leader.
   virtual void Subscribe(std::string_view method, std::string request,
                          Done each) = 0;
   // Call, with Load::ended as the callback.

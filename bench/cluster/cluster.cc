@@ -21,6 +21,9 @@ constexpr uint32_t kDefaultConnections = 8;
 constexpr Duration kStartTimeout = std::chrono::seconds(60);
 constexpr Duration kProbeTimeout = std::chrono::seconds(1);
 constexpr uint64_t kDefaultQuotaBytes = uint64_t{2} << 30;
+// The load's share of the quota if the size of the database is unknown.
+constexpr uint64_t kUnknownSizePercent = 5;
+constexpr Duration kScrapeInterval = std::chrono::seconds(1);
 // A write shows in the database's size within this time.
 constexpr Duration kSizeLag = std::chrono::seconds(1);
 // Several times the interval at which etcd and Strata commit their backend.
@@ -32,6 +35,12 @@ constexpr uint64_t kKeysPerDelete = 2000;
 // Pages are not full, and each revision has a header.
 int64_t SpaceFor(uint64_t bytes) {
   return static_cast<int64_t>(bytes + bytes / 4 + 128);
+}
+
+// The space for a revision without a value, such as a delete's tombstone.
+int64_t SpaceForKey(size_t key_bytes) {
+  constexpr size_t kHeaderBytes = 48;
+  return static_cast<int64_t>((kHeaderBytes + key_bytes) * 5 / 4);
 }
 
 }  // namespace
@@ -47,7 +56,10 @@ StatusOr<std::unique_ptr<Cluster>> Cluster::Open(const ClusterSpec& spec,
   std::unique_ptr<Cluster> cluster(new Cluster(spec, monitor));
   RETURN_IF_ERROR(cluster->Connect());
   cluster->ReadQuota();
-  cluster->ReadUsage();
+  // A local server starts empty.
+  if (!cluster->ReadUsage().disk_bytes && !spec.servers) {
+    cluster->LimitForUnknownSize();
+  }
   return cluster;
 }
 
@@ -146,26 +158,43 @@ void Cluster::ReadQuota() {
   allowed_bytes_ = static_cast<int64_t>(quota_bytes_ / 5 * 4);
 }
 
+void Cluster::LimitForUnknownSize() {
+  const uint64_t budget = quota_bytes_ / 100 * kUnknownSizePercent;
+  size_unknown_ = true;
+  allowed_bytes_ = static_cast<int64_t>(budget);
+  monitor_->Clear();
+  std::cerr << "Warning: cannot read the database's size from Status or "
+               "/metrics. This round writes at most "
+            << FormatBytes(budget) << ", " << kUnknownSizePercent << "% of "
+            << quota_name_ << "; make sure that the cluster has that space\n";
+}
+
 std::optional<uint64_t> Cluster::ReadSize() {
   if (is_echo()) return std::nullopt;
   uint64_t largest = 0;
   for (const std::string& endpoint : spec_.caller.cluster.endpoints) {
     const auto status = StatusOf(endpoint);
-    if (!status.ok()) {
-      // Some versions serve Status only to root.
+    const int64_t size = status.ok() ? client::NumberIn(*status, 3) : 0;
+    if (size <= 0) {
+      // Some versions serve Status only to root. No database has zero bytes.
       if (metrics_ == nullptr || client::IsOutage(status.status())) return {};
       return metrics_->Read().usage.disk_bytes;
     }
-    largest =
-        std::max(largest, static_cast<uint64_t>(client::NumberIn(*status, 3)));
+    largest = std::max(largest, static_cast<uint64_t>(size));
   }
   return largest;
 }
 
+Usage Cluster::ReadProcessUsage(bool scrape) {
+  if (servers_ != nullptr) return servers_->ReadUsage();
+  if (!scrape && Clock::now() < next_scrape_) return {};
+  const Usage usage = metrics_->Read().usage;
+  next_scrape_ = Clock::now() + kScrapeInterval;
+  return usage;
+}
+
 Usage Cluster::ReadUsage(bool scrape) {
-  Usage usage = servers_ != nullptr ? servers_->ReadUsage()
-                : scrape            ? metrics_->Read().usage
-                                    : Usage();
+  Usage usage = ReadProcessUsage(scrape);
   const Clock::time_point now = Clock::now();
   charges_.emplace_back(now, charged_bytes_.load());
   while (charges_.size() > 1 && charges_[1].first + kSizeLag < now) {
@@ -173,6 +202,7 @@ Usage Cluster::ReadUsage(bool scrape) {
   }
   usage.disk_bytes = ReadSize();
   if (usage.disk_bytes) {
+    size_unknown_ = false;
     allowed_bytes_ = charges_.front().second +
                      static_cast<int64_t>(quota_bytes_ / 5 * 4) -
                      static_cast<int64_t>(*usage.disk_bytes);
@@ -194,22 +224,43 @@ Status Cluster::AwaitStableSize(uint64_t at_least) {
 }
 
 Status Cluster::QuotaError(const std::string& what) const {
+  if (size_unknown_) {
+    return ResourceExhaustedError(
+        what + " would exceed " + std::to_string(kUnknownSizePercent) +
+        "% of " + quota_name_ + ", " + FormatBytes(quota_bytes_) +
+        ", the limit while the database's size is unknown; choose a smaller or "
+        "shorter load, or a user who may call Status");
+  }
   return ResourceExhaustedError(
       what + " would fill more than 80% of " + quota_name_ + ", " +
       FormatBytes(quota_bytes_) +
       "; choose a smaller or shorter load, or make space");
 }
 
-Status Cluster::CheckFits(uint64_t bytes) const {
-  if (charged_bytes_ + SpaceFor(bytes) <= allowed_bytes_) return Status::Ok();
-  return QuotaError("this load writes about " + FormatBytes(bytes) + ", which");
+Status Cluster::CheckFits(uint64_t bytes, uint64_t keys,
+                          size_t key_bytes) const {
+  // Each key is put, and deleted unless the whole server is.
+  const int64_t for_keys = static_cast<int64_t>(keys) * SpaceForKey(key_bytes) *
+                           (servers_ != nullptr ? 1 : 2);
+  if (charged_bytes_ + reserved_bytes_ + SpaceFor(bytes) + for_keys <=
+      allowed_bytes_) {
+    return Status::Ok();
+  }
+  return QuotaError("this load writes about " +
+                    FormatBytes(bytes + static_cast<uint64_t>(for_keys)) +
+                    ", which");
 }
 
 Status Cluster::Charge(uint64_t bytes) {
-  if (is_echo() || (charged_bytes_ += SpaceFor(bytes)) <= allowed_bytes_) {
+  if (is_echo() ||
+      (charged_bytes_ += SpaceFor(bytes)) + reserved_bytes_ <= allowed_bytes_) {
     return Status::Ok();
   }
   return QuotaError("stopped, because further writes");
+}
+
+void Cluster::CountKeys(int64_t added, size_t key_bytes) {
+  if (!spec_.servers) reserved_bytes_ += added * SpaceForKey(key_bytes);
 }
 
 StatusOr<std::unique_ptr<Caller>> Cluster::NewCaller(uint32_t in_flight) const {
@@ -295,8 +346,11 @@ Status Cluster::Close() {
   } else if (!spec_.keep) {
     status = DeleteKeys();
     if (status.ok()) status = RevokeLeases();
-    status = status.WithContext("cannot clean up; delete the prefix " +
-                                Quoted(prefix_) + " with `stratactl del`");
+    if (status.ok()) return status;
+    monitor_->Clear();
+    std::cerr << "Error: cannot clean up; delete the prefix " << Quoted(prefix_)
+              << " with `stratactl del --prefix`: " << status.message() << "\n";
+    return FailedPreconditionError("the cleanup failed");
   }
   return status;
 }

@@ -40,7 +40,8 @@ class Cluster {
   // Starts the servers, if any, and waits until every endpoint serves.
   static StatusOr<std::unique_ptr<Cluster>> Open(const ClusterSpec& spec,
                                                  Monitor* monitor);
-  // Deletes the keys and revokes the leases, or ends the servers.
+  // Deletes the keys and revokes the leases, or ends the servers. What the user
+  // must clean up goes to stderr, because an interrupt hides the result.
   // REQUIRES: no write is in flight
   Status Close();
 
@@ -64,19 +65,25 @@ class Cluster {
   // Returns an ID to grant, which Close revokes. One thread at a time.
   int64_t NewLease();
 
-  // disk_bytes is the largest member's database size. Without `scrape` it does
-  // not fetch /metrics for CPU time and memory, which is slow.
+  // The members' CPU time and memory. /metrics is slow, so without `scrape` it
+  // is fetched about once a second, and the other calls return no values.
+  Usage ReadProcessUsage(bool scrape);
+  // The same, and disk_bytes is the largest member's database size.
   Usage ReadUsage(bool scrape = true);
   // Waits until the database has `at_least` bytes and its size stays the same.
   // Other clients may keep writing, so it gives up after a few seconds. Fails
   // only on an interrupt.
   Status AwaitStableSize(uint64_t at_least = 0);
 
-  // These return ResourceExhausted if writing `bytes` would take the database
-  // beyond four fifths of its quota. A full one refuses everyone's writes.
-  Status CheckFits(uint64_t bytes) const;
+  // These return ResourceExhausted if writing `bytes`, and then deleting the
+  // keys, would take the database beyond four fifths of its quota. A full one
+  // refuses everyone's writes. `key_bytes` is the size of one key.
+  Status CheckFits(uint64_t bytes, uint64_t keys, size_t key_bytes) const;
   // Counts a write that is about to be sent. Thread-safe.
   Status Charge(uint64_t bytes);
+  // Reserves the space that Close needs to delete keys. Call it before Charge,
+  // with a negative number for keys that are deleted earlier. Thread-safe.
+  void CountKeys(int64_t added, size_t key_bytes);
 
  private:
   Cluster(ClusterSpec spec, Monitor* monitor);
@@ -85,6 +92,7 @@ class Cluster {
   void ReadQuota();
   std::optional<uint64_t> ReadSize();
   StatusOr<std::string> StatusOf(const std::string& endpoint);
+  void LimitForUnknownSize();
   Status QuotaError(const std::string& what) const;
   Status DeleteKeys();
   Status RevokeLeases();
@@ -96,6 +104,7 @@ class Cluster {
   std::unique_ptr<LocalServers> servers_;
   std::unique_ptr<client::Channel> channel_;
   std::unique_ptr<MemberMetrics> metrics_;  // null for local servers
+  Clock::time_point next_scrape_;
   std::vector<int64_t> leases_;
 
   uint64_t quota_bytes_ = 0;
@@ -103,6 +112,9 @@ class Cluster {
   // An estimate of the space that all writes so far take, and its limit.
   std::atomic<int64_t> charged_bytes_ = 0;
   std::atomic<int64_t> allowed_bytes_ = 0;
+  // For the deletes of Close. The database's size never includes it.
+  std::atomic<int64_t> reserved_bytes_ = 0;
+  std::atomic<bool> size_unknown_ = false;  // it has never been read
   // Recent values of charged_bytes_. The size of the database lags behind.
   std::deque<std::pair<Clock::time_point, int64_t>> charges_;
 };

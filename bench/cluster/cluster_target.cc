@@ -98,6 +98,10 @@ class ClusterSession : public TargetSession {
     for (const Change& change : call->changes) {
       std::string request = EncodeRange(Prefixed(change.key));
       if (!change.erase) wire::AppendBytes(&request, 2, change.value);
+      if (change.erase == change.existed) {
+        cluster_->CountKeys(change.erase ? -1 : 1,
+                            prefix_.size() + change.key.size());
+      }
       if (call->changes.size() == 1) {
         exchange.method = change.erase ? kDeleteMethod : kPutMethod;
         exchange.bytes = std::move(request);

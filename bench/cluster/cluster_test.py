@@ -21,7 +21,7 @@ sys.path.insert(0, str(pathlib.Path(os.path.abspath(__file__)).parents[2] / "tes
 
 import certificates
 import server
-from cluster import wait
+from cluster import Cluster, wait
 from gateway import encoded
 
 BENCH, STRATAD, ECHO, PAGE = map(os.path.abspath, sys.argv[1:5])
@@ -54,10 +54,13 @@ class Tamperer:
     """A TCP relay that damages the `nth` field `number` in the server's gRPC messages, without changing a length.
 
     To `drop` the field, it makes it an unknown one, which a client skips. Otherwise it changes the last byte.
+    It holds each message back for `delay` seconds. It counts the requests for /metrics.
+    To `hide_size`, it refuses those, and drops the size from the response to Status.
     """
 
-    def __init__(self, port, number, nth=1, drop=False):
+    def __init__(self, port, number, nth=1, drop=False, delay=0, hide_size=False):
         self.port, self.number, self.left, self.drop = port, number, nth, drop
+        self.delay, self.hide_size, self.scrapes = delay, hide_size, 0
         self.listener = socket.create_server(("127.0.0.1", server.free_port()))
         self.endpoint = f"127.0.0.1:{self.listener.getsockname()[1]}"
         threading.Thread(target=self.accept, daemon=True).start()
@@ -70,6 +73,8 @@ class Tamperer:
     def serve(self, client):
         with client, socket.create_connection(("127.0.0.1", self.port)) as upstream:
             http2 = client.recv(3, socket.MSG_PEEK | socket.MSG_WAITALL) == b"PRI"
+            if not http2 and self.hide_size:
+                return
             threading.Thread(target=self.copy, args=(upstream, client, http2), daemon=True).start()
             self.copy(client, upstream, False)
 
@@ -81,7 +86,9 @@ class Tamperer:
                     payload = bytearray(source.recv(size, socket.MSG_WAITALL))
                     if data[3] == 0:
                         self.damage(payload)
+                        time.sleep(self.delay)
                     data += payload
+                self.scrapes += data.startswith(b"GET /metrics")
                 sink.sendall(data)
             sink.shutdown(socket.SHUT_WR)
         except OSError:
@@ -91,6 +98,8 @@ class Tamperer:
         end = 5 + int.from_bytes(payload[1:5], "big")
         if payload[:3] != b"\0\0\0" or payload[5:6] != b"\n" or end > len(payload):
             return  # not a whole response
+        if self.hide_size and (version := re.search(rb"\x12.3\.\d+\.\d+\x18", payload)):
+            payload[version.end() - 1] = 15 << 3
         for start, number, stop in list(fields(payload, 5, end)):
             if number == self.number and stop - start > 200:
                 self.left -= 1
@@ -162,6 +171,9 @@ class Measuring(Case):
                     self.assertGreater(found[name], 0, name)
                 self.assertEqual([check["name"] for check in one["checks"]],
                                  ["p99 under 50 ms", "watch lag under 1 s", "the database stops growing"])
+                self.assertIn("limit 50%", one["checks"][-1]["observed"])
+                # Each watch sees 21 writes, one of which deletes a pod.
+                self.assertEqual({series["name"]: series["operations"] for series in one["series"]}["watch lag"], 42)
                 self.assertGreater(one["curves"][0]["points"][-1][1], 1)
             self.assertIn("p99 means little, because the run had only 26 requests", report["conclusions"][-1])
             self.assertIn("client: gRPC's" if client == "grpc" else "client: Strata's", str(report["settings"]))
@@ -198,6 +210,19 @@ class Measuring(Case):
         self.assertEqual(len(steps), 2)
         self.assertEqual(self.metrics(report["measurements"][0])["nodes"],
                          max((nodes for nodes in steps if steps[nodes] == "passes"), default=0))
+        self.assertIn("reached --max-steps before its result was within 15%", report["conclusions"][-1])
+
+    def test_find_max_fails_if_no_run_passes(self):
+        slow = Tamperer(self.serve().client_port, ROW, nth=0, delay=0.06)
+        output = self.finish(self.start(*KUBERNETES, "--nodes=1", "--api-servers=0", "--find-max", "--max-steps=1",
+                                        f"--endpoints={slow.endpoint}"), statuses=[CHECK_FAILED])
+        self.assertRegex(output, "FAIL .*a run of the search passes")
+        self.assertNotIn("reached --max-steps", output)  # there is nothing below one node
+
+    def test_the_memory_of_endpoints_is_sampled_during_the_run(self):
+        relay = Tamperer(self.serve().client_port, ROW, nth=0)
+        self.start(*KUBERNETES, "--nodes=10", "--duration=1h", f"--endpoints={relay.endpoint}")
+        wait("more samples than the five before the load", lambda: relay.scrapes > 6, 60)
 
     def test_a_large_store_goes_through_all_steps(self):
         report = self.measure("run", "large", "--size=6MB", *(f"--server={program}" for program in SERVERS.values()))
@@ -307,6 +332,43 @@ class Sharing(Case):
             self.assertEqual(member.must("alarm", "list"), "")
             self.assertEqual(self.contents(member), ([], []))
 
+    def test_the_deletes_of_the_cleanup_fit_too(self):
+        """With long keys and short values, a delete takes as much space as a put."""
+        quota = 3_000_000
+        member = self.serve(flags=[f"--quota-backend-bytes={quota}"])
+        target = [f"--endpoints={member.endpoint}", f"--prefix=/{'p' * 500}/"]
+        (self.root / "many").write_text("stratabench recording 1\n" + "".join(
+            f"0 {key} create 16 0 {key}\n" for key in range(3000)))
+        for words in (["run", "large", "--keys=3000", "--value-size=16"], ["replay", "many"]):
+            self.fails("this load writes about .* would fill", *words, *target)
+        self.assertEqual(self.revision(member), 1)
+        self.fails("further writes would fill", "run", "get", "--keys=3000", "--value-size=16", *SHORT, *target)
+        self.assertEqual(self.contents(member), ([], []))
+        member.stop()
+        member.start()
+        self.assertLess(int(member.ask("maintenance/status", {})["dbSize"]), quota)
+        member.put("/theirs", "fits")
+
+    def test_an_unknown_size_limits_the_load(self):
+        relay = Tamperer(self.serve(server.ETCD_3_5).client_port, ROW, nth=0, hide_size=True)
+        large = ["run", "large", f"--endpoints={relay.endpoint}"]
+        self.assertIn("Warning: cannot read the database's size", self.finish(self.start(*large, "--keys=1"), [0]))
+        self.fails("would exceed 5% of the assumed quota", *large, "--size=120MB")
+
+    def test_a_failed_cleanup_is_reported_once(self):
+        member = self.serve()
+        target = [f"--endpoints={member.endpoint}", "--command-timeout=3s", "--duration=1h"]
+        runs = [self.start(*words, *target, f"--prefix=/{number}/") for number, words in
+                enumerate([[*KUBERNETES, "--nodes=10"], ["run", "put", "--keys=5", "--rate=10"]] * 2)]
+        wait("the loads", lambda: len({base64.b64decode(kv["key"])[:2] for kv in self.contents(member)[0]}) == 4, 60)
+        member.process.send_signal(signal.SIGSTOP)
+        for run in runs[:2]:
+            run.send_signal(signal.SIGINT)
+        member.kill()
+        for number, run in enumerate(runs):
+            output = self.finish(run, statuses=[130 if number < 2 else 1])
+            self.assertEqual(len(re.findall(f"cannot clean up; delete the prefix ./{number}/", output)), 1, output)
+
     def test_tls_and_a_user_who_has_only_the_prefix(self):
         authority = certificates.Authority(self.root / "ca")
         theirs, ours = authority.issue("server", hosts=["127.0.0.1"]), authority.issue("client")
@@ -393,14 +455,51 @@ class Recording(Case):
         self.assertEqual([(base64.b64decode(kv["key"]).split(b"/")[-1], len(base64.b64decode(kv["value"])))
                           for kv in self.contents(member)[0]], [(b"a", 3), (b"b\0", 9)])
 
+    def test_a_member_without_a_leader_ends_the_recording(self):
+        member, other = self.enterContext(Cluster([STRATAD] * 2)).members
+        run = self.record(member, "first")
+        other.kill()
+        self.assertIn("no leader", self.finish(run, statuses=[1]))
+        self.fails("no leader", "record", "second", "--duration=100ms", f"--endpoints={member.endpoint}")
+
+    def test_a_busy_key_does_not_delay_the_others(self):
+        member = self.serve()
+        lines = [f"0 {txn} update {8 + txn} 0 busy" for txn in range(200)]
+        lines += ["0 200 update 9 0 busy", "0 200 create 9 0 joined", "0 201 update 8 0 joined",
+                  "0 202 create 8 0 idle"]
+        (self.root / "busy").write_text("\n".join(["stratabench recording 1", *lines, ""]), newline="\r\n")
+        self.measure("replay", "busy", "--keep", "--connections=1", f"--endpoints={member.endpoint}")
+        busy, idle, joined = self.contents(member)[0]
+        self.assertLess(int(idle["mod_revision"]), int(busy["mod_revision"]) - 100)
+        self.assertEqual((busy["version"], busy["mod_revision"]), ("202", joined["create_revision"]))
+        self.assertEqual([len(base64.b64decode(kv["value"])) for kv in (busy, joined)], [9, 8])
+
+    def test_the_prelude_reads_only_its_own_lines(self):
+        member = self.serve()
+        path = self.root / "long"
+        path.write_text("stratabench recording 1\n0 1 update 8 0 first\n" + "".join(
+            f"3600000000 {txn} create 8 0 {txn:01000}\n" for txn in range(2, 2000)) + "3600000000 0 delete 0 0 last\n")
+        run = self.start("replay", "long", f"--endpoints={member.endpoint}")
+        wait("the first write", lambda: self.revision(member) == 4, 60)
+        self.assertEqual([(base64.b64decode(kv["key"]).split(b"/")[-1], kv["version"])
+                          for kv in self.contents(member)[0]], [(b"first", "2"), (b"last", "1")])
+        read = int(re.search(r"rchar: (\d+)", pathlib.Path(f"/proc/{run.pid}/io").read_text())[1])
+        self.assertLess(read, 1.9 * path.stat().st_size)  # the validation reads all of it
+
     def test_damaged_files_are_refused_before_any_write(self):
         member = self.serve()
         for text, message in (("hello\n", "was not written by"), ("stratabench recording 2\n", "format version 2"),
                               ("stratabench recording 1\n", "has no writes"),
                               ("stratabench recording 1\n5 1 create 1 0 a\n4 2 create 1 0 b\n", "bad:3: expected"),
-                              ("stratabench recording 1\n5 1 create 1 0 a%4\n", "bad:2: expected")):
+                              ("stratabench recording 1\n5 1 create 1 0 a%4\n", "bad:2: expected"),
+                              *((f"stratabench recording 1\n5 1 create 1 0 a{raw}b\n", "bad:2: expected")
+                                for raw in " \t\r\0\x7f\xe9"),
+                              ("stratabench recording 1\n5 0 create 1 0 a\n5 0 create 1 0 b\n5 0 delete 0 0 %61\n",
+                               "bad:4: line 2 has the same key")):
             (self.root / "bad").write_text(text)
             self.fails(message, "replay", "bad", f"--endpoints={member.endpoint}")
+        os.mkfifo(self.root / "pipe")
+        self.fails("pipe is not a regular file", "replay", "pipe", f"--endpoints={member.endpoint}")
         self.assertEqual(self.revision(member), 1)
 
 

@@ -123,8 +123,10 @@ Status CheckOneCluster(client::Channel* channel,
   const auto deleted =
       channel->CallAndWait(kDeleteMethod, EncodeRange(key),
                            {.is_read = true, .endpoint = endpoints[0]});
-  RETURN_IF_ERROR(shared);
-  return deleted.status().WithContext("cannot delete the key " + Quoted(key));
+  if (deleted.ok()) return shared;
+  const Status left =
+      deleted.status().WithContext("cannot delete the key " + Quoted(key));
+  return shared.ok() ? left : left.WithContext(shared.message());
 }
 
 }  // namespace strata::bench

@@ -129,6 +129,7 @@ class GrpcCaller : public Caller {
   void Subscribe(std::string_view method, std::string request,
                  Done each) override {
     Rpc* const rpc = Add(method, ToBuffer(request), std::move(each));
+    rpc->context.AddMetadata("hasleader", "true");
     rpc->stream = NextStub().PrepareCall(&rpc->context, rpc->method, &queue_);
     rpc->stream->StartCall(rpc);
   }

@@ -1,6 +1,7 @@
 #include "bench/cluster/kubernetes.h"
 
 #include <algorithm>
+#include <cmath>
 #include <string>
 #include <utility>
 
@@ -16,17 +17,19 @@ constexpr Duration kLagLimit = std::chrono::seconds(1);
 // bytes written. Without compaction it grows by more than all of them. Events
 // outlive a short run, and each can keep a whole page in use: that is a
 // quarter.
-constexpr double kGrowthLimit = 0.5;
+constexpr double kShortRunGrowthLimit = 0.5;
+constexpr double kLongRunGrowthLimit = 0.05;
 // Under a small load, a few scattered pages would exceed that share.
 constexpr double kNegligibleGrowthBytes = 1 << 20;
 // The history reaches its full size after two compactions, and the freed pages
 // are reused after the third.
+constexpr int kCompactionsToReuse = 3;
 constexpr int kCompactionsToJudge = 5;
 constexpr uint32_t kCreatesInFlight = 128;
 constexpr uint32_t kRequestsInFlight = 1024;
 constexpr double kBusyGeneratorCores = 0.85;
 
-void CheckGrowth(double bytes_per_second, PaceResult* result) {
+void CheckGrowth(double bytes_per_second, double limit, PaceResult* result) {
   const auto& sizes = result->sizes;
   const double growth = LateGrowth(sizes, bytes_per_second);
   const double grown = growth * bytes_per_second * sizes.back().first / 3;
@@ -37,12 +40,14 @@ void CheckGrowth(double bytes_per_second, PaceResult* result) {
         FormatNumber(sizes[i * sizes.size() / kShown].second / kMebibyte);
     observed += ", ";
   }
+  observed += FormatNumber(sizes.back().second / kMebibyte) + " MiB; grew by " +
+              FormatNumber(100 * growth) + "% of the writes, limit " +
+              std::to_string(std::lround(100 * limit)) + "% or 1 MiB";
   result->measurement.metrics.push_back({"growth", "%", 100 * growth});
   result->measurement.checks.push_back(
       {.name = "the database stops growing",
-       .observed =
-           observed + FormatNumber(sizes.back().second / kMebibyte) + " MiB",
-       .passed = growth < kGrowthLimit || grown < kNegligibleGrowthBytes,
+       .observed = observed,
+       .passed = growth < limit || grown < kNegligibleGrowthBytes,
        .badness = growth});
 }
 
@@ -86,6 +91,15 @@ bool JudgesGrowth(const KubernetesOptions& options, const DriveOptions& drive) {
              kCompactionsToJudge * options.compact_every;
 }
 
+double GrowthLimit(const KubernetesOptions& options,
+                   const DriveOptions& drive) {
+  const Duration steady = KubernetesTraffic::LeaseTtl(options) +
+                          kCompactionsToReuse * options.compact_every;
+  return drive.warm_up + drive.duration / 3 * 2 >= steady
+             ? kLongRunGrowthLimit
+             : kShortRunGrowthLimit;
+}
+
 StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
                                          const KubernetesOptions& options,
                                          const DriveOptions& drive) {
@@ -96,7 +110,8 @@ StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
   }
   RETURN_IF_ERROR(cluster->CheckFits(
       traffic.initial_bytes() +
-      static_cast<uint64_t>(traffic.bytes_per_second() * Seconds(history))));
+          static_cast<uint64_t>(traffic.bytes_per_second() * Seconds(history)),
+      traffic.initial_keys(), traffic.key_bytes()));
 
   PaceOptions pace{.activity = "creating nodes and pods",
                    .in_flight = kCreatesInFlight,
@@ -123,7 +138,8 @@ StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
   CheckLatencies(&paced);
   if (JudgesGrowth(options, drive) && paced.overload.ok() &&
       !paced.sizes.empty()) {
-    CheckGrowth(traffic.bytes_per_second(), &paced);
+    CheckGrowth(traffic.bytes_per_second(), GrowthLimit(options, drive),
+                &paced);
   }
   result.passed = std::ranges::all_of(paced.measurement.checks, &Check::passed);
   result.generator_was_limit =

@@ -38,6 +38,10 @@ double LateGrowth(const std::vector<std::pair<double, double>>& sizes,
 // Whether the run has enough compactions to tell if the database stops growing.
 bool JudgesGrowth(const KubernetesOptions& options, const DriveOptions& drive);
 
+// The LateGrowth that fails a run. It is strict if the events have reached
+// their final number before the last third.
+double GrowthLimit(const KubernetesOptions& options, const DriveOptions& drive);
+
 // Creates the nodes and pods, then runs the load at its fixed rate. The
 // measurement has the checks. Fails if the cluster returns wrong data.
 StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,

@@ -33,6 +33,12 @@ constexpr int kCompactionsPerTtl = 12;
 // A lease gets new events for this share of the TTL.
 constexpr int kLeasesPerTtl = 10;
 
+Duration EventTtl(const KubernetesOptions& options) {
+  if (options.compact_every == Duration::zero()) return kEventTtl;
+  return std::max(kShortestEventTtl,
+                  kCompactionsPerTtl * options.compact_every);
+}
+
 uint64_t StampOf(Clock::time_point due) {
   return static_cast<uint64_t>(due.time_since_epoch().count());
 }
@@ -52,10 +58,9 @@ KubernetesTraffic::KubernetesTraffic(Cluster* cluster,
       pod_spacing_(static_cast<uint64_t>(options.nodes * kPodRate) + 1),
       pods_(std::max(uint64_t{options.nodes} * options.pods_per_node,
                      kPodWrites * pod_spacing_)),
-      event_ttl_(options.compact_every == Duration::zero()
-                     ? kEventTtl
-                     : std::max(kShortestEventTtl,
-                                kCompactionsPerTtl * options.compact_every)),
+      key_bytes_(
+          NumberedKey(cluster->prefix() + kKindModels[kNodeLease].directory, 0)
+              .size()),
       random_(drive.seed) {
   for (const KindModel& model : kKindModels) {
     const auto series = static_cast<SeriesIndex>(kinds_.size());
@@ -90,10 +95,10 @@ uint64_t KubernetesTraffic::initial_bytes() const {
          pods_ * kinds_[kPod].value_bytes;
 }
 
-int64_t KubernetesTraffic::LeaseSeconds() const {
-  return std::chrono::ceil<std::chrono::seconds>(event_ttl_ +
-                                                 event_ttl_ / kLeasesPerTtl)
-      .count();
+std::chrono::seconds KubernetesTraffic::LeaseTtl(
+    const KubernetesOptions& options) {
+  const Duration ttl = EventTtl(options);
+  return std::chrono::ceil<std::chrono::seconds>(ttl + ttl / kLeasesPerTtl);
 }
 
 void KubernetesTraffic::AddStream(decltype(Stream::send) send,
@@ -118,7 +123,8 @@ Status KubernetesTraffic::StartLoad() {
   }
   lease_ = cluster_->NewLease();
   lease_granted_ = Clock::now();
-  return cluster_->Call(kGrantMethod, EncodeGrant(lease_, LeaseSeconds()))
+  return cluster_
+      ->Call(kGrantMethod, EncodeGrant(lease_, LeaseTtl(options_).count()))
       .status();
 }
 
@@ -178,14 +184,18 @@ void KubernetesTraffic::ChangePod(uint64_t step, Clock::time_point due) {
 void KubernetesTraffic::CreateEvent(uint64_t, Clock::time_point due) {
   Create(&kinds_[kEvent], due);
   if (++lease_events_ < kEventsPerLease &&
-      due - lease_granted_ < event_ttl_ / kLeasesPerTtl) {
+      due - lease_granted_ < EventTtl(options_) / kLeasesPerTtl) {
     return;
+  }
+  expiries_.emplace_back(due + LeaseTtl(options_), lease_events_);
+  for (; expiries_.front().first < due; expiries_.pop_front()) {
+    cluster_->CountKeys(-expiries_.front().second, key_bytes_);
   }
   lease_events_ = 0;
   lease_granted_ = due;
   const int64_t lease = cluster_->NewLease();
   pacer_->Send(Pacer::kUntimed, due, kGrantMethod,
-               EncodeGrant(lease, LeaseSeconds()),
+               EncodeGrant(lease, LeaseTtl(options_).count()),
                [this, lease](std::string_view) {
                  lease_ = lease;
                  return Status::Ok();
@@ -194,6 +204,7 @@ void KubernetesTraffic::CreateEvent(uint64_t, Clock::time_point due) {
 
 void KubernetesTraffic::Create(Kind* kind, Clock::time_point due) {
   kind->objects.emplace_back();
+  cluster_->CountKeys(1, key_bytes_);
   Submit(kind, {.number = kind->end() - 1, .due = due});
 }
 
@@ -207,6 +218,8 @@ void KubernetesTraffic::Submit(Kind* kind, const Write& write) {
   std::string txn = EncodeGuard(key, object.mod_revision);
   object.erased = write.erase;
   if (write.erase) {
+    cluster_->CountKeys(-1, key_bytes_);
+    kind->audit.Deleting(key, write.due);
     AppendTxnDelete(key, &txn);
   } else {
     AppendTxnPut({.key = key,

@@ -2,10 +2,12 @@
 #define STRATA_BENCH_CLUSTER_KUBERNETES_TRAFFIC_H_
 
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -24,6 +26,9 @@ class KubernetesTraffic : public Traffic {
   // The pacer's series. The first four are also the kinds of objects.
   enum SeriesIndex { kNodeLease, kNode, kPod, kEvent, kGet, kWatchLag };
   static std::vector<std::string> SeriesNames();
+  // The longest that an event lives: its TTL, and the time for which its lease
+  // gets new events.
+  static std::chrono::seconds LeaseTtl(const KubernetesOptions& options);
 
   KubernetesTraffic(Cluster* cluster, const KubernetesOptions& options,
                     const DriveOptions& drive);
@@ -31,6 +36,8 @@ class KubernetesTraffic : public Traffic {
   double requests_per_second() const;
   double bytes_per_second() const;  // of the values that it writes
   uint64_t initial_bytes() const;
+  uint64_t initial_keys() const { return uint64_t{2} * options_.nodes + pods_; }
+  size_t key_bytes() const { return key_bytes_; }  // of the longest key
 
   // Grants the first lease for events. Blocks.
   Status StartLoad();
@@ -89,7 +96,6 @@ class KubernetesTraffic : public Traffic {
   Status Written(Kind* kind, const Write& write, std::string_view response);
   Status VerifyGet(Kind* kind, uint64_t number, const Object& before,
                    std::string_view response);
-  int64_t LeaseSeconds() const;
 
   Cluster* const cluster_;
   const KubernetesOptions options_;
@@ -97,7 +103,7 @@ class KubernetesTraffic : public Traffic {
   // A pod's updates are this many pods apart: about a second.
   const uint64_t pod_spacing_;
   const uint64_t pods_;
-  const Duration event_ttl_;
+  const size_t key_bytes_;
   Random random_;
   Pacer* pacer_ = nullptr;
   std::deque<Kind> kinds_;
@@ -110,6 +116,8 @@ class KubernetesTraffic : public Traffic {
   int64_t lease_ = 0;       // for events
   uint64_t lease_events_ = 0;
   Clock::time_point lease_granted_;
+  // When each earlier lease expires, and the number of its events.
+  std::deque<std::pair<Clock::time_point, int64_t>> expiries_;
   Clock::time_point settling_since_;
 };
 

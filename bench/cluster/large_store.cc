@@ -19,31 +19,32 @@ namespace {
 constexpr uint64_t kUpdatedOneIn = 10;
 constexpr Duration kStepTimeout = std::chrono::hours(1);
 
-// Puts the keys 0 to count - 1.
+// Puts the keys 0 to count - 1. A `stamp` of 0 creates them.
 class Filler : public Traffic {
  public:
-  Filler(std::string prefix, uint64_t count, size_t value_bytes, uint64_t stamp)
-      : prefix_(std::move(prefix)),
+  Filler(Cluster* cluster, uint64_t count, size_t value_bytes, uint64_t stamp)
+      : cluster_(cluster),
         count_(count),
         value_bytes_(value_bytes),
         stamp_(stamp) {}
 
   Duration NextDue() override { return next_ < count_ ? kClosedLoop : kEnded; }
   void SendNext(Pacer* pacer, Clock::time_point due) override {
-    pacer->Send(Pacer::kNoSeries, due, kPutMethod,
-                EncodePut({.key = NumberedKey(prefix_, next_++),
-                           .value_bytes = value_bytes_,
-                           .stamp = stamp_}),
-                [this](std::string_view response) {
-                  revision = std::max(revision, RevisionOf(response));
-                  return Status::Ok();
-                });
+    const std::string key = NumberedKey(cluster_->prefix(), next_++);
+    if (stamp_ == 0) cluster_->CountKeys(1, key.size());
+    pacer->Send(
+        Pacer::kNoSeries, due, kPutMethod,
+        EncodePut({.key = key, .value_bytes = value_bytes_, .stamp = stamp_}),
+        [this](std::string_view response) {
+          revision = std::max(revision, RevisionOf(response));
+          return Status::Ok();
+        });
   }
 
   int64_t revision = 0;  // the highest that was acknowledged
 
  private:
-  const std::string prefix_;
+  Cluster* const cluster_;
   const uint64_t count_;
   const size_t value_bytes_;
   const uint64_t stamp_;
@@ -117,7 +118,7 @@ class LargeStore {
   }
 
   StatusOr<Measurement> Put(const std::string& activity, uint64_t keys) {
-    Filler filler(cluster_->prefix(), keys, options_.value_bytes,
+    Filler filler(cluster_, keys, options_.value_bytes,
                   static_cast<uint64_t>(revision_));
     ASSIGN_OR_RETURN(Measurement measurement,
                      Pace({.activity = activity,
@@ -153,10 +154,8 @@ class LargeStore {
       cluster_->monitor()->Show(
           activity + " " + std::to_string(waited / std::chrono::seconds(1)) +
           " s");
-      if (servers != nullptr) {
-        RETURN_IF_ERROR(servers->CheckRunning());
-        KeepPeak(servers->ReadUsage(), &peak);
-      }
+      if (servers != nullptr) RETURN_IF_ERROR(servers->CheckRunning());
+      KeepPeak(cluster_->ReadProcessUsage(/*scrape=*/false), &peak);
       std::this_thread::sleep_for(std::chrono::milliseconds(5) + waited / 200);
     }
     Measurement measurement{.seconds = Seconds(Clock::now() - start)};
@@ -204,7 +203,9 @@ Status CheckLargeStoreSteps(const std::vector<std::string>& steps, bool local) {
 
 StatusOr<std::vector<Measurement>> RunLargeStore(
     Cluster* cluster, const LargeStoreOptions& options) {
-  RETURN_IF_ERROR(cluster->CheckFits(options.keys * options.value_bytes));
+  RETURN_IF_ERROR(cluster->CheckFits(options.keys * options.value_bytes,
+                                     options.keys,
+                                     NumberedKey(cluster->prefix(), 0).size()));
   LargeStore store(cluster, options);
   std::vector<Measurement> measurements;
   for (const LargeStep& step : kLargeSteps) {

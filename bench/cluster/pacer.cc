@@ -61,7 +61,7 @@ StatusOr<PaceResult> Pacer::Run(Cluster* cluster, Caller* caller,
                std::future_status::ready &&
            Clock::now() < pacer.begin_) {
       cluster->monitor()->Show("warming up");
-      cluster->ReadUsage(/*scrape=*/false);
+      pacer.TakeSample(/*scrape=*/false);
     }
     first = pacer.TakeSample(/*scrape=*/true);
   }
@@ -140,7 +140,7 @@ bool Pacer::IsOver() {
 
 void Pacer::Send(int series, Clock::time_point due, std::string_view method,
                  std::string request, Verify verify) {
-  if (method == kPutMethod || method == kTxnMethod) {
+  if (method == kPutMethod || method == kTxnMethod || method == kDeleteMethod) {
     Fail(cluster_->Charge(request.size()));
   }
   if (failed()) return;

@@ -7,7 +7,9 @@
 #include <cerrno>
 #include <charconv>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
+#include <system_error>
 #include <utility>
 
 #include "base/bytes.h"
@@ -40,6 +42,12 @@ std::string KeyedHash(std::string_view secret, std::string_view bytes) {
   return digest;
 }
 
+// Whether a key may have this byte without an escape.
+bool IsGraphic(char byte) {
+  const auto code = static_cast<unsigned char>(byte);
+  return code > ' ' && code < 127;
+}
+
 std::string LineOf(const RecordedWrite& write) {
   std::string line = std::to_string(write.microseconds) + " " +
                      std::to_string(write.transaction) + " ";
@@ -47,8 +55,7 @@ std::string LineOf(const RecordedWrite& write) {
   line += " " + std::to_string(write.value_bytes) + " " +
           std::to_string(write.lease) + " ";
   for (const char& byte : write.key) {
-    const auto code = static_cast<unsigned char>(byte);
-    if (code > ' ' && code < 127 && byte != '%') {
+    if (IsGraphic(byte) && byte != '%') {
       line += byte;
     } else {
       line += "%" + ToHex({&byte, 1});
@@ -81,6 +88,7 @@ bool ParseWrite(std::string_view line, RecordedWrite* write) {
     return false;
   }
   write->kind = static_cast<RecordedWrite::Kind>(kind - kKindNames.begin());
+  if (!std::ranges::all_of(line, IsGraphic)) return false;
   for (size_t i = 0; i < line.size(); ++i) {
     std::string byte(1, line[i]);
     if (line[i] == '%') {
@@ -215,13 +223,21 @@ Status CheckAnyConnects(const ClientOptions& options) {
 }  // namespace
 
 StatusOr<RecordingReader> RecordingReader::Open(const std::string& path) {
+  // Before it is opened, which blocks for a pipe.
+  std::error_code ignored;
+  const auto type = std::filesystem::status(path, ignored);
+  if (std::filesystem::exists(type) &&
+      !std::filesystem::is_regular_file(type)) {
+    return InvalidArgumentError(path +
+                                " is not a regular file; a replay reads it "
+                                "several times, so save it to a file first");
+  }
   RecordingReader reader;
   reader.path_ = path;
   reader.in_.open(path, std::ios::binary);
   if (!reader.in_) return ErrnoError("cannot open " + path, errno);
   reader.buffer_.resize(kMaxLineBytes);
-  reader.in_.getline(reader.buffer_.data(), kMaxLineBytes);
-  const std::string_view header = reader.buffer_.c_str();
+  const std::string_view header = reader.ReadLine().value_or("");
   if (!header.starts_with(kMagic)) {
     return InvalidArgumentError(path +
                                 " was not written by `stratabench record`");
@@ -234,19 +250,39 @@ StatusOr<RecordingReader> RecordingReader::Open(const std::string& path) {
   return reader;
 }
 
-StatusOr<std::optional<RecordedWrite>> RecordingReader::Next() {
+std::optional<std::string_view> RecordingReader::ReadLine() {
   in_.getline(buffer_.data(), kMaxLineBytes);
-  ++line_;
+  const auto size = static_cast<size_t>(in_.gcount());
+  position_.offset += size;
+  ++position_.lines;
+  if (!in_.good()) return std::nullopt;
+  std::string_view line(buffer_.data(), size - 1);
+  if (line.ends_with('\r')) line.remove_suffix(1);
+  return line;
+}
+
+void RecordingReader::SkipTo(Position position) {
+  // A seek discards the stream's buffer.
+  if (position.offset == position_.offset) return;
+  in_.seekg(static_cast<std::streamoff>(position.offset));
+  position_ = position;
+}
+
+Status RecordingReader::LineError(const std::string& why) const {
+  return DataLossError(path_ + ":" + std::to_string(position_.lines) + ": " +
+                       why);
+}
+
+StatusOr<std::optional<RecordedWrite>> RecordingReader::Next() {
+  const std::optional<std::string_view> line = ReadLine();
   if (in_.bad()) return ErrnoError("cannot read " + path_, errno);
   if (in_.eof()) return std::optional<RecordedWrite>();
   RecordedWrite write;
-  if (in_.fail() ||
-      !ParseWrite({buffer_.data(), static_cast<size_t>(in_.gcount() - 1)},
-                  &write) ||
+  if (!line || !ParseWrite(*line, &write) ||
       write.microseconds < microseconds_) {
-    return DataLossError(path_ + ":" + std::to_string(line_) +
-                         ": expected TIME TRANSACTION KIND SIZE LEASE KEY, in "
-                         "the order of time");
+    return LineError(
+        "expected TIME TRANSACTION KIND SIZE LEASE KEY, in the order of time, "
+        "with %XX for a key's spaces and unprintable bytes");
   }
   microseconds_ = write.microseconds;
   return std::optional(std::move(write));
@@ -255,10 +291,12 @@ StatusOr<std::optional<RecordedWrite>> RecordingReader::Next() {
 std::string HashKeyName(std::string_view key, uint32_t depth,
                         std::string_view secret) {
   std::string name;
+  // A key may end in slashes, so its last part need not be at its end.
+  const size_t last = key.find_last_not_of('/');
   for (size_t begin = 0; begin < key.size();) {
     const size_t end = std::min(key.find('/', begin), key.size());
     const size_t length = end - begin;
-    if (length > 0 && depth > 0 && end < key.size()) {
+    if (length > 0 && depth > 0 && end < last) {
       --depth;
       name += key.substr(begin, length);
     } else if (length > 0) {

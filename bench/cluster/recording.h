@@ -29,16 +29,31 @@ struct RecordedWrite {
 // Streams the writes of a file. Used by one thread at a time.
 class RecordingReader {
  public:
+  struct Position {
+    uint64_t offset = 0;
+    uint64_t lines = 0;  // before it
+  };
+
+  // Fails unless it is a regular file, which can be read several times.
   static StatusOr<RecordingReader> Open(const std::string& path);
   // Nothing at the end. An unfinished last line, which a killed recorder
   // leaves, counts as the end. Other damage is an error with the line number.
   StatusOr<std::optional<RecordedWrite>> Next();
+  // Of the line that Next will read.
+  Position position() const { return position_; }
+  // Skips ahead to a position that another reader of the file had.
+  void SkipTo(Position position);
+  // DataLoss, with the file and the line that Next has read.
+  Status LineError(const std::string& why) const;
 
  private:
+  // Without its LF or CRLF. Nothing if it is unfinished or too long.
+  std::optional<std::string_view> ReadLine();
+
   std::string path_;
   std::ifstream in_;
   std::string buffer_;
-  uint64_t line_ = 1;
+  Position position_;
   uint64_t microseconds_ = 0;
 };
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <unordered_map>
-#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -25,6 +25,8 @@ constexpr Duration kLeaseMargin = std::chrono::hours(24);
 // servers accept by default.
 constexpr uint64_t kTxnBytes = 1 << 20;
 constexpr size_t kMaxDistinctKeys = 50'000'000;
+// Once this many writes wait for earlier ones of their keys, all others wait.
+constexpr size_t kMaxWaitingWrites = 10'000;
 
 uint64_t KeyId(std::string_view key) {
   return std::hash<std::string_view>()(key);
@@ -37,7 +39,10 @@ struct ReplayedValue {
 
 // What the passes over a recording share.
 struct ReplayState {
+  Cluster* cluster = nullptr;
   std::string prefix = {};
+  // The lines that are a key's first write, and an update or a delete.
+  std::vector<RecordingReader::Position> prelude = {};
   std::map<uint64_t, int64_t> leases = {};  // by the recorded number
   // By KeyId: what the cluster has once the writes sent so far are applied.
   std::unordered_map<uint64_t, ReplayedValue> values = {};
@@ -45,7 +50,8 @@ struct ReplayState {
 };
 
 // One pass over a recording. A `prelude` only creates the keys whose first
-// write is an update or a delete.
+// write is an update or a delete. A transaction waits for the earlier ones that
+// have one of its keys, and others overtake it meanwhile.
 class ReplayTraffic : public Traffic {
  public:
   ReplayTraffic(RecordingReader reader, ReplayState* state, double speed,
@@ -56,30 +62,34 @@ class ReplayTraffic : public Traffic {
         prelude_(prelude) {}
 
   void Begin(Pacer* pacer) override {
-    ReadWrite(pacer);
-    ReadTransaction(pacer);
+    pacer_ = pacer;
+    ReadWrite();
   }
 
   Duration NextDue() override {
-    if (txn_.empty()) return kEnded;
-    for (const RecordedWrite& write : txn_) {
-      if (busy_.contains(KeyId(write.key))) return kAfterResponse;
+    while (ready_.empty() && ahead_ && unsent_writes_ < kMaxWaitingWrites) {
+      Enqueue(ReadTransaction());
     }
+    if (ready_.empty()) return unsent_writes_ == 0 ? kEnded : kAfterResponse;
     if (speed_ == 0) return kClosedLoop;
-    return FromSeconds(txn_.front().microseconds / 1e6 / speed_);
+    const RecordedWrite& next = txns_.at(*ready_.begin()).writes.front();
+    return FromSeconds(next.microseconds / 1e6 / speed_);
   }
 
   void SendNext(Pacer* pacer, Clock::time_point due) override {
-    const bool single = txn_.size() == 1;
+    const uint64_t number = ready_.extract(ready_.begin()).value();
+    const std::vector<RecordedWrite>& writes = txns_.at(number).writes;
+    unsent_writes_ -= writes.size();
+    const bool single = writes.size() == 1;
     std::string_view method = kTxnMethod;
     std::string request;
-    std::vector<uint64_t> keys;
-    for (const RecordedWrite& write : txn_) {
-      const uint64_t id = keys.emplace_back(KeyId(write.key));
-      busy_.insert(id);
+    for (const RecordedWrite& write : writes) {
+      const uint64_t id = KeyId(write.key);
       const std::string key = state_->prefix + write.key;
       if (write.kind == RecordedWrite::Kind::kDelete) {
-        state_->values.erase(id);
+        if (state_->values.erase(id) != 0) {
+          state_->cluster->CountKeys(-1, key.size());
+        }
         if (single) {
           method = kDeleteMethod;
           request = EncodeRange(key);
@@ -92,7 +102,10 @@ class ReplayTraffic : public Traffic {
                              .value_bytes = write.value_bytes,
                              .stamp = ++state_->writes,
                              .lease = LeaseFor(write.lease)};
-      state_->values[id] = {.bytes = put.value_bytes, .stamp = put.stamp};
+      const ReplayedValue value{.bytes = put.value_bytes, .stamp = put.stamp};
+      if (state_->values.insert_or_assign(id, value).second) {
+        state_->cluster->CountKeys(1, key.size());
+      }
       if (single) {
         method = kPutMethod;
         request = EncodePut(put);
@@ -101,14 +114,47 @@ class ReplayTraffic : public Traffic {
       }
     }
     pacer->Send(Pacer::kNoSeries, due, method, std::move(request),
-                [this, keys = std::move(keys)](std::string_view) {
-                  for (const uint64_t id : keys) busy_.erase(id);
+                [this, number](std::string_view) {
+                  Finish(number);
                   return Status::Ok();
                 });
-    ReadTransaction(pacer);
   }
 
  private:
+  // One that has been read, and has no response yet.
+  struct Txn {
+    std::vector<RecordedWrite> writes = {};
+    size_t blockers = 0;                   // its entries in others' `followers`
+    std::vector<uint64_t> followers = {};  // the next of each of its keys
+  };
+
+  void Enqueue(std::vector<RecordedWrite> writes) {
+    const uint64_t number = ++txns_read_;
+    Txn& txn = txns_[number] = {.writes = std::move(writes)};
+    unsent_writes_ += txn.writes.size();
+    for (const RecordedWrite& write : txn.writes) {
+      const uint64_t previous =
+          std::exchange(last_txn_[KeyId(write.key)], number);
+      if (previous == 0 || previous == number) continue;
+      txns_.at(previous).followers.push_back(number);
+      ++txn.blockers;
+    }
+    if (txn.blockers == 0) ready_.insert(number);
+  }
+
+  void Finish(uint64_t number) {
+    const Txn txn = std::move(txns_.extract(number).mapped());
+    for (const RecordedWrite& write : txn.writes) {
+      const auto last = last_txn_.find(KeyId(write.key));
+      if (last != last_txn_.end() && last->second == number) {
+        last_txn_.erase(last);
+      }
+    }
+    for (const uint64_t follower : txn.followers) {
+      if (--txns_.at(follower).blockers == 0) ready_.insert(follower);
+    }
+  }
+
   int64_t LeaseFor(uint64_t recorded) const {
     if (recorded == 0 || state_->leases.empty()) return 0;
     const auto found = state_->leases.lower_bound(recorded);
@@ -116,48 +162,58 @@ class ReplayTraffic : public Traffic {
         ->second;
   }
 
-  void ReadWrite(Pacer* pacer) {
-    do {
-      auto next = reader_.Next();
-      pacer->Fail(next.status());
-      ahead_ = next.ok() ? std::move(*next) : std::nullopt;
-    } while (prelude_ && ahead_ &&
-             (!seen_.insert(KeyId(ahead_->key)).second ||
-              ahead_->kind == RecordedWrite::Kind::kCreate));
+  void ReadWrite() {
+    ahead_.reset();
+    if (prelude_) {
+      if (prelude_lines_ == state_->prelude.size()) return;
+      reader_.SkipTo(state_->prelude[prelude_lines_++]);
+    }
+    auto next = reader_.Next();
+    pacer_->Fail(next.status());
+    if (next.ok()) ahead_ = std::move(*next);
     if (prelude_ && ahead_) ahead_->kind = RecordedWrite::Kind::kCreate;
   }
 
-  void ReadTransaction(Pacer* pacer) {
-    txn_.clear();
-    for (uint64_t bytes = 0; ahead_; ReadWrite(pacer)) {
+  std::vector<RecordedWrite> ReadTransaction() {
+    std::vector<RecordedWrite> writes;
+    for (uint64_t bytes = 0; ahead_; ReadWrite()) {
       bytes += state_->prefix.size() + ahead_->key.size() + ahead_->value_bytes;
-      if (!txn_.empty() &&
-          (ahead_->transaction != txn_.front().transaction ||
-           txn_.size() == limits::kMaxTxnOps || bytes > kTxnBytes)) {
-        return;
+      if (!writes.empty() &&
+          (ahead_->transaction != writes.front().transaction ||
+           writes.size() == limits::kMaxTxnOps || bytes > kTxnBytes)) {
+        break;
       }
-      txn_.push_back(*ahead_);
+      writes.push_back(*ahead_);
     }
+    return writes;
   }
 
   RecordingReader reader_;
   ReplayState* const state_;
   const double speed_;
   const bool prelude_;
+  Pacer* pacer_ = nullptr;
+  size_t prelude_lines_ = 0;  // that have been read
   std::optional<RecordedWrite> ahead_;
-  std::vector<RecordedWrite> txn_;     // the next to send
-  std::unordered_set<uint64_t> busy_;  // keys with a write in flight
-  std::unordered_set<uint64_t> seen_;  // by the prelude
+  // Transactions are numbered from 1, in the order of the file.
+  uint64_t txns_read_ = 0;
+  std::unordered_map<uint64_t, Txn> txns_;
+  std::unordered_map<uint64_t, uint64_t> last_txn_;  // in txns_, by KeyId
+  std::set<uint64_t> ready_;  // unsent, and without blockers
+  size_t unsent_writes_ = 0;
 };
 
-// Validates the file, checks the quota, and grants the leases.
+// Validates the file, finds the prelude, checks the quota, and grants the
+// leases.
 Status PrepareReplay(Cluster* cluster, const ReplayOptions& options,
                      ReplayState* state) {
   ASSIGN_OR_RETURN(RecordingReader reader, RecordingReader::Open(options.path));
-  uint64_t bytes = 0, microseconds = 0;
-  std::unordered_set<uint64_t> keys;
+  uint64_t bytes = 0, key_bytes = 0, microseconds = 0;
+  uint64_t transaction = 0, transaction_line = 1;  // the line where it begins
+  std::unordered_map<uint64_t, uint64_t> keys;     // the last line, by KeyId
   for (;;) {
     RETURN_IF_ERROR(cluster->monitor()->CheckInterrupt());
+    const RecordingReader::Position position = reader.position();
     ASSIGN_OR_RETURN(const auto write, reader.Next());
     if (!write) break;
     bytes += write->key.size() + write->value_bytes;
@@ -165,7 +221,20 @@ Status PrepareReplay(Cluster* cluster, const ReplayOptions& options,
     if (write->lease != 0 && state->leases.size() < kMaxLeases) {
       state->leases.emplace(write->lease, 0);
     }
-    keys.insert(KeyId(write->key));
+    const uint64_t line = position.lines + 1;
+    if (transaction != write->transaction) transaction_line = line;
+    transaction = write->transaction;
+    const uint64_t previous = std::exchange(keys[KeyId(write->key)], line);
+    if (previous >= transaction_line) {
+      return reader.LineError("line " + std::to_string(previous) +
+                              " has the same key in the same transaction; "
+                              "give one of them another number");
+    }
+    if (previous != 0) continue;
+    key_bytes += state->prefix.size() + write->key.size();
+    if (write->kind != RecordedWrite::Kind::kCreate) {
+      state->prelude.push_back(position);
+    }
     if (keys.size() > kMaxDistinctKeys) {
       return InvalidArgumentError(options.path + " has more than " +
                                   std::to_string(kMaxDistinctKeys) +
@@ -174,7 +243,8 @@ Status PrepareReplay(Cluster* cluster, const ReplayOptions& options,
   }
   if (keys.empty())
     return InvalidArgumentError(options.path + " has no writes");
-  RETURN_IF_ERROR(cluster->CheckFits(bytes));
+  RETURN_IF_ERROR(
+      cluster->CheckFits(bytes, keys.size(), key_bytes / keys.size()));
   const double seconds =
       Seconds(kLeaseMargin) +
       (options.speed == 0 ? 0 : microseconds / 1e6 / options.speed);
@@ -214,7 +284,7 @@ Status VerifyReplay(Cluster* cluster, Caller* caller,
 }  // namespace
 
 StatusOr<Measurement> Replay(Cluster* cluster, const ReplayOptions& options) {
-  ReplayState state{.prefix = cluster->prefix()};
+  ReplayState state{.cluster = cluster, .prefix = cluster->prefix()};
   RETURN_IF_ERROR(PrepareReplay(cluster, options, &state));
   ASSIGN_OR_RETURN(const auto caller, cluster->NewCaller(options.in_flight));
   const auto play = [&](bool prelude) -> StatusOr<PaceResult> {

@@ -40,6 +40,18 @@ std::string PassOrFail(const KubernetesResult& result) {
                      : ". The generator was not the limit");
 }
 
+// For a search that --max-steps has ended.
+std::string UnfinishedSearch(const NodeSearch& search) {
+  std::string text =
+      "the search reached --max-steps before its result was within 15%: ";
+  text += search.passed() == 0 ? "no run passed"
+                               : std::to_string(search.passed()) + " passed";
+  text += search.failed() == 0
+              ? ", and no run failed"
+              : ", and " + std::to_string(search.failed()) + " failed";
+  return text + ". Raise --max-steps, or change --nodes.";
+}
+
 class ClusterRun {
  public:
   void AddFlags(line::Flags* flags) {
@@ -238,15 +250,18 @@ class ClusterRun {
     return std::vector{std::move(result.paced.measurement)};
   }
 
-  // Returns the largest run that passed.
+  // Returns the largest run that passed, or a failed check.
   Measurements Search(const Context& context, const ClusterSpec& spec,
                       const DriveOptions& drive, Report* report) const {
     NodeSearch search(kubernetes_.nodes);
     Measurement best{.workload = "kubernetes"};
     bool generator_was_limit = false;
-    for (uint32_t step = 0; step < max_steps_; ++step) {
-      const auto nodes = search.next();
-      if (!nodes) break;
+    for (uint32_t step = 0; const auto nodes = search.next(); ++step) {
+      if (step == max_steps_) {
+        report->conclusions.push_back(spec.name + ": " +
+                                      UnfinishedSearch(search));
+        break;
+      }
       auto result = RunNodes(context, spec, *nodes, drive, report);
       if (result.status().code() == Code::kResourceExhausted && step > 0) {
         report->conclusions.push_back(
@@ -263,6 +278,12 @@ class ClusterRun {
                       : 0);
       if (result->passed) best = std::move(paced.measurement);
       if (!result->passed) generator_was_limit = result->generator_was_limit;
+    }
+    if (search.passed() == 0) {
+      best.checks.push_back({.name = "a run of the search passes",
+                             .observed = "none did, down to " +
+                                         std::to_string(search.failed()) +
+                                         " nodes"});
     }
     best.metrics.insert(
         best.metrics.begin(),

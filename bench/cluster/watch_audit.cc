@@ -34,13 +34,18 @@ void WatchAudit::Watch(Pacer* pacer, int64_t revision) {
       });
 }
 
+void WatchAudit::Deleting(const std::string& key, Clock::time_point due) {
+  if (watches_.empty()) return;
+  deletes_[key] = {.due = due, .watches = watches_.size()};
+}
+
 void WatchAudit::Acknowledged(std::string_view key, int64_t revision,
                               uint64_t stamp) {
   acknowledged_.Add(key, revision, stamp);
 }
 
 Status WatchAudit::TakeEvent(Pacer* pacer, std::string_view event,
-                             Tally* seen) const {
+                             Tally* seen) {
   const Row row = DecodeRow(client::BytesIn(event, 2));
   const bool deleted = client::NumberIn(event, 1) != 0;
   if (row.mod_revision <= seen->revision) {
@@ -52,11 +57,21 @@ Status WatchAudit::TakeEvent(Pacer* pacer, std::string_view event,
   }
   if (deleted && options_.keys_expire) return Status::Ok();
   seen->Add(row.key, row.mod_revision, row.stamp());
-  if (deleted) return Status::Ok();
+  if (deleted) {
+    RecordDeleteLag(pacer, row.key);
+    return Status::Ok();
+  }
   RETURN_IF_ERROR(VerifyRow(row, options_.value_bytes).WithContext("watch"));
   pacer->Record(options_.lag_series, Clock::time_point(Duration(row.stamp())),
                 last_event_);
   return Status::Ok();
+}
+
+void WatchAudit::RecordDeleteLag(Pacer* pacer, std::string_view key) {
+  const auto found = deletes_.find(key);
+  if (found == deletes_.end()) return;  // Verify reports it
+  pacer->Record(options_.lag_series, found->second.due, last_event_);
+  if (--found->second.watches == 0) deletes_.erase(found);
 }
 
 Status WatchAudit::VerifyPrevious(const Row& row,

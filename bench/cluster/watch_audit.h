@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -21,7 +23,9 @@ class WatchAudit {
   struct Options {
     std::string prefix = {};
     size_t value_bytes = 0;
-    bool keys_expire = false;  // deletes come from leases, not from the load
+    // Deletes come from leases, not from the load. Their previous values are
+    // verified, but a missing or repeated one is not detected.
+    bool keys_expire = false;
     int lag_series = 0;
   };
 
@@ -30,6 +34,8 @@ class WatchAudit {
   // Opens one more watch, from `revision` on. The stamp of each value must be
   // the time at which its write was due; the lag counts from there.
   void Watch(Pacer* pacer, int64_t revision);
+  // Call it before a delete is sent. Its lag counts from `due`.
+  void Deleting(const std::string& key, Clock::time_point due);
   // `stamp` is 0 for a delete.
   void Acknowledged(std::string_view key, int64_t revision, uint64_t stamp);
   // Values that were replaced up to this revision may be gone.
@@ -50,12 +56,19 @@ class WatchAudit {
     void Add(std::string_view key, int64_t at, uint64_t stamp);
   };
 
-  Status TakeEvent(Pacer* pacer, std::string_view event, Tally* seen) const;
+  struct PendingDelete {
+    Clock::time_point due = {};
+    size_t watches = 0;  // that have not delivered it
+  };
+
+  Status TakeEvent(Pacer* pacer, std::string_view event, Tally* seen);
+  void RecordDeleteLag(Pacer* pacer, std::string_view key);
   Status VerifyPrevious(const Row& row, std::string_view previous) const;
 
   const Options options_;
   Tally acknowledged_;
   std::deque<Tally> watches_;
+  std::map<std::string, PendingDelete, std::less<>> deletes_;
   int64_t compacted_ = 0;
   Clock::time_point last_event_;
 };

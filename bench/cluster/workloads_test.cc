@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -56,6 +57,33 @@ TEST(LateGrowth, IsTheShareOfTheWritesThatStayedInTheLastThird) {
   EXPECT_EQ(LateGrowth(sawtooth, 100), 0);
   EXPECT_EQ(LateGrowth(growing, 100), 1);
   EXPECT_EQ(LateGrowth(growing, 200), 0.5);
+}
+
+TEST(GrowthLimit, IsStrictIfTwoThirdsOfTheRunOutlastTheEvents) {
+  const auto limit = [](int duration, int warm_up, int compact_every) {
+    using std::chrono::seconds;
+    return GrowthLimit(
+        {.compact_every = seconds(compact_every)},
+        {.duration = seconds(duration), .warm_up = seconds(warm_up)});
+  };
+  EXPECT_EQ(limit(60, 1, 1), 0.05);
+  EXPECT_EQ(limit(30, 1, 5), 0.5);
+  // A TTL of 30 s, 3 s for the lease, and three compactions.
+  EXPECT_EQ(limit(54, 0, 1), 0.05);
+  EXPECT_EQ(limit(53, 0, 1), 0.5);
+  EXPECT_EQ(limit(53, 1, 1), 0.05);
+  // Kubernetes' own times: 60, 6 and 15 minutes.
+  EXPECT_EQ(limit(122 * 60, 0, 300), 0.05);
+  EXPECT_EQ(limit(121 * 60, 0, 300), 0.5);
+}
+
+TEST(HashKeyName, HidesTheLastPartBeforeFinalSlashes) {
+  const std::string name = HashKeyName("/users/alice", 2, "s");
+  EXPECT_EQ(name.size(), size_t{7 + 12});
+  EXPECT_EQ(HashKeyName("/users/alice/", 2, "s"), name + "/");
+  EXPECT_EQ(HashKeyName("/users/alice//", 9, "s"), name + "//");
+  EXPECT_EQ(HashKeyName("/users/a/b", 2, "s").substr(0, 9), "/users/a/");
+  EXPECT_EQ(HashKeyName("//", 2, "s"), "//");
 }
 
 TEST(HashKeyName, KeepsTheShapeAndHidesTheNames) {

@@ -177,6 +177,9 @@ StatusOr<Measurement> RunRound(const TargetSpec& target,
   StatusOr<Measurement> measurement = MeasureRound(
       {opened.get(), &dataset, ledger.get(), monitor}, spec, options);
   const Status closed = opened->Close();
+  if (!measurement.ok() && !closed.ok()) {
+    return closed.WithContext(measurement.status().message());
+  }
   if (!measurement.ok()) return measurement;
   RETURN_IF_ERROR(closed);
   measurement->target = target.name;

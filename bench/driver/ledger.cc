@@ -19,13 +19,14 @@ StatusOr<std::unique_ptr<Ledger>> Ledger::Create(uint64_t capacity) {
 
 Ledger::~Ledger() { munmap(keys_, capacity_ * sizeof(KeyState)); }
 
-uint32_t Ledger::BeginWrite(uint32_t key, bool erase) {
+uint32_t Ledger::BeginWrite(uint32_t key, bool erase, bool* existed) {
   const MutexLock lock(MutexOf(key));
   KeyState& state = keys_[key];
   const uint32_t version = ++clock_;
   if (state.in_flight++ == 0) state.group_start = version;
   if (erase) state.last_delete = version;
   if (state.live == erase) live_keys_ += erase ? -1 : 1;
+  if (existed != nullptr) *existed = state.live;
   state.live = !erase;
   return version;
 }

@@ -26,8 +26,9 @@ class Ledger {
   static StatusOr<std::unique_ptr<Ledger>> Create(uint64_t capacity);
   ~Ledger();
 
-  // Call it before a write is sent. Returns the write's version.
-  uint32_t BeginWrite(uint32_t key, bool erase);
+  // Call it before a write is sent. Returns the write's version, and sets
+  // `existed`, unless it is null, to whether the previous write was a put.
+  uint32_t BeginWrite(uint32_t key, bool erase, bool* existed = nullptr);
   // Call it after the write was acknowledged.
   void EndWrite(uint32_t key);
 

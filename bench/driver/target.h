@@ -20,6 +20,7 @@ struct Change {
   bool erase = false;
   std::string_view key = {};
   std::string_view value = {};
+  bool existed = false;  // the key's previous write was a put
 };
 
 // One operation on a target. It stays valid until Done is called.

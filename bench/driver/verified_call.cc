@@ -45,9 +45,10 @@ void VerifiedCall::PrepareWrite(const std::vector<uint32_t>& numbers,
   bytes_.resize(2 * numbers.size());
   changes_.resize(numbers.size());
   for (size_t i = 0; i < numbers.size(); ++i) {
-    const uint32_t version = ledger_->BeginWrite(numbers[i], erase);
+    bool existed = false;
+    const uint32_t version = ledger_->BeginWrite(numbers[i], erase, &existed);
     dataset_->MakeKey(numbers[i], &bytes_[2 * i]);
-    changes_[i] = {.erase = erase, .key = bytes_[2 * i]};
+    changes_[i] = {.erase = erase, .key = bytes_[2 * i], .existed = existed};
     if (erase) continue;
     dataset_->MakeValue(numbers[i], version, &bytes_[2 * i + 1]);
     changes_[i].value = bytes_[2 * i + 1];
