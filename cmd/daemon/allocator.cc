@@ -1,5 +1,6 @@
-// stratad allocates with jemalloc: the C library's malloc takes a sixth of a
-// put's processor time. A program that embeds the store keeps its own.
+// stratad and stratautl allocate with jemalloc: the C library's malloc takes a
+// sixth of the CPU time of a put or a replay. A program that embeds the store
+// keeps its own.
 
 #include <jemalloc/jemalloc.h>
 

@@ -63,9 +63,13 @@ void Measure(const std::string& stratautl, const std::string& scratch,
   const std::string root = JoinPath(scratch, "replay-bench");
   CHECK_OK(Env::Posix()->RemoveAll(root));
   WriteArchive(root + "/archive", puts);
-  std::vector<std::string> words = {stratautl, "archive", "restore",
-                                    "file://" + root + "/archive",
-                                    "--data-dir=" + root + "/data"};
+  std::vector<std::string> words = {
+      stratautl,
+      "archive",
+      "restore",
+      "file://" + root + "/archive",
+      "--data-dir=" + root + "/data",
+      "--initial-cluster=default=http://localhost:2380"};
   std::vector<char*> arguments;
   arguments.reserve(words.size() + 1);
   for (std::string& word : words) arguments.push_back(word.data());
