@@ -8,10 +8,10 @@
 namespace strata {
 
 CombiningLoop::CombiningLoop(const std::string& name)
-    : helper_(NewThreadedLoop(name)) {}
+    : owned_helper_(NewThreadedLoop(name)) {}
 
 CombiningLoop::CombiningLoop(std::unique_ptr<Loop> helper)
-    : helper_(std::move(helper)) {}
+    : owned_helper_(std::move(helper)) {}
 
 CombiningLoop::~CombiningLoop() {
   CHECK(!InLoop()) << "a loop cannot wait for its own end";
@@ -19,7 +19,7 @@ CombiningLoop::~CombiningLoop() {
   const bool idle = posted_.empty();  // a lazy helper then need not start
   lock.Unlock();
   if (!idle) helper_->Post([this] { RunRest(); });
-  helper_.reset();
+  owned_helper_.reset();
 }
 
 void CombiningLoop::Post(Function function) {

@@ -110,7 +110,9 @@ class CombiningLoop : public Loop {
   std::map<TimerId, TimerId> timers_ GUARDED_BY(timers_mutex_);
 
   // Constructed last and destroyed first, because it uses all of the above.
-  std::unique_ptr<Loop> helper_;
+  std::unique_ptr<Loop> owned_helper_;
+  // Also valid while the helper's destructor runs its last functions.
+  Loop* const helper_ = owned_helper_.get();
 };
 
 // Calls loop->RunAfter(start) if `loop` is a CombiningLoop. Otherwise calls

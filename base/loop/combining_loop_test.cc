@@ -52,6 +52,19 @@ TEST(CombiningLoop, CancelStopsATimerThatTheHelperHasPosted) {
   EXPECT_FALSE(ran);
 }
 
+TEST(CombiningLoop, ItsLastFunctionsMayStillUseIt) {
+  Time now = Time::min();
+  {
+    CombiningLoop loop("test");
+    loop.Post([&] {
+      std::this_thread::sleep_for(milliseconds(20));  // until it is destroyed
+      loop.Cancel(loop.After(milliseconds(1), [] {}));
+      now = loop.Now();
+    });
+  }
+  EXPECT_NE(now, Time::min());
+}
+
 TEST(CombiningLoop, RunsWhatNobodyWaitsFor) {
   int runs = 0;
   {
