@@ -81,7 +81,8 @@ bool Progress::Paused() const {
 void Progress::Sent(LogIndex last, uint64_t bytes, bool entries) {
   must_send = false;
   if (state_ == ProgressState::kProbe) {
-    probe_sent_ = true;
+    // Without news for the log, there may be no response to wait for.
+    probe_sent_ = entries || last > match_;
   } else if (entries) {
     next_ = last + 1;
     inflights_.Add(last, bytes);

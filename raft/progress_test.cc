@@ -22,7 +22,8 @@ class Player {
     } else if (name == "send") {
       if (progress_.Paused()) return "is paused";
       const uint64_t bytes = command.Number("bytes", 1);
-      progress_.Sent(index, bytes, !command.args.empty());
+      progress_.Sent(index, bytes,
+                     !command.args.empty() && command.Number("empty") == 0);
     } else if (name == "accept") {
       said = progress_.Accepted(index) ? "" : "known: ";
     } else if (name == "reject") {

@@ -60,7 +60,7 @@ TEST(RandomTest, TheSameSeedGivesTheSameRun) {
 // out of the quick run; a story has each of them (raft/testdata: "mistake=").
 bool IsRare(std::string_view name) {
   return name == "raft/commit_old_term" || name == "raft/any_read_round" ||
-         name == "raft/persist_replaced";
+         name == "raft/persist_replaced" || name == "raft/reader_is_quorum";
 }
 
 class PlantedTest : public testing::TestWithParam<planted::Mistake> {};
