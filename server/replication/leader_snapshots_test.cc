@@ -44,7 +44,7 @@ class LeaderSnapshotsTest : public testing::Test {
   }
   void Drain() {
     RaftInbox::Work work;
-    inbox_.Take([](bool) { return RaftInbox::Turn::kAll; }, &work);
+    inbox_.Take({}, &work);
     for (const auto& task : work.tasks) task();
   }
 
@@ -132,7 +132,7 @@ TEST_F(LeaderSnapshotsTest, TheReceiverLeavesAllToTheLoop) {
   EXPECT_TRUE(receiver_.Receive(
       {.type = raft::MessageType::kHeartbeat, .from = kOthers[0]}));
   RaftInbox::Work work;
-  EXPECT_TRUE(inbox_.Take([](bool) { return RaftInbox::Turn::kAll; }, &work));
+  EXPECT_TRUE(inbox_.Take({}, &work));
   ASSERT_EQ(work.messages.size(), 1U);
   EXPECT_EQ(work.messages[0].from, kOthers[0]);
 }

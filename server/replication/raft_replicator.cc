@@ -215,7 +215,7 @@ void RaftReplicator::AddRead(WaitingReads::Done done) {
     return reads->Refuse(done);
   }
   reads->Add(id, std::move(done), Deadline());
-  shell_.NoteRead();
+  shell_.NoteRead(id);
 }
 
 void RaftReplicator::Reply(uint64_t id, StatusOr<ApplyResult>&& result,

@@ -174,8 +174,8 @@ void RaftShell::HandleOutput(raft::Output* output) {
   if (answers_first) SendMessages(&output->messages);
   for (const raft::SafeRead& read : output->reads) {
     reads_.SafeFrom(read.index, read.id);
+    read_pace_.Ended(read.id);
   }
-  if (!output->reads.empty()) read_pace_.Ended();
   for (const raft::ReadId id : output->lost_reads) reads_.Lost(id);
   AnswerReads();
 }

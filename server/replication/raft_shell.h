@@ -70,7 +70,7 @@ class RaftShell {
   RaftInbox::Turn Turn() const;
   // To be called when requests of a turn have been given to raft.
   void NoteProposals(size_t count);
-  void NoteRead() { read_pace_.Began(); }
+  void NoteRead(raft::ReadId id) { read_pace_.Began(id); }
 
   // Passes a message from another member to raft.
   void Step(raft::Message message);

@@ -29,12 +29,14 @@ void WritePace::Stop() {
   began_.reset();
 }
 
-void ReadPace::Began() {
-  if (!began_.has_value()) began_ = loop_->Now();
+void ReadPace::Began(raft::ReadId id) {
+  if (began_.has_value()) return;
+  began_ = loop_->Now();
+  timed_ = id;
 }
 
-void ReadPace::Ended() {
-  if (!began_.has_value()) return;
+void ReadPace::Ended(raft::ReadId id) {
+  if (!began_.has_value() || id < timed_) return;
   quick_ = loop_->Now() - *began_ < QuorumPace::kQuick;
   began_.reset();
 }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/loop.h"
+#include "raft/read_index.h"
 
 // When the next batch of requests starts its round trip to the other members.
 // On a fast disk and network, a round trip costs far more CPU time than a
@@ -54,15 +55,17 @@ class ReadPace {
   // `loop` outlives this object.
   explicit ReadPace(const Loop* loop) : loop_(loop) {}
 
-  // While batches overlap, the time counts from the first.
-  void Began();
-  void Ended();
+  // Raft has been asked for a read, or has confirmed it. Ids increase. While
+  // batches overlap, only the first is timed.
+  void Began(raft::ReadId id);
+  void Ended(raft::ReadId id);
   // Whether a batch began less than `patience` ago, and is worth waiting for.
   bool IsNear(Duration patience) const;
 
  private:
   const Loop* const loop_;
   std::optional<Time> began_;
+  raft::ReadId timed_;  // the read that began then
   bool quick_ = false;
 };
 

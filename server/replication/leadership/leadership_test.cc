@@ -6,6 +6,7 @@
 
 #include "base/testing/sim_loop.h"
 #include "server/errors.h"
+#include "server/replication/leadership/batch_pace.h"
 #include "server/replication/leadership/disk_watch.h"
 #include "server/replication/leadership/first_election.h"
 #include "server/replication/leadership/leader_transfer.h"
@@ -37,6 +38,22 @@ TEST(QuorumPaceTest, AQuorumIsNearIfTheLastOneWasQuick) {
   pace.Committed(LogIndex(6));
   pace.Persisted(LogIndex(7));
   EXPECT_FALSE(pace.IsNear(100ms)) << "the last one was slow";
+}
+
+TEST(ReadPaceTest, AnOlderReadDoesNotMakeASlowNetworkLookQuick) {
+  SimWorld world;
+  const std::unique_ptr<SimLoop> loop = world.NewLoop("node");
+  ReadPace pace(loop.get());
+  pace.Began(raft::ReadId(1));
+  world.RunFor(1ms);
+  pace.Began(raft::ReadId(2));
+  world.RunFor(49ms);
+  pace.Ended(raft::ReadId(1));
+  pace.Began(raft::ReadId(3));
+  world.RunFor(1ms);
+  pace.Ended(raft::ReadId(2));
+  pace.Began(raft::ReadId(4));
+  EXPECT_FALSE(pace.IsNear(100ms));
 }
 
 TEST(DiskWatchTest, ALogThatWaitsForHalfAnElectionTimeoutIsTooSlow) {
