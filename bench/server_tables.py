@@ -18,7 +18,8 @@ def stratabench(args: argparse.Namespace, *words: str) -> Results:
         output = pathlib.Path(folder, "report.json")
         command = [args.stratabench, *words, f"--dir={folder}", f"--json={output}"]
         done = subprocess.run(command, stdout=subprocess.PIPE, text=True)
-        if done.returncode:
+        # Status 2 is a result: no step of a search has passed.
+        if done.returncode and not (done.returncode == 2 and "--find-max" in words):
             raise SystemExit(f"{' '.join(command)} exited with status {done.returncode}\n{done.stdout}")
         report = json.loads(output.read_text(encoding="utf-8"))
     with open(args.out / "stratabench.log", "a", encoding="utf-8") as log:
