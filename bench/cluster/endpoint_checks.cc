@@ -118,7 +118,7 @@ Status CheckOneCluster(client::Channel* channel,
                        const std::string& key) {
   if (endpoints.size() < 2) return Status::Ok();
   RETURN_IF_ERROR(CompareIdentities(channel, endpoints));
-  const Status shared = WriteAndReadEverywhere(channel, endpoints, key);
+  Status shared = WriteAndReadEverywhere(channel, endpoints, key);
   // To delete twice does no harm, so it may be retried like a read.
   const auto deleted =
       channel->CallAndWait(kDeleteMethod, EncodeRange(key),
