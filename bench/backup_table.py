@@ -25,9 +25,9 @@ SETTLE_SECONDS = 60
 
 
 def cpu_time(args: argparse.Namespace, member: Any, *flags: str) -> float:
-    """Per put. Each round spans several uploads."""
+    """Per put. Each round spans two uploads."""
     results = stratabench(args, "run", "put", f"--endpoints={member.endpoint}", "--client=grpc", "--concurrency=64",
-                          f"--keys={args.keys}", "--value-size=256", "--rounds=1", f"--duration={3 * args.seconds}s",
+                          f"--keys={args.keys}", "--value-size=256", "--rounds=1", f"--duration={2 * args.seconds}s",
                           "--warm-up=200ms", *flags)
     return results["put", "cluster"]["CPU time"]
 
@@ -64,12 +64,15 @@ def measure(args: argparse.Namespace) -> str:
         with server.Server(args.stratad, level=None) as plain, \
                 server.Server(args.stratad, flags=[f"--archive-url={url}"], level=None) as archived:
             cluster.wait("the first base", lambda: gauge(archived, "strata_archive_last_base_timestamp_seconds") > 0)
-            rounds = [(cpu_time(args, plain), cpu_time(args, archived)) for _ in range(args.rounds)]
+            rounds = [(cpu_time(args, plain), cpu_time(args, archived)) for _ in range(3 * args.rounds)]
             delay = delay_p99(args, archived)
             archived.stop(SETTLE_SECONDS)
         without, with_archive = (statistics.median(side) for side in zip(*rounds))
+        # The machine's speed drifts by more than the difference, so adjacent rounds are compared.
+        added = statistics.median(100 * (second / first - 1) for first, second in rounds)
         rows = [["CPU time per put without an archive, µs", number(without)],
                 ["CPU time per put with --archive-url, µs", number(with_archive)],
+                ["Added, median of adjacent rounds, %", f"{added:.1f}"],
                 ["Delay until a write is archived, p99, s", number(delay)],
                 ["Restore, log entries/s", number(replay_rate(args, url, folder))]]
     return table(rows, ["One member, stock client, 64 in flight", "Strata"])
