@@ -15,6 +15,7 @@ struct Iterator::State {
   std::unique_ptr<PageReader> reader;
   api::KeyBounds bounds;
   PageReader::Page page;
+  std::string from;      // a copy of the bound, which may point into the page
   bool reverse = false;  // the direction in which the page was read
 };
 
@@ -63,7 +64,8 @@ void Iterator::SeekForPrev(std::string_view key) {
 
 void Iterator::NextPage() {
   if (Valid() && (state_->reverse || state_->page.more)) {
-    return Load(api::KeyAfter(key()), /*reverse=*/false, !state_->reverse);
+    state_->from.assign(key()) += '\0';
+    return Load(state_->from, /*reverse=*/false, !state_->reverse);
   }
   at_ = first_ = last_ = nullptr;
 }
@@ -84,24 +86,24 @@ void Iterator::Load(std::string_view from, bool reverse, bool continues) {
     }
     return;
   }
-  // A copy, because `from` may point into the page.
-  api::KeyBounds range = state_->bounds;
-  if (reverse) {
-    range.LowerEnd(from);
-  } else if (from > range.begin) {
-    range.begin = from;
+  if (from.data() != state_->from.data()) state_->from = from;
+  from = state_->from;
+  std::string_view begin = state_->bounds.begin;
+  std::string_view end = state_->bounds.end;
+  if (!reverse) {
+    begin = std::max(begin, from);
+  } else if (!from.empty() && (end.empty() || from < end)) {
+    end = from;
   }
-  if (range.empty()) return;
+  if (!end.empty() && begin >= end) return;
 
   PageReader::Page& page = state_->page;
   page.kvs.clear();
   page.more = false;
   state_->reverse = reverse;
-  status_ = state_->reader->Read({.begin = range.begin,
-                                  .end = range.end,
-                                  .reverse = reverse,
-                                  .continues = continues},
-                                 &page);
+  status_ = state_->reader->Read(
+      {.begin = begin, .end = end, .reverse = reverse, .continues = continues},
+      &page);
   if (!status_.ok()) return state_.reset();
   if (page.kvs.empty()) return;
   if (reverse) std::reverse(page.kvs.begin(), page.kvs.end());

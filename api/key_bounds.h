@@ -26,6 +26,7 @@ struct KeyBounds {
     KeyBounds bounds{
         std::string(std::max({options.begin, options.prefix, kZeroKey})),
         std::string(options.end)};
+    if (options.prefix.empty()) return bounds;
     const std::string prefix_end = PrefixEnd(options.prefix);
     if (prefix_end != kZeroKey) bounds.LowerEnd(prefix_end);
     return bounds;

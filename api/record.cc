@@ -1,5 +1,6 @@
 #include "strata/record.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -13,12 +14,13 @@
 namespace strata {
 
 Record Record::Copy(const KeyValue& kv) {
-  auto bytes = std::make_shared<std::string>();
-  bytes->reserve(kv.key.size() + kv.value.size());
-  const std::string_view both = bytes->append(kv.key).append(kv.value);
+  auto bytes = std::make_shared_for_overwrite<char[]>(kv.key.size() +
+                                                      kv.value.size() + 1);
+  char* const value = std::ranges::copy(kv.key, bytes.get()).out;
+  *std::ranges::copy(kv.value, value).out = '\0';
   KeyValue copy = kv;
-  copy.key = both.substr(0, kv.key.size());
-  copy.value = both.substr(kv.key.size());
+  copy.key = {bytes.get(), kv.key.size()};
+  copy.value = {value, kv.value.size()};
   return {copy, std::move(bytes)};
 }
 

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "bench/measure/process_stat.h"
 #include "engine/backend.h"
+#include "engine/index/key_cursor.h"
 #include "engine/key_value.h"
 
 namespace strata::bench {
@@ -333,13 +334,14 @@ std::optional<WorkloadResult> WorkloadRunner::ReadRange() {
   const uint64_t ranges =
       std::max<uint64_t>(1, sizes_.reads_or_num() / sizes_.range);
   auto result = ReadWith(ranges, [this](Slot* slot) {
-    auto at = index_->LowerBound(KeyOf(slot->random.Below(sizes_.num)));
+    engine::KeyCursor at(*index_, engine::EndOf(revision_));
+    CHECK_OK(at.Seek(KeyOf(slot->random.Below(sizes_.num))));
     // As a store does it (engine/keyspace/range.cc): the index, then the
     // values.
     std::vector<engine::RevisionKey> found;
-    for (uint64_t i = 0; i < sizes_.range && at.Valid(); ++i, at.Next()) {
-      if (const auto state = at->history.Get(revision_))
-        found.emplace_back(state->id, false);
+    for (uint64_t i = 0; i < sizes_.range && at.Valid(); ++i) {
+      if (at.record()) found.emplace_back(at.record()->newest.id, false);
+      CHECK_OK(at.Next());
     }
     std::vector<std::string_view> keys;
     for (size_t i = 0; i < found.size(); ++i) {
@@ -411,9 +413,10 @@ std::optional<WorkloadResult> WorkloadRunner::Compact() {
   std::string resume;
   std::vector<engine::RemovedChange> removed;
   const auto begin = Clock::now();
-  while (!index_->CompactStep(revision_, true, kCompactKeys, &resume, &removed)
+  while (!index_->ListRemoved(revision_, kCompactKeys, &resume, &removed)
               .value()) {
   }
+  index_->MarkSwept(revision_, removed.size());
   // The order in which a store erases them (engine/work/compactor.h).
   std::sort(removed.begin(), removed.end());
   for (size_t from = 0; from < removed.size(); from += sizes_.batch) {
@@ -451,15 +454,16 @@ std::optional<WorkloadResult> WorkloadRunner::Shrink() {
 
 void WorkloadRunner::RebuildIndex() {
   index_ = std::make_unique<engine::KeyIndex>();
-  engine_->NewReader()->Scan([this](std::string_view key,
-                                    std::string_view value) {
-    engine::ChangeId id;
-    bool tombstone = false;
-    CHECK(engine::ParseRevisionKey(key, &id, &tombstone));
-    const auto kv = engine::DecodeKeyValue(value);
-    CHECK_OK(kv);
-    CHECK_OK(index_->Restore(kv->key, {id, kv->create_revision, kv->version}));
-  });
+  engine_->NewReader()->Scan(
+      [this](std::string_view key, std::string_view value) {
+        engine::ChangeId id;
+        bool tombstone = false;
+        CHECK(engine::ParseRevisionKey(key, &id, &tombstone));
+        const auto kv = engine::DecodeKeyValue(value);
+        CHECK_OK(kv);
+        CHECK_OK(
+            index_->Restore({kv->key, {id, kv->create_revision, kv->version}}));
+      });
 }
 
 std::optional<WorkloadResult> WorkloadRunner::Open() {

@@ -81,7 +81,7 @@ void PutUntilIndexed(Db* db, const std::string& directory,
     CHECK_OK(db->Put(Key(random->Below(options.keys)), value));
   }
   const auto end = Clock::now() + std::chrono::minutes(5);
-  while (Clock::now() < end && (files().size() != 1 || files() == before)) {
+  while (Clock::now() < end && files() == before) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
 }

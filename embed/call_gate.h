@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 
+#include "base/cpu/thread_shards.h"
 #include "base/mutex.h"
 #include "base/status.h"
 #include "server/errors.h"
@@ -16,64 +17,68 @@ inline Status StoreClosedError() {
 }
 
 // Counts the calls in progress on an object, so that closing it can refuse new
-// calls and wait for the others. A call costs two atomic operations and takes
-// no lock. Thread-safe.
+// calls and wait for the others. A call costs two atomic operations on its
+// thread's cache line, and takes no lock. Thread-safe.
 class CallGate {
  public:
   // One call, from construction to destruction.
   class Call {
    public:
-    explicit Call(CallGate* gate) : gate_(gate->Enter() ? gate : nullptr) {}
+    explicit Call(CallGate* gate) : gate_(gate), shard_(gate->Enter()) {}
     ~Call() {
-      if (gate_ != nullptr) gate_->Leave();
+      if (!refused() && shard_->fetch_sub(1) == kClosed + 1)
+        gate_->CountDrained();
     }
     Call(const Call&) = delete;
     Call& operator=(const Call&) = delete;
 
     // The gate is closed: the caller must not use the object.
-    bool refused() const { return gate_ == nullptr; }
+    bool refused() const { return shard_ == nullptr; }
 
    private:
     CallGate* const gate_;
+    std::atomic<uint64_t>* const shard_;
   };
 
   // Refuses all later calls. Call once.
   void Close() {
-    if (state_.fetch_or(kClosed) == 0) SetDrained();
+    closed_ = true;
+    for (size_t i = 0; i < ThreadShards::kShards; ++i) {
+      if (shards_[i].fetch_or(kClosed) == 0) CountDrained();
+    }
   }
-  bool closed() const { return (state_.load() & kClosed) != 0; }
+  bool closed() const { return closed_; }
 
   // Waits until no call is in progress. REQUIRES: closed()
   void Drain() {
     const MutexLock lock(&mutex_);
-    while (!drained_) changed_.Wait(&mutex_);
+    while (drained_ < ThreadShards::kShards) changed_.Wait(&mutex_);
   }
 
  private:
   static constexpr uint64_t kClosed = uint64_t{1} << 63;
 
-  // A refused call is never counted, so the count reaches zero only once after
-  // Close.
-  bool Enter() {
-    uint64_t state = state_.load(std::memory_order_relaxed);
-    while ((state & kClosed) == 0) {
-      if (state_.compare_exchange_weak(state, state + 1)) return true;
+  // A refused call is never counted, so a shard's count reaches zero only once
+  // after Close.
+  std::atomic<uint64_t>* Enter() {
+    std::atomic<uint64_t>& shard = shards_.local();
+    uint64_t state = shard.load(std::memory_order_relaxed);
+    while (!closed_ && (state & kClosed) == 0) {
+      if (shard.compare_exchange_weak(state, state + 1)) return &shard;
     }
-    return false;
+    return nullptr;
   }
-  void Leave() {
-    if (state_.fetch_sub(1) == kClosed + 1) SetDrained();
-  }
-  void SetDrained() {
+  void CountDrained() {
     const MutexLock lock(&mutex_);
-    drained_ = true;
+    ++drained_;
     changed_.NotifyAll();
   }
 
-  std::atomic<uint64_t> state_ = 0;  // kClosed, plus the calls in progress
+  ThreadShards shards_;  // each has kClosed, plus its calls in progress
+  std::atomic<bool> closed_ = false;
   Mutex mutex_;
   CondVar changed_;
-  bool drained_ GUARDED_BY(mutex_) = false;
+  size_t drained_ GUARDED_BY(mutex_) = 0;  // shards
 };
 
 }  // namespace strata::embed

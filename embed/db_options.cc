@@ -118,6 +118,7 @@ void KeepInMemory(server::NodeOptions* node) {
   node->fsync = false;
   node->keep_log = false;
   node->index_file.write_on_close = false;
+  node->index_file.value_bytes = 0;
   node->shrink.free_bytes =
       std::min(node->shrink.free_bytes, kMemoryShrinkBytes);
 }

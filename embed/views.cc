@@ -16,9 +16,9 @@ namespace {
 // Close does not wait for an iterator.
 class CursorPageReader : public PageReader {
  public:
-  CursorPageReader(CallGate* calls, const engine::PinnedReader* reader,
+  CursorPageReader(CallGate* calls, const engine::Keyspace* keyspace,
                    Revision revision, bool keys_only)
-      : calls_(calls), reader_(reader), cursor_(revision, keys_only) {}
+      : calls_(calls), cursor_(keyspace, revision, keys_only) {}
 
   Status Read(const Request& request, Page* page) override {
     constexpr std::string_view kNoEnd("\0", 1);
@@ -27,24 +27,20 @@ class CursorPageReader : public PageReader {
     if (!request.continues) cursor_.Restart();
     const KeyRange range = {request.begin,
                             request.end.empty() ? kNoEnd : request.end};
-    const auto source = [this](const RangeRequest& keys) {
-      return reader_->Range(keys);
-    };
     ASSIGN_OR_RETURN(page->more,
-                     cursor_.Read(source, range, request.reverse, &page->kvs));
+                     cursor_.Read(range, request.reverse, &page->kvs));
     return Status::Ok();
   }
 
  private:
   CallGate* const calls_;
-  const engine::PinnedReader* const reader_;  // valid only inside a Call
-  engine::RangeCursor cursor_;
+  engine::RangeCursor cursor_;  // reads only inside a Call
 };
 
 }  // namespace
 
 std::unique_ptr<PageReader> LocalView::NewPageReader(bool keys_only) const {
-  return std::make_unique<CursorPageReader>(calls_.get(), reader_, revision_,
+  return std::make_unique<CursorPageReader>(calls_.get(), keyspace_, revision_,
                                             keys_only);
 }
 

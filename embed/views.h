@@ -39,6 +39,7 @@ class LocalView : public ViewSource {
       : calls_(std::move(calls)),
         pins_(std::move(pins)),
         reader_(pins_->Add(std::move(reader))),
+        keyspace_(reader_->keyspace()),
         revision_(revision) {}
   ~LocalView() override { pins_->Remove(reader_); }
 
@@ -50,7 +51,9 @@ class LocalView : public ViewSource {
   // Both are shared with the Db, which may be destroyed first.
   const std::shared_ptr<CallGate> calls_;
   const std::shared_ptr<ViewPins> pins_;
-  const engine::PinnedReader* const reader_;  // valid only inside a Call
+  // Both are valid only inside a Call.
+  const engine::PinnedReader* const reader_;
+  const engine::Keyspace* const keyspace_;
   const Revision revision_;
 };
 

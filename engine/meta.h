@@ -26,7 +26,7 @@ inline constexpr std::string_view kStorageVersion = "storageVersion";
 // we at every level: what goes to another member says by it who votes.
 inline constexpr std::string_view kConfState = "confState";
 
-// Ours alone: which file has the key index (engine/store/index_notes.h).
+// Strata only: the files of the key index (engine/store/index_files.h).
 inline constexpr std::string_view kIndexFile = "strataIndexFile";
 
 inline std::string EncodeNumber(uint64_t number) {

@@ -17,8 +17,8 @@
 
 namespace strata::engine {
 
-class IndexFile;        // engine/index/index_file.h
-class IndexFileOpener;  // engine/index/index_file.h
+class IndexFile;
+class IndexFileOpener;  // engine/store/index_files.h
 
 // Where the key index is kept, so that a start need not rebuild it.
 struct IndexFileOptions {
@@ -26,28 +26,29 @@ struct IndexFileOptions {
   std::string directory = {};  // for index files only; created on demand
   // Distinguishes this store's files from others, such as another member's.
   uint64_t owner = 0;
-  // A file is written after this many changes, or a hundredth of the keys if
-  // that is more. A start then reads about that many changes from the backend.
+  // New changes are written to a file once there are this many and the pause
+  // has passed, or they take 16 to 64 MiB. A start reads the unwritten ones.
   uint64_t changes = 50'000;
   // Bytes written at a time, while the log may wait for the disk.
   size_t piece_bytes = 512 << 10;
-  // The minimum time between two files. The gap is also at least `rest` times
-  // as long as the last file took, unless very many changes are waiting.
+  // The pause is also at least `rest` times as long as the last such file took.
+  // When writes have stopped for `pause`, the recent files are merged.
   Duration pause = std::chrono::seconds(5);
   int rest = 4;
-  // The memory that the index may count on. A larger file is not expected to
-  // stay in it (Store::Prefetch), and the missing index of a larger database is
-  // made on the disk.
+  // The memory that the index may count on. Larger files are not expected to
+  // stay in it (Store::Prefetch). New changes are written at a quarter of it.
   uint64_t resident_bytes = UINT64_MAX;
   // A range that needs a damaged part of the index waits for the rebuild if the
   // backend has at most this many bytes. Otherwise it fails with Unavailable.
   uint64_t rebuild_wait_bytes = UINT64_MAX;
-  // For a store that writes nothing, with a null `env`: the file that the
-  // backend names, already open. May be null.
+  // Ignored; kept for existing programs.
   std::shared_ptr<const IndexFile> opened = nullptr;
-  // Close writes a file if the next start would otherwise read a fifth of
-  // `changes`, and a hundredth of the keys, from the backend.
+  // Close merges the recent files, and includes the new changes if there are at
+  // least a fiftieth of `changes`.
   bool write_on_close = false;
+  // The files also hold current values up to this size, which saves a read the
+  // search of the backend. Requires `env`.
+  uint16_t value_bytes = 128;
 };
 
 struct StoreOptions {

@@ -64,6 +64,8 @@ class NodeDb : public Db {
 
   using Db::Put;
   StatusOr<PutResult> Put(const PutRequest& request) override;
+  StatusOr<std::optional<Record>> Get(std::string_view key,
+                                      Revision revision) override;
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   StatusOr<ReadView> NewView(Revision revision) const override;
   StatusOr<ReadView> NewLocalView() const override;

@@ -11,6 +11,18 @@
 
 namespace strata::embed {
 
+StatusOr<std::optional<Record>> NodeDb::Get(std::string_view key,
+                                            Revision revision) {
+  if (key.empty()) return errors::EmptyKey();
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(BeforeRead());
+  std::optional<Record> record;
+  RETURN_IF_ERROR(node_->store()->Visit(
+      key, revision, [&](const KeyValue& kv) { record = Record::Copy(kv); }));
+  return record;
+}
+
 StatusOr<RangeResult> NodeDb::Range(const RangeRequest& request) const {
   RETURN_IF_ERROR(CheckRangeRequest(request));
   const Call call(calls_.get());

@@ -1,55 +1,106 @@
 #ifndef STRATA_ENGINE_INDEX_KEY_RECORD_H_
 #define STRATA_ENGINE_INDEX_KEY_RECORD_H_
 
+#include <array>
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
-#include "engine/index/key_history.h"
+#include "base/status.h"
+#include "base/types.h"
+#include "engine/key_value.h"
 
 namespace strata::engine {
 
-// A key and its history, in one block of memory: the key's bytes lie behind the
-// object. In a file (packed_leaf.h) a checksum precedes it:
-//
-//   checksum:u32 KeyRecord key padding [outside]     ; see KeyHistory
-//
-// The checksum covers all up to the changes in `outside`.
-class KeyRecord {
- public:
-  static KeyRecord* New(std::string_view key);
-  // Returns a deep copy on the heap.
-  static KeyRecord* Copy(const KeyRecord& record);
-  static void Delete(KeyRecord* record);
+class Layer;  // engine/index/layer.h
 
-  std::string_view key() const {
-    return {reinterpret_cast<const char*>(this + 1), key_size_};
+// The bound that includes all changes of `revision`.
+inline ChangeId EndOf(Revision revision) { return {revision, UINT32_MAX}; }
+
+// A key after one of its changes.
+struct KeyState {
+  bool tombstone() const { return version == 0; }
+
+  ChangeId id = {};
+  Revision create_revision = {};
+  int64_t version = 0;
+  uint32_t checksum = 0;  // CRC-32C of the change's row in the key table
+};
+
+// A change that a compaction erases from the key table.
+struct RemovedChange {
+  Revision main;
+  uint32_t sub = 0;
+  bool tombstone = false;
+
+  ChangeId id() const { return {main, sub}; }
+  friend auto operator<=>(const RemovedChange&, const RemovedChange&) = default;
+};
+static_assert(sizeof(RemovedChange) == 16);
+
+// How much of a change's row the index has. Each includes the one before.
+enum class RowDetail : uint8_t {
+  kState,  // the KeyState
+  kLease,  // all but the value
+  kValue,  // all: the key table need not be read
+};
+
+// The changes of one key in one layer of the index. It borrows from the layer,
+// and from the cursor or RecordBuffer with which it was read.
+struct KeyRecord {
+  bool live() const { return !newest.tombstone(); }
+  // Whether a read can be served without the key table.
+  bool Serves(bool keys_only) const {
+    return detail >= (keys_only ? RowDetail::kLease : RowDetail::kValue);
+  }
+  // REQUIRES: Serves(keys_only)
+  KeyValue ToKeyValue(bool keys_only) const {
+    return {.key = key,
+            .create_revision = newest.create_revision,
+            .mod_revision = newest.id.main,
+            .version = newest.version,
+            .value = keys_only ? std::string_view() : value,
+            .lease = lease};
+  }
+  // Forgets a value that is longer than `max_bytes`.
+  void LimitValue(size_t max_bytes) {
+    if (value.size() <= max_bytes) return;
+    value = {};
+    detail = RowDetail::kLease;
   }
 
-  // The bytes that Pack() needs, a multiple of 8.
-  size_t PackedBytes() const;
-  // The record then begins kChecksumBytes after `to`, which is zeroed and
-  // 8-byte aligned. `seed` is the start value of the checksum.
-  static constexpr size_t kChecksumBytes = sizeof(uint32_t);
-  void Pack(char* to, uint32_t seed) const;
-  // Verifies a record in a file, except for its changes (see
-  // KeyHistory::VerifyChanges). Reads nothing at or after `end`.
-  // REQUIRES: the object itself is before `end`
-  bool Verify(uint32_t seed, const char* end) const;
+  // The oldest change is number 0, and `newest` is number `older`.
+  StatusOr<KeyState> Change(uint64_t number) const;
+  // The number of changes at or before `at`.
+  StatusOr<uint64_t> CountUpTo(ChangeId at) const;
+  // Forgets the changes after `at`. False if none would be left.
+  StatusOr<bool> Rewind(ChangeId at);
 
-  KeyHistory history;
+  std::string_view key = {};
+  KeyState newest = {};
+  LeaseId lease = {};
+  std::string_view value = {};  // empty unless `detail` is kValue
+  RowDetail detail = RowDetail::kState;
+  bool live_before = false;  // the key exists in the layers below
+  uint64_t older = 0;        // the number of changes before `newest`
+  uint64_t older_at = 0;     // their location, which `layer` interprets
+  const Layer* layer = nullptr;
+};
+
+// Memory for the verified copy of one record.
+class RecordBuffer {
+ public:
+  // Invalidates the previous result.
+  char* Reserve(size_t bytes) {
+    if (bytes <= small_.size()) return small_.data();
+    large_.resize(bytes);
+    return large_.data();
+  }
 
  private:
-  explicit KeyRecord(size_t key_size)
-      : key_size_(static_cast<uint32_t>(key_size)) {}
-  ~KeyRecord() = default;
-
-  // From the checksum to the history's block.
-  size_t InlineBytes() const;
-  std::string_view ChecksummedBytes() const;
-
-  uint32_t key_size_;
+  std::array<char, 320> small_;
+  std::vector<char> large_;
 };
-static_assert(sizeof(KeyRecord) == 28);
 
 }  // namespace strata::engine
 

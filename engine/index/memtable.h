@@ -17,7 +17,7 @@
 #include "engine/arena.h"
 #include "engine/backend.h"
 #include "engine/index/append_array.h"
-#include "engine/index/key_history.h"
+#include "engine/index/key_record.h"
 #include "engine/key_value.h"
 #include "strata/level.h"
 

@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/limits.h"
 #include "engine/errors.h"
+#include "engine/index/key_cursor.h"
 #include "engine/meta.h"
 
 namespace strata::engine {
@@ -101,17 +102,18 @@ StatusOr<Kept> KeptAt(const Keyspace& keyspace, Revision at,
   for (bool more = true; more;) {
     const ReaderLock lock(&keyspace.lock);
     if (keyspace.compacted > at && at > Revision(0)) return errors::Compacted();
-    KeyIndex::Cursor cursor = keyspace.index.LowerBound(resume, at);
+    KeyCursor cursor(keyspace.index, EndOf(at));
+    RETURN_IF_ERROR(cursor.Seek(resume));
     for (size_t n = 0; cursor.Valid() && n < limits::kRangeChunkKeys; ++n) {
-      if (const auto found = cursor->history.Get(at)) {
+      if (const KeyRecord* const found = cursor.record()) {
+        const ChangeId id = found->newest.id;
         kept.any = true;
-        if (found->id.main <= compacted) kept.old.push_back(found->id);
+        if (id.main <= compacted) kept.old.push_back(id);
       }
-      cursor.Next();
+      RETURN_IF_ERROR(cursor.Next());
     }
-    RETURN_IF_ERROR(cursor.status());
     more = cursor.Valid();
-    if (more) resume = cursor->key();
+    if (more) resume = cursor.key();
   }
   std::sort(kept.old.begin(), kept.old.end());
   return kept;

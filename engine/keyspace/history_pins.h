@@ -24,7 +24,7 @@ class HistoryPins {
     }
     ~Pin() {
       const MutexLock lock(&pins_->mutex_);
-      if (--pins_->readers_[compacted_] == 0) pins_->readers_.erase(compacted_);
+      --pins_->readers_[compacted_];
     }
     Pin(const Pin&) = delete;
     Pin& operator=(const Pin&) = delete;
@@ -40,13 +40,15 @@ class HistoryPins {
   // true. REQUIRES: the keyspace's compacted revision is at least `at`
   bool MayCompact(Revision at) const {
     const MutexLock lock(&mutex_);
+    std::erase_if(readers_, [](const auto& pins) { return pins.second == 0; });
     return readers_.empty() || readers_.begin()->first >= at;
   }
 
  private:
   mutable Mutex mutex_;
-  // Number of pins, by the compacted revision at which they were taken.
-  std::map<Revision, int> readers_ GUARDED_BY(mutex_);
+  // Number of pins, by the compacted revision at which they were taken. A count
+  // of zero stays until the next compaction, so that a pin allocates nothing.
+  mutable std::map<Revision, int> readers_ GUARDED_BY(mutex_);
 };
 
 }  // namespace strata::engine

@@ -27,10 +27,8 @@ namespace strata::engine {
 //   readers       share it, for a bounded number of keys at a time
 //   apply thread  holds it alone for each change of the index; a change is seen
 //                 once `newest` has its revision
-//   work          holds it alone to compact some keys, and to show another
-//                 state of the memtable and the backend
-//
-// All of it is in memory and rebuilt from the backend at each start.
+//   work          holds it alone to replace layers of the index, and to show
+//                 another state of the memtable and the backend
 struct Keyspace {
   Revision revision() const {
     return Revision(newest.load(std::memory_order_acquire));
@@ -44,6 +42,9 @@ struct Keyspace {
     return state;
   }
 
+  void CountRanges(uint64_t count) const {
+    ranges.local().fetch_add(count, std::memory_order_relaxed);
+  }
   // Like from.Value(), and reports damage.
   StatusOr<std::string_view> Value(const ReadState& from, const KeyState& key,
                                    std::string_view located = {}) const {
@@ -68,8 +69,7 @@ struct Keyspace {
 
   // The revision that reads see. Written by the apply thread.
   std::atomic<int64_t> newest{1};
-  // Counts range requests; has its own cache line.
-  alignas(64) mutable std::atomic<uint64_t> ranges{0};
+  mutable ThreadShards ranges;
 };
 
 }  // namespace strata::engine

@@ -43,26 +43,66 @@ std::shared_ptr<const void> Both(std::shared_ptr<const void> outer,
   return std::make_shared<Pins>(std::move(outer), std::move(inner));
 }
 
-StatusOr<RangeResult> ReadOne(const Keyspace& keyspace,
-                              const RangeRequest& request,
-                              std::optional<Revision> current) {
-  RangeResult result;
-  std::optional<KeyState> found;
+Status VisitOne(const Keyspace& keyspace, std::string_view key,
+                Revision revision,
+                const std::function<void(const KeyValue&)>& visit) {
+  RecordBuffer buffer;
+  KeyRecord record;
   std::shared_ptr<const ReadState> state;
   {
     const ReaderLock lock(&keyspace.lock);
-    result.revision = current.value_or(keyspace.revision());
+    const Revision current = keyspace.revision();
+    const Revision at = revision > Revision(0) ? revision : current;
+    RETURN_IF_ERROR(CheckRevision(at, current, keyspace.compacted));
+    ASSIGN_OR_RETURN(const bool found,
+                     keyspace.index.Find(key, EndOf(at), &buffer, &record));
+    if (!found || !record.live()) return Status::Ok();
+    if (record.Serves(/*keys_only=*/false)) {
+      visit(record.ToKeyValue(/*keys_only=*/false));
+      return Status::Ok();
+    }
+    state = keyspace.state;
+  }
+  state = ForOneRange(std::move(state));
+  ASSIGN_OR_RETURN(const std::string_view row, state->Value(record.newest));
+  ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(row));
+  visit(kv);
+  return Status::Ok();
+}
+
+StatusOr<RangeResult> ReadOne(const Keyspace& keyspace,
+                              const RangeRequest& request,
+                              const ReadPoint& point) {
+  RangeResult result;
+  RecordBuffer buffer;
+  KeyRecord record;
+  std::shared_ptr<const ReadState> state;
+  {
+    const ReaderLock lock(&keyspace.lock);
+    result.revision = point.current.value_or(keyspace.revision());
     const Revision at =
         request.revision > Revision(0) ? request.revision : result.revision;
-    RETURN_IF_ERROR(CheckRevision(at, result.revision, keyspace.compacted));
-    ASSIGN_OR_RETURN(found, keyspace.index.Get(request.range.key, at));
-    if (found.has_value()) state = keyspace.state;
+    RETURN_IF_ERROR(CheckRevision(
+        at, result.revision, point.compacted.value_or(keyspace.compacted)));
+    ASSIGN_OR_RETURN(
+        const bool found,
+        keyspace.index.Find(request.range.key, EndOf(at), &buffer, &record));
+    if (!found || !record.live()) return result;
+    result.count = 1;
+    if (request.count_only || !Passes(request, record.newest)) return result;
+    if (record.Serves(request.keys_only)) {
+      const KeyValue kv = record.ToKeyValue(request.keys_only);
+      const size_t size = KeyValueSize(kv);
+      auto row = std::make_shared_for_overwrite<char[]>(size);
+      EncodeKeyValue(kv, row.get());
+      result.kvs.emplace_back(row.get(), size);
+      result.pin = std::move(row);
+      return result;
+    }
+    state = keyspace.state;
   }
-  if (!found.has_value()) return result;
-  result.count = 1;
-  if (request.count_only || !Passes(request, *found)) return result;
   state = ForOneRange(std::move(state));
-  ASSIGN_OR_RETURN(std::string_view bytes, state->Value(*found));
+  ASSIGN_OR_RETURN(std::string_view bytes, state->Value(record.newest));
   std::shared_ptr<Copies> copies;
   if (request.keys_only) RETURN_IF_ERROR(DropValue(&bytes, &copies));
   result.kvs.push_back(bytes);
@@ -100,12 +140,24 @@ StatusOr<bool> RangeScan::Step(size_t* work) {
     // is a search of its own.
     const size_t count =
         std::min({keys_.size() - next_, *work, ReadState::kLocateKeys});
+    std::array<KeyState, ReadState::kLocateKeys> unread;
+    size_t size = 0;
+    for (size_t i = next_; i < next_ + count; ++i) {
+      if (selection_.row(i).empty()) unread[size++] = keys_[i];
+    }
     const auto state = request_.keys_only ? ForOneRange(selection_.state())
                                           : selection_.state();
     const ReadState::Located located =
-        state->Locate(std::span(keys_).subspan(next_, count));
-    for (size_t i = 0; i < count && unfinished(); ++i) {
-      ASSIGN_OR_RETURN(const size_t stored_bytes, AddNext(located[i]));
+        state->Locate(std::span(unread).first(size));
+    for (size_t i = 0, read = 0; i < count && unfinished(); ++i) {
+      const std::string_view row = selection_.row(next_);
+      size_t stored_bytes = row.size();
+      if (row.empty()) {
+        ASSIGN_OR_RETURN(stored_bytes, AddNext(located[read++]));
+      } else {
+        copied_bytes_ += row.size();
+        Append(row);
+      }
       *work -= std::min(*work, 1 + stored_bytes / kBytesPerWork);
     }
   }
@@ -120,7 +172,7 @@ StatusOr<size_t> RangeScan::AddNext(std::string_view located) {
       transient && located.empty() ? ForOneRange(selection_.state()) : nullptr;
   const ReadState& state = own != nullptr ? *own : *selection_.state();
   ASSIGN_OR_RETURN(const std::string_view stored,
-                   keyspace_.Value(state, keys_[next_++], located));
+                   keyspace_.Value(state, keys_[next_], located));
   std::string_view kv = stored;
   if (request_.keys_only) RETURN_IF_ERROR(DropValue(&kv, &copies_));
   if (transient && kv.data() == stored.data()) {
@@ -130,6 +182,12 @@ StatusOr<size_t> RangeScan::AddNext(std::string_view located) {
   if (kv.data() != stored.data()) {
     copied_bytes_ += sizeof(std::string) + kv.size();
   }
+  Append(kv);
+  return stored.size();
+}
+
+void RangeScan::Append(std::string_view kv) {
+  ++next_;
   if (request_.max_bytes > 0 && bytes_ + kv.size() > request_.max_bytes &&
       !result_.kvs.empty()) {
     result_.more = true;
@@ -138,7 +196,6 @@ StatusOr<size_t> RangeScan::AddNext(std::string_view located) {
     result_.kvs.push_back(kv);
     bytes_ += kv.size();
   }
-  return stored.size();
 }
 
 uint64_t RangeScan::memory_bytes() const {
@@ -155,18 +212,21 @@ RangeResult RangeScan::Take() {
   result.count = result_.count;
   result.revision = result_.revision;
   if (!result.kvs.empty()) {
-    result.pin = Both(owner_, Both(std::move(copies_), selection_.state()));
+    result.pin =
+        Both(owner_, Both(selection_.row_bytes(),
+                          Both(std::move(copies_), selection_.state())));
   }
   return result;
 }
 
 StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
                                 const RangeRequest& request,
-                                std::optional<Revision> current) {
-  const ReadPoint point = {.current = current};
+                                std::optional<Revision> current,
+                                std::optional<Revision> compacted) {
+  const ReadPoint point = {.current = current, .compacted = compacted};
   if (request.range.single()) {
     return keyspace.damage->Run(
-        [&] { return ReadOne(keyspace, request, current); }, point.wait());
+        [&] { return ReadOne(keyspace, request, point); }, point.wait());
   }
   RangeScan scan(keyspace, request, point);
   size_t work = SIZE_MAX;
@@ -174,25 +234,39 @@ StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
   return scan.Take();
 }
 
+Status VisitKey(const Keyspace& keyspace, std::string_view key,
+                Revision revision,
+                const std::function<void(const KeyValue&)>& visit) {
+  return keyspace.damage->Run(
+      [&] { return VisitOne(keyspace, key, revision, visit); },
+      DamageRecovery::Wait::kIfShort);
+}
+
 StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
                                                  const KeyRange& range,
                                                  Arena* copies) {
   std::vector<std::string_view> keys;
+  if (range.single()) {
+    const ReaderLock lock(&keyspace.lock);
+    ASSIGN_OR_RETURN(const uint64_t live, keyspace.index.CountLive(range));
+    if (live > 0) keys.push_back(range.key);
+    return keys;
+  }
   std::string resume(range.key);
   for (bool end = false; !end;) {
     const ReaderLock lock(&keyspace.lock);
-    KeyIndex::Cursor at =
-        keyspace.index.LowerBound(resume, keyspace.index.newest());
-    for (size_t looked_at = 0;; at.Next(), ++looked_at) {
-      end = !at.Valid() || !range.Contains(at->key());
+    KeyCursor at(keyspace.index, EndOf(keyspace.index.newest()));
+    RETURN_IF_ERROR(at.Seek(resume));
+    for (size_t looked_at = 0;; ++looked_at) {
+      end = !at.Valid() || !range.Contains(at.key());
       if (end) break;
       if (looked_at == limits::kRangeChunkKeys) {
-        resume = at->key();
+        resume = at.key();
         break;
       }
-      if (at->history.live()) keys.push_back(copies->Copy(at->key()));
+      if (at.record() != nullptr) keys.push_back(copies->Copy(at.key()));
+      RETURN_IF_ERROR(at.Next());
     }
-    RETURN_IF_ERROR(at.status());
   }
   return keys;
 }

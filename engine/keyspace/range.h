@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,16 +22,23 @@ namespace strata::engine {
 // Answers a range as etcd does. Any thread; never waits for the disk's writes.
 // `current` is what counts as the newest revision: readers pass nullopt; the
 // apply thread sets it, because its own changes are not published yet.
+// `compacted`: see ReadPoint.
 //
 // OutOfRange if the request names a compacted or future revision, DataLoss if
 // the backend is damaged. A damaged index is rebuilt first: see ReadPoint.
 StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
                                 const RangeRequest& request,
-                                std::optional<Revision> current);
+                                std::optional<Revision> current,
+                                std::optional<Revision> compacted = {});
+
+// See Store::Visit.
+Status VisitKey(const Keyspace& keyspace, std::string_view key,
+                Revision revision,
+                const std::function<void(const KeyValue&)>& visit);
 
 // A range that is read in steps, so that its reader can take turns with others,
 // account for the memory, and stop. It first selects keys in the index, then
-// locates their values; it copies none.
+// locates the values that it has not copied from there.
 //
 // Work is counted in units: one for an index entry, one for a value, and one
 // for each kBytesPerWork of a value.
@@ -47,7 +55,9 @@ class RangeScan {
       : owner_(std::move(owner)),
         keyspace_(keyspace),
         request_(request),
-        selection_(keyspace, request_, point) {}
+        selection_(keyspace, request_, point) {
+    selection_.CopyRows();
+  }
 
   // Both continue the scan and subtract from `*work`; they return false if it
   // is used up before they are done. After Select has returned true, the scan
@@ -69,6 +79,7 @@ class RangeScan {
 
   // Adds the next key-value to the result, and returns its stored size.
   StatusOr<size_t> AddNext(std::string_view located);
+  void Append(std::string_view kv);
 
   const std::shared_ptr<const void> owner_;
   const Keyspace& keyspace_;
@@ -85,7 +96,7 @@ class RangeScan {
 };
 
 // The keys of the range that exist, the open transaction's changes included.
-// For the apply thread. The keys are stored in `copies`.
+// For the apply thread. The keys point into `copies` or `range`.
 StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
                                                  const KeyRange& range,
                                                  Arena* copies);

@@ -128,16 +128,25 @@ StatusOr<std::vector<KeyChange>> ReadKeyChanges(const Keyspace& keyspace,
                                                 Revision at, size_t max) {
   std::vector<KeyChange> changes;
   const ReaderLock lock(&keyspace.lock);
-  ASSIGN_OR_RETURN(const KeyRecord* const record, keyspace.index.Find(key));
-  if (record == nullptr) return changes;
   // The index may be ahead of what readers see.
   at = std::min(at, keyspace.revision());
-  // The index may still have what a compaction has made unreadable.
-  const std::optional<KeyState> kept = record->history.Get(keyspace.compacted);
+  // It may still have what a compaction has made unreadable.
+  ASSIGN_OR_RETURN(const auto kept,
+                   keyspace.index.Get(key, keyspace.compacted));
   const Revision oldest = kept ? kept->id.main : keyspace.compacted;
-  for (const KeyState& state : record->history.Last(at, max)) {
-    if (state.id.main < oldest) break;
-    changes.push_back({state.id.main, state.create_revision, state.version});
+  RecordBuffer buffer;
+  KeyRecord record;
+  while (changes.size() < max) {
+    ASSIGN_OR_RETURN(const bool found,
+                     keyspace.index.Find(key, EndOf(at), &buffer, &record));
+    if (!found) break;
+    for (uint64_t i = record.older + 1; i-- > 0 && changes.size() < max;) {
+      ASSIGN_OR_RETURN(const KeyState state, record.Change(i));
+      if (state.id.main < oldest) return changes;
+      if (state.id.main > at) continue;  // not the last of its revision
+      changes.push_back({state.id.main, state.create_revision, state.version});
+      at = state.id.main - 1;
+    }
   }
   return changes;
 }

@@ -1,42 +1,55 @@
 #ifndef STRATA_ENGINE_KEYSPACE_RW_LOCK_H_
 #define STRATA_ENGINE_KEYSPACE_RW_LOCK_H_
 
-#include <pthread.h>
+#include <atomic>
 
-#include "base/check.h"
+#include "base/cpu/thread_shards.h"
+#include "base/mutex.h"
 #include "base/thread_annotations.h"
 
 namespace strata::engine {
 
 // A reader-writer lock in which a waiting writer goes before later readers:
 // std::shared_mutex would let a stream of readers keep a writer out for ever.
-// Not recursive, shared or not.
+// Readers on different threads write to different cache lines. Not recursive,
+// shared or not; released by the thread that took it.
+//
+// Each side announces itself and then looks for the other, with sequentially
+// consistent operations, so at least one of the two sees the other.
 class CAPABILITY("lock") RwLock {
  public:
-  RwLock() {
-    pthread_rwlockattr_t attributes;
-    CHECK_EQ(pthread_rwlockattr_init(&attributes), 0);
-    CHECK_EQ(pthread_rwlockattr_setkind_np(
-                 &attributes, PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP),
-             0);
-    CHECK(pthread_rwlock_init(&lock_, &attributes) == 0);
-    pthread_rwlockattr_destroy(&attributes);
+  void Lock() ACQUIRE() {
+    while (writer_.exchange(true)) AwaitWriter();
+    if (readers_.Sum() != 0) AwaitReaders();
   }
-  ~RwLock() { pthread_rwlock_destroy(&lock_); }
-  RwLock(const RwLock&) = delete;
-  RwLock& operator=(const RwLock&) = delete;
-
-  void Lock() ACQUIRE() { CHECK(pthread_rwlock_wrlock(&lock_) == 0); }
-  void Unlock() RELEASE() { CHECK(pthread_rwlock_unlock(&lock_) == 0); }
+  void Unlock() RELEASE() {
+    writer_ = false;
+    if (sleeping_) Wake();
+  }
   void LockShared() ACQUIRE_SHARED() {
-    CHECK(pthread_rwlock_rdlock(&lock_) == 0);
+    for (++readers_.local(); writer_; ++readers_.local()) {
+      Leave();
+      AwaitWriter();
+    }
   }
-  void UnlockShared() RELEASE_SHARED() {
-    CHECK(pthread_rwlock_unlock(&lock_) == 0);
-  }
+  void UnlockShared() RELEASE_SHARED() { Leave(); }
 
  private:
-  pthread_rwlock_t lock_;
+  void Leave() {
+    --readers_.local();
+    if (sleeping_) Wake();
+  }
+  template <typename Condition>
+  void Await(const Condition& condition);
+  void AwaitWriter();
+  void AwaitReaders();
+  void Wake();
+
+  ThreadShards readers_;
+  std::atomic<bool> writer_ = false;    // holds the lock, or waits for readers
+  std::atomic<bool> sleeping_ = false;  // a thread may be waiting for changed_
+  Mutex mutex_;
+  CondVar changed_;
 };
 
 // Holds a lock exclusively from here to the end of the block.

@@ -18,6 +18,9 @@ constexpr size_t kValueSortWork = 16;
 // The memory of one key in SortedKeys, and in the list that is taken from it.
 constexpr uint64_t kSortedKeyBytes = 3 * sizeof(KeyState);
 
+// A larger range points into the key table, which takes no memory.
+constexpr size_t kMaxCopiedBytes = 256 << 10;
+
 bool HasFilters(const RangeRequest& request) {
   return request.min_mod_revision != Revision(0) ||
          request.max_mod_revision != Revision(0) ||
@@ -140,27 +143,19 @@ uint64_t Selection::memory_bytes() const {
   const size_t sorted =
       request_.limit > 0 ? std::min(taken_, static_cast<size_t>(request_.limit))
                          : taken_;
-  return found_.capacity() * sizeof(KeyState) + sorted * kSortedKeyBytes;
+  return found_.capacity() * sizeof(KeyState) + sorted * kSortedKeyBytes +
+         copied_bytes_;
 }
 
-// Where the walk begins, or goes on.
-KeyIndex::Cursor Selection::Start() const {
-  const KeyIndex& index = keyspace_.index;
+// Where the walk begins or continues.
+std::string_view Selection::Start() const {
   const KeyRange& range = request_.range;
-  KeyIndex::ReadAt read;
-  if (!inside_revision()) read = at_;
-  if (reverse_) {
-    if (started_) return index.Before(resume_, read);
-    return range.open_ended() ? index.Last(read)
-                              : index.Before(range.end, read);
-  }
-  KeyIndex::Cursor at = index.LowerBound(started_ ? resume_ : range.key, read);
-  if (started_ && at.Valid() && at->key() == resume_) at.Next();
-  return at;
+  if (started_) return resume_;
+  if (!reverse_) return range.key;
+  return range.open_ended() ? std::string_view() : range.end;
 }
 
 StatusOr<bool> Selection::TakeChunk(size_t* work) {
-  const KeyRange& range = request_.range;
   const bool reads_values =
       request_.sort_target == SortTarget::kValue && !request_.count_only;
   const size_t key_work = reads_values ? kValueSortWork : 1;
@@ -168,28 +163,56 @@ StatusOr<bool> Selection::TakeChunk(size_t* work) {
       std::clamp<size_t>(*work / key_work, 1, limits::kRangeChunkKeys);
   const size_t found_before = found_.size();
   const uint64_t count_before = count_;
-  KeyIndex::Cursor at = Start();
-  size_t looked_at = 0;
-  for (; looked_at < keys && !(counted_ && full()); ++looked_at) {
-    if (!at.status().ok()) {
-      found_.resize(found_before);
-      count_ = count_before;
-      return at.status();
-    }
-    if (!at.Valid() || !range.Contains(at->key())) break;
-    if (looked_at + 1 == keys) resume_ = at->key();
-    const std::optional<KeyState> state =
-        inside_revision() ? at->history.GetBefore({at_, point_.changes})
-                          : at->history.Get(at_);
-    if (state.has_value()) {
-      if (!counted_) ++count_;
-      if (!full() && Passes(request_, *state)) found_.push_back(*state);
-    }
-    reverse_ ? at.Prev() : at.Next();
+  const StatusOr<size_t> looked_at =
+      counted_ && full() ? size_t{0} : Walk(keys);
+  if (!looked_at.ok()) {
+    found_.resize(found_before);
+    rows_.resize(std::min(rows_.size(), found_before));
+    count_ = count_before;
+    return looked_at.status();
   }
   started_ = true;
-  *work -= std::min(*work, looked_at * key_work);
-  return looked_at == keys;
+  *work -= std::min(*work, *looked_at * key_work);
+  // No key is before the empty one, which Seek would take for no bound.
+  return *looked_at == keys && !resume_.empty();
+}
+
+StatusOr<size_t> Selection::Walk(size_t keys) {
+  KeyCursor at(
+      keyspace_.index,
+      inside_revision() ? ChangeId{at_, point_.changes - 1} : EndOf(at_),
+      reverse_);
+  RETURN_IF_ERROR(at.Seek(Start()));
+  size_t looked_at = 0;
+  while (at.Valid() && request_.range.Contains(at.key())) {
+    if (const KeyRecord* const record = at.record()) {
+      if (!counted_) ++count_;
+      if (!full() && Passes(request_, record->newest)) Take(*record);
+    }
+    if (++looked_at == keys) {
+      resume_ = at.key();
+      if (!reverse_) resume_ += '\0';
+    }
+    if (looked_at == keys || (counted_ && full())) break;
+    RETURN_IF_ERROR(at.Next());
+  }
+  return looked_at;
+}
+
+void Selection::Take(const KeyRecord& record) {
+  const bool keys_only = request_.keys_only;
+  if (copies_rows_ && record.Serves(keys_only) &&
+      copied_bytes_ + found_.size() * sizeof(rows_[0]) < kMaxCopiedBytes) {
+    if (row_bytes_ == nullptr) row_bytes_ = std::make_shared<Arena>();
+    const KeyValue kv = record.ToKeyValue(keys_only);
+    const size_t size = KeyValueSize(kv);
+    char* const row = row_bytes_->Allocate(size);
+    EncodeKeyValue(kv, row);
+    copied_bytes_ += size;
+    rows_.resize(found_.size());
+    rows_.emplace_back(row, size);
+  }
+  found_.push_back(record.newest);
 }
 
 // Sorts the keys found in a chunk. This may read values, so it runs without the

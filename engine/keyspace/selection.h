@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "engine/arena.h"
+#include "engine/index/key_cursor.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/sorted_keys.h"
 #include "engine/requests.h"
@@ -52,6 +54,16 @@ class Selection {
   Selection(const Keyspace& keyspace, const RangeRequest& request,
             const ReadPoint& point);
 
+  // Has the first keys' rows copied from the index, where it has them. Call
+  // before Step. REQUIRES: TakeKeys is called only once
+  void CopyRows() { copies_rows_ = request_.sort_target == SortTarget::kKey; }
+  // The encoded KeyValue of the `i`th key; empty if it was not copied.
+  std::string_view row(size_t i) const {
+    return i < rows_.size() ? rows_[i] : std::string_view();
+  }
+  // Owns the rows, and is shared with the results. May be null.
+  const std::shared_ptr<Arena>& row_bytes() const { return row_bytes_; }
+
   // Continues the walk, and subtracts from `*work` one unit for each index
   // entry. Returns true when the walk is complete, false when `*work` is used
   // up. Call before any other method.
@@ -74,9 +86,12 @@ class Selection {
   // One hold of the lock. Returns whether it has taken a chunk.
   StatusOr<bool> Advance(bool first_step, int* attempts, size_t* work);
   Status Begin() REQUIRES_SHARED(keyspace_.lock);
-  KeyIndex::Cursor Start() const REQUIRES_SHARED(keyspace_.lock);
+  std::string_view Start() const;
   // False when nothing is left to look at. Changes nothing if it fails.
   StatusOr<bool> TakeChunk(size_t* work) REQUIRES_SHARED(keyspace_.lock);
+  // Returns the number of keys looked at, which is less than `keys` at the end.
+  StatusOr<size_t> Walk(size_t keys) REQUIRES_SHARED(keyspace_.lock);
+  void Take(const KeyRecord& record);
   Status SortChunk();
 
   const Keyspace& keyspace_;
@@ -95,6 +110,10 @@ class Selection {
   uint64_t count_ = 0;
 
   std::vector<KeyState> found_;
+  bool copies_rows_ = false;
+  std::vector<std::string_view> rows_;
+  std::shared_ptr<Arena> row_bytes_;
+  size_t copied_bytes_ = 0;
   // If the requested order is not the walk's, found_ holds one chunk's keys
   // until they move here; taken_ counts the keys of earlier chunks.
   std::optional<SortedKeys> sorted_;
@@ -103,7 +122,7 @@ class Selection {
   bool started_ = false;
   bool done_ = false;
   std::optional<HistoryPins::Pin> pin_;  // held between chunks
-  std::string resume_;                   // the last key looked at
+  std::string resume_;                   // where the next chunk seeks
 };
 
 }  // namespace strata::engine

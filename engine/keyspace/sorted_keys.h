@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "engine/index/key_history.h"
+#include "engine/index/key_record.h"
 #include "engine/index/memtable.h"
 #include "engine/requests.h"
 

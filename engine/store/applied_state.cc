@@ -16,25 +16,23 @@ namespace strata::engine {
 AppliedState::AppliedState(Worker* worker, Backend* backend,
                            const StoreOptions& options,
                            MemtableFlusher::Callback after_run,
-                           std::function<void(Restored)> rebuilt,
-                           Logger* logger)
+                           std::function<void()> rebuilt, Logger* logger)
     : flusher_(worker, backend, &keyspace_, options, std::move(after_run),
                logger),
       damage_(worker, backend, &keyspace_, options, std::move(rebuilt),
               logger) {}
 
 StatusOr<Restored> AppliedState::Open(std::shared_ptr<const View> view,
-                                      uint64_t stored_bytes,
                                       const StoreOptions& options,
                                       Logger* logger) {
-  ASSIGN_OR_RETURN(Restored restored, Restore(*view, stored_bytes, options,
-                                              &keyspace_, &leases_, logger));
+  ASSIGN_OR_RETURN(Restored restored,
+                   Restore(*view, options, &keyspace_, &leases_, logger));
   flusher_.Open(std::move(view), restored.applied);
   return restored;
 }
 
 void AppliedState::Count(StoreStats* stats) const {
-  stats->ranges = keyspace_.ranges.load(std::memory_order_relaxed);
+  stats->ranges = keyspace_.ranges.Sum();
   {
     const ReaderLock lock(&keyspace_.lock);
     stats->keys = keyspace_.index.live();
@@ -126,7 +124,7 @@ Status AppliedState::Write(std::string_view key, std::string_view value,
   };
   RETURN_IF_ERROR(damage_.Run([&] {
     const WriterLock lock(&keyspace_.lock);
-    return keyspace_.index.Put(key, id, encode).status();
+    return keyspace_.index.Put(key, id, value, lease, encode).status();
   }));
   leases_.Attach(key, lease);
   return Status::Ok();

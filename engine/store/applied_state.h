@@ -35,13 +35,12 @@ class AppliedState {
   // For the arguments see MemtableFlusher and DamageHandler.
   AppliedState(Worker* worker, Backend* backend, const StoreOptions& options,
                MemtableFlusher::Callback after_run,
-               std::function<void(Restored)> rebuilt, Logger* logger);
+               std::function<void()> rebuilt, Logger* logger);
 
   // Loads the state from the backend: see Restore. Call once, before any other
   // method.
   StatusOr<Restored> Open(std::shared_ptr<const View> view,
-                          uint64_t stored_bytes, const StoreOptions& options,
-                          Logger* logger);
+                          const StoreOptions& options, Logger* logger);
 
   Keyspace* keyspace() { return &keyspace_; }
   const Keyspace* keyspace() const { return &keyspace_; }

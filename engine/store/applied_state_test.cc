@@ -20,7 +20,7 @@ struct Bed {
     auto view = backend->NewView();
     CHECK_OK(view);
     CHECK_OK(
-        state.Open(std::move(*view), /*stored_bytes=*/0, {}, Logger::Null()));
+        state.Open(std::move(*view), {.flusher = loop.get()}, Logger::Null()));
   }
 
   // "value@mod", or "" if the key does not exist; as readers see it.
@@ -39,8 +39,8 @@ struct Bed {
   std::unique_ptr<SimLoop> loop = world.NewLoop("worker");
   std::unique_ptr<Backend> backend = NewMemBackend();
   Worker worker{loop.get()};
-  AppliedState state{&worker, backend.get(),          StoreOptions(),
-                     [] {},   [](const Restored&) {}, Logger::Null()};
+  AppliedState state{&worker, backend.get(), StoreOptions(),
+                     [] {},   [] {},         Logger::Null()};
 };
 
 TEST(AppliedStateTest, AChangeIsSeenWhenItIsMade) {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "engine/keyspace/read_changes.h"
-#include "engine/store/index_builder.h"
 #include "engine/store/lease_table.h"
+#include "engine/store/restore_batch.h"
 
 namespace strata::engine {
 namespace {
@@ -18,8 +18,7 @@ constexpr int kMaxAttempts = 4;
 // Adds the changes that were applied after a new index was begun.
 class IndexCatchUp {
  public:
-  IndexCatchUp(Revision next, std::vector<RemovedChange>* orphans)
-      : next_(next), orphans_(orphans) {}
+  explicit IndexCatchUp(Revision next) : next_(next) {}
 
   // Adds those that readers can see now, while writes continue.
   Status AddPublished(const Keyspace& from, Keyspace* to) {
@@ -53,23 +52,21 @@ class IndexCatchUp {
   }
 
  private:
-  Status Add(const Change& change, KeyIndex* to) const {
+  static Status Add(const Change& change, KeyIndex* to) {
     ASSIGN_OR_RETURN(
-        const RestoreBatch::Row row,
+        const KeyRecord row,
         RestoreBatch::RowOf(change.id, change.tombstone, change.kv));
-    return AddToIndex(row, to, orphans_);
+    return to->Restore(row);
   }
 
   Revision next_;
-  std::vector<RemovedChange>* const orphans_;
 };
 
 }  // namespace
 
 DamageHandler::DamageHandler(Worker* worker, const Backend* backend,
                              Keyspace* keyspace, StoreOptions options,
-                             std::function<void(Restored)> rebuilt,
-                             Logger* logger)
+                             std::function<void()> rebuilt, Logger* logger)
     : worker_(worker),
       backend_(backend),
       keyspace_(keyspace),
@@ -115,7 +112,7 @@ void DamageHandler::ReportBackend(const Status& error) const {
 void DamageHandler::Step() {
   const MutexLock lock(&mutex_);
   if (!RebuildIfDamaged().ok()) return;
-  if (restored_) rebuilt_(*std::exchange(restored_, std::nullopt));
+  if (std::exchange(replaced_, false)) rebuilt_();
   const WriterLock alone(&keyspace_->lock);
   keyspace_->rebuilding = !keyspace_->index.damage().ok();
   if (keyspace_->rebuilding) worker_->Post(this, &DamageHandler::Step);
@@ -153,13 +150,12 @@ Status DamageHandler::Rebuild() {
   if (abandoned_) options.index_file.env = nullptr;
   // Gets the old index in the end, and frees it after the lock is released.
   Keyspace next;
-  LeaseTable leases;  // for the notes of a new file
+  LeaseTable leases;  // the store's own are not damaged
   std::shared_ptr<const ReadState> state = keyspace_->CurrentState();
-  ASSIGN_OR_RETURN(
-      Restored restored,
-      Restore(*state->view, backend_->Sizes().in_use_bytes, options, &next,
-              &leases, logger_, NamedIndexFile::kIgnore));
-  IndexCatchUp catch_up(state->first_in_memtables(), &restored.orphans);
+  RETURN_IF_ERROR(Restore(*state->view, options, &next, &leases, logger_,
+                          NamedIndexFile::kIgnore)
+                      .status());
+  IndexCatchUp catch_up(state->first_in_memtables());
   state = nullptr;
   for (bool done = false; !done;) {
     // The second pass has less to do, and leaves little for the lock.
@@ -175,7 +171,7 @@ Status DamageHandler::Rebuild() {
       worker_->Post(this, &DamageHandler::Step);
     }
   }
-  restored_ = std::move(restored);
+  replaced_ = true;
   return Status::Ok();
 }
 

@@ -29,10 +29,10 @@ namespace strata::engine {
 // keyspace's lock.
 class DamageHandler final : public DamageRecovery {
  public:
-  // `rebuilt` is called, as work, with what background work must know of a new
-  // index. All pointers must outlive this object.
+  // `rebuilt` is called, as work, when the index has been replaced.
+  // All pointers must outlive this object.
   DamageHandler(Worker* worker, const Backend* backend, Keyspace* keyspace,
-                StoreOptions options, std::function<void(Restored)> rebuilt,
+                StoreOptions options, std::function<void()> rebuilt,
                 Logger* logger);
 
   bool NoteIndexDamage() override;
@@ -51,7 +51,7 @@ class DamageHandler final : public DamageRecovery {
   const Backend* const backend_;
   Keyspace* const keyspace_;
   const StoreOptions options_;
-  const std::function<void(Restored)> rebuilt_;
+  const std::function<void()> rebuilt_;
   Logger* const logger_;
 
   std::atomic<bool> abandoned_ = false;
@@ -59,7 +59,7 @@ class DamageHandler final : public DamageRecovery {
 
   Mutex mutex_;                      // held during a rebuild
   Status error_ GUARDED_BY(mutex_);  // of a rebuild, which is not tried again
-  std::optional<Restored> restored_ GUARDED_BY(mutex_);  // for rebuilt_
+  bool replaced_ GUARDED_BY(mutex_) = false;  // rebuilt_ is to be called
 };
 
 }  // namespace strata::engine

@@ -1,119 +1,177 @@
 #include "engine/store/index_builder.h"
 
-#include <algorithm>
-#include <memory>
-#include <optional>
-#include <string>
-#include <utility>
+#include <array>
+#include <future>
 
-#include "engine/store/sorted_runs.h"
+#include "engine/index/layer_merge.h"
 
 namespace strata::engine {
 namespace {
 
-// Keys that are in memory at a time: a whole number of full leaves.
-constexpr uint64_t kChunkKeys = 4096;
+constexpr Duration kProgressInterval = std::chrono::seconds(5);
+// Each row is looked up in all runs, but merges delay the start too.
+constexpr size_t kMaxUnmergedRuns = 16;
 
-// The file has no name, so that no end of the process leaves it behind.
-StatusOr<std::unique_ptr<File>> NewScratch(Env* env,
-                                           const std::string& directory) {
-  RETURN_IF_ERROR(env->MakeDirs(directory));
-  ASSIGN_OR_RETURN(const auto names, env->List(directory));
-  for (const std::string& name : names)
-    RETURN_IF_ERROR(env->Remove(JoinPath(directory, name)));
-  const std::string path = JoinPath(directory, "scratch");
-  ASSIGN_OR_RETURN(auto file, env->Open(path, OpenMode::kCreateNew));
-  RETURN_IF_ERROR(env->Remove(path));
-  return file;
-}
-
-// Counts the changes, and tells of them.
-struct Meter {
-  const TellProgress& tell;
-  IndexBuildProgress progress = {};
-};
-
-// Returns the newest revision; 0 if the table is empty.
-StatusOr<Revision> AddKeyTable(const View& view, SortedRuns* runs,
-                               Meter* meter) {
-  const auto iterator = view.NewIterator(Table::kKey);
-  iterator->SeekToFirst();
-  RestoreBatch batch;
-  for (Revision newest(0);; newest = batch.newest()) {
-    RETURN_IF_ERROR(batch.Read(iterator.get(), RestoreBatch::kUsualRows));
-    if (batch.empty()) return newest;
-    RETURN_IF_ERROR(runs->Add(batch));
-    meter->progress.read += batch.size();
-    meter->tell(meter->progress);
-  }
-}
-
-// The keys pass through a small index, which is written and then emptied.
-// It has no part in a file, so its methods cannot fail.
-Status WriteLeavesAndNotes(const SortedRuns& runs, size_t piece_bytes,
-                           LeaseTable* leases, IndexFileWriter* writer,
-                           Meter* meter) {
-  std::optional<KeyIndex> chunk(std::in_place);
-  std::vector<RemovedChange> orphans;
-  const auto pack = [&] {
-    std::string from;
-    CHECK(*chunk->PackStep(SIZE_MAX, &from, writer));
-    chunk.emplace();
-    meter->tell(meter->progress);
-    return writer->pending_bytes() < piece_bytes ? Status::Ok()
-                                                 : writer->Flush();
+// Does `work`, and reads the next batch: concurrently, if there is a helper.
+template <typename Work>
+Status ReadDuring(const Work& work, Loop* helper, View::Iterator* iterator,
+                  RestoreBatch* next) {
+  const auto read = [=] {
+    return next->Read(iterator, RestoreBatch::kUsualRows);
   };
-  RETURN_IF_ERROR(runs.Merge([&](const SortedRuns::Row& row) -> Status {
-    if (chunk->size() == kChunkKeys && *chunk->Find(row.key) == nullptr)
-      RETURN_IF_ERROR(pack());
-    leases->Attach(row.key, row.lease);
-    ++meter->progress.written;
-    return AddToIndex(row, &*chunk, &orphans);
-  }));
-  RETURN_IF_ERROR(pack());
-  AddNotes(orphans, *leases, writer);
-  return Status::Ok();
+  if (helper == nullptr || !iterator->Valid()) {
+    RETURN_IF_ERROR(work());
+    return read();
+  }
+  const auto promise = std::make_shared<std::promise<Status>>();
+  std::future<Status> future = promise->get_future();
+  helper->Post([=] { promise->set_value(read()); });
+  Status worked = work();
+  RETURN_IF_ERROR(future.get());
+  return worked;
 }
 
 }  // namespace
 
-Status AddToIndex(const RestoreBatch::Row& row, KeyIndex* index,
-                  std::vector<RemovedChange>* orphans) {
-  if (!row.tombstone) {
-    // etcdutl's --bump-revision leaves a change without key and version; it is
-    // not a tombstone, which version 0 would mean.
-    return index->Restore(row.key,
-                          {.id = row.id,
-                           .create_revision = Revision(row.create),
-                           .version = std::max<int64_t>(row.version, 1),
-                           .checksum = row.checksum});
+IndexBuilder::IndexBuilder(const StoreOptions& options, KeyIndex* index,
+                           LeaseTable* leases, Logger* logger)
+    : options_(options),
+      index_(index),
+      leases_(leases),
+      logger_(logger),
+      directory_(options.index_file, options.flusher, /*reclaim_on=*/nullptr),
+      to_files_(options.index_file.env != nullptr),
+      logged_at_(options.flusher->Now()) {}
+
+// An attempt that fails leaves keys attached to leases. The next one corrects
+// that, as it reads the last row of each of those keys.
+StatusOr<IndexManifest> IndexBuilder::Build(const View& view,
+                                            const IndexFileOpener* files,
+                                            Revision compacted) {
+  index_->set_options(IndexOptions(options_.index_file, UINT64_MAX));
+  for (;;) {
+    index_->Reset({}, {});
+    has_written_ = write_failed_ = false;
+    const IndexManifest manifest =
+        files != nullptr ? files->manifest() : IndexManifest();
+    Status unusable = files != nullptr ? Load(*files, compacted) : Status::Ok();
+    Status added;
+    if (unusable.ok()) {
+      added = AddRowsAfter(view, manifest.revision);
+      if (added.ok()) return manifest;
+      unusable = index_->damage();
+      if (has_written_) directory_.RemoveAllBut(manifest.files);
+    }
+    if (files != nullptr && !unusable.ok()) {
+      logger_->Info("rebuilding the key index: its files are unusable",
+                    {{"path", options_.index_file.directory},
+                     {"reason", unusable.message()}});
+      files = nullptr;
+    } else if (to_files_ && (write_failed_ || !unusable.ok())) {
+      logger_->Warn(
+          "cannot write index files; building the key index in memory",
+          {{"error", added}});
+      to_files_ = false;
+    } else {
+      return added;
+    }
   }
-  ASSIGN_OR_RETURN(const bool added, index->RestoreTombstone(row.key, row.id));
-  if (!added) orphans->push_back({row.id.main, row.id.sub, true});
+}
+
+Status IndexBuilder::Load(const IndexFileOpener& files, Revision compacted) {
+  RETURN_IF_ERROR(files.status());
+  if (files.runs().empty()) return Status::Ok();
+  if (compacted > files.manifest().revision) {
+    return FailedPreconditionError("a later compaction has removed changes");
+  }
+  index_->Reset({files.runs().begin(), files.runs().end()},
+                files.manifest().swept);
+  if (leases_->size() == 0) return Status::Ok();
+  LayerSpan above = index_->frozen();
+  const auto attach = [&](const KeyRecord& record) -> Status {
+    const HashedKey key(record.key);
+    RecordBuffer buffer;
+    KeyRecord later;
+    for (const auto& layer : above) {
+      ASSIGN_OR_RETURN(const bool changed, layer->Find(key, &buffer, &later));
+      if (changed) return Status::Ok();
+    }
+    leases_->Attach(record.key, record.lease);
+    return Status::Ok();
+  };
+  for (const SortedRun::Pointer& run : files.runs()) {
+    above = above.subspan(1);
+    RETURN_IF_ERROR(run->ForEachLeased(attach));
+  }
   return Status::Ok();
 }
 
-StatusOr<IndexFileRecord> BuildIndexFile(const View& view,
-                                         const IndexFileOptions& options,
-                                         uint64_t id, Revision compacted,
-                                         LeaseTable* leases,
-                                         const TellProgress& tell) {
-  Meter meter{.tell = tell};
-  ASSIGN_OR_RETURN(auto scratch, NewScratch(options.env, options.directory));
-  SortedRuns runs(std::move(scratch));
-  ASSIGN_OR_RETURN(const Revision newest, AddKeyTable(view, &runs, &meter));
-  const IndexFileRecord record{.id = id,
-                               .revision = std::max(newest, compacted)};
-  ASSIGN_OR_RETURN(
-      const auto writer,
-      IndexFileWriter::Create(options.env,
-                              JoinPath(options.directory, record.FileName()),
-                              record.id, record.revision));
-  RETURN_IF_ERROR(WriteLeavesAndNotes(runs, options.piece_bytes, leases,
-                                      writer.get(), &meter));
-  RETURN_IF_ERROR(writer->Finish());
-  RETURN_IF_ERROR(options.env->SyncDir(options.directory));
-  return record;
+Status IndexBuilder::AddRowsAfter(const View& view, Revision revision) {
+  const auto iterator = view.NewIterator(Table::kKey);
+  if (index_->frozen().empty()) {
+    iterator->SeekToFirst();
+  } else {
+    iterator->Seek(RevisionKey({revision + 1, 0}, /*tombstone=*/false).view());
+  }
+  const size_t value_bytes = index_->options().value_bytes;
+  std::array batches = {RestoreBatch(value_bytes), RestoreBatch(value_bytes)};
+  RETURN_IF_ERROR(batches[0].Read(iterator.get(), RestoreBatch::kUsualRows));
+  for (size_t turn = 0; !batches[turn].empty(); turn ^= 1) {
+    RETURN_IF_ERROR(ReadDuring([&] { return AddBatch(batches[turn]); },
+                               options_.helper, iterator.get(),
+                               &batches[turn ^ 1]));
+  }
+  // A batch may end inside a revision, but the last run must not.
+  if (!has_written_ || index_->delta().summary().keys == 0) return Status::Ok();
+  return WriteDelta();
+}
+
+Status IndexBuilder::AddBatch(const RestoreBatch& batch) {
+  const bool searches = !index_->frozen().empty();
+  std::array<std::string_view, Layer::kWarmKeys> keys;
+  for (size_t begin = 0; begin < batch.size(); begin += keys.size()) {
+    const size_t count = std::min(keys.size(), batch.size() - begin);
+    for (size_t i = 0; i < count; ++i) keys[i] = batch.Warm(begin + i).key;
+    if (searches)
+      index_->Warm(std::span(keys).first(count), /*from_disk=*/false);
+    for (size_t i = begin; i < begin + count; ++i) {
+      leases_->Attach(batch[i].key, batch[i].lease);  // a tombstone has none
+      RETURN_IF_ERROR(index_->Restore(batch[i]));
+    }
+  }
+  if (options_.flusher->Now() - logged_at_ >= kProgressInterval) {
+    logged_at_ = options_.flusher->Now();
+    logger_->Info("still building the key index",
+                  {{"changes-read", index_->changes()}});
+  }
+  const bool full =
+      index_->delta().bytes() >= std::min(index_->options().delta_bytes,
+                                          options_.index_file.resident_bytes);
+  return full ? WriteDelta() : Status::Ok();
+}
+
+Status IndexBuilder::WriteDelta() {
+  has_written_ = true;
+  index_->Freeze(index_->newest());
+  const LayerSpan layers = index_->frozen();
+  const bool merges = to_files_ && layers.size() > kMaxUnmergedRuns;
+  // Frees the space of unusable files, and of the last merge's inputs.
+  directory_.RemoveAllBut(FileIds(layers));
+  Status status = Merge(
+      layers.last(std::max<size_t>(1, merges ? ChooseBySize(layers) : 0)));
+  write_failed_ = !status.ok();
+  return status;
+}
+
+Status IndexBuilder::Merge(LayerSpan layers) {
+  ASSIGN_OR_RETURN(RunOutput output,
+                   directory_.NewOutput(to_files_, index_->newest()));
+  const SweepState swept = index_->swept();
+  LayerMerge merge(layers, swept.revision, index_->options().value_bytes,
+                   std::move(output));
+  ASSIGN_OR_RETURN(auto run, merge.Finish());
+  index_->Replace(merge.inputs(), std::move(run), swept);
+  return Status::Ok();
 }
 
 }  // namespace strata::engine

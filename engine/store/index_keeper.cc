@@ -1,297 +1,333 @@
 #include "engine/store/index_keeper.h"
 
 #include <algorithm>
-#include <utility>
 
-#include "base/random.h"
 #include "engine/meta.h"
 
 namespace strata::engine {
 namespace {
 
-// Bytes of the index packed under one hold of the lock, while writes wait.
-constexpr size_t kPackBytes = 64 << 10;
-constexpr size_t kAdoptLeaves = 16;
 constexpr Duration kPause = std::chrono::milliseconds(1);
-constexpr Duration kAdoptPause = std::chrono::microseconds(200);
-// An adopt step blocks writes, so the pause after it is this many times longer.
-constexpr int kAdoptRest = 4;
-// Interval between checks for the end of a compaction.
-constexpr Duration kRetry = std::chrono::milliseconds(200);
-// A file is written after a hundredth of the keys has changed.
-constexpr uint64_t kShare = 100;
+// The shortest wait after an error, and for writes to count as paused.
+constexpr Duration kMinRest = std::chrono::milliseconds(500);
+// Merges are behind with this many layers, or with two frozen deltas. They then
+// write many pieces between two flushes, which slows the writers down.
+constexpr size_t kBehindLayers = 14;
+constexpr int kBehindPieces = 64;
+// A delta is merged directly only with runs of up to this many times its size,
+// so that its memory is freed soon.
+constexpr uint64_t kDirectMergeRatio = 6;
 // Close writes a file after this fraction of the usual number of changes.
-constexpr uint64_t kCloseShare = 5;
-// At this multiple of the changes that justify a file, the rest between files
-// ends: each change holds memory until the next file, and a start redoes it.
-constexpr uint64_t kOverdue = 15;
-// Memory of a changed key of usual length: its record, and a block of changes.
-constexpr uint64_t kChangeBytes = 150;
+constexpr uint64_t kCloseShare = 50;
+
+bool IsDelta(const std::shared_ptr<const Layer>& layer) {
+  return dynamic_cast<const Delta*>(layer.get()) != nullptr;
+}
+
+uint64_t BytesOf(LayerSpan layers) {
+  uint64_t bytes = 0;
+  for (const auto& layer : layers) bytes += layer->bytes();
+  return bytes;
+}
 
 }  // namespace
 
 IndexKeeper::IndexKeeper(Worker* worker, Backend* backend, Keyspace* keyspace,
-                         const LeaseTable* leases, MemtableFlusher* flusher,
-                         Compactor* compactor, IndexFileOptions options,
+                         MemtableFlusher* flusher, IndexFileOptions options,
                          Logger* logger)
     : worker_(worker),
       backend_(backend),
       keyspace_(keyspace),
-      leases_(leases),
       flusher_(flusher),
-      compactor_(compactor),
       options_(std::move(options)),
       logger_(logger),
-      reclaimer_(worker->loop()) {}
+      directory_(options_, worker->loop(), worker->loop()) {}
 
-void IndexKeeper::Open(const std::optional<IndexFileRecord>& loaded,
-                       bool named) {
-  if (options_.env == nullptr) return;
+void IndexKeeper::Open(IndexManifest loaded) {
   const WorkScope work(worker_);
-  current_ = loaded;
-  unnamed_ = loaded && !named;
-  RemoveAllBut(loaded);
+  named_ = std::move(loaded);
+  FilesChanged();
 }
 
-void IndexKeeper::IndexRebuilt(const std::optional<IndexFileRecord>& file) {
-  writer_ = nullptr;
-  file_ = nullptr;
-  phase_ = Phase::kIdle;
-  awaited_ = false;
-  current_ = file;
-  current_changes_ = 0;
-  unnamed_ = true;
-  RemoveAllBut(current_);
-  worker_->Post(this, &IndexKeeper::GoOn);
+void IndexKeeper::IndexRebuilt() {
+  jobs_.clear();
+  seen_changes_ = settled_changes_ = 0;
+  // If this fails, the backend names files that no longer exist.
+  if (flusher_->broken().ok()) WriteManifest({});
+  named_ = {};
+  FilesChanged();
+  Wake();
 }
 
 // --- when ---
 
-bool IndexKeeper::Rebuilding() const {
+bool IndexKeeper::Paused() const {
+  if (!flusher_->broken().ok()) return true;
   const ReaderLock lock(&keyspace_->lock);
   return keyspace_->rebuilding;
 }
 
-uint64_t IndexKeeper::Changes() const {
-  const ReaderLock lock(&keyspace_->lock);
-  return keyspace_->index.changes() - current_changes_;
+bool IndexKeeper::UsesFiles() const {
+  return options_.env != nullptr && !backoff_until_;
 }
 
-bool IndexKeeper::IsOverdue() const {
-  return IsWorthIt(kOverdue) ||
-         Changes() > options_.resident_bytes / kChangeBytes;
+IndexKeeper::Snapshot IndexKeeper::Look() const {
+  const ReaderLock lock(&keyspace_->lock);
+  const KeyIndex& index = keyspace_->index;
+  return {{index.frozen().begin(), index.frozen().end()},
+          index.swept(),
+          index.changes()};
 }
 
-bool IndexKeeper::IsWorthIt(uint64_t times) const {
-  const uint64_t changes = Changes();
-  if (changes / times < options_.changes) return false;
-  const ReaderLock lock(&keyspace_->lock);
-  return changes / times >= keyspace_->index.size() / kShare;
+void IndexKeeper::Wake() {
+  // A small store has nothing to merge, and needs no timer.
+  const Snapshot index = Look();
+  if (!index.frozen.empty() || index.changes >= options_.changes)
+    PostStep(kPause);
 }
 
 void IndexKeeper::PostStep(Duration delay) {
-  const Time at = worker_->loop()->Now() + delay;
+  const Time at = Now() + delay;
   if (posted_for_ && *posted_for_ <= at) return;
   posted_for_ = at;
   worker_->Post(this, &IndexKeeper::Step, delay);
 }
 
-void IndexKeeper::GoOn() {
-  if (options_.env == nullptr || !flusher_->broken().ok()) return;
-  // Not at the open, whose caller may still refuse the database.
-  if (unnamed_) unnamed_ = !WriteMeta(current_).ok();
-  if (phase_ == Phase::kWait) return PostStep(kPause);
-  if (phase_ != Phase::kIdle || !IsWorthIt()) return;
-  const Time next = IsOverdue() ? pause_end_ : std::max(pause_end_, rest_end_);
-  PostStep(std::max(next - worker_->loop()->Now(), kPause));
+void IndexKeeper::Step() {
+  // A timer that an earlier one has replaced would cut every pause short.
+  if (!posted_for_ || Now() < *posted_for_) return;
+  posted_for_.reset();
+  for (int pieces = 1; Advance(); ++pieces) {
+    const Layers frozen = Look().frozen;
+    const bool behind = frozen.size() >= kBehindLayers ||
+                        std::ranges::count_if(frozen, IsDelta) > 1;
+    if (!behind || pieces == kBehindPieces) return PostStep(kPause);
+  }
+  const bool waits = seen_changes_ != settled_changes_ || Now() < next_freeze_;
+  if (waits && !Paused()) PostStep(std::max(options_.pause, kMinRest));
+}
+
+bool IndexKeeper::Advance() {
+  if (Paused()) return false;
+  if (backoff_until_ && Now() >= *backoff_until_) backoff_until_.reset();
+  const bool due = options_.changes > 0 && Now() >= next_freeze_;
+  MaybeFreeze(due ? options_.changes : UINT64_MAX);
+  Status status = MaybeBegin();
+  const bool works = !jobs_.empty();
+  if (status.ok() && works) status = Continue();
+  if (!status.ok()) GiveUp(status);
+  NameFiles();
+  return works || !status.ok();
 }
 
 bool IndexKeeper::MayCompact(Revision at) {
-  const bool writes = phase_ == Phase::kPack || phase_ == Phase::kWait;
-  awaited_ = current_ && current_->revision < at;
-  if (!awaited_ && !writes) return true;
-  TakeStep();
-  return false;
+  const auto allowed = [&]() REQUIRES(kWork) {
+    return named_.files.empty() || named_.revision >= at;
+  };
+  if (allowed()) return true;
+  // The compaction may be what frees the disk.
+  if (backoff_until_) WriteManifest({});
+  flusher_->HasFlushed(flusher_->newest_sequence());  // starts a flush
+  Wake();
+  return allowed();
 }
 
-void IndexKeeper::Step() {
-  // A timer that an earlier one has replaced would cut every pause short.
-  if (!posted_for_ || worker_->loop()->Now() < *posted_for_) return;
-  posted_for_.reset();
-  TakeStep();
-}
-
-void IndexKeeper::TakeStep() {
-  if (!flusher_->broken().ok() || Rebuilding()) return;
-  if (phase_ == Phase::kAdopt) return Adopt();
-  if (phase_ == Phase::kIdle) {
-    if (!awaited_ && !IsWorthIt()) return;
-    if (compactor_->busy()) return PostStep(kRetry);
+bool IndexKeeper::MaybeFreeze(uint64_t min_changes) {
+  bool awaited = false;
+  {
+    const ReaderLock lock(&keyspace_->lock);
+    const LayerSpan frozen = keyspace_->index.frozen();
+    awaited = !frozen.empty() && keyspace_->compacted > named_.revision;
+    const bool lacks =
+        awaited && frozen.back()->summary().last < keyspace_->compacted;
+    if (!lacks && keyspace_->index.delta().summary().changes < min_changes)
+      return awaited;
   }
-  Status status;
-  if (phase_ == Phase::kIdle) status = Begin();
-  if (status.ok() && phase_ == Phase::kPack) status = Pack();
-  if (status.ok() && phase_ == Phase::kWait &&
-      flusher_->HasFlushed(sequence_)) {
-    status = Record();
-  }
-  if (Rebuilding()) return;  // IndexRebuilt() follows
-  if (!status.ok()) return GiveUp(status);
-  // In kWait, GoOn() posts the next step after the flush.
-  if (phase_ != Phase::kWait) PostStep(kPause);
+  const WriterLock lock(&keyspace_->lock);
+  keyspace_->index.Freeze(keyspace_->revision());
+  return awaited;
 }
 
 void IndexKeeper::Close() {
-  if (options_.env == nullptr || !options_.write_on_close) return;
-  if (!flusher_->broken().ok() || Rebuilding() || compactor_->busy()) return;
-  const uint64_t changes = Changes();
-  if (changes < options_.changes / kCloseShare) return;
+  if (options_.env == nullptr || Paused()) return;
+  jobs_.clear();
+  backoff_until_.reset();
+  const bool writes = options_.write_on_close;
+  const bool awaited =
+      MaybeFreeze(writes ? std::max<uint64_t>(1, options_.changes / kCloseShare)
+                         : UINT64_MAX);
+  Status status;
+  if (writes || awaited) {
+    const Snapshot index = Look();
+    status = Begin(index,
+                   std::max(CountUnwritten(index.frozen),
+                            writes ? Choose(index, /*settle=*/true) : 0),
+                   /*paced=*/false);
+  }
+  while (status.ok() && !jobs_.empty()) status = Continue();
+  if (!status.ok()) GiveUp(status);
+  NameFiles();
+  FilesChanged();
+}
+
+// --- merges ---
+
+size_t IndexKeeper::CountUnwritten(LayerSpan layers) const {
+  const bool to_files = UsesFiles();
+  return layers.end() -
+         std::ranges::find_if(layers, [to_files](const auto& layer) {
+           return to_files ? !layer->file_id() : IsDelta(layer);
+         });
+}
+
+size_t IndexKeeper::Choose(const Snapshot& index, bool settle) {
+  LayerSpan layers = index.frozen;
+  if (!UsesFiles()) {
+    layers = layers.subspan(FileIds(layers).size());
+  } else if (layers.size() > 1 || index.swept.garbage > 0) {
+    // A merge must not fill the disk.
+    const auto free = options_.env->FreeBytes(options_.directory);
+    while (free.ok() && BytesOf(layers) > *free / 2) layers = layers.subspan(1);
+  }
+  size_t count = ChooseBySize(layers);
+  if (jobs_.empty() && layers.size() == index.frozen.size()) {
+    count = std::max(count, ChooseByGarbage(layers, index.swept.garbage));
+  }
+  if (!settle) return count;
+  const uint64_t recent =
+      index.changes - std::exchange(settled_changes_, index.changes);
+  return std::max(count, ChooseRecent(layers, recent));
+}
+
+Status IndexKeeper::MaybeBegin() {
+  Snapshot index = Look();
+  if (std::exchange(seen_changes_, index.changes) != index.changes)
+    seen_at_ = Now();
+  if (!jobs_.empty()) {
+    const Layers& busy = jobs_.back().merge->inputs();
+    const auto last = std::ranges::find(index.frozen, busy.back());
+    // Files are written in order. A rebuild may have replaced all layers.
+    if (CountUnwritten(busy) > 0 || last == index.frozen.end())
+      return Status::Ok();
+    index.frozen.erase(index.frozen.begin(), last + 1);
+  }
+  const LayerSpan layers = index.frozen;
+  const size_t unwritten = CountUnwritten(layers);
+  const bool settle = jobs_.empty() && unwritten == 0 &&
+                      Now() - seen_at_ >= std::max(options_.pause, kMinRest);
+  size_t count = std::max(unwritten, Choose(index, settle));
+  if (unwritten > 0 &&
+      Total(layers.last(count)).changes >
+          kDirectMergeRatio * Total(layers.last(unwritten)).changes) {
+    count = unwritten;
+  }
+  return Begin(index, count, /*paced=*/true);
+}
+
+Status IndexKeeper::Begin(const Snapshot& index, size_t count, bool paced) {
+  if (count == 0) return Status::Ok();
+  ASSIGN_OR_RETURN(RunOutput output,
+                   directory_.NewOutput(UsesFiles(), keyspace_->revision()));
+  output.paced = paced;
+  jobs_.push_back(
+      {std::make_unique<LayerMerge>(
+           LayerSpan(index.frozen).last(count), index.swept.revision,
+           IndexOptions(options_, 0).value_bytes, std::move(output)),
+       index.swept, Now()});
+  return Status::Ok();
+}
+
+Status IndexKeeper::Continue() {
+  const Job& job = jobs_.back();
+  ASSIGN_OR_RETURN(const SortedRun::Pointer run, job.merge->Step());
+  if (run == nullptr) return Status::Ok();
   {
-    const ReaderLock lock(&keyspace_->lock);
-    if (changes < keyspace_->index.size() / kShare) return;
-  }
-  awaited_ = false;
-  Status status = Begin();  // replaces a file that is being written
-  while (status.ok() && phase_ == Phase::kPack && !Rebuilding()) {
-    status = Pack();
-  }
-  if (status.ok() && phase_ == Phase::kWait) status = Record();
-  if (!status.ok()) return GiveUp(status);
-  RemoveAllBut(current_);
-}
-
-// --- a file ---
-
-Status IndexKeeper::Begin() {
-  RETURN_IF_ERROR(options_.env->MakeDirs(options_.directory));
-  began_ = worker_->loop()->Now();
-  const auto wall = static_cast<uint64_t>(worker_->loop()->WallNow());
-  const uint64_t before = current_ ? current_->id : options_.owner;
-  coming_ = {.id = Random(wall ^ before).Next(),
-             .revision = keyspace_->revision()};
-  coming_changes_ = current_changes_ + Changes();
-  resume_.clear();
-  ASSIGN_OR_RETURN(writer_,
-                   IndexFileWriter::Create(options_.env, PathOf(coming_),
-                                           coming_.id, coming_.revision));
-  phase_ = Phase::kPack;
-  return Status::Ok();
-}
-
-Status IndexKeeper::Pack() {
-  StatusOr<bool> end = false;
-  const size_t piece = options_.piece_bytes;
-  while (end.ok() && !*end && writer_->pending_bytes() < piece) {
-    const ReaderLock lock(&keyspace_->lock);
-    if (keyspace_->rebuilding) return Status::Ok();
-    end = keyspace_->index.PackStep(std::min(piece, kPackBytes), &resume_,
-                                    writer_.get());
-  }
-  if (!end.ok()) {
-    keyspace_->damage->NoteIndexDamage();
-    return end.status();
-  }
-  RETURN_IF_ERROR(writer_->Flush());
-  if (!*end) return Status::Ok();
-  AddNotes(compactor_->orphans(), *leases_, writer_.get());
-  RETURN_IF_ERROR(writer_->Finish());
-  writer_ = nullptr;
-  RETURN_IF_ERROR(options_.env->SyncDir(options_.directory));
-  sequence_ = flusher_->newest_sequence();
-  phase_ = Phase::kWait;
-  return Status::Ok();
-}
-
-Status IndexKeeper::Record() {
-  RETURN_IF_ERROR(WriteMeta(coming_));
-  current_ = coming_;
-  current_changes_ = coming_changes_;
-  awaited_ = false;
-  ASSIGN_OR_RETURN(file_, IndexFile::OpenOwn(options_.env, PathOf(coming_)));
-  const Duration took = worker_->loop()->Now() - began_;
-  pause_end_ = worker_->loop()->Now() + options_.pause;
-  rest_end_ = worker_->loop()->Now() + took * options_.rest;
-  logger_->Debug(
-      "wrote the key index to a file",
-      {{"revision", coming_.revision.value()},
-       {"bytes", file_->bytes()},
-       {"ms", std::chrono::round<std::chrono::milliseconds>(took).count()}});
-  resume_.clear();
-  phase_ = Phase::kAdopt;
-  return Status::Ok();
-}
-
-// Runs between entries, so that it never delays one that has begun.
-void IndexKeeper::Adopt() {
-  std::vector<std::shared_ptr<const IndexFile>> released;
-  StatusOr<bool> end = false;
-  Duration took = {};  // for which writes have waited, not this for them
-  flusher_->BetweenEntries([&]() REQUIRES(kWork) {
     const WriterLock lock(&keyspace_->lock);
-    if (keyspace_->rebuilding) return;
-    const Time began = worker_->loop()->Now();
-    end = keyspace_->index.AdoptStep(file_, kAdoptLeaves, &resume_, &released);
-    took = worker_->loop()->Now() - began;
-  });
-  if (!end.ok()) {
-    keyspace_->damage->NoteIndexDamage();
-    return;
+    // A reader that has met damage must still find it in the index.
+    RETURN_IF_ERROR(keyspace_->index.damage());
+    if (keyspace_->rebuilding)
+      return UnavailableError("the key index was rebuilt");
+    keyspace_->index.Replace(job.merge->inputs(), run, job.swept);
   }
-  if (!*end) return PostStep(std::max(kAdoptPause, kAdoptRest * took));
-  released.clear();  // what is mapped cannot be freed in pieces
-  RemoveAllBut(current_);
-  file_ = nullptr;
-  phase_ = Phase::kIdle;
-  GoOn();
+  const Duration took = Now() - job.began;
+  if (IsDelta(job.merge->inputs().back())) {
+    next_freeze_ = Now() + std::max(options_.pause, took * options_.rest);
+  }
+  logger_->Debug(
+      "wrote a run of the key index",
+      {{"revision", run->summary().last.value()},
+       {"inputs", job.merge->inputs().size()},
+       {"bytes", run->bytes()},
+       {"ms", std::chrono::round<std::chrono::milliseconds>(took).count()}});
+  jobs_.pop_back();
+  FilesChanged();
+  return Status::Ok();
 }
 
 void IndexKeeper::GiveUp(const Status& why) {
+  jobs_.clear();
+  if (keyspace_->damage->NoteIndexDamage() || Paused()) return;
   logger_->Warn("cannot write the key index to a file; will try again",
                 {{"error", why}});
-  writer_ = nullptr;
-  phase_ = Phase::kIdle;
-  if (awaited_) Drop();
-  RemoveAllBut(current_);
-  pause_end_ = worker_->loop()->Now() + options_.pause;
-}
-
-void IndexKeeper::Drop() {
-  if (!WriteMeta(std::nullopt).ok()) return;  // the compactor asks again
-  current_.reset();
-  current_changes_ = 0;
-  awaited_ = false;
-}
-
-Status IndexKeeper::WriteMeta(const std::optional<IndexFileRecord>& record) {
-  Batch batch;
-  if (record) {
-    batch.Put(Table::kMeta, meta::kIndexFile, record->Encode());
-  } else {
-    batch.Erase(Table::kMeta, meta::kIndexFile);
-  }
-  Status status = backend_->Write(batch);
-  if (status.ok()) status = backend_->Sync();
-  if (!status.ok()) flusher_->Survives(status);
-  return status;
+  backoff_until_ = Now() + std::max(options_.pause, kMinRest);
+  FilesChanged();
 }
 
 // --- files ---
 
-std::string IndexKeeper::PathOf(const IndexFileRecord& record) const {
-  return JoinPath(options_.directory, record.FileName());
+void IndexKeeper::NameFiles() {
+  if (!UsesFiles() || Paused()) return;
+  const Revision unflushed = keyspace_->CurrentState()->first_in_memtables();
+  const Snapshot index = Look();
+  IndexManifest manifest = {.swept = index.swept};
+  for (const auto& layer : index.frozen) {
+    if (!layer->file_id() || layer->summary().last >= unflushed) break;
+    manifest.files.push_back(*layer->file_id());
+    manifest.revision = layer->summary().last;
+  }
+  if (manifest.files.empty() || manifest.revision < named_.revision) return;
+  // These would be unusable, and would only make the compaction wait.
+  if (named_.files.empty() && manifest.revision < keyspace_->compact_revision())
+    return;
+  if (manifest.files != named_.files) {
+    const Status synced = options_.env->SyncDir(options_.directory);
+    if (!synced.ok()) return GiveUp(synced);
+  }
+  WriteManifest(std::move(manifest));
 }
 
-// A file that cannot be removed now is left to a later call.
-void IndexKeeper::RemoveAllBut(const std::optional<IndexFileRecord>& kept) {
-  const auto names = options_.env->List(options_.directory);
-  if (!names.ok()) return;  // there are none
-  for (const std::string& name : *names) {
-    if (kept && name == kept->FileName()) continue;
-    const std::string path = JoinPath(options_.directory, name);
-    auto file = options_.env->Open(path, OpenMode::kReadWrite);
-    if (options_.env->Remove(path).ok() && file.ok())
-      reclaimer_.Add(*std::move(file));
+void IndexKeeper::WriteManifest(IndexManifest manifest) {
+  if (manifest == named_) return;
+  Batch batch;
+  if (manifest.files.empty()) {
+    batch.Erase(Table::kMeta, meta::kIndexFile);
+  } else {
+    batch.Put(Table::kMeta, meta::kIndexFile, manifest.Encode());
   }
+  Status status = backend_->Write(batch);
+  if (status.ok()) status = backend_->Sync();
+  if (!status.ok()) {
+    flusher_->Survives(status);
+    backoff_until_ = Now() + std::max(options_.pause, kMinRest);
+    return;
+  }
+  named_ = std::move(manifest);
+  FilesChanged();
+}
+
+void IndexKeeper::FilesChanged() {
+  std::vector<uint64_t> used;
+  {
+    const WriterLock lock(&keyspace_->lock);
+    KeyIndex& index = keyspace_->index;
+    // Another thread may be writing the files of a new index.
+    if (!index.damage().ok()) return;
+    index.set_options(IndexOptions(options_, index.file_bytes()));
+    used = FileIds(index.frozen());
+  }
+  used.insert(used.end(), named_.files.begin(), named_.files.end());
+  for (const Job& job : jobs_) used.push_back(job.merge->id());
+  directory_.RemoveAllBut(used);
 }
 
 }  // namespace strata::engine

@@ -1,127 +1,115 @@
 #ifndef STRATA_ENGINE_STORE_INDEX_KEEPER_H_
 #define STRATA_ENGINE_STORE_INDEX_KEEPER_H_
 
-#include <cstdint>
 #include <memory>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "base/logger.h"
-#include "base/loop/reclaimer.h"
 #include "engine/backend.h"
-#include "engine/index/index_file.h"
+#include "engine/index/layer_merge.h"
 #include "engine/keyspace/keyspace.h"
-#include "engine/store/index_notes.h"
-#include "engine/store/lease_table.h"
+#include "engine/store/index_files.h"
 #include "engine/store_options.h"
-#include "engine/work/compactor.h"
 #include "engine/work/memtable_flusher.h"
 #include "engine/work/worker.h"
 
 namespace strata::engine {
 
-// Writes the key index to a file from time to time, so that a start takes it
-// from there and reads only the changes since. Unchanged parts of the index are
-// then served from the file, which frees their memory.
+// Keeps the layers of the key index few and in files, so that they take no
+// private memory and a start reads only the changes after them:
 //
-//   pack    the leaves, some at a time, while changes come and go: what the
-//           file gets of those does not matter, as a start redoes all changes
-//           after the revision at which it was begun
-//   wait    until the backend has all that the file may have
-//   record  the file in the backend (meta::kIndexFile)
-//   adopt   the file as the place of unchanged keys; the one before goes
+//   freeze  the delta, between two revisions
+//   merge   frozen layers into a run, a piece at a time and without a lock
+//   name    the runs in the backend, once it has all their changes
 //
-// A file is usable until a compaction erases changes after its revision; both
+// A small merge interrupts a large one. Without files, or while they cannot be
+// written, the runs are kept in memory.
+//
+// Files are usable until a compaction erases changes after their revision; both
 // Strata and etcd record a compaction in the backend before erasing. So our
-// compactions at a later revision wait for a newer file (MayCompact). Users who
-// keep some minutes of history, as Kubernetes does, never see this wait.
+// compactions wait until the named files reach their revision.
 //
-// After a crash, the file that the backend names, if any, is complete; the next
-// start removes all other files. A file only saves time: whatever is wrong with
-// it, the backend has all the data.
+// After a crash the named files are complete, and the next start removes all
+// others. Whatever is wrong with a file, the backend has all the data.
 class IndexKeeper {
  public:
   // All arguments except `options` must outlive this object.
   IndexKeeper(Worker* worker, Backend* backend, Keyspace* keyspace,
-              const LeaseTable* leases, MemtableFlusher* flusher,
-              Compactor* compactor, IndexFileOptions options, Logger* logger);
+              MemtableFlusher* flusher, IndexFileOptions options,
+              Logger* logger);
 
-  // Call once, before any other method. `loaded` is the file that the index
-  // came from, if any; unless it is `named` by the backend, it will be after
-  // the first flush. Removes all other files.
-  void Open(const std::optional<IndexFileRecord>& loaded, bool named)
-      EXCLUDES(kWork);
-
-  // The index was replaced by one that came from `file`, if any. Forgets all
-  // other files.
-  void IndexRebuilt(const std::optional<IndexFileRecord>& file) REQUIRES(kWork);
-
-  // After each flush.
-  void GoOn() REQUIRES(kWork);
-  // Whether a compaction at `at` may begin to erase. If not, takes a step
-  // towards a new file, and the caller must ask again.
+  // Call once, before any other method, with the files that the index was
+  // loaded from. Writes nothing to the backend, as the caller may still refuse
+  // the database.
+  void Open(IndexManifest loaded) EXCLUDES(kWork);
+  // The index was replaced by one that uses none of the named files.
+  void IndexRebuilt() REQUIRES(kWork);
+  // Call after each flush and each compaction.
+  void Wake() REQUIRES(kWork);
+  // Whether a compaction at `at` may begin to erase. If not, the caller must
+  // ask again later.
   bool MayCompact(Revision at) REQUIRES(kWork);
-  // Writes a last file in one go: see IndexFileOptions::write_on_close.
+  // See IndexFileOptions::write_on_close.
   // REQUIRES: all changes are flushed, and no more work follows.
   void Close() REQUIRES(kWork);
 
  private:
-  enum class Phase { kIdle, kPack, kWait, kAdopt };
+  struct Job {
+    std::unique_ptr<LayerMerge> merge;
+    SweepState swept;
+    Time began;
+  };
+  // A copy of the state on which decisions are based.
+  struct Snapshot {
+    Layers frozen;
+    SweepState swept;
+    uint64_t changes = 0;
+  };
 
+  Time Now() const { return worker_->loop()->Now(); }
+  bool Paused() const;
+  bool UsesFiles() const REQUIRES(kWork);
+  Snapshot Look() const;
   void PostStep(Duration delay) REQUIRES(kWork);
   void Step() REQUIRES(kWork);
-  void TakeStep() REQUIRES(kWork);
-  // Changes since the current file was begun; a revision may have many.
-  uint64_t Changes() const REQUIRES(kWork);
-  bool Rebuilding() const;
-  // Whether the next file may not wait for the end of the rest.
-  bool IsOverdue() const REQUIRES(kWork);
-  // Whether a start would have to redo at least `times` times the number of
-  // changes that justifies a new file.
-  bool IsWorthIt(uint64_t times = 1) const REQUIRES(kWork);
-  Status Begin() REQUIRES(kWork);
-  Status Pack() REQUIRES(kWork);
-  Status Record() REQUIRES(kWork);
-  void Adopt() REQUIRES(kWork);
-  // Abandons the file being written; a later step tries again.
+  // Returns whether there is more to do.
+  bool Advance() REQUIRES(kWork);
+  // Freezes the delta if it has `min_changes`, or a compaction waits for it.
+  // Returns whether a compaction does.
+  bool MaybeFreeze(uint64_t min_changes) REQUIRES(kWork);
+  size_t CountUnwritten(LayerSpan layers) const REQUIRES(kWork);
+  // How many of the newest layers are worth merging. `settle`: writes have
+  // paused.
+  size_t Choose(const Snapshot& index, bool settle) REQUIRES(kWork);
+  Status MaybeBegin() REQUIRES(kWork);
+  Status Begin(const Snapshot& index, size_t count, bool paced) REQUIRES(kWork);
+  Status Continue() REQUIRES(kWork);
+  // Abandons all merges; a later step tries again.
   void GiveUp(const Status& why) REQUIRES(kWork);
-  // Forgets the current file, so that a compaction can go on without one.
-  void Drop() REQUIRES(kWork);
-  Status WriteMeta(const std::optional<IndexFileRecord>& record)
-      REQUIRES(kWork);
-  std::string PathOf(const IndexFileRecord& record) const;
-  void RemoveAllBut(const std::optional<IndexFileRecord>& kept);
+  void NameFiles() REQUIRES(kWork);
+  void WriteManifest(IndexManifest manifest) REQUIRES(kWork);
+  // Removes unused files, and sizes the delta for the others.
+  void FilesChanged() REQUIRES(kWork);
 
   Worker* const worker_;
   Backend* const backend_;
   Keyspace* const keyspace_;
-  const LeaseTable* const leases_;
   MemtableFlusher* const flusher_;
-  Compactor* const compactor_;
   const IndexFileOptions options_;
   Logger* const logger_;
-  Reclaimer reclaimer_;
 
-  Phase phase_ GUARDED_BY(kWork) = Phase::kIdle;
+  IndexDirectory directory_ GUARDED_BY(kWork);
+  IndexManifest named_ GUARDED_BY(kWork);
+  // Each has newer layers than the one before, which waits for it.
+  std::vector<Job> jobs_ GUARDED_BY(kWork);
   std::optional<Time> posted_for_ GUARDED_BY(kWork);
-  bool awaited_ GUARDED_BY(kWork) = false;  // by a compaction
-  std::optional<IndexFileRecord> current_ GUARDED_BY(kWork);
-  bool unnamed_ GUARDED_BY(kWork) = false;          // current_, by the backend
-  uint64_t current_changes_ GUARDED_BY(kWork) = 0;  // KeyIndex::changes() then
-  // No file is begun before pause_end_, and only an overdue file before
-  // rest_end_.
-  Time pause_end_ GUARDED_BY(kWork) = {};
-  Time rest_end_ GUARDED_BY(kWork) = {};
-
-  // State of the file being written.
-  IndexFileRecord coming_ GUARDED_BY(kWork);
-  uint64_t coming_changes_ GUARDED_BY(kWork) = 0;
-  std::unique_ptr<IndexFileWriter> writer_ GUARDED_BY(kWork);
-  Time began_ GUARDED_BY(kWork) = {};
-  uint64_t sequence_ GUARDED_BY(kWork) = 0;  // of the memtable, at its end
-  std::string resume_ GUARDED_BY(kWork);
-  std::shared_ptr<const IndexFile> file_ GUARDED_BY(kWork);
+  Time next_freeze_ GUARDED_BY(kWork) = {};
+  std::optional<Time> backoff_until_ GUARDED_BY(kWork);  // after an error
+  // KeyIndex::changes() when it was last seen to grow, and at the last pause.
+  uint64_t seen_changes_ GUARDED_BY(kWork) = 0;
+  Time seen_at_ GUARDED_BY(kWork) = {};
+  uint64_t settled_changes_ GUARDED_BY(kWork) = 0;
 };
 
 }  // namespace strata::engine

@@ -16,7 +16,6 @@
 #include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "engine/meta.h"
-#include "engine/store/index_builder.h"
 #include "engine/store/store_impl.h"
 #include "engine/testing/index_bed.h"
 #include "engine/testing/store_testing.h"
@@ -133,8 +132,9 @@ void ExpectFound(const char* name, const std::function<void()>& test) {
 }
 
 TEST(IndexKeeperTest, PlantedMistakesAreFound) {
-  for (const char* name : {"index/record_early", "index/forget_leases",
-                           "index/redo_too_few", "index/redo_twice"}) {
+  for (const char* name :
+       {"index/record_early", "index/forget_leases", "index/outdated_lease",
+        "index/redo_too_few", "index/redo_twice"}) {
     ExpectFound(name,
                 [] { ExpectSameAfterPowerLosses(/*seed=*/1, /*stride=*/3); });
   }
@@ -165,7 +165,7 @@ class IndexFilesTest : public ::testing::Test {
 
 TEST_F(IndexFilesTest, ADamagedOrMissingFileIsMadeAnew) {
   const std::string path = JoinPath(kDirectory, Names()[0]);
-  env_.FlipBit(path, 100, 3);
+  env_.FlipBit(path, 10, 3);
   ExpectSameAsWithout();
   {
     Bed bed(&env_, true);
@@ -207,9 +207,7 @@ TEST_F(IndexFilesTest, AFileBehindAnothersChangesIsOfUse) {
   EXPECT_EQ(Names().size(), 1u);
 }
 
-// Else the file would lack changes whose rows are still there, and nobody would
-// ever erase them.
-TEST_F(IndexFilesTest, ACompactionWaitsForAFileThatIsBeingWritten) {
+TEST_F(IndexFilesTest, ACompactionRunsWhileAFileIsWritten) {
   Bed bed(&env_, true);
   Random random(5);
   bed.Change(&random, 1000);
@@ -237,16 +235,14 @@ TEST_F(IndexFilesTest, ACompactionGoesOnWithoutAFile) {
   bed.store()->EndEntry(LogIndex(1000), Term(1));
   bed.Work(seconds(1));
   EXPECT_TRUE(done);
-  EXPECT_TRUE(Names().empty());
+  EXPECT_FALSE(NamesFile(env_.AfterPowerLoss(PowerLoss::Everything()).get()));
+  ExpectSameAsWithout();
 }
 
-// Expects that after a first file and `few` changes there is no new one, and
-// that there is after `more`.
-void ExpectRestToEnd(uint64_t resident_bytes, int few, int more) {
+TEST(IndexKeeperTest, AFullDeltaEndsThePauseBetweenFiles) {
   FakeEnv env;
-  StoreOptions options = MakeOptions(&env, true);
+  StoreOptions options = ShortOfMemory(&env);
   options.index_file.rest = 1'000'000;
-  options.index_file.resident_bytes = resident_bytes;
   Bed bed(&env, options);
   Random random(1);
   const auto files_after = [&](int changes) {
@@ -254,25 +250,20 @@ void ExpectRestToEnd(uint64_t resident_bytes, int few, int more) {
     bed.Work(seconds(1));
     return *env.List(kDirectory);
   };
-  const std::vector<std::string> first = files_after(200);
-  EXPECT_EQ(files_after(few), first);
-  EXPECT_NE(files_after(more), first);
+  const std::vector<std::string> first = files_after(100);
+  EXPECT_EQ(files_after(50), first);
+  EXPECT_NE(files_after(400), first);
 }
 
-TEST(IndexKeeperTest, ManyChangesEndTheRestBetweenFiles) {
-  ExpectRestToEnd(UINT64_MAX, 200, 400);
-}
-
-TEST(IndexKeeperTest, FewerEndItIfMemoryIsShort) {
-  ExpectRestToEnd(20'000, 100, 100);
-}
-
-TEST_F(IndexFilesTest, AnOpenerOfAnotherFileIsIgnored) {
-  IndexFileOpener opener(&env_, "missing", /*helper=*/nullptr);
-  StoreOptions options = MakeOptions(&env_, true);
-  options.index_opener = &opener;
-  const Bed bed(&env_, options);
-  EXPECT_EQ(Names().size(), 1u) << "a file of no use would be removed";
+TEST_F(IndexFilesTest, AnOpenerOfOtherFilesIsIgnored) {
+  const auto opener =
+      Store::BeginOpen(**Bed::OpenDatabase(&env_).value()->NewView(), &env_,
+                       kDirectory, nullptr);
+  ASSERT_NE(opener, nullptr);
+  FakeEnv other;
+  StoreOptions options = MakeOptions(&other, true);
+  options.index_opener = opener.get();
+  EXPECT_EQ(Bed(&other, options).store()->stats().keys, 0u);
 }
 
 TEST_F(IndexFilesTest, TheDiskIsAskedAheadOnlyIfTheFileOutgrowsMemory) {
@@ -280,15 +271,17 @@ TEST_F(IndexFilesTest, TheDiskIsAskedAheadOnlyIfTheFileOutgrowsMemory) {
     StoreOptions options = MakeOptions(&env_, true);
     options.index_file.resident_bytes = resident;
     Bed bed(&env_, options);
+    const auto first = bed.store()->Range({.range = {kAll, kAll}, .limit = 1});
+    const std::string_view key = DecodeKeyValue(first->kvs.at(0))->key;
     const uint64_t before = env_.prefetches();
-    bed.store()->Prefetch(std::vector<std::string_view>{"", "key200", "zzz"});
-    EXPECT_EQ(env_.prefetches() - before, resident == 100 ? 3u : 0u);
+    bed.store()->Prefetch(std::vector<std::string_view>{"", key, "zzz"});
+    EXPECT_EQ(env_.prefetches() - before, resident == 100 ? 1u : 0u);
   }
 }
 
 TEST_F(IndexFilesTest, AFileMadeAtTheStartServesTheNextOne) {
   const std::vector<std::string> lost = Names();
-  env_.FlipBit(JoinPath(kDirectory, lost[0]), 100, 3);
+  env_.FlipBit(JoinPath(kDirectory, lost[0]), 10, 3);
   std::vector<std::string> made;
   {
     Bed bed(&env_, ShortOfMemory(&env_));
@@ -323,19 +316,19 @@ TEST_F(IndexFilesTest, PowerIsLostWhileAFileIsMadeAtTheStart) {
   EXPECT_GT(point, 15u);
 }
 
-TEST_F(IndexFilesTest, WithoutRoomToSortTheIndexIsMadeInMemory) {
+TEST_F(IndexFilesTest, WithoutSpaceTheIndexIsMadeInMemory) {
   const std::string expected = Reads(*Bed(&env_, false).store());
-  for (const char* const full : {"scratch", ".index"}) {
-    const auto env = env_.AfterPowerLoss(PowerLoss::Everything());
-    CHECK_OK(env->RemoveAll(kDirectory));
-    env->Inject({.operation = DiskOperation::kWrite,
-                 .path_part = full,
-                 .status = ErrnoError("injected", 28)});
-    Bed bed(env.get(), ShortOfMemory(env.get()));
-    ASSERT_TRUE(bed.open());
-    EXPECT_EQ(Reads(*bed.store()), expected);
-    EXPECT_TRUE(env->List(kDirectory)->empty()) << full;
-  }
+  CHECK_OK(env_.RemoveAll(kDirectory));
+  env_.Inject({.operation = DiskOperation::kWrite,
+               .path_part = ".index",
+               .status = ErrnoError("injected", 28)});
+  Bed bed(&env_, ShortOfMemory(&env_));
+  ASSERT_TRUE(bed.open());
+  EXPECT_EQ(Reads(*bed.store()), expected);
+  EXPECT_TRUE(Names().empty());
+  bed.EndEntry();
+  bed.Work(seconds(1));
+  EXPECT_EQ(Names().size(), 1u) << "there is space again";
 }
 
 // More keys than are in memory at a time, each with several changes.
@@ -349,7 +342,7 @@ TEST(IndexKeeperTest, AFileOfManyKeysIsMadeAtTheStart) {
   std::string now;
   {
     Bed bed(&env, false);
-    for (int i = 0; i < 30'000; ++i) {
+    for (int i = 0; i < 40'000; ++i) {
       CHECK_OK(bed.store()->Put({.key = std::to_string(i % 10'000)}));
       bed.EndEntry();
     }
@@ -358,33 +351,71 @@ TEST(IndexKeeperTest, AFileOfManyKeysIsMadeAtTheStart) {
     now = all(&bed, 0);
   }
   Bed bed(&env, ShortOfMemory(&env));
-  EXPECT_EQ(env.List(kDirectory)->size(), 1u);
+  EXPECT_EQ(env.List(kDirectory)->size(), 2u);
   static_cast<StoreImpl*>(bed.store())->Check();
   EXPECT_TRUE(all(&bed, 15'000) == earlier);
   EXPECT_TRUE(all(&bed, 0) == now);
 }
 
-TEST(IndexKeeperTest, MakingAFileTellsHowFarItIs) {
-  FakeEnv env({.file_bytes_max = 16 << 20});
-  {
-    Bed bed(&env, false);
-    for (int i = 0; i < 10'000; ++i) {
-      CHECK_OK(bed.store()->Put({.key = std::to_string(i)}));
-      bed.EndEntry();
-    }
-    bed.Work(seconds(1));
+std::string Job(int number) { return std::to_string(1'000'000 + number); }
+
+void PutJobs(Bed* bed, int begin, int end) {
+  for (int i = begin; i < end; ++i) {
+    CHECK_OK(bed->store()->Put({.key = Job(i), .value = "work"}));
+    bed->EndEntry();
   }
-  const auto backend = Bed::OpenDatabase(&env).value();
-  const auto view = backend->NewView().value();
-  LeaseTable leases;
-  std::string told;
-  CHECK_OK(BuildIndexFile(*view, ShortOfMemory(&env).index_file, /*id=*/1,
-                          Revision(0), &leases,
-                          [&told](const IndexBuildProgress& progress) {
-                            told += std::to_string(progress.written) + "/" +
-                                    std::to_string(progress.read) + " ";
-                          }));
-  EXPECT_EQ(told, "0/10000 4096/10000 8192/10000 10000/10000 ");
+}
+
+uint64_t IndexBytes(Env* env) {
+  uint64_t bytes = 0;
+  for (const std::string& name : env->List(kDirectory).value()) {
+    bytes += ReadFile(env, JoinPath(kDirectory, name), 1 << 30)->size();
+  }
+  return bytes;
+}
+
+TEST(IndexKeeperTest, AQueueKeepsItsSizeAcrossRestarts) {
+  FakeEnv env({.file_bytes_max = 16 << 20});
+  for (int head = 0; head < 5000; head += 500) {
+    Bed bed(&env, true);
+    PutJobs(&bed, head, head + 500);
+    bed.Work(seconds(1));
+    EXPECT_GT(IndexBytes(&env), 10'000u);
+    CHECK_OK(bed.store()->DeleteRange({.range = {Job(0), Job(head + 490)}}));
+    PutJobs(&bed, head + 499, head + 500);
+    bed.Compact(0);
+    bed.Work(seconds(5));
+    EXPECT_LT(IndexBytes(&env), 2000u);
+  }
+}
+
+TEST(IndexKeeperTest, OverwritesAndCompactionsLeaveALargeFileAlone) {
+  FakeEnv env({.file_bytes_max = 16 << 20});
+  Bed bed(&env, true);
+  PutJobs(&bed, 0, 5000);
+  bed.Work(seconds(5));
+  const std::string base = env.List(kDirectory)->at(0);
+  for (int first = 0; first < 1000; first += 50) {
+    PutJobs(&bed, first, first + 50);
+    bed.Compact(0);
+    bed.Work(seconds(1));
+    ASSERT_LE(env.List(kDirectory)->size(), 8u);
+  }
+  EXPECT_EQ(bed.store()->stats().removed_changes, 1000u);
+  EXPECT_TRUE(env.Exists(JoinPath(kDirectory, base)));
+}
+
+// Else the next start would have to read the whole key table.
+TEST_F(IndexFilesTest, CloseBringsTheFilesUpToAWaitingCompaction) {
+  {
+    Bed bed(&env_, true);
+    bed.Compact(0);
+    CHECK_OK(bed.store()->Close());
+  }
+  const std::vector<std::string> closed = Names();
+  const Bed bed(&env_, true);
+  EXPECT_FALSE(closed.empty());
+  EXPECT_EQ(Names(), closed);
 }
 
 // The file still has the compacted changes, before a start and after it.

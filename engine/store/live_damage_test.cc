@@ -191,6 +191,7 @@ TEST(LiveIndexDamageTest, ReadersAndAWriterContinue) {
   options.index_file.directory = directory;
   options.flusher = flusher.get();
   options.batch_interval = milliseconds(1);
+  options.index_file.piece_bytes = 64 << 10;
   const auto store =
       Store::Open(Bed::OpenDatabase(&env).value(), options, Logger::Null())
           .value();
@@ -215,8 +216,13 @@ TEST(LiveIndexDamageTest, ReadersAndAWriterContinue) {
     for (int i = 0; i < 30; ++i) put();
     for (const std::string& path : IndexFiles(disk, directory)) {
       const auto file = disk->Open(path, OpenMode::kReadWrite);
-      // The first leaf's checksum, which nothing reads after verifying it.
-      if (file.ok()) (*file)->WriteAt(0, "oops").IgnoreError();
+      const uint64_t size = file.ok() ? (*file)->Size().value() : 0;
+      // In a complete file, the offset of a leaf that opening does not read.
+      if (size % options.index_file.piece_bytes != 0) {
+        (*file)
+            ->WriteAt(size - sizeof(run_format::Footer) - 16, "oops")
+            .IgnoreError();
+      }
     }
     std::this_thread::sleep_for(milliseconds(1));
   }
@@ -393,6 +399,7 @@ class TruncationTest : public ::testing::Test {
     CHECK_OK(env_->MakeDirs(directory_));
     StoreOptions options = reports_.AddTo(MakeOptions(env_, true));
     options.index_file.directory = directory_ + "/index";
+    options.index_file.value_bytes = 0;
     options.flusher = flusher_.get();
     store_ = Store::Open(OpenBtreeBackend(env_, database_, {.fsync = false},
                                           Logger::Null())

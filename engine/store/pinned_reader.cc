@@ -68,6 +68,8 @@ std::unique_ptr<CompareScan> PinnedReader::Scan(const Compare& compare) const {
 
 StatusOr<RangeResult> PinnedReader::Range(const RangeRequest& request) const {
   CountRanges(1);
+  if (owner_ == nullptr)
+    return ReadRange(keyspace_, request, std::nullopt, compacted());
   const std::unique_ptr<RangeScan> scan = Scan(request, std::nullopt);
   size_t work = SIZE_MAX;
   RETURN_IF_ERROR(scan->Step(&work).status());
@@ -75,7 +77,7 @@ StatusOr<RangeResult> PinnedReader::Range(const RangeRequest& request) const {
 }
 
 void PinnedReader::CountRanges(uint64_t ranges) const {
-  keyspace_.ranges.fetch_add(ranges, std::memory_order_relaxed);
+  keyspace_.CountRanges(ranges);
 }
 
 }  // namespace strata::engine

@@ -68,6 +68,9 @@ class PinnedReader {
                                   uint32_t changes = 0) const;
   // Compares at revision().
   std::unique_ptr<CompareScan> Scan(const Compare& compare) const;
+  // For a RangeCursor.
+  const Keyspace* keyspace() const { return &keyspace_; }
+
   // Like Store::Range.
   StatusOr<RangeResult> Range(const RangeRequest& request) const;
   // Adds to StoreStats::ranges, which scans do not.

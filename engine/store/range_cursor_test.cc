@@ -79,15 +79,13 @@ class RangeCursorTest : public ::testing::Test {
 
   // Reads [begin, end) page by page, and calls `between` after each page.
   static StatusOr<Pairs> Walk(
-      RangeCursor* cursor, const PinnedReader& reader, std::string begin,
-      std::string end, bool reverse,
+      RangeCursor* cursor, std::string begin, std::string end, bool reverse,
       const std::function<void(const std::vector<KeyValue>&)>& between) {
-    const auto source = [&](const RangeRequest& r) { return reader.Range(r); };
+    cursor->Restart();
     Pairs pairs;
     std::vector<KeyValue> page;
     for (bool more = true; more;) {
-      ASSIGN_OR_RETURN(more,
-                       cursor->Read(source, {begin, end}, reverse, &page));
+      ASSIGN_OR_RETURN(more, cursor->Read({begin, end}, reverse, &page));
       between(page);
       for (const KeyValue& kv : page) pairs.emplace_back(kv.key, kv.value);
       if (more && reverse) end = page.back().key;
@@ -100,15 +98,16 @@ class RangeCursorTest : public ::testing::Test {
   StatusOr<Pairs> WalkAll(
       bool reverse,
       const std::function<void(const std::vector<KeyValue>&)>& between) {
-    return Walk(&cursor_, *store()->Pin(), "k", std::string(kAll), reverse,
-                between);
+    const auto reader = store()->Pin();
+    RangeCursor cursor(reader->keyspace(), reader->revision(),
+                       /*keys_only=*/false);
+    return Walk(&cursor, "k", std::string(kAll), reverse, between);
   }
 
   FakeEnv env_;
   Bed bed_{&env_, /*index_files=*/true};
   Random random_{1};
   std::map<Revision, Model> models_ = {{Revision(1), {}}};
-  RangeCursor cursor_{Revision(), /*keys_only=*/false};
 };
 
 // Between pages the store writes, flushes, replaces its index file, rebuilds a
@@ -134,9 +133,8 @@ TEST_F(RangeCursorTest, MatchesAModelWhileTheStoreChanges) {
     for (auto& [key, value] : expected) {
       if (keys_only) value.clear();
     }
-    RangeCursor cursor(at, keys_only);
-    const auto got =
-        Walk(&cursor, *reader, begin, end, round % 2 == 1, disturb);
+    RangeCursor cursor(reader->keyspace(), at, keys_only);
+    const auto got = Walk(&cursor, begin, end, round % 2 == 1, disturb);
     ASSERT_TRUE(got.ok()) << round << ": " << got.ToString();
     ASSERT_EQ(*got, expected) << round;
   }
@@ -144,17 +142,17 @@ TEST_F(RangeCursorTest, MatchesAModelWhileTheStoreChanges) {
   EXPECT_GT(store()->compact_revision(), Revision(1));
 }
 
-TEST_F(RangeCursorTest, PagesGrowToTheirBoundAndRestartShort) {
+TEST_F(RangeCursorTest, PagesGrowToTheirBound) {
   Model keys;
-  for (int i = 0; i < 1500; ++i) keys["k" + std::to_string(i)] = "v";
+  for (int i = 0; i < 800; ++i) keys["k" + std::to_string(i)] = "v";
   Write(keys);
   for (const bool reverse : {false, true}) {
     std::vector<size_t> sizes;
-    cursor_.Restart();
     const auto got = WalkAll(
         reverse, [&](const auto& page) { sizes.push_back(page.size()); });
     EXPECT_EQ(got.value(), Pairs(keys.begin(), keys.end()));
-    EXPECT_THAT(sizes, ::testing::ElementsAre(8, 32, 128, 512, 512, 308));
+    EXPECT_THAT(sizes,
+                ::testing::ElementsAre(4, 8, 16, 32, 64, 128, 256, 256, 36));
   }
 }
 
@@ -168,16 +166,31 @@ TEST_F(RangeCursorTest, MemoryIsOnePageOrOneLargeValue) {
     if (page[0].key == "k") {
       EXPECT_EQ(page.size(), 1u);
     } else {
-      EXPECT_LE(cursor_.memory_bytes(), RangeCursor::kPageBytes);
+      EXPECT_LE((page.size() - 1) * 30'000, RangeCursor::kPageBytes);
     }
   });
   EXPECT_TRUE(got.value() == Pairs(keys.begin(), keys.end()));
 }
 
+TEST_F(RangeCursorTest, WalksPastManyKeysOfALaterRevision) {
+  const Model ends = {{"k", "first"}, {"kz", "last"}};
+  Write(ends);
+  const auto reader = store()->Pin();
+  Model keys;
+  for (int i = 0; i < 2500; ++i) keys["k" + std::to_string(i)] = "v";
+  Write(keys);
+  RangeCursor cursor(reader->keyspace(), reader->revision(), false);
+  for (const bool reverse : {false, true}) {
+    EXPECT_EQ(*Walk(&cursor, "a", "z", reverse, [](const auto&) {}),
+              Pairs(ends.begin(), ends.end()));
+  }
+}
+
 TEST_F(RangeCursorTest, ARowThatIsDamagedAfterItsFirstUseIsAnError) {
   Model keys;
   for (int i = 0; i < 300; ++i) {
-    keys["k" + std::to_string(i)] = "value of " + std::to_string(i) + ".";
+    keys["k" + std::to_string(i)] =
+        "value of " + std::to_string(i) + std::string(200, '.');
   }
   Write(keys);
   bed_.Work(seconds(1));

@@ -10,7 +10,7 @@
 #include "base/types.h"
 #include "engine/backend.h"
 #include "engine/keyspace/keyspace.h"
-#include "engine/store/index_notes.h"
+#include "engine/store/index_files.h"
 #include "engine/store/lease_table.h"
 #include "engine/store_options.h"
 
@@ -26,28 +26,17 @@ struct Restored {
   Revision compacted() const {
     return std::max(finished_compaction, scheduled_compaction);
   }
-  // Tombstones in the key table that no index entry leads to.
-  std::vector<RemovedChange> orphans;
-  // The file that the index came from; nullopt if the index was made in memory.
-  std::optional<IndexFileRecord> index_file;
-  bool index_file_is_named = false;  // by the backend; else it was just made
+  // The named files that the index came from, if any.
+  IndexManifest index_files;
 };
-
-// The index file that the backend names, if any.
-StatusOr<std::optional<IndexFileRecord>> ReadIndexFileRecord(const View& view);
 
 enum class NamedIndexFile { kUse, kIgnore };
 
-// Rebuilds the index, revisions and leases from the tables. With a usable index
-// file, loads it and reads only the later changes. A stretch of the key table
-// is read and sorted while the stretch before it goes into the index, on two
-// threads if there is a helper. If there is no usable file and `stored_bytes`,
-// the size of the tables, is above IndexFileOptions::resident_bytes, it makes a
-// file first. Returns DataLoss for invalid data; `keyspace` and `leases` are
-// then unusable.
-StatusOr<Restored> Restore(const View& view, uint64_t stored_bytes,
-                           const StoreOptions& options, Keyspace* keyspace,
-                           LeaseTable* leases, Logger* logger,
+// Rebuilds the index, revisions and leases from the tables; see IndexBuilder.
+// Returns DataLoss for invalid data; `keyspace` and `leases` are then unusable.
+StatusOr<Restored> Restore(const View& view, const StoreOptions& options,
+                           Keyspace* keyspace, LeaseTable* leases,
+                           Logger* logger,
                            NamedIndexFile named = NamedIndexFile::kUse);
 
 }  // namespace strata::engine

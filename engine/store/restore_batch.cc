@@ -21,8 +21,7 @@ uint64_t HeadAt(std::string_view key, size_t at) {
   return LoadBig64(bytes);
 }
 
-StatusOr<RestoreBatch::Row> Decode(std::string_view key,
-                                   std::string_view value) {
+StatusOr<KeyRecord> Decode(std::string_view key, std::string_view value) {
   ChangeId id;
   bool tombstone;
   if (!ParseRevisionKey(key, &id, &tombstone)) {
@@ -34,24 +33,34 @@ StatusOr<RestoreBatch::Row> Decode(std::string_view key,
 
 }  // namespace
 
-StatusOr<RestoreBatch::Row> RestoreBatch::RowOf(ChangeId id, bool tombstone,
-                                                std::string_view value) {
+StatusOr<KeyRecord> RestoreBatch::RowOf(ChangeId id, bool tombstone,
+                                        std::string_view value) {
   ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(value));
-  return Row{.key = kv.key,
-             .id = id,
-             .create = kv.create_revision.value(),
-             .version = kv.version,
-             .lease = kv.lease,
-             .tombstone = tombstone,
-             .checksum = crc32c::Value(value)};
+  if (tombstone) return KeyRecord{.key = kv.key, .newest = {.id = id}};
+  // The index serves only rows that it would encode as they are. etcdutl's
+  // --bump-revision leaves one without key and version, which is no tombstone.
+  const bool regular = kv.mod_revision == id.main && kv.version > 0 &&
+                       KeyValueSize(kv) == value.size();
+  return KeyRecord{.key = kv.key,
+                   .newest = {.id = id,
+                              .create_revision = kv.create_revision,
+                              .version = std::max<int64_t>(kv.version, 1),
+                              .checksum = crc32c::Value(value)},
+                   .lease = kv.lease,
+                   .value = regular ? kv.value : std::string_view(),
+                   .detail = regular ? RowDetail::kValue : RowDetail::kState};
 }
 
 Status RestoreBatch::Read(View::Iterator* iterator, size_t max_rows) {
   rows_.clear();
-  copies_.clear();
+  copies_.Clear();
   for (; iterator->Valid() && rows_.size() < max_rows; iterator->Next()) {
-    ASSIGN_OR_RETURN(Row row, Decode(iterator->key(), iterator->value()));
-    if (!iterator->stays()) row.key = copies_.emplace_back(row.key);
+    ASSIGN_OR_RETURN(KeyRecord row, Decode(iterator->key(), iterator->value()));
+    row.LimitValue(value_bytes_);
+    if (!iterator->stays()) {
+      row.key = copies_.Copy(row.key);
+      row.value = copies_.Copy(row.value);
+    }
     rows_.push_back(row);
   }
   RETURN_IF_ERROR(iterator->status());

@@ -8,9 +8,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "base/testing/fake_env.h"
 #include "engine/backends/mem_backend.h"
-#include "engine/store/sorted_runs.h"
 
 namespace strata::engine {
 namespace {
@@ -73,13 +71,12 @@ TEST(RestoreBatchTest, HandsOnInKeyOrder) {
       ASSERT_TRUE(batch.Read(iterator.get(), 700).ok());
       const size_t end = std::min(from + 700, table.size());
       std::vector<Change> expected(table.begin() + from, table.begin() + end);
-      EXPECT_EQ(batch.newest(), expected.back().id.main);
       std::sort(expected.begin(), expected.end());
       std::vector<Change> found;
-      batch.ForEach([&found](const RestoreBatch::Row& row) {
-        found.push_back({std::string(row.key), row.id, row.tombstone});
-        EXPECT_EQ(row.version == 0, row.tombstone);
-      });
+      for (size_t i = 0; i < batch.size(); ++i) {
+        const KeyRecord& row = batch.Warm(i);
+        found.push_back({std::string(row.key), row.newest.id, !row.live()});
+      }
       ASSERT_EQ(found, expected) << "seed " << seed << " from " << from;
     }
     ASSERT_TRUE(batch.Read(iterator.get(), 700).ok());
@@ -87,46 +84,12 @@ TEST(RestoreBatchTest, HandsOnInKeyOrder) {
   }
 }
 
-// Runs of several blocks each.
-std::vector<Change> AddRandomRuns(uint64_t seed, SortedRuns* runs) {
-  Random random(seed);
-  auto backend = NewMemBackend();
-  std::vector<Change> table = RandomTable(&random, 2000, backend.get());
-  auto view = backend->NewView();
-  auto iterator = (*view)->NewIterator(Table::kKey);
-  RestoreBatch batch;
-  for (iterator->SeekToFirst(); iterator->Valid();) {
-    CHECK_OK(batch.Read(iterator.get(), 1 + random.Below(300)));
-    CHECK_OK(runs->Add(batch));
-  }
-  return table;
-}
-
-TEST(SortedRunsTest, HandsOnAllBatchesInKeyOrder) {
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
-    FakeEnv env;
-    SortedRuns runs(*env.Open("scratch", OpenMode::kCreateNew), 500);
-    std::vector<Change> table = AddRandomRuns(seed, &runs);
-    std::sort(table.begin(), table.end());
-    std::vector<Change> found;
-    CHECK_OK(runs.Merge([&found](const SortedRuns::Row& row) {
-      found.push_back({std::string(row.key), row.id, row.tombstone});
-      EXPECT_EQ(row.create, row.tombstone ? 0 : row.id.main.value());
-      return Status::Ok();
-    }));
-    ASSERT_EQ(found, table) << "seed " << seed;
-  }
-}
-
-TEST(SortedRunsTest, AFlippedBitIsFound) {
-  FakeEnv env;
-  SortedRuns runs(*env.Open("scratch", OpenMode::kCreateNew), 500);
-  AddRandomRuns(1, &runs);
-  env.FlipBit("scratch", 50'000, 0);
-  const Status status =
-      runs.Merge([](const SortedRuns::Row&) { return Status::Ok(); });
-  EXPECT_EQ(status.code(), Code::kDataLoss);
-  EXPECT_TRUE(status.message().starts_with("scratch offset ")) << status;
+TEST(RestoreBatchTest, ARowWithAnUnknownFieldIsLeftToTheKeyTable) {
+  const ChangeId id = {Revision(2), 0};
+  std::string row = EncodeKeyValue({"k", id.main, id.main, 1, "v"});
+  EXPECT_EQ(RestoreBatch::RowOf(id, false, row)->detail, RowDetail::kValue);
+  row += "\x38\x01";
+  EXPECT_EQ(RestoreBatch::RowOf(id, false, row)->detail, RowDetail::kState);
 }
 
 TEST(RestoreBatchTest, OneKeyStaysInRevisionOrder) {
@@ -146,9 +109,9 @@ TEST(RestoreBatchTest, OneKeyStaysInRevisionOrder) {
   RestoreBatch batch;
   ASSERT_TRUE(batch.Read(iterator.get(), SIZE_MAX).ok());
   int64_t expected = 2;
-  batch.ForEach([&expected](const RestoreBatch::Row& row) {
-    EXPECT_EQ(row.id.main, Revision(expected++));
-  });
+  for (size_t i = 0; i < batch.size(); ++i) {
+    EXPECT_EQ(batch[i].newest.id.main, Revision(expected++));
+  }
   EXPECT_EQ(expected, 500);
 }
 

@@ -30,11 +30,19 @@ StatusOr<std::unique_ptr<Store>> Store::Open(std::unique_ptr<Backend> backend,
 
 std::shared_ptr<IndexFileOpener> Store::BeginOpen(
     const View& view, Env* env, const std::string& index_directory,
-    Loop* helper) {
-  const auto record = ReadIndexFileRecord(view);
-  if (!record.ok() || !*record) return nullptr;  // Open reports an error
-  return std::make_shared<IndexFileOpener>(
-      env, JoinPath(index_directory, (*record)->FileName()), helper);
+    Loop* /*helper*/) {
+  auto opener = std::make_shared<IndexFileOpener>(view, env, index_directory);
+  return opener->manifest().files.empty() ? nullptr : opener;
+}
+
+Status Store::Visit(std::string_view key, Revision revision,
+                    const std::function<void(const KeyValue&)>& visit) const {
+  ASSIGN_OR_RETURN(const RangeResult result,
+                   Range({.range = {.key = key}, .revision = revision}));
+  if (result.kvs.empty()) return Status::Ok();
+  ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(result.kvs.front()));
+  visit(kv);
+  return Status::Ok();
 }
 
 StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
@@ -48,11 +56,11 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
           [this]() REQUIRES(kWork) {
             shrinker_.WatchReaders();
             compactor_.GoOn();
-            index_keeper_.GoOn();
+            index_keeper_.Wake();
           },
-          [this](Restored restored) REQUIRES(kWork) {
-            compactor_.IndexRebuilt(std::move(restored.orphans));
-            index_keeper_.IndexRebuilt(restored.index_file);
+          [this]() REQUIRES(kWork) {
+            compactor_.IndexRebuilt();
+            index_keeper_.IndexRebuilt();
           },
           logger),
       shrinker_(&worker_, backend_.get(), state_.flusher(), options.shrink,
@@ -64,12 +72,11 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
             return keyspace().pins.MayCompact(at) &&
                    index_keeper_.MayCompact(at);
           },
-          options, logger),
+          [this]() REQUIRES(kWork) { index_keeper_.Wake(); }, options, logger),
       scrub_(&worker_, backend_.get(), options.scrub, logger,
              [this](const Status& fault) { damage()->ReportBackend(fault); }),
       index_keeper_(&worker_, backend_.get(), state_.keyspace(),
-                    &state_.leases(), state_.flusher(), &compactor_,
-                    options.index_file, logger),
+                    state_.flusher(), options.index_file, logger),
       hash_(kHashBounds),
       hash_revision_(kHashBounds),
       snapshot_(kSnapshotBounds) {
@@ -81,11 +88,9 @@ StoreImpl::~StoreImpl() { worker_.Stop(); }
 Status StoreImpl::Restore(const StoreOptions& options, Logger* logger) {
   ASSIGN_OR_RETURN(std::shared_ptr<const View> view, backend_->NewView());
   ASSIGN_OR_RETURN(Restored restored,
-                   state_.Open(std::move(view), backend_->Sizes().in_use_bytes,
-                               options, logger));
-  index_keeper_.Open(restored.index_file, restored.index_file_is_named);
-  compactor_.Open(restored.finished_compaction, restored.scheduled_compaction,
-                  std::move(restored.orphans));
+                   state_.Open(std::move(view), options, logger));
+  index_keeper_.Open(std::move(restored.index_files));
+  compactor_.Open(restored.finished_compaction, restored.scheduled_compaction);
   scrub_.Start();
   return Status::Ok();
 }
@@ -93,8 +98,15 @@ Status StoreImpl::Restore(const StoreOptions& options, Logger* logger) {
 // --- reads ---
 
 StatusOr<RangeResult> StoreImpl::Range(const RangeRequest& request) const {
-  keyspace().ranges.fetch_add(1, std::memory_order_relaxed);
+  keyspace().CountRanges(1);
   return ReadRange(keyspace(), request, std::nullopt);
+}
+
+Status StoreImpl::Visit(
+    std::string_view key, Revision revision,
+    const std::function<void(const KeyValue&)>& visit) const {
+  keyspace().CountRanges(1);
+  return VisitKey(keyspace(), key, revision, visit);
 }
 
 std::shared_ptr<PinnedReader> StoreImpl::Pin() const {
@@ -178,17 +190,16 @@ void StoreImpl::Prefetch(std::span<const std::string_view> keys) {
   if (keys.size() < 2) return;
   const Keyspace& space = keyspace();
   const auto group = [keys](size_t from) {
-    return keys.subspan(from,
-                        std::min(keys.size() - from, KeyIndex::kWarmKeys));
+    return keys.subspan(from, std::min(keys.size() - from, Layer::kWarmKeys));
   };
-  for (size_t i = 0; i < keys.size(); i += KeyIndex::kWarmKeys) {
+  for (size_t i = 0; i < keys.size(); i += Layer::kWarmKeys) {
     const ReaderLock lock(&space.lock);
     if (space.index.file_bytes() <= resident_index_bytes_) break;
-    space.index.Prefetch(group(i));
+    space.index.Warm(group(i), /*from_disk=*/true);
   }
-  for (size_t i = 0; i < keys.size(); i += KeyIndex::kWarmKeys) {
+  for (size_t i = 0; i < keys.size(); i += Layer::kWarmKeys) {
     const ReaderLock lock(&space.lock);
-    space.index.Warm(group(i));
+    space.index.Warm(group(i), /*from_disk=*/false);
   }
 }
 

@@ -49,9 +49,9 @@ class Store {
   static StatusOr<std::unique_ptr<Store>> Open(std::unique_ptr<Backend> backend,
                                                const StoreOptions& options,
                                                Logger* logger);
-  // Lets `helper` verify the index file that `view` names, while the caller has
-  // other work to do before Open (StoreOptions::index_opener). Changes nothing.
-  // Null if no file is named.
+  // Opens the index files that `view` names ahead of Open, which then uses them
+  // even without IndexFileOptions::env (StoreOptions::index_opener). Changes
+  // nothing, and ignores `helper`. Null if no file is named.
   static std::shared_ptr<IndexFileOpener> BeginOpen(
       const View& view, Env* env, const std::string& index_directory,
       Loop* helper);
@@ -60,6 +60,10 @@ class Store {
   // --- reads: any thread ---
 
   virtual StatusOr<RangeResult> Range(const RangeRequest& request) const = 0;
+  // Like Range for one key, but quicker. Calls `visit` if the key exists. It
+  // may run under the store's lock, so it should only copy what it needs.
+  virtual Status Visit(std::string_view key, Revision revision,
+                       const std::function<void(const KeyValue&)>& visit) const;
   // For reads that take several calls, and must survive a compaction.
   virtual std::shared_ptr<PinnedReader> Pin() const = 0;
   // Hashes the changes up to `revision` (0: now). At a compaction's revision,

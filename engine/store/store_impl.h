@@ -42,6 +42,9 @@ class StoreImpl final : public Store {
   Status Restore(const StoreOptions& options, Logger* logger);
 
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
+  Status Visit(
+      std::string_view key, Revision revision,
+      const std::function<void(const KeyValue&)>& visit) const override;
   std::shared_ptr<PinnedReader> Pin() const override;
   StatusOr<HashKvResult> HashKv(Revision revision) const override;
   std::vector<HashKvResult> CompactionHashes() const override;
@@ -52,7 +55,9 @@ class StoreImpl final : public Store {
   LogIndex applied() const override { return state_.flusher()->applied(); }
   LogIndex flushed() const override { return state_.flusher()->flushed(); }
   uint64_t memtable_bytes() const override {
-    return keyspace().CurrentState()->memtable_bytes();
+    const Keyspace& space = keyspace();
+    const ReaderLock lock(&space.lock);
+    return space.state->memtable_bytes();
   }
   BackendSizes Sizes() const override { return backend_->Sizes(); }
   ScrubStats scrub_stats() const override { return scrub_.stats(); }

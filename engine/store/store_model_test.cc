@@ -170,6 +170,10 @@ class Pair {
     options.batch_changes = random_.Between(1, 60);
     options.compaction_batch = random_.Between(1, 20);
     options.compaction_stage = random_.Between(1, 40);
+    options.index_file = {.changes = options.batch_changes,
+                          .piece_bytes = 200,
+                          .pause = {},
+                          .rest = 0};
     auto store = engine::Store::Open(std::make_unique<Lent>(disk_), options,
                                      Logger::Null());
     CHECK_OK(store.status());

@@ -156,7 +156,7 @@ StatusOr<TxnResult> Transaction::Apply(const TxnRequest& txn) {
 StatusOr<OpResult> Transaction::ApplyOp(const Op& op) {
   if (const auto* range = std::get_if<RangeRequest>(&op)) {
     const Keyspace& keyspace = *state_->keyspace();
-    keyspace.ranges.fetch_add(1, std::memory_order_relaxed);
+    keyspace.CountRanges(1);
     ASSIGN_OR_RETURN(RangeResult result,
                      ReadRange(keyspace, *range, state_->ReadRevision()));
     return OpResult(std::move(result));

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "engine/index/merge_cursor.h"
 
 namespace strata::engine {
 
@@ -40,23 +41,20 @@ bool CompactionHasher::Added(const StatusOr<bool>& added, Logger* logger) {
 // One step of the search for a key with a change that survives the compaction.
 StatusOr<bool> CompactionHasher::FindLeft(const Keyspace& keyspace) {
   const ReaderLock lock(&keyspace.lock);
-  KeyIndex::Cursor cursor = keyspace.index.LowerBound(resume_);
+  const Revision at = hash_->at();
+  MergeCursor cursor(keyspace.index.LayersUpTo(at), /*reverse=*/false);
+  RETURN_IF_ERROR(cursor.Seek(resume_));
+  std::vector<KeyState> last;
   for (size_t n = 0; cursor.Valid() && n < limits::kRangeChunkKeys; ++n) {
-    const KeyHistory& history = cursor->history;
-    bool leaves = history.Get(hash_->at()).has_value();
-    if (!leaves) {
-      const std::vector<ChangeId> since = history.Since(hash_->at());
-      leaves = !since.empty() && since.front().main == hash_->at();
-    }
-    if (leaves) {
+    RETURN_IF_ERROR(cursor.Changes(at, at, &last));
+    if (!last.empty() && (!last[0].tombstone() || last[0].id.main == at)) {
       leaves_any_ = true;
       return true;
     }
-    cursor.Next();
+    RETURN_IF_ERROR(cursor.Next());
   }
-  RETURN_IF_ERROR(cursor.status());
   if (cursor.Valid()) {
-    resume_ = cursor->key();
+    resume_ = cursor.key();
     return false;
   }
   leaves_any_ = false;

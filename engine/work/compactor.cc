@@ -10,9 +10,9 @@
 namespace strata::engine {
 namespace {
 
-// Keys of the index compacted in one step, under the exclusive lock. Without a
-// pause after the step, waiting threads would find the lock taken again.
-constexpr size_t kIndexStepKeys = 256;
+// Keys of the index listed under one hold of the lock, and holds in a step.
+constexpr size_t kIndexHoldKeys = 128;
+constexpr int kIndexStepHolds = 32;
 constexpr Duration kIndexPause = std::chrono::microseconds(100);
 // Adjacent changes are cheaper to erase: up to this many count as one.
 constexpr uint64_t kSideBySide = 10;
@@ -37,14 +37,15 @@ constexpr auto kIndexPauseBounds = DoublingBounds<14>(0.5);
 
 Compactor::Compactor(Worker* worker, Backend* backend, Keyspace* keyspace,
                      MemtableFlusher* flusher, ShrinkScheduler* shrinker,
-                     MayBegin may_begin, const StoreOptions& options,
-                     Logger* logger)
+                     MayBegin may_begin, Callback on_erased,
+                     const StoreOptions& options, Logger* logger)
     : worker_(worker),
       backend_(backend),
       keyspace_(keyspace),
       flusher_(flusher),
       shrinker_(shrinker),
       may_begin_(std::move(may_begin)),
+      on_erased_(std::move(on_erased)),
       batch_(options.compaction_batch),
       stage_min_(options.compaction_stage),
       logger_(logger),
@@ -52,12 +53,10 @@ Compactor::Compactor(Worker* worker, Backend* backend, Keyspace* keyspace,
       index_pause_ms_(kIndexPauseBounds),
       pause_ms_(kPauseBounds) {}
 
-void Compactor::Open(Revision finished, Revision scheduled,
-                     std::vector<RemovedChange> orphans) {
+void Compactor::Open(Revision finished, Revision scheduled) {
   {
     const WorkScope work(worker_);
     swept_ = std::max(finished, Revision(0));
-    orphans_ = std::move(orphans);
   }
   if (scheduled > finished)
     Start(scheduled, /*sequence=*/0, nullptr, std::nullopt);
@@ -92,8 +91,7 @@ void Compactor::GoOn() {
   shrinker_->MaybeBegin();
 }
 
-void Compactor::IndexRebuilt(std::vector<RemovedChange> orphans) {
-  orphans_ = std::move(orphans);
+void Compactor::IndexRebuilt() {
   const MutexLock lock(&mutex_);
   if (queue_.empty()) return;
   Compaction& job = queue_.front();
@@ -147,7 +145,7 @@ bool Compactor::StageStep(Compaction* job, Duration* pause) {
   const Time began = worker_->loop()->Now();
   if (job->stage == Revision(0)) BeginStage(job);
   if (!job->index_done) {
-    job->index_done = ForgetSome(job);
+    job->index_done = ListSome(job);
     index_pause_ms_.AddMilliseconds(worker_->loop()->Now() - began);
   }
   if (!job->index_done) {
@@ -169,47 +167,36 @@ bool Compactor::StageStep(Compaction* job, Duration* pause) {
   return true;
 }
 
-bool Compactor::busy() const {
-  const MutexLock lock(&mutex_);
-  return !queue_.empty() && queue_.front().began.has_value() &&
-         !queue_.front().erased_all;
-}
-
 void Compactor::BeginStage(Compaction* job) {
-  uint64_t keys;
+  uint64_t keys = 0;
   {
     const ReaderLock lock(&keyspace_->lock);
-    keys = keyspace_->index.size();
+    for (const auto& layer : keyspace_->index.LayersUpTo(job->at)) {
+      keys = std::max(keys, layer->summary().keys);
+    }
   }
-  // Each stage walks the whole index, so it must be worth it.
+  // Each stage may walk the whole index, so it must be worth it.
   const auto span = static_cast<int64_t>(std::max(stage_min_, keys / 2));
   // Avoid a short stage at the end.
   job->stage = job->at - swept_ <= span + span / 2 ? job->at : swept_ + span;
 }
 
 // One step through the index; true at the end, when job->removed is complete.
-bool Compactor::ForgetSome(Compaction* job) {
-  const bool keep_tombstone = job->stage == job->at;
+bool Compactor::ListSome(Compaction* job) {
   std::vector<RemovedChange> removed;
   StatusOr<bool> through = false;
-  {
-    const WriterLock lock(&keyspace_->lock);
+  for (int i = 0; i < kIndexStepHolds && through.ok() && !*through; ++i) {
+    const ReaderLock lock(&keyspace_->lock);
     if (keyspace_->rebuilding) return false;
-    through = keyspace_->index.CompactStep(
-        job->stage, keep_tombstone, kIndexStepKeys, &job->resume, &removed);
+    through = keyspace_->index.ListRemoved(job->stage, kIndexHoldKeys,
+                                           &job->resume, &removed);
   }
   if (!through.ok()) {
     keyspace_->damage->NoteIndexDamage();
     return false;
   }
   for (const RemovedChange& change : removed) job->removed.Add(change);
-  if (!*through) return false;
-  std::erase_if(orphans_, [job](const RemovedChange& orphan) {
-    if (orphan.main > job->stage) return false;
-    job->removed.Add(orphan);
-    return true;
-  });
-  return true;
+  return *through;
 }
 
 // A batch covers up to batch_ places in the key table. Adjacent changes count
@@ -257,6 +244,11 @@ bool Compactor::EndStage(Compaction* job) {
                   {"of", job->at.value()},
                   {"removed", job->erased}});
   swept_ = job->stage;
+  {
+    const WriterLock lock(&keyspace_->lock);
+    keyspace_->index.MarkSwept(swept_, job->erased);
+  }
+  if (swept_ == job->at) on_erased_();
   job->stage = Revision(0);
   job->resume.clear();
   job->index_done = false;

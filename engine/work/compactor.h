@@ -30,10 +30,10 @@ namespace strata::engine {
 // log entry that requested the compaction.
 //
 // Once nobody holds the changes before it any more (HoldChanges), a compaction
-// goes on in stages small enough that memory stays bounded: the index forgets,
-// some keys at a time; once the watermark is in the backend, what was forgotten
-// is erased from the key table, a batch at a time. The last batch says that it
-// is finished.
+// goes on in stages small enough that memory stays bounded: the index lists
+// the unreadable changes, some keys at a time; once the watermark is in the
+// backend, they are erased from the key table, a batch at a time. The last
+// batch says that it is finished. The index drops them in its later merges.
 //
 //   revisions  1 ........ 300k ........ 600k .. at
 //              [ stage 1 ][  stage 2   ][ stage 3 ]
@@ -54,17 +54,17 @@ class Compactor {
   // returns true.
   using MayBegin = std::function<bool(Revision at)>;
 
-  // All arguments except `options` must outlive this object.
+  // `on_erased` is called, as work, when a compaction has erased all its rows.
+  // The pointers must outlive this object.
   Compactor(Worker* worker, Backend* backend, Keyspace* keyspace,
             MemtableFlusher* flusher, ShrinkScheduler* shrinker,
-            MayBegin may_begin, const StoreOptions& options, Logger* logger);
+            MayBegin may_begin, Callback on_erased, const StoreOptions& options,
+            Logger* logger);
 
   // Once, before any other call. All up to `finished` is compacted. If
   // `scheduled` is later, a crash has interrupted that compaction, and it is
-  // resumed. Either is -1 if there was none. `orphans` are the tombstones in
-  // the key table that no index entry leads to.
-  void Open(Revision finished, Revision scheduled,
-            std::vector<RemovedChange> orphans);
+  // resumed. Either is -1 if there was none.
+  void Open(Revision finished, Revision scheduled);
 
   // --- the apply thread ---
 
@@ -85,16 +85,8 @@ class Compactor {
 
   // --- work ---
 
-  // Whether a compaction is under way in the index or the key table. The end
-  // of its hash, which reads all older data, does not count.
-  bool busy() const REQUIRES(kWork);
-  // Tombstones in the key table that no index entry leads to.
-  const std::vector<RemovedChange>& orphans() const REQUIRES(kWork) {
-    return orphans_;
-  }
-  // The index was built from the key table again, and so has what the current
-  // stage had removed from it but not yet erased. The stage starts over.
-  void IndexRebuilt(std::vector<RemovedChange> orphans) REQUIRES(kWork);
+  // The index was built from the key table again. The stage starts over.
+  void IndexRebuilt() REQUIRES(kWork);
   // After each flush: a compaction may have waited for it. If there is none,
   // the file may be worth shrinking.
   void GoOn() REQUIRES(kWork);
@@ -111,7 +103,7 @@ class Compactor {
 
     // The last revision of the current stage.
     Revision stage;
-    std::string resume;  // the index is compacted before this key
+    std::string resume;  // the keys before this one are listed
     bool index_done = false;
     EraseQueue removed;
     uint64_t erased = 0;
@@ -129,7 +121,7 @@ class Compactor {
   // must not post the next step: a flush will, or the backend is broken.
   bool StageStep(Compaction* job, Duration* pause) REQUIRES(kWork);
   void BeginStage(Compaction* job) REQUIRES(kWork);
-  bool ForgetSome(Compaction* job) REQUIRES(kWork);
+  bool ListSome(Compaction* job) REQUIRES(kWork);
   size_t EndOfBatch(std::span<const RemovedChange> removed, int no_space) const;
   Status EraseBatch(Compaction* job) REQUIRES(kWork);
   bool Rebuilding() const;
@@ -142,6 +134,7 @@ class Compactor {
   MemtableFlusher* const flusher_;
   ShrinkScheduler* const shrinker_;
   const MayBegin may_begin_;
+  const Callback on_erased_;
   const uint64_t batch_;      // StoreOptions::compaction_batch
   const uint64_t stage_min_;  // StoreOptions::compaction_stage
   Logger* const logger_;
@@ -150,7 +143,6 @@ class Compactor {
 
   // The revision up to which the index and the key table are compacted.
   Revision swept_ GUARDED_BY(kWork);
-  std::vector<RemovedChange> orphans_ GUARDED_BY(kWork);
 
   mutable Mutex mutex_;
   // The front compaction is running; at most one more waits. Only work pops the

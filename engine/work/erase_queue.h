@@ -8,7 +8,7 @@
 #include <span>
 #include <vector>
 
-#include "engine/index/key_history.h"
+#include "engine/index/key_record.h"
 
 namespace strata::engine {
 

@@ -270,13 +270,6 @@ uint64_t MemtableFlusher::newest_sequence() const {
   return active_->sequence() - (has_any ? 0 : 1);
 }
 
-bool MemtableFlusher::BetweenEntries(const std::function<void()>& work) {
-  const MutexLock lock(&mutex_);
-  if (entry_open_) return false;
-  work();
-  return true;
-}
-
 Status MemtableFlusher::FlushAll() {
   uint64_t memtables;  // excludes memtables frozen later
   {

@@ -84,9 +84,6 @@ class MemtableFlusher {
   bool HasFlushed(uint64_t sequence) REQUIRES(kWork);
   // The sequence of the last memtable that has any change made so far.
   uint64_t newest_sequence() const REQUIRES(kWork);
-  // Calls `work` while no entry can begin; returns false instead if one is
-  // open.
-  bool BetweenEntries(const std::function<void()>& work) REQUIRES(kWork);
   // Takes no more entries and gives `status` to all waiters.
   void Close(const Status& status) REQUIRES(kWork);
 

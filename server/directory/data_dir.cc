@@ -48,9 +48,6 @@ Status OpenDatabase(const NodeOptions& options, const NodeWorld& world,
                    view->Get(engine::Table::kMeta, engine::meta::kConfState));
   const auto state = snapshot::DecodeConfStateJson(counted.value_or(""));
   dir->stored_conf_state = state.ok() ? std::optional(*state) : std::nullopt;
-  // The index file is verified while the log is read.
-  dir->index_opener =
-      engine::Store::BeginOpen(*view, world.env, paths.index, world.helper);
   return ReadApplied(*view, &dir->applied);
 }
 

@@ -33,7 +33,6 @@ struct DataDir {
   ClusterId cluster;
   Level level = Level::V3_5();
   std::unique_ptr<engine::Backend> backend;
-  std::shared_ptr<engine::IndexFileOpener> index_opener;  // may be null
   std::unique_ptr<Wal> wal;
   LogIndex applied;                                  // the backend's index
   std::optional<raft::ConfState> stored_conf_state;  // as stored in the backend

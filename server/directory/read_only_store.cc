@@ -11,9 +11,8 @@
 #include "base/limits.h"
 #include "base/mutex.h"
 #include "engine/backends/backend_dir.h"
-#include "engine/index/index_file.h"
 #include "engine/meta.h"
-#include "engine/store/restore.h"
+#include "engine/store/index_files.h"
 #include "server/auth/password.h"
 #include "server/auth/simple_tokens.h"
 #include "server/directory/data_dir.h"
@@ -201,7 +200,7 @@ Status ApplyEntries(const std::vector<raft::Entry>& entries,
 
 struct ReadOnlyStore::Files {
   std::unique_ptr<engine::btree::PinnedBackend> backend = nullptr;
-  std::shared_ptr<const engine::IndexFile> index = nullptr;
+  std::shared_ptr<engine::IndexFileOpener> index = nullptr;
   Members members = {};
   wal::LiveLog log = {};
 };
@@ -214,17 +213,10 @@ StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
   ASSIGN_OR_RETURN(files.backend, engine::btree::PinnedBackend::Open(
                                       options.env, paths.database));
   ASSIGN_OR_RETURN(const auto view, files.backend->NewView());
-  ASSIGN_OR_RETURN(const auto named, engine::ReadIndexFileRecord(*view));
-  if (named) {
-    // Not verified as a whole: each leaf is verified when it is used.
-    auto index = engine::IndexFile::OpenOwn(
-        options.env, JoinPath(paths.index, named->FileName()));
-    if (index.ok()) {
-      files.index = *std::move(index);
-    } else if (needs_index) {
-      return index.status();
-    }
-  }
+  files.index = engine::Store::BeginOpen(*view, options.env, paths.index,
+                                         /*helper=*/nullptr);
+  if (files.index != nullptr && needs_index)
+    RETURN_IF_ERROR(files.index->status());
   ASSIGN_OR_RETURN(const LogIndex applied, AppliedIndexOf(*view));
   ASSIGN_OR_RETURN(files.members,
                    MembersAt(options.env, paths, *view, applied));
@@ -255,7 +247,7 @@ Status ReadOnlyStore::Load(const ReadOnlyOptions& options, Files files) {
   store.flusher = flusher_.get();
   // One memtable takes all entries.
   store.batch_changes = store.batch_bytes = UINT64_MAX;
-  store.index_file.opened = std::move(files.index);
+  store.index_opener = files.index.get();
   backend_ = files.backend.get();
   log_end_ = files.log.end;
   ASSIGN_OR_RETURN(store_, engine::Store::Open(std::move(files.backend), store,

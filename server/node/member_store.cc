@@ -49,9 +49,7 @@ engine::StoreOptions MakeStoreOptions(MemberContext* member) {
 
 StatusOr<MemberStore> OpenMemberStore(MemberContext* member, DataDir* dir) {
   MemberStore opened;
-  engine::StoreOptions options = MakeStoreOptions(member);
-  const auto opener = std::move(dir->index_opener);
-  options.index_opener = opener.get();
+  const engine::StoreOptions options = MakeStoreOptions(member);
   ASSIGN_OR_RETURN(opened.store,
                    engine::Store::Open(std::move(dir->backend), options,
                                        member->world.logger));

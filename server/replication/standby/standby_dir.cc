@@ -128,8 +128,6 @@ StatusOr<DataDir> OpenStandbyDir(const NodeOptions& options,
   ASSIGN_OR_RETURN(const auto view, dir.backend->NewView());
   ASSIGN_OR_RETURN(const DatabaseSummary summary, Summarize(*view));
   ASSIGN_OR_RETURN(dir.level, StandbyLevel(options, summary.cluster_version));
-  dir.index_opener =
-      engine::Store::BeginOpen(*view, world.env, paths.index, world.helper);
   dir.member = MakeMemberId(options.initial_advertise_peer_urls,
                             "standby " + world.source->history());
   dir.cluster = MakeClusterId({dir.member});

@@ -1,0 +1,80 @@
+#include "engine/index/key_cursor.h"
+
+#include <bit>
+#include <string>
+
+namespace strata::engine {
+namespace {
+
+// Fewer deleted keys are quicker to step over than to skip.
+constexpr uint64_t kSkipKeys = 32;
+
+}  // namespace
+
+inline Status KeyCursor::Resolve() {
+  record_ = nullptr;
+  for (size_t i = 0; i < merged_.size(); ++i) {
+    const KeyRecord* record = &merged_[i];
+    if (record->newest.id > at_) {
+      rewound_ = *record;
+      ASSIGN_OR_RETURN(const bool old_enough, rewound_.Rewind(at_));
+      if (!old_enough) continue;
+      record = &rewound_;
+    }
+    if (record->live()) record_ = record;
+    break;
+  }
+  missing_ = record_ == nullptr ? missing_ + 1 : 0;
+  return Status::Ok();
+}
+
+Status KeyCursor::Seek(std::string_view key) {
+  missing_ = 0;
+  RETURN_IF_ERROR(merged_.Seek(key));
+  return Resolve();
+}
+
+Status KeyCursor::Next() {
+  // Attempts that skip nothing become rarer.
+  const bool skips = missing_ >= kSkipKeys && std::has_single_bit(missing_);
+  RETURN_IF_ERROR(skips ? SkipDeleted() : merged_.Next());
+  return Resolve();
+}
+
+// If equally many keys exist before two keys, none exists between them. This
+// finds the farthest such key in the current key's layer, by bisection.
+Status KeyCursor::SkipDeleted() {
+  const std::string_view from = key();
+  const Layer& layer = *merged_[0].layer;
+  ASSIGN_OR_RETURN(const uint64_t live, index_.LiveBefore(from));
+  ASSIGN_OR_RETURN(const Layer::Rank rank, layer.RankOf(from));
+  const uint64_t left =
+      reverse_ ? rank.position : layer.positions() - 1 - rank.position;
+  std::string target;
+  std::string probe;
+  // The distance `good` can be skipped, and `bad` cannot. The first two probes
+  // settle the common cases: a short stretch, and the rest of the layer.
+  uint64_t good = 0;
+  for (uint64_t bad = left + 1; bad - good > kSkipKeys;) {
+    const uint64_t distance = good == 0    ? kSkipKeys
+                              : bad > left ? left
+                                           : (good + bad) / 2;
+    RETURN_IF_ERROR(layer.KeyAt(
+        reverse_ ? rank.position - distance : rank.position + distance,
+        &probe));
+    ASSIGN_OR_RETURN(const uint64_t live_there, index_.LiveBefore(probe));
+    const std::string_view to = probe;
+    if (live_there == live &&
+        !index_.MayHaveDeleted(std::min(from, to), std::max(from, to), at_)) {
+      good = distance;
+      target.swap(probe);
+    } else {
+      bad = distance;
+    }
+  }
+  if (target.empty()) return merged_.Next();
+  missing_ = 0;
+  return merged_.Seek(target);
+}
+
+}  // namespace strata::engine

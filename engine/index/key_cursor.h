@@ -1,0 +1,51 @@
+#ifndef STRATA_ENGINE_INDEX_KEY_CURSOR_H_
+#define STRATA_ENGINE_INDEX_KEY_CURSOR_H_
+
+#include "engine/index/key_index.h"
+#include "engine/index/merge_cursor.h"
+
+namespace strata::engine {
+
+// Walks the keys of an index in one direction, as they were after the change
+// `at`. It also stops at keys that did not exist then, so that each step takes
+// bounded time, but it may skip them: a long stretch of deleted keys, as at the
+// head of a queue, costs a few searches.
+//
+// The index's lock must be held while the cursor is used. After a change of the
+// index it needs a Seek, and after one of KeyIndex::generation() it may only be
+// destroyed. An error leaves it unusable.
+class KeyCursor {
+ public:
+  KeyCursor(const KeyIndex& index, ChangeId at, bool reverse = false)
+      : index_(index),
+        at_(at),
+        reverse_(reverse),
+        merged_(index.LayersUpTo(at.main), reverse) {}
+
+  // Moves to the first key >= `key` or, in reverse, to the last key < `key`. An
+  // empty key is no bound.
+  Status Seek(std::string_view key);
+  Status Next();
+
+  bool Valid() const { return merged_.Valid(); }
+  // Both REQUIRE: Valid()
+  std::string_view key() const { return merged_.key(); }
+  // Null if the key did not exist.
+  const KeyRecord* record() const { return record_; }
+
+ private:
+  Status Resolve();
+  Status SkipDeleted();
+
+  const KeyIndex& index_;
+  const ChangeId at_;
+  const bool reverse_;
+  MergeCursor merged_;
+  const KeyRecord* record_ = nullptr;
+  KeyRecord rewound_;
+  uint64_t missing_ = 0;  // consecutive keys that did not exist
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_INDEX_KEY_CURSOR_H_

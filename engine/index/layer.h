@@ -1,0 +1,104 @@
+#ifndef STRATA_ENGINE_INDEX_LAYER_H_
+#define STRATA_ENGINE_INDEX_LAYER_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "engine/index/key_filter.h"
+#include "engine/index/key_record.h"
+
+namespace strata::engine {
+
+struct LayerSummary {
+  // Counts a record whose key is new to the layer.
+  void AddKey(bool live_now, bool live_before) {
+    ++keys;
+    live += int{live_now} - int{live_before};
+    shadowing += live_before ? 1 : 0;
+  }
+
+  // No change is before `first`. With the layers below it, the layer describes
+  // the store at `last`.
+  Revision first{INT64_MAX};
+  Revision last{};
+  uint64_t keys = 0;
+  uint64_t changes = 0;
+  int64_t live = 0;        // the keys that it creates, less those it deletes
+  uint64_t shadowing = 0;  // records with KeyRecord::live_before
+};
+
+// Walks one layer in one direction. Any change of the layer invalidates its
+// position, but it may be destroyed after the layer.
+class LayerCursor {
+ public:
+  virtual ~LayerCursor() = default;
+
+  // Both return false at the end, and DataLoss for damage. Seek moves to the
+  // first key >= `key` or, in reverse, to the last key < `key`. An empty key
+  // is no bound.
+  virtual StatusOr<bool> Seek(std::string_view key) = 0;
+  virtual StatusOr<bool> Next() = 0;
+  const KeyRecord& record() const { return record_; }
+
+ protected:
+  KeyRecord record_;
+};
+
+// The changes of a span of revisions, sorted by key: a Delta or a SortedRun.
+// Const methods may be called concurrently. The only error is DataLoss.
+class Layer {
+ public:
+  // Where a key is, or would be.
+  struct Rank {
+    // Grows with the key by about one for each record; at most positions().
+    uint64_t position = 0;
+    int64_t live = 0;  // LayerSummary::live of the smaller keys
+  };
+  static constexpr size_t kWarmKeys = 16;
+
+  virtual ~Layer() = default;
+
+  const LayerSummary& summary() const { return summary_; }
+  virtual uint64_t bytes() const = 0;
+  // Unset for a layer in memory.
+  virtual std::optional<uint64_t> file_id() const { return std::nullopt; }
+  // The first damage that any method has found, with file and offset.
+  virtual Status damage() const { return Status::Ok(); }
+
+  // False if the layer has no such key.
+  virtual StatusOr<bool> Find(const HashedKey& key, RecordBuffer* buffer,
+                              KeyRecord* record) const = 0;
+  // See KeyRecord::Change.
+  virtual StatusOr<KeyState> OlderChange(uint64_t older_at,
+                                         uint64_t number) const = 0;
+  virtual std::unique_ptr<LayerCursor> NewCursor(bool reverse) const = 0;
+
+  virtual StatusOr<Rank> RankOf(std::string_view key) const = 0;
+  virtual uint64_t positions() const = 0;
+  // REQUIRES: position < positions()
+  virtual Status KeyAt(uint64_t position, std::string* key) const = 0;
+
+  // Prefetches the first bytes that Find reads.
+  virtual void WarmFilter(const HashedKey& key) const = 0;
+  // Prefetches the rest for at most kWarmKeys keys, into the CPU caches or,
+  // with `from_disk`, into memory. Moves the keys that the layer seems to lack
+  // to the front, and returns their number.
+  virtual size_t Warm(std::span<HashedKey> keys, bool from_disk) const = 0;
+
+ protected:
+  LayerSummary summary_;
+};
+
+// Oldest first. A merge shares its inputs with the index, as it reads them
+// without the index's lock.
+using Layers = std::vector<std::shared_ptr<const Layer>>;
+using LayerSpan = std::span<const std::shared_ptr<const Layer>>;
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_INDEX_LAYER_H_

@@ -1,0 +1,100 @@
+#include "engine/index/layer_merge.h"
+
+namespace strata::engine {
+namespace {
+
+// Beyond this many layers, merges come earlier.
+constexpr size_t kManyLayers = 10;
+// Keys that are left out write nothing, so each counts as this many bytes.
+constexpr size_t kMinRecordBytes = 64;
+
+}  // namespace
+
+LayerMerge::LayerMerge(LayerSpan inputs, Revision swept, size_t value_bytes,
+                       RunOutput output)
+    : inputs_(inputs.begin(), inputs.end()),
+      swept_(swept),
+      value_bytes_(value_bytes),
+      piece_bytes_(output.piece_bytes),
+      id_(output.id),
+      cursor_(inputs_, /*reverse=*/false),
+      writer_(std::move(output), Total(inputs_).keys) {}
+
+StatusOr<SortedRun::Pointer> LayerMerge::Step() {
+  if (!std::exchange(started_, true)) RETURN_IF_ERROR(cursor_.Seek({}));
+  const uint64_t begin = writer_.bytes();
+  for (size_t keys = 0; cursor_.Valid(); ++keys) {
+    if (std::max(writer_.bytes() - begin, keys * kMinRecordBytes) >
+        piece_bytes_) {
+      return SortedRun::Pointer();
+    }
+    RETURN_IF_ERROR(AddKey());
+    RETURN_IF_ERROR(cursor_.Next());
+  }
+  return writer_.Finish(inputs_.back()->summary().last);
+}
+
+StatusOr<SortedRun::Pointer> LayerMerge::Finish() {
+  for (;;) {
+    StatusOr<SortedRun::Pointer> run = Step();
+    if (!run.ok() || *run != nullptr) return run;
+  }
+}
+
+Status LayerMerge::AddKey() {
+  const KeyRecord& newest = cursor_[0];
+  if (cursor_.size() == 1 && newest.older == 0 && newest.live() &&
+      newest.value.size() <= value_bytes_) {
+    return writer_.Add(newest, {});
+  }
+  KeyRecord record = newest;
+  record.live_before = cursor_[cursor_.size() - 1].live_before;
+  record.LimitValue(value_bytes_);
+  RETURN_IF_ERROR(cursor_.Changes(swept_, Revision(INT64_MAX), &changes_));
+  std::span<const KeyState> kept = changes_;
+  const bool erased = kept[0].tombstone() && kept[0].id.main < swept_;
+  // An erased tombstone stays while it hides a put in a lower layer.
+  if (erased && !record.live_before) kept = kept.subspan(1);
+  if (kept.empty()) return Status::Ok();
+  return writer_.Add(record, kept.first(kept.size() - 1));
+}
+
+LayerSummary Total(LayerSpan layers) {
+  LayerSummary total;
+  for (const auto& layer : layers) {
+    total.keys += layer->summary().keys;
+    total.changes += layer->summary().changes;
+    total.live += layer->summary().live;
+    total.shadowing += layer->summary().shadowing;
+  }
+  return total;
+}
+
+size_t ChooseBySize(LayerSpan layers) {
+  // Three newer layers of about the same size reach 2.5, and two do not.
+  const double ratio = layers.size() > kManyLayers ? 1 : 2.5;
+  uint64_t newer = Total(layers).changes;
+  for (size_t i = 0; i + 1 < layers.size(); ++i) {
+    const uint64_t own = layers[i]->summary().changes;
+    newer -= own;
+    if (static_cast<double>(newer) >= ratio * static_cast<double>(own)) {
+      return layers.size() - i;
+    }
+  }
+  return 0;
+}
+
+size_t ChooseRecent(LayerSpan layers, uint64_t changes) {
+  for (size_t count = layers.size(); count > 1; --count) {
+    if (Total(layers.last(count)).changes <= 2 * changes) return count;
+  }
+  return 0;
+}
+
+size_t ChooseByGarbage(LayerSpan layers, uint64_t garbage) {
+  const LayerSummary total = Total(layers);
+  const uint64_t waste = std::max(garbage, total.shadowing);
+  return waste > 0 && 2 * waste >= total.changes ? layers.size() : 0;
+}
+
+}  // namespace strata::engine

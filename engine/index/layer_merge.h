@@ -1,0 +1,59 @@
+#ifndef STRATA_ENGINE_INDEX_LAYER_MERGE_H_
+#define STRATA_ENGINE_INDEX_LAYER_MERGE_H_
+
+#include <vector>
+
+#include "engine/index/merge_cursor.h"
+#include "engine/index/run_writer.h"
+
+namespace strata::engine {
+
+// Writes adjacent, frozen layers as one run, in steps and without a lock. It
+// leaves out the changes that a compaction at `swept` has erased, and values
+// longer than `value_bytes`. Used by one thread; unusable after an error.
+class LayerMerge {
+ public:
+  // REQUIRES: !inputs.empty()
+  LayerMerge(LayerSpan inputs, Revision swept, size_t value_bytes,
+             RunOutput output);
+
+  // Writes about one piece. Returns the run when it is complete, else null.
+  StatusOr<SortedRun::Pointer> Step();
+  // Takes all remaining steps.
+  StatusOr<SortedRun::Pointer> Finish();
+
+  const Layers& inputs() const { return inputs_; }
+  uint64_t id() const { return id_; }
+
+ private:
+  Status AddKey();
+
+  const Layers inputs_;
+  const Revision swept_;
+  const size_t value_bytes_;
+  const size_t piece_bytes_;
+  const uint64_t id_;
+  MergeCursor cursor_;
+  RunWriter writer_;
+  bool started_ = false;
+  std::vector<KeyState> changes_;  // of the current key
+};
+
+// The sum of the counts in the layers' summaries.
+LayerSummary Total(LayerSpan layers);
+
+// Each of these returns how many of the newest layers to merge; 0 for none.
+
+// Merges a layer once the newer ones are a few times as large. So a change is
+// rewritten once for each fourfold growth, and the layers stay few.
+size_t ChooseBySize(LayerSpan layers);
+// Merges as much as has at most twice `changes`, the number of recent changes.
+// That speeds up reads at a constant cost per change.
+size_t ChooseRecent(LayerSpan layers, uint64_t changes);
+// Merges all once half of the changes are overwritten values or `garbage`,
+// changes that compactions have erased.
+size_t ChooseByGarbage(LayerSpan layers, uint64_t garbage);
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_INDEX_LAYER_MERGE_H_

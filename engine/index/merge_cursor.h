@@ -1,0 +1,53 @@
+#ifndef STRATA_ENGINE_INDEX_MERGE_CURSOR_H_
+#define STRATA_ENGINE_INDEX_MERGE_CURSOR_H_
+
+#include <memory>
+#include <vector>
+
+#include "engine/index/layer.h"
+
+namespace strata::engine {
+
+// Walks the keys of several layers in one direction, each key once. The layers
+// must exist while it is used, and a change of one invalidates its position.
+class MergeCursor {
+ public:
+  MergeCursor(LayerSpan layers, bool reverse);
+
+  // See LayerCursor. After an error the cursor is invalid.
+  Status Seek(std::string_view key);
+  Status Next();
+  bool Valid() const { return matches_ > 0; }
+
+  // The records of the current key, the newest layer's first.
+  size_t size() const { return matches_; }
+  const KeyRecord& operator[](size_t i) const {
+    return sources_[i].cursor->record();
+  }
+  std::string_view key() const { return (*this)[0].key; }
+
+  // Replaces `*changes` with the key's last change at or before `from`, if any,
+  // and the later ones up to `to`; oldest first.
+  Status Changes(Revision from, Revision to,
+                 std::vector<KeyState>* changes) const;
+
+ private:
+  struct Source {
+    std::unique_ptr<LayerCursor> cursor;
+    size_t layer;
+  };
+
+  // Sorts source `i`, which has moved, into those after it.
+  void Reorder(size_t i, bool valid);
+  void CountMatches();
+
+  const bool reverse_;
+  // The first `valid_` are in the order of the walk; the others have ended.
+  std::vector<Source> sources_;
+  size_t valid_ = 0;
+  size_t matches_ = 0;
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_INDEX_MERGE_CURSOR_H_

@@ -1,0 +1,115 @@
+#ifndef STRATA_ENGINE_INDEX_RUN_FORMAT_H_
+#define STRATA_ENGINE_INDEX_RUN_FORMAT_H_
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/bytes.h"
+#include "base/cpu/crc32c_short.h"
+#include "engine/index/key_slots.h"
+#include "engine/index/layer.h"
+
+// The parts of an index file; format.md describes the whole. Each part begins
+// with the checksum of its other bytes.
+namespace strata::engine::run_format {
+
+inline constexpr size_t kChecksumBytes = sizeof(uint32_t);
+
+// The seed rejects bytes that belong to another offset or another file.
+[[gnu::always_inline]] inline uint32_t Checksum(uint64_t file_id,
+                                                uint64_t offset,
+                                                const void* part,
+                                                size_t bytes) {
+  const uint64_t seed = file_id ^ offset;
+  return crc32c::ExtendShort(static_cast<uint32_t>(seed ^ seed >> 32),
+                             static_cast<const char*>(part) + kChecksumBytes,
+                             bytes - kChecksumBytes);
+}
+
+inline std::string FileName(uint64_t file_id) {
+  std::string bytes;
+  AppendBig64(&bytes, file_id);
+  return ToHex(bytes) + ".index";
+}
+
+// Bits of a record's flags, above its RowDetail. Fields with their usual value
+// are left out.
+inline constexpr uint8_t kDetailMask = 3;
+inline constexpr uint8_t kHasVersion = 4;
+inline constexpr uint8_t kHasLease = 8;
+inline constexpr uint8_t kHasOlder = 16;
+
+struct [[gnu::packed]] OlderChange {
+  uint32_t checksum;
+  uint32_t row_checksum;
+  uint32_t sub;
+  int64_t main;
+  int64_t create;
+  int64_t version;
+};
+static_assert(sizeof(OlderChange) == 36);
+
+// Follows the records of a leaf.
+struct Leaf {
+  static constexpr size_t kSlots = 32;
+
+  uint32_t HeadOf(std::string_view key) const {
+    return static_cast<uint32_t>(HeadOfKey(key, common) >> 32);
+  }
+
+  uint32_t checksum;
+  uint32_t number;
+  uint32_t size;
+  uint32_t common;      // prefix length of all keys that lead to this leaf
+  uint64_t begin;       // offset of the first record
+  int64_t live_offset;  // LayerSummary::live of the leaves before
+  uint32_t live;        // a bit for each slot
+  uint32_t live_before;
+  std::array<uint32_t, kSlots> heads;    // unused ones have all bits set
+  std::array<uint16_t, kSlots> offsets;  // from `begin`
+};
+static_assert(sizeof(Leaf) == 232);
+
+// A node of the directory. Child i of node n is number n * kFanout + i of the
+// level below.
+struct Node {
+  static constexpr int kFanoutBits = 4;
+  static constexpr size_t kFanout = 1 << kFanoutBits;
+
+  uint32_t checksum;
+  uint32_t common;
+  // Of the first key of each child but the first; see Leaf.
+  std::array<uint64_t, kFanout - 1> heads;
+};
+static_assert(sizeof(Node) == 128);
+
+// The records of one leaf that have a lease.
+struct LeasedSlots {
+  uint32_t checksum;
+  uint32_t leaf;
+  uint32_t slots;  // a bit for each
+};
+
+struct Footer {
+  // Increment on every change of the format.
+  static constexpr uint32_t kVersion = 3;
+
+  uint32_t checksum = 0;
+  uint32_t version = kVersion;
+  uint64_t id = 0;
+  LayerSummary summary;
+  uint64_t leaves = 0;
+  uint64_t filter_lines = 0;
+  // Where the sections begin, in their order.
+  uint64_t directory_at = 0;
+  uint64_t filter_at = 0;
+  uint64_t table_at = 0;
+  uint64_t leased_at = 0;
+};
+static_assert(sizeof(Footer) == 112);
+
+}  // namespace strata::engine::run_format
+
+#endif  // STRATA_ENGINE_INDEX_RUN_FORMAT_H_

@@ -1,0 +1,244 @@
+#include "engine/index/run_writer.h"
+
+#include <algorithm>
+#include <bit>
+#include <cstring>
+
+#include "base/memory.h"
+
+namespace strata::engine {
+namespace {
+
+// With the default piece, a write is 2 MiB.
+constexpr uint64_t kPiecesPerWrite = 4;
+
+[[gnu::always_inline]] inline char* PutVarint(char* to, uint64_t value) {
+  for (; value >= 0x80; value >>= 7) *to++ = static_cast<char>(value | 0x80);
+  *to = static_cast<char>(value);
+  return to + 1;
+}
+
+// Rounded up to four significant bits, so that the filter can be halved.
+uint64_t FilterLinesFor(uint64_t keys) {
+  const uint64_t lines = keys / FilterLine::kKeys + 1;
+  const uint64_t unit = std::max<uint64_t>(1, std::bit_floor(lines) / 8);
+  return (lines + unit - 1) / unit * unit;
+}
+
+}  // namespace
+
+RunWriter::RunWriter(RunOutput output, uint64_t max_keys)
+    : output_(std::move(output)), filter_(FilterLinesFor(max_keys)) {}
+
+// --- bytes ---
+
+char* RunWriter::Extend(size_t bytes) {
+  pending_ += bytes;
+  if (pending_ > buffer_.size()) buffer_.resize(pending_ + 4096);
+  return &buffer_[pending_ - bytes];
+}
+
+Status RunWriter::Seal(size_t bytes) {
+  char* const part = &buffer_[pending_ - bytes];
+  StoreLittle32(part, run_format::Checksum(output_.id, this->bytes() - bytes,
+                                           part, bytes));
+  return pending_ < output_.piece_bytes * kPiecesPerWrite ? Status::Ok()
+                                                          : WritePieces();
+}
+
+template <typename Part>
+Status RunWriter::Append(const Part& part) {
+  std::memcpy(Extend(sizeof(part)), &part, sizeof(part));
+  return Seal(sizeof(part));
+}
+
+// Aligned pieces let the kernel cache the file in large pages.
+Status RunWriter::WritePieces() {
+  if (output_.file == nullptr) return Status::Ok();
+  const size_t bytes =
+      pending_ -
+      pending_ % std::max<size_t>(1, output_.piece_bytes * kPiecesPerWrite);
+  if (bytes == 0) return Status::Ok();
+  if (output_.paced) {
+    RETURN_IF_ERROR(output_.file->Sync());
+  }
+  RETURN_IF_ERROR(output_.file->WriteAt(written_, {buffer_.data(), bytes}));
+  output_.file->StartWriteback();
+  written_ += bytes;
+  pending_ -= bytes;
+  std::memmove(buffer_.data(), buffer_.data() + bytes, pending_);
+  return Status::Ok();
+}
+
+// --- leaves ---
+
+Status RunWriter::Add(const KeyRecord& record,
+                      std::span<const KeyState> older) {
+  if (leaf_.size == leaf_.heads.size() || bytes() - leaf_.begin > UINT16_MAX) {
+    RETURN_IF_ERROR(EndLeaf(record.key));
+  }
+  const size_t slot = leaf_.size++;
+  leaf_.offsets[slot] = static_cast<uint16_t>(bytes() - leaf_.begin);
+  leaf_.live |= uint32_t{record.live()} << slot;
+  leaf_.live_before |= uint32_t{record.live_before} << slot;
+  leased_slots_ |= uint32_t{record.lease != LeaseId()} << slot;
+  key_offsets_[slot + 1] = keys_.append(record.key).size();
+  hashes_[slot] = HashedKey(record.key).hash;
+  PrefetchLines(&filter_[FilterLine::NumberOf(hashes_[slot], filter_.size())],
+                1);
+
+  LayerSummary& summary = footer_.summary;
+  summary.AddKey(record.live(), record.live_before);
+  summary.changes += older.size() + 1;
+  const KeyState& oldest = older.empty() ? record.newest : older.front();
+  summary.first = std::min(summary.first, oldest.id.main);
+
+  RETURN_IF_ERROR(AppendRecord(record, older.size()));
+  for (const KeyState& change : older) {
+    RETURN_IF_ERROR(
+        Append(run_format::OlderChange{.checksum = 0,
+                                       .row_checksum = change.checksum,
+                                       .sub = change.id.sub,
+                                       .main = change.id.main.value(),
+                                       .create = change.create_revision.value(),
+                                       .version = change.version}));
+  }
+  return Status::Ok();
+}
+
+Status RunWriter::AppendRecord(const KeyRecord& record, uint64_t older) {
+  const KeyState& state = record.newest;
+  std::array<char, 80> fields;  // five bytes and at most seven varints
+  auto flags = static_cast<uint8_t>(record.detail);
+  StoreLittle32(&fields[1], state.checksum);
+  char* end = PutVarint(&fields[1 + sizeof(uint32_t)], state.id.main.value());
+  end = PutVarint(end, state.id.sub);
+  if (state.version != 1 || state.create_revision != state.id.main) {
+    flags |= run_format::kHasVersion;
+    end =
+        PutVarint(PutVarint(end, state.create_revision.value()), state.version);
+  }
+  if (record.lease != LeaseId()) {
+    flags |= run_format::kHasLease;
+    end = PutVarint(end, record.lease.value());
+  }
+  if (older > 0) {
+    flags |= run_format::kHasOlder;
+    end = PutVarint(end, older);
+  }
+  end = PutVarint(end, record.key.size());
+  fields[0] = static_cast<char>(flags);
+
+  const size_t body =
+      end - fields.data() + record.key.size() + record.value.size();
+  const size_t bytes = run_format::kChecksumBytes + VarintSize(body) + body;
+  char* to = PutVarint(Extend(bytes) + run_format::kChecksumBytes, body);
+  to = std::copy(fields.data(), end, to);
+  to += record.key.copy(to, record.key.size());
+  record.value.copy(to, record.value.size());
+  return Seal(bytes);
+}
+
+std::string_view RunWriter::KeyOfSlot(size_t slot) const {
+  return {keys_.data() + key_offsets_[slot],
+          keys_.data() + key_offsets_[slot + 1]};
+}
+
+Status RunWriter::EndLeaf(std::string_view bound) {
+  leaf_.number = static_cast<uint32_t>(table_.size());
+  leaf_.common = static_cast<uint32_t>(CommonOfKeys(KeyOfSlot(0), bound));
+  leaf_.heads.fill(UINT32_MAX);
+  for (size_t slot = 0; slot < leaf_.size; ++slot) {
+    leaf_.heads[slot] = leaf_.HeadOf(KeyOfSlot(slot));
+    const uint64_t hash = hashes_[slot];
+    filter_[FilterLine::NumberOf(hash, filter_.size())].Add(hash);
+  }
+  if (leased_slots_ != 0) leased_.push_back({0, leaf_.number, leased_slots_});
+  AddChild(0, std::string(KeyOfSlot(0)));
+  table_.push_back(bytes());
+  RETURN_IF_ERROR(Append(leaf_));
+  leaf_ = {};
+  leaf_.begin = bytes();
+  leaf_.live_offset = footer_.summary.live;
+  leased_slots_ = 0;
+  keys_.clear();
+  return Status::Ok();
+}
+
+// --- the sections after the leaves ---
+
+void RunWriter::AddChild(size_t level, std::string first_key) {
+  if (level == directory_.size()) directory_.emplace_back();
+  if (directory_[level].first_keys.size() == run_format::Node::kFanout) {
+    EndNode(level, first_key);
+  }
+  directory_[level].first_keys.push_back(std::move(first_key));
+}
+
+void RunWriter::EndNode(size_t level, std::string_view bound) {
+  std::vector<std::string>& keys = directory_[level].first_keys;
+  run_format::Node& node = directory_[level].nodes.emplace_back();
+  node.common = static_cast<uint32_t>(CommonOfKeys(keys[0], bound));
+  node.heads.fill(UINT64_MAX);
+  for (size_t child = 1; child < keys.size(); ++child) {
+    node.heads[child - 1] = HeadOfKey(keys[child], node.common);
+  }
+  std::string first_key = std::move(keys[0]);
+  keys.clear();
+  AddChild(level + 1, std::move(first_key));
+}
+
+// A merge may have kept far fewer keys than its inputs had.
+void RunWriter::ShrinkFilter() {
+  while (filter_.size() % 2 == 0 &&
+         filter_.size() / 2 * FilterLine::kKeys >= footer_.summary.keys) {
+    for (size_t line = 0; line < filter_.size() / 2; ++line) {
+      std::ranges::transform(filter_[2 * line].words,
+                             filter_[2 * line + 1].words,
+                             filter_[line].words.begin(), std::bit_or());
+    }
+    filter_.resize(filter_.size() / 2);
+  }
+}
+
+Status RunWriter::AppendSections(std::string_view last_key) {
+  const size_t padding = -bytes() % sizeof(run_format::Node);
+  std::fill_n(Extend(padding), padding, '\0');
+  footer_.directory_at = bytes();
+  for (size_t level = 0, children = table_.size(); children > 1; ++level) {
+    EndNode(level, last_key);
+    for (const auto& node : directory_[level].nodes)
+      RETURN_IF_ERROR(Append(node));
+    children = directory_[level].nodes.size();
+  }
+  ShrinkFilter();
+  footer_.filter_at = bytes();
+  footer_.filter_lines = filter_.size();
+  for (const FilterLine& line : filter_) RETURN_IF_ERROR(Append(line));
+  footer_.table_at = bytes();
+  footer_.leaves = table_.size();
+  for (const uint64_t offset : table_) {
+    StoreLittle64(Extend(sizeof(offset)), offset);
+    RETURN_IF_ERROR(WritePieces());
+  }
+  footer_.leased_at = bytes();
+  for (const auto& slots : leased_) RETURN_IF_ERROR(Append(slots));
+  return Append(footer_);
+}
+
+StatusOr<SortedRun::Pointer> RunWriter::Finish(Revision last) {
+  footer_.id = output_.id;
+  footer_.summary.last = last;
+  const std::string last_key(leaf_.size > 0 ? KeyOfSlot(leaf_.size - 1) : "");
+  if (leaf_.size > 0) RETURN_IF_ERROR(EndLeaf(last_key));
+  RETURN_IF_ERROR(AppendSections(last_key));
+  buffer_.resize(pending_);
+  if (output_.file == nullptr) {
+    return SortedRun::InMemory(std::move(buffer_), output_.id);
+  }
+  if (pending_ > 0) RETURN_IF_ERROR(output_.file->WriteAt(written_, buffer_));
+  RETURN_IF_ERROR(output_.file->Sync());
+  return SortedRun::Open(output_.file.get(), output_.id);
+}
+
+}  // namespace strata::engine

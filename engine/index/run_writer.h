@@ -1,0 +1,82 @@
+#ifndef STRATA_ENGINE_INDEX_RUN_WRITER_H_
+#define STRATA_ENGINE_INDEX_RUN_WRITER_H_
+
+#include <array>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/env.h"
+#include "engine/index/run_format.h"
+#include "engine/index/sorted_run.h"
+
+namespace strata::engine {
+
+// Where a run is written.
+struct RunOutput {
+  std::unique_ptr<File> file = nullptr;  // empty; null: to memory
+  uint64_t id = 0;
+  size_t piece_bytes = 512 << 10;  // of one write
+  // Syncs every few pieces, so that a sync of the log never waits for many.
+  bool paced = false;
+};
+
+// Writes a SortedRun from front to back. Needs about two bytes of memory for
+// each key. Used by one thread; unusable after an error.
+class RunWriter {
+ public:
+  // `max_keys` sizes the filter.
+  RunWriter(RunOutput output, uint64_t max_keys);
+
+  // `older`, oldest first, replaces the older changes of `record`.
+  // REQUIRES: the key is greater than all before
+  Status Add(const KeyRecord& record, std::span<const KeyState> older);
+  uint64_t bytes() const { return written_ + pending_; }
+  // On OK the file is durable, but its directory entry may not be.
+  StatusOr<SortedRun::Pointer> Finish(Revision last);
+
+ private:
+  struct DirectoryLevel {
+    std::vector<run_format::Node> nodes;
+    std::vector<std::string> first_keys;  // of the next node's children
+  };
+
+  char* Extend(size_t bytes);
+  // Sets the checksum of the last `bytes`, and writes any complete pieces.
+  Status Seal(size_t bytes);
+  template <typename Part>
+  Status Append(const Part& part);
+  Status WritePieces();
+  Status AppendRecord(const KeyRecord& record, uint64_t older);
+  std::string_view KeyOfSlot(size_t slot) const;
+  // `bound` is the next key, or the last one of the run.
+  Status EndLeaf(std::string_view bound);
+  void AddChild(size_t level, std::string first_key);
+  void EndNode(size_t level, std::string_view bound);
+  void ShrinkFilter();
+  Status AppendSections(std::string_view last_key);
+
+  const RunOutput output_;
+  std::string buffer_;
+  size_t pending_ = 0;  // bytes of buffer_ in use
+  uint64_t written_ = 0;
+  uint64_t pieces_ = 0;
+
+  // The open leaf.
+  run_format::Leaf leaf_ = {};
+  uint32_t leased_slots_ = 0;
+  std::string keys_;
+  std::array<size_t, run_format::Leaf::kSlots + 1> key_offsets_ = {};
+  std::array<uint64_t, run_format::Leaf::kSlots> hashes_ = {};
+
+  std::vector<DirectoryLevel> directory_;
+  std::vector<FilterLine> filter_;
+  std::vector<uint64_t> table_;
+  std::vector<run_format::LeasedSlots> leased_;
+  run_format::Footer footer_;
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_INDEX_RUN_WRITER_H_

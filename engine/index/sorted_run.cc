@@ -1,0 +1,500 @@
+#include "engine/index/sorted_run.h"
+
+#include <algorithm>
+#include <bit>
+#include <cstring>
+
+#include "base/memory.h"
+
+namespace strata::engine {
+namespace {
+
+using run_format::kChecksumBytes;
+using run_format::Node;
+constexpr size_t kLeafSlots = run_format::Leaf::kSlots;
+
+// What is prefetched for one record, and ahead of a cursor.
+constexpr size_t kRecordWarmBytes = 192;
+constexpr size_t kCursorWarmBytes = 1024;
+
+// Levels of the directory with at most this many nodes are kept in memory.
+constexpr uint64_t kCachedNodes = 256;
+
+// REQUIRES: the bytes are verified
+[[gnu::always_inline]] inline uint64_t TakeVarint(const char** at) {
+  uint64_t value = 0;
+  for (int shift = 0;; shift += 7) {
+    const auto byte = static_cast<uint8_t>(*(*at)++);
+    value |= uint64_t{byte & 0x7fU} << shift;
+    if (byte < 0x80) return value;
+  }
+}
+
+void DecodeRecord(const char* at, const char* end, KeyRecord* record) {
+  const auto flags = static_cast<uint8_t>(*at);
+  record->detail = static_cast<RowDetail>(flags & run_format::kDetailMask);
+  KeyState& state = record->newest;
+  state.checksum = LoadLittle32(at + 1);
+  at += 1 + sizeof(uint32_t);
+  state.id.main = Revision(static_cast<int64_t>(TakeVarint(&at)));
+  state.id.sub = static_cast<uint32_t>(TakeVarint(&at));
+  state.create_revision = state.id.main;
+  state.version = 1;
+  if ((flags & run_format::kHasVersion) != 0) {
+    state.create_revision = Revision(static_cast<int64_t>(TakeVarint(&at)));
+    state.version = static_cast<int64_t>(TakeVarint(&at));
+  }
+  const bool leased = (flags & run_format::kHasLease) != 0;
+  record->lease = LeaseId(leased ? static_cast<int64_t>(TakeVarint(&at)) : 0);
+  record->older = (flags & run_format::kHasOlder) != 0 ? TakeVarint(&at) : 0;
+  const uint64_t key_bytes = TakeVarint(&at);
+  record->key = {at, key_bytes};
+  record->value = {at + key_bytes, end};
+}
+
+// The range of the first `size` heads that equal `head`.
+template <typename Head, size_t kCapacity>
+[[gnu::always_inline]] inline std::pair<size_t, size_t> EqualHeads(
+    const std::array<Head, kCapacity>& heads, size_t size, Head head) {
+  // A binary search without branches. Unused heads are not below any other.
+  size_t below = 0;
+#pragma GCC unroll 5
+  for (size_t step = (kCapacity + 1) / 2; step > 0; step /= 2) {
+    below += step * (heads[below + step - 1] < head ? 1 : 0);
+  }
+  if (kCapacity % 2 == 0) below += heads[below] < head ? 1 : 0;
+  size_t end = below;
+  while (end < size && heads[end] == head) ++end;
+  return {below, end};
+}
+
+}  // namespace
+
+struct SortedRun::Leaf : run_format::Leaf {
+  uint64_t end;  // of its records
+};
+
+struct SortedRun::Slot {
+  size_t number = 0;
+  bool equal = false;
+};
+
+// The file is mapped without the kernel's read-ahead, which would evict other
+// pages for each get. So a walk requests what is ahead of it, in windows that
+// grow with the distance that it has covered.
+class SortedRun::ReadAhead {
+ public:
+  ReadAhead(const SortedRun* run, bool reverse)
+      : run_(run), reverse_(reverse) {}
+
+  // The walk has reached `offset`.
+  void At(uint64_t offset) {
+    const uint64_t size = run_->bytes();
+    const uint64_t at = reverse_ ? size - offset : offset;
+    if (at < last_ || at - last_ > kMaxWindow) start_ = requested_ = at;
+    last_ = at;
+    if (run_->mapping_ == nullptr || at - start_ < kMinDistance) return;
+    const uint64_t window = std::min(kGrowth * (at - start_), kMaxWindow);
+    if (requested_ >= std::min(size, at + window * 3 / 4)) return;
+    const uint64_t from = std::max(at, requested_);
+    requested_ = std::min(size, at + window);
+    run_->mapping_->Prefetch(reverse_ ? size - requested_ : from,
+                             requested_ - from);
+  }
+
+ private:
+  static constexpr uint64_t kMinDistance = 8 << 10;
+  static constexpr uint64_t kGrowth = 8;
+  static constexpr uint64_t kMaxWindow = 2 << 20;
+
+  const SortedRun* const run_;
+  const bool reverse_;
+  // Distances from the end of the file at which a whole walk would begin.
+  uint64_t start_ = 0;
+  uint64_t last_ = UINT64_MAX;
+  uint64_t requested_ = 0;
+};
+
+class SortedRun::Cursor final : public LayerCursor {
+ public:
+  Cursor(const SortedRun* run, bool reverse)
+      : run_(run), reverse_(reverse), ahead_(run, reverse) {}
+
+  StatusOr<bool> Seek(std::string_view key) override {
+    if (run_->footer_.leaves == 0) return false;
+    if (key.empty() || !run_->Spans(key)) {
+      if (!key.empty() && (key > run_->largest_) != reverse_) return false;
+      if (!Enter(reverse_ ? run_->footer_.leaves - 1 : 0))
+        return run_->damage();
+      return Next();
+    }
+    Slot slot;
+    if (!run_->Search(key, reverse_ ? kRecordWarmBytes : kCursorWarmBytes,
+                      &leaf_, &slot, &buffer_, &record_)) {
+      return run_->damage();
+    }
+    gap_ = slot.number;
+    if (gap_ > kLeafSlots / 2 || reverse_) WarmNextLeaf();
+    if (reverse_ || !slot.equal) return Next();
+    ++gap_;
+    WarmRecords();
+    return true;
+  }
+
+  StatusOr<bool> Next() override {
+    if (gap_ == (reverse_ ? 0 : leaf_.size)) {
+      if (next_leaf() >= run_->footer_.leaves) return false;
+      if (!Enter(next_leaf())) return run_->damage();
+    }
+    if (!run_->ReadRecord(leaf_, reverse_ ? --gap_ : gap_++, &buffer_,
+                          &record_)) {
+      return run_->damage();
+    }
+    WarmRecords();
+    return true;
+  }
+
+ private:
+  uint64_t next_leaf() const {
+    return reverse_ ? uint64_t{leaf_.number} - 1 : uint64_t{leaf_.number} + 1;
+  }
+  // A walk's first records have been prefetched by its search.
+  void WarmRecords() const {
+    const uint64_t ahead =
+        reverse_ ? record_.older_at - kCursorWarmBytes
+                 : record_.older_at + kCursorWarmBytes - kRecordWarmBytes;
+    if (ahead < run_->bytes())
+      PrefetchLines(&run_->bytes_[ahead], kRecordWarmBytes);
+  }
+  void WarmNextLeaf() const {
+    if (next_leaf() >= run_->footer_.leaves) return;
+    PrefetchLines(&run_->bytes_[run_->LeafOffset(next_leaf())], sizeof(Leaf));
+  }
+  bool Enter(uint64_t number) {
+    if (!run_->ReadLeaf(number, &leaf_)) return false;
+    gap_ = reverse_ ? leaf_.size : 0;
+    ahead_.At(leaf_.begin);
+    WarmNextLeaf();
+    return true;
+  }
+
+  const SortedRun* const run_;
+  const bool reverse_;
+  ReadAhead ahead_;
+  size_t gap_ = 0;  // the cursor is between this slot and the one before it
+  Leaf leaf_;
+  RecordBuffer buffer_;
+};
+
+// --- opening ---
+
+StatusOr<SortedRun::Pointer> SortedRun::Open(File* file, uint64_t id) {
+  const std::shared_ptr<SortedRun> run(new SortedRun(id));
+  run->path_ = file->path();
+  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  if (size < sizeof(footer_)) {
+    return DataLossError(run->path_ + ": the file is truncated");
+  }
+  ASSIGN_OR_RETURN(run->mapping_,
+                   file->Map(size, {.random = true, .zero_on_fault = true}));
+  run->bytes_ = {run->mapping_->data(), size};
+  RETURN_IF_ERROR(run->ReadFooter());
+  return run;
+}
+
+StatusOr<SortedRun::Pointer> SortedRun::InMemory(std::string bytes,
+                                                 uint64_t id) {
+  const std::shared_ptr<SortedRun> run(new SortedRun(id));
+  run->memory_ = std::move(bytes);
+  run->bytes_ = run->memory_;
+  RETURN_IF_ERROR(run->ReadFooter());
+  return run;
+}
+
+Status SortedRun::ReadFooter() {
+  if (!Copy(bytes() - sizeof(footer_), sizeof(footer_), &footer_))
+    return damage();
+  if (footer_.version != run_format::Footer::kVersion || footer_.id != id_) {
+    return DataLossError(path_ + ": unexpected version or file id");
+  }
+  summary_ = footer_.summary;
+  uint64_t offset = footer_.directory_at;
+  for (uint64_t nodes = footer_.leaves; nodes > 1;) {
+    levels_.push_back({offset, nodes, {}});
+    nodes = (nodes + Node::kFanout - 1) / Node::kFanout;
+    std::vector<Node>& cached = levels_.back().nodes;
+    cached.resize(nodes <= kCachedNodes ? nodes : 0);
+    for (size_t i = 0; i < cached.size(); ++i) {
+      if (!Copy(offset + i * sizeof(Node), sizeof(Node), &cached[i]))
+        return damage();
+    }
+    offset += nodes * sizeof(Node);
+  }
+  if (footer_.leaves == 0) return Status::Ok();
+  RETURN_IF_ERROR(KeyAt(0, &smallest_));
+  return KeyAt(positions() - 1, &largest_);
+}
+
+std::optional<uint64_t> SortedRun::file_id() const {
+  return mapping_ == nullptr ? std::nullopt : std::optional(id_);
+}
+
+// --- parts ---
+
+Status SortedRun::damage() const {
+  const uint64_t offset = damaged_at_;
+  if (offset == kUndamaged) return Status::Ok();
+  return DataLossError(path_ + " offset " + std::to_string(offset) +
+                       ": checksum mismatch");
+}
+
+bool SortedRun::Fail(uint64_t offset) const {
+  uint64_t none = kUndamaged;
+  damaged_at_.compare_exchange_strong(none, offset);
+  return false;
+}
+
+[[gnu::always_inline]] inline bool SortedRun::Copy(uint64_t offset,
+                                                   size_t bytes,
+                                                   void* to) const {
+  if (offset + bytes > bytes_.size()) return Fail(offset);
+  std::memcpy(to, &bytes_[offset], bytes);
+  const uint32_t stored = LoadLittle32(static_cast<const char*>(to));
+  return stored == run_format::Checksum(id_, offset, to, bytes) || Fail(offset);
+}
+
+uint64_t SortedRun::FilterOffset(uint64_t hash) const {
+  return footer_.filter_at +
+         FilterLine::NumberOf(hash, footer_.filter_lines) * sizeof(FilterLine);
+}
+
+uint64_t SortedRun::TableOffset(uint64_t leaf) const {
+  return footer_.table_at + leaf * sizeof(uint64_t);
+}
+
+uint64_t SortedRun::LeafOffset(uint64_t leaf) const {
+  const uint64_t offset = LoadLittle64(&bytes_[TableOffset(leaf)]);
+  return offset < footer_.directory_at ? offset : TableOffset(leaf);
+}
+
+// The table needs no checksum, because a leaf has its own number.
+bool SortedRun::ReadLeaf(uint64_t number, Leaf* leaf) const {
+  leaf->end = LeafOffset(number);
+  run_format::Leaf* const stored = leaf;
+  return Copy(leaf->end, sizeof(*stored), stored) &&
+         (leaf->number == number || Fail(TableOffset(number)));
+}
+
+bool SortedRun::ReadRecord(const Leaf& leaf, size_t slot, RecordBuffer* buffer,
+                           KeyRecord* record) const {
+  const uint64_t offset = leaf.begin + leaf.offsets[slot];
+  std::string_view rest(&bytes_[offset + kChecksumBytes], &bytes_[leaf.end]);
+  uint64_t body_bytes = 0;
+  if (!ConsumeVarint64(&rest, &body_bytes) || body_bytes > rest.size()) {
+    return Fail(offset);
+  }
+  const size_t bytes = rest.data() + body_bytes - &bytes_[offset];
+  char* const copy = buffer->Reserve(bytes);
+  if (!Copy(offset, bytes, copy)) return false;
+  DecodeRecord(copy + bytes - body_bytes, copy + bytes, record);
+  record->live_before = (leaf.live_before >> slot & 1) != 0;
+  record->older_at = offset + bytes;
+  record->layer = this;
+  return true;
+}
+
+bool SortedRun::ReadAt(uint64_t position, RecordBuffer* buffer,
+                       KeyRecord* record) const {
+  Leaf leaf;
+  if (!ReadLeaf(position / kLeafSlots, &leaf)) return false;
+  const size_t slot = std::min<size_t>(position % kLeafSlots, leaf.size - 1);
+  return ReadRecord(leaf, slot, buffer, record);
+}
+
+StatusOr<KeyState> SortedRun::OlderChange(uint64_t older_at,
+                                          uint64_t number) const {
+  run_format::OlderChange change;
+  if (!Copy(older_at + number * sizeof(change), sizeof(change), &change)) {
+    return damage();
+  }
+  return KeyState{.id = {Revision(change.main), change.sub},
+                  .create_revision = Revision(change.create),
+                  .version = change.version,
+                  .checksum = change.row_checksum};
+}
+
+// --- searching ---
+
+bool SortedRun::Spans(std::string_view key) const {
+  return footer_.leaves > 0 && CompareKeys(smallest_, key) <= 0 &&
+         CompareKeys(key, largest_) <= 0;
+}
+
+// A key that reaches a node is within the node's bounds, so it has their common
+// prefix. Only equal heads need a look at a whole key.
+bool SortedRun::FindLeaf(std::string_view key, uint64_t* number) const {
+  uint64_t at = 0;
+  for (size_t level = levels_.size(); level-- > 0;) {
+    const uint64_t first = at * Node::kFanout;
+    if (level == 0) PrefetchLines(&bytes_[TableOffset(first)], sizeof(Node));
+    const std::vector<Node>& cached = levels_[level].nodes;
+    Node copy;
+    if (cached.empty() &&
+        !Copy(levels_[level].offset + at * sizeof(copy), sizeof(copy), &copy))
+      return false;
+    const Node& node = cached.empty() ? copy : cached[at];
+    const size_t children =
+        std::min(Node::kFanout, levels_[level].children - first);
+    auto [low, high] =
+        EqualHeads(node.heads, children - 1, HeadOfKey(key, node.common));
+    while (low < high) {
+      const size_t child = (low + high + 1) / 2;
+      const uint64_t leaf = (first + child) << (Node::kFanoutBits * level);
+      RecordBuffer buffer;
+      KeyRecord record;
+      if (!ReadAt(leaf * kLeafSlots, &buffer, &record)) return false;
+      if (record.key <= key) {
+        low = child;
+      } else {
+        high = child - 1;
+      }
+    }
+    at = first + low;
+  }
+  *number = at;
+  return true;
+}
+
+bool SortedRun::Search(std::string_view key, size_t warm_bytes, Leaf* leaf,
+                       Slot* slot, RecordBuffer* buffer,
+                       KeyRecord* record) const {
+  uint64_t number = 0;
+  if (!FindLeaf(key, &number)) return false;
+  // The records begin at the leaf before, on a page with a TLB miss of its own.
+  if (number > 0) PrefetchLines(&bytes_[LeafOffset(number - 1)], 1);
+  PrefetchLines(&bytes_[LeafOffset(number)], sizeof(Leaf) + 64);
+  if (!ReadLeaf(number, leaf)) return false;
+  auto [low, high] = EqualHeads(leaf->heads, leaf->size, leaf->HeadOf(key));
+  if (low < leaf->size) {
+    PrefetchLines(&bytes_[leaf->begin + leaf->offsets[low]], warm_bytes);
+  }
+  while (low < high) {
+    const size_t middle = (low + high) / 2;
+    if (!ReadRecord(*leaf, middle, buffer, record)) return false;
+    const int order = CompareKeys(record->key, key);
+    if (order == 0) {
+      *slot = {.number = middle, .equal = true};
+      return true;
+    }
+    if (order < 0) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  *slot = {.number = low};
+  return true;
+}
+
+StatusOr<bool> SortedRun::Find(const HashedKey& key, RecordBuffer* buffer,
+                               KeyRecord* record) const {
+  FilterLine line;
+  if (!Copy(FilterOffset(key.hash), sizeof(line), &line)) return damage();
+  if (!line.MayHave(key.hash) || !Spans(key.key)) return false;
+  Leaf leaf;
+  Slot slot;
+  if (!Search(key.key, kRecordWarmBytes, &leaf, &slot, buffer, record)) {
+    return damage();
+  }
+  return slot.equal;
+}
+
+std::unique_ptr<LayerCursor> SortedRun::NewCursor(bool reverse) const {
+  return std::make_unique<Cursor>(this, reverse);
+}
+
+StatusOr<Layer::Rank> SortedRun::RankOf(std::string_view key) const {
+  if (!Spans(key))
+    return key < smallest_ ? Rank() : Rank{positions(), summary_.live};
+  Leaf leaf;
+  Slot slot;
+  RecordBuffer buffer;
+  KeyRecord record;
+  if (!Search(key, 0, &leaf, &slot, &buffer, &record)) return damage();
+  const uint64_t below = (uint64_t{1} << slot.number) - 1;
+  return Rank{leaf.number * kLeafSlots + slot.number,
+              leaf.live_offset + std::popcount(leaf.live & below) -
+                  std::popcount(leaf.live_before & below)};
+}
+
+uint64_t SortedRun::positions() const { return footer_.leaves * kLeafSlots; }
+
+Status SortedRun::KeyAt(uint64_t position, std::string* key) const {
+  RecordBuffer buffer;
+  KeyRecord record;
+  if (!ReadAt(position, &buffer, &record)) return damage();
+  *key = record.key;
+  return Status::Ok();
+}
+
+Status SortedRun::ForEachLeased(
+    const std::function<Status(const KeyRecord&)>& visit) const {
+  ReadAhead ahead(this, /*reverse=*/false);
+  run_format::LeasedSlots leased;
+  Leaf leaf;
+  RecordBuffer buffer;
+  KeyRecord record;
+  const uint64_t end = bytes() - sizeof(footer_);
+  for (uint64_t at = footer_.leased_at; at < end; at += sizeof(leased)) {
+    if (!Copy(at, sizeof(leased), &leased) || !ReadLeaf(leased.leaf, &leaf)) {
+      return damage();
+    }
+    ahead.At(leaf.begin);
+    for (uint32_t slots = leased.slots; slots != 0; slots &= slots - 1) {
+      if (!ReadRecord(leaf, std::countr_zero(slots), &buffer, &record)) {
+        return damage();
+      }
+      RETURN_IF_ERROR(visit(record));
+    }
+  }
+  return Status::Ok();
+}
+
+// --- prefetching ---
+
+void SortedRun::WarmFilter(const HashedKey& key) const {
+  PrefetchLines(&bytes_[FilterOffset(key.hash)], 1);
+}
+
+size_t SortedRun::Warm(std::span<HashedKey> keys, bool from_disk) const {
+  std::array<std::pair<std::string_view, uint64_t>, kWarmKeys> found;
+  size_t count = 0;
+  size_t lacking = 0;
+  for (const HashedKey key : keys) {
+    FilterLine line;  // only a hint, so it is not verified
+    std::memcpy(&line, &bytes_[FilterOffset(key.hash)], sizeof(line));
+    uint64_t number = 0;
+    if (!line.MayHave(key.hash) || !Spans(key.key) ||
+        !FindLeaf(key.key, &number)) {
+      keys[lacking++] = key;
+    } else if (from_disk && mapping_ != nullptr) {
+      const uint64_t begin = number == 0 ? 0 : LeafOffset(number - 1);
+      const uint64_t bytes = LeafOffset(number) + sizeof(Leaf) - begin;
+      mapping_->Prefetch(begin, std::min<uint64_t>(bytes, UINT16_MAX));
+    } else {
+      PrefetchLines(&bytes_[LeafOffset(number)], sizeof(Leaf));
+      found[count++] = {key.key, number};
+    }
+  }
+  for (const auto& [key, number] : std::span(found).first(count)) {
+    Leaf leaf;
+    if (!ReadLeaf(number, &leaf)) break;
+    const auto [low, high] =
+        EqualHeads(leaf.heads, leaf.size, leaf.HeadOf(key));
+    if (low == high) continue;
+    PrefetchLines(&bytes_[leaf.begin + leaf.offsets[low]], kRecordWarmBytes);
+  }
+  return lacking;
+}
+
+}  // namespace strata::engine

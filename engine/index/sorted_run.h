@@ -1,0 +1,97 @@
+#ifndef STRATA_ENGINE_INDEX_SORTED_RUN_H_
+#define STRATA_ENGINE_INDEX_SORTED_RUN_H_
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/env.h"
+#include "engine/index/layer.h"
+#include "engine/index/run_format.h"
+
+namespace strata::engine {
+
+// An immutable layer, in a mapped file (format.md) or in memory. Thread-safe.
+// It stays readable if its file is removed.
+//
+// The kernel may read the file again at any time, so no byte is used in place:
+// each read copies the parts that it needs and verifies the copies.
+class SortedRun final : public Layer {
+ public:
+  using Pointer = std::shared_ptr<const SortedRun>;
+
+  // Takes constant time. DataLoss if the file is incomplete, of another version
+  // or not the one with this id.
+  static StatusOr<Pointer> Open(File* file, uint64_t id);
+  static StatusOr<Pointer> InMemory(std::string bytes, uint64_t id);
+
+  // Visits the records whose newest change has a lease, until `visit` fails.
+  Status ForEachLeased(
+      const std::function<Status(const KeyRecord&)>& visit) const;
+
+  uint64_t bytes() const override { return bytes_.size(); }
+  std::optional<uint64_t> file_id() const override;
+  Status damage() const override;
+  StatusOr<bool> Find(const HashedKey& key, RecordBuffer* buffer,
+                      KeyRecord* record) const override;
+  StatusOr<KeyState> OlderChange(uint64_t older_at,
+                                 uint64_t number) const override;
+  std::unique_ptr<LayerCursor> NewCursor(bool reverse) const override;
+  StatusOr<Rank> RankOf(std::string_view key) const override;
+  uint64_t positions() const override;
+  Status KeyAt(uint64_t position, std::string* key) const override;
+  void WarmFilter(const HashedKey& key) const override;
+  size_t Warm(std::span<HashedKey> keys, bool from_disk) const override;
+
+ private:
+  class Cursor;
+  class ReadAhead;
+  struct Leaf;
+  struct Slot;
+  struct DirectoryLevel {
+    uint64_t offset;
+    uint64_t children;                    // of all its nodes
+    std::vector<run_format::Node> nodes;  // verified; only of a small level
+  };
+  static constexpr uint64_t kUndamaged = UINT64_MAX;
+
+  explicit SortedRun(uint64_t id) : id_(id) {}
+  Status ReadFooter();
+  bool Spans(std::string_view key) const;
+  uint64_t FilterOffset(uint64_t hash) const;
+  uint64_t TableOffset(uint64_t leaf) const;
+  uint64_t LeafOffset(uint64_t leaf) const;  // within the file, but unverified
+
+  // These return false if they meet damage, which damage() then describes.
+  bool Fail(uint64_t offset) const;
+  bool Copy(uint64_t offset, size_t bytes, void* to) const;
+  bool ReadLeaf(uint64_t number, Leaf* leaf) const;
+  bool ReadRecord(const Leaf& leaf, size_t slot, RecordBuffer* buffer,
+                  KeyRecord* record) const;
+  bool ReadAt(uint64_t position, RecordBuffer* buffer, KeyRecord* record) const;
+  // The last leaf whose first key is <= `key`. REQUIRES: Spans(key)
+  bool FindLeaf(std::string_view key, uint64_t* number) const;
+  // Also finds the first slot with a key >= `key`. If they are equal, `record`
+  // is that slot's. Prefetches `warm_bytes` from there. REQUIRES: Spans(key)
+  bool Search(std::string_view key, size_t warm_bytes, Leaf* leaf, Slot* slot,
+              RecordBuffer* buffer, KeyRecord* record) const;
+
+  // Constant after Open.
+  const uint64_t id_;
+  std::string path_ = "the key index in memory";
+  std::unique_ptr<Mapping> mapping_;
+  std::string memory_;
+  std::string_view bytes_;  // of one of those two
+  run_format::Footer footer_;
+  std::vector<DirectoryLevel> levels_;  // the lowest first
+  std::string smallest_;
+  std::string largest_;
+
+  mutable std::atomic<uint64_t> damaged_at_ = kUndamaged;
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_INDEX_SORTED_RUN_H_

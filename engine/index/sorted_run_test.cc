@@ -1,0 +1,180 @@
+#include "engine/index/sorted_run.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "engine/testing/index_model.h"
+#include "tests/plants/planted.h"
+
+namespace strata::engine {
+namespace {
+
+constexpr int kRunKeys = 70;
+
+std::string RunKey(int number) { return "key" + std::to_string(number); }
+
+// Three leaves, with leases, histories and tombstones.
+void FillSmallRun(IndexModel* model) {
+  for (int i = 0; i < kRunKeys; ++i) model->Put(RunKey(i), "a", LeaseId(i % 2));
+  for (int i = 0; i < kRunKeys; i += 7) model->Put(RunKey(i), "b");
+  for (int i = 0; i < kRunKeys; i += 9) model->Delete(RunKey(i));
+  model->MergeAll();
+}
+
+std::string ContentOf(IndexModel* model) {
+  return ReadFile(&model->env, model->path(), 1 << 30).value();
+}
+
+// Flips a bit in each byte of an open file, and counts the wrong results.
+int WrongResultsAfterFlips() {
+  IndexModel model;
+  FillSmallRun(&model);
+  const size_t size = ContentOf(&model).size();
+  int wrong = 0;
+  size_t noticed = 0;
+  for (size_t offset = 0; offset < size && wrong == 0; ++offset) {
+    Status error;
+    const auto check = [&](const StatusOr<bool>& agrees) {
+      if (!agrees.ok()) error = agrees.status();
+      if (agrees.ok() && !*agrees) ++wrong;
+    };
+    model.env.FlipBit(model.path(), offset, static_cast<int>(offset % 8));
+    for (const Revision at : {model.revision(), Revision(kRunKeys + 1)}) {
+      for (int i = 0; i <= kRunKeys; ++i) check(model.GetAgrees(RunKey(i), at));
+      check(model.WalkAgrees("", at, /*reverse=*/offset % 2 == 0));
+    }
+    check(model.CountAgrees({"key2", "key68"}));
+    model.index.Warm(std::vector<std::string_view>{"key1", "key5"},
+                     offset % 2 == 0);
+    model.env.FlipBit(model.path(), offset, static_cast<int>(offset % 8));
+    if (error.ok()) continue;
+    ++noticed;
+    EXPECT_EQ(error.code(), Code::kDataLoss);
+    EXPECT_THAT(error.message(), ::testing::HasSubstr("1 offset "));
+  }
+  EXPECT_TRUE(wrong > 0 || noticed > size * 8 / 10) << noticed << "/" << size;
+  return wrong;
+}
+
+TEST(SortedRunTest, NoFlippedBitChangesAResult) {
+  EXPECT_EQ(WrongResultsAfterFlips(), 0);
+  const planted::Scope bug("runs/trust_filter");
+  EXPECT_GT(WrongResultsAfterFlips(), 0);
+}
+
+TEST(SortedRunTest, ATruncatedOrForeignFileDoesNotOpen) {
+  IndexModel model;
+  FillSmallRun(&model);
+  const auto file = model.env.Open(model.path(), OpenMode::kReadWrite).value();
+  EXPECT_TRUE(SortedRun::Open(file.get(), 1).ok());
+  EXPECT_EQ(SortedRun::Open(file.get(), 2).status().code(), Code::kDataLoss);
+  for (uint64_t size = file->Size().value(); size-- > 0;) {
+    CHECK_OK(file->Resize(size));
+    ASSERT_EQ(SortedRun::Open(file.get(), 1).status().code(), Code::kDataLoss);
+  }
+}
+
+TEST(SortedRunTest, OpenReadsOnlyTheEnds) {
+  IndexModel model;
+  for (int i = 0; i < 10'000; ++i) model.Put(RunKey(i));
+  model.MergeAll();
+  const auto file = model.env.Open(model.path(), OpenMode::kReadWrite).value();
+  CHECK_OK(file->WriteAt(4096, std::string(file->Size().value() * 8 / 10, 0)));
+  EXPECT_EQ(SortedRun::Open(file.get(), 1).value()->summary().live, 10'000);
+}
+
+TEST(SortedRunTest, TheFormatIsThatOfItsVersion) {
+  IndexModel model;
+  FillSmallRun(&model);
+  EXPECT_EQ(run_format::Footer::kVersion, 3u);
+  EXPECT_EQ(HashedKey(ContentOf(&model)).hash, 801346256019844554u)
+      << "increment the version";
+}
+
+TEST(SortedRunTest, TheInlineChecksumIsCrc32c) {
+  Random random(1);
+  for (std::string bytes; bytes.size() < 600;
+       bytes += static_cast<char>(random.Next())) {
+    ASSERT_EQ(crc32c::ExtendShort(7, bytes.data(), bytes.size()),
+              crc32c::ExtendPortable(7, bytes));
+  }
+}
+
+// Its lowest level is too large to be kept in memory.
+TEST(SortedRunTest, ALargeDirectoryIsVerifiedAtEachUse) {
+  IndexModel model;
+  for (int i = 100'000; i < 240'000; ++i) model.Put(RunKey(i));
+  model.MergeAll();
+  model.index.Check();
+  const std::string file = ContentOf(&model);
+  run_format::Footer footer;
+  file.copy(reinterpret_cast<char*>(&footer), sizeof(footer),
+            file.size() - sizeof(footer));
+  model.env.FlipBit(model.path(), footer.directory_at + 15, 7);
+  EXPECT_EQ(
+      model.GetAgrees(RunKey(100'040), model.revision()).status().message(),
+      "1 offset " + std::to_string(footer.directory_at) +
+          ": checksum mismatch");
+}
+
+TEST(SortedRunTest, ScansReadAheadAndGetsDoNot) {
+  IndexModel model;
+  for (int i = 0; i < 10'000; ++i) model.Put(RunKey(i));
+  model.MergeAll();
+  for (int i = 0; i < 100; ++i)
+    EXPECT_TRUE(*model.GetAgrees(RunKey(i), model.revision()));
+  EXPECT_EQ(model.env.prefetches(), 0u);
+  for (const bool reverse : {false, true}) {
+    const uint64_t before = model.env.prefetches();
+    EXPECT_TRUE(*model.WalkAgrees("", model.revision(), reverse));
+    EXPECT_GT(model.env.prefetches() - before, 1u);
+    EXPECT_LT(model.env.prefetches() - before, 12u);
+  }
+}
+
+TEST(SortedRunTest, TheFilterStopsMostMissingKeys) {
+  std::vector<FilterLine> filter(1000);
+  int passed = 0;
+  for (uint64_t i = 0; i < 2000 * FilterLine::kKeys; ++i) {
+    const uint64_t hash =
+        HashedKey(std::to_string(1'000'000'000'000'000 + i)).hash;
+    FilterLine& line = filter[FilterLine::NumberOf(hash, filter.size())];
+    if (i < 1000 * FilterLine::kKeys) {
+      line.Add(hash);
+    } else if (line.MayHave(hash)) {
+      ++passed;
+    }
+  }
+  EXPECT_LT(passed, 400);  // one percent
+}
+
+TEST(SortedRunTest, CompactedKeysLeaveNothingBehind) {
+  IndexModel model;
+  for (int i = 0; i < 10'000; ++i) model.Put(RunKey(i));
+  for (int i = 0; i < 10'000; ++i) model.Delete(RunKey(i));
+  model.Put("last");
+  ASSERT_TRUE(model.Compact(model.revision()));
+  model.MergeAll();
+  EXPECT_LT(model.index.file_bytes(), 2000u);
+  EXPECT_TRUE(model.Agrees("last", model.revision()));
+}
+
+TEST(LayerMergeTest, LayersStayFewAndAChangeIsSeldomRewritten) {
+  IndexModel model;
+  Random random(1);
+  uint64_t written = 0;
+  for (int delta = 0; delta < 300; ++delta) {
+    for (uint64_t i = random.Between(18, 22); i > 0; --i)
+      model.Put(std::to_string(random.Next()));
+    model.Freeze();
+    const LayerSpan layers = model.index.frozen();
+    const size_t count = std::max<size_t>(1, ChooseBySize(layers));
+    written += Total(layers.last(count)).changes;
+    model.Merge(layers.last(count));
+    ASSERT_LE(model.index.frozen().size(), 10u);
+  }
+  EXPECT_LT(written, 5 * model.index.changes());
+}
+
+}  // namespace
+}  // namespace strata::engine

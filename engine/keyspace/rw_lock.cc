@@ -1,0 +1,49 @@
+#include "engine/keyspace/rw_lock.h"
+
+namespace strata::engine {
+namespace {
+
+// Some microseconds, which is longer than a put or a get holds the lock.
+constexpr int kSpins = 200;
+
+void RelaxCpu() {
+#if defined(__x86_64__)
+  __builtin_ia32_pause();
+#elif defined(__aarch64__)
+  asm volatile("isb");
+#endif
+}
+
+}  // namespace
+
+template <typename Condition>
+void RwLock::Await(const Condition& condition) {
+  for (;;) {
+    for (int spin = 0; spin < kSpins; ++spin) {
+      if (condition()) return;
+      RelaxCpu();
+    }
+    const MutexLock lock(&mutex_);
+    sleeping_ = true;
+    if (condition()) return;
+    changed_.Wait(&mutex_);
+  }
+}
+
+void RwLock::Wake() {
+  const MutexLock lock(&mutex_);
+  sleeping_ = false;
+  changed_.NotifyAll();
+}
+
+void RwLock::AwaitWriter() {
+  Await([this] { return !writer_; });
+}
+
+void RwLock::AwaitReaders() {
+  for (size_t i = 0; i < ThreadShards::kShards; ++i) {
+    Await([this, i] { return readers_[i] == 0; });
+  }
+}
+
+}  // namespace strata::engine
