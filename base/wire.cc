@@ -10,8 +10,9 @@ void AppendTag(std::string* out, uint32_t field, Type type) {
 }
 
 void AppendUint(std::string* out, uint32_t field, uint64_t value) {
-  AppendTag(out, field, Type::kVarint);
-  AppendVarint64(out, value);
+  CHECK(field > 0 && field <= kMaxFieldNumber) << field;
+  char head[kMaxHeadBytes];
+  out->append(head, StoreUint(head, field, value) - head);
 }
 
 void AppendInt(std::string* out, uint32_t field, int64_t value) {
@@ -19,8 +20,9 @@ void AppendInt(std::string* out, uint32_t field, int64_t value) {
 }
 
 void AppendBytes(std::string* out, uint32_t field, std::string_view value) {
-  AppendTag(out, field, Type::kBytes);
-  AppendVarint64(out, value.size());
+  CHECK(field > 0 && field <= kMaxFieldNumber) << field;
+  char head[kMaxHeadBytes];
+  out->append(head, StoreLength(head, field, value.size()) - head);
   out->append(value);
 }
 

@@ -32,6 +32,28 @@ void AppendUint(std::string* out, uint32_t field, uint64_t value);
 void AppendInt(std::string* out, uint32_t field, int64_t value);
 void AppendBytes(std::string* out, uint32_t field, std::string_view value);
 
+// The same for a caller that has made space. Each returns the end of what it
+// stored. A tag with a number or a length takes at most kMaxHeadBytes.
+inline constexpr size_t kMaxHeadBytes = 15;
+inline char* StoreVarint(char* out, uint64_t value) {
+  for (; value >= 0x80; value >>= 7) *out++ = static_cast<char>(value | 0x80);
+  *out++ = static_cast<char>(value);
+  return out;
+}
+inline char* StoreUint(char* out, uint32_t field, uint64_t value) {
+  return StoreVarint(StoreVarint(out, uint64_t{field} << 3), value);
+}
+// Begins a field of `bytes`, which the caller stores next.
+inline char* StoreLength(char* out, uint32_t field, uint64_t bytes) {
+  const uint64_t tag =
+      uint64_t{field} << 3 | static_cast<uint64_t>(Type::kBytes);
+  return StoreVarint(StoreVarint(out, tag), bytes);
+}
+inline char* StoreBytes(char* out, uint32_t field, std::string_view value) {
+  out = StoreLength(out, field, value.size());
+  return out + value.copy(out, value.size());
+}
+
 struct Field {
   uint32_t number = 0;
   Type type = Type::kVarint;

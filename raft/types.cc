@@ -86,10 +86,15 @@ bool TakeMembers(const Field& field, std::vector<MemberId>* members) {
 }  // namespace
 
 void AppendEntry(std::string* out, const Entry& entry) {
-  wire::AppendUint(out, kEntryType, static_cast<uint64_t>(entry.type));
-  wire::AppendUint(out, kEntryTerm, entry.term.value());
-  wire::AppendUint(out, kEntryIndex, entry.index.value());
-  if (!entry.data.empty()) wire::AppendBytes(out, kEntryData, entry.data);
+  char head[4 * wire::kMaxHeadBytes];
+  char* at =
+      wire::StoreUint(head, kEntryType, static_cast<uint64_t>(entry.type));
+  at = wire::StoreUint(at, kEntryTerm, entry.term.value());
+  at = wire::StoreUint(at, kEntryIndex, entry.index.value());
+  if (!entry.data.empty()) {
+    at = wire::StoreLength(at, kEntryData, entry.data.size());
+  }
+  out->append(head, at - head).append(entry.data);
 }
 
 std::string EncodeEntry(const Entry& entry) {
@@ -121,11 +126,11 @@ StatusOr<Entry> DecodeEntry(std::string_view bytes) {
 }
 
 std::string EncodeHardState(const HardState& state) {
-  std::string out;
-  wire::AppendUint(&out, kHardStateTerm, state.term.value());
-  wire::AppendUint(&out, kHardStateVote, state.vote.value());
-  wire::AppendUint(&out, kHardStateCommit, state.commit.value());
-  return out;
+  char out[3 * wire::kMaxHeadBytes];
+  char* at = wire::StoreUint(out, kHardStateTerm, state.term.value());
+  at = wire::StoreUint(at, kHardStateVote, state.vote.value());
+  at = wire::StoreUint(at, kHardStateCommit, state.commit.value());
+  return std::string(out, at);
 }
 
 StatusOr<HardState> DecodeHardState(std::string_view bytes) {
