@@ -1,6 +1,8 @@
 #include "wal/format.h"
 
 #include <algorithm>
+#include <atomic>
+#include <cstring>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
@@ -24,17 +26,36 @@ uint64_t LengthField(uint64_t body_bytes) {
   return pad == 0 ? body_bytes : body_bytes | kPadFlag | pad << 56;
 }
 
-// Writes the body in place, then the length before it and the pad behind.
 void AppendFrame(std::string* out, RecordType type, uint32_t crc,
                  std::string_view data) {
+  const auto number = static_cast<uint64_t>(type);
+  const uint64_t body_bytes =
+      2 + VarintSize(number) + VarintSize(crc) +
+      (data.empty() ? 0 : 1 + VarintSize(data.size()) + data.size());
   const size_t start = out->size();
-  out->append(kLengthBytes, '\0');
-  wire::AppendUint(out, kType, static_cast<uint64_t>(type));
-  wire::AppendUint(out, kCrc, crc);
-  if (!data.empty()) wire::AppendBytes(out, kData, data);
-  const uint64_t body_bytes = out->size() - start - kLengthBytes;
-  StoreLittle64(out->data() + start, LengthField(body_bytes));
-  out->append(PadBytes(body_bytes), '\0');
+  out->append(kLengthBytes + body_bytes + PadBytes(body_bytes), '\0');
+  char* at = out->data() + start;
+  StoreLittle64(at, LengthField(body_bytes));
+  at = wire::StoreUint(at + kLengthBytes, kType, number);
+  at = wire::StoreUint(at, kCrc, crc);
+  if (!data.empty()) wire::StoreBytes(at, kData, data);
+}
+
+// The start of an entry record whose checksum is 0: a body of 8,192 bytes, of
+// which 8,185 are data.
+constexpr std::string_view kPlaceholder(
+    "\x00\x20\0\0\0\0\0\0\x08\x02\x10\x00\x1a\xf9\x3f\0", 16);
+constexpr uint64_t kPlaceholderFrameBytes = kLengthBytes + 8192;
+
+// Stores 16 bytes with one instruction, after all earlier stores and before all
+// later ones.
+void StoreHead(const char* from, char* out) {
+  typedef char Head __attribute__((vector_size(16), aligned(8), may_alias));
+  Head head;
+  std::memcpy(&head, from, sizeof head);
+  std::atomic_signal_fence(std::memory_order_seq_cst);
+  *reinterpret_cast<volatile Head*>(out) = head;
+  std::atomic_signal_fence(std::memory_order_seq_cst);
 }
 
 bool ParseBody(std::string_view body, Record* record) {
@@ -92,6 +113,22 @@ void AppendRecord(std::string* out, RecordType type, std::string_view data,
 
 void AppendCrcRecord(std::string* out, uint32_t crc) {
   AppendFrame(out, RecordType::kCrc, crc, {});
+}
+
+bool CanStoreRecords(uint64_t offset, uint64_t bytes, uint64_t segment_bytes) {
+  return offset % kSectorBytes + kPlaceholder.size() <= kSectorBytes &&
+         bytes + 2 * kSectorBytes <= kPlaceholderFrameBytes &&
+         offset + kPlaceholderFrameBytes <= segment_bytes;
+}
+
+void StoreRecords(std::string_view records, char* out) {
+  StoreHead(kPlaceholder.data(), out);
+  records.copy(out + kPlaceholder.size(), records.size(), kPlaceholder.size());
+  StoreHead(records.data(), out);
+}
+
+bool HasPlaceholder(std::string_view segment, uint64_t offset) {
+  return segment.substr(offset).starts_with(kPlaceholder);
 }
 
 Frame ParseFrame(std::string_view segment, uint64_t offset) {

@@ -62,6 +62,7 @@ bool BodyFitsLength(std::string_view start, uint64_t body_bytes) {
 // Whether the record that the length at `offset` speaks of can have been left
 // so by a crash in the middle of its write.
 bool LooksTorn(std::string_view segment, uint64_t offset) {
+  if (HasPlaceholder(segment, offset)) return true;
   const Frame frame = ParseFrame(segment, offset);
   const uint64_t sector_end = std::min(SectorEnd(offset), segment.size());
   if (frame.kind == Frame::Kind::kNone) {

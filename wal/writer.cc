@@ -15,6 +15,8 @@ constexpr uint64_t kAllocationsPerShortSegment = 4;
 constexpr uint64_t kKeptBufferBytes = 4 * limits::kMaxLogBatchBytes;
 // Enough to delete and compact the keys of a small store on a full disk.
 constexpr uint64_t kLeastNextSegmentBytes = 256 << 10;
+// A log that is synced more often than this gains nothing from a mapping.
+constexpr uint64_t kWritesBeforeMapping = 32;
 
 }  // namespace
 
@@ -41,6 +43,7 @@ Writer::~Writer() {
 
 Status Writer::Init() {
   ASSIGN_OR_RETURN(allocated_, tail()->Size());
+  window_ = AppendWindow::Of(tail());
   PrepareNext();
   return Status::Ok();
 }
@@ -89,6 +92,7 @@ uint64_t Writer::ShortSegmentBytes() const {
 // Gives back most of the space that is allocated behind the last record.
 void Writer::Shorten() {
   short_ = true;
+  window_.reset();
   if (fill_ != nullptr) std::exchange(fill_, nullptr)->Stop();
   const uint64_t keep =
       end_ + ShortSegmentBytes() / kAllocationsPerShortSegment;
@@ -309,11 +313,27 @@ Status Writer::WritePart(std::string_view part, bool sync) {
   } else {
     head = 0;
   }
-  RETURN_IF_ERROR(tail()->WriteAt(end_ + head, part.substr(head)));
+  if (sync || !TryStore(part)) {
+    RETURN_IF_ERROR(tail()->WriteAt(end_ + head, part.substr(head)));
+  }
+  ++unsynced_writes_;
   unsynced_ += part.size();
   end_ += part.size();
   fresh_ = false;
+  if (!sync && options_.fsync && window_ != nullptr) window_->Written(end_);
   return sync ? SyncTail() : Status::Ok();
+}
+
+// Writes `part` at end_ without a system call. After a failure, WriteAt
+// overwrites what was stored, or returns the reason.
+bool Writer::TryStore(std::string_view part) {
+  if (window_ == nullptr || unsynced_writes_ < kWritesBeforeMapping ||
+      part.size() > AppendWindow::kMaxBytes ||
+      !CanStoreRecords(end_, part.size(), allocated_)) {
+    return false;
+  }
+  char* const out = window_->Prepare(end_, part.size(), allocated_);
+  return out != nullptr && TryAccess([&part, out] { StoreRecords(part, out); });
 }
 
 // A failed sync is the end, even if it is for want of room.
@@ -325,6 +345,8 @@ Status Writer::SyncWhole() {
 Status Writer::SyncTail() {
   if (options_.fsync) RETURN_IF_ERROR(tail()->Sync());
   unsynced_ = 0;
+  unsynced_writes_ = 0;
+  if (window_ != nullptr) window_->Synced(end_);
   ++stats_.syncs;
   return Status::Ok();
 }
@@ -388,6 +410,7 @@ Status Writer::WriteHeader(SegmentKind kind, const std::string& header,
 
 void Writer::Adopt(PreparedSegment next, const SegmentName& name,
                    uint64_t header_bytes, uint32_t crc) {
+  window_ = short_ ? nullptr : AppendWindow::Of(next.file.get());
   TrimLastSegment();
   segments_.push_back(Segment{.name = name,
                               .path = JoinPath(directory_, name.ToString()),

@@ -11,6 +11,7 @@
 #include "base/env.h"
 #include "base/logger.h"
 #include "base/loop/reclaimer.h"
+#include "base/posix/append_window.h"
 #include "base/status.h"
 #include "raft/types.h"
 #include "wal/log_space.h"
@@ -69,6 +70,7 @@ class Writer final : public Wal {
   Status Die(const Status& status);
   Status WriteBatch(std::string_view batch, bool sync);
   Status WritePart(std::string_view part, bool sync);
+  bool TryStore(std::string_view part);
   Status SyncWhole();
   Status SyncTail();
   Status SyncDirectory();
@@ -117,6 +119,9 @@ class Writer final : public Wal {
   LogPoint gathered_;               // at the end of pending_
   std::string pending_;             // records gathered since the last Sync
   std::string scratch_;             // one record's data, or pending_ anew
+  // On the last segment. Null if that is short, or the Env is not Posix().
+  std::unique_ptr<AppendWindow> window_;
+  uint64_t unsynced_writes_ = 0;
   Status dead_;
   Stats stats_;
   ZeroDemand zeros_;

@@ -35,7 +35,7 @@ using Slot = MappingGuard::Slot;
 std::atomic<Slot*> slots = nullptr;
 struct sigaction previous_action;
 size_t page_bytes = 0;
-// Set while this thread is in IsReadable().
+// Set while this thread is in Probe().
 [[gnu::tls_model("initial-exec")]] thread_local sigjmp_buf* probe = nullptr;
 
 const Slot* SlotOf(uintptr_t address) {
@@ -80,7 +80,7 @@ void Forward(int signal, siginfo_t* info, void* context) {
   }
 }
 
-// Restores the signal mask here, which saves IsReadable() a system call. A
+// Restores the signal mask here, which saves Probe() a system call. A
 // handler that forwards to ours may have blocked any signal.
 [[noreturn]] void FailProbe(const ucontext_t& interrupted) {
   pthread_sigmask(SIG_SETMASK, &interrupted.uc_sigmask, nullptr);
@@ -120,6 +120,21 @@ Slot* TakeSlot() {
   return slot;
 }
 
+template <typename Access>
+bool Probe(const Access& access) {
+  sigjmp_buf jump;
+  if (sigsetjmp(jump, /*savemask=*/0) != 0) {
+    probe = nullptr;
+    return false;
+  }
+  probe = &jump;
+  std::atomic_signal_fence(std::memory_order_seq_cst);
+  access();
+  std::atomic_signal_fence(std::memory_order_seq_cst);
+  probe = nullptr;
+  return true;
+}
+
 // The start of a log line in the server's JSON format.
 std::string FaultMessage(const std::string& path) {
   std::string text = R"({"level":"fatal","msg":"cannot continue","error":")";
@@ -147,17 +162,11 @@ MappingGuard::~MappingGuard() {
 }
 
 bool IsReadable(const char* address) {
-  sigjmp_buf jump;
-  if (sigsetjmp(jump, /*savemask=*/0) != 0) {
-    probe = nullptr;
-    return false;
-  }
-  probe = &jump;
-  std::atomic_signal_fence(std::memory_order_seq_cst);
-  static_cast<void>(*static_cast<const volatile char*>(address));
-  std::atomic_signal_fence(std::memory_order_seq_cst);
-  probe = nullptr;
-  return true;
+  return Probe([address] {
+    static_cast<void>(*static_cast<const volatile char*>(address));
+  });
 }
+
+bool TryAccess(const std::function<void()>& access) { return Probe(access); }
 
 }  // namespace strata

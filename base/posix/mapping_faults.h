@@ -2,6 +2,7 @@
 #define STRATA_BASE_POSIX_MAPPING_FAULTS_H_
 
 #include <cstddef>
+#include <functional>
 #include <string>
 
 // Reading a mapped page raises SIGBUS if the file was truncated or the disk
@@ -11,7 +12,7 @@ namespace strata {
 
 // Guards a mapping of `path` while it lives. After a fault in the mapping,
 //
-//   - IsReadable() returns false, if it caused the fault;
+//   - IsReadable() or TryAccess() returns false, if it caused the fault;
 //   - otherwise, with `zero_on_fault`, the page reads as zeros from then on;
 //   - otherwise file and offset are written to standard error, and the signal
 //     takes its usual course, which ends the process.
@@ -35,6 +36,10 @@ class MappingGuard {
 // Whether the byte at `address` can be read. Costs a few nanoseconds.
 // REQUIRES: `address` is in a guarded mapping, or in ordinary memory
 bool IsReadable(const char* address);
+
+// Calls `access`. A fault in a guarded mapping ends it, without running
+// destructors, and this returns false.
+bool TryAccess(const std::function<void()>& access);
 
 }  // namespace strata
 

@@ -10,6 +10,7 @@
 #include <atomic>
 #include <cerrno>
 #include <csignal>
+#include <cstring>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -80,7 +81,7 @@ class PosixFile : public File {
       fcntl(descriptor_, F_OFD_SETLK, &whole_file);
       flock(descriptor_, LOCK_UN);
     }
-    close(descriptor_);
+    if (descriptor_ >= 0) close(descriptor_);
   }
 
   Status ReadAt(uint64_t offset, size_t size, char* out) const override;
@@ -113,6 +114,7 @@ class PosixFile : public File {
   }
   bool IsLastReference() const override;
   const std::string& path() const override { return path_; }
+  int descriptor() const { return descriptor_; }
 
  private:
   std::string What(const char* operation, uint64_t offset) const {
@@ -241,6 +243,16 @@ StatusOr<std::unique_ptr<Mapping>> PosixFile::Map(size_t size,
 
 std::unique_ptr<File> NewPosixFile(std::string path, int descriptor) {
   return std::make_unique<PosixFile>(std::move(path), descriptor);
+}
+
+// A program's own File may have been compiled without type information, so it
+// is recognized by its table of virtual functions, and not by dynamic_cast.
+std::optional<int> PosixDescriptor(const File& file) {
+  const PosixFile model("", -1);
+  const void* const given = &file;
+  const void* const known = static_cast<const File*>(&model);
+  if (std::memcmp(given, known, sizeof(void*)) != 0) return std::nullopt;
+  return static_cast<const PosixFile&>(file).descriptor();
 }
 
 }  // namespace strata

@@ -2,6 +2,7 @@
 #define STRATA_BASE_POSIX_POSIX_FILE_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/env.h"
@@ -10,6 +11,9 @@ namespace strata {
 
 // A File on an open descriptor, which it owns and closes.
 std::unique_ptr<File> NewPosixFile(std::string path, int descriptor);
+
+// The descriptor of `file`, if NewPosixFile has made it.
+std::optional<int> PosixDescriptor(const File& file);
 
 }  // namespace strata
 

@@ -1,0 +1,77 @@
+#include "base/posix/append_window.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+
+#include "base/posix/posix_file.h"
+
+namespace strata {
+namespace {
+
+constexpr uint64_t kWindowBytes = 1 << 20;
+// This much is made dirty at a time, so a sync may write it in vain.
+constexpr uint64_t kStepBytes = 32 << 10;
+constexpr uint64_t kWritebackBytes = 512 << 10;
+constexpr std::array<char, kStepBytes + AppendWindow::kMaxBytes> kZeros = {};
+
+}  // namespace
+
+std::unique_ptr<AppendWindow> AppendWindow::Of(File* file) {
+  const std::optional<int> descriptor = PosixDescriptor(*file);
+  if (!descriptor.has_value()) return nullptr;
+  return std::unique_ptr<AppendWindow>(new AppendWindow(file, *descriptor));
+}
+
+// Writing zeros creates the pages faster than faults do. Populating them
+// returns an error where a store would raise SIGBUS; it needs Linux 5.14.
+bool AppendWindow::Advance(uint64_t offset, uint64_t bytes,
+                           uint64_t file_bytes) {
+  if (failed_ || offset + bytes > file_bytes) return false;
+  const auto page = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  const uint64_t first = offset / page * page;
+  const uint64_t zeros = std::max(offset, ready_);
+  const uint64_t end = std::min(
+      file_bytes, (offset + bytes + kStepBytes - 1) / kStepBytes * kStepBytes);
+  const bool mapped = data_ != nullptr && end <= begin_ + kWindowBytes;
+  failed_ =
+      !(mapped || Map(first)) ||
+      !file_->WriteAt(zeros, {kZeros.data(), end - zeros}).ok() ||
+      madvise(data_ + (first - begin_), end - first, MADV_POPULATE_WRITE) != 0;
+  ready_ = failed_ ? 0 : end;
+  return !failed_;
+}
+
+bool AppendWindow::Map(uint64_t begin) {
+  Unmap();
+  void* const memory = mmap(nullptr, kWindowBytes, PROT_READ | PROT_WRITE,
+                            MAP_SHARED, descriptor_, static_cast<off_t>(begin));
+  if (memory == MAP_FAILED) return false;
+  data_ = static_cast<char*>(memory);
+  begin_ = begin;
+  guard_.emplace(data_, kWindowBytes, file_->path(), /*zero_on_fault=*/false);
+  // Read-ahead would cache large units, which a store makes dirty as a whole.
+  return madvise(data_, kWindowBytes, MADV_RANDOM) == 0;
+}
+
+void AppendWindow::Unmap() {
+  if (data_ == nullptr) return;
+  guard_.reset();
+  munmap(data_, kWindowBytes);
+  data_ = nullptr;
+}
+
+// The next sync reports a failure.
+void AppendWindow::Written(uint64_t end) {
+  const uint64_t finished = end / kWritebackBytes * kWritebackBytes;
+  if (finished < written_back_ + kWritebackBytes) return;
+  sync_file_range(descriptor_, static_cast<off_t>(written_back_),
+                  static_cast<off_t>(finished - written_back_),
+                  SYNC_FILE_RANGE_WRITE);
+  written_back_ = finished;
+}
+
+}  // namespace strata

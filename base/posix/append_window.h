@@ -1,0 +1,65 @@
+#ifndef STRATA_BASE_POSIX_APPEND_WINDOW_H_
+#define STRATA_BASE_POSIX_APPEND_WINDOW_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "base/env.h"
+#include "base/posix/mapping_faults.h"
+
+namespace strata {
+
+// A writable mapping that follows the end of a log, so that a small append
+// needs no system call. Stored bytes are in the page cache: they survive the
+// process, and File::Sync makes them durable. Used by one thread at a time.
+class AppendWindow {
+ public:
+  static constexpr uint64_t kMaxBytes = 4096;  // of one append
+
+  // Null unless Env::Posix() has opened `file`: another Env must see every
+  // write. `file` outlives the window, and does not shrink while it exists.
+  static std::unique_ptr<AppendWindow> Of(File* file);
+  ~AppendWindow() { Unmap(); }
+
+  // Returns the address of `bytes` at `offset`, valid until the next call. The
+  // file system has reserved their space; store inside TryAccess all the same.
+  // After any error returns null from then on, and the caller uses WriteAt.
+  // REQUIRES: bytes <= kMaxBytes; offsets do not decrease; the file has only
+  // zeros from `offset` to its end, `file_bytes`
+  char* Prepare(uint64_t offset, uint64_t bytes, uint64_t file_bytes) {
+    const bool ready =
+        offset + bytes <= ready_ || Advance(offset, bytes, file_bytes);
+    return ready ? data_ + (offset - begin_) : nullptr;
+  }
+
+  // The file has been written up to `end`, by any means. From time to time this
+  // starts the writeback of finished pages, which shortens the next sync.
+  void Written(uint64_t end);
+  // The file has been synced up to `end`, which write-protects its pages.
+  void Synced(uint64_t end) {
+    ready_ = 0;
+    written_back_ = end;
+  }
+
+ private:
+  AppendWindow(File* file, int descriptor)
+      : file_(file), descriptor_(descriptor) {}
+
+  bool Advance(uint64_t offset, uint64_t bytes, uint64_t file_bytes);
+  bool Map(uint64_t begin);
+  void Unmap();
+
+  File* const file_;
+  const int descriptor_;
+  char* data_ = nullptr;  // null: nothing is mapped
+  std::optional<MappingGuard> guard_;
+  uint64_t begin_ = 0;  // the file offset of data_
+  uint64_t ready_ = 0;  // stores before this offset cause no page fault
+  uint64_t written_back_ = 0;
+  bool failed_ = false;
+};
+
+}  // namespace strata
+
+#endif  // STRATA_BASE_POSIX_APPEND_WINDOW_H_

@@ -1,0 +1,159 @@
+// Unsynced writes through a mapping, which only the real file system has.
+
+#include <gtest/gtest.h>
+#include <sys/mman.h>
+#include <sys/ptrace.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tests/plants/planted.h"
+#include "wal/format.h"
+#include "wal/tail.h"
+#include "wal/wal.h"
+#include "wal/wal_suite.h"
+
+namespace strata::wal {
+namespace {
+
+// The contents of a segment between the instructions of StoreRecords, except
+// for the first and the last. Empty if a process cannot be single-stepped here.
+std::vector<std::string> PartialStores(uint64_t offset, size_t data_bytes) {
+  constexpr size_t kBytes = 16 << 10;
+  std::string records;
+  uint32_t crc = 0;
+  AppendRecord(&records, RecordType::kEntry, std::string(data_bytes, 'e'),
+               &crc);
+  AppendRecord(&records, RecordType::kState, "state", &crc);
+  CHECK(CanStoreRecords(offset, records.size(), kBytes));
+  auto* const shared =
+      static_cast<char*>(mmap(nullptr, kBytes, PROT_READ | PROT_WRITE,
+                              MAP_SHARED | MAP_ANONYMOUS, -1, 0));
+  const std::string_view segment(shared, kBytes);
+  std::string last(segment);
+  const pid_t child = fork();
+  CHECK_GE(child, 0);
+  if (child == 0) {
+    if (ptrace(PTRACE_TRACEME, 0, nullptr, nullptr) != 0) _exit(0);
+    raise(SIGSTOP);
+    StoreRecords(records, shared + offset);
+    _exit(0);
+  }
+  std::vector<std::string> states;
+  for (int status = 0; waitpid(child, &status, 0) > 0 && WIFSTOPPED(status);) {
+    const bool done = segment.substr(offset).starts_with(records);
+    if (!done && segment != last) states.push_back(last = segment);
+    if (done || ptrace(PTRACE_SINGLESTEP, child, nullptr, nullptr) != 0) {
+      kill(child, SIGKILL);
+    }
+  }
+  munmap(shared, kBytes);
+  return states;
+}
+
+bool IsTornAt(std::string_view segment, uint64_t offset) {
+  return ExamineTail(segment, offset, WalOptions().max_batch_bytes).kind ==
+         Tail::Kind::kTorn;
+}
+
+int CountDamagedStores() {
+  int damaged = 0;
+  for (const uint64_t offset : {512, 776, 1008}) {
+    for (const size_t bytes : {40, 700, 4000}) {
+      for (std::string& segment : PartialStores(offset, bytes)) {
+        damaged += IsTornAt(segment, offset) ? 0 : 1;
+        // As a reader judges it that does not know the placeholder.
+        segment[offset + 15] = 1;
+        damaged += IsTornAt(segment, offset) ? 0 : 1;
+      }
+    }
+  }
+  return damaged;
+}
+
+TEST(StoreRecordsTest, AKillAtAnyInstructionLeavesATornTail) {
+  if (PartialStores(512, 40).empty()) GTEST_SKIP() << "ptrace is unavailable";
+  EXPECT_EQ(CountDamagedStores(), 0);
+  const planted::Scope mistake("wal/skip_placeholder");
+  EXPECT_GT(CountDamagedStores(), 0);
+}
+
+TEST(StoreRecordsTest, APowerLossMayKeepThePlaceholderAndLaterSectors) {
+  std::vector<std::string> states = PartialStores(512, 40);
+  if (states.empty()) GTEST_SKIP() << "ptrace is unavailable";
+  EXPECT_TRUE(IsTornAt(states[0].replace(1024, 9000, 9000, 'x'), 512));
+}
+
+class MappedLogTest : public testing::Test {
+ protected:
+  MappedLogTest() {
+    std::filesystem::remove_all(directory_);
+    wal_ = Wal::Create(Env::Posix(), directory_, "m", options_, Logger::Null())
+               .value();
+  }
+
+  void SetUp() override {
+    if (madvise(nullptr, 0, MADV_POPULATE_WRITE) != 0) {
+      GTEST_SKIP() << "needs Linux 5.14";
+    }
+    for (int i = 0; i < 50; ++i) ASSERT_EQ(Write(100), Status::Ok());
+    ASSERT_EQ(CountMappings(), 1);
+  }
+
+  Status Write(size_t bytes) {
+    const uint64_t last = entries_.size();
+    entries_.push_back(
+        MakeEntry(last + 1, std::string(bytes, 'a' + last % 26)));
+    wal_->Append({&entries_.back(), 1}, MakeState(1, last));
+    return wal_->Write();
+  }
+
+  static int CountMappings() {
+    int count = 0;
+    std::ifstream maps("/proc/self/maps");
+    for (std::string line; std::getline(maps, line);) {
+      count += line.find("/mapped_log/") != std::string::npos ? 1 : 0;
+    }
+    return count;
+  }
+
+  const std::string directory_ = testing::TempDir() + "/mapped_log";
+  const WalOptions options_ = {.segment_bytes = 2'500'000};
+  std::vector<raft::Entry> entries_;
+  std::unique_ptr<Wal> wal_;
+};
+
+TEST_F(MappedLogTest, MixesWithLargeWritesSyncsAndNewSegments) {
+  for (size_t i = 1; i < 12'000; ++i) {
+    ASSERT_EQ(Write(i % 300 == 0 ? 5 * i : i * 37 % 700), Status::Ok());
+    if (i % 1700 == 0) CHECK_OK(wal_->Sync());
+  }
+  EXPECT_EQ(wal_->GetStats().segments, 3U);
+  EXPECT_EQ(CountMappings(), 1);
+  wal_.reset();
+  EXPECT_EQ(CountMappings(), 0);
+  WalContent content;
+  CHECK_OK(Wal::Open(Env::Posix(), directory_, {}, LogIndex(), options_,
+                     Logger::Null(), &content));
+  EXPECT_TRUE(content.entries == entries_);
+  EXPECT_FALSE(content.cut_tail.has_value());
+}
+
+TEST_F(MappedLogTest, AFaultFallsBackToASystemCall) {
+  const std::string path = JoinPath(directory_, SegmentName().ToString());
+  std::filesystem::resize_file(path, 0);
+  EXPECT_EQ(Write(100), Status::Ok());
+  EXPECT_NE(
+      ReadFile(Env::Posix(), path, 1 << 20).value().find(entries_.back().data),
+      std::string::npos);
+}
+
+}  // namespace
+}  // namespace strata::wal
