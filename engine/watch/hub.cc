@@ -3,7 +3,6 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "base/memory.h"
 #include "engine/errors.h"
 #include "engine/watch/hub_impl.h"
 
@@ -137,9 +136,8 @@ class WatchHubImpl::Handle final : public WatchStream {
 std::unique_ptr<WatchHub> WatchHub::New(Store* store, Loop* feeder,
                                         const WatchHubOptions& options,
                                         Logger* logger) {
-  const uint64_t memory = AvailableMemoryBytes();
   return std::make_unique<WatchHubImpl>(store, feeder, options, logger,
-                                        memory > 0 ? memory / 2 : UINT64_MAX);
+                                        /*max_large_bytes=*/0);
 }
 
 WatchHubImpl::WatchHubImpl(Store* store, Loop* feeder,

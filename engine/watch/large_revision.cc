@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "engine/watch/watcher.h"
 
 namespace strata::engine {
@@ -58,6 +59,10 @@ bool LargeRevision::FindSegments(const std::vector<Change>& changes) {
 }
 
 void LargeRevision::ShareEvents(LargeEventsCache* cache) {
+  if (cache->max_bytes == 0) {
+    const uint64_t memory = AvailableMemoryBytes();
+    cache->max_bytes = memory > 0 ? memory / 2 : UINT64_MAX;
+  }
   std::erase_if(cache->by_revision,
                 [](const auto& each) { return each.second.expired(); });
   room_bytes_ = cache->max_bytes;

@@ -35,6 +35,7 @@ struct LargeEvents {
 // revision later shares them. Used by the feeder only.
 struct LargeEventsCache {
   // Previous values are not read once all of them together take this much.
+  // 0: half of the memory, which is slow to look up, and so only when needed.
   uint64_t max_bytes = UINT64_MAX;
   std::map<Revision, std::weak_ptr<LargeEvents>> by_revision = {};
 };
