@@ -49,6 +49,12 @@ Status WriteGate::Enter(uint64_t bytes, bool may_wait) {
   return Status::Ok();
 }
 
+bool WriteGate::IsClear(uint64_t memtable_bytes) {
+  const MutexLock lock(&mutex_);
+  return store_ != nullptr && (failure_.ok() || MayPass(failure_)) &&
+         callers_ == 0 && memtable_bytes < max_bytes_;
+}
+
 Status WriteGate::Wait() {
   const uint64_t failures = failures_;
   do {

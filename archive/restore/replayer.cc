@@ -16,7 +16,7 @@
 #include "server/auth/simple_tokens.h"
 #include "server/directory/stored_cluster.h"
 #include "server/state/applier.h"
-#include "server/state/written_keys.h"
+#include "server/state/command.h"
 
 namespace strata::archive {
 namespace {

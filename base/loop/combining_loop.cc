@@ -183,6 +183,25 @@ void CombiningLoop::RunBatch(Sleepers* finished) {
   }
   batch_.clear();
   mutex_.Lock();
+  EndRun(finished);
+}
+
+bool CombiningLoop::EnterIfIdle() {
+  const MutexLock lock(&mutex_);
+  if (!Nobody() || !posted_.empty() || callers_ > 0) return false;
+  runner_ = std::this_thread::get_id();
+  return true;
+}
+
+void CombiningLoop::Leave() {
+  Sleepers finished;
+  mutex_.Lock();
+  EndRun(&finished);
+  FindRunner();
+  Wake(&finished);
+}
+
+void CombiningLoop::EndRun(Sleepers* finished) {
   runner_ = std::thread::id();
   std::erase_if(sleepers_, [&](const std::shared_ptr<Sleeper>& sleeper) {
     if (!*sleeper->done) return false;

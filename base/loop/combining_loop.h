@@ -62,6 +62,16 @@ class CombiningLoop : public Loop {
   // runner as usual.
   bool RunOwnAfter(const std::function<void()>& start);
 
+  // If the loop has nothing else to do, runs `function` on it, on the caller's
+  // thread, and returns true. Never waits. Returns false on the loop.
+  template <typename Work>
+  bool RunIfIdle(const Work& function) {
+    if (!EnterIfIdle()) return false;
+    function();
+    Leave();
+    return true;
+  }
+
  private:
   // A caller of RunUntilDone that has nothing to do.
   struct Sleeper {
@@ -79,6 +89,9 @@ class CombiningLoop : public Loop {
   // then done to `finished`; the caller must wake them.
   // REQUIRES: nobody runs.
   void RunBatch(Sleepers* finished) REQUIRES(mutex_);
+  void EndRun(Sleepers* finished) REQUIRES(mutex_);
+  bool EnterIfIdle();
+  void Leave();
   static void Wake(Sleepers* sleepers);  // and clears them
   void RunRest();                        // on helper_
   bool RunAfter(const std::function<void()>& start, bool take_over);

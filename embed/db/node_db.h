@@ -130,6 +130,9 @@ class NodeDb : public Db {
   Status ClearSpaceAlarms();
 
  private:
+  // Node::WriteNow, unless other writes are in flight or a limit is reached.
+  std::optional<StatusOr<server::PlainWrite::Result>> WriteNow(
+      const server::PlainWrite& write, std::optional<bool> sync = std::nullopt);
   // Checks the quota and proposes.
   StatusOr<server::ApplyResult> Write(
       etcdserverpb::InternalRaftRequest* request,

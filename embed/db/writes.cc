@@ -34,6 +34,21 @@ bool DeletesRange(const Op& op) {
 
 }  // namespace
 
+// Concurrent writes are proposed instead, so that they share a sync.
+std::optional<StatusOr<server::PlainWrite::Result>> NodeDb::WriteNow(
+    const server::PlainWrite& write, std::optional<bool> sync) {
+  std::optional<StatusOr<server::PlainWrite::Result>> result;
+  if (replicated_ || !write.is_plain()) return result;
+  const engine::Store* const store = node_->store();
+  const uint64_t memtable_bytes = store->memtable_bytes();
+  const server::QuotaRoom quota(options_.quota_bytes, store);
+  if (write.quota_cost() < quota.Left(memtable_bytes) &&
+      gate_.IsClear(memtable_bytes)) {
+    loop_->RunIfIdle([&] { result = node_->WriteNow(write, sync); });
+  }
+  return result;
+}
+
 StatusOr<server::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
                                             std::optional<bool> sync) {
   RETURN_IF_ERROR(CheckQuota(*request));
@@ -152,6 +167,10 @@ StatusOr<Result> NodeDb::WriteFor(InternalRaftRequest* request) {
 StatusOr<PutResult> NodeDb::Put(const PutRequest& request) {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
+  if (const auto written = WriteNow(server::PlainWrite(request))) {
+    if (!written->ok()) return written->status();
+    return PutResult{.revision = (*written)->revision, .prev = {}};
+  }
   ReusedRequest proposal(&put_request_);
   server::ToProto(request, proposal->mutable_put());
   RETURN_IF_ERROR(server::CheckPut(proposal->put()));
@@ -164,6 +183,12 @@ StatusOr<DeleteRangeResult> NodeDb::DeleteRange(
     const DeleteRangeRequest& request) {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
+  if (const auto written = WriteNow(server::PlainWrite(request))) {
+    if (!written->ok()) return written->status();
+    return DeleteRangeResult{.revision = (*written)->revision,
+                             .deleted = (*written)->deleted,
+                             .prev = {}};
+  }
   InternalRaftRequest proposal;
   server::ToProto(request, proposal.mutable_delete_range());
   RETURN_IF_ERROR(server::CheckDeleteRange(proposal.delete_range()));
@@ -198,11 +223,16 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
     RETURN_IF_ERROR(BeforeRead());
     return WriteResult{.revision = node_->store()->revision()};
   }
+  const TxnRequest txn = api::TxnOf(batch);
+  if (const auto written = WriteNow(
+          server::PlainWrite(txn, options_.max_txn_ops), options.sync)) {
+    if (!written->ok()) return written->status();
+    return WriteResult{.revision = (*written)->revision};
+  }
   ReusedRequest proposal(&txn_request_);
   // Most batches are valid transactions as they are. The check finds every
   // overlap, except with some deleted ranges.
-  if (const TxnRequest txn = api::TxnOf(batch);
-      std::ranges::any_of(txn.success, DeletesRange) ||
+  if (std::ranges::any_of(txn.success, DeletesRange) ||
       !Encode(txn, proposal.get()).ok()) {
     Status valid = Encode(api::TxnOf(batch.WithoutOverlaps()), proposal.get());
     // The parts into which a deleted range was split count as one operation.

@@ -13,7 +13,6 @@
 #include "server/members/event_log.h"
 #include "server/state/command.h"
 #include "server/state/quota.h"
-#include "server/state/written_keys.h"
 #include "server/stats/describe_request.h"
 
 namespace strata::server {
@@ -95,6 +94,43 @@ void MemberMachine::Apply(std::span<const CommittedEntry> entries) {
     ApplyGroup(entries.first(count));
     entries = entries.subspan(count);
   }
+  EndBatch();
+}
+
+std::optional<StatusOr<PlainWrite::Result>> MemberMachine::WriteNow(
+    const PlainWrite& write, std::optional<bool> sync) {
+  if (IsHalted() || !applier_.AdmitsAll()) return std::nullopt;
+  const Time began = loop_->Now();
+  const auto space = proposals_->TryAdmit(write, &written_.data);
+  if (!space.has_value()) return std::nullopt;
+  const auto committed = proposals_->replicator()->CommitNow(&written_, sync);
+  if (!committed.has_value()) return std::nullopt;
+  if (!committed->ok()) return *committed;
+  if (IsHalted())
+    return Undecided(member_->damage.HaltedError(Code::kDataLoss));
+  auto result = applier_.Apply(write, written_.index, written_.term);
+  if (applier_.damage().ok()) {
+    if (observer_ != nullptr) Observe(written_);
+    applied_.Advance(written_.index, written_.term);
+    duties_.Applied(written_.term);
+  } else {
+    result = ReportDamage();
+  }
+  EndBatch();
+  const Duration took = loop_->Now() - began;
+  if (slow_log_.IsSlow(took)) LogSlowWrite(took);
+  return result;
+}
+
+void MemberMachine::LogSlowWrite(Duration took) {
+  slow_log_.RequestTook(took, {{"written to the log and applied", took}}, [&] {
+    etcdserverpb::InternalRaftRequest request;
+    CHECK(request.ParseFromString(written_.data));
+    return DescribeRequest(request);
+  });
+}
+
+void MemberMachine::EndBatch() {
   watch_hub_->Published();
   if (observer_ != nullptr) observer_->OnBatchEnd();
   // Some watchers may have lost permission for the keys they watch.
@@ -152,6 +188,11 @@ void MemberMachine::ApplyOne(const CommittedEntry& entry,
 }
 
 // Damage in the store has halted this member. Any other ends it.
+Status MemberMachine::ReportDamage() {
+  if (!IsHalted()) Fail(applier_.damage());
+  return Undecided(applier_.damage());
+}
+
 StatusOr<ApplyResult> MemberMachine::ApplyRequest(
     const etcdserverpb::InternalRaftRequest& request, LogIndex index, Term term,
     Waiter waiter) {
@@ -161,8 +202,7 @@ StatusOr<ApplyResult> MemberMachine::ApplyRequest(
   }
   StatusOr<ApplyResult> result = applier_.Apply(request, index, term, waiter);
   if (version) LogVersionChange(*member_, *version);
-  if (!applier_.damage().ok() && !IsHalted()) Fail(applier_.damage());
-  if (!applier_.damage().ok()) return Undecided(applier_.damage());
+  if (!applier_.damage().ok()) return ReportDamage();
   if (request.has_alarm()) member_->damage.Applied(request, &result);
   return result;
 }

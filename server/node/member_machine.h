@@ -85,6 +85,10 @@ class MemberMachine final : public ReplicatedMachine {
     return member_->cluster.IsRemoved(member);
   }
 
+  // Node::WriteNow.
+  std::optional<StatusOr<PlainWrite::Result>> WriteNow(
+      const PlainWrite& write, std::optional<bool> sync);
+
   // For the opening of the member.
   Applier* applier() { return &applier_; }
   // The users and roles were read from the store. No watcher exists yet, so
@@ -105,6 +109,10 @@ class MemberMachine final : public ReplicatedMachine {
     Command command;
   };
 
+  void EndBatch();
+  // The error for a request that has met damage while it was applied.
+  Status ReportDamage();
+  void LogSlowWrite(Duration took);
   void ApplyGroup(std::span<const CommittedEntry> entries);
   // `logged` is null if the entry has a proposal.
   void ApplyOne(const CommittedEntry& entry, const Decoded* logged);
@@ -148,6 +156,7 @@ class MemberMachine final : public ReplicatedMachine {
   uint64_t auth_changes_ = 0;  // auth_->changes() as watchers last saw it
   uint64_t room_ = 0;          // left in the quota for the batch being applied
   std::string encoded_;        // a proposal's request, for the observer
+  raft::Entry written_;        // by WriteNow; reused
 };
 
 }  // namespace strata::server

@@ -18,6 +18,7 @@
 #include "server/replication/replicator.h"
 #include "server/state/apply_result.h"
 #include "server/state/cluster.h"
+#include "server/state/plain_write.h"
 #include "server/stats/node_stats.h"
 #include "server/stats/slow_log.h"
 #include "snapshot/snap_file.h"
@@ -65,6 +66,12 @@ class Node {
   virtual void ProposeDeferred(
       etcdserverpb::InternalRaftRequest* request,
       std::function<void(StatusOr<ApplyResult>)> reply) = 0;
+  // Logs and applies `write` before it returns, as ProposeWithSync would, but
+  // counts it in no histogram. Empty, without any effect, if the write needs
+  // other members, might be refused, or has to wait: the caller then proposes
+  // it. Bound to the node's loop. REQUIRES: Stop has not been called
+  virtual std::optional<StatusOr<PlainWrite::Result>> WriteNow(
+      const PlainWrite& write, std::optional<bool> sync) = 0;
 
   // Calls `done` once store() shows every change acknowledged before this call.
   // May call back before it returns (one member always does). Like Propose, it

@@ -66,6 +66,10 @@ class NodeImpl final : public Node {
       std::function<void(StatusOr<ApplyResult>)> reply) override {
     Submit(request, std::nullopt, std::move(reply));
   }
+  std::optional<StatusOr<PlainWrite::Result>> WriteNow(
+      const PlainWrite& write, std::optional<bool> sync) override {
+    return machine_.WriteNow(write, sync);
+  }
   void ReadIndex(std::function<void(const Status&)> done) override;
   void WaitCompacted(Revision revision, std::function<void()> done) override {
     compactions_.Wait(revision, std::move(done));

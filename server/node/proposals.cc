@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "base/limits.h"
 #include "server/errors.h"
 #include "server/space/disk_space.h"
 #include "server/space/space_cost.h"
@@ -58,6 +59,25 @@ void Proposals::Propose(Term only_in,
   } else {
     ProposeWithSpace(std::move(proposal));
   }
+}
+
+std::optional<SpaceClaim> Proposals::TryAdmit(const PlainWrite& write,
+                                              std::string* data) {
+  // The library enforces these two limits itself, and leaves them off here.
+  if (quota_.bytes() >= 0 || max_memtable_bytes_ != UINT64_MAX) {
+    return std::nullopt;
+  }
+  const uint64_t id = ids_.Next();
+  const uint64_t bytes = write.EncodedBytes(id);
+  if (bytes > max_request_bytes_ || bytes > limits::kMaxLogBatchBytes ||
+      space_ == nullptr || !space_->CheckStall().ok()) {
+    return std::nullopt;
+  }
+  const int64_t cost = SpaceCost(write.puts(), bytes);
+  std::optional<SpaceClaim> claim =
+      cost == 0 ? SpaceClaim() : space_->TryClaim(cost);
+  if (claim.has_value()) write.Encode(id, data);
+  return claim;
 }
 
 // A halted member would never apply the request, so it proposes nothing.

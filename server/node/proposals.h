@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "base/loop.h"
@@ -21,6 +22,7 @@
 #include "server/space/space_gate.h"
 #include "server/state/alarms.h"
 #include "server/state/apply_result.h"
+#include "server/state/plain_write.h"
 
 namespace strata::server {
 
@@ -48,6 +50,10 @@ class Proposals final : public Consensus {
   // Node::Propose. `only_in`: as for ProposeOwn; 0 for what clients ask.
   void Propose(Term only_in, etcdserverpb::InternalRaftRequest* request,
                Reply reply, std::optional<bool> sync = std::nullopt);
+  // If no limit would make Propose refuse or delay `write`, encodes it into
+  // `data` and returns its disk space.
+  std::optional<SpaceClaim> TryAdmit(const PlainWrite& write,
+                                     std::string* data);
   // Raises the NOSPACE alarm for this member if it is not raised yet.
   void RaiseNoSpace(std::function<void(Status)> done);
 

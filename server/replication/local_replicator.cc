@@ -48,8 +48,7 @@ LocalReplicator::LocalReplicator(MemberId self, LogPosition position,
       durability_(durability),
       wal_(std::move(wal)),
       last_index_(position.last_index),
-      committed_(position.last_index.value()),
-      unsynced_(durability.mode != DurabilityMode::kEachWrite) {}
+      committed_(position.last_index.value()) {}
 
 Status LocalReplicator::Admit(const Proposal& proposal) const {
   if (stopped_) return errors::Stopped();
@@ -121,8 +120,6 @@ void LocalReplicator::Commit(Batch batch) {
   }
   const Time logged = loop_->Now();
   counters_->log_sync.AddSeconds(logged - began);
-  counters_->log_bytes.store(wal_->GetStats().bytes_written,
-                             std::memory_order_relaxed);
   committed_entries_.clear();
   for (const auto& proposal : batch) {
     ++last_index_;
@@ -138,15 +135,50 @@ void LocalReplicator::Commit(Batch batch) {
 Status LocalReplicator::WriteLog(Batch batch) {
   RETURN_IF_ERROR(failed_);
   LogIndex index = last_index_;
-  for (const auto& proposal : batch) AppendToLog(*proposal, ++index);
-  // The commit index covers only earlier batches. This batch is committed once
-  // it is durable, and a restart finds it.
-  wal_->AppendHardState({.term = term_, .vote = self_, .commit = last_index_});
-  Status synced = WriteOrSync(batch);
-  if (synced.ok()) return synced;
+  bool sync = false;
+  for (const auto& proposal : batch) {
+    AppendToLog(*proposal, ++index);
+    sync |= NeedsSync(proposal->sync);
+  }
+  wal_->AppendHardState(hard_state());
+  return WriteAppended(batch.size(), sync);
+}
+
+std::optional<Status> LocalReplicator::CommitNow(raft::Entry* entry,
+                                                 std::optional<bool> sync) {
+  if (successor() != nullptr) return std::nullopt;
+  if (!failed_.ok()) return failed_;
+  entry->term = term_;
+  entry->index = last_index_ + 1;
+  wal_->Append({entry, 1}, hard_state());
+  RETURN_IF_ERROR(WriteAppended(/*requests=*/1, NeedsSync(sync)));
+  last_index_ = entry->index;
+  committed_.store(last_index_.value(), std::memory_order_release);
+  return Status::Ok();
+}
+
+Status LocalReplicator::StartSegment() {
+  CHECK(successor() == nullptr);
+  RETURN_IF_ERROR(SyncNow());
+  RETURN_IF_ERROR(wal_->StartSegment());
+  raft::Entry empty;
+  RETURN_IF_ERROR(*CommitNow(&empty, /*sync=*/true));
+  const CommittedEntry committed{
+      .index = empty.index, .term = empty.term, .entry = &empty};
+  state_machine_->Apply({&committed, 1});
+  return Status::Ok();
+}
+
+Status LocalReplicator::WriteAppended(size_t requests, bool sync) {
+  Status synced = WriteOrSync(sync);
+  if (synced.ok()) {
+    counters_->log_bytes.store(wal_->GetStats().bytes_written,
+                               std::memory_order_relaxed);
+    return synced;
+  }
   if (synced.code() == Code::kResourceExhausted) {
     logger_->Warn("rejected writes: the WAL disk is full",
-                  {{"error", synced}, {"requests", batch.size()}});
+                  {{"error", synced}, {"requests", requests}});
     return ResourceExhaustedError("etcdserver: no space left for the log: " +
                                   synced.message());
   }
@@ -155,12 +187,8 @@ Status LocalReplicator::WriteLog(Batch batch) {
   return synced;
 }
 
-Status LocalReplicator::WriteOrSync(Batch batch) {
-  const auto needs_sync = [this](const std::unique_ptr<Proposal>& proposal) {
-    return proposal->sync.value_or(durability_.mode ==
-                                   DurabilityMode::kEachWrite);
-  };
-  if (std::ranges::any_of(batch, needs_sync)) {
+Status LocalReplicator::WriteOrSync(bool sync) {
+  if (sync) {
     RETURN_IF_ERROR(wal_->Sync());
     unsynced_.store(false, std::memory_order_release);
     return Status::Ok();
@@ -243,7 +271,7 @@ Status LocalReplicator::RecordSnapshot(const WalSnapshot& snapshot,
                                        LogIndex release) {
   RETURN_IF_ERROR(failed_);
   // A snapshot counts only once the log says that its index was decided.
-  wal_->AppendHardState({.term = term_, .vote = self_, .commit = last_index_});
+  wal_->AppendHardState(hard_state());
   wal_->AppendSnapshot(snapshot);
   Status synced = wal_->Sync();
   if (!synced.ok()) {

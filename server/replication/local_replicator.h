@@ -25,8 +25,8 @@ struct LogPosition {
 };
 
 // One member is its own quorum: an entry is decided when it is durable. The log
-// it writes is a valid raft log: a member that starts gives itself a new term,
-// votes for itself and opens the term with an empty entry.
+// it writes is a valid raft log: a member that starts gives itself a new term
+// and votes for itself (server/directory/opening.h).
 //
 // Must be stopped, or its loop have ended, before it is destroyed.
 //
@@ -52,6 +52,13 @@ class LocalReplicator : public Replicator {
   ReplicatorStatus GetStatus() const override;
   void Stop() override;
   Status SyncLog() override;
+  std::optional<Status> CommitNow(raft::Entry* entry,
+                                  std::optional<bool> sync) override;
+
+  // Continues the log in a new segment, and commits and applies an empty entry
+  // there. From a snapshot of that entry, even etcd reads no earlier segment.
+  // Bound to the loop; may be called after Stop.
+  Status StartSegment();
 
   // Creates the replicator that takes over the log. Every entry in the log is
   // durable, applied and answered.
@@ -79,7 +86,17 @@ class LocalReplicator : public Replicator {
   // Logs, syncs, applies and answers; or answers with what went wrong.
   void Commit(Batch batch);
   Status WriteLog(Batch batch);
-  Status WriteOrSync(Batch batch);
+  bool NeedsSync(std::optional<bool> sync) const {
+    return sync.value_or(durability_.mode == DurabilityMode::kEachWrite);
+  }
+  // The commit index covers only earlier batches. A batch is committed once it
+  // is durable, and a restart finds it.
+  raft::HardState hard_state() const {
+    return {.term = term_, .vote = self_, .commit = last_index_};
+  }
+  // Writes what was appended for this many requests, and reports a failure.
+  Status WriteAppended(size_t requests, bool sync);
+  Status WriteOrSync(bool sync);
   Status SyncNow();
   void AppendToLog(const Proposal& proposal, LogIndex index);
   void Refuse(Batch batch, const Status& status);
@@ -105,7 +122,7 @@ class LocalReplicator : public Replicator {
   std::atomic<uint64_t> committed_;  // written on loop_, read by any thread
   // Whether entries may have been written since the last sync. Set on loop_
   // before they are applied; read by any thread.
-  std::atomic<bool> unsynced_;
+  std::atomic<bool> unsynced_{false};
 
   // The following two are written with mutex_ held and read by any thread.
   std::atomic<uint64_t> pending_{0};  // proposals taken on and not answered

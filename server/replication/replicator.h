@@ -154,6 +154,14 @@ class Replicator {
 
   // The remaining methods are bound to the node's loop.
 
+  // Gives `entry` its index and term, and commits it before returning. The
+  // caller must apply it next. Empty, without any effect, if this replicator
+  // cannot commit by itself. For `sync` see Proposal::sync.
+  virtual std::optional<Status> CommitNow(raft::Entry* /*entry*/,
+                                          std::optional<bool> /*sync*/) {
+    return std::nullopt;
+  }
+
   // For an entry that was delivered without its proposal: whether a proposal of
   // this member waits for the request with this id, and the result of applying
   // it at the time `now`.

@@ -28,6 +28,10 @@ int64_t SpaceCost(const etcdserverpb::InternalRaftRequest& request,
                   uint64_t encoded_bytes) {
   int64_t records = request.has_put() || request.has_lease_grant() ? 1 : 0;
   if (request.has_txn()) records += CountPuts(request.txn());
+  return SpaceCost(records, encoded_bytes);
+}
+
+int64_t SpaceCost(int64_t records, uint64_t encoded_bytes) {
   if (records == 0) return 0;
   return CostOfBytes(encoded_bytes) + records * kRecordOverhead;
 }

@@ -13,6 +13,8 @@ namespace strata::server {
 // that stores no key or lease, which the reserve pays for.
 int64_t SpaceCost(const etcdserverpb::InternalRaftRequest& request,
                   uint64_t encoded_bytes);
+// The same for a request that stores `records` keys or leases.
+int64_t SpaceCost(int64_t records, uint64_t encoded_bytes);
 
 // What a log entry does to the disk. An entry that is no request does nothing.
 struct EntryEffect {

@@ -47,6 +47,8 @@ class Alarms {
   Status RefusalBeforeProposing(
       const etcdserverpb::InternalRaftRequest& request,
       const Cluster& cluster) const;
+  // If false, Refusal is OK for every request.
+  bool MayRefuse() const { return no_space_ || corrupt_; }
 
   std::vector<AlarmRecord> List() const;
   bool IsRaised(const AlarmRecord& alarm) const;

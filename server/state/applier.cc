@@ -15,7 +15,33 @@ StatusOr<ApplyResult> AsApplyResult(StatusOr<Result> result) {
   return ApplyResult(std::move(*result));
 }
 
+StatusOr<PlainWrite::Result> WriteTo(engine::Store* store,
+                                     const PlainWrite& write) {
+  if (write.put() != nullptr) {
+    const StatusOr<PutResult> put = store->Put(*write.put());
+    if (!put.ok()) return put.status();
+    return PlainWrite::Result{.revision = put->revision};
+  }
+  if (write.erase() != nullptr) {
+    ASSIGN_OR_RETURN(const auto erased, store->DeleteRange(*write.erase()));
+    return PlainWrite::Result{erased.revision, erased.deleted};
+  }
+  store->Prefetch(write.batch_keys());
+  ASSIGN_OR_RETURN(const TxnResult written, store->Txn(*write.batch()));
+  return PlainWrite::Result{.revision = written.revision};
+}
+
 }  // namespace
+
+StatusOr<PlainWrite::Result> Applier::Apply(const PlainWrite& write,
+                                            LogIndex index, Term term) {
+  StatusOr<PlainWrite::Result> result = WriteTo(store_, write);
+  if (!result.ok() && result.status().code() == Code::kDataLoss) {
+    damage_ = result.status();
+  }
+  store_->EndEntry(index, term);
+  return result;
+}
 
 StatusOr<ApplyResult> Applier::Apply(
     const etcdserverpb::InternalRaftRequest& request, LogIndex index, Term term,

@@ -12,6 +12,7 @@
 #include "server/state/apply_result.h"
 #include "server/state/cluster.h"
 #include "server/state/lessor.h"
+#include "server/state/plain_write.h"
 #include "server/stats/node_stats.h"
 
 namespace strata::server {
@@ -50,6 +51,14 @@ class Applier {
   // `waiter` decides only which key-values the answer has: deferred_reads.h.
   StatusOr<ApplyResult> Apply(const etcdserverpb::InternalRaftRequest& request,
                               LogIndex index, Term term, Waiter waiter);
+
+  // Whether no alarm, permission or damage could refuse a write now.
+  bool AdmitsAll() const {
+    return !alarms_->MayRefuse() && !auth_->enabled() && damage_.ok();
+  }
+  // Has the effect of the request that `write` encodes. REQUIRES: AdmitsAll()
+  StatusOr<PlainWrite::Result> Apply(const PlainWrite& write, LogIndex index,
+                                     Term term);
 
   // Answers a request that changes no table, without an entry.
   StatusOr<ApplyResult> Query(

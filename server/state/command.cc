@@ -257,6 +257,17 @@ Status CheckCommand(const Command& command, LogIndex index) {
   return CheckRequest(*request).WithContext(EntryName(index));
 }
 
+void AddWrittenKeys(const etcdserverpb::InternalRaftRequest& request,
+                    std::vector<std::string_view>* keys) {
+  if (request.has_put()) keys->push_back(request.put().key());
+  if (request.has_delete_range()) keys->push_back(request.delete_range().key());
+  for (const etcdserverpb::RequestOp& op : request.txn().success()) {
+    if (op.has_request_put()) keys->push_back(op.request_put().key());
+    if (op.has_request_delete_range())
+      keys->push_back(op.request_delete_range().key());
+  }
+}
+
 StatusOr<V2Put> ParseV2Put(const etcdserverpb::Request& request) {
   std::string_view path = request.path();
   if (request.method() == "PUT" && path == kVersionPath) {

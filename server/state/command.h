@@ -2,7 +2,9 @@
 #define STRATA_SERVER_STATE_COMMAND_H_
 
 #include <string>
+#include <string_view>
 #include <variant>
+#include <vector>
 
 #include "base/status.h"
 #include "proto/raft_internal.pb.h"
@@ -33,6 +35,12 @@ inline const google::protobuf::MessageLite& LoggedMessage(
 // which is nearly always so. Otherwise the error names the entry and what it
 // needs, and the member stops. A whole log is checked before anything changes.
 Status CheckCommand(const Command& command, LogIndex index);
+
+// Appends the keys that a request probably writes, for Store::Prefetch: of a
+// range the first, and of a transaction those that it writes if it succeeds.
+// They are borrowed from the request.
+void AddWrittenKeys(const etcdserverpb::InternalRaftRequest& request,
+                    std::vector<std::string_view>* keys);
 
 // The v2 request by which members up to etcd 3.5 announce their name and client
 // URLs, or the cluster version.

@@ -5,8 +5,6 @@
 namespace strata::server {
 namespace {
 
-// What a key-value and a lease take beside their bytes.
-constexpr uint64_t kPutOverhead = 256;
 constexpr uint64_t kLeaseCost = 64;
 
 using Ops = google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>;

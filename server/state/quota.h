@@ -9,6 +9,8 @@ namespace strata::server {
 
 // etcd's default quota, used when --quota-backend-bytes is 0.
 inline constexpr int64_t kDefaultQuotaBytes = int64_t{2} << 30;
+// What a put counts in addition to its key and value.
+inline constexpr uint64_t kPutOverhead = 256;
 
 // The bytes by which a request may make the data grow, as etcd counts them; 0
 // for a request that adds nothing. A transaction costs as much as its more

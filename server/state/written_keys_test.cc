@@ -1,6 +1,6 @@
-#include "server/state/written_keys.h"
-
 #include <gtest/gtest.h>
+
+#include "server/state/command.h"
 
 namespace strata::server {
 namespace {

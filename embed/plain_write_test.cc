@@ -1,0 +1,110 @@
+// Writes that are logged and applied without a protobuf message.
+
+#include "server/state/plain_write.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "base/testing/fake_env.h"
+#include "server/state/convert.h"
+#include "server/state/quota.h"
+#include "strata/db.h"
+
+namespace strata::embed {
+namespace {
+
+using server::PlainWrite;
+
+void ExpectEncodes(const PlainWrite& write,
+                   etcdserverpb::InternalRaftRequest* message) {
+  ASSERT_TRUE(write.is_plain());
+  EXPECT_EQ(write.quota_cost(), server::QuotaCost(*message));
+  std::string encoded = "earlier";
+  for (const uint64_t id : {UINT64_MAX, uint64_t{0}, uint64_t{200}}) {
+    message->mutable_header()->set_id(id);
+    write.Encode(id, &encoded);
+    EXPECT_EQ(encoded, message->SerializeAsString());
+  }
+  message->Clear();
+}
+
+TEST(PlainWriteTest, EncodesAsProtobufDoes) {
+  etcdserverpb::InternalRaftRequest message;
+  for (int64_t size = 0; size < 17'000; size += size < 140 ? 1 : 1249) {
+    const std::string bytes(size, 'v');
+    const PutRequest put{"k", bytes, LeaseId(size % 3 - 1)};
+    server::ToProto(put, message.mutable_put());
+    ExpectEncodes(PlainWrite(put), &message);
+    const DeleteRangeRequest erase{.range = {"k", bytes}};
+    server::ToProto(erase, message.mutable_delete_range());
+    ExpectEncodes(PlainWrite(erase), &message);
+    TxnRequest batch;
+    if (size > 0) batch.success.emplace_back(put);
+    if (size > 1) batch.success.emplace_back(DeleteRangeRequest{{bytes}});
+    server::ToProto(batch, message.mutable_txn());
+    ExpectEncodes(PlainWrite(batch, /*max_ops=*/2), &message);
+  }
+}
+
+TEST(PlainWriteTest, LeavesOtherRequestsToTheValidator) {
+  const auto is_plain = [](const auto& second, uint64_t max_ops = 2) {
+    TxnRequest batch;
+    batch.success.emplace_back(PutRequest{.key = "k"});
+    batch.success.emplace_back(second);
+    return PlainWrite(batch, max_ops).is_plain();
+  };
+  EXPECT_TRUE(is_plain(PutRequest{.key = "a"}));
+  EXPECT_FALSE(is_plain(PutRequest{.key = "a"}, 1));
+  EXPECT_FALSE(is_plain(PutRequest{.key = "k"}));
+  EXPECT_FALSE(is_plain(PutRequest{}));
+  EXPECT_FALSE(is_plain(PutRequest{.key = "a", .prev_kv = true}));
+  EXPECT_FALSE(is_plain(PutRequest{.key = "a", .ignore_value = true}));
+  EXPECT_FALSE(is_plain(PutRequest{.key = "a", .ignore_lease = true}));
+  EXPECT_FALSE(is_plain(DeleteRangeRequest{.range = {"k"}}));
+  EXPECT_FALSE(is_plain(DeleteRangeRequest{.range = {"a", "z"}}));
+  EXPECT_FALSE(is_plain(RangeRequest{.range = {"a"}}));
+}
+
+void WriteVariously(Db* db, LeaseId lease, int seed) {
+  for (int i = 0; i < 200; ++i) {
+    const std::string a = "k" + std::to_string((i + seed) % 7);
+    const std::string b = "k" + std::to_string(i * seed % 5);
+    EXPECT_TRUE(db->Put({.key = a, .value = b, .lease = lease}).ok());
+    EXPECT_TRUE(db->Write(WriteBatch().Put(b, a).Delete(a).Put("l", b)).ok());
+    EXPECT_TRUE(db->DeleteRange({.range = {a, b}}).ok());
+    EXPECT_EQ(db->Put({.key = a, .lease = LeaseId(1)}).status().code(),
+              Code::kNotFound);
+  }
+}
+
+// Writers that meet are queued, so both paths alternate.
+TEST(PlainWriteTest, ReplayGivesTheSameHistory) {
+  FakeEnv env;
+  DbOptions options = {.btree = {.initial_mmap_bytes = 1 << 20},
+                       .batch_interval = std::chrono::hours(1),
+                       .durability = {.mode = DurabilityMode::kNone},
+                       .env = &env};
+  const auto db = Db::Open("data", options).value();
+  const LeaseId lease = db->GrantLease(3600).value();
+  WriteVariously(db.get(), lease, 1);
+  std::thread other(WriteVariously, db.get(), lease, 2);
+  WriteVariously(db.get(), lease, 3);
+  other.join();
+  const auto killed = env.AfterPowerLoss(PowerLoss::Everything());
+  options.env = killed.get();
+  const auto replayed = Db::Open("data", options).value();
+  ASSERT_EQ(replayed->revision(), db->revision());
+  for (Revision at(1); at <= db->revision(); ++at) {
+    const RangeRequest all = {.range = {"a", "z"}, .revision = at};
+    ASSERT_TRUE(replayed->Range(all).value().kvs == db->Range(all).value().kvs)
+        << at.value();
+  }
+}
+
+}  // namespace
+}  // namespace strata::embed

@@ -1,0 +1,168 @@
+#include "server/state/plain_write.h"
+
+#include <bit>
+#include <functional>
+#include <variant>
+
+#include "base/check.h"
+#include "base/wire.h"
+#include "proto/raft_internal.pb.h"
+#include "server/state/quota.h"
+
+namespace strata::server {
+namespace {
+
+using LoggedRequest = etcdserverpb::InternalRaftRequest;
+using LoggedPut = etcdserverpb::PutRequest;
+using LoggedDelete = etcdserverpb::DeleteRangeRequest;
+using LoggedOp = etcdserverpb::RequestOp;
+
+// The size of a field whose tag takes one byte, as all but the header's do.
+uint64_t FieldBytes(uint64_t bytes) { return 1 + VarintSize(bytes) + bytes; }
+
+// proto3 omits empty strings and zeros.
+uint64_t StringBytes(std::string_view value) {
+  return value.empty() ? 0 : FieldBytes(value.size());
+}
+uint64_t NumberBytes(uint64_t value) {
+  return value == 0 ? 0 : 1 + VarintSize(value);
+}
+char* StoreString(char* out, uint32_t field, std::string_view value) {
+  return value.empty() ? out : wire::StoreBytes(out, field, value);
+}
+char* StoreNumber(char* out, uint32_t field, uint64_t value) {
+  return value == 0 ? out : wire::StoreUint(out, field, value);
+}
+
+bool IsPlain(const PutRequest& put) {
+  return !put.key.empty() && !put.prev_kv && !put.ignore_value &&
+         !put.ignore_lease;
+}
+bool IsPlain(const DeleteRangeRequest& erase) {
+  return !erase.range.key.empty() && !erase.prev_kv;
+}
+
+uint64_t BodyBytes(const PutRequest& put) {
+  return StringBytes(put.key) + StringBytes(put.value) +
+         NumberBytes(put.lease.value());
+}
+uint64_t BodyBytes(const DeleteRangeRequest& erase) {
+  return StringBytes(erase.range.key) + StringBytes(erase.range.end);
+}
+
+char* StoreBody(char* out, const PutRequest& put) {
+  out = StoreString(out, LoggedPut::kKeyFieldNumber, put.key);
+  out = StoreString(out, LoggedPut::kValueFieldNumber, put.value);
+  return StoreNumber(out, LoggedPut::kLeaseFieldNumber, put.lease.value());
+}
+char* StoreBody(char* out, const DeleteRangeRequest& erase) {
+  out = StoreString(out, LoggedDelete::kKeyFieldNumber, erase.range.key);
+  return StoreString(out, LoggedDelete::kRangeEndFieldNumber, erase.range.end);
+}
+
+template <typename Request>
+char* StoreOp(char* out, uint32_t field, const Request& request) {
+  const uint64_t bytes = BodyBytes(request);
+  out = wire::StoreLength(out, etcdserverpb::TxnRequest::kSuccessFieldNumber,
+                          FieldBytes(bytes));
+  return StoreBody(wire::StoreLength(out, field, bytes), request);
+}
+
+char* StoreBody(char* out, const TxnRequest& batch) {
+  for (const Op& op : batch.success) {
+    const auto* const put = std::get_if<PutRequest>(&op);
+    out = put != nullptr
+              ? StoreOp(out, LoggedOp::kRequestPutFieldNumber, *put)
+              : StoreOp(out, LoggedOp::kRequestDeleteRangeFieldNumber,
+                        std::get<DeleteRangeRequest>(op));
+  }
+  return out;
+}
+
+// True proves that the keys differ. Gives up on keys that collide too often.
+bool HaveDistinctHashes(std::span<const std::string_view> keys) {
+  constexpr size_t kProbesMax = 64;
+  if (keys.size() < 2) return true;
+  std::vector<size_t> slots(std::bit_ceil(4 * keys.size()));  // 0: free
+  for (const std::string_view key : keys) {
+    const size_t hash = std::hash<std::string_view>()(key);
+    for (size_t probe = 0;; ++probe) {
+      size_t& slot = slots[(hash + probe) & (slots.size() - 1)];
+      if (slot == hash || probe == kProbesMax) return false;
+      if (slot != 0) continue;
+      slot = hash;
+      break;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+PlainWrite::PlainWrite(const PutRequest& put)
+    : put_(&put), is_plain_(IsPlain(put)), body_bytes_(BodyBytes(put)) {
+  Count(put);
+}
+
+PlainWrite::PlainWrite(const DeleteRangeRequest& erase)
+    : erase_(&erase),
+      is_plain_(IsPlain(erase)),
+      body_bytes_(BodyBytes(erase)) {}
+
+PlainWrite::PlainWrite(const TxnRequest& batch, uint64_t max_ops)
+    : batch_(&batch) {
+  if (!batch.compare.empty() || !batch.failure.empty() ||
+      batch.success.size() > max_ops) {
+    return;
+  }
+  batch_keys_.reserve(batch.success.size());
+  for (const Op& op : batch.success) {
+    if (!AddToBatch(op)) return;
+  }
+  is_plain_ = HaveDistinctHashes(batch_keys_);
+}
+
+void PlainWrite::Count(const PutRequest& put) {
+  ++puts_;
+  quota_cost_ += kPutOverhead + put.key.size() + put.value.size();
+}
+
+bool PlainWrite::AddToBatch(const Op& op) {
+  if (const auto* const put = std::get_if<PutRequest>(&op)) {
+    Count(*put);
+    batch_keys_.push_back(put->key);
+    body_bytes_ += FieldBytes(FieldBytes(BodyBytes(*put)));
+    return IsPlain(*put);
+  }
+  const auto* const erase = std::get_if<DeleteRangeRequest>(&op);
+  if (erase == nullptr) return false;
+  batch_keys_.push_back(erase->range.key);
+  body_bytes_ += FieldBytes(FieldBytes(BodyBytes(*erase)));
+  return IsPlain(*erase) && erase->range.single();
+}
+
+uint64_t PlainWrite::EncodedBytes(uint64_t id) const {
+  return FieldBytes(body_bytes_) + 1 + FieldBytes(NumberBytes(id));
+}
+
+void PlainWrite::Encode(uint64_t id, std::string* out) const {
+  out->resize(EncodedBytes(id));
+  const auto store = [&](uint32_t field, const auto& request) {
+    return StoreBody(wire::StoreLength(out->data(), field, body_bytes_),
+                     request);
+  };
+  char* at = nullptr;
+  if (put_ != nullptr) {
+    at = store(LoggedRequest::kPutFieldNumber, *put_);
+  } else if (erase_ != nullptr) {
+    at = store(LoggedRequest::kDeleteRangeFieldNumber, *erase_);
+  } else {
+    at = store(LoggedRequest::kTxnFieldNumber, *batch_);
+  }
+  at =
+      wire::StoreLength(at, LoggedRequest::kHeaderFieldNumber, NumberBytes(id));
+  at = StoreNumber(at, etcdserverpb::RequestHeader::kIDFieldNumber, id);
+  CHECK(at == out->data() + out->size());
+}
+
+}  // namespace strata::server

@@ -1,0 +1,63 @@
+#ifndef STRATA_SERVER_STATE_PLAIN_WRITE_H_
+#define STRATA_SERVER_STATE_PLAIN_WRITE_H_
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/types.h"
+#include "engine/requests.h"
+
+namespace strata::server {
+
+// A put, a delete, or a batch of them, that has no condition and returns no
+// key-value. It is logged and applied from the caller's bytes, without a
+// protobuf message. Borrows the request.
+class PlainWrite {
+ public:
+  struct Result {
+    Revision revision = {};
+    int64_t deleted = 0;  // by a delete that is not in a batch
+  };
+
+  explicit PlainWrite(const PutRequest& put);
+  explicit PlainWrite(const DeleteRangeRequest& erase);
+  PlainWrite(const TxnRequest& batch, uint64_t max_ops);
+
+  // True only for a request that validate.h accepts. Otherwise the request must
+  // be validated and proposed as a message, and no other method may be called.
+  bool is_plain() const { return is_plain_; }
+
+  // Exactly one is not null.
+  const PutRequest* put() const { return put_; }
+  const DeleteRangeRequest* erase() const { return erase_; }
+  const TxnRequest* batch() const { return batch_; }
+
+  std::span<const std::string_view> batch_keys() const { return batch_keys_; }
+  int64_t puts() const { return puts_; }
+  uint64_t quota_cost() const { return quota_cost_; }  // as QuotaCost
+
+  // The InternalRaftRequest whose header has `id`, byte for byte as protobuf
+  // encodes it. Encode overwrites `out`.
+  uint64_t EncodedBytes(uint64_t id) const;
+  void Encode(uint64_t id, std::string* out) const;
+
+ private:
+  void Count(const PutRequest& put);
+  bool AddToBatch(const Op& op);
+
+  const PutRequest* put_ = nullptr;
+  const DeleteRangeRequest* erase_ = nullptr;
+  const TxnRequest* batch_ = nullptr;
+  bool is_plain_ = false;
+  uint64_t body_bytes_ = 0;  // of the encoded put, delete or transaction
+  int64_t puts_ = 0;
+  uint64_t quota_cost_ = 0;
+  std::vector<std::string_view> batch_keys_;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_STATE_PLAIN_WRITE_H_
