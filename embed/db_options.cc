@@ -21,6 +21,8 @@ constexpr uint64_t kMmapBytesMax = uint64_t{1} << 47;
 // An in-memory store returns its free pages to the system from this size on.
 constexpr uint64_t kMemoryShrinkBytes = 1 << 20;
 constexpr uint64_t kLogSegmentBytes = 16 << 20;
+// Each raft snapshot costs several syncs, and no follower needs frequent ones.
+constexpr uint64_t kSnapshotEntries = 100'000;
 
 Status Require(bool holds, const std::string& field, const std::string& what) {
   if (holds) return Status::Ok();
@@ -137,6 +139,7 @@ StatusOr<bool> HasStore(Env* env, const server::DataPaths& paths) {
 void KeepLogShort(server::NodeOptions* node) {
   node->wal_segment_bytes = kLogSegmentBytes;
   node->snapshot_bytes = 2 * kLogSegmentBytes;
+  node->snapshot_count = kSnapshotEntries;
   node->snapshot_catch_up_entries = 1;
   node->max_wals = 1;
 }

@@ -153,7 +153,7 @@ TEST_F(OpenTest, CompactThenShrinkReturnsTheSpaceOfOverwrittenValues) {
   }
   EXPECT_LT(db->Shrink().value().file_bytes, 1U << 20);
   ASSERT_TRUE(db->Close().ok());
-  EXPECT_LT(DiskBytes(directory), 20U << 20);
+  EXPECT_LT(DiskBytes(directory), 2U << 20);
   db = Db::Open(directory).value();
   EXPECT_EQ((**db->Get("k").value()).value, "last");
 }
@@ -168,29 +168,55 @@ TEST_F(OpenTest, AfterACloseTheNextOpenReadsLittleOfTheLog) {
   EXPECT_TRUE((**db->Get("11999").value()).value.starts_with("11999 "));
 }
 
-TEST_F(OpenTest, APowerLossAtAnyPointOfACloseLosesNothing) {
+TEST_F(OpenTest, AnOpenThatOnlyReadsChangesNoFile) {
+  const auto contents = [&] {
+    std::string all = ReadFile(&env_, "db/member/snap/db", 1 << 20).value();
+    const std::vector<std::string> names = env_.List("db/member/wal").value();
+    for (const std::string& name : names) {
+      all += ReadFile(&env_, "db/member/wal/" + name, 1 << 20).value();
+    }
+    return all;
+  };
+  for (const char* value : {"first", "second"}) {
+    ASSERT_TRUE(Db::Open("db", options_).value()->Put("k", value).ok());
+    const std::string before = contents();
+    EXPECT_EQ((**Db::Open("db", options_).value()->Get("k").value()).value,
+              value);
+    EXPECT_TRUE(contents() == before);
+  }
+}
+
+// The parameter is whether the log is large enough for Close to remove it.
+class CheckpointTest : public OpenTest,
+                       public testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(Sizes, CheckpointTest, testing::Bool());
+
+TEST_P(CheckpointTest, APowerLossAtAnyPointOfACloseLosesNothing) {
   options_.batch_interval = std::chrono::hours(1);
   options_.scrub = {};
-  std::vector<std::unique_ptr<FakeEnv>> images;
+  uint64_t losses = 0;
   const std::thread::id closer = std::this_thread::get_id();
   bool closing = false;
   env_.SetObserver([&](const DiskAccess&) {
     if (std::this_thread::get_id() != closer || !closing) return;
-    images.push_back(env_.AfterPowerLoss(PowerLoss::Random(images.size())));
+    const auto image = env_.AfterPowerLoss(PowerLoss::Random(losses++));
+    DbOptions options = options_;
+    options.env = image.get();
+    // On another thread, because this one holds the locks of a store.
+    std::thread([&] {
+      const auto reopened = Db::Open("db", options);
+      ASSERT_TRUE(reopened.ok()) << reopened.status();
+      EXPECT_EQ((*reopened)->GetStats().value().keys, 30);
+    }).join();
   });
   auto db = Db::Open("db", options_).value();
-  Fill(db.get(), 30, 10'000);
+  for (int i = GetParam() ? 10 : 1; i > 0; --i) Fill(db.get(), 30, 10'000);
   closing = true;
   ASSERT_TRUE(db->Close().ok());
   db.reset();
   env_.SetObserver(nullptr);
-  ASSERT_EQ(env_.List("db/member/wal").value().size(), 2U);
-  for (const auto& image : images) {
-    options_.env = image.get();
-    const auto reopened = Db::Open("db", options_);
-    ASSERT_TRUE(reopened.ok()) << reopened.status();
-    EXPECT_EQ((*reopened)->GetStats().value().keys, 30);
-  }
+  EXPECT_GT(losses, 10U);
+  EXPECT_EQ(env_.List("db/member/wal").value().size(), GetParam() ? 1U : 2U);
 }
 
 TEST_F(OpenTest, AnInMemoryStoreTouchesOnlyTheFileOfASnapshot) {

@@ -77,7 +77,14 @@ void Opening::Add(etcdserverpb::InternalRaftRequest request, uint64_t id) {
                                   : request.SerializeAsString()});
 }
 
+void Opening::Defer() {
+  if (entries_.size() != 1) return;
+  last_index_ = hard_state_.commit;
+  entries_.clear();
+}
+
 Status Opening::WriteTo(Wal* wal, Logger* logger) {
+  if (entries_.empty()) return Status::Ok();
   wal->Append(entries_, hard_state_);
   Status status = wal->Sync();
   if (status.code() != Code::kResourceExhausted || last_term_ == Term()) {

@@ -34,6 +34,10 @@ class Opening {
   const std::vector<raft::Entry>& entries() const { return entries_; }
   LogIndex last_index() const { return last_index_; }
 
+  // If the opening would record only the new term, leaves that to the member's
+  // first write: it becomes empty, and WriteTo writes nothing.
+  void Defer();
+
   // Appends and syncs. If the disk is full, the opening becomes empty instead:
   // the member continues its last term, so that it can serve reads.
   Status WriteTo(Wal* wal, Logger* logger);

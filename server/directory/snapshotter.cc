@@ -91,10 +91,10 @@ void Snapshotter::Take(Point point) {
 }
 
 void Snapshotter::TakeLast(Wal* wal) {
-  const auto point = std::make_shared<const Point>(
-      Point{applied_, applied_term_, cluster_->membership(),
-            cluster_->conf_state(), cluster_->snapshots_wanted()});
-  Status status = wal->StartSegment();
+  const auto point = std::make_shared<const Point>(Point{
+      applied_, applied_term_, cluster_->membership(), cluster_->conf_state(),
+      cluster_->snapshots_wanted(), /*hides_log=*/wal == nullptr});
+  Status status = wal != nullptr ? wal->StartSegment() : Status::Ok();
   if (status.ok()) status = WriteFile(*point);
   if (status.ok()) return Record(point);
   world_.logger->Warn("could not take a raft snapshot",

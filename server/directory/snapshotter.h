@@ -48,8 +48,9 @@ class Snapshotter {
 
   // Takes a snapshot of the last applied entry on the caller's thread, and
   // records it at the start of a new segment of `wal`, the log of a single
-  // member. A failure is only logged. REQUIRES: this object and the replicator
-  // are stopped, and the store has flushed that entry.
+  // member. If `wal` is null, that entry already begins a segment, and all
+  // earlier ones are released. A failure is only logged. REQUIRES: this object
+  // and the replicator are stopped, and the store has flushed that entry.
   void TakeLast(Wal* wal);
 
  private:

@@ -286,6 +286,7 @@ Status NodeImpl::Stop() {
   workers_.StopCompactor();
   lessor_.Stop();
   workers_.StopSnapshotter();
+  replicators_.PrepareCheckpoint();
   RETURN_IF_ERROR(store_.store->Close());
   replicators_.Checkpoint();
   return Status::Ok();

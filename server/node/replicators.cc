@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/loop/combining_loop.h"
 #include "engine/store/lease_table.h"
 #include "server/directory/opening.h"
 #include "server/errors.h"
@@ -26,6 +27,9 @@ namespace {
 constexpr Duration kLeaseExtension = std::chrono::seconds(1);
 // To read this much of the log takes about as long as a checkpoint does.
 constexpr uint64_t kCheckpointBytes = 256 << 10;
+// A smaller segment is not worth the sync and the commit that removing it
+// takes.
+constexpr uint64_t kKeptSegmentBytes = 4 << 20;
 
 // Fails if the backend does not support a cluster of several members.
 Status CheckBackend(const NodeOptions& options) {
@@ -66,6 +70,25 @@ void Replicators::Use(Replicator* replicator) {
   member_->log = replicator;
 }
 
+// Whether this is an embedded store that keeps its log only for recovery.
+bool Replicators::HasPrivateLog() const {
+  return member_->options.checkpoint_on_stop &&
+         member_->options.max_wals == 1 &&
+         member_->world.transport == nullptr &&
+         member_->world.observer == nullptr;
+}
+
+// Without an opening, a program that only reads commits nothing. But the
+// database is known to be durable only after a commit, so there must be no
+// reason to take a raft snapshot before the first write.
+bool Replicators::MayDeferOpening(const DataDir& dir) const {
+  const Wal::Stats log = dir.wal->GetStats();
+  return HasPrivateLog() && dir.applied == dir.last_index &&
+         member_->cluster.snapshots_wanted() == 0 &&
+         log.last_segment_bytes <= kCheckpointBytes &&
+         (log.segments == 1 || dir.snapshot_index == dir.last_index);
+}
+
 // A member that is alone has decided everything in its log, so all of it is
 // applied here.
 Status Replicators::StartAlone(DataDir* dir) {
@@ -73,6 +96,7 @@ Status Replicators::StartAlone(DataDir* dir) {
   RETURN_IF_ERROR(applied->Replay(*dir, parts_.machine->applier()));
   Opening opening(member_->options, *dir, member_->cluster.membership(),
                   parts_.proposals->ids());
+  if (MayDeferOpening(*dir)) opening.Defer();
   RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
   LogLeaderChange(*member_, MemberId(), member_->self, opening.term());
   const std::string version = member_->cluster.membership().cluster_version;
@@ -88,7 +112,8 @@ Status Replicators::StartAlone(DataDir* dir) {
       member_->options.durability, parts_.machine, member_->world.loop,
       member_->world.logger, &member_->counters);
   Use(local_.get());
-  applied->Advance(position.last_index, position.term);
+  applied->Advance(position.last_index,
+                   opening.entries().empty() ? dir->last_term : position.term);
   RETURN_IF_ERROR(applied->MendTables());
   parts_.machine->ResetObserver();
   parts_.workers->Start(dir->snapshot_index, applied);
@@ -269,15 +294,31 @@ void Replicators::Stop() {
   }
 }
 
+void Replicators::PrepareCheckpoint() {
+  if (local_ == nullptr || !HasPrivateLog() || member_->damage.halted()) return;
+  // The flusher may still sync the log on the loop.
+  const auto prepare = [this] {
+    checkpoint_prepared_ =
+        wal_->GetStats().last_segment_bytes > kKeptSegmentBytes &&
+        local_->StartSegment().ok();
+  };
+  // Avoids starting the loop's thread.
+  auto* const loop = dynamic_cast<CombiningLoop*>(member_->world.loop);
+  if (loop == nullptr || !loop->RunIfIdle(prepare)) RunOnLoop(prepare);
+}
+
 // Nothing runs on the loop any more, so this thread may use the log.
 void Replicators::Checkpoint() {
   if (!member_->options.checkpoint_on_stop) return;
   if (local_ == nullptr || raft_ != nullptr) return;
-  if (wal_->GetStats().last_segment_bytes <= kCheckpointBytes) return;
+  if (!checkpoint_prepared_ &&
+      wal_->GetStats().last_segment_bytes <= kCheckpointBytes) {
+    return;
+  }
   // Damage may have kept the last entries from being applied.
   if (parts_.store->flushed() != local_->GetStatus().last_index) return;
   parts_.machine->applied()->TellSnapshotter();
-  parts_.workers->TakeLastSnapshot(wal_);
+  parts_.workers->TakeLastSnapshot(checkpoint_prepared_ ? nullptr : wal_);
 }
 
 void Replicators::HandOver() {

@@ -71,11 +71,16 @@ class Replicators {
   // Stops the replicator. A leader first transfers its leadership, so that the
   // others need not wait for an election timeout. Blocks; not on the loop.
   void Stop();
+  // Lets Checkpoint remove a large last segment of the log. REQUIRES: this
+  // object and the workers are stopped, and the store is not closed yet.
+  void PrepareCheckpoint();
   // NodeOptions::checkpoint_on_stop. REQUIRES: this object and the workers are
   // stopped, and the store is closed.
   void Checkpoint();
 
  private:
+  bool HasPrivateLog() const;
+  bool MayDeferOpening(const DataDir& dir) const;
   Status StartAlone(DataDir* dir);
   Status StartMember(DataDir* dir);
   Status StartShared(DataDir* dir);
@@ -91,6 +96,7 @@ class Replicators {
 
   bool stays_alone_ = false;  // bound to the member's loop
   Wal* wal_ = nullptr;        // the log that local_ began with
+  bool checkpoint_prepared_ = false;
   // After a switch to raft both are set, and local_ forwards to raft_.
   std::unique_ptr<LocalReplicator> local_;
   std::unique_ptr<RaftReplicator> raft_;
