@@ -132,6 +132,8 @@ struct BackendSizes {
   uint64_t in_use_bytes = 0;  // of them not free
   // Of these, what only older states use: free soon, unless a view stays.
   uint64_t pending_bytes = 0;
+  // By how much the current rows would be larger without compression.
+  uint64_t saved_bytes = 0;
 };
 
 // How far a scrub has come.

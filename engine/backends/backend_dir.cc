@@ -26,7 +26,8 @@ StatusOr<std::unique_ptr<Backend>> OpenAt(Env* env, const std::string& path,
                                           Logger* logger) {
   switch (options.kind) {
     case BackendKind::kBtree:
-      return OpenBtreeBackend(env, path, options.btree, logger);
+      return OpenBtreeBackend(env, path, options.btree, logger,
+                              options.compression);
     case BackendKind::kLevelDb:
       return OpenLeveldbBackend(env, path, options.leveldb, logger);
     case BackendKind::kMem:
@@ -62,6 +63,13 @@ class Conversion {
     return result_;
   }
 
+  StatusOr<uint64_t> CopyTo(const View& rows, const std::string& path) {
+    RETURN_IF_ERROR(RemoveIfThere(env_, path, to_.kind));
+    RETURN_IF_ERROR(CopyRows(rows, path));
+    RETURN_IF_ERROR(Compare(rows, "the original", path));
+    return result_.new_bytes;
+  }
+
  private:
   std::string OldPath() const { return BackendPath(snap_, from_.kind); }
   std::string NewPath() const { return BackendPath(snap_, to_.kind); }
@@ -79,11 +87,11 @@ class Conversion {
     ASSIGN_OR_RETURN(auto old, OpenAt(env_, OldPath(), from_, logger_));
     result_.old_bytes = old->Sizes().file_bytes;
     ASSIGN_OR_RETURN(const auto rows, old->NewView());
-    if (Exists(env_, snap_, to_.kind)) return Compare(*rows, NewPath());
+    if (Exists(env_, snap_, to_.kind)) {
+      return Compare(*rows, OldPath(), NewPath());
+    }
     const std::string unfinished = NewPath() + std::string(kUnfinished);
-    RETURN_IF_ERROR(RemoveIfThere(env_, unfinished, to_.kind));
-    RETURN_IF_ERROR(CopyRows(*rows, unfinished));
-    RETURN_IF_ERROR(Compare(*rows, unfinished));
+    RETURN_IF_ERROR(CopyTo(*rows, unfinished).status());
     // LevelDB leaves a directory with nothing but a lock behind if it refuses.
     RETURN_IF_ERROR(RemoveIfThere(env_, NewPath(), to_.kind));
     RETURN_IF_ERROR(env_->Rename(unfinished, NewPath()));
@@ -114,7 +122,8 @@ class Conversion {
   }
 
   // Opens `path` again, as a server would, and reads it all.
-  Status Compare(const View& rows, const std::string& path) {
+  Status Compare(const View& rows, const std::string& source,
+                 const std::string& path) {
     ASSIGN_OR_RETURN(auto copy, OpenAt(env_, path, to_, logger_));
     ASSIGN_OR_RETURN(const auto copied, copy->NewView());
     result_.rows = 0;
@@ -131,7 +140,7 @@ class Conversion {
       RETURN_IF_ERROR(b->status());
       if (a->Valid() || b->Valid()) {
         return FailedPreconditionError(
-            OldPath() + " and " + path + " differ in table " +
+            source + " and " + path + " differ in table " +
             std::string(TableName(table)) +
             "; neither was changed. Move the outdated one away");
       }
@@ -227,6 +236,13 @@ StatusOr<ConvertResult> ConvertBackend(Env* env, const std::string& snap,
                                        Logger* logger) {
   CHECK(options.to.kind != BackendKind::kMem);
   return Conversion(env, snap, options, logger).Run();
+}
+
+StatusOr<uint64_t> CopyToBackend(Env* env, const View& rows,
+                                 const std::string& path,
+                                 const ConvertOptions& options,
+                                 Logger* logger) {
+  return Conversion(env, DirName(path), options, logger).CopyTo(rows, path);
 }
 
 }  // namespace strata::engine

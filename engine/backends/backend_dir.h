@@ -24,6 +24,7 @@ struct BackendOptions {
   BackendKind kind = BackendKind::kBtree;
   BtreeOptions btree = {};
   LeveldbOptions leveldb = {};
+  Compression compression = Compression::kNone;  // used by kBtree
 };
 
 // The kind of backend that is in `snap`, whatever state it is in; nothing if
@@ -78,6 +79,13 @@ struct ConvertResult {
 StatusOr<ConvertResult> ConvertBackend(Env* env, const std::string& snap,
                                        const ConvertOptions& options,
                                        Logger* logger);
+
+// Copies the tables of `rows` into a new backend at `path`, in bounded batches,
+// and reads them back. Replaces whatever is at `path`. Returns the new size in
+// bytes. `options.keep_old` is not used.
+StatusOr<uint64_t> CopyToBackend(Env* env, const View& rows,
+                                 const std::string& path,
+                                 const ConvertOptions& options, Logger* logger);
 
 }  // namespace strata::engine
 

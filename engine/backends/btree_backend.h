@@ -23,10 +23,11 @@ namespace strata::engine {
 // or that has at most 16 MiB. Any other file opens in less than a millisecond,
 // and its damage is found on first access: by a read, a commit, the search for
 // free pages or the scrub.
-StatusOr<std::unique_ptr<Backend>> OpenBtreeBackend(Env* env,
-                                                    const std::string& path,
-                                                    const BtreeOptions& options,
-                                                    Logger* logger);
+//
+// Views and snapshots have plain rows, whether or not the file is compressed.
+StatusOr<std::unique_ptr<Backend>> OpenBtreeBackend(
+    Env* env, const std::string& path, const BtreeOptions& options,
+    Logger* logger, Compression compression = Compression::kNone);
 
 }  // namespace strata::engine
 

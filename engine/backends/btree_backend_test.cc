@@ -8,7 +8,8 @@ namespace {
 // A directory of its own, removed at the end.
 class BtreeHome : public BackendHome {
  public:
-  explicit BtreeHome(BtreeOptions options) : options_(options) {
+  BtreeHome(BtreeOptions options, Compression compression)
+      : options_(options), compression_(compression) {
     static int homes = 0;
     directory_ = testing::TempDir() + "/btree" + std::to_string(++homes);
     CHECK_OK(Env::Posix()->RemoveAll(directory_));
@@ -20,21 +21,23 @@ class BtreeHome : public BackendHome {
 
   StatusOr<std::unique_ptr<Backend>> Open() override {
     return OpenBtreeBackend(Env::Posix(), directory_ + "/db", options_,
-                            Logger::Null());
+                            Logger::Null(), compression_);
   }
   bool durable() const override { return true; }
 
  private:
   const BtreeOptions options_;
+  const Compression compression_;
   std::string directory_;
 };
 
-BackendSetup Kind(std::string name, BtreeOptions options, int steps = 100) {
+BackendSetup Kind(std::string name, BtreeOptions options, int steps = 100,
+                  Compression compression = Compression::kNone) {
   options.fsync = false;  // a power loss is another test's
-  return {
-      .name = std::move(name),
-      .make_home = [options] { return std::make_unique<BtreeHome>(options); },
-      .random_steps = steps};
+  return {.name = std::move(name),
+          .make_home =
+              [=] { return std::make_unique<BtreeHome>(options, compression); },
+          .random_steps = steps};
 }
 
 INSTANTIATE_TEST_SUITE_P(
@@ -47,6 +50,7 @@ INSTANTIATE_TEST_SUITE_P(
                     Kind("small_pages", {.page_size = 1024}),
                     Kind("large_pages",
                          {.page_size = 16384, .freelist_sync = true}),
+                    Kind("zstd", {}, 400, Compression::kZstd),
                     Kind("remapped", {.initial_mmap_bytes = 0}),
                     Kind("half_full", {.fill_fraction = 0.5})),
     [](const auto& info) { return info.param.name; });

@@ -36,7 +36,7 @@ uint64_t CountPages(const std::vector<DirtyRun>& dirty, uint32_t page_size) {
   return bytes / page_size;
 }
 
-class Database : public Backend {
+class Database : public FileBackend {
  public:
   Database(std::unique_ptr<PageFile> file, const BtreeOptions& options,
            const SearchOptions& search_options, Logger* logger)
@@ -56,7 +56,11 @@ class Database : public Backend {
   Status Load();
 
   StatusOr<std::shared_ptr<const View>> NewView() override;
-  Status Write(const Batch& batch) override;
+  Status Write(const Batch& batch) override { return WriteWith(batch, {}); }
+  Status WriteCompressed(const Batch& batch,
+                         const std::vector<BucketChanges>& buckets) override {
+    return WriteWith(batch, buckets);
+  }
   Status Sync() override { return failed_; }
   bool IsDamage(const Status& error) const override {
     return error.code() == Code::kDataLoss && !disk_failed_;
@@ -87,6 +91,8 @@ class Database : public Backend {
   std::set<TxId> OldStates() const;
   Status ReleasePages();
   Status CheckWritable() const;
+  Status WriteWith(const Batch& batch,
+                   const std::vector<BucketChanges>& buckets);
   // Makes one transaction with `changes`, and records a failure for good.
   Status Commit(const Changes& changes, bool shrink);
   Status TryCommit(const Changes& changes, bool shrink, bool* decided);
@@ -259,21 +265,27 @@ StatusOr<std::shared_ptr<const View>> Database::NewView() {
   return std::make_shared<const StateView>(state);
 }
 
-Status Database::Write(const Batch& batch) {
+Status Database::WriteWith(const Batch& batch,
+                           const std::vector<BucketChanges>& buckets) {
   RETURN_IF_ERROR(failed_);
   RETURN_IF_ERROR(CheckWritable());
   RETURN_IF_ERROR(CheckBatch(batch));
-  if (batch.empty()) return Status::Ok();
+  if (batch.empty() && buckets.empty()) return Status::Ok();
   SearchBeside(batch);
   for (std::vector<Change>& changes : changes_) changes.clear();
   for (const Batch::Change& change : batch.changes()) {
     changes_[static_cast<int>(change.table)].push_back(
         {.key = change.key, .value = change.value, .erase = change.erase});
   }
-  auto apply = [this](Transaction* tx) -> Status {
+  auto apply = [&](Transaction* tx) -> Status {
     for (int i = 0; i < kTableCount; ++i) {
       SortChanges(&changes_[i]);
       RETURN_IF_ERROR(tx->Apply(TableName(static_cast<Table>(i)), changes_[i]));
+    }
+    if (!buckets.empty()) tx->SetVersion(kCompressedVersion);
+    for (const auto& [name, changes] : buckets) {
+      RETURN_IF_ERROR(changes.empty() ? tx->CreateBucket(name)
+                                      : tx->Apply(name, changes));
     }
     return Status::Ok();
   };

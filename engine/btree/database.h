@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/logger.h"
 #include "engine/backend.h"
@@ -26,7 +28,24 @@ struct SearchOptions {
   double growth_max = 1.0 / 16;
 };
 
-// What OpenBtreeBackend() gives.
+// Changes of a bucket that is not a table, sorted by key. If there are none,
+// the bucket is only created.
+struct BucketChanges {
+  std::string_view bucket;
+  std::vector<Change> changes;
+};
+
+// A backend that reads and writes rows as they are stored in the file. Its
+// views are StateViews.
+class FileBackend : public Backend {
+ public:
+  // Like Write(), but the same commit changes `buckets`, and its meta and all
+  // later ones have kCompressedVersion. REQUIRES: !buckets.empty()
+  virtual Status WriteCompressed(const Batch& batch,
+                                 const std::vector<BucketChanges>& buckets) = 0;
+};
+
+// Returns a FileBackend. OpenBtreeBackend() adds compression to it.
 StatusOr<std::unique_ptr<Backend>> OpenDatabase(
     Env* env, const std::string& path, const BtreeOptions& options,
     Logger* logger, const SearchOptions& search = {});

@@ -13,7 +13,8 @@
 
 namespace strata::engine::btree {
 
-class State;  // engine/btree/state.h
+class RowDecompressor;  // engine/btree/zstd/codec.h
+class State;            // engine/btree/state.h
 
 // A read-only Backend whose views all show one state of a file, while another
 // process may continue to write to it. While it lives, no Strata writer reuses
@@ -57,6 +58,8 @@ class PinnedBackend final : public Backend {
 
   const std::unique_ptr<File> file_;
   std::unique_ptr<State> state_;
+  // Shared with the views. Null unless the file is compressed.
+  std::shared_ptr<const RowDecompressor> decompressor_;
   // The meta pages that had the checksum mark at Open. Strata keeps it in all
   // later metas, and bbolt erases it.
   std::vector<const char*> marked_metas_;

@@ -61,6 +61,8 @@ class Transaction : private NodeSink {
   // otherwise.
   Status Touch(std::string_view bucket, const std::vector<std::string>& keys);
 
+  void SetVersion(uint32_t version) { meta_.version = version; }
+
   // Writes the bucket of buckets and the freelist. False if nothing changed;
   // then there is nothing to commit.
   StatusOr<bool> Finish();

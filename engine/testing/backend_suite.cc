@@ -332,7 +332,8 @@ TEST_P(BackendSuite, SizesFollowTheContent) {
   }
   ASSERT_TRUE(backend_->Write(batch).ok());
   BackendSizes full = backend_->Sizes();
-  EXPECT_GE(full.in_use_bytes, before.in_use_bytes + 1000 * 1000);
+  EXPECT_GE(full.in_use_bytes + full.saved_bytes,
+            before.in_use_bytes + 1000 * 1000);
   EXPECT_GE(full.file_bytes, full.in_use_bytes);
   batch.Clear();
   for (int i = 0; i < 1000; ++i) batch.Erase(Table::kKey, KeyOfRevision(i));

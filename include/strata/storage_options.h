@@ -16,6 +16,9 @@ namespace strata {
 //   kMem      in memory only
 enum class BackendKind { kBtree, kLevelDb, kMem };
 
+// How the btree backend stores new values. See DbOptions::compression.
+enum class Compression { kNone, kZstd };
+
 // The in-memory representation of the free pages. It does not affect the file.
 enum class FreelistType { kArray, kMap };
 

@@ -38,8 +38,8 @@ MAY_INCLUDE = {
 # it, so there is no cycle. Tests and folders named testing/ may include all.
 FOLDERS = {
     "base": ["base", "base/cpu", "base/loop", "base/posix"],
-    "engine": ["engine", "engine/btree/page", "engine/btree/free", "engine/btree", "engine/btree/reader",
-               "engine/backends", "engine/index", "engine/keyspace", "engine/work",
+    "engine": ["engine", "engine/btree/page", "engine/btree/free", "engine/btree", "engine/btree/zstd",
+               "engine/btree/reader", "engine/backends", "engine/index", "engine/keyspace", "engine/work",
                "engine/store", "engine/watch"],
     "raft": ["raft"],
     "wal": ["wal"],

@@ -68,7 +68,7 @@ std::string DecodeMeta(const char* bytes, int slot, Meta* meta) {
   if (meta->magic != kMagic) {
     return "not a bbolt file: magic " + HexId(meta->magic);
   }
-  if (meta->version != kVersion) {
+  if (meta->version != kVersion && !meta->compressed()) {
     return "unsupported version " + std::to_string(meta->version) +
            " of the file format";
   }

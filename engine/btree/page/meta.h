@@ -12,6 +12,8 @@ namespace strata::engine::btree {
 
 inline constexpr uint32_t kMagic = 0xED0CDAED;
 inline constexpr uint32_t kVersion = 2;
+// Of a file that may have compressed rows. Far from bbolt's own numbers.
+inline constexpr uint32_t kCompressedVersion = 1002;
 // In place of the freelist's page: there is none, scan the tree.
 inline constexpr uint64_t kNoFreelist = ~uint64_t{0};
 
@@ -27,6 +29,8 @@ struct Meta {
   uint64_t high_water = 0;  // pages from here on were never used
   uint64_t tx = 0;
   uint64_t checksum = 0;  // FNV-1a, 64 bits, of the bytes before it
+
+  bool compressed() const { return version == kCompressedVersion; }
 };
 static_assert(sizeof(Meta) == 64);
 

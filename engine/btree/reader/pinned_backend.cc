@@ -8,6 +8,8 @@
 #include "engine/btree/page/checksum.h"
 #include "engine/btree/reader/copying_view.h"
 #include "engine/btree/state.h"
+#include "engine/btree/zstd/catalog.h"
+#include "engine/btree/zstd/plain_view.h"
 
 namespace strata::engine::btree {
 namespace {
@@ -108,6 +110,9 @@ Status PinnedBackend::Load(const FoundMeta& found) {
   ASSIGN_OR_RETURN(
       state_,
       State::Make(source, meta, found.mark.value_or(Mark()), mapping, notes));
+  if (!meta.compressed()) return Status::Ok();
+  ASSIGN_OR_RETURN(const auto catalog, CompressionCatalog::Read(source, meta));
+  decompressor_ = catalog.decompressor;
   return Status::Ok();
 }
 
@@ -128,7 +133,10 @@ Status PinnedBackend::CheckNoForeignCommit() const {
 }
 
 StatusOr<std::shared_ptr<const View>> PinnedBackend::NewView() {
-  return NewCopyingView(state_.get());
+  std::shared_ptr<const View> stored = NewCopyingView(state_.get());
+  if (decompressor_ == nullptr) return stored;
+  return std::make_shared<const PlainView>(std::move(stored), state_.get(),
+                                           decompressor_);
 }
 
 BackendSizes PinnedBackend::Sizes() const {

@@ -1,0 +1,142 @@
+#include "engine/btree/zstd/catalog.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/crc32c.h"
+#include "engine/btree/cursor.h"
+
+namespace strata::engine::btree {
+namespace {
+
+uint64_t SavedBytes(const CompressedRow& row, std::string_view stored) {
+  return row.plain_bytes - std::min<uint64_t>(row.plain_bytes, stored.size());
+}
+
+std::optional<CompressionUsage> DecodeUsage(std::string_view bytes) {
+  CompressionUsage usage;
+  bool valid = ConsumeVarint64(&bytes, &usage.written_bytes) &&
+               ConsumeVarint64(&bytes, &usage.saved_bytes);
+  while (valid && !bytes.empty()) {
+    uint64_t id = 0;
+    valid = usage.rows.size() <= kMaxDictionaries &&
+            ConsumeVarint64(&bytes, &id) &&
+            ConsumeVarint64(&bytes, &usage.rows[DictionaryId{id}]);
+  }
+  if (!valid) return std::nullopt;
+  return usage;
+}
+
+Status ReadUsage(const PageSource& source, PageId root,
+                 CompressionCatalog* catalog) {
+  ASSIGN_OR_RETURN(const Bucket bucket, FindBucket(source, root, kUsageBucket));
+  ASSIGN_OR_RETURN(const auto item, Find(source, bucket, kUsageKey));
+  if (!item) return Status::Ok();
+  catalog->usage = DecodeUsage(item->value);
+  if (catalog->usage) return Status::Ok();
+  return ErrorAt(source, item->value,
+                 DataLossError("the compression totals are damaged"));
+}
+
+StatusOr<RowDecompressor::Dictionaries> ReadDictionaries(
+    const PageSource& source, PageId root, CompressionCatalog* catalog) {
+  ASSIGN_OR_RETURN(const Bucket bucket,
+                   FindBucket(source, root, kDictionaryBucket));
+  RowDecompressor::Dictionaries dictionaries;
+  Cursor record(&source, &bucket);
+  for (record.SeekToFirst(); record.Valid(); record.Next()) {
+    const std::string_view value = record.value();
+    std::string bytes(value.substr(std::min(value.size(), sizeof(uint32_t))));
+    const bool valid = record.key().size() == sizeof(DictionaryId) &&
+                       dictionaries.size() < kMaxDictionaries &&
+                       value == DictionaryValue(bytes);
+    auto loaded = valid ? RowDecompressor::LoadDictionary(bytes) : nullptr;
+    if (loaded == nullptr) {
+      return ErrorAt(source, value,
+                     DataLossError("a compression dictionary is damaged"));
+    }
+    catalog->newest = DictionaryId{LoadBig64(record.key().data())};
+    catalog->newest_dictionary = std::move(bytes);
+    dictionaries[catalog->newest] = std::move(loaded);
+  }
+  RETURN_IF_ERROR(record.status());
+  return dictionaries;
+}
+
+}  // namespace
+
+void CompressionUsage::Add(std::string_view stored) {
+  const std::optional<CompressedRow> row = ParseCompressedRow(stored);
+  if (!row) return;
+  saved_bytes += SavedBytes(*row, stored);
+  ++rows[row->dictionary];
+}
+
+// A damaged row stays counted, which only keeps its dictionary for longer.
+void CompressionUsage::Remove(std::string_view stored) {
+  const std::optional<CompressedRow> row = ParseCompressedRow(stored);
+  if (!row) return;
+  saved_bytes -= std::min(saved_bytes, SavedBytes(*row, stored));
+  const auto count = rows.find(row->dictionary);
+  if (count != rows.end() && --count->second == 0) rows.erase(count);
+}
+
+std::string CompressionUsage::Encode() const {
+  std::string bytes;
+  AppendVarint64(&bytes, written_bytes);
+  AppendVarint64(&bytes, saved_bytes);
+  for (const auto& [id, count] : rows) {
+    AppendVarint64(&bytes, static_cast<uint64_t>(id));
+    AppendVarint64(&bytes, count);
+  }
+  return bytes;
+}
+
+std::string DictionaryKey(DictionaryId id) {
+  std::string key(sizeof id, '\0');
+  StoreBig64(key.data(), static_cast<uint64_t>(id));
+  return key;
+}
+
+std::string DictionaryValue(std::string_view dictionary) {
+  std::string value(sizeof(uint32_t), '\0');
+  StoreLittle32(value.data(), crc32c::Value(dictionary));
+  value += dictionary;
+  return value;
+}
+
+StatusOr<CompressionCatalog> CompressionCatalog::Read(const PageSource& source,
+                                                      const Meta& meta) {
+  CompressionCatalog catalog;
+  RowDecompressor::Dictionaries dictionaries;
+  if (meta.compressed()) {
+    const PageId root(meta.root.root);
+    RETURN_IF_ERROR(ReadUsage(source, root, &catalog));
+    ASSIGN_OR_RETURN(dictionaries, ReadDictionaries(source, root, &catalog));
+  }
+  catalog.decompressor =
+      std::make_shared<const RowDecompressor>(std::move(dictionaries));
+  return catalog;
+}
+
+Status ErrorAt(const PageSource& source, std::string_view bytes,
+               const Status& error) {
+  return error.WithContext(source.path() + " offset " +
+                           std::to_string(bytes.data() - source.at(PageId(0))));
+}
+
+RowDecoder::RowDecoder(const PageSource& source, const Meta& meta)
+    : source_(source),
+      compressed_(meta.compressed()),
+      catalog_(CompressionCatalog::Read(source, meta)) {}
+
+StatusOr<std::string_view> RowDecoder::Plain(std::string_view stored) {
+  if (!compressed_ || !IsCompressedRow(stored)) return stored;
+  RETURN_IF_ERROR(catalog_.status());
+  const Status status = catalog_->decompressor->Decompress(stored, &buffer_);
+  if (!status.ok()) return ErrorAt(source_, stored, status);
+  return std::string_view(buffer_);
+}
+
+}  // namespace strata::engine::btree

@@ -1,0 +1,79 @@
+#ifndef STRATA_ENGINE_BTREE_ZSTD_CATALOG_H_
+#define STRATA_ENGINE_BTREE_ZSTD_CATALOG_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/btree/page/meta.h"
+#include "engine/btree/zstd/codec.h"
+
+// The two buckets that a compressed file has in addition to its tables.
+namespace strata::engine::btree {
+
+inline constexpr std::string_view kDictionaryBucket = "zstdDictionaries";
+inline constexpr std::string_view kUsageBucket = "zstdUsage";
+inline constexpr std::string_view kUsageKey = "usage";
+inline constexpr size_t kMaxDictionaries = 64;
+
+inline bool IsCatalogBucket(std::string_view name) {
+  return name == kDictionaryBucket || name == kUsageBucket;
+}
+
+// Totals of the key table, updated by each commit that changes it.
+struct CompressionUsage {
+  // Count a stored row in or out. Plain rows change nothing.
+  void Add(std::string_view stored);
+  void Remove(std::string_view stored);
+  std::string Encode() const;
+  bool operator==(const CompressionUsage&) const = default;
+
+  uint64_t written_bytes = 0;  // plain bytes ever written with compression on
+  uint64_t saved_bytes = 0;    // by the rows that exist
+  std::map<DictionaryId, uint64_t> rows = {};  // no count is zero
+};
+
+// A record of kDictionaryBucket.
+std::string DictionaryKey(DictionaryId id);
+std::string DictionaryValue(std::string_view dictionary);
+
+struct CompressionCatalog {
+  // Damage is DataLoss with file and offset. A plain file has an empty catalog.
+  static StatusOr<CompressionCatalog> Read(const PageSource& source,
+                                           const Meta& meta);
+
+  // Unset until both metas have kCompressedVersion.
+  std::optional<CompressionUsage> usage;
+  // Shared with views, which may outlive the catalog.
+  std::shared_ptr<const RowDecompressor> decompressor;
+  DictionaryId newest = DictionaryId::kNone;
+  std::string newest_dictionary;
+};
+
+// Adds the file and the offset of `bytes`, which point into `source`.
+Status ErrorAt(const PageSource& source, std::string_view bytes,
+               const Status& error);
+
+// Gives the plain rows to a tool that walks the pages of the key table itself.
+// The file may be plain, compressed or damaged. Used by one thread.
+class RowDecoder {
+ public:
+  RowDecoder(const PageSource& source, const Meta& meta);
+
+  const StatusOr<CompressionCatalog>& catalog() const { return catalog_; }
+  // `stored` points into the file. The result is valid until the next call.
+  StatusOr<std::string_view> Plain(std::string_view stored);
+
+ private:
+  const PageSource source_;
+  const bool compressed_;
+  const StatusOr<CompressionCatalog> catalog_;
+  std::string buffer_;
+};
+
+}  // namespace strata::engine::btree
+
+#endif  // STRATA_ENGINE_BTREE_ZSTD_CATALOG_H_

@@ -1,0 +1,22 @@
+#ifndef STRATA_ENGINE_BTREE_ZSTD_COMPRESSED_BACKEND_H_
+#define STRATA_ENGINE_BTREE_ZSTD_COMPRESSED_BACKEND_H_
+
+#include <memory>
+
+#include "base/logger.h"
+#include "engine/backend.h"
+#include "strata/storage_options.h"
+
+namespace strata::engine::btree {
+
+// Returns a backend whose views and snapshots have the plain rows of `file`,
+// and which writes new rows of the key table with `compression`. That is `file`
+// itself if it is plain and stays so. With kZstd, the first Write() changes the
+// file's version, and etcd then refuses it. DataLoss if a dictionary is
+// damaged. REQUIRES: OpenDatabase() returned `file`
+StatusOr<std::unique_ptr<Backend>> WithCompression(
+    std::unique_ptr<Backend> file, Compression compression, Logger* logger);
+
+}  // namespace strata::engine::btree
+
+#endif  // STRATA_ENGINE_BTREE_ZSTD_COMPRESSED_BACKEND_H_

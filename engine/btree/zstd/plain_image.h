@@ -1,0 +1,17 @@
+#ifndef STRATA_ENGINE_BTREE_ZSTD_PLAIN_IMAGE_H_
+#define STRATA_ENGINE_BTREE_ZSTD_PLAIN_IMAGE_H_
+
+#include "engine/backend.h"
+#include "engine/btree/zstd/plain_view.h"
+
+namespace strata::engine::btree {
+
+// Streams the state of `view` as a packed file that etcd can read: with plain
+// rows, and without the catalog. Needs memory for 1 MiB and the largest row.
+// The metas come first and name the last page, so a first pass over the state
+// computes the layout from the recorded sizes.
+Status WritePlainImage(const PlainView& view, const Backend::Sink& sink);
+
+}  // namespace strata::engine::btree
+
+#endif  // STRATA_ENGINE_BTREE_ZSTD_PLAIN_IMAGE_H_
