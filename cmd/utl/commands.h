@@ -17,6 +17,7 @@ void AddDbDump(Command* db);
 void AddDbCompact(Command* db);
 void AddDbConvert(Command* db);
 void AddDbCopy(Command* db);
+void AddDbRewrite(Command* db);
 void AddDbAdvice(Command* db);
 void AddWalDump(Command* wal);
 void AddWalCheck(Command* wal);

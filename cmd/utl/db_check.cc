@@ -3,6 +3,7 @@
 #include "cmd/utl/reading/db_reader.h"
 #include "cmd/utl/reading/output.h"
 #include "cmd/utl/reading/target.h"
+#include "engine/btree/zstd/catalog.h"
 #include "engine/meta.h"
 
 namespace strata::utl {
@@ -30,6 +31,7 @@ class Check {
                     const engine::btree::Item& item);
 
   const std::string path_;
+  std::optional<engine::btree::RowDecoder> decoder_;  // used during Run()
   std::vector<std::string> faults_;
   uint64_t fault_count_ = 0;
   uint64_t transaction_ = 0;
@@ -74,7 +76,13 @@ void Check::LookAtChange(const engine::btree::PageSource& source,
     return;
   }
   revision_ = std::max(revision_, id.main.value());
-  const StatusOr<KeyValue> kv = engine::DecodeKeyValue(item.value);
+  const auto plain = decoder_->Plain(item.value);
+  if (!plain.ok()) {
+    // A damaged dictionary is reported once, not for each row.
+    if (decoder_->catalog().ok()) Add(plain.status());
+    return;
+  }
+  const StatusOr<KeyValue> kv = engine::DecodeKeyValue(*plain);
   if (!kv.ok()) {
     fault("the value is not a valid KeyValue");
   } else if (!tombstone && kv->mod_revision != id.main) {
@@ -95,6 +103,8 @@ Status Check::Run(const Context& context) {
   if (newest < 0) return Status::Ok();
   const engine::btree::Tree tree = file->TreeOf(newest);
   transaction_ = tree.meta.tx;
+  decoder_.emplace(tree.raw, tree.meta);
+  if (!decoder_->catalog().ok()) Add(decoder_->catalog().status());
   Progress progress(context, "checking", "pages", tree.meta.high_water);
   const engine::btree::PageMap map = engine::btree::MapPages(
       tree, [this](const Status& fault) { return Add(fault); },

@@ -3,8 +3,10 @@
 #include "cmd/utl/reading/db_reader.h"
 #include "cmd/utl/reading/output.h"
 #include "cmd/utl/reading/target.h"
+#include "engine/backends/backend_dir.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/image.h"
+#include "engine/btree/zstd/catalog.h"
 
 namespace strata::utl {
 namespace {
@@ -12,6 +14,15 @@ namespace {
 struct CopyArguments {
   Target target;
   std::string out;
+  std::string compression;
+};
+
+struct CopyPlan {
+  std::string from;
+  std::string to;
+  OpenMode mode;  // of `to`
+  bool accept_one_meta = false;
+  std::optional<Compression> compression = std::nullopt;  // unset: as `from`
 };
 
 struct Sizes {
@@ -42,6 +53,7 @@ Status CheckCopyable(const engine::btree::Inspection& file) {
   RETURN_IF_ERROR(first);
   for (const std::string& bucket : map.buckets) {
     if (bucket.empty() || IsTable(bucket)) continue;
+    if (engine::btree::IsCatalogBucket(bucket)) continue;
     return FailedPreconditionError(file.path() + ": bucket '" +
                                    Printable(bucket) +
                                    "' is not an etcd bucket and would be lost");
@@ -63,52 +75,103 @@ Status WriteImageTo(File* file, engine::Backend* from, uint32_t page_size,
   return file->Sync();
 }
 
-// Writes the newest state of `from`, packed, to `to`, which `mode` opens. The
-// lock on `from` is shared, so the lock on `to` keeps a second run out. Both
-// are held until `finish`, which is called when all is on disk, has returned.
-StatusOr<Sizes> Copy(Env* env, const std::string& from, bool accept_one_meta,
-                     const std::string& to, OpenMode mode,
+// Copies row by row, and verifies the result. A backend locks its own file, so
+// this writes another one, which then replaces `*file` and is locked in turn.
+Status WriteRowsTo(std::unique_ptr<File>* file, engine::Backend* from,
+                   const Context& context, const engine::BackendOptions& to,
+                   uint64_t* bytes) {
+  Env* const env = context.env;
+  const std::string path = (*file)->path() + ".rewriting";
+  Progress shown(context, "rewriting", "rows", 0);
+  const auto progress = [&](std::string_view phase, uint64_t rows) {
+    shown.Say(std::string(phase) + ": " + std::to_string(rows) + " rows");
+  };
+  ASSIGN_OR_RETURN(const auto view, from->NewView());
+  const auto copied = engine::CopyToBackend(
+      env, *view, path, {.to = to, .progress = progress}, Logger::Null());
+  if (!copied.ok()) env->Remove(path).IgnoreError();  // report the first error
+  ASSIGN_OR_RETURN(*bytes, copied);
+  ASSIGN_OR_RETURN(auto written, env->Open(path, OpenMode::kReadWrite));
+  RETURN_IF_ERROR(written->Lock());
+  RETURN_IF_ERROR(written->Resize(*bytes));
+  RETURN_IF_ERROR(written->Sync());
+  RETURN_IF_ERROR(env->Rename(path, (*file)->path()));
+  *file = std::move(written);
+  return Status::Ok();
+}
+
+// Writes the newest state of `from`, packed, to `to`. The lock on `from` is
+// shared, so the lock on `to` keeps a second run out. Both are held until
+// `finish`, which is called when all is on disk, has returned.
+StatusOr<Sizes> Copy(const Context& context, CopyPlan plan,
                      const std::function<Status()>& finish) {
+  Env* const env = context.env;
   Sizes sizes;
   BtreeOptions options;
   options.read_only = true;
   options.initial_mmap_bytes = 0;
-  options.accept_one_meta = accept_one_meta;
+  options.accept_one_meta = plan.accept_one_meta;
   {
     ASSIGN_OR_RETURN(const auto file,
-                     engine::btree::Inspection::Open(env, from));
-    if (!accept_one_meta && !file->faults().empty()) {
+                     engine::btree::Inspection::Open(env, plan.from));
+    if (!plan.accept_one_meta && !file->faults().empty()) {
       return file->faults().front();
     }
     RETURN_IF_ERROR(CheckCopyable(*file));
     sizes.before = file->file_bytes();
     options.page_size = file->page_size();
+    const engine::btree::MetaPair& pair = file->metas();
+    if (!plan.compression && pair.metas[pair.Newest()].compressed()) {
+      plan.compression = Compression::kZstd;
+    }
   }
-  ASSIGN_OR_RETURN(const auto file, env->Open(to, mode));
+  ASSIGN_OR_RETURN(auto file, env->Open(plan.to, plan.mode));
   RETURN_IF_ERROR(file->Lock());
   // Fails if another run has renamed `file` to `from` since it was opened.
   const auto backend =
-      engine::OpenBtreeBackend(env, from, options, Logger::Null());
-  const Status written = !backend.ok()
-                             ? backend.status()
-                             : WriteImageTo(file.get(), backend->get(),
-                                            options.page_size, &sizes.after);
+      engine::OpenBtreeBackend(env, plan.from, options, Logger::Null());
+  Status written = backend.status();
+  if (written.ok() && plan.compression) {
+    const engine::BackendOptions to = {
+        .btree = {.page_size = options.page_size, .initial_mmap_bytes = 0},
+        .compression = *plan.compression};
+    written = WriteRowsTo(&file, backend->get(), context, to, &sizes.after);
+  } else if (written.ok()) {
+    written = WriteImageTo(file.get(), backend->get(), options.page_size,
+                           &sizes.after);
+  }
   if (!written.ok()) {
-    env->Remove(to).IgnoreError();  // the first error is the one to tell
+    env->Remove(plan.to).IgnoreError();  // the first error is the one to tell
     return written;
   }
   RETURN_IF_ERROR(finish());
   return sizes;
 }
 
+// Replaces the file at `path` with its copy.
+StatusOr<Sizes> CopyInPlace(const Context& context, const std::string& path,
+                            std::optional<Compression> compression) {
+  const CopyPlan plan = {.from = path,
+                         .to = path + ".tmp",
+                         .mode = OpenMode::kCreate,
+                         .compression = compression};
+  return Copy(context, plan, [&]() -> Status {
+    RETURN_IF_ERROR(context.env->Rename(plan.to, path));
+    return context.env->SyncDir(DirName(path));
+  });
+}
+
 Status CopyFile(const Context& context, const CopyArguments& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    DatabasePath(context.env, options.target));
   Env* const env = context.env;
-  ASSIGN_OR_RETURN(const Sizes sizes,
-                   Copy(env, path, /*accept_one_meta=*/true, options.out,
-                        OpenMode::kCreateNew,
-                        [&] { return env->SyncDir(DirName(options.out)); }));
+  const CopyPlan plan = {.from = path,
+                         .to = options.out,
+                         .mode = OpenMode::kCreateNew,
+                         .accept_one_meta = true};
+  ASSIGN_OR_RETURN(const Sizes sizes, Copy(context, plan, [&] {
+                     return env->SyncDir(DirName(options.out));
+                   }));
   PrintFields(context, {{"file", path},
                         {"bytes", sizes.before},
                         {"copy", options.out},
@@ -119,14 +182,7 @@ Status CopyFile(const Context& context, const CopyArguments& options) {
 Status Defrag(const Context& context, const CopyArguments& options) {
   const std::string& data_dir = options.target.data_dir;
   const std::string path = DatabaseIn(data_dir);
-  const std::string copy = path + ".tmp";
-  Env* const env = context.env;
-  ASSIGN_OR_RETURN(const Sizes sizes,
-                   Copy(env, path, /*accept_one_meta=*/false, copy,
-                        OpenMode::kCreate, [&]() -> Status {
-                          RETURN_IF_ERROR(env->Rename(copy, path));
-                          return env->SyncDir(SnapIn(data_dir));
-                        }));
+  ASSIGN_OR_RETURN(const Sizes sizes, CopyInPlace(context, path, std::nullopt));
   if (context.format == Format::kSimple) {
     *context.out << "Finished defragmenting directory " << data_dir << ": "
                  << HumanBytes(sizes.before) << " to "
@@ -139,7 +195,42 @@ Status Defrag(const Context& context, const CopyArguments& options) {
   return Status::Ok();
 }
 
+Status RewriteFile(const Context& context, const CopyArguments& options) {
+  ASSIGN_OR_RETURN(const std::string path,
+                   DatabasePath(context.env, options.target));
+  const Compression compression =
+      options.compression == "zstd" ? Compression::kZstd : Compression::kNone;
+  ASSIGN_OR_RETURN(const Sizes sizes, CopyInPlace(context, path, compression));
+  PrintFields(context, {{"file", path},
+                        {"compression", options.compression},
+                        {"before_bytes", sizes.before},
+                        {"after_bytes", sizes.after}});
+  return Status::Ok();
+}
+
 }  // namespace
+
+void AddDbRewrite(Command* db) {
+  auto options = std::make_shared<CopyArguments>();
+  Command* command =
+      db->Add("rewrite", "CHANGES THE FILE: compress or decompress all values");
+  command->flags
+      .Add("data-dir", &options->target.data_dir,
+           "Data directory, not in use by a server")
+      ->required = true;
+  command->flags
+      .AddChoice("compression", &options->compression, {"none", "zstd"},
+                 "Target format: none (etcd's) or zstd (Strata only)")
+      ->required = true;
+  command->notes =
+      "Needs disk space for the new file, which is verified before it "
+      "replaces\n"
+      "the old one. If the command is interrupted, run it again. Start "
+      "stratad\n"
+      "with the matching --backend-compression afterwards. Example:\n\n"
+      "  stratautl db rewrite --compression none --data-dir /var/lib/strata";
+  SetRun(command, options, RewriteFile);
+}
 
 void AddDbCopy(Command* db) {
   auto options = std::make_shared<CopyArguments>();

@@ -7,6 +7,7 @@
 #include "cmd/utl/reading/describe.h"
 #include "cmd/utl/reading/output.h"
 #include "cmd/utl/reading/target.h"
+#include "engine/btree/zstd/catalog.h"
 
 namespace strata::utl {
 namespace {
@@ -114,19 +115,27 @@ void Stats::Take(const engine::btree::Tree& tree,
 
 Json Stats::FileFields(const DbReader& reader) const {
   const uint64_t in_use = pages_ - free_pages_;
-  return {{"file", reader.file().path()},
-          {"file_bytes", reader.file().file_bytes()},
-          {"page_size", page_size_},
-          {"transaction", reader.tree().meta.tx},
-          {"pages", pages_},
-          {"free_pages", free_pages_},
-          {"damaged_or_unreached_pages", lost_pages_},
-          {"size_bytes", pages_ * page_size_},
-          {"in_use_bytes", in_use * page_size_},
-          {"live_bytes", used_bytes_},
-          {"freelist", reader.tree().meta.freelist == engine::btree::kNoFreelist
-                           ? "not stored"
-                           : "stored"}};
+  Json fields = {
+      {"file", reader.file().path()},
+      {"file_bytes", reader.file().file_bytes()},
+      {"page_size", page_size_},
+      {"transaction", reader.tree().meta.tx},
+      {"pages", pages_},
+      {"free_pages", free_pages_},
+      {"damaged_or_unreached_pages", lost_pages_},
+      {"size_bytes", pages_ * page_size_},
+      {"in_use_bytes", in_use * page_size_},
+      {"live_bytes", used_bytes_},
+      {"freelist", reader.tree().meta.freelist == engine::btree::kNoFreelist
+                       ? "not stored"
+                       : "stored"}};
+  const auto catalog = engine::btree::CompressionCatalog::Read(
+      reader.tree().raw, reader.tree().meta);
+  if (reader.tree().meta.compressed()) fields["compression"] = "zstd";
+  if (catalog.ok() && catalog->usage) {
+    fields["saved_bytes"] = catalog->usage->saved_bytes;
+  }
+  return fields;
 }
 
 void Stats::PrintFile(const Context& context, const DbReader& reader) const {

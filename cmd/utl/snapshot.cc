@@ -7,6 +7,7 @@
 #include "cmd/utl/reading/db_reader.h"
 #include "cmd/utl/reading/output.h"
 #include "cmd/utl/reading/snapshot_status.h"
+#include "engine/btree/zstd/catalog.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
 #include "snapshot/db_snapshot.h"
@@ -20,8 +21,12 @@ constexpr uint64_t kSectorBytes = 512;
 // Sums up the buckets of the first level as the walk meets them.
 class Summer {
  public:
+  explicit Summer(const engine::btree::Tree& tree)
+      : decoder_(tree.raw, tree.meta) {}
+
   void Add(const engine::btree::Checker::Visit& visit) {
     if (visit.bucket.size() != 1) return;
+    if (engine::btree::IsCatalogBucket(visit.bucket[0])) return;
     if (!any_ || bucket_ != visit.bucket[0]) {
       any_ = true;
       bucket_ = visit.bucket[0];
@@ -30,6 +35,7 @@ class Summer {
     if (!visit.page.is_leaf()) return;
     engine::btree::Item item;
     for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
+      if (bucket_ == engine::TableName(engine::Table::kKey)) Decompress(&item);
       status_.hash = crc32c::Extend(status_.hash, item.key);
       // Of a bucket inside, only the name counts.
       if (item.flags == 0) {
@@ -49,6 +55,12 @@ class Summer {
   const Status& fault() const { return fault_; }
 
  private:
+  void Decompress(engine::btree::Item* item) {
+    const auto plain = decoder_.Plain(item->value);
+    if (plain.ok()) item->value = *plain;
+    if (fault_.ok()) fault_ = plain.status();
+  }
+
   void AddChange(const engine::btree::Item& item) {
     engine::ChangeId id;
     bool tombstone = false;
@@ -62,13 +74,15 @@ class Summer {
     status_.revision = static_cast<uint64_t>(id.main.value());
     if (tombstone) {
       live_keys_.erase(kv->key);
-    } else {
-      live_keys_.insert(kv->key);
+    } else if (!live_keys_.contains(kv->key)) {
+      live_keys_.insert(key_bytes_.Copy(kv->key));
     }
     status_.keys = live_keys_.size();
   }
 
-  std::unordered_set<std::string_view> live_keys_;  // point into the file
+  engine::btree::RowDecoder decoder_;
+  engine::Arena key_bytes_;
+  std::unordered_set<std::string_view> live_keys_;  // point into key_bytes_
   Status fault_;
   SnapshotStatus status_;
   std::string bucket_;
@@ -111,7 +125,7 @@ StatusOr<SnapshotStatus> ReadSnapshotStatus(const Context& context,
     RETURN_IF_ERROR(ReadChecksum(context.env, path, file->file_bytes()));
     const engine::btree::Tree tree = file->TreeOf(newest);
     Progress progress(context, "reading", "pages", tree.meta.high_water);
-    Summer summer;
+    Summer summer(tree);
     engine::btree::MapPages(
         tree,
         [&](const Status& fault) {

@@ -46,6 +46,7 @@ void AddCommands(Command* root) {
   AddDbAdvice(db);
   AddDbCopy(db);
   AddDbConvert(db);
+  AddDbRewrite(db);
   AddDbCompact(db);
   Command* wal =
       root->Add("wal <command>", "The write-ahead log: segments and records");

@@ -111,6 +111,7 @@ TEST_F(UtlTest, EachHelpHasAnExample) {
       {"db", "compact"},
       {"db", "copy"},
       {"db", "convert"},
+      {"db", "rewrite"},
       {"db", "advice"},
       {"wal"},
       {"wal", "dump"},

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/btree/cursor.h"
+#include "engine/btree/zstd/catalog.h"
 #include "engine/meta.h"
 
 namespace strata::utl {
@@ -113,6 +114,20 @@ void DbReader::AddNames(PageId id, uint64_t* pages_left,
 
 void DbReader::ForEach(std::string_view bucket,
                        const std::function<bool(const Record&)>& visit) {
+  if (bucket != engine::TableName(engine::Table::kKey)) {
+    return ForEachStored(bucket, visit);
+  }
+  engine::btree::RowDecoder decoder(tree_.raw, tree_.meta);
+  ForEachStored(bucket, [&](const Record& record) {
+    const auto plain = decoder.Plain(record.value);
+    if (!plain.ok()) faults_.Add(plain.status());
+    return !plain.ok() ||
+           visit({record.page, record.element, record.key, *plain});
+  });
+}
+
+void DbReader::ForEachStored(std::string_view bucket,
+                             const std::function<bool(const Record&)>& visit) {
   const PageId root(tree_.meta.root.root);
   auto found = engine::btree::FindBucket(tree_.source, root, bucket);
   if (!found.ok()) {

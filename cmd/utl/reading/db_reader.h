@@ -30,7 +30,8 @@ class FaultLog {
   uint64_t count_ = 0;
 };
 
-// One record of a bucket. `key` and `value` point into the file.
+// One record of a bucket. `key` and `value` point into the file, except for a
+// decompressed value, which is valid only during the visit.
 struct Record {
   engine::btree::PageId page;
   int element;
@@ -60,7 +61,7 @@ class DbReader {
   // The names of the top-level buckets, in order.
   std::vector<std::string> BucketNames();
   // Visits the records of a top-level bucket in key order, until `visit`
-  // returns false.
+  // returns false. Decompresses the rows of the key table.
   void ForEach(std::string_view bucket,
                const std::function<bool(const Record&)>& visit);
   // Visits the key table. `visit` must not retain its argument.
@@ -74,6 +75,8 @@ class DbReader {
   Status Finish() const { return faults_.Result(file_->path()); }
 
  private:
+  void ForEachStored(std::string_view bucket,
+                     const std::function<bool(const Record&)>& visit);
   void AddNames(engine::btree::PageId id, uint64_t* pages_left,
                 std::vector<std::string>* names);
 

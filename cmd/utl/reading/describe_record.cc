@@ -3,6 +3,7 @@
 #include "base/wire.h"
 #include "cmd/utl/reading/describe.h"
 #include "engine/backend.h"
+#include "engine/btree/zstd/codec.h"
 #include "engine/meta.h"
 
 namespace strata::utl {
@@ -15,6 +16,11 @@ std::string QuotedField(std::string_view bytes) {
 }
 
 std::string DescribeKeyValue(std::string_view value) {
+  if (const auto row = engine::btree::ParseCompressedRow(value)) {
+    return "a KeyValue of " + std::to_string(row->plain_bytes) +
+           " bytes, compressed with dictionary " +
+           std::to_string(static_cast<uint64_t>(row->dictionary));
+  }
   const StatusOr<KeyValue> kv = engine::DecodeKeyValue(value);
   if (!kv.ok())
     return "invalid KeyValue: " + Printable(value, kFieldBytesShown);
