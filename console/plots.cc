@@ -105,7 +105,8 @@ PlotReading ReadPlotted(Time now, server::Node* node,
   gauge("file", sizes.file_bytes);
   gauge("quota",
         stats.quota_bytes > 0
-            ? static_cast<double>(sizes.in_use_bytes) / stats.quota_bytes
+            ? static_cast<double>(sizes.in_use_bytes + sizes.saved_bytes) /
+                  stats.quota_bytes
             : kUnknown);
   gauge("keys", stats.store.keys);
   gauge("watchers", watches.watcher_total);

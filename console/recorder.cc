@@ -145,6 +145,7 @@ void Recorder::DescribeStatus(const rpc::HttpReply& reply) {
       {"compacted", store.compact_revision().value()},
       {"keys", stats.store.keys},
       {"in_use", store.Sizes().in_use_bytes},
+      {"saved", store.Sizes().saved_bytes},
       {"quota", stats.quota_bytes},
       {"watchers", node->watch_hub()->counters().watcher_total},
       {"disk_full", server::IsLocalDiskFull(node->CheckDiskSpace())},

@@ -95,6 +95,8 @@ Status CheckDbOptions(const DbOptions& options) {
   RETURN_IF_ERROR(Require(!std::isnan(options.shrink.free_fraction),
                           "shrink.free_fraction", "a number"));
   RETURN_IF_ERROR(RequireEnum(options.backend, BackendKind::kMem, "backend"));
+  RETURN_IF_ERROR(
+      RequireEnum(options.compression, Compression::kZstd, "compression"));
   RETURN_IF_ERROR(RequireEnum(options.durability.mode, DurabilityMode::kNone,
                               "durability.mode"));
   RETURN_IF_ERROR(Require(options.auto_compaction.keep_age >= Duration::zero(),
@@ -109,7 +111,8 @@ Status CheckDbOptions(const DbOptions& options) {
       "read_only", "false with in_memory or error_if_exists"));
   return options.backend == BackendKind::kBtree || options.in_memory
              ? CheckBtreeOptions(options.btree)
-             : Status::Ok();
+             : Require(options.compression == Compression::kNone, "compression",
+                       "kNone unless the backend is kBtree");
 }
 
 // The files of an in-memory store are in an Env of its own.
@@ -185,6 +188,7 @@ StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
       .backend = options.backend,
       .btree = options.btree,
       .leveldb = options.leveldb,
+      .compression = options.compression,
       .batch_interval = options.batch_interval,
       .batch_changes = options.batch_changes,
       .scrub = options.scrub,

@@ -104,6 +104,7 @@ struct NodeOptions {
   BackendKind backend = BackendKind::kBtree;
   BtreeOptions btree;
   LeveldbOptions leveldb;
+  Compression compression = Compression::kNone;  // requires kBtree
   Duration batch_interval = std::chrono::milliseconds(100);
   uint64_t batch_changes = limits::kMemtableChanges;
   ScrubOptions scrub = {};

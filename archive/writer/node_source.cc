@@ -44,7 +44,8 @@ class NodeSource final : public Source {
     return store_->compact_revision();
   }
   uint64_t database_bytes() const override {
-    return store_->Sizes().in_use_bytes;
+    const engine::BackendSizes sizes = store_->Sizes();
+    return sizes.in_use_bytes + sizes.saved_bytes;
   }
   std::vector<HashCheckpoint> CompactionHashes() const override {
     std::vector<HashCheckpoint> hashes;

@@ -84,6 +84,12 @@ Status Parse(std::string_view text, BackendKind* field) {
       {{"btree", BackendKind::kBtree}, {"leveldb", BackendKind::kLevelDb}});
 }
 
+Status Parse(std::string_view text, Compression* field) {
+  return ParseChoice(
+      text, field,
+      {{"none", Compression::kNone}, {"zstd", Compression::kZstd}});
+}
+
 Status Parse(std::string_view text, std::optional<Level>* field) {
   const StatusOr<Level> level = Level::Parse(text);
   if (!level.ok()) return InvalidArgumentError("an etcd version such as 3.5");
@@ -151,6 +157,7 @@ Setters StoreSetters(DbOptions* db) {
       {"archive_key_file", &archive->key_file},
       {"archive_interval", &archive->interval},
       {"archive_retention", &archive->retention},
+      {"compression", &db->compression},
       {"create_if_missing", &db->create_if_missing},
       {"error_if_exists", &db->error_if_exists},
       {"keep_age", &db->auto_compaction.keep_age},

@@ -143,6 +143,13 @@ struct DbOptions {
   // in_memory, read_only or replication. Close uploads the remaining changes,
   // for up to ten seconds; it succeeds even if that fails.
   ArchiveOptions archive = {};
+
+  // With kZstd, new values are compressed in the database file, and etcd and
+  // older versions of Strata refuse the directory. Either setting opens any
+  // store, and leaves its existing values as they are; `stratautl db rewrite`
+  // converts them. Snapshots, the archive and quota_bytes use the uncompressed
+  // data. Requires the btree backend. See docs/compression.md.
+  Compression compression = Compression::kNone;
 };
 
 }  // namespace strata

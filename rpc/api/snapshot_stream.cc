@@ -44,7 +44,8 @@ class SnapshotStream : public StreamHandler,
   }
 
   void Copy() {
-    expected_bytes_ = node_->store()->Sizes().file_bytes;
+    const engine::BackendSizes sizes = node_->store()->Sizes();
+    expected_bytes_ = sizes.file_bytes + sizes.saved_bytes;
     // etcdctl 3.6 and later prints the storage version.
     const auto storage = node_->store()->Get(engine::Table::kMeta,
                                              engine::meta::kStorageVersion);

@@ -386,6 +386,9 @@ void AddOurOwn(const server::NodeStats& stats, server::Node* node,
   out->Gauge("strata_backend_pending_bytes",
              "Free space in bytes that readers of older states still pin.",
              node->store()->Sizes().pending_bytes);
+  out->Gauge("strata_backend_compression_saved_bytes",
+             "Bytes that compression saves; they count toward the quota.",
+             node->store()->Sizes().saved_bytes);
 }
 
 void AddCertificates(const CertificateMonitor& certificates, Families* out) {

@@ -429,7 +429,8 @@ StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
     const DataPaths& paths) {
   engine::BackendOptions backend{.kind = options.backend,
                                  .btree = options.btree,
-                                 .leveldb = options.leveldb};
+                                 .leveldb = options.leveldb,
+                                 .compression = options.compression};
   backend.btree.fsync = backend.leveldb.fsync = options.fsync;
   backend.leveldb.compactor = world.compactor;
   return engine::OpenBackend(world.env, paths.snap, backend, world.logger);

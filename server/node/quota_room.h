@@ -26,11 +26,12 @@ class QuotaRoom {
   // How many bytes of live data may be added. What counts is the data and not
   // the space that the file takes, and data that is not flushed yet counts too:
   // `memtable_bytes` is what the store's memtable_bytes() has just said.
+  // Compressed rows count with their plain size.
   uint64_t Left(uint64_t memtable_bytes) const {
     if (bytes_ < 0) return UINT64_MAX;
     const engine::BackendSizes sizes = store_->Sizes();
-    const uint64_t live =
-        sizes.in_use_bytes - sizes.pending_bytes + memtable_bytes;
+    const uint64_t live = sizes.in_use_bytes - sizes.pending_bytes +
+                          sizes.saved_bytes + memtable_bytes;
     return static_cast<uint64_t>(bytes_) - std::min<uint64_t>(bytes_, live);
   }
 

@@ -60,7 +60,8 @@ StatusOr<OutgoingSnapshot> SnapshotMaker::Complete(
       [image = std::move(image)](const OutgoingSnapshot::Sink& sink) {
         return image->Write(sink);
       };
-  outgoing.database_bytes = store_->Sizes().file_bytes;
+  const engine::BackendSizes sizes = store_->Sizes();
+  outgoing.database_bytes = sizes.file_bytes + sizes.saved_bytes;
   return outgoing;
 }
 

@@ -210,14 +210,15 @@ int64_t DiskSpace::NeededReserve(int64_t backlog) {
   const int64_t besides_tombstones =
       kReserveUnits * sizes_.unit +
       std::min(sizes_.copied, sizes_.copies * live);
-  // A tombstone is smaller than the record that it deletes. While that bound
-  // leaves much headroom, no better one is needed.
+  // A tombstone is smaller than the plain record that it deletes. While that
+  // bound leaves much headroom, no better one is needed.
+  const int64_t plain = live + Signed(sizes.saved_bytes);
   if (!reserve_.low() &&
       reserve_.FreeBytes() >
-          besides_tombstones + 2 * live + kScarceUnits * sizes_.unit) {
-    return besides_tombstones + live;
+          besides_tombstones + 2 * plain + kScarceUnits * sizes_.unit) {
+    return besides_tombstones + plain;
   }
-  return besides_tombstones + std::min(live, TombstoneBytes());
+  return besides_tombstones + std::min(plain, TombstoneBytes());
 }
 
 int64_t DiskSpace::TombstoneBytes() {

@@ -356,6 +356,14 @@ class OpenTest(stores.Case):
             self.assertIn(b"k", reader)
             self.assertRaises(strata.FailedPreconditionError, reader.put, b"k", b"w")
 
+    def test_compression(self):
+        with strata.open(self.folder, compression="zstd") as db:
+            db.put(b"k", bytes(1 << 20))
+        with strata.open(self.folder, compression="none") as db:
+            self.assertEqual(bytes(1 << 20), db.get(b"k").value)
+            self.assertLess(db.stats().live_bytes, 1 << 19)
+        self.assertRaisesRegex(ValueError, "must be none or zstd", strata.open, self.folder, compression="lz4")
+
     def test_limits(self):
         with strata.open(self.folder, max_request_bytes=3 << 20, max_txn_ops=200, durability="none") as db:
             db.put(b"large", bytes(2 << 20))

@@ -106,6 +106,20 @@ tests:
           - exp_labels: {severity: warning, job: strata, instance: c}
             exp_annotations: {summary: c of strata has used 90% of its quota.}
 
+  - name: compressed data counts with its plain size
+    interval: 1m
+    input_series:
+      - {series: 'strata_tail_bytes{job="strata", instance="a"}', values: '0x30'}
+      - {series: 'etcd_server_quota_backend_bytes{job="strata", instance="a"}', values: '100x30'}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="strata", instance="a"}', values: '25x30'}
+      - {series: 'strata_backend_compression_saved_bytes{job="strata", instance="a"}', values: '60x30'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: StrataQuotaNearlyUsed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, instance: a}
+            exp_annotations: {summary: a of strata has used 85% of its quota.}
+
   # Of "a" the file grows and not the data, of "b" the data does; "c" is etcd's.
   - name: data grows
     interval: 1m

@@ -67,6 +67,7 @@ class Simulation {
     node.snapshot_count = random_.Between(100, 1000);
     node.snapshot_catch_up_entries = random_.Between(1, 50);
     node.auto_rejoin = options_.auto_rejoin;
+    if (options_.compression) node.compression = Compression::kZstd;
     node.max_wals = 2;
     node.max_snapshots = 2;
     node.pre_vote = !random_.OneIn(4);
@@ -88,6 +89,10 @@ class Simulation {
     // Twice as much between two of them.
     options.clock_skew = 2.5 * skew_;
     options.greedy = options_.seed % 3 == 0;
+    // Text that compresses well only with a dictionary.
+    for (int i = 0; options_.compression && i < 40; ++i) {
+      options.value_suffix += std::to_string(i * 7919);
+    }
     return options;
   }
 
@@ -136,6 +141,10 @@ class Simulation {
                       " reuses an id whose data it lost");
     }
     truth_.Look(member);
+    if (options_.compression && !member->running()) {
+      member->options().compression =
+          random_.OneIn(3) ? Compression::kNone : Compression::kZstd;
+    }
     if (options_.timeline != nullptr) {
       options_.timeline->State(cluster_.world().Now(), member);
     }

@@ -22,6 +22,8 @@ struct SimulationOptions {
   Timeline* timeline = nullptr;
   // Members have that option, and also lose their disks.
   bool auto_rejoin = false;
+  // Most starts of a member have compression on, and all values compress.
+  bool compression = false;
 };
 
 struct Outcome {

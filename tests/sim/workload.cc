@@ -142,7 +142,7 @@ std::string Workload::NewValue(size_t client) {
       "c" + std::to_string(client) + "-" + std::to_string(++values_);
   // Some do not fit into a sector, or a page.
   if (random_.OneIn(16)) value.append(random_.Between(100, 5000), '.');
-  return value;
+  return value + options_.value_suffix;
 }
 
 void Workload::Schedule() {

@@ -31,6 +31,7 @@ struct WorkloadOptions {
   bool greedy = false;
   // A member's clock goes by so much more or less.
   double clock_skew = 0;
+  std::string value_suffix = {};  // of every value
 };
 
 // Clients of a simulated cluster, each with one call at a time; what they are

@@ -46,10 +46,13 @@ groups:
         annotations:
           summary: 'The {{ $labels.alarm_type }} alarm is active on {{ $labels.job }}.'
 
-      # The quota counts live data in Strata, and the file in etcd.
+      # The quota counts uncompressed live data in Strata, and the file in etcd.
       - alert: StrataQuotaNearlyUsed
         expr: |
           (
+            etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*(strata|etcd).*"}
+              + strata_backend_compression_saved_bytes{job=~".*(strata|etcd).*"}
+            or
             etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*(strata|etcd).*"}
               and on (job, instance) strata_tail_bytes
             or
@@ -64,6 +67,9 @@ groups:
       - alert: StrataQuotaFullSoon
         expr: |
           (
+            predict_linear(etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*(strata|etcd).*"}[1h], 4 * 3600)
+              + predict_linear(strata_backend_compression_saved_bytes{job=~".*(strata|etcd).*"}[1h], 4 * 3600)
+            or
             predict_linear(etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*(strata|etcd).*"}[1h], 4 * 3600)
               and on (job, instance) strata_tail_bytes
             or

@@ -61,6 +61,13 @@ void AddBtreeFlags(server::NodeOptions* node, line::Flags* flags) {
                   OneOf<MmapPopulate>({{"off", MmapPopulate::kOff},
                                        {"on", MmapPopulate::kOn},
                                        {"auto", MmapPopulate::kAuto}})));
+  flags->AddCustom(
+      "backend-compression", "none",
+      "Strata only: compression of new values: none, or zstd (which etcd "
+      "cannot read).",
+      line::Store(&node->compression,
+                  OneOf<Compression>({{"none", Compression::kNone},
+                                      {"zstd", Compression::kZstd}})));
   ShrinkOptions* const shrink = &node->shrink;
   AddChecked("backend-auto-shrink-percent", shrink, "30",
              "Strata only: shrink the database file when this percentage of it "

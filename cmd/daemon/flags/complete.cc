@@ -165,6 +165,11 @@ Status CompleteOptions(const line::Flags& flags, StratadOptions* options) {
         "setting experimental-enable-lease-checkpoint-persist requires "
         "experimental-enable-lease-checkpoint");
   }
+  if (node->compression != Compression::kNone &&
+      node->backend != BackendKind::kBtree) {
+    return InvalidArgumentError(
+        "--backend-compression requires --backend=btree");
+  }
   TidyOrigins(&options->http.access.origins);
   if (node->watch_progress_interval < kMinWatchProgressInterval) {
     node->watch_progress_interval = kMinWatchProgressInterval;

@@ -26,9 +26,10 @@ void LogTrimmer::Tick() {
     return;
   }
   const SharedDeps& deps = context_->deps;
+  const engine::BackendSizes sizes = deps.store->Sizes();
   if (context_->state.bytes_since_snapshot() <
       std::max(deps.options->snapshot_bytes,
-               deps.store->Sizes().in_use_bytes / kDatabaseShare)) {
+               (sizes.in_use_bytes + sizes.saved_bytes) / kDatabaseShare)) {
     return;
   }
   running_ = true;

@@ -1,0 +1,77 @@
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+
+#include "base/testing/fake_env.h"
+#include "strata/db.h"
+
+namespace strata {
+namespace {
+
+class DbCompressionTest : public testing::Test {
+ protected:
+  static std::string Key(int number) { return std::to_string(1000 + number); }
+  static std::string Value(int number) {
+    return Key(number) + std::string(2000, 'v');
+  }
+
+  std::unique_ptr<Db> Open(DbOptions options) {
+    options.env = &env_;
+    options.btree.initial_mmap_bytes = 0;
+    return Db::Open("/store", options).value();
+  }
+
+  // Adds 200 keys, and returns the size of the store after Close.
+  uint64_t Add(Compression compression) {
+    auto db = Open({.compression = compression});
+    for (int i = 0; i < 200; ++i, ++keys_) {
+      EXPECT_TRUE(db->Put(Key(keys_), Value(keys_)).ok());
+    }
+    EXPECT_TRUE(db->Close().ok());
+    return Open({.read_only = true})->GetStats()->live_bytes;
+  }
+
+  void ExpectAllKeys(Db* db) const {
+    Iterator row = db->NewIterator();
+    int count = 0;
+    for (row.SeekToFirst(); row.Valid(); row.Next(), ++count) {
+      ASSERT_EQ(row.value(), Value(count));
+      ASSERT_EQ((*db->Get(Key(count)).value())->value, Value(count));
+    }
+    EXPECT_EQ(count, keys_);
+  }
+
+  FakeEnv env_;
+  int keys_ = 0;
+};
+
+TEST_F(DbCompressionTest, CanBeTurnedOnAndOff) {
+  const uint64_t plain = Add(Compression::kNone);
+  EXPECT_LT(Add(Compression::kZstd), plain + plain / 8);
+  EXPECT_GT(Add(Compression::kNone), plain + plain * 7 / 8);
+  const auto writer = Open({});
+  ExpectAllKeys(writer.get());
+  ExpectAllKeys(Open({.read_only = true}).get());
+}
+
+TEST_F(DbCompressionTest, TheQuotaCountsPlainBytes) {
+  ASSERT_LT(Add(Compression::kZstd), 100000u);
+  EXPECT_EQ(Open({.quota_bytes = 300000})->Put("k", "v").status().code(),
+            Code::kResourceExhausted);
+  EXPECT_TRUE(Open({.quota_bytes = 600000})->Put("k", "v").ok());
+}
+
+TEST_F(DbCompressionTest, InvalidOptionsAreRefused) {
+  for (DbOptions options : {DbOptions{.compression = Compression{2}},
+                            DbOptions{.backend = BackendKind::kLevelDb,
+                            .compression = Compression::kZstd}}) {
+    options.env = &env_;
+    EXPECT_EQ(Db::Open("/store", options).status().code(),
+              Code::kInvalidArgument);
+    EXPECT_FALSE(env_.Exists("/store"));
+  }
+}
+
+}  // namespace
+}  // namespace strata
