@@ -86,26 +86,5 @@ BENCHMARK(Put)
     ->Threads(64)
     ->UseRealTime();
 
-void FillShared(const benchmark::State& state) {
-  shared = OpenFresh(DurabilityMode::kNone);
-  const std::string value(kValueBytes, 'v');
-  for (int64_t i = 0; i < state.range(0); ++i) {
-    CHECK_OK(shared->Put(std::to_string(i), value));
-  }
-}
-
-void Get(benchmark::State& state) {
-  const int64_t keys = state.range(0);
-  int64_t i = 0;
-  for (auto _ : state) {
-    i = (i + 7919) % keys;  // a prime: all keys, far apart
-    const auto record = shared->Get(std::to_string(i));
-    CHECK_OK(record);
-    CHECK(record->has_value());
-  }
-  state.SetItemsProcessed(state.iterations());
-}
-BENCHMARK(Get)->Setup(FillShared)->Teardown(CloseShared)->Arg(100000);
-
 }  // namespace
 }  // namespace strata

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <ctime>
 #include <filesystem>
@@ -9,7 +10,7 @@
 #include <system_error>
 #include <utility>
 
-#include "bench/commands/child_process.h"
+#include "bench/measure/child_process.h"
 #include "bench/measure/process_stat.h"
 #include "bench/report/html_report.h"
 #include "bench/report/json_report.h"
@@ -94,6 +95,10 @@ Status RunExperiment(const Context& context, const std::vector<Trial>& trials,
       RETURN_IF_ERROR(measurements.status().WithContext(trial.name));
       for (Measurement& measurement : *measurements) {
         measurement.round = round;
+        for (const std::string& note : measurement.notes) {
+          if (std::ranges::count(report->conclusions, note) > 0) continue;
+          report->conclusions.push_back(note);
+        }
         report->measurements.push_back(std::move(measurement));
       }
       if (context.err != nullptr && !monitor.has_terminal()) {

@@ -10,6 +10,7 @@
 #include "bench/commands/workload_flags.h"
 #include "bench/engines/embedded_suite.h"
 #include "bench/engines/engines.h"
+#include "bench/engines/suite_rows.h"
 #include "bench/report/verdicts.h"
 #include "cmd/text/strings.h"
 
@@ -31,6 +32,7 @@ Examples:
     stratabench run ycsb-a --sync --concurrency 16 --dir /mnt/ssd
     stratabench run ycsb-b --rate 20k --duration 30s --json b.json
     stratabench run fillrandom readrandom --engine all --keys 1M
+    stratabench run embedded --engine strata,lmdb --rows get,seek,steady
     stratabench run my-workload.yaml)";
 
 // The indentation keeps packaging/manual.py from taking these for commands.
@@ -61,6 +63,15 @@ class RunCommand {
              "The engines to compare: " + text::Joined(StoreNames(), ", ") +
                  ", or all")
         ->words = StoreNames();
+    command->flags
+        .Add("rows", &suite_.rows,
+             "For the workload embedded: rows of its table, or the groups " +
+                 text::Joined(SuiteRows::Groups(), ", "))
+        ->words = SuiteRows::Groups();
+    command->flags.Add(
+        "cgroup", &suite_.cgroup,
+        "For the row scan-low-memory: the directory of a cgroup, in which the "
+        "run creates one with a memory limit");
     flags_.AddTo(&command->flags);
     if (extension_.add_flags) extension_.add_flags(command);
   }
@@ -71,6 +82,9 @@ class RunCommand {
           "name a workload, as in 'stratabench run ycsb-a'; --help lists them");
     }
     RETURN_IF_ERROR(flags_.Validate());
+    suite_.rows = text::ParseList(Lower(JoinCommas(suite_.rows)));
+    suite_.json_values = !command_->flags.Given("compressibility");
+    RETURN_IF_ERROR(SuiteRows::Validate(suite_.rows).WithContext("--rows"));
     for (const CustomWorkload& custom : extension_.workloads) {
       if (std::ranges::count(context.arguments, custom.name) == 0) continue;
       if (context.arguments.size() > 1) {
@@ -107,14 +121,33 @@ class RunCommand {
     return spec.name == suite.name && spec.about == suite.about;
   }
 
-  // The report would state these settings, but the suite has its own.
-  Status CheckSuiteFlags() const {
+  Status CheckSuiteFlags(bool runs_suite) const {
+    for (const std::string name : {"rows", "cgroup"}) {
+      if (runs_suite || !command_->flags.Given(name)) continue;
+      return InvalidArgumentError("only the workload embedded takes --" + name +
+                                  "; run that, or remove the flag");
+    }
+    // The report would state these settings, but the suite has its own.
     for (const std::string name : {"sync", "rate", "concurrency"}) {
-      if (!command_->flags.Given(name)) continue;
+      if (!runs_suite || !command_->flags.Given(name)) continue;
       return InvalidArgumentError("the workload embedded does not take --" +
                                   name + "; remove it, or run put or get");
     }
     return Status::Ok();
+  }
+
+  static void DescribeEngine(const std::string& engine,
+                             const StoreOptions& store,
+                             const std::vector<WorkloadSpec>& workloads,
+                             std::vector<Setting>* settings) {
+    const std::string tuned = DescribeStore(engine, TunedForSuite(store));
+    const std::string usual = std::ranges::all_of(workloads, IsSuite)
+                                  ? tuned
+                                  : DescribeStore(engine, store);
+    settings->push_back({engine, usual});
+    if (tuned != usual && std::ranges::any_of(workloads, IsSuite)) {
+      settings->push_back({engine + " in embedded", tuned});
+    }
   }
 
   Trial EngineTrial(const std::string& engine, StoreOptions store,
@@ -123,12 +156,12 @@ class RunCommand {
     Trial trial =
         flags_.MakeTrial(EmbeddedTarget(engine, store), spec, monitor);
     if (!IsSuite(spec)) return trial;
-    trial.run = [engine, store, spec, monitor,
+    trial.run = [engine, store, spec, monitor, suite = suite_,
                  seed = flags_.options.drive.seed](
                     int round) -> StatusOr<std::vector<Measurement>> {
-      ASSIGN_OR_RETURN(
-          Measurement measurement,
-          RunEmbeddedSuite(engine, store, spec, seed + round - 1, monitor));
+      ASSIGN_OR_RETURN(Measurement measurement,
+                       RunEmbeddedSuite(engine, store, spec, suite,
+                                        seed + round - 1, monitor));
       return std::vector{std::move(measurement)};
     };
     return trial;
@@ -148,6 +181,9 @@ class RunCommand {
       return InvalidArgumentError(
           "--set applies only to --engine strata; add that, or remove --set");
     }
+    const auto suite = std::ranges::find_if(workloads, IsSuite);
+    const bool runs_suite = suite != workloads.end();
+    RETURN_IF_ERROR(CheckSuiteFlags(runs_suite));
     Report report{
         .title = "stratabench: " + text::Joined(context.arguments, ", "),
         .settings = {flags_.DescribeRounds()}};
@@ -155,15 +191,17 @@ class RunCommand {
     std::unique_ptr<ScratchDirectory> scratch;
     StoreOptions store;
     if (!engines.empty()) {
-      ASSIGN_OR_RETURN(scratch,
-                       ScratchDirectory::Create(flags_.options.directory,
-                                                SpaceNeeded(workloads)));
+      const uint64_t space =
+          std::max(SpaceNeeded(workloads),
+                   runs_suite ? SuiteSpaceNeeded(*suite, suite_) : 0);
+      ASSIGN_OR_RETURN(
+          scratch, ScratchDirectory::Create(flags_.options.directory, space));
       store = flags_.StoreOptionsIn(scratch->path());
       for (const Setting& one : flags_.DescribeStorage())
         settings.push_back(one);
     }
     for (const std::string& engine : engines) {
-      settings.push_back({engine, DescribeStore(engine, store)});
+      DescribeEngine(engine, store, workloads, &settings);
     }
     for (const TargetSpec& target : others) {
       settings.push_back({target.name, target.settings});
@@ -174,9 +212,9 @@ class RunCommand {
         return InvalidArgumentError(
             "the workload embedded runs only on --engine");
       }
-      if (IsSuite(spec)) RETURN_IF_ERROR(CheckSuiteFlags());
-      settings.push_back({spec.name, IsSuite(spec) ? DescribeEmbeddedSuite(spec)
-                                                   : DescribeWorkload(spec)});
+      settings.push_back({spec.name, IsSuite(spec)
+                                         ? DescribeEmbeddedSuite(spec, suite_)
+                                         : DescribeWorkload(spec)});
       for (const std::string& engine : engines) {
         trials.push_back(EngineTrial(engine, store, spec, context.monitor));
       }
@@ -194,6 +232,7 @@ class RunCommand {
   const Command* const command_;
   const RunExtension extension_;
   std::vector<std::string> engines_ = {"strata"};
+  SuiteOptions suite_;
   WorkloadFlags flags_;
 };
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "base/status.h"
 #include "bench/engines/store.h"
@@ -12,17 +13,31 @@
 
 namespace strata::bench {
 
-// The workload "embedded": the mean cost of each basic call, from one thread.
-// Only its sizes, batch and compressibility are used.
-WorkloadSpec EmbeddedSuiteSpec();
-std::string DescribeEmbeddedSuite(const WorkloadSpec& spec);
+struct SuiteOptions {
+  std::vector<std::string> rows = {"basic"};  // see SuiteRows
+  // Values are JSON; otherwise they have the workload's compressibility.
+  bool json_values = true;
+  // The parent of the cgroup for "scan-low-memory". Empty: that row is skipped.
+  std::string cgroup = {};
+};
 
-// Returns the metrics get, put, put-batch, put-sync, scan (µs for each key),
-// scan-memory (MiB), create and reopen (ms). Every read is verified. Ignores
-// options.sync, and removes options.directory.
+// The workload "embedded": the mean cost of each basic call. Only its sizes,
+// batch and compressibility are used.
+WorkloadSpec EmbeddedSuiteSpec();
+std::string DescribeEmbeddedSuite(const WorkloadSpec& spec,
+                                  const SuiteOptions& suite);
+// `options`, with the peers tuned as in this workload.
+StoreOptions TunedForSuite(StoreOptions options);
+// The free space that it needs.
+uint64_t SuiteSpaceNeeded(const WorkloadSpec& spec, const SuiteOptions& suite);
+
+// Measures the selected rows; docs/stratabench.md defines them. A wrong result
+// is DataLoss. Ignores options.sync, and removes options.directory.
+// REQUIRES: this process has no other thread
 StatusOr<Measurement> RunEmbeddedSuite(const std::string& engine,
                                        const StoreOptions& options,
-                                       const WorkloadSpec& spec, uint64_t seed,
+                                       const WorkloadSpec& spec,
+                                       const SuiteOptions& suite, uint64_t seed,
                                        Monitor* monitor);
 
 }  // namespace strata::bench

@@ -28,20 +28,6 @@ BackendKind BackendOf(const std::string& engine) {
   return engine == "strata-mem" ? BackendKind::kMem : BackendKind::kBtree;
 }
 
-// Linux counts a write when a clean page becomes dirty, so a phase must start
-// with clean pages.
-Status SyncFiles(const std::string& directory) {
-  std::error_code error;
-  for (std::filesystem::recursive_directory_iterator at(directory, error), end;
-       at != end; at.increment(error)) {
-    if (!at->is_regular_file(error)) continue;
-    ASSIGN_OR_RETURN(const auto file,
-                     Env::Posix()->Open(at->path(), OpenMode::kReadWrite));
-    RETURN_IF_ERROR(file->Sync());
-  }
-  return Status::Ok();
-}
-
 class EmbeddedSession : public TargetSession {
  public:
   EmbeddedSession(Store* store, std::unique_ptr<StoreReader> reader,
@@ -111,7 +97,7 @@ class StoreTarget : public Target {
   Status Settle() override {
     store_.reset();
     malloc_trim(0);
-    RETURN_IF_ERROR(SyncFiles(options_.directory));
+    RETURN_IF_ERROR(SyncFiles(options_.directory, /*evict=*/false));
     ASSIGN_OR_RETURN(store_, OpenStore(engine_, options_));
     return Status::Ok();
   }
@@ -132,14 +118,16 @@ class StoreTarget : public Target {
 }  // namespace
 
 std::vector<std::string> StoreNames() {
-  return {"strata",  "strata-leveldb", "strata-mem", "leveldb",
-          "rocksdb", "lmdb",           "sqlite"};
+  return {"strata",  "strata-leveldb", "strata-mem", "strata-zstd",
+          "leveldb", "rocksdb",        "lmdb",       "sqlite"};
 }
 
 StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
                                            const StoreOptions& options) {
   if (engine.starts_with("strata")) {
-    return OpenStrataDb(BackendOf(engine), options);
+    StoreOptions own = options;
+    own.zstd = engine == "strata-zstd";
+    return OpenStrataDb(BackendOf(engine), own);
   }
   std::error_code ignored;  // the engine reports it
   std::filesystem::create_directories(options.directory, ignored);
@@ -152,20 +140,34 @@ StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
 
 std::string DescribeStore(const std::string& engine,
                           const StoreOptions& options) {
-  if (engine == "leveldb") return DescribeLevelDb(options.sync);
-  if (engine == "rocksdb") return DescribeRocksDb(options.sync);
-  if (engine == "lmdb") return DescribeLmdb(options.sync);
-  if (engine == "sqlite") return DescribeSqlite(options.sync);
+  if (engine == "leveldb") return DescribeLevelDb(options);
+  if (engine == "rocksdb") return DescribeRocksDb(options);
+  if (engine == "lmdb") return DescribeLmdb(options);
+  if (engine == "sqlite") return DescribeSqlite(options);
+  const bool zstd = engine == "strata-zstd";
   const size_t dash = engine.find('-');
   std::string text =
       std::string("Strata ") + strata::kVersion + ", " +
-      (dash == std::string::npos ? "btree" : engine.substr(dash + 1)) +
+      (zstd || dash == std::string::npos ? "btree" : engine.substr(dash + 1)) +
       " backend, durability " + (options.sync ? "kEachWrite" : "kNone") +
-      ", keeps history";
+      ", keeps history" + (zstd ? ", zstd compression" : "");
   for (const Setting& option : options.tuning) {
     text += ", " + option.name + "=" + option.value;
   }
   return text;
+}
+
+Status SyncFiles(const std::string& directory, bool evict) {
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator at(directory, error), end;
+       at != end; at.increment(error)) {
+    if (!at->is_regular_file(error)) continue;
+    ASSIGN_OR_RETURN(const auto file,
+                     Env::Posix()->Open(at->path(), OpenMode::kReadWrite));
+    RETURN_IF_ERROR(file->Sync());
+    if (evict) file->DropCache(0);
+  }
+  return Status::Ok();
 }
 
 TargetSpec EmbeddedTarget(const std::string& engine,

@@ -15,6 +15,11 @@ namespace strata::bench {
 // A run stops before the file system has less free space than this.
 inline constexpr uint64_t kReservedBytes = 256 << 20;
 
+// Syncs the files of a closed store; `evict` also drops them from the page
+// cache. Linux counts a write when a clean page becomes dirty, so a measurement
+// must start with clean pages.
+Status SyncFiles(const std::string& directory, bool evict);
+
 // The values of --engine.
 std::vector<std::string> StoreNames();
 

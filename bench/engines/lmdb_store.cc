@@ -26,9 +26,13 @@ std::string_view FromVal(const MDB_val& value) {
   return {static_cast<const char*>(value.mv_data), value.mv_size};
 }
 
+bool UsesWriteMap(const StoreOptions& options) {
+  return options.tuned_cache_bytes.has_value() && !options.sync;
+}
+
 // Unless it is a snapshot, it holds its transaction only during a call, so that
 // it keeps no pages from being reused.
-class LmdbReader : public StoreReader {
+class LmdbReader : public WalkingReader<LmdbReader> {
  public:
   LmdbReader(MDB_txn* txn, MDB_dbi table, bool snapshot)
       : txn_(txn), table_(table), snapshot_(snapshot) {
@@ -51,8 +55,8 @@ class LmdbReader : public StoreReader {
     return found;
   }
 
-  Status Scan(std::string_view from, bool reverse, uint64_t limit,
-              const Visit& visit) override {
+  Status Walk(std::string_view from, bool reverse, uint64_t limit,
+              const auto& visit) {
     RETURN_IF_ERROR(Acquire());
     MDB_cursor* cursor = nullptr;
     MDB_val key = ToVal(from);
@@ -91,7 +95,10 @@ class LmdbReader : public StoreReader {
 class LmdbStore : public PeerStore {
  public:
   explicit LmdbStore(StoreOptions options) : options_(std::move(options)) {}
-  ~LmdbStore() override { mdb_env_close(env_); }
+  ~LmdbStore() override {
+    if (written_ && UsesWriteMap(options_)) mdb_env_sync(env_, 1);
+    mdb_env_close(env_);
+  }
 
   Status Open() {
     constexpr size_t kMapBytes = size_t{256} << 30;
@@ -100,6 +107,7 @@ class LmdbStore : public PeerStore {
     RETURN_IF_ERROR(
         FromLmdb(mdb_env_set_maxreaders(env_, kMaxConcurrency + 2)));
     const unsigned flags = MDB_NOTLS | (options_.sync ? 0 : MDB_NOSYNC) |
+                           (UsesWriteMap(options_) ? MDB_WRITEMAP : 0) |
                            (appends() ? MDB_NORDAHEAD : 0);
     RETURN_IF_ERROR(
         FromLmdb(mdb_env_open(env_, options_.directory.c_str(), flags, 0600)));
@@ -116,6 +124,7 @@ class LmdbStore : public PeerStore {
   Status Write(std::span<const Change> changes) override {
     MDB_txn* txn = nullptr;
     RETURN_IF_ERROR(FromLmdb(mdb_txn_begin(env_, nullptr, 0, &txn)));
+    written_ = true;
     for (const Change& change : changes) {
       const int result = Apply(txn, change);
       if (result == 0 || result == MDB_NOTFOUND) continue;
@@ -172,7 +181,9 @@ class LmdbStore : public PeerStore {
   const StoreOptions options_;
   MDB_env* env_ = nullptr;
   MDB_dbi table_ = 0;
-  std::string last_;  // the highest key; guarded by the write transaction
+  // Guarded by the write transaction.
+  std::string last_;  // the highest key
+  bool written_ = false;
 };
 
 }  // namespace
@@ -183,11 +194,12 @@ StatusOr<std::unique_ptr<PeerStore>> OpenLmdb(const StoreOptions& options) {
   return store;
 }
 
-std::string DescribeLmdb(bool sync) {
+std::string DescribeLmdb(const StoreOptions& options) {
   return "LMDB " + std::to_string(MDB_VERSION_MAJOR) + "." +
          std::to_string(MDB_VERSION_MINOR) + "." +
          std::to_string(MDB_VERSION_PATCH) +
-         (sync ? ", synced commits" : ", MDB_NOSYNC");
+         (options.sync ? ", synced commits" : ", MDB_NOSYNC") +
+         (UsesWriteMap(options) ? ", MDB_WRITEMAP, a sync at close" : "");
 }
 
 }  // namespace strata::bench

@@ -1,17 +1,24 @@
+#include <dlfcn.h>
 #include <leveldb/cache.h>
 #include <leveldb/db.h>
+#include <leveldb/filter_policy.h>
 #include <leveldb/write_batch.h>
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
+#include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
 #include <utility>
 
 #include "bench/engines/store.h"
+#include "bench/measure/format.h"
 
 namespace strata::bench {
 namespace {
+
+constexpr int kBloomBitsPerKey = 10;
+constexpr size_t kLsmWriteBufferBytes = 64 << 20;
 
 // LevelDB and RocksDB have nearly the same API. These hold the differences.
 struct LevelDbApi {
@@ -24,11 +31,19 @@ struct LevelDbApi {
   using Slice = leveldb::Slice;
   using Value = std::string;
 
-  void Tune(uint64_t cache_bytes, Options* options) {
+  void TuneAsBackend(uint64_t cache_bytes, Options* options) {
     cache.reset(leveldb::NewLRUCache(cache_bytes));
     options->block_cache = cache.get();
     options->write_buffer_size = 16 << 20;
   }
+  void Tune(uint64_t cache_bytes, Options* options) {
+    cache.reset(leveldb::NewLRUCache(cache_bytes));
+    filter.reset(leveldb::NewBloomFilterPolicy(kBloomBitsPerKey));
+    options->block_cache = cache.get();
+    options->filter_policy = filter.get();
+  }
+  static void Flush(Db* /*db*/) {
+  }  // it has no such call; its next Open does it
   static auto Get(Db* db, const ReadOptions& options, Slice key, Value* value) {
     return db->Get(options, key, value);
   }
@@ -44,6 +59,7 @@ struct LevelDbApi {
   }
 
   std::unique_ptr<leveldb::Cache> cache;
+  std::unique_ptr<const leveldb::FilterPolicy> filter;
 };
 
 struct RocksDbApi {
@@ -56,11 +72,20 @@ struct RocksDbApi {
   using Slice = rocksdb::Slice;
   using Value = rocksdb::PinnableSlice;
 
-  static void Tune(uint64_t cache_bytes, Options* options) {
+  static void TuneAsBackend(uint64_t cache_bytes, Options* options) {
     rocksdb::BlockBasedTableOptions table;
     table.block_cache = rocksdb::NewLRUCache(cache_bytes);
     options->table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   }
+  static void Tune(uint64_t cache_bytes, Options* options) {
+    rocksdb::BlockBasedTableOptions table;
+    table.block_cache = rocksdb::NewLRUCache(cache_bytes);
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kBloomBitsPerKey));
+    options->table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+    options->compression = rocksdb::kLZ4Compression;
+  }
+  // After a failure the writes are still in the log.
+  static void Flush(Db* db) { db->Flush({}).PermitUncheckedError(); }
   static auto Get(Db* db, const ReadOptions& options, Slice key, Value* value) {
     value->Reset();
     return db->Get(options, db->DefaultColumnFamily(), key, value);
@@ -73,12 +98,27 @@ Status FromLsm(const auto& status) {
   return status.ok() ? Status::Ok() : InternalError(status.ToString());
 }
 
+// Newer versions of RocksDB take only a unique_ptr.
+template <typename Db, typename Options>
+Status OpenLsm(const Options& options, const std::string& directory,
+               std::unique_ptr<Db>* db) {
+  constexpr bool kTakesOwner = requires { Db::Open(options, directory, db); };
+  if constexpr (kTakesOwner) {
+    return FromLsm(Db::Open(options, directory, db));
+  } else {
+    Db* opened = nullptr;
+    Status status = FromLsm(Db::Open(options, directory, &opened));
+    db->reset(opened);
+    return status;
+  }
+}
+
 std::string_view ViewOfSlice(const auto& slice) {
   return {slice.data(), slice.size()};
 }
 
 template <typename Api>
-class LsmReader : public StoreReader {
+class LsmReader : public WalkingReader<LsmReader<Api>> {
  public:
   LsmReader(typename Api::Db* db, bool snapshot) : db_(db) {
     if (snapshot) options_.snapshot = db->GetSnapshot();
@@ -95,8 +135,8 @@ class LsmReader : public StoreReader {
     return std::optional(ViewOfSlice(value_));
   }
 
-  Status Scan(std::string_view from, bool reverse, uint64_t limit,
-              const Visit& visit) override {
+  Status Walk(std::string_view from, bool reverse, uint64_t limit,
+              const auto& visit) {
     typename Api::ReadOptions options = options_;
     options.fill_cache = options.snapshot == nullptr;
     const std::unique_ptr<typename Api::Cursor> at(db_->NewIterator(options));
@@ -127,13 +167,19 @@ class LsmStore : public PeerStore {
     typename Api::Options options;
     options.create_if_missing = true;
     if (given.backend_cache_bytes.has_value()) {
-      store->api_.Tune(*given.backend_cache_bytes, &options);
+      store->api_.TuneAsBackend(*given.backend_cache_bytes, &options);
     }
-    typename Api::Db* db = nullptr;
-    RETURN_IF_ERROR(FromLsm(Api::Db::Open(options, given.directory, &db)));
-    store->db_.reset(db);
+    if (given.tuned_cache_bytes.has_value()) {
+      store->api_.Tune(*given.tuned_cache_bytes, &options);
+      options.write_buffer_size = kLsmWriteBufferBytes;
+    }
+    RETURN_IF_ERROR(OpenLsm(options, given.directory, &store->db_));
     store->write_.sync = given.sync;
+    store->flush_at_close_ = given.tuned_cache_bytes.has_value();
     return store;
+  }
+  ~LsmStore() override {
+    if (flush_at_close_) Api::Flush(db_.get());
   }
 
   Status Write(std::span<const Change> changes) override {
@@ -162,12 +208,24 @@ class LsmStore : public PeerStore {
   Api api_;
   std::unique_ptr<typename Api::Db> db_;
   typename Api::WriteOptions write_;
+  bool flush_at_close_ = false;
 };
 
 std::string DescribeLsm(const std::string& name, int major, int minor,
-                        bool sync) {
-  return name + " " + std::to_string(major) + "." + std::to_string(minor) +
-         ", Snappy compression, sync=" + (sync ? "true" : "false");
+                        const std::string& compression,
+                        const StoreOptions& options) {
+  std::string text = name + " " + std::to_string(major) + "." +
+                     std::to_string(minor) + ", " + compression +
+                     " compression, sync=" + (options.sync ? "true" : "false");
+  if (!options.tuned_cache_bytes.has_value()) return text;
+  return text + ", Bloom filters, a cache of " +
+         FormatBytes(*options.tuned_cache_bytes) + ", a write buffer of " +
+         FormatBytes(kLsmWriteBufferBytes);
+}
+
+// rocksdb::SyncPoint::GetInstance is compiled only without NDEBUG.
+bool RocksDbHasAssertions() {
+  return dlsym(RTLD_DEFAULT, "_ZN7rocksdb9SyncPoint11GetInstanceEv") != nullptr;
 }
 
 }  // namespace
@@ -180,13 +238,16 @@ StatusOr<std::unique_ptr<PeerStore>> OpenRocksDb(const StoreOptions& options) {
   return LsmStore<RocksDbApi>::Open(options);
 }
 
-std::string DescribeLevelDb(bool sync) {
+std::string DescribeLevelDb(const StoreOptions& options) {
   return DescribeLsm("LevelDB", leveldb::kMajorVersion, leveldb::kMinorVersion,
-                     sync);
+                     "Snappy", options);
 }
 
-std::string DescribeRocksDb(bool sync) {
-  return DescribeLsm("RocksDB", ROCKSDB_MAJOR, ROCKSDB_MINOR, sync);
+std::string DescribeRocksDb(const StoreOptions& options) {
+  return DescribeLsm("RocksDB", ROCKSDB_MAJOR, ROCKSDB_MINOR,
+                     options.tuned_cache_bytes ? "LZ4" : "Snappy", options) +
+         (RocksDbHasAssertions() ? ", built with assertions, which slow it down"
+                                 : ", built without assertions");
 }
 
 }  // namespace strata::bench

@@ -6,6 +6,7 @@
 
 #include "base/mutex.h"
 #include "bench/engines/store.h"
+#include "bench/measure/format.h"
 
 namespace strata::bench {
 namespace {
@@ -21,7 +22,8 @@ class SqliteConnection {
     sqlite3_close(db_);
   }
 
-  Status Open(const std::string& path) {
+  Status Open(const StoreOptions& options) {
+    const std::string path = options.directory + "/kv.sqlite";
     constexpr int kBusyTimeoutMs = 10'000;
     const int flags =
         SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
@@ -29,15 +31,22 @@ class SqliteConnection {
       return Error();
     }
     sqlite3_busy_timeout(db_, kBusyTimeoutMs);
-    return Status::Ok();
+    if (!options.tuned_cache_bytes.has_value()) return Status::Ok();
+    // A negative cache size is in KiB. The log gets as long as LevelDB's.
+    const uint64_t bytes = *options.tuned_cache_bytes;
+    const std::string pragmas =
+        "PRAGMA wal_autocheckpoint = 16384; PRAGMA mmap_size = " +
+        std::to_string(bytes) + "; PRAGMA cache_size = -" +
+        std::to_string(bytes >> 10);
+    const int result =
+        sqlite3_exec(db_, pragmas.c_str(), nullptr, nullptr, nullptr);
+    return result == SQLITE_OK ? Status::Ok() : Error();
   }
 
   // Runs a statement, and visits the first two columns of up to `limit` rows.
   // REQUIRES: `sql` is a literal
-  Status Run(const char* sql,
-             std::initializer_list<std::string_view> blobs = {},
-             uint64_t limit = UINT64_MAX,
-             const StoreReader::Visit& visit = nullptr) {
+  Status Run(const char* sql, std::initializer_list<std::string_view> blobs,
+             uint64_t limit, const auto& visit) {
     sqlite3_stmt*& statement = statements_[sql];
     if (statement == nullptr &&
         sqlite3_prepare_v2(db_, sql, -1, &statement, nullptr) != SQLITE_OK) {
@@ -51,12 +60,16 @@ class SqliteConnection {
     }
     int result = SQLITE_ROW;
     while (limit-- > 0 && (result = sqlite3_step(statement)) == SQLITE_ROW) {
-      if (visit != nullptr) visit(Column(statement, 0), Column(statement, 1));
+      visit(Column(statement, 0), Column(statement, 1));
     }
     Status status =
         result == SQLITE_ROW || result == SQLITE_DONE ? Status::Ok() : Error();
     sqlite3_reset(statement);
     return status;
+  }
+  Status Run(const char* sql,
+             std::initializer_list<std::string_view> blobs = {}) {
+    return Run(sql, blobs, UINT64_MAX, [](auto, auto) {});
   }
 
  private:
@@ -73,9 +86,9 @@ class SqliteConnection {
   std::map<const char*, sqlite3_stmt*> statements_;
 };
 
-class SqliteReader : public StoreReader {
+class SqliteReader : public WalkingReader<SqliteReader> {
  public:
-  Status Open(const std::string& path) { return connection_.Open(path); }
+  Status Open(const StoreOptions& options) { return connection_.Open(options); }
 
   StatusOr<std::optional<std::string_view>> Get(std::string_view key) override {
     std::optional<std::string_view> found;
@@ -85,8 +98,8 @@ class SqliteReader : public StoreReader {
     return found;
   }
 
-  Status Scan(std::string_view from, bool reverse, uint64_t limit,
-              const Visit& visit) override {
+  Status Walk(std::string_view from, bool reverse, uint64_t limit,
+              const auto& visit) {
     return connection_.Run(
         reverse ? "SELECT key, value FROM kv WHERE key <= ? ORDER BY key DESC"
                 : "SELECT key, value FROM kv WHERE key >= ? ORDER BY key",
@@ -102,15 +115,26 @@ class SqliteReader : public StoreReader {
 // busy handler, which sleeps.
 class SqliteStore : public Store {
  public:
-  explicit SqliteStore(std::string path) : path_(std::move(path)) {}
-
-  Status Open(bool sync) {
+  explicit SqliteStore(StoreOptions options) : options_(std::move(options)) {}
+  ~SqliteStore() override {
+    if (!options_.tuned_cache_bytes.has_value()) return;
+    // The checkpoint at close then syncs the file.
     const MutexLock lock(&mutex_);
-    RETURN_IF_ERROR(writer_.Open(path_));
-    RETURN_IF_ERROR(writer_.Run(sync ? "PRAGMA synchronous = FULL"
-                                     : "PRAGMA synchronous = OFF"));
+    writer_.Run("PRAGMA synchronous = FULL").IgnoreError();
+  }
+
+  Status Open() {
+    const MutexLock lock(&mutex_);
+    RETURN_IF_ERROR(writer_.Open(options_));
+    RETURN_IF_ERROR(writer_.Run(options_.sync ? "PRAGMA synchronous = FULL"
+                                              : "PRAGMA synchronous = OFF"));
     RETURN_IF_ERROR(writer_.Run("PRAGMA journal_mode = WAL"));
-    // WITHOUT ROWID would take an overflow page for each value of 1 KB.
+    // SQLite advises WITHOUT ROWID for rows of up to a twentieth of a page.
+    if (options_.tuned_cache_bytes && options_.row_bytes <= 4096 / 20) {
+      return writer_.Run(
+          "CREATE TABLE IF NOT EXISTS kv (key BLOB PRIMARY KEY, value BLOB) "
+          "WITHOUT ROWID");
+    }
     return writer_.Run(
         "CREATE TABLE IF NOT EXISTS kv (key BLOB PRIMARY KEY, value BLOB)");
   }
@@ -130,7 +154,7 @@ class SqliteStore : public Store {
 
   StatusOr<std::unique_ptr<StoreReader>> NewReader() override {
     auto reader = std::make_unique<SqliteReader>();
-    RETURN_IF_ERROR(reader->Open(path_));
+    RETURN_IF_ERROR(reader->Open(options_));
     return reader;
   }
 
@@ -145,7 +169,7 @@ class SqliteStore : public Store {
         {change.key, change.value});
   }
 
-  const std::string path_;
+  const StoreOptions options_;
   Mutex mutex_;
   SqliteConnection writer_ GUARDED_BY(mutex_);
 };
@@ -153,14 +177,20 @@ class SqliteStore : public Store {
 }  // namespace
 
 StatusOr<std::unique_ptr<Store>> OpenSqlite(const StoreOptions& options) {
-  auto store = std::make_unique<SqliteStore>(options.directory + "/kv.sqlite");
-  RETURN_IF_ERROR(store->Open(options.sync));
+  auto store = std::make_unique<SqliteStore>(options);
+  RETURN_IF_ERROR(store->Open());
   return store;
 }
 
-std::string DescribeSqlite(bool sync) {
-  return std::string("SQLite ") + sqlite3_libversion() +
-         ", journal_mode=WAL, synchronous=" + (sync ? "FULL" : "OFF");
+std::string DescribeSqlite(const StoreOptions& options) {
+  std::string text =
+      std::string("SQLite ") + sqlite3_libversion() +
+      ", journal_mode=WAL, synchronous=" + (options.sync ? "FULL" : "OFF");
+  if (!options.tuned_cache_bytes.has_value()) return text;
+  return text + ", cache_size and mmap_size of " +
+         FormatBytes(*options.tuned_cache_bytes) +
+         ", checkpoints after 64 MiB, WITHOUT ROWID for small rows, a sync at "
+         "close";
 }
 
 }  // namespace strata::bench

@@ -26,6 +26,25 @@ struct StoreOptions {
   // For db_bench. Sets the block cache of LevelDB and RocksDB, and tunes each
   // engine for ascending keys as Strata's backends are.
   std::optional<uint64_t> backend_cache_bytes = {};
+  // For the workload "embedded". Tunes each peer as its documentation advises,
+  // with a cache of this size.
+  std::optional<uint64_t> tuned_cache_bytes = {};
+  // The size of a key and its value, by which a tuned SQLite chooses its table.
+  uint64_t row_bytes = 0;
+  // Strata compresses values.
+  bool zstd = false;
+};
+
+// A summary of values that costs about a nanosecond for each. Their order does
+// not matter.
+struct ValueDigest {
+  uint64_t bytes = 0;
+  uint64_t last_bytes = 0;  // the sum of each value's last byte
+
+  void Add(std::string_view value) {
+    bytes += value.size();
+    if (!value.empty()) last_bytes += static_cast<uint8_t>(value.back());
+  }
 };
 
 // Used by one thread. It must be destroyed before its store.
@@ -43,6 +62,27 @@ class StoreReader {
   // `reverse` in descending order. REQUIRES: `from` is not empty if `reverse`
   virtual Status Scan(std::string_view from, bool reverse, uint64_t limit,
                       const Visit& visit) = 0;
+  // Like Scan, but without the cost of a call for each key.
+  virtual Status Digest(std::string_view from, bool reverse, uint64_t limit,
+                        ValueDigest* digest) = 0;
+};
+
+// Implements both scans with Reader::Walk, which is Scan for any callable.
+template <typename Reader>
+class WalkingReader : public StoreReader {
+ public:
+  Status Scan(std::string_view from, bool reverse, uint64_t limit,
+              const Visit& visit) final {
+    return static_cast<Reader*>(this)->Walk(from, reverse, limit, visit);
+  }
+  Status Digest(std::string_view from, bool reverse, uint64_t limit,
+                ValueDigest* digest) final {
+    return static_cast<Reader*>(this)->Walk(
+        from, reverse, limit,
+        [digest](std::string_view, std::string_view value) {
+          digest->Add(value);
+        });
+  }
 };
 
 // An embedded key-value store, used through its public API. Thread-safe. The
@@ -55,6 +95,13 @@ class Store {
   virtual Status Write(std::span<const Change> changes) = 0;
   // Each of its reads sees the latest write.
   virtual StatusOr<std::unique_ptr<StoreReader>> NewReader() = 0;
+
+  // The defaults of these two are for a store that keeps no history.
+
+  // Its reads name the revision that is current now. Null without history.
+  virtual std::unique_ptr<StoreReader> NewHistoryReader() { return nullptr; }
+  // Compacts to the current revision; with `wait`, until the space is free.
+  virtual Status DiscardHistory(bool /*wait*/) { return Status::Ok(); }
 };
 
 // A store that db_bench compares with Strata's backends.
@@ -75,10 +122,10 @@ StatusOr<std::unique_ptr<PeerStore>> OpenLmdb(const StoreOptions& options);
 StatusOr<std::unique_ptr<Store>> OpenSqlite(const StoreOptions& options);
 
 // The library's version and its options: "LMDB 0.9.24, MDB_NOSYNC".
-std::string DescribeLevelDb(bool sync);
-std::string DescribeRocksDb(bool sync);
-std::string DescribeLmdb(bool sync);
-std::string DescribeSqlite(bool sync);
+std::string DescribeLevelDb(const StoreOptions& options);
+std::string DescribeRocksDb(const StoreOptions& options);
+std::string DescribeLmdb(const StoreOptions& options);
+std::string DescribeSqlite(const StoreOptions& options);
 
 }  // namespace strata::bench
 

@@ -56,19 +56,28 @@ Status SetStrataOption(const Setting& option, DbOptions* options) {
   return status.WithContext(option.name + "=" + option.value);
 }
 
-class StrataDbReader : public StoreReader {
+Status EnableZstd(auto* options) {
+  if constexpr (requires { options->compression; }) {
+    options->compression = decltype(options->compression)::kZstd;
+    return Status::Ok();
+  }
+  return InvalidArgumentError("this version of Strata has no compression");
+}
+
+class StrataDbReader : public WalkingReader<StrataDbReader> {
  public:
-  explicit StrataDbReader(Db* db) : db_(db) {}
+  // Revision 0 is the current one.
+  StrataDbReader(Db* db, Revision revision) : db_(db), revision_(revision) {}
 
   StatusOr<std::optional<std::string_view>> Get(std::string_view key) override {
-    ASSIGN_OR_RETURN(record_, db_->Get(key));
+    ASSIGN_OR_RETURN(record_, db_->Get(key, revision_));
     if (!record_.has_value()) return std::optional<std::string_view>();
     return std::optional((*record_)->value);
   }
 
-  Status Scan(std::string_view from, bool reverse, uint64_t limit,
-              const Visit& visit) override {
-    Iterator at = db_->NewIterator();
+  Status Walk(std::string_view from, bool reverse, uint64_t limit,
+              const auto& visit) {
+    Iterator at = db_->NewIterator({.revision = revision_});
     reverse ? at.SeekForPrev(from) : at.Seek(from);
     for (; at.Valid(); reverse ? at.Prev() : at.Next()) {
       visit(at.key(), at.value());
@@ -79,6 +88,7 @@ class StrataDbReader : public StoreReader {
 
  private:
   Db* const db_;
+  const Revision revision_;
   std::optional<strata::Record> record_;
 };
 
@@ -101,7 +111,20 @@ class StrataDbStore : public Store {
   }
 
   StatusOr<std::unique_ptr<StoreReader>> NewReader() override {
-    return std::make_unique<StrataDbReader>(db_.get());
+    return std::make_unique<StrataDbReader>(db_.get(), Revision());
+  }
+  std::unique_ptr<StoreReader> NewHistoryReader() override {
+    return std::make_unique<StrataDbReader>(db_.get(), db_->revision());
+  }
+
+  Status DiscardHistory(bool wait) override {
+    RETURN_IF_ERROR(db_->Compact(db_->revision()));
+    if (!wait) return Status::Ok();
+    // Only Shrink waits for a compaction. It is canceled after its first step.
+    const auto shrunk =
+        db_->Shrink([](const ShrinkProgress&) { return false; });
+    return shrunk.status().code() == Code::kCanceled ? Status::Ok()
+                                                     : shrunk.status();
   }
 
  private:
@@ -116,6 +139,7 @@ StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
   db_options.backend = backend;
   db_options.durability.mode =
       options.sync ? DurabilityMode::kEachWrite : DurabilityMode::kNone;
+  if (options.zstd) RETURN_IF_ERROR(EnableZstd(&db_options));
   db_options.quota_bytes = -1;
   db_options.max_request_bytes = 512 << 20;
   db_options.max_txn_ops = 1'000'000;

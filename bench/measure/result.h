@@ -62,6 +62,8 @@ struct Measurement {
   std::vector<Metric> metrics = {};
   std::vector<Check> checks = {};
   std::vector<Curve> curves = {};
+  // Why a metric is missing. RunExperiment adds these to the conclusions.
+  std::vector<std::string> notes = {};
 
   // Null if there is no such metric.
   const Metric* Find(std::string_view name) const;

@@ -72,7 +72,8 @@ ReportJson MeasurementToJson(const Measurement& round) {
           {"checks", ToArray(round.checks, check)},
           {"all", RecorderToJson(round.all)},
           {"series", ToArray(round.series, series)},
-          {"curves", ToArray(round.curves, curve)}};
+          {"curves", ToArray(round.curves, curve)},
+          {"notes", round.notes}};
 }
 
 ReportJson SummaryToJson(const Report& report) {
@@ -141,6 +142,7 @@ Measurement MeasurementFromJson(const ReportJson& json) {
     round.curves.push_back({curve.at("name"), curve.at("unit")});
     curve.at("points").get_to(round.curves.back().points);
   }
+  if (json.contains("notes")) json.at("notes").get_to(round.notes);
   return round;
 }
 

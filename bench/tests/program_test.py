@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import pty
+import re
 import shlex
 import signal
 import subprocess
@@ -47,7 +48,7 @@ class ProgramTest(unittest.TestCase):
         (self.folder / "back.yaml").write_text("base: readreverse\nscan: 50%\ndelete: 50%\nscan-length: 5\n")
         rows = self.summary("run mix.yaml back.yaml --engine all --keys 100 --operations 400 --concurrency 4 "
                             "--rounds 1")
-        self.assertEqual(len(rows), 14)
+        self.assertEqual(len(rows), 16)
         for name, metrics in rows.items():
             for metric in ("throughput", "p50", "p99.9", "CPU time", "memory", "space amp", "delete p99"):
                 self.assertGreater(metrics[metric], 0, (name, metric))
@@ -55,10 +56,51 @@ class ProgramTest(unittest.TestCase):
     def test_db_bench_has_its_workloads(self):
         self.assertEqual(len(self.summary("run db_bench --engine lmdb --keys 120 --operations 40 --rounds 1")), 15)
 
-    def test_the_embedded_table_has_its_rows(self):
-        rows = self.summary("run embedded --engine strata,leveldb,rocksdb,lmdb --keys 50 --rounds 1")
-        self.assertEqual([set(row) for row in rows.values()],
-                         4 * [{"create", "reopen", "put", "put-batch", "put-sync", "get", "scan", "scan-memory"}])
+    def test_the_embedded_table_has_the_rows_of_the_manual(self) -> None:
+        table = MANUAL[MANUAL.index("| Group | Rows |"):].split("\n\n")[0]
+        listed = {name for line in table.splitlines() for name in re.findall("`(.+?)`", line.split("|")[2])}
+        listed -= {"scan-low-memory", "memory-limit"}
+        optional = {"overwrite-written", "written-steady"}  # tmpfs counts none
+        rows = self.summary("run embedded --engine all --rows all --keys 150 --rounds 1")
+        self.assertEqual(len(rows), 8)
+        for (_, engine), metrics in rows.items():
+            expected = {name for name in listed if engine.startswith("strata") or "history" not in name}
+            self.assertEqual(set(metrics) - {f"{name}-cpu" for name in expected} | optional, expected, engine)
+
+    def test_embedded_rows_can_be_selected(self) -> None:
+        line = "run embedded --engine lmdb --keys 1 --rounds 1"
+        default, = self.summary(line).values()
+        self.assertLess({"create", "reopen", "put", "put-batch", "put-sync", "get", "scan", "scan-memory"}, set(default))
+        self.assertNotIn("get-steady", default)
+        chosen, = self.summary(line + " --rows disk-1kb,seek-steady").values()
+        self.assertEqual(set(chosen), {"disk-1kb", "seek-steady", "seek-steady-cpu"})
+
+    def test_embedded_values_compress_as_requested(self) -> None:
+        line = "run embedded --engine rocksdb --keys 4000 --rounds 1 --rows disk-1kb"
+        self.assertLess(self.summary(line)["embedded", "rocksdb"]["disk-1kb"], 700)
+        self.assertGreater(self.summary(line + " --compressibility 0%")["embedded", "rocksdb"]["disk-1kb"], 1000)
+
+    def test_the_report_says_whether_rocksdb_has_assertions(self) -> None:
+        library, = re.findall(r"=> (\S*librocksdb\S*)", subprocess.check_output(["ldd", PROGRAM], text=True))
+        asserts = b"__assert_fail" in pathlib.Path(library).read_bytes()
+        said = " ".join(self.bench("run embedded --engine rocksdb --keys 1 --rounds 1 --rows get").split())
+        self.assertIn("built with assertions" if asserts else "built without assertions", said)
+
+    def test_the_low_memory_scan_joins_a_cgroup_or_says_why_not(self) -> None:
+        line = "run embedded --engine lmdb --rounds 1 --rows low-memory"
+        # Ordinary directories stand in for cgroups, and keep what was written to them.
+        for parent, marker, limit in (("v1", "memory.limit_in_bytes", "memory.limit_in_bytes"),
+                                      ("v2", "cgroup.subtree_control", "memory.max")):
+            (self.folder / parent).mkdir()
+            (self.folder / parent / marker).write_text("cpu memory\n")
+            metrics, = self.summary(f"{line} --keys 100k --cgroup {parent}").values()
+            group, = (self.folder / parent).glob("stratabench-*")
+            self.assertEqual(int((group / limit).read_text()), metrics["memory-limit"] * 2**20)
+            self.assertGreater(int((group / "cgroup.procs").read_text()), 1)
+            self.assertGreater(metrics["scan-low-memory"], 0)
+        for flags, reason in (("", "name its parent with --cgroup"), ("--cgroup .", "is not a cgroup"),
+                              ("--cgroup missing", "cannot create a cgroup"), ("--cgroup v2", "raise --keys")):
+            self.assertRegex(" ".join(self.bench(f"{line} --keys 10 {flags}").split()), f"was skipped: .*{reason}")
 
     def test_sync_and_options_reach_the_engine(self):
         line = "run overwrite --engine strata,leveldb,rocksdb,lmdb,sqlite --keys 10 --operations 300 --rounds 1"
@@ -113,6 +155,8 @@ class ProgramTest(unittest.TestCase):
                               ("run get --set pagesize=1", "choose from"),
                               ("run get --set page-size=8KiB --engine lmdb", "only to --engine strata"),
                               ("run embedded --keys 50 --sync", "does not take --sync"),
+                              ("run embedded --rows gett", 'unknown row "gett"'),
+                              ("run get --rows get", "only the workload embedded"),
                               ("run put --keys 1G --value-size 16MiB --concurrency 4096", "exceeds 4"),
                               ("sweep --vary page-size=4KiB", "two values"),
                               ("compare stratabench-mine stratabench-mine",

@@ -1,5 +1,5 @@
-#ifndef STRATA_BENCH_COMMANDS_CHILD_PROCESS_H_
-#define STRATA_BENCH_COMMANDS_CHILD_PROCESS_H_
+#ifndef STRATA_BENCH_MEASURE_CHILD_PROCESS_H_
+#define STRATA_BENCH_MEASURE_CHILD_PROCESS_H_
 
 #include <functional>
 #include <string>
@@ -17,4 +17,4 @@ StatusOr<std::string> RunInChild(
 
 }  // namespace strata::bench
 
-#endif  // STRATA_BENCH_COMMANDS_CHILD_PROCESS_H_
+#endif  // STRATA_BENCH_MEASURE_CHILD_PROCESS_H_

@@ -1,4 +1,4 @@
-#include "bench/commands/child_process.h"
+#include "bench/measure/child_process.h"
 
 #include <fcntl.h>
 #include <poll.h>

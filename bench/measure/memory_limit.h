@@ -1,0 +1,26 @@
+#ifndef STRATA_BENCH_MEASURE_MEMORY_LIMIT_H_
+#define STRATA_BENCH_MEASURE_MEMORY_LIMIT_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "base/status.h"
+#include "bench/measure/monitor.h"
+
+namespace strata::bench {
+
+// Fails, with the reason, unless `parent` is the directory of a cgroup (v1 or
+// v2) in which this process may create one with a memory limit.
+Status CheckMemoryCgroup(const std::string& parent);
+
+// Like RunInChild, but in a new cgroup below `parent`, which is removed
+// afterwards. The limit includes the page cache that the child fills, and
+// excludes the memory that it inherits.
+StatusOr<std::string> RunWithMemoryLimit(
+    const std::string& parent, uint64_t limit_bytes,
+    const std::function<StatusOr<std::string>()>& work, const Monitor& monitor);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_MEASURE_MEMORY_LIMIT_H_

@@ -1,0 +1,94 @@
+#include <gtest/gtest.h>
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "bench/engines/suite_data.h"
+#include "bench/engines/suite_reads.h"
+
+namespace strata::bench {
+namespace {
+
+// Scans only in ascending order.
+struct MapReader : WalkingReader<MapReader> {
+  StatusOr<std::optional<std::string_view>> Get(std::string_view key) override {
+    const auto found = rows.find(std::string(key));
+    if (found == rows.end()) return std::optional<std::string_view>();
+    return std::optional<std::string_view>(found->second);
+  }
+  Status Walk(std::string_view from, bool /*reverse*/, uint64_t limit,
+              const auto& visit) {
+    auto at = rows.lower_bound(std::string(from));
+    for (; at != rows.end() && limit-- > 0; ++at) visit(at->first, at->second);
+    return Status::Ok();
+  }
+
+  std::map<std::string, std::string> rows;
+};
+
+class SuiteReadsTest : public testing::Test {
+ protected:
+  SuiteReadsTest() {
+    for (uint64_t number = 0; number < data_.keys(); ++number) {
+      data_.MakeKey(number, &last_);
+      store_.rows[last_] = data_.ValueOf(number, 0);
+    }
+    intact_.rows = store_.rows;
+  }
+
+  // The reads that report a wrong result.
+  std::string Failures() {
+    const SuiteReads reads(&data_, 0, &monitor_);
+    std::string names;
+    const auto check = [&](const char* name, const auto& result) {
+      if (result.status().code() == Code::kDataLoss) names += name;
+    };
+    check("verify ", reads.Verify(&store_, 0, data_.keys()));
+    check("get ", reads.Lookups({.calls = 200}, &store_));
+    check("thread ", reads.Lookups({.calls = 200}, &intact_, &store_));
+    check("missing ", reads.Lookups({.calls = 200, .missing = true}, &store_));
+    check("seek ", reads.Lookups({.calls = 200, .rows = 10}, &store_));
+    check("scan ", reads.Scan(&store_, /*reverse=*/false));
+    return names;
+  }
+
+  const std::string pool_ = MakeValuePool(1 << 16, std::nullopt, 1);
+  const SuiteData data_{{.keys = 20}, pool_, 1};
+  const Monitor monitor_{};
+  MapReader store_, intact_;
+  std::string last_;
+};
+
+TEST_F(SuiteReadsTest, AcceptsWhatWasWritten) { EXPECT_EQ(Failures(), ""); }
+
+TEST_F(SuiteReadsTest, FindsALostKey) {
+  store_.rows.erase(last_);
+  EXPECT_EQ(Failures(), "verify get thread seek scan ");
+}
+
+TEST_F(SuiteReadsTest, FindsAnExtraKey) {
+  store_.rows[last_ + "."] = "extra";
+  EXPECT_EQ(Failures(), "verify missing seek scan ");
+}
+
+TEST_F(SuiteReadsTest, FindsAChangedByte) {
+  store_.rows[last_][50] ^= 1;
+  EXPECT_EQ(Failures(), "verify ");
+  store_.rows[last_].back() ^= 1;
+  EXPECT_EQ(Failures(), "verify get thread seek scan ");
+}
+
+TEST_F(SuiteReadsTest, PodNamesSortAsTheirNumbers) {
+  const SuiteData pods({.keys = 2500, .pod_names = true}, pool_, 1);
+  std::string before, key;
+  for (uint64_t number = 0; number < pods.keys(); ++number, before = key) {
+    pods.MakeKey(number, &key);
+    ASSERT_EQ(key.size(), 100u);
+    ASSERT_LT(before, key);
+  }
+}
+
+}  // namespace
+}  // namespace strata::bench
