@@ -22,8 +22,9 @@ from collections.abc import Callable
 from typing import Any
 
 import backup_table
+import embedded_table
 import postgres_compare
-from server_tables import ServerTables, number, servers, stratabench
+from server_tables import ServerTables, servers
 from tables import table
 
 # These scripts have no type annotations.
@@ -33,11 +34,6 @@ three: Any = importlib.import_module("cluster_compare")
 TOP = pathlib.Path(__file__).resolve().parents[1]
 PAGE = TOP / "docs/benchmarks.md"
 README = TOP / "README.md"
-STORES = {"strata": "Strata", "leveldb": "LevelDB", "rocksdb": "RocksDB", "lmdb": "LMDB"}
-EMBEDDED_ROWS = {"create": "create a store, put one key, close; ms", "reopen": "reopen, get one key, close; ms",
-                 "put": "random put, no sync; µs", "put-batch": "the same in batches of 100; µs",
-                 "put-sync": "synced put; µs", "get": "random get; µs", "scan": "scan; µs per key",
-                 "scan-memory": "growth of private memory in the scan; MiB"}
 
 
 def failover(args: argparse.Namespace) -> str:
@@ -48,16 +44,6 @@ def failover(args: argparse.Namespace) -> str:
     rows = [["Median, s", *(f"{statistics.median(times):.2f}" for times in gaps)],
             ["Longest, s", *(f"{max(times):.2f}" for times in gaps)]]
     return table(rows, [f"Time without writes (n = {args.failovers})", *servers(args)])
-
-
-def embedded(args: argparse.Namespace) -> str:
-    tables = []
-    for keys in args.embedded_keys or [args.large_keys]:
-        results = stratabench(args, "run", "embedded", f"--engine={','.join(STORES)}", f"--keys={keys}", "--rounds=1")
-        rows = [[title, *(number(results["embedded", store][metric]) for store in STORES)]
-                for metric, title in EMBEDDED_ROWS.items()]
-        tables.append(table(rows, [f"{keys:,} keys", *STORES.values()]))
-    return "\n\n".join(tables)
 
 
 def etcd_version(args: argparse.Namespace) -> str:
@@ -88,7 +74,7 @@ SECTIONS: dict[str, Callable[[ServerTables], str]] = {
     "failover": lambda tables: failover(tables.args),
     "large store": ServerTables.large_store,
     "backup": lambda tables: backup_table.measure(tables.args),
-    "embedded": lambda tables: embedded(tables.args),
+    "embedded": lambda tables: embedded_table.measure(tables.args),
     "postgres": lambda tables: postgres_compare.measure(tables.args),
 }
 
@@ -110,8 +96,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--stratabench", default=str(TOP / "bazel-bin/bench/stratabench"))
     parser.add_argument("--stratautl", default=str(TOP / "bazel-bin/cmd/stratautl"))
     parser.add_argument("--large-keys", type=int, default=1_000_000, help="keys for memory and restart time")
-    parser.add_argument("--embedded-keys", type=int, action="append",
-                        help="the size of an embedded table; may be repeated; by default --large-keys")
+    embedded_table.add_arguments(parser)
     parser.add_argument("--nodes", type=int, default=9000,
                         help="where the Kubernetes search starts; with three members, at a third of it")
     parser.add_argument("--search-steps", type=int, default=6, help="the most runs of one Kubernetes search")
@@ -143,7 +128,7 @@ def main() -> None:
         (args.out / "benchmarks.md").write_text(report, encoding="utf-8")
         if args.write:
             write_section(args.page, name, text)
-    if headline := tables.headline(etcd_version(args)):
+    if headline := tables.headline(etcd_version(args) if tables.loads else ""):
         print(headline)
         if args.write:
             write_section(args.readme, "headline", headline)

@@ -1,4 +1,5 @@
 """report.py writes its tables from stratabench's results: report_test.py STRATABENCH STRATAD STRATAUTL ECHO_SERVER"""
+import json
 import os
 import pathlib
 import re
@@ -34,6 +35,26 @@ class ReportTest(unittest.TestCase):
         self.assertEqual([name for name in new if new[name] != old[name]], SECTIONS)
         self.assertRegex(new["goals"], r"put, three members +(\| +[\d.,]+ ){3}\| +≤0.2 \| +[\d.,]+ \|")
         self.assertRegex(sections(readme.read_text())["headline"], r"stock gRPC client(.|\n)*etcd 3\.5")
+
+    def test_it_merges_embedded_reports(self) -> None:
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        flags = []
+        for label, keys, value in (("", 10, 1), ("", 10, 3), ("before=", 10, 5), ("", 20, 7)):
+            path = folder / f"{value}.json"
+            subprocess.run([sys.argv[1], "run", "embedded", "--rows=get,low-memory", f"--keys={keys}", "--rounds=1",
+                            f"--dir={folder}", f"--json={path}"], check=True, capture_output=True)
+            report = json.loads(path.read_text())
+            report["measurements"][0]["metrics"][0]["value"] = value
+            path.write_text(json.dumps(report))
+            flags.append(f"--embedded-json={label}{path}")
+        command = [sys.executable, str(TOP / "bench/report.py"), "--only=embedded", f"--out={folder}"]
+        text = " ".join(subprocess.check_output(command + flags, text=True).split())
+        self.assertIn("| Strata | Strata, before |", text)
+        self.assertIn("| `get`, µs | **2.00** | 5.00 | | 20 keys", text)
+        self.assertIn("| `get`, µs | 7.00 |", text)
+        self.assertEqual(text.count("scan-low-memory was skipped"), 1)
+        refused = subprocess.run([*command, f"--embedded-json={TOP / 'README.md'}"], capture_output=True, text=True)
+        self.assertIn("README.md is not a report", refused.stderr)
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ import json
 import pathlib
 import subprocess
 import tempfile
+from typing import Any
 
 from tables import table
 
@@ -13,7 +14,7 @@ Results = dict[tuple[str, str], dict[str, float]]
 CLIENTS = {"grpc": "stock", "strata": "Strata's"}
 
 
-def stratabench(args: argparse.Namespace, *words: str) -> Results:
+def stratabench_report(args: argparse.Namespace, *words: str) -> Any:
     with tempfile.TemporaryDirectory(dir=args.scratch) as folder:
         output = pathlib.Path(folder, "report.json")
         command = [args.stratabench, *words, f"--dir={folder}", f"--json={output}"]
@@ -24,8 +25,12 @@ def stratabench(args: argparse.Namespace, *words: str) -> Results:
         report = json.loads(output.read_text(encoding="utf-8"))
     with open(args.out / "stratabench.log", "a", encoding="utf-8") as log:
         log.write(done.stdout + "\n")
+    return report
+
+
+def stratabench(args: argparse.Namespace, *words: str) -> Results:
     return {(row["workload"], row["target"]): {name: metric["median"] for name, metric in row["metrics"].items()}
-            for row in report["summary"]}
+            for row in stratabench_report(args, *words)["summary"]}
 
 
 def servers(args: argparse.Namespace) -> dict[str, str]:

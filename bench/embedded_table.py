@@ -1,0 +1,95 @@
+"""The tables of docs/benchmarks.md that compare embedded stores, from reports of `stratabench run embedded`."""
+import argparse
+import collections
+import json
+import pathlib
+import statistics
+from typing import Any
+
+from server_tables import number, stratabench_report
+from tables import table
+
+STORES = {"strata": "Strata", "strata-zstd": "Strata, zstd", "leveldb": "LevelDB", "rocksdb": "RocksDB",
+          "lmdb": "LMDB", "sqlite": "SQLite"}
+# The other CPU times are only in the reports.
+CPU_ROWS = ("overwrite-cpu", "put-cpu", "put-batch-cpu", "put-steady-cpu")
+# A setting, of which less is not better.
+UNRANKED = "memory-limit"
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--embedded-keys", type=int, action="append",
+                        help="the size of an embedded table; may be repeated; by default --large-keys")
+    parser.add_argument("--embedded-rows", default="all", help="stratabench's --rows")
+    parser.add_argument("--cgroup", default="", help="stratabench's --cgroup")
+    parser.add_argument("--embedded-json", action="append", metavar="[LABEL=]FILE",
+                        help="take the embedded tables from this report instead of measuring; may be repeated; "
+                        "with a label, its stores get their own columns")
+
+
+class Sheet:
+    """All rounds on the same data."""
+
+    def __init__(self) -> None:
+        self.columns: dict[str, None] = {}
+        self.rows: dict[tuple[str, str], dict[str, list[float]]] = {}
+
+    def add(self, column: str, metrics: list[dict[str, Any]]) -> None:
+        self.columns[column] = None
+        for metric in metrics:
+            if not metric["name"].endswith("-cpu") or metric["name"] in CPU_ROWS:
+                row = self.rows.setdefault((metric["name"], metric["unit"]), {})
+                row.setdefault(column, []).append(metric["value"])
+
+    def text(self, title: str) -> str:
+        lines = []
+        for (name, unit), rounds in self.rows.items():
+            medians = {column: statistics.median(values) for column, values in rounds.items()}
+            best = min(medians.values()) if len(medians) > 1 and name != UNRANKED else None
+            cells = {column: f"**{cell(value)}**" if value == best else cell(value)
+                     for column, value in medians.items()}
+            lines.append([f"`{name}`, {unit}", *(cells.get(column, "-") for column in self.columns)])
+        return table(lines, [title, *self.columns])
+
+
+def cell(value: float) -> str:
+    return f"{value:.3f}" if value < 0.1 else number(value)
+
+
+def render(reports: list[tuple[str, Any]]) -> str:
+    """Takes labels and reports. Returns one table for each size, then the stores' settings and the skipped rows."""
+    sheets: dict[str, Sheet] = collections.defaultdict(Sheet)
+    stores, notes = [], []
+    for label, report in reports:
+        settings = {setting["name"]: setting["value"] for setting in report["settings"]}
+        for one in report["measurements"]:
+            if one["workload"] != "embedded":
+                continue
+            target = one["target"]
+            column = STORES.get(target, target) + (f", {label}" if label else "")
+            sheets[settings["embedded"].split(";")[0]].add(column, one["metrics"])
+            stores.append(settings.get(f"{target} in embedded", settings[target]) + ".")
+            notes += one.get("notes", [])
+    remarks = "\n".join(f"- {remark}" for remark in dict.fromkeys(stores + notes))
+    return "\n\n".join([*(sheet.text(title) for title, sheet in sheets.items()), remarks])
+
+
+def read(argument: str) -> tuple[str, Any]:
+    label, _, path = ("", "", argument) if pathlib.Path(argument).exists() else argument.rpartition("=")
+    try:
+        report = json.loads(pathlib.Path(path).read_text(encoding="utf-8"))
+        if any(one["workload"] == "embedded" for one in report["measurements"]):
+            return label, report
+    except OSError as error:
+        raise SystemExit(f"--embedded-json: {error}") from None
+    except (ValueError, KeyError, TypeError):
+        pass
+    raise SystemExit(f"--embedded-json: {path} is not a report of 'stratabench run embedded --json'")
+
+
+def measure(args: argparse.Namespace) -> str:
+    if args.embedded_json:
+        return render([read(argument) for argument in args.embedded_json])
+    flags = [f"--engine={','.join(STORES)}", f"--rows={args.embedded_rows}", f"--cgroup={args.cgroup}", "--rounds=1"]
+    return render([("", stratabench_report(args, "run", "embedded", f"--keys={keys}", *flags))
+                   for keys in args.embedded_keys or [args.large_keys]])
