@@ -70,7 +70,8 @@ class ProgramTest(unittest.TestCase):
     def test_embedded_rows_can_be_selected(self) -> None:
         line = "run embedded --engine lmdb --keys 1 --rounds 1"
         default, = self.summary(line).values()
-        self.assertLess({"create", "reopen", "put", "put-batch", "put-sync", "get", "scan", "scan-memory"}, set(default))
+        self.assertLess({"create", "reopen", "put", "put-batch", "put-sync", "get", "scan", "scan-memory"},
+                        set(default))
         self.assertNotIn("get-steady", default)
         chosen, = self.summary(line + " --rows disk-1kb,seek-steady").values()
         self.assertEqual(set(chosen), {"disk-1kb", "seek-steady", "seek-steady-cpu"})
