@@ -6,9 +6,11 @@
 #include "engine/btree/find_many.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "base/memory.h"
+#include "base/posix/disk_reads.h"
 #include "engine/btree/page/descent.h"
 
 namespace strata::engine::btree {
@@ -37,6 +39,51 @@ void PrefetchInBranch(const char* address) {
 void PrefetchHeaders(const PageSource& source,
                      std::span<const Search> searches) {
   for (const Search& search : searches) PrefetchLines(source.at(search.id), 1);
+}
+
+struct PageExtent {
+  uint64_t first;
+  uint64_t end;
+};
+
+// Extents that touch become one request.
+void RequestExtents(const PageSource& source, const Mapping& mapping,
+                    std::vector<PageExtent> extents) {
+  std::ranges::sort(extents, {}, &PageExtent::first);
+  for (auto at = extents.begin(); at != extents.end();) {
+    const uint64_t first = at->first;
+    uint64_t end = first;
+    for (; at != extents.end() && at->first <= end; ++at) {
+      end = std::max(end, at->end);
+    }
+    mapping.Prefetch(first * source.page_size(),
+                     (end - first) * source.page_size());
+  }
+}
+
+// In two rounds, because only a page's header has the length of its overflow.
+void RequestFromDisk(const PageSource& source, const Mapping& mapping,
+                     std::span<const Search> searches) {
+  std::vector<PageExtent> pages;
+  for (const Search& search : searches) {
+    const uint64_t id = search.id.value();
+    if (search.ended() || (!pages.empty() && pages.back().first == id))
+      continue;
+    pages.push_back({id, id + 1});
+  }
+  RequestExtents(source, mapping, pages);
+
+  std::vector<PageExtent> overflows;
+  uint64_t budget = kMaxOverflowAheadBytes / source.page_size();
+  for (const PageExtent& page : pages) {
+    const PageId id(page.first);
+    if (source.CheckExtent(id) != nullptr) continue;
+    const uint64_t count =
+        std::min<uint64_t>(source.header(id).overflow, budget);
+    if (count > 0) overflows.push_back({page.end, page.end + count});
+    budget -= count;
+  }
+  RequestExtents(source, mapping, std::move(overflows));
 }
 
 // No elements if the page is damaged or has overflow. Its first read verifies
@@ -102,9 +149,21 @@ void TakeValue(const Search& search, std::string_view* value) {
 
 }  // namespace
 
+ReadAhead ChooseReadAhead(const PageSource& source, size_t keys) {
+  // For each thread, as the kernel's count is. It affects no result.
+  thread_local ReadAheadPolicy policy;
+  const auto memory_bytes = [] {
+    static const uint64_t bytes = AvailableMemoryBytes();
+    return bytes;
+  };
+  return policy.Next(keys, source.high_water().value() * source.page_size(),
+                     ThreadDiskReadBytes, memory_bytes);
+}
+
 void FindMany(const PageSource& source, const Bucket& bucket,
               std::span<const std::string_view> keys,
-              std::span<std::string_view> values) {
+              std::span<std::string_view> values, const Mapping& mapping,
+              ReadAhead read_ahead) {
   if (bucket.root == 0 || keys.empty()) return;
   const PageId root(bucket.root);
   const Page root_page = ReadSinglePage(source, root);
@@ -127,6 +186,9 @@ void FindMany(const PageSource& source, const Bucket& bucket,
       search.page = Page();
     }
     if (!descended) return;
+    if (read_ahead != ReadAhead::kNone) {
+      RequestFromDisk(source, mapping, searches);
+    }
     PrefetchHeaders(source, searches);
     ReadPages(source, searches);
     PrefetchGuesses(searches);

@@ -45,7 +45,8 @@ StatusOr<std::optional<std::string_view>> StateView::GetUnverified(
 void StateView::GetManyUnverified(Table table,
                                   std::span<const std::string_view> keys,
                                   std::span<std::string_view> values) const {
-  FindMany(state_->source(), state_->table(table), keys, values);
+  FindMany(state_->source(), state_->table(table), keys, values,
+           state_->mapping(), ChooseReadAhead(state_->source(), keys.size()));
 }
 
 void StateView::Warm(Table table,

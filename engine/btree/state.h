@@ -30,6 +30,7 @@ class State {
   // Verifies a page at its first use only; the other one at each use.
   const PageSource& source() const { return source_; }
   const PageSource& verifying_source() const { return verifying_source_; }
+  const Mapping& mapping() const { return *mapping_; }
   const Bucket& table(Table table) const {
     return tables_[static_cast<int>(table)];
   }
