@@ -4,6 +4,7 @@
 
 #include <array>
 #include <atomic>
+#include <bit>
 #include <cstdint>
 #include <new>
 #include <unordered_map>
@@ -15,6 +16,10 @@
 namespace strata::c {
 namespace {
 
+// Each object is in one shard, by its key. Threads that share a handle would
+// contend for that shard's mutex and for the object's reference count, so each
+// thread finds it in a cache instead, under a reference count of its own.
+// Threads take the caches in rotation. Lock a shard before a cache.
 class Registry {
  public:
   // Never destroyed: other threads may still be in a call when the program
@@ -36,40 +41,86 @@ class Registry {
   void Add(uintptr_t key, std::shared_ptr<Object> object) {
     Shard& shard = ShardOf(key);
     const MutexLock lock(&shard.mutex);
-    shard.objects.emplace(key, std::move(object));
+    shard.entries.emplace(key, Entry{.object = std::move(object)});
   }
   std::shared_ptr<Object> Find(uintptr_t key) {
-    Shard& shard = ShardOf(key);
-    const MutexLock lock(&shard.mutex);
-    const auto found = shard.objects.find(key);
-    return found == shard.objects.end() ? nullptr : found->second;
+    thread_local size_t own_cache = kCaches;
+    if (own_cache == kCaches) own_cache = next_cache_.fetch_add(1) % kCaches;
+    {
+      Cache& cache = caches_[own_cache];
+      const MutexLock lock(&cache.mutex);
+      const auto found = cache.objects.find(key);
+      if (found != cache.objects.end()) return found->second;
+    }
+    return FindAndCache(key, own_cache);
   }
   std::shared_ptr<Object> Remove(uintptr_t key) {
     Shard& shard = ShardOf(key);
     const MutexLock lock(&shard.mutex);
-    auto node = shard.objects.extract(key);
-    return node.empty() ? nullptr : std::move(node.mapped());
+    auto node = shard.entries.extract(key);
+    if (node.empty()) return nullptr;
+    for (uint64_t left = node.mapped().caches; left != 0; left &= left - 1) {
+      Cache& cache = caches_[std::countr_zero(left)];
+      const MutexLock cache_lock(&cache.mutex);
+      cache.objects.erase(key);
+    }
+    return std::move(node.mapped().object);
   }
 
  private:
   static constexpr uintptr_t kFirstHandle = 0x10001;
+  static constexpr size_t kCaches = 64;
+  static constexpr size_t kCacheLineBytes = 64;
 
-  struct Shard {
+  struct Entry {
+    std::shared_ptr<Object> object;
+    uint64_t caches = 0;  // one bit for each cache that has the object
+  };
+  struct alignas(kCacheLineBytes) Shard {
+    Mutex mutex;
+    std::unordered_map<uintptr_t, Entry> entries GUARDED_BY(mutex);
+  };
+  struct alignas(kCacheLineBytes) Cache {
     Mutex mutex;
     std::unordered_map<uintptr_t, std::shared_ptr<Object>> objects
         GUARDED_BY(mutex);
   };
+  struct alignas(kCacheLineBytes) CachedOwner {
+    std::shared_ptr<Object> object;
+  };
 
   Shard& ShardOf(uintptr_t key) { return shards_[key % shards_.size()]; }
 
+  std::shared_ptr<Object> FindAndCache(uintptr_t key, size_t index) {
+    Shard& shard = ShardOf(key);
+    const MutexLock lock(&shard.mutex);
+    const auto found = shard.entries.find(key);
+    if (found == shard.entries.end()) return nullptr;
+    Entry& entry = found->second;
+    try {
+      const auto owner = std::make_shared<CachedOwner>();
+      owner->object = entry.object;
+      Cache& cache = caches_[index];
+      const MutexLock cache_lock(&cache.mutex);
+      cache.objects.try_emplace(key, owner, entry.object.get());
+      entry.caches |= uint64_t{1} << index;
+    } catch (const std::bad_alloc&) {
+      // The call, which may be strata_close, works without the cache.
+    }
+    return entry.object;
+  }
+
   // Runs in the child, which has one thread. A thread of the parent may have
-  // held a mutex, so the shards are overwritten without being destroyed.
+  // held a mutex, so the tables are overwritten without being destroyed.
   void ForgetParent() {
     for (Shard& shard : shards_) new (&shard) Shard;
+    for (Cache& cache : caches_) new (&cache) Cache;
     first_own_handle_ = next_handle_;
   }
 
   std::array<Shard, 31> shards_;  // a prime, so aligned addresses spread out
+  std::array<Cache, kCaches> caches_;
+  std::atomic<size_t> next_cache_ = 0;
   std::atomic<uintptr_t> next_handle_ = kFirstHandle;
   uintptr_t first_own_handle_ = kFirstHandle;
 };

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <typeinfo>
 #include <utility>
 
 #include "base/status.h"
@@ -46,9 +47,14 @@ Status BadHandle(const void* handle, std::string_view type);
 
 template <typename T>
 StatusOr<std::shared_ptr<T>> Find(const typename T::Handle* handle) {
-  auto object = std::dynamic_pointer_cast<T>(Lookup(handle));
-  if (object == nullptr) return BadHandle(handle, T::kType);
-  return object;
+  std::shared_ptr<Object> object = Lookup(handle);
+  const Object* const found = object.get();
+  // Comparing the types is faster than the cast, and usually enough.
+  if (found == nullptr || (typeid(*found) != typeid(T) &&
+                           dynamic_cast<const T*>(found) == nullptr)) {
+    return BadHandle(handle, T::kType);
+  }
+  return std::static_pointer_cast<T>(std::move(object));
 }
 
 template <typename T, typename... Args>

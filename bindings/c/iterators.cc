@@ -89,11 +89,11 @@ StatusOr<strata_iterator*> NewKeyCursor(StorePtr store, const Source& source,
 size_t SizeOf(const KeyValue& kv) { return kv.key.size() + kv.value.size(); }
 
 // These add the current record to the page, and return its size.
-size_t AddTo(Result* page, const KeyValue& kv) {
-  page->Add(Record::Copy(kv));
+size_t AddTo(Result* page, const KeyValue& kv, size_t limit) {
+  page->AddCopy(kv, limit);
   return SizeOf(kv);
 }
-size_t AddTo(Result* page, const WatchedChange& change) {
+size_t AddTo(Result* page, const WatchedChange& change, size_t /*limit*/) {
   page->Add(change);
   return SizeOf(*change.kv) + (change.prev ? SizeOf(**change.prev) : 0);
 }
@@ -109,7 +109,7 @@ ResultOr ReadPage(It* iterator, void (It::*advance)(), Revision revision,
   size_t bytes = 0;
   try {
     while (iterator->Valid() && page->size() < limit && bytes < kPageBytes) {
-      bytes += sizeof(strata_record) + AddTo(page.get(), **iterator);
+      bytes += sizeof(strata_record) + AddTo(page.get(), **iterator, limit);
       (iterator->*advance)();
     }
     return Publish(page);
@@ -177,6 +177,15 @@ const strata_error* strata_view_get(strata_view* view, strata_bytes key,
   return With<View>(view, result, [&](const ViewPtr& found) -> ResultOr {
     ASSIGN_OR_RETURN(const std::string_view name, ToView(key, "key"));
     return PublishRecord(found->view.Get(name));
+  });
+}
+
+const strata_error* strata_view_read(strata_view* view, strata_bytes key,
+                                     strata_visit visit, void* context) {
+  return With<View>(view, [&](const ViewPtr& found) -> Status {
+    if (visit == nullptr) return NullError("visit");
+    ASSIGN_OR_RETURN(const std::string_view name, ToView(key, "key"));
+    return VisitRecord(found->view.Get(name), visit, context);
   });
 }
 

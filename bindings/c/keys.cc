@@ -94,6 +94,26 @@ StatusOr<WriteOptions> ToWriteOptions(unsigned flags) {
   return options;
 }
 
+template <typename Response>
+Status ReportRevision(const StatusOr<Response>& response, int64_t* revision) {
+  if (response.ok() && revision != nullptr) {
+    *revision = response->revision.value();
+  }
+  return response.status();
+}
+
+Status WriteKey(Db* db, const PutRequest& put, unsigned flags,
+                int64_t* revision) {
+  if (flags == 0) return ReportRevision(db->Put(put), revision);
+  ASSIGN_OR_RETURN(const WriteOptions options, ToWriteOptions(flags));
+  if (put.lease == LeaseId()) {
+    return ReportRevision(db->Put(put.key, put.value, options), revision);
+  }
+  WriteBatch batch;
+  batch.Put(put.key, put.value, put.lease);
+  return ReportRevision(db->Write(batch, options), revision);
+}
+
 }  // namespace
 
 extern "C" {
@@ -106,13 +126,32 @@ const strata_error* strata_get(strata_db* db, strata_bytes key,
   });
 }
 
+const strata_error* strata_read(strata_db* db, strata_bytes key,
+                                int64_t revision, strata_visit visit,
+                                void* context) {
+  return With<Store>(db, [&](const StorePtr& store) -> Status {
+    if (visit == nullptr) return NullError("visit");
+    ASSIGN_OR_RETURN(const std::string_view name, ToView(key, "key"));
+    return VisitRecord(store->db()->Get(name, Revision(revision)), visit,
+                       context);
+  });
+}
+
 const strata_error* strata_put(strata_db* db, strata_bytes key,
                                strata_bytes value) {
-  strata_op op = {};
-  op.type = STRATA_PUT;
-  op.key = key;
-  op.value = value;
-  return strata_execute(db, &op, nullptr);
+  return strata_write_key(db, key, value, 0, 0, nullptr);
+}
+
+const strata_error* strata_write_key(strata_db* db, strata_bytes key,
+                                     strata_bytes value, int64_t lease,
+                                     unsigned flags, int64_t* revision) {
+  if (revision != nullptr) *revision = 0;
+  return With<Store>(db, [&](const StorePtr& store) -> Status {
+    PutRequest put{.lease = LeaseId(lease)};
+    ASSIGN_OR_RETURN(put.key, ToView(key, "key"));
+    ASSIGN_OR_RETURN(put.value, ToView(value, "value"));
+    return WriteKey(store->db(), put, flags, revision);
+  });
 }
 
 const strata_error* strata_delete(strata_db* db, strata_bytes key) {
@@ -190,10 +229,7 @@ const strata_error* strata_write(strata_db* db, strata_batch* batch,
   return With<Store>(db, [&](const StorePtr& store) {
     return WithBatch(batch, [&](const WriteBatch& operations) -> Status {
       ASSIGN_OR_RETURN(const WriteOptions options, ToWriteOptions(flags));
-      ASSIGN_OR_RETURN(const WriteResult written,
-                       store->db()->Write(operations, options));
-      if (revision != nullptr) *revision = written.revision.value();
-      return Status::Ok();
+      return ReportRevision(store->db()->Write(operations, options), revision);
     });
   });
 }

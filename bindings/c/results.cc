@@ -1,9 +1,15 @@
 #include "bindings/c/results.h"
 
+#include <algorithm>
+#include <cstring>
 #include <variant>
 
 namespace strata::c {
 namespace {
+
+// The most that AddCopy allocates for records that may never come.
+constexpr size_t kReservedRecordsMax = 1024;
+constexpr size_t kReservedBytesMax = size_t{1} << 20;
 
 strata_record ToRecord(const KeyValue& kv) {
   // An empty view may be null, which memcpy and printf do not accept.
@@ -63,6 +69,22 @@ Status Result::AddAll(const RangeResult& range) {
   return Status::Ok();
 }
 
+void Result::AddCopy(const KeyValue& kv, size_t expected) {
+  const size_t size = kv.key.size() + kv.value.size();
+  if (!copies_.has_value()) {
+    expected = std::min(expected, kReservedRecordsMax);
+    records_.reserve(expected);
+    copies_.emplace(std::min(expected * size, kReservedBytesMax) + size + 1);
+  }
+  char* const key = static_cast<char*>(copies_->allocate(size, 1));
+  char* const value = key + kv.key.size();
+  strata_record& record = records_.emplace_back(ToRecord(kv));
+  std::memcpy(key, record.key.data, record.key.size);
+  std::memcpy(value, record.value.data, record.value.size);
+  record.key.data = key;
+  if (record.value.size > 0) record.value.data = value;
+}
+
 void Result::Add(const Record& record) {
   owners_.push_back(record);
   records_.push_back(ToRecord(*record));
@@ -90,6 +112,16 @@ ResultOr PublishRecord(const StatusOr<std::optional<Record>>& record) {
   const auto result = std::make_shared<Result>();
   if (record->has_value()) result->Add(**record);
   return Publish(result);
+}
+
+Status VisitRecord(const StatusOr<std::optional<Record>>& record,
+                   strata_visit visit, void* context) {
+  if (!record.ok()) return record.status();
+  if (record->has_value()) {
+    const strata_record lent = ToRecord(***record);
+    visit(context, &lent);
+  }
+  return Status::Ok();
 }
 
 }  // namespace strata::c

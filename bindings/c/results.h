@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <memory_resource>
 #include <optional>
 #include <vector>
 
@@ -21,6 +22,8 @@ class Result : public Object {
   Status Set(const DeleteRangeResult& deleted);
   Status Set(const TxnResult& txn);
 
+  // Copies the bytes. The first call allocates for `expected` such records.
+  void AddCopy(const KeyValue& kv, size_t expected);
   void Add(const Record& record);
   void Add(const WatchedChange& change);
   size_t size() const { return records_.size(); }
@@ -37,6 +40,7 @@ class Result : public Object {
   std::vector<strata_record> records_;
   std::vector<std::unique_ptr<strata_record>> previous_;
   std::vector<Record> owners_;  // of the bytes of both
+  std::optional<std::pmr::monotonic_buffer_resource> copies_;  // of AddCopy
   std::vector<std::unique_ptr<Result>> nested_;
   std::vector<const strata_result*> responses_;
 };
@@ -48,6 +52,10 @@ inline const strata_result* Publish(const std::shared_ptr<Result>& result) {
   return Publish(result->Finish(), result);
 }
 ResultOr PublishRecord(const StatusOr<std::optional<Record>>& record);
+
+// Lends the record to the C program, if there is one.
+Status VisitRecord(const StatusOr<std::optional<Record>>& record,
+                   strata_visit visit, void* context);
 
 template <typename Response>
 ResultOr PublishResponse(const StatusOr<Response>& response) {

@@ -86,8 +86,8 @@ enum {
   STRATA_IGNORE_LEASE = 0x40,  // put: keep the key's lease
   STRATA_NO_PUTS = 0x80,       // watch: omit puts
   STRATA_NO_DELETES = 0x100,   // watch: omit deletes
-  STRATA_SYNC = 0x200,         // batch: wait for the disk
-  STRATA_NO_SYNC = 0x400,      // batch: do not wait for the disk
+  STRATA_SYNC = 0x200,         // write: wait for the disk
+  STRATA_NO_SYNC = 0x400,      // write: do not wait for the disk
   STRATA_LEARNER = 0x800       // new member: no vote until it is promoted
 };
 
@@ -154,6 +154,20 @@ const strata_error* strata_get(strata_db* db, strata_bytes key,
 const strata_error* strata_put(strata_db* db, strata_bytes key,
                                strata_bytes value);
 const strata_error* strata_delete(strata_db* db, strata_bytes key);
+
+// `record` and its bytes are valid until the function returns. It runs on the
+// calling thread, and may call the library.
+typedef void (*strata_visit)(void* context, const strata_record* record);
+// Like strata_get, but faster, as there is no result to free. Calls `visit`
+// once if the key exists.
+const strata_error* strata_read(strata_db* db, strata_bytes key,
+                                int64_t revision, strata_visit visit,
+                                void* context);
+// Like strata_put, with a lease (0: none), and the `flags` and `revision` of
+// strata_write.
+const strata_error* strata_write_key(strata_db* db, strata_bytes key,
+                                     strata_bytes value, int64_t lease,
+                                     unsigned flags, int64_t* revision);
 
 // Sets `*value` and returns nonzero, or returns 0 to leave the key unchanged.
 // `current` is NULL if the key does not exist. The bytes of `*value` are copied
@@ -263,6 +277,9 @@ const strata_error* strata_view_new_local(strata_db* db, strata_view** view);
 const strata_error* strata_view_revision(strata_view* view, int64_t* revision);
 const strata_error* strata_view_get(strata_view* view, strata_bytes key,
                                     const strata_result** result);
+// Works like strata_read.
+const strata_error* strata_view_read(strata_view* view, strata_bytes key,
+                                     strata_visit visit, void* context);
 // `op` must be a STRATA_RANGE.
 const strata_error* strata_view_range(strata_view* view, const strata_op* op,
                                       const strata_result** result);

@@ -47,6 +47,12 @@ static void free_handles(handles h) {
   strata_free(h.watch);
 }
 
+static void never_visited(void* context, const strata_record* record) {
+  (void)context;
+  (void)record;
+  EXPECT(0);
+}
+
 static void store_calls_fail(int code, strata_db* db) {
   const strata_op op = {.type = STRATA_RANGE, .key = B("k")};
   const strata_result* r = (const strata_result*)&op;
@@ -59,6 +65,8 @@ static void store_calls_fail(int code, strata_db* db) {
   FAILS(code, strata_revision(db, &n));
   EXPECT(r == NULL && n == 0);
   FAILS(code, strata_put(db, B("k"), B("changed")));
+  FAILS(code, strata_read(db, B("k"), 0, never_visited, NULL));
+  FAILS(code, strata_write_key(db, B("k"), B("changed"), 0, 0, &n));
   FAILS(code, strata_delete(db, B("k")));
   FAILS(code, strata_update(db, B("k"), NULL, NULL));
   FAILS(code, strata_execute(db, &op, &r));
@@ -87,6 +95,7 @@ static void reader_calls_fail(int code, handles h) {
   int64_t n;
   FAILS(code, strata_view_revision(h.view, &n));
   FAILS(code, strata_view_get(h.view, B("k"), &r));
+  FAILS(code, strata_view_read(h.view, B("k"), never_visited, NULL));
   FAILS(code, strata_view_range(h.view, &op, &r));
   FAILS(code, strata_view_iterator(h.view, NULL, &it));
   FAILS(code, strata_iterator_revision(h.iterator, &n));
@@ -144,6 +153,9 @@ static void invalid_arguments(strata_db* db) {
   strata_watch* watch;
   strata_batch* batch;
   INVALID(strata_get(db, B("k"), 0, NULL));
+  INVALID(strata_read(db, B("k"), 0, NULL, NULL));
+  INVALID(strata_view_read(h.view, B("k"), NULL, NULL));
+  INVALID(strata_write_key(db, B("k"), B("v"), 0, STRATA_PREFIX, NULL));
   INVALID(strata_batch_new(NULL));
   INVALID(strata_put(db, kNone, B("v")));
   INVALID(strata_delete(db, kNone));
@@ -235,6 +247,27 @@ static void handles_are_freed_while_in_use(strata_db* db) {
   }
   free_handles(h);
   for (int i = 0; i < 4; ++i) pthread_join(threads[i], NULL);
+}
+
+static void* free_handle(void* handle) {
+  strata_free(handle);
+  return NULL;
+}
+
+static void free_on_another_thread(void* db, const strata_record* record) {
+  pthread_t thread;
+  pthread_create(&thread, NULL, free_handle, db);
+  pthread_join(thread, NULL);
+  INVALID(strata_put(db, B("k"), B("w")));
+  EXPECT(record->value.size == 1 && record->value.data[0] == 'v');
+}
+
+static void a_store_is_freed_during_a_visit(strata_db* db) {
+  int64_t revision;
+  OK(strata_write_key(db, B("k"), B("v"), 0, STRATA_NO_SYNC, &revision));
+  OK(strata_read(db, B("k"), revision - 1, never_visited, NULL));
+  OK(strata_read(db, B("k"), revision, free_on_another_thread, db));
+  INVALID(strata_close(db));
 }
 
 static void* wait_for_change(void* watch) {
@@ -382,6 +415,7 @@ void run_misuse_tests(void) {
   RUN(invalid_operations);
   RUN(invalid_options);
   RUN(handles_are_freed_while_in_use);
+  RUN(a_store_is_freed_during_a_visit);
   RUN(freeing_ends_a_waiting_watch);
   RUN(forked_child_leaves_the_parent_alone);
   RUN(forked_child_does_not_keep_the_lock);
