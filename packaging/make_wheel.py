@@ -43,7 +43,7 @@ def metadata(version: str, library: pathlib.Path) -> str:
         "Summary: Embedded key-value store with history, watches and leases, and an etcd client",
         "License: Apache-2.0",
         "Classifier: Typing :: Typed",
-        "Requires-Python: >=3.11",
+        "Requires-Python: >=3.10",
         "Requires-Dist: cffi (>=1.15)",
         *(f"Requires-External: {name}" for name in requirements(library))])
 
@@ -55,7 +55,7 @@ def record_line(name: str, content: bytes) -> str:
 
 def main(out: pathlib.Path, folder: pathlib.Path) -> None:
     version, = re.findall(r'kVersion\[\] = "(.*)"', (folder / "include/version.h").read_text(encoding="utf-8"))
-    tag = "py3-none-" + sysconfig.get_platform().replace("-", "_")
+    tag = "cp310-abi3-" + sysconfig.get_platform().replace("-", "_")
     info = f"strata-{version}.dist-info"
     files = {f"strata/{path.name}": path.read_bytes() for path in sorted((folder / "python/strata").iterdir())}
     files[f"strata/{SONAME}"] = stripped(folder / SONAME)

@@ -139,6 +139,19 @@ class ProcessTest(stores.Case):
         self.assertTrue((self.folder / "backup").exists())
         self.run_script("import strata; assert strata.open('db').get(b'k').value == b'v'")
 
+    def test_exit_while_daemon_threads_are_in_calls(self) -> None:
+        self.run_script("""
+            import itertools, time, strata
+            db = strata.open("db", durability="none")
+            db.put(b"k", b"v")
+            unfinished = db.iterator()
+            unfinished.cycle = unfinished, next(unfinished)
+            keys = itertools.repeat(b"k")
+            for calls in (map(db.get, keys), map(db.put, keys, keys), map(next, map(db.iterator().seek, keys))):
+                threading.Thread(target=all, args=(calls,), daemon=True).start()
+            time.sleep(0.1)
+            """)
+
     def test_it_loads_next_to_protobuf_and_other_etcd_messages(self):
         for modules in ("etcd3, strata", "strata, etcd3"):
             self.run_script(f"""

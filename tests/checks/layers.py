@@ -57,7 +57,7 @@ FOLDERS = {
     "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
             "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc", "rpc/client"],
     "client": ["client", "client/store", "client/library"],
-    "bindings": ["bindings/c"],
+    "bindings": ["bindings/c", "bindings/python/core"],
     "plugins": ["plugins/postgres"],
     "kit": ["kit"],
     "console": ["console"],

@@ -68,9 +68,18 @@ class BindingsTest(unittest.TestCase):
         self.run_here("cmake", "--build", "build")
         self.assertEqual(C_OUTPUT, self.run_here("build/program", "data"))
 
+    def test_python_under_a_prefix(self) -> None:
+        self.run_here(ROOT / "packaging/install", self.prefix, LIBRARY)
+        packages, = self.prefix.glob("lib/python3.*/dist-packages")
+        printed = self.run_here("python3", "-c", "import strata; print(strata.open('data').put(b'k', b'v').revision)",
+                                PYTHONPATH=str(packages), LD_LIBRARY_PATH=f"{self.prefix}/lib")
+        self.assertEqual("2\n", printed)
+        self.run_here(ROOT / "packaging/install", "--remove", self.prefix)
+        self.assertEqual([], list(packages.iterdir()))
+
     def test_python_wheel_in_a_new_environment(self):
         wheel = self.run_here("python3", "-B", ROOT / "packaging/make_wheel.py", "dist", LIBRARY).strip()
-        self.assertTrue(wheel.endswith(f"-py3-none-linux_{platform.machine()}.whl"), wheel)
+        self.assertTrue(wheel.endswith(f"-cp310-abi3-linux_{platform.machine()}.whl"), wheel)
         with zipfile.ZipFile(self.folder / wheel) as files:
             self.assertIn("strata/py.typed", files.namelist())
             metadata, = (files.read(name).decode() for name in files.namelist() if name.endswith("/METADATA"))

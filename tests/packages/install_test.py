@@ -171,8 +171,9 @@ class DebTest(unittest.TestCase):
             # In the order of the Makefile, whose first program is not stratad.
             run(DEB, folder, *sorted(PROGRAMS), LIBRARY)
             version = run(STRATAD, "--version").split()[2]
-            names = ("libstrata-c1", "libstrata-dev", "libstrata-postgres-dev", "strata-client", "strata-server")
-            self.assertEqual({f"{name}_{version}_amd64.deb" for name in names} | {f"python3-strata_{version}_all.deb"},
+            names = ("libstrata-c1", "libstrata-dev", "libstrata-postgres-dev", "python3-strata", "strata-client",
+                     "strata-server")
+            self.assertEqual({f"{name}_{version}_amd64.deb" for name in names},
                              {path.name for path in pathlib.Path(folder).iterdir()})
             listed = "".join(run("dpkg-deb", "--contents", path) for path in pathlib.Path(folder).iterdir())
             self.assertIn("/usr/lib/libstrata-c.so -> libstrata-c.so.1\n", listed)
@@ -185,7 +186,7 @@ class DebTest(unittest.TestCase):
     def check_python_package(self, folder: pathlib.Path, version: str) -> None:
         """It works with the runtime package alone."""
         root = folder / "root"
-        for name in (f"libstrata-c1_{version}_amd64.deb", f"python3-strata_{version}_all.deb"):
+        for name in (f"libstrata-c1_{version}_amd64.deb", f"python3-strata_{version}_amd64.deb"):
             run("dpkg-deb", "--extract", folder / name, root)
         if re.search(r"__(a|t|ub)san_", run("nm", "--dynamic", root / "usr/lib/libstrata-c.so.1")):
             return  # Python cannot load a sanitized library

@@ -1,25 +1,17 @@
 """Write batches."""
-from typing import Self, SupportsIndex
-
+from . import _core
 from ._keys import select
-from ._native import Bytes, c_bytes, check, lib, owned
-from ._operations import lease_id
+from ._native import Bytes, Self, address, check, lib, owned
 
 
-class Batch:
+class Batch(_core.Batch):
     """Puts and deletes that Db.write applies atomically. The last operation on a key wins."""
 
     def __init__(self) -> None:
-        self._handle = owned("strata_batch", lib.strata_batch_new)
-        self._size = 0
+        Batch.clear(self)
 
     def __len__(self) -> int:
         return self._size
-
-    def put(self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None) -> Self:
-        check(lib.strata_batch_put(self._handle, c_bytes(key, "key"), c_bytes(value, "value"), lease_id(lease)))
-        self._size += 1
-        return self
 
     def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
                end: Bytes | None = None) -> Self:
@@ -31,4 +23,5 @@ class Batch:
     def clear(self) -> None:
         # A new handle, because an interrupted write may not have read the old one yet.
         self._handle = owned("strata_batch", lib.strata_batch_new)
+        self._attach(address(self._handle), True)
         self._size = 0

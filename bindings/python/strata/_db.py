@@ -4,41 +4,41 @@ import dataclasses
 import functools
 import time
 from collections.abc import Callable, Generator, Iterable
-from typing import Any, SupportsIndex, cast
+from typing import Any, cast
 
-from . import errors
+from . import _core, errors
 from ._batch import Batch
 from ._blocking import Runner, interruptibly
 from ._iterators import Changes, Watch
 from ._keys import Scan, select
 from ._lease import Lease
-from ._native import Bytes, Path, c_bytes, c_string, check, integer, lib, owned, to_int
+from ._native import Bytes, Path, address, c_bytes, c_string, check, integer, lib, owned, to_bytes, to_int
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
-from ._results import Change, DeleteResult, PutResult, Record, Response, Stats, TxnResult, to_changes, to_record
+from ._responses import to_changes
+from ._results import Change, DeleteResult, Response, Stats, TxnResult
 from ._view import Reader, View
 
 # A bulk load passes this much at a time to its Runner, which may switch threads for each call.
 _CHUNK_BYTES = 1 << 16
 
 
-def _chunks(pairs: Iterable[tuple[Bytes, Bytes]]) -> Generator[list[Any], None, None]:
+def _chunks(pairs: Iterable[tuple[Bytes, Bytes]]) -> Generator[list[tuple[bytes, bytes]], None, None]:
     chunk, size = [], 0
     for key, value in pairs:
-        pair = c_bytes(key, "key"), c_bytes(value, "value")
+        pair = to_bytes(key, "key"), to_bytes(value, "value")
         chunk.append(pair)
-        size += 1 + pair[0][1] + pair[1][1]
+        size += 1 + len(pair[0]) + len(pair[1])
         if size >= _CHUNK_BYTES:
             yield chunk
             chunk, size = [], 0
     yield chunk
 
 
-def _load_chunk(loader: Any, chunk: list[Any]) -> None:
-    for key, value in chunk:
-        check(lib.strata_loader_put(loader, key, value))
+def _load_chunk(loader: Any, chunk: list[tuple[bytes, bytes]]) -> None:
+    _core.load(address(loader), chunk)
 
 
-class Db(Reader):
+class Db(_core.Db, Reader):
     """An embedded store (strata.open), a cluster member (strata.member) or a client (strata.connect). Thread-safe."""
 
     def __init__(self, handle: Any, run: Runner) -> None:
@@ -54,12 +54,7 @@ class Db(Reader):
         finally:
             self._closed = True  # the handle is freed by the collector, as other threads may be using it
 
-    # Reads
-
-    def get(self, key: Bytes, *, revision: int = 0) -> Record | None:
-        """Returns the key's record at `revision`, or None if it did not exist."""
-        name, at = c_bytes(key, "key"), to_int(revision, "revision")
-        return to_record(self._run(lambda: owned("strata_result", lib.strata_get, self._handle, name, at)))
+    # Reads; get() is in _core.
 
     def view(self, revision: int = 0) -> View:
         """Returns the store at one revision, for several reads that must agree."""
@@ -92,16 +87,10 @@ class Db(Reader):
                      to_flags(previous=previous, no_puts=not puts, no_deletes=not deletes))
         return Watch(self._run(lambda: owned("strata_watch", lib.strata_watch_new, self._handle, *arguments)), self)
 
-    # Writes
+    # Writes; put() is in _core.
 
-    def put(self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None, previous: bool = False,
-            sync: bool | None = None) -> PutResult:
-        """Sets a key. `sync` is as in write(), and excludes `previous`."""
-        if sync is None:
-            return cast(PutResult, self._execute(Put(key, value, lease=lease, previous=previous)))
-        if previous:
-            raise TypeError("put() accepts either sync or previous, not both")
-        return PutResult(self.write(Batch().put(key, value, lease=lease), sync=sync), None)
+    def _put_with_previous(self, key: bytes, value: bytes, lease: int) -> Response:
+        return self._execute(Put(key, value, lease=lease, previous=True))
 
     def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
                end: Bytes | None = None, previous: bool = False) -> DeleteResult:

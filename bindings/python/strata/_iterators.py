@@ -4,48 +4,26 @@ import math
 import time
 from collections.abc import Callable, Generator
 from types import TracebackType
-from typing import Any, Generic, NoReturn, Self, TypeVar, cast
+from typing import Any, NoReturn, cast
 
-from . import errors
-from ._blocking import SIGNAL_CHECK_SECONDS, Runner
-from ._native import Bytes, Resource, c_bytes, check, ffi, integer, lib, owned, to_seconds
-from ._results import Change, Record, to_changes, to_records
-
-T = TypeVar("T")
-R = TypeVar("R")
-
-# Pages start small, for a loop that ends early, and double.
-_FIRST_PAGE = 16
-_LARGEST_PAGE = 1024
+from . import _core, errors
+from ._blocking import SIGNAL_CHECK_SECONDS, Runner, T, directly
+from ._native import Self, check, ffi, integer, lib, owned, to_seconds
+from ._resource import Resource
+from ._responses import to_changes
+from ._results import Change
 
 
-class _Pages(Resource, Generic[T]):
-    """Iterates over a C cursor, one page at a time."""
+class _Cursor(Resource):
+    """A C cursor, which is read one page at a time."""
 
-    def __init__(self, handle: Any, store: object, run: Runner, read: Any,
-                 convert: Callable[[Any], list[T]]) -> None:
-        super().__init__(handle)
+    def __init__(self, handle: Any, store: object, run: Runner) -> None:
+        super().__init__(handle, run is directly)
         self._store = store  # the collector would close it
         self._run = run
-        self._read = read
-        self._convert = convert
-        self._page: collections.deque[T] = collections.deque()
-        self._limit = _FIRST_PAGE
         self._interrupted = False
 
-    def __iter__(self) -> Self:
-        return self
-
-    def __next__(self) -> T:
-        if not self._page:
-            self._page.extend(self._move(lambda handle: self._convert(
-                owned("strata_result", self._read, handle, self._limit))))
-            self._limit = min(2 * self._limit, _LARGEST_PAGE)
-            if not self._page:
-                raise StopIteration
-        return self._page.popleft()
-
-    def _move(self, call: Callable[[Any], R]) -> R:
+    def _move(self, call: Callable[[Any], T]) -> T:
         """Runs a call that moves the cursor. If it is interrupted, the position is unknown."""
         handle = self._handle
         if self._interrupted:
@@ -59,35 +37,48 @@ class _Pages(Resource, Generic[T]):
         self._interrupted = False
         return result
 
-    def close(self) -> None:
-        self._page.clear()
-        super().close()
 
-
-class Iterator(_Pages[Record]):
+class Iterator(_core.Iterator, _Cursor):
     """Yields records in key order, at one revision, in bounded memory."""
 
     def __init__(self, handle: Any, store: object, run: Runner, reverse: bool) -> None:
-        super().__init__(handle, store, run, lib.strata_iterator_prev if reverse else lib.strata_iterator_next,
-                         to_records)
-        self._seek = lib.strata_iterator_seek_for_prev if reverse else lib.strata_iterator_seek
+        super().__init__(handle, store, run)
+        self._reverse = bool(reverse)
         self.revision = integer(lib.strata_iterator_revision, handle)
 
-    def seek(self, key: Bytes) -> Self:
-        """Continues at the first key >= `key`; in reverse, at the last key <= `key`."""
-        target = c_bytes(key, "key")
-        self._page.clear()
-        self._limit = _FIRST_PAGE
-        self._move(lambda handle: check(self._seek(handle, target)))
-        return self
+    def _dispatch(self, method: str, *arguments: object) -> object:
+        call: Callable[..., object] = getattr(self, method)
+        return self._move(lambda _: call(*arguments))
+
+    def close(self) -> None:
+        super().close()
+        self._discard_page()
 
 
-class Changes(_Pages[Change]):
+class Changes(_Cursor):
     """Yields past changes, oldest first, and ends at revision `until`."""
 
     def __init__(self, handle: Any, store: object, run: Runner) -> None:
-        super().__init__(handle, store, run, lib.strata_changes_next, to_changes)
+        super().__init__(handle, store, run)
+        self._page: collections.deque[Change] = collections.deque()
+        self._limit = _core.FIRST_PAGE
         self.until = integer(lib.strata_changes_until, handle)
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> Change:
+        if not self._page:
+            self._page.extend(self._move(lambda handle: to_changes(
+                owned("strata_result", lib.strata_changes_next, handle, self._limit))))
+            self._limit = min(2 * self._limit, _core.LARGEST_PAGE)
+            if not self._page:
+                raise StopIteration
+        return self._page.popleft()
+
+    def close(self) -> None:
+        self._page.clear()
+        super().close()
 
 
 class Watch(Resource, Generator[Change, None, None]):

@@ -4,11 +4,11 @@ import threading
 import time
 from collections.abc import Callable
 from types import TracebackType
-from typing import Self
 
 from . import errors
 from ._blocking import Runner, T
-from ._native import Resource, check, from_c_bytes, integer, lib, owned
+from ._native import Self, check, from_c_bytes, integer, lib, owned
+from ._resource import Resource
 from ._results import LeaseInfo
 
 _RENEWALS_PER_TTL = 3

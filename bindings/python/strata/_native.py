@@ -2,11 +2,16 @@
 import math
 import operator
 import os
-from types import TracebackType
-from typing import Any, Protocol, Self
+import sys
+from typing import Any, Protocol, SupportsIndex
 
 from . import errors
 from ._ffi import ffi as ffi
+
+if sys.version_info >= (3, 11):
+    from typing import Self as Self
+else:
+    Self = Any
 
 _SONAME = "libstrata-c.so.1"
 _BUNDLED = os.path.join(os.path.dirname(os.path.abspath(__file__)), _SONAME)
@@ -28,10 +33,26 @@ class Pointer(Protocol):
     def __getattr__(self, field: str) -> Any: ...
 
 
+def address(pointer: Any) -> int:
+    """For _core. The caller keeps the pointer alive."""
+    return int(ffi.cast("uintptr_t", pointer))
+
+
+def function_address(name: str) -> int:
+    try:
+        return address(getattr(lib, name))
+    except ffi.error as cause:
+        raise ImportError(f"{_SONAME} is older than the strata module; upgrade it: {cause}") from cause
+
+
+def to_exception(code: int, message: bytes) -> errors.Error:
+    return _ERRORS.get(code, errors.Error)(message.decode(errors="replace"))
+
+
 def check(error: Any) -> None:
     """Raises the exception for a C function's return value, if there is one."""
     if error:
-        exception = _ERRORS.get(error.code, errors.Error)(ffi.string(error.message).decode(errors="replace"))
+        exception = to_exception(error.code, ffi.string(error.message))
         lib.strata_free(error)
         raise exception
 
@@ -56,6 +77,8 @@ def owned(ctype: str, function: Any, *arguments: Any) -> Pointer:
 
 
 def to_bytes(value: Bytes, name: str) -> bytes:
+    if type(value) is bytes:
+        return value
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bytes(value)
     hint = f"; use {name}.encode()" if isinstance(value, str) else ""
@@ -66,6 +89,15 @@ def to_int(value: int, name: str) -> int:
     if isinstance(value, bool) or not hasattr(value, "__index__"):
         raise TypeError(f"{name} must be an int, not {type(value).__name__}")
     return operator.index(value)
+
+
+def lease_id(lease: SupportsIndex | None) -> int:
+    """Of a Lease or an id; 0 for None."""
+    if lease is None:
+        return 0
+    if isinstance(lease, bool) or not hasattr(lease, "__index__"):
+        raise TypeError(f"lease must be a Lease or its id, not {type(lease).__name__}")
+    return lease.__index__()
 
 
 def to_seconds(timeout: float | None) -> float:
@@ -93,32 +125,3 @@ def c_string(value: Path, name: str) -> bytes:
 def from_c_bytes(value: Any) -> bytes:
     data: bytes = ffi.unpack(value.data, value.size)
     return data
-
-
-class Resource:
-    """A context manager that owns a C handle. The handle is also freed when it is collected."""
-
-    def __init__(self, handle: Any) -> None:
-        self._owned = handle
-        self._closed = False
-
-    @property
-    def _handle(self) -> Any:
-        if self._closed:
-            raise errors.ClosedError(f"the {type(self).__name__} is closed")
-        return self._owned
-
-    def close(self) -> None:
-        """Releases the object. May be called again."""
-        self._closed = True
-        lib.strata_free(self._owned)  # the library ignores the collector's second free
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, exception: BaseException | None,
-                 traceback: TracebackType | None) -> None:
-        self.close()
-
-    def __reduce__(self) -> str:
-        raise TypeError(f"a strata.{type(self).__name__} cannot be pickled or copied")

@@ -4,7 +4,7 @@ from typing import Any, Literal, SupportsIndex, TypeVar
 
 from . import errors
 from ._keys import select
-from ._native import Bytes, c_bytes, ffi, lib, to_int
+from ._native import Bytes, c_bytes, ffi, lease_id, lib, to_int
 
 T = TypeVar("T")
 Field = Literal["value", "version", "create_revision", "mod_revision", "lease"]
@@ -27,15 +27,6 @@ def _choose(choices: dict[str, Any], value: str, name: str) -> Any:
 def to_flags(**enabled: bool) -> int:
     """to_flags(keys_only=True) is STRATA_KEYS_ONLY."""
     return sum(getattr(lib, "STRATA_" + name.upper()) for name, value in enabled.items() if value)
-
-
-def lease_id(lease: SupportsIndex | None) -> int:
-    """Of a Lease or an id; 0 for None."""
-    if lease is None:
-        return 0
-    if isinstance(lease, bool) or not hasattr(lease, "__index__"):
-        raise TypeError(f"lease must be a Lease or its id, not {type(lease).__name__}")
-    return lease.__index__()
 
 
 class Compare:

@@ -1,9 +1,7 @@
 """The values that a store returns. They own their bytes."""
 import dataclasses
 from collections.abc import Iterator
-from typing import Any, NamedTuple, Union
-
-from ._native import from_c_bytes, lib
+from typing import NamedTuple, Union
 
 
 class Record(NamedTuple):
@@ -101,31 +99,3 @@ class Stats:
     file_bytes: int  # of the database file; of one member, in a cluster
     live_bytes: int  # the part of it that is in use
     unflushed_bytes: int
-
-
-def _record(c: Any) -> Record:
-    return Record(from_c_bytes(c.key), from_c_bytes(c.value), c.create_revision, c.mod_revision, c.version, c.lease)
-
-
-def to_records(result: Any) -> list[Record]:
-    return [_record(result.records[i]) for i in range(result.record_count)]
-
-
-def to_record(result: Any) -> Record | None:
-    return _record(result.records[0]) if result.record_count else None
-
-
-def to_changes(result: Any) -> list[Change]:
-    records = (result.records[i] for i in range(result.record_count))
-    return [Change(_record(c), bool(c.deleted), _record(c.previous) if c.previous else None) for c in records]
-
-
-def to_response(result: Any) -> Response:
-    if result.type == lib.STRATA_PUT:
-        return PutResult(result.revision, to_record(result))
-    if result.type == lib.STRATA_DELETE:
-        return DeleteResult(result.revision, result.count, to_records(result))
-    if result.type == lib.STRATA_RANGE:
-        return RangeResult(result.revision, to_records(result), result.count, bool(result.more))
-    responses = [to_response(result.responses[i]) for i in range(result.response_count)]
-    return TxnResult(result.revision, bool(result.succeeded), responses)

@@ -1,20 +1,24 @@
 """The reads that a store and a view have in common, and views."""
 import abc
+from collections.abc import Callable
 from typing import Any, cast
 
-from ._blocking import Runner
+from . import _core
+from ._blocking import Runner, directly
 from ._iterators import Iterator
 from ._keys import Scan
-from ._native import Bytes, Resource, c_bytes, integer, lib, owned
+from ._native import Bytes, integer, lib, owned
 from ._operations import Operation, Range, SortField, to_flags
-from ._results import RangeResult, Record, Response, to_record, to_response
+from ._resource import Resource
+from ._responses import to_response
+from ._results import RangeResult, Record, Response
 
 
 class Reader(Resource, abc.ABC):
     """A range is the keys that start with `prefix` and are in [begin, end). Revision 0 is the current one."""
 
     def __init__(self, handle: Any, run: Runner, execute: Any, new_iterator: Any) -> None:
-        super().__init__(handle)
+        super().__init__(handle, run is directly)
         self._run = run
         self._c_execute = execute
         self._c_new_iterator = new_iterator
@@ -41,19 +45,19 @@ class Reader(Resource, abc.ABC):
         handle = self._run(lambda: owned("strata_iterator", self._c_new_iterator, self._handle, scan.pointer))
         return Iterator(handle, self, self._run, reverse)
 
+    def _dispatch(self, method: str, *arguments: object) -> object:
+        call: Callable[..., object] = getattr(self, method)
+        return self._run(lambda: call(*arguments))
+
     def _execute(self, operation: Operation) -> Response:
         return to_response(self._run(
             lambda: owned("strata_result", self._c_execute, self._handle, operation._to_c())))
 
 
-class View(Reader):
+class View(_core.View, Reader):
     """The store at one revision. In an embedded store it stays readable after a compaction."""
 
     def __init__(self, handle: Any, store: Reader) -> None:
         super().__init__(handle, store._run, lib.strata_view_range, lib.strata_view_iterator)
         self._store = store  # the collector would close it
         self.revision = integer(lib.strata_view_revision, handle)
-
-    def get(self, key: Bytes) -> Record | None:
-        name = c_bytes(key, "key")
-        return to_record(self._run(lambda: owned("strata_result", lib.strata_view_get, self._handle, name)))

@@ -1,0 +1,200 @@
+// Db.get, Db.put, View.get and Batch.put.
+#include <cstdint>
+#include <utility>
+
+#include "bindings/python/core/arguments.h"
+#include "bindings/python/core/handle.h"
+
+namespace strata::python {
+namespace {
+
+// Calls strata_read or strata_view_read without the GIL. The visitor takes the
+// GIL back, so that the bytes are copied straight into the Record.
+template <typename CHandle, typename Function, typename... Args>
+PyObject* ReadRecord(Handle& handle, Function function, Args... args) {
+  struct Reading {
+    Handle* handle;
+    PyThreadState* thread;  // null once the visitor has run
+    PyObject* record;
+  };
+  const auto visit = [](void* context, const strata_record* record) {
+    auto* const reading = static_cast<Reading*>(context);
+    PyEval_RestoreThread(std::exchange(reading->thread, nullptr));
+    reading->record =
+        reading->handle->records.Get(*reading->handle->module, *record);
+  };
+  auto* const source = static_cast<CHandle*>(handle.c_handle);
+  Reading reading = {&handle, PyEval_SaveThread(), nullptr};
+  const strata_error* const error = function(source, args..., visit, &reading);
+  if (reading.thread == nullptr) return reading.record;
+  PyEval_RestoreThread(reading.thread);
+  return Check(*handle.module, error) ? Py_NewRef(Py_None) : nullptr;
+}
+
+// In these templates, kDispatched is the second half of a call that is not
+// Handle::direct. All its arguments are positional.
+template <bool kDispatched>
+PyObject* DbGet(PyObject* self, PyObject* const* args, Py_ssize_t count,
+                PyObject* keywords) {
+  static constexpr const char* kNames[] = {"key", "revision"};
+  static constexpr Signature kSignature = {"Db.get", kNames,
+                                           kDispatched ? 2 : 1};
+  PyObject* values[2] = {};
+  if (!Parse(kSignature, args, count, keywords, values) || !CheckOpen(self)) {
+    return nullptr;
+  }
+  Handle& db = HandleOf(self);
+  const Ref key = ToBytes(*db.module, values[0], "key");
+  int64_t revision = 0;
+  if (!key || !ToRevision(*db.module, values[1], &revision)) return nullptr;
+  if (!kDispatched && !db.direct) {
+    return PyObject_CallMethod(self, "_dispatch", "sOL", "_get", key.get(),
+                               revision);
+  }
+  return ReadRecord<strata_db>(db, db.module->read, Borrow(key.get()),
+                               revision);
+}
+
+template <bool kDispatched>
+PyObject* ViewGet(PyObject* self, PyObject* const* args, Py_ssize_t count,
+                  PyObject* keywords) {
+  static constexpr const char* kNames[] = {"key"};
+  static constexpr Signature kSignature = {"View.get", kNames, 1};
+  PyObject* value = nullptr;
+  if (!Parse(kSignature, args, count, keywords, &value) || !CheckOpen(self)) {
+    return nullptr;
+  }
+  Handle& view = HandleOf(self);
+  const Ref key = ToBytes(*view.module, value, "key");
+  if (!key) return nullptr;
+  if (!kDispatched && !view.direct) {
+    return PyObject_CallMethod(self, "_dispatch", "sO", "_get", key.get());
+  }
+  return ReadRecord<strata_view>(view, view.module->view_read,
+                                 Borrow(key.get()));
+}
+
+// The first three arguments of Db.put and Batch.put.
+struct PutArguments {
+  bool Convert(const Module& module, PyObject* const* values) {
+    key = ToBytes(module, values[0], "key");
+    if (key) value = ToBytes(module, values[1], "value");
+    return value && ToLease(module, values[2], &lease);
+  }
+
+  Ref key;
+  Ref value;
+  int64_t lease = 0;
+};
+
+PyObject* PutKey(const Handle& db, const PutArguments& put, PyObject* sync) {
+  unsigned flags = 0;
+  if (sync != Py_None) {
+    const int wait = PyObject_IsTrue(sync);
+    if (wait < 0) return nullptr;
+    flags = wait != 0 ? STRATA_SYNC : STRATA_NO_SYNC;
+  }
+  int64_t revision = 0;
+  if (!Call(*db.module, db.module->write_key,
+            static_cast<strata_db*>(db.c_handle), Borrow(put.key.get()),
+            Borrow(put.value.get()), put.lease, flags, &revision)) {
+    return nullptr;
+  }
+  return NewPutResult(*db.module, revision);
+}
+
+template <bool kDispatched>
+PyObject* DbPut(PyObject* self, PyObject* const* args, Py_ssize_t count,
+                PyObject* keywords) {
+  static constexpr const char* kNames[] = {"key", "value", "lease", "sync",
+                                           "previous"};
+  static constexpr Signature kSignature = {"Db.put", kNames,
+                                           kDispatched ? 4 : 2};
+  PyObject* values[5] = {};
+  const Handle& db = HandleOf(self);
+  PutArguments put;
+  if (!Parse(kSignature, args, count, keywords, values) || !CheckOpen(self) ||
+      !put.Convert(*db.module, values)) {
+    return nullptr;
+  }
+  PyObject* const sync = values[3] == nullptr ? Py_None : values[3];
+  const int previous = values[4] == nullptr ? 0 : PyObject_IsTrue(values[4]);
+  if (previous < 0) return nullptr;
+  if (previous != 0 && sync != Py_None) {
+    return PyErr_Format(PyExc_TypeError,
+                        "put() accepts either sync or previous, not both");
+  }
+  if (previous != 0) {
+    return PyObject_CallMethod(self, "_put_with_previous", "OOL", put.key.get(),
+                               put.value.get(), put.lease);
+  }
+  if (!kDispatched && !db.direct) {
+    return PyObject_CallMethod(self, "_dispatch", "sOOLO", "_put",
+                               put.key.get(), put.value.get(), put.lease, sync);
+  }
+  return PutKey(db, put, sync);
+}
+
+struct BatchObject {
+  Handle handle;
+  Py_ssize_t size;
+};
+
+PyObject* BatchPut(PyObject* self, PyObject* const* args, Py_ssize_t count,
+                   PyObject* keywords) {
+  static constexpr const char* kNames[] = {"key", "value", "lease"};
+  static constexpr Signature kSignature = {"Batch.put", kNames, 2};
+  PyObject* values[3] = {};
+  const Handle& batch = HandleOf(self);
+  PutArguments put;
+  if (!Parse(kSignature, args, count, keywords, values) || !CheckOpen(self) ||
+      !put.Convert(*batch.module, values) ||
+      !Call(*batch.module, batch.module->batch_put,
+            static_cast<strata_batch*>(batch.c_handle), Borrow(put.key.get()),
+            Borrow(put.value.get()), put.lease)) {
+    return nullptr;
+  }
+  ++reinterpret_cast<BatchObject*>(self)->size;
+  return Py_NewRef(self);
+}
+
+PyMethodDef db_methods[] = {
+    {"get", AsMethod(DbGet<false>), kFastCall,
+     "get($self, key, *, revision=0)\n--\n\n"
+     "Returns the key's Record at `revision`, or None if it did not exist."},
+    {"put", AsMethod(DbPut<false>), kFastCall,
+     "put($self, key, value, *, lease=None, previous=False, sync=None)\n--\n\n"
+     "Sets a key, and returns a PutResult. "
+     "`sync` is as in write(), and excludes `previous`."},
+    {"_get", AsMethod(DbGet<true>), kFastCall, nullptr},
+    {"_put", AsMethod(DbPut<true>), kFastCall, nullptr},
+    {}};
+PyType_Slot db_slots[] = {{Py_tp_methods, db_methods}, {}};
+
+PyMethodDef view_methods[] = {
+    {"get", AsMethod(ViewGet<false>), kFastCall,
+     "get($self, key)\n--\n\n"
+     "Returns the key's Record, or None if it does not exist."},
+    {"_get", AsMethod(ViewGet<true>), kFastCall, nullptr},
+    {}};
+PyType_Slot view_slots[] = {{Py_tp_methods, view_methods}, {}};
+
+PyMethodDef batch_methods[] = {{"put", AsMethod(BatchPut), kFastCall,
+                                "put($self, key, value, *, lease=None)\n--\n\n"
+                                "Adds a put, and returns the batch."},
+                               {}};
+PyMemberDef batch_members[] = {
+    {"_size", T_PYSSIZET, offsetof(BatchObject, size), 0, nullptr}, {}};
+PyType_Slot batch_slots[] = {
+    {Py_tp_methods, batch_methods}, {Py_tp_members, batch_members}, {}};
+
+}  // namespace
+
+PyType_Spec db_spec = {"strata._core.Db", sizeof(Handle), 0, kTypeFlags,
+                       db_slots};
+PyType_Spec view_spec = {"strata._core.View", sizeof(Handle), 0, kTypeFlags,
+                         view_slots};
+PyType_Spec batch_spec = {"strata._core.Batch", sizeof(BatchObject), 0,
+                          kTypeFlags, batch_slots};
+
+}  // namespace strata::python

@@ -1,0 +1,80 @@
+#ifndef STRATA_BINDINGS_PYTHON_CORE_MODULE_H_
+#define STRATA_BINDINGS_PYTHON_CORE_MODULE_H_
+
+// The stable ABI of CPython 3.10, which all later versions load.
+#define Py_LIMITED_API 0x030A0000
+#define PY_SSIZE_T_CLEAN
+#include <python3.11/Python.h>
+#include <python3.11/structmember.h>
+
+#include <cstddef>
+#include <memory>
+
+#include "strata/c.h"
+
+// strata._core: the calls that a Python program makes once per key. The rest of
+// the package uses cffi. strata/_core.pyi declares the interface.
+//
+// Every function requires the GIL. A returned object is a new reference; null
+// or false means that an exception is set.
+namespace strata::python {
+
+struct DecRef {
+  void operator()(PyObject* object) const { Py_DECREF(object); }
+};
+using Ref = std::unique_ptr<PyObject, DecRef>;
+
+// Pages start small, for a loop that ends early, and double.
+inline constexpr size_t kFirstPage = 16;
+inline constexpr size_t kLargestPage = 1024;
+
+// The module's state. Constant after the import.
+struct Module {
+  // The addresses come from cffi rather than the linker, because a handle is
+  // valid only in the copy of the library that created it.
+  decltype(&strata_free) free;
+  decltype(&strata_read) read;
+  decltype(&strata_view_read) view_read;
+  decltype(&strata_write_key) write_key;
+  decltype(&strata_batch_put) batch_put;
+  decltype(&strata_loader_put) loader_put;
+  decltype(&strata_iterator_next) next;
+  decltype(&strata_iterator_prev) prev;
+  decltype(&strata_iterator_seek) seek;
+  decltype(&strata_iterator_seek_for_prev) seek_for_prev;
+
+  PyObject* native;  // strata._native
+  PyObject* record_type;
+  PyObject* put_result_type;
+  // The names of PutResult's fields.
+  PyObject* revision_name;
+  PyObject* previous_name;
+  // A tuple consists only of its items. From 3.14 on it also caches its hash.
+  bool plain_tuples;
+};
+
+inline Module& StateOf(PyObject* module) {
+  return *static_cast<Module*>(PyModule_GetState(module));
+}
+
+// Raises and frees `error`, unless it is null.
+bool Check(const Module& module, const strata_error* error);
+
+// Calls a function of the C library without the GIL.
+template <typename Function, typename... Args>
+bool Call(const Module& module, Function function, Args... args) {
+  PyThreadState* const thread = PyEval_SaveThread();
+  const strata_error* const error = function(args...);
+  PyEval_RestoreThread(thread);
+  return Check(module, error);
+}
+
+// For a PyMethodDef, whose flags give the real signature.
+template <typename Function>
+PyCFunction AsMethod(Function* function) {
+  return reinterpret_cast<PyCFunction>(reinterpret_cast<void*>(function));
+}
+
+}  // namespace strata::python
+
+#endif  // STRATA_BINDINGS_PYTHON_CORE_MODULE_H_

@@ -1,0 +1,35 @@
+"""The base class of the objects that can be closed."""
+from types import TracebackType
+from typing import Any
+
+from . import _core, errors
+from ._native import Self, address, lib
+
+
+class Resource(_core.Handle):
+    """A context manager that owns a C handle. The handle is also freed when it is collected."""
+
+    def __init__(self, handle: Any, direct: bool = True) -> None:
+        self._owned = handle
+        self._attach(address(handle), direct)
+
+    @property
+    def _handle(self) -> Any:
+        if self._closed:
+            raise errors.ClosedError(f"the {type(self).__name__} is closed")
+        return self._owned
+
+    def close(self) -> None:
+        """Releases the object. May be called again."""
+        self._closed = True
+        lib.strata_free(self._owned)  # the library ignores the collector's second free
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, exception: BaseException | None,
+                 traceback: TracebackType | None) -> None:
+        self.close()
+
+    def __reduce__(self) -> str:
+        raise TypeError(f"a strata.{type(self).__name__} cannot be pickled or copied")
