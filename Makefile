@@ -32,7 +32,7 @@ QUICK := attr(size, small, tests(//...)) - attr(tags, "manual|tidy", //...) \
   + //engine:store_model_test + //engine/btree:btree_test + //wal:wal_test
 
 .PHONY: help setup server programs build install uninstall deb wheel dist image run cluster
-.PHONY: check test test-arm64 bench stratabench install-stratabench deb-stratabench
+.PHONY: check test test-arm64 bench bench-python stratabench install-stratabench deb-stratabench
 .PHONY: asan ubsan tsan coverage compdb format
 
 help: ## This list.
@@ -112,6 +112,11 @@ test-arm64: setup ## The engine, the log and the programs for arm64, under qemu-
 bench: setup ## The benchmarks, next to etcd and the bare disk: ARGS='--rounds 5'
 	@$(BAZEL) build $(CALM) $(FLAGS) //cmd:stratad //cmd:stratautl //bench/...
 	@tools/bench $(ARGS)
+
+bench-python: ## The Python module, next to py-lmdb and plyvel: ARGS='--keys 1000000'
+	@tools/setup programs library pybench
+	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //packaging:libstrata
+	@LD_LIBRARY_PATH=$(LIBRARY) /usr/bin/python3 -B bench/python_compare.py --package $(LIBRARY)/python $(ARGS)
 
 asan ubsan tsan: setup
 	@$(BAZEL) test $(CALM) --config=$@ $(FLAGS) $(TESTS)
