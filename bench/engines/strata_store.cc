@@ -56,14 +56,6 @@ Status SetStrataOption(const Setting& option, DbOptions* options) {
   return status.WithContext(option.name + "=" + option.value);
 }
 
-Status EnableZstd(auto* options) {
-  if constexpr (requires { options->compression; }) {
-    options->compression = decltype(options->compression)::kZstd;
-    return Status::Ok();
-  }
-  return InvalidArgumentError("this version of Strata has no compression");
-}
-
 class StrataDbReader : public WalkingReader<StrataDbReader> {
  public:
   // Revision 0 is the current one.
@@ -139,7 +131,7 @@ StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
   db_options.backend = backend;
   db_options.durability.mode =
       options.sync ? DurabilityMode::kEachWrite : DurabilityMode::kNone;
-  if (options.zstd) RETURN_IF_ERROR(EnableZstd(&db_options));
+  if (options.zstd) db_options.compression = Compression::kZstd;
   db_options.quota_bytes = -1;
   db_options.max_request_bytes = 512 << 20;
   db_options.max_txn_ops = 1'000'000;

@@ -47,6 +47,9 @@ void IndexKeeper::Open(IndexManifest loaded) {
   const WorkScope work(worker_);
   named_ = std::move(loaded);
   FilesChanged();
+  // An index that was built at this start is saved even if no write follows.
+  if (Look().changes >= options_.changes)
+    PostStep(std::max(options_.pause, kMinRest));
 }
 
 void IndexKeeper::IndexRebuilt() {

@@ -40,8 +40,8 @@ class IndexKeeper {
               Logger* logger);
 
   // Call once, before any other method, with the files that the index was
-  // loaded from. Writes nothing to the backend, as the caller may still refuse
-  // the database.
+  // loaded from. Writes nothing to the backend yet, as the caller may still
+  // refuse the database.
   void Open(IndexManifest loaded) EXCLUDES(kWork);
   // The index was replaced by one that uses none of the named files.
   void IndexRebuilt() REQUIRES(kWork);

@@ -17,6 +17,11 @@ engine::IndexFileOptions IndexFilesOf(const MemberContext& member) {
   files.env = any ? member.world.env : nullptr;
   files.directory = DataPaths(member.options).index;
   files.owner = member.self.value();
+  // Plain copies of the values would take the space that these two save.
+  if (member.options.compression != Compression::kNone ||
+      member.options.backend == BackendKind::kLevelDb) {
+    files.value_bytes = 0;
+  }
   return files;
 }
 
