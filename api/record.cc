@@ -1,6 +1,5 @@
 #include "strata/record.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -16,12 +15,12 @@ namespace strata {
 Record Record::Copy(const KeyValue& kv) {
   auto bytes = std::make_shared_for_overwrite<char[]>(kv.key.size() +
                                                       kv.value.size() + 1);
-  char* const value = std::ranges::copy(kv.key, bytes.get()).out;
-  *std::ranges::copy(kv.value, value).out = '\0';
-  KeyValue copy = kv;
-  copy.key = {bytes.get(), kv.key.size()};
-  copy.value = {value, kv.value.size()};
-  return {copy, std::move(bytes)};
+  char* const value = bytes.get() + kv.key.copy(bytes.get(), kv.key.size());
+  value[kv.value.copy(value, kv.value.size())] = '\0';
+  Record copy(kv, std::move(bytes));
+  copy.kv_.key = {value - kv.key.size(), kv.key.size()};
+  copy.kv_.value = {value, kv.value.size()};
+  return copy;
 }
 
 KeyValue RangeResult::operator[](size_t index) const {

@@ -96,7 +96,7 @@ class Tails:
 
         def next_file() -> None:
             before = files()
-            cluster.wait("a file of the index", lambda: files() and not files() & before, PATIENCE_S)
+            cluster.wait("a file of the index", lambda: files() - before, PATIENCE_S)
         for _ in range(INDEX_FILES):
             next_file()
 

@@ -28,7 +28,7 @@ void OwnBytes(RangeResult* result) {
   auto bytes = std::make_shared_for_overwrite<char[]>(size);
   char* at = bytes.get();
   for (std::string_view& kv : result->kvs) {
-    std::ranges::copy(kv, at);
+    kv.copy(at, kv.size());
     kv = {at, kv.size()};
     at += kv.size();
   }

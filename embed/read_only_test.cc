@@ -363,7 +363,7 @@ TEST_F(ReadOnlyTest, ARefreshWithoutChangesReadsLittle) {
 TEST_F(ReadOnlyTest, UsesTheIndexFileInsteadOfReadingEveryKey) {
   options_.max_txn_ops = options_.max_request_bytes = 10'000'000;
   StartWriter();
-  Put("first", "needle");
+  Put("first", "needle" + std::string(200, 'x'));  // too long for the index
   WriteBatch batch;
   for (int i = 0; i < 60'000; ++i) batch.Put(std::to_string(i), "");
   ASSERT_TRUE(writer_->Write(batch).ok());

@@ -29,7 +29,7 @@ struct IndexFileOptions {
   // New changes are written to a file once there are this many and the pause
   // has passed, or they take 16 to 64 MiB. A start reads the unwritten ones.
   uint64_t changes = 50'000;
-  // Bytes written at a time, while the log may wait for the disk.
+  // Bytes merged in one step. The log may wait for the disk to write four.
   size_t piece_bytes = 512 << 10;
   // The pause is also at least `rest` times as long as the last such file took.
   // When writes have stopped for `pause`, the recent files are merged.

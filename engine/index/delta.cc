@@ -11,8 +11,8 @@ namespace strata::engine {
 namespace {
 
 constexpr size_t kDeltaFanout = 64;
-// The filter is built at this many keys. It has the right size for the largest
-// delta, and passes more keys beyond that.
+// The filter is built at this many keys. It has the right size for 160,000
+// keys, and passes more missing keys beyond that.
 constexpr uint64_t kFilterFromKeys = 512;
 constexpr size_t kDeltaFilterLines = 4096;
 
@@ -142,7 +142,9 @@ Delta::Delta()
 
 void* Delta::Allocate(size_t bytes) {
   bytes_ += RoundUpTo8(bytes);
-  return arena_.Allocate(RoundUpTo8(bytes));
+  char* const memory = arena_.Allocate(RoundUpTo8(bytes));
+  PrefetchLines(memory + bytes, 320);  // for the next entry
+  return memory;
 }
 
 Delta::Place Delta::Locate(std::string_view key) const {

@@ -28,8 +28,14 @@ StatusOr<SortedRun::Pointer> LayerMerge::Step() {
         piece_bytes_) {
       return SortedRun::Pointer();
     }
-    RETURN_IF_ERROR(AddKey());
-    RETURN_IF_ERROR(cursor_.Next());
+    if (older_left_ == 0) {
+      RETURN_IF_ERROR(AddKey());
+    } else {
+      ASSIGN_OR_RETURN(const KeyState change, TakeChange());
+      RETURN_IF_ERROR(writer_.AddOlder(change));
+      --older_left_;
+    }
+    if (older_left_ == 0) RETURN_IF_ERROR(cursor_.Next());
   }
   return writer_.Finish(inputs_.back()->summary().last);
 }
@@ -45,18 +51,37 @@ Status LayerMerge::AddKey() {
   const KeyRecord& newest = cursor_[0];
   if (cursor_.size() == 1 && newest.older == 0 && newest.live() &&
       newest.value.size() <= value_bytes_) {
-    return writer_.Add(newest, {});
+    return writer_.Add(newest);
   }
   KeyRecord record = newest;
   record.live_before = cursor_[cursor_.size() - 1].live_before;
   record.LimitValue(value_bytes_);
-  RETURN_IF_ERROR(cursor_.Changes(swept_, Revision(INT64_MAX), &changes_));
-  std::span<const KeyState> kept = changes_;
-  const bool erased = kept[0].tombstone() && kept[0].id.main < swept_;
+  // The changes from the last one at or before swept_ on are kept.
+  uint64_t kept = 0;
+  for (size_t i = 0; i < cursor_.size(); ++i) {
+    ASSIGN_OR_RETURN(const uint64_t old, cursor_[i].CountUpTo(EndOf(swept_)));
+    source_ = i;
+    change_ = old > 0 ? old - 1 : 0;
+    kept += cursor_[i].older + 1 - change_;
+    if (old > 0) break;
+  }
+  ASSIGN_OR_RETURN(const KeyState oldest, cursor_[source_].Change(change_));
+  const bool erased = oldest.tombstone() && oldest.id.main < swept_;
   // An erased tombstone stays while it hides a put in a lower layer.
-  if (erased && !record.live_before) kept = kept.subspan(1);
-  if (kept.empty()) return Status::Ok();
-  return writer_.Add(record, kept.first(kept.size() - 1));
+  if (erased && !record.live_before) {
+    if (--kept == 0) return Status::Ok();
+    ++change_;
+  }
+  record.older = older_left_ = kept - 1;
+  return writer_.Add(record);
+}
+
+StatusOr<KeyState> LayerMerge::TakeChange() {
+  if (change_ > cursor_[source_].older) {
+    --source_;
+    change_ = 0;
+  }
+  return cursor_[source_].Change(change_++);
 }
 
 LayerSummary Total(LayerSpan layers) {

@@ -27,6 +27,8 @@ class LayerMerge {
 
  private:
   Status AddKey();
+  // Returns the next change of the current key, and moves past it.
+  StatusOr<KeyState> TakeChange();
 
   const Layers inputs_;
   const Revision swept_;
@@ -36,7 +38,11 @@ class LayerMerge {
   MergeCursor cursor_;
   RunWriter writer_;
   bool started_ = false;
-  std::vector<KeyState> changes_;  // of the current key
+  // The current key's older changes that remain to be written, and the next
+  // one's record in cursor_ and number there.
+  uint64_t older_left_ = 0;
+  size_t source_ = 0;
+  uint64_t change_ = 0;
 };
 
 // The sum of the counts in the layers' summaries.

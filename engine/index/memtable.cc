@@ -1,6 +1,7 @@
 #include "engine/index/memtable.h"
 
 #include "base/crc32c.h"
+#include "base/memory.h"
 #include "engine/meta.h"
 
 namespace strata::engine {
@@ -17,6 +18,7 @@ char* Memtable::Append(ChangeId id, size_t value_bytes, bool tombstone) {
     CHECK_EQ(starts_[starts_.size() - 1] + id.sub, values_.size());
   }
   char* data = arena_.Allocate(value_bytes);
+  PrefetchLines(data + value_bytes, 256);  // for the next change
   values_.Append({data, static_cast<uint32_t>(value_bytes), tombstone});
   CountChange(value_bytes);
   return data;

@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "base/cpu/crc32c_short.h"
 #include "engine/index/key_slots.h"
 #include "engine/index/layer.h"
 
@@ -17,15 +16,11 @@ namespace strata::engine::run_format {
 
 inline constexpr size_t kChecksumBytes = sizeof(uint32_t);
 
-// The seed rejects bytes that belong to another offset or another file.
-[[gnu::always_inline]] inline uint32_t Checksum(uint64_t file_id,
-                                                uint64_t offset,
-                                                const void* part,
-                                                size_t bytes) {
+// The start value of a checksum. It rejects bytes that belong to another offset
+// or another file.
+inline uint32_t Seed(uint64_t file_id, uint64_t offset) {
   const uint64_t seed = file_id ^ offset;
-  return crc32c::ExtendShort(static_cast<uint32_t>(seed ^ seed >> 32),
-                             static_cast<const char*>(part) + kChecksumBytes,
-                             bytes - kChecksumBytes);
+  return static_cast<uint32_t>(seed ^ seed >> 32);
 }
 
 inline std::string FileName(uint64_t file_id) {

@@ -4,12 +4,13 @@
 #include <bit>
 #include <cstring>
 
+#include "base/crc32c.h"
 #include "base/memory.h"
 
 namespace strata::engine {
 namespace {
 
-// With the default piece, a write is 2 MiB.
+// With the default piece a write is 2 MiB, the size of a large page.
 constexpr uint64_t kPiecesPerWrite = 4;
 
 [[gnu::always_inline]] inline char* PutVarint(char* to, uint64_t value) {
@@ -35,13 +36,15 @@ RunWriter::RunWriter(RunOutput output, uint64_t max_keys)
 char* RunWriter::Extend(size_t bytes) {
   pending_ += bytes;
   if (pending_ > buffer_.size()) buffer_.resize(pending_ + 4096);
+  PrefetchLines(buffer_.data() + std::min(pending_ + 512, buffer_.size()), 192);
   return &buffer_[pending_ - bytes];
 }
 
 Status RunWriter::Seal(size_t bytes) {
   char* const part = &buffer_[pending_ - bytes];
-  StoreLittle32(part, run_format::Checksum(output_.id, this->bytes() - bytes,
-                                           part, bytes));
+  const uint32_t seed = run_format::Seed(output_.id, this->bytes() - bytes);
+  StoreLittle32(part, crc32c::Extend(seed, {part + run_format::kChecksumBytes,
+                                            part + bytes}));
   return pending_ < output_.piece_bytes * kPiecesPerWrite ? Status::Ok()
                                                           : WritePieces();
 }
@@ -52,7 +55,8 @@ Status RunWriter::Append(const Part& part) {
   return Seal(sizeof(part));
 }
 
-// Aligned pieces let the kernel cache the file in large pages.
+// Aligned writes let the kernel cache and map the file in large pages, which
+// saves reads most of their TLB misses.
 Status RunWriter::WritePieces() {
   if (output_.file == nullptr) return Status::Ok();
   const size_t bytes =
@@ -72,8 +76,7 @@ Status RunWriter::WritePieces() {
 
 // --- leaves ---
 
-Status RunWriter::Add(const KeyRecord& record,
-                      std::span<const KeyState> older) {
+Status RunWriter::Add(const KeyRecord& record) {
   if (leaf_.size == leaf_.heads.size() || bytes() - leaf_.begin > UINT16_MAX) {
     RETURN_IF_ERROR(EndLeaf(record.key));
   }
@@ -89,24 +92,23 @@ Status RunWriter::Add(const KeyRecord& record,
 
   LayerSummary& summary = footer_.summary;
   summary.AddKey(record.live(), record.live_before);
-  summary.changes += older.size() + 1;
-  const KeyState& oldest = older.empty() ? record.newest : older.front();
-  summary.first = std::min(summary.first, oldest.id.main);
-
-  RETURN_IF_ERROR(AppendRecord(record, older.size()));
-  for (const KeyState& change : older) {
-    RETURN_IF_ERROR(
-        Append(run_format::OlderChange{.checksum = 0,
-                                       .row_checksum = change.checksum,
-                                       .sub = change.id.sub,
-                                       .main = change.id.main.value(),
-                                       .create = change.create_revision.value(),
-                                       .version = change.version}));
-  }
-  return Status::Ok();
+  summary.changes += record.older + 1;
+  summary.first = std::min(summary.first, record.newest.id.main);
+  return AppendRecord(record);
 }
 
-Status RunWriter::AppendRecord(const KeyRecord& record, uint64_t older) {
+Status RunWriter::AddOlder(const KeyState& change) {
+  footer_.summary.first = std::min(footer_.summary.first, change.id.main);
+  return Append(
+      run_format::OlderChange{.checksum = 0,
+                              .row_checksum = change.checksum,
+                              .sub = change.id.sub,
+                              .main = change.id.main.value(),
+                              .create = change.create_revision.value(),
+                              .version = change.version});
+}
+
+Status RunWriter::AppendRecord(const KeyRecord& record) {
   const KeyState& state = record.newest;
   std::array<char, 80> fields;  // five bytes and at most seven varints
   auto flags = static_cast<uint8_t>(record.detail);
@@ -122,9 +124,9 @@ Status RunWriter::AppendRecord(const KeyRecord& record, uint64_t older) {
     flags |= run_format::kHasLease;
     end = PutVarint(end, record.lease.value());
   }
-  if (older > 0) {
+  if (record.older > 0) {
     flags |= run_format::kHasOlder;
-    end = PutVarint(end, older);
+    end = PutVarint(end, record.older);
   }
   end = PutVarint(end, record.key.size());
   fields[0] = static_cast<char>(flags);

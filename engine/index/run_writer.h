@@ -3,7 +3,6 @@
 
 #include <array>
 #include <memory>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -17,8 +16,8 @@ namespace strata::engine {
 struct RunOutput {
   std::unique_ptr<File> file = nullptr;  // empty; null: to memory
   uint64_t id = 0;
-  size_t piece_bytes = 512 << 10;  // of one write
-  // Syncs every few pieces, so that a sync of the log never waits for many.
+  size_t piece_bytes = 512 << 10;  // of one step; a write has a few
+  // Syncs before each write, so that a sync of the log waits for at most one.
   bool paced = false;
 };
 
@@ -29,9 +28,10 @@ class RunWriter {
   // `max_keys` sizes the filter.
   RunWriter(RunOutput output, uint64_t max_keys);
 
-  // `older`, oldest first, replaces the older changes of `record`.
+  // Must be followed by `record.older` calls of AddOlder, oldest first.
   // REQUIRES: the key is greater than all before
-  Status Add(const KeyRecord& record, std::span<const KeyState> older);
+  Status Add(const KeyRecord& record);
+  Status AddOlder(const KeyState& change);
   uint64_t bytes() const { return written_ + pending_; }
   // On OK the file is durable, but its directory entry may not be.
   StatusOr<SortedRun::Pointer> Finish(Revision last);
@@ -48,7 +48,7 @@ class RunWriter {
   template <typename Part>
   Status Append(const Part& part);
   Status WritePieces();
-  Status AppendRecord(const KeyRecord& record, uint64_t older);
+  Status AppendRecord(const KeyRecord& record);
   std::string_view KeyOfSlot(size_t slot) const;
   // `bound` is the next key, or the last one of the run.
   Status EndLeaf(std::string_view bound);
@@ -61,7 +61,6 @@ class RunWriter {
   std::string buffer_;
   size_t pending_ = 0;  // bytes of buffer_ in use
   uint64_t written_ = 0;
-  uint64_t pieces_ = 0;
 
   // The open leaf.
   run_format::Leaf leaf_ = {};

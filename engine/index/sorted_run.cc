@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstring>
 
+#include "base/cpu/crc32c_copy.h"
 #include "base/memory.h"
 
 namespace strata::engine {
@@ -56,13 +57,17 @@ void DecodeRecord(const char* at, const char* end, KeyRecord* record) {
 template <typename Head, size_t kCapacity>
 [[gnu::always_inline]] inline std::pair<size_t, size_t> EqualHeads(
     const std::array<Head, kCapacity>& heads, size_t size, Head head) {
-  // A binary search without branches. Unused heads are not below any other.
-  size_t below = 0;
-#pragma GCC unroll 5
-  for (size_t step = (kCapacity + 1) / 2; step > 0; step /= 2) {
-    below += step * (heads[below + step - 1] < head ? 1 : 0);
-  }
-  if (kCapacity % 2 == 0) below += heads[below] < head ? 1 : 0;
+  // Two rounds of independent comparisons, without branches: the last head of
+  // each group, and then one group. Unused heads are not below any other.
+  constexpr size_t kGroup = 4;
+  size_t group = 0;
+#pragma GCC unroll 8
+  for (size_t i = kGroup; i < kCapacity; i += kGroup)
+    group += heads[i - 1] < head ? 1 : 0;
+  size_t below = group * kGroup;
+#pragma GCC unroll 4
+  for (size_t i = 0; i <= (kCapacity - 1) % kGroup; ++i)
+    below += heads[group * kGroup + i] < head ? 1 : 0;
   size_t end = below;
   while (end < size && heads[end] == head) ++end;
   return {below, end};
@@ -258,9 +263,11 @@ bool SortedRun::Fail(uint64_t offset) const {
                                                    size_t bytes,
                                                    void* to) const {
   if (offset + bytes > bytes_.size()) return Fail(offset);
-  std::memcpy(to, &bytes_[offset], bytes);
-  const uint32_t stored = LoadLittle32(static_cast<const char*>(to));
-  return stored == run_format::Checksum(id_, offset, to, bytes) || Fail(offset);
+  const char* const from = &bytes_[offset];
+  const uint32_t checksum = crc32c::CopyAndExtend(
+      run_format::Seed(id_, offset), from + kChecksumBytes,
+      bytes - kChecksumBytes, static_cast<char*>(to) + kChecksumBytes);
+  return checksum == LoadLittle32(from) || Fail(offset);
 }
 
 uint64_t SortedRun::FilterOffset(uint64_t hash) const {
@@ -336,7 +343,11 @@ bool SortedRun::FindLeaf(std::string_view key, uint64_t* number) const {
   uint64_t at = 0;
   for (size_t level = levels_.size(); level-- > 0;) {
     const uint64_t first = at * Node::kFanout;
-    if (level == 0) PrefetchLines(&bytes_[TableOffset(first)], sizeof(Node));
+    if (level == 0) {
+      PrefetchLines(&bytes_[levels_[0].offset + at * sizeof(Node)],
+                    sizeof(Node));
+      PrefetchLines(&bytes_[TableOffset(first)], sizeof(Node));
+    }
     const std::vector<Node>& cached = levels_[level].nodes;
     Node copy;
     if (cached.empty() &&

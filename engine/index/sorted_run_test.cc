@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/cpu/crc32c_copy.h"
 #include "engine/testing/index_model.h"
 #include "tests/plants/planted.h"
 
@@ -95,8 +96,10 @@ TEST(SortedRunTest, TheInlineChecksumIsCrc32c) {
   Random random(1);
   for (std::string bytes; bytes.size() < 600;
        bytes += static_cast<char>(random.Next())) {
-    ASSERT_EQ(crc32c::ExtendShort(7, bytes.data(), bytes.size()),
+    std::string copy(bytes.size(), 0);
+    ASSERT_EQ(crc32c::CopyAndExtend(7, bytes.data(), bytes.size(), copy.data()),
               crc32c::ExtendPortable(7, bytes));
+    ASSERT_EQ(copy, bytes);
   }
 }
 
@@ -157,6 +160,20 @@ TEST(SortedRunTest, CompactedKeysLeaveNothingBehind) {
   model.MergeAll();
   EXPECT_LT(model.index.file_bytes(), 2000u);
   EXPECT_TRUE(model.Agrees("last", model.revision()));
+}
+
+TEST(LayerMergeTest, ALongHistoryIsWrittenInSteps) {
+  IndexModel model;
+  for (int i = 0; i < 3000; ++i) {
+    model.Put("hot");
+    if (i % 1000 == 999) model.Freeze();
+  }
+  LayerMerge merge(model.index.frozen(), Revision(), IndexModel::kValueBytes,
+                   {.piece_bytes = 1000});
+  for (int step = 0; step < 100; ++step) ASSERT_EQ(*merge.Step(), nullptr);
+  model.index.Replace(merge.inputs(), *merge.Finish(), {});
+  for (Revision at(1); at <= model.revision(); ++at)
+    ASSERT_TRUE(*model.GetAgrees("hot", at));
 }
 
 TEST(LayerMergeTest, LayersStayFewAndAChangeIsSeldomRewritten) {

@@ -18,11 +18,12 @@ StatusOr<bool> RangeCursor::Read(const KeyRange& range, bool reverse,
   limit_ = std::min(kPageKeys, 2 * limit_);
   if (unread_.empty()) return more;
   positioned_ = false;
-  ASSIGN_OR_RETURN(positioned_, ReadRows(page));
+  ASSIGN_OR_RETURN(const bool whole, ReadRows(page));
+  positioned_ = whole && *more;
   // Keys that are selected but do not fit are wasted work.
   limit_ =
       std::clamp<size_t>(kPageBytes * page->size() / (bytes_ + 1), 1, limit_);
-  return *more || !positioned_;
+  return *more || !whole;
 }
 
 StatusOr<bool> RangeCursor::Select(const KeyRange& range, bool reverse,
@@ -39,7 +40,7 @@ StatusOr<bool> RangeCursor::Select(const KeyRange& range, bool reverse,
     const ReaderLock lock(&keyspace_->lock);
     RETURN_IF_ERROR(Position(from, reverse));
     ASSIGN_OR_RETURN(const Stop stop, Walk(range, page));
-    positioned_ = true;
+    positioned_ = stop == Stop::kFull;
     if (stop != Stop::kPause) return stop == Stop::kFull;
     resume = keys_->key();
     if (reverse) resume += '\0';
@@ -54,7 +55,7 @@ Status RangeCursor::Position(std::string_view from, bool reverse) {
     generation_ = index.generation();
     reverse_ = reverse;
   } else if (positioned && changes_ == index.changes()) {
-    return Status::Ok();
+    return keys_->Next();
   }
   changes_ = index.changes();
   return keys_->Seek(from);
@@ -79,18 +80,16 @@ StatusOr<RangeCursor::Stop> RangeCursor::Walk(const KeyRange& range,
                  : !range.open_ended() && keys.key() >= range.end) {
       break;
     }
-    if (page->size() == limit_ || bytes_ >= kPageBytes) return Stop::kFull;
     if (steps == limits::kRangeChunkKeys) return Stop::kPause;
     const KeyRecord* const record = keys.record();
     if (record != nullptr && record->Serves(keys_only_)) {
-      KeyValue kv = record->ToKeyValue(keys_only_);
-      Keep(&kv);
-      page->emplace_back() = kv;
+      Keep(&(page->emplace_back() = record->ToKeyValue(keys_only_)));
     } else if (record != nullptr) {
       unread_.push_back(record->newest);
       unread_slots_.push_back(page->size());
       page->emplace_back();
     }
+    if (page->size() == limit_ || bytes_ >= kPageBytes) return Stop::kFull;
     RETURN_IF_ERROR(keys.Next());
   }
   return Stop::kEnd;

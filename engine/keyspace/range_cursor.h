@@ -66,8 +66,8 @@ class RangeCursor {
 
   std::optional<KeyCursor> keys_;
   bool reverse_ = false;
-  // Whether keys_ is at the next key, given that the index still has this
-  // generation and number of changes.
+  // Whether keys_ is at the page's last key, given that the index still has
+  // this generation and number of changes.
   bool positioned_ = false;
   uint64_t generation_ = 0;
   uint64_t changes_ = 0;

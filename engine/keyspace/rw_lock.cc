@@ -36,8 +36,20 @@ void RwLock::Wake() {
   changed_.NotifyAll();
 }
 
-void RwLock::AwaitWriter() {
-  Await([this] { return !writer_; });
+void RwLock::AwaitEntry() {
+  for (int spin = 0; spin < kSpins; ++spin) {
+    if (!writer_ && TryEnter()) return;
+    RelaxCpu();
+  }
+  ++overtaken_;
+  do {
+    Await([this] { return !writer_; });
+  } while (!TryEnter());
+  --overtaken_;  // Leave() wakes the writer
+}
+
+void RwLock::AwaitTurn() {
+  Await([this] { return !writer_ && overtaken_ == 0; });
 }
 
 void RwLock::AwaitReaders() {

@@ -19,7 +19,7 @@ namespace strata::engine {
 class CAPABILITY("lock") RwLock {
  public:
   void Lock() ACQUIRE() {
-    while (writer_.exchange(true)) AwaitWriter();
+    while (overtaken_ > 0 || writer_.exchange(true)) AwaitTurn();
     if (readers_.Sum() != 0) AwaitReaders();
   }
   void Unlock() RELEASE() {
@@ -27,27 +27,33 @@ class CAPABILITY("lock") RwLock {
     if (sleeping_) Wake();
   }
   void LockShared() ACQUIRE_SHARED() {
-    for (++readers_.local(); writer_; ++readers_.local()) {
-      Leave();
-      AwaitWriter();
-    }
+    if (!TryEnter()) AwaitEntry();
   }
   void UnlockShared() RELEASE_SHARED() { Leave(); }
 
  private:
+  bool TryEnter() {
+    ++readers_.local();
+    if (!writer_) return true;
+    Leave();
+    return false;
+  }
   void Leave() {
     --readers_.local();
     if (sleeping_) Wake();
   }
   template <typename Condition>
   void Await(const Condition& condition);
-  void AwaitWriter();
+  void AwaitEntry();
+  void AwaitTurn();
   void AwaitReaders();
   void Wake();
 
   ThreadShards readers_;
   std::atomic<bool> writer_ = false;    // holds the lock, or waits for readers
   std::atomic<bool> sleeping_ = false;  // a thread may be waiting for changed_
+  // Readers that have waited long. The next writer lets them in first.
+  std::atomic<int> overtaken_ = 0;
   Mutex mutex_;
   CondVar changed_;
 };

@@ -121,9 +121,7 @@ Status IndexBuilder::AddRowsAfter(const View& view, Revision revision) {
                                options_.helper, iterator.get(),
                                &batches[turn ^ 1]));
   }
-  // A batch may end inside a revision, but the last run must not.
-  if (!has_written_ || index_->delta().summary().keys == 0) return Status::Ok();
-  return WriteDelta();
+  return Status::Ok();
 }
 
 Status IndexBuilder::AddBatch(const RestoreBatch& batch) {
@@ -167,7 +165,8 @@ Status IndexBuilder::Merge(LayerSpan layers) {
   ASSIGN_OR_RETURN(RunOutput output,
                    directory_.NewOutput(to_files_, index_->newest()));
   const SweepState swept = index_->swept();
-  LayerMerge merge(layers, swept.revision, index_->options().value_bytes,
+  LayerMerge merge(layers, swept.revision,
+                   to_files_ ? index_->options().value_bytes : 0,
                    std::move(output));
   ASSIGN_OR_RETURN(auto run, merge.Finish());
   index_->Replace(merge.inputs(), std::move(run), swept);

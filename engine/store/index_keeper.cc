@@ -24,10 +24,12 @@ bool IsDelta(const std::shared_ptr<const Layer>& layer) {
   return dynamic_cast<const Delta*>(layer.get()) != nullptr;
 }
 
-uint64_t BytesOf(LayerSpan layers) {
+// An estimate of the size of their merge, if it leaves out `garbage` changes.
+uint64_t MergedBytes(LayerSpan layers, uint64_t garbage) {
   uint64_t bytes = 0;
   for (const auto& layer : layers) bytes += layer->bytes();
-  return bytes;
+  const uint64_t changes = Total(layers).changes;
+  return garbage >= changes ? 0 : bytes / changes * (changes - garbage);
 }
 
 }  // namespace
@@ -152,7 +154,20 @@ bool IndexKeeper::MaybeFreeze(uint64_t min_changes) {
 }
 
 void IndexKeeper::Close() {
-  if (options_.env == nullptr || Paused()) return;
+  if (options_.env == nullptr) return;
+  if (!Paused()) WriteLastRun();
+  Status damage;
+  {
+    const ReaderLock lock(&keyspace_->lock);
+    damage = keyspace_->index.damage();
+  }
+  if (damage.ok() || !flusher_->broken().ok()) return;
+  logger_->Warn("the key index is damaged; the next start rebuilds it",
+                {{"error", damage}});
+  WriteManifest({});
+}
+
+void IndexKeeper::WriteLastRun() {
   jobs_.clear();
   backoff_until_.reset();
   const bool writes = options_.write_on_close;
@@ -190,7 +205,11 @@ size_t IndexKeeper::Choose(const Snapshot& index, bool settle) {
   } else if (layers.size() > 1 || index.swept.garbage > 0) {
     // A merge must not fill the disk.
     const auto free = options_.env->FreeBytes(options_.directory);
-    while (free.ok() && BytesOf(layers) > *free / 2) layers = layers.subspan(1);
+    uint64_t garbage = jobs_.empty() ? index.swept.garbage : 0;
+    while (free.ok() &&
+           MergedBytes(layers, std::exchange(garbage, 0)) > *free / 2) {
+      layers = layers.subspan(1);
+    }
   }
   size_t count = ChooseBySize(layers);
   if (jobs_.empty() && layers.size() == index.frozen.size()) {
@@ -235,7 +254,7 @@ Status IndexKeeper::Begin(const Snapshot& index, size_t count, bool paced) {
   jobs_.push_back(
       {std::make_unique<LayerMerge>(
            LayerSpan(index.frozen).last(count), index.swept.revision,
-           IndexOptions(options_, 0).value_bytes, std::move(output)),
+           UsesFiles() ? options_.value_bytes : 0, std::move(output)),
        index.swept, Now()});
   return Status::Ok();
 }

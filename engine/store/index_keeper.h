@@ -85,6 +85,7 @@ class IndexKeeper {
   Status MaybeBegin() REQUIRES(kWork);
   Status Begin(const Snapshot& index, size_t count, bool paced) REQUIRES(kWork);
   Status Continue() REQUIRES(kWork);
+  void WriteLastRun() REQUIRES(kWork);
   // Abandons all merges; a later step tries again.
   void GiveUp(const Status& why) REQUIRES(kWork);
   void NameFiles() REQUIRES(kWork);

@@ -418,6 +418,18 @@ TEST_F(IndexFilesTest, CloseBringsTheFilesUpToAWaitingCompaction) {
   EXPECT_EQ(Names(), closed);
 }
 
+TEST_F(IndexFilesTest, DamageThatCloseMeetsIsNotLeftInUse) {
+  {
+    StoreOptions options = MakeOptions(&env_, true);
+    options.index_file.write_on_close = true;
+    Bed bed(&env_, options);
+    env_.FlipBit(JoinPath(kDirectory, Names()[0]), 10, 3);
+    PutJobs(&bed, 0, 500);
+    CHECK_OK(bed.store()->Close());
+  }
+  EXPECT_FALSE(NamesFile(&env_));
+}
+
 // The file still has the compacted changes, before a start and after it.
 TEST_F(IndexFilesTest, AKeysChangesAreThoseThatCanBeRead) {
   const auto changes = [](Bed* bed) {

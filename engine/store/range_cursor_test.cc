@@ -86,7 +86,7 @@ class RangeCursorTest : public ::testing::Test {
     std::vector<KeyValue> page;
     for (bool more = true; more;) {
       ASSIGN_OR_RETURN(more, cursor->Read({begin, end}, reverse, &page));
-      between(page);
+      if (!page.empty()) between(page);
       for (const KeyValue& kv : page) pairs.emplace_back(kv.key, kv.value);
       if (more && reverse) end = page.back().key;
       if (more && !reverse) begin = std::string(page.back().key) + '\0';

@@ -54,8 +54,11 @@ StatusOr<KeyRecord> RestoreBatch::RowOf(ChangeId id, bool tombstone,
 Status RestoreBatch::Read(View::Iterator* iterator, size_t max_rows) {
   rows_.clear();
   copies_.Clear();
-  for (; iterator->Valid() && rows_.size() < max_rows; iterator->Next()) {
+  for (; iterator->Valid(); iterator->Next()) {
     ASSIGN_OR_RETURN(KeyRecord row, Decode(iterator->key(), iterator->value()));
+    if (rows_.size() >= max_rows &&
+        row.newest.id.main != rows_.back().newest.id.main)
+      break;
     row.LimitValue(value_bytes_);
     if (!iterator->stays()) {
       row.key = copies_.Copy(row.key);

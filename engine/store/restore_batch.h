@@ -35,8 +35,9 @@ class RestoreBatch {
   static StatusOr<KeyRecord> RowOf(ChangeId id, bool tombstone,
                                    std::string_view value);
 
-  // Replaces the rows with the next `max_rows` changes, or as many as there
-  // are. DataLoss for a record that is not a valid change.
+  // Replaces the rows with the next `max_rows` changes, at least one, and the
+  // rest of their last revision, so that no run ends inside a revision.
+  // DataLoss for a record that is not a valid change.
   Status Read(View::Iterator* iterator, size_t max_rows);
   bool empty() const { return rows_.empty(); }
   size_t size() const { return rows_.size(); }

@@ -67,9 +67,10 @@ TEST(RestoreBatchTest, HandsOnInKeyOrder) {
     auto iterator = (*view)->NewIterator(Table::kKey);
     iterator->SeekToFirst();
     RestoreBatch batch;
-    for (size_t from = 0; from < table.size(); from += 700) {
+    // A revision has three changes.
+    for (size_t from = 0; from < table.size(); from += 702) {
       ASSERT_TRUE(batch.Read(iterator.get(), 700).ok());
-      const size_t end = std::min(from + 700, table.size());
+      const size_t end = std::min(from + 702, table.size());
       std::vector<Change> expected(table.begin() + from, table.begin() + end);
       std::sort(expected.begin(), expected.end());
       std::vector<Change> found;

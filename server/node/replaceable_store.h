@@ -32,6 +32,11 @@ class ReplaceableStore final : public engine::Store {
   void DropOld();
 
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
+  Status Visit(
+      std::string_view key, Revision revision,
+      const std::function<void(const KeyValue&)>& visit) const override {
+    return get()->Visit(key, revision, visit);
+  }
   std::shared_ptr<engine::PinnedReader> Pin() const override;
   StatusOr<engine::HashKvResult> HashKv(Revision revision) const override;
   std::vector<engine::HashKvResult> CompactionHashes() const override {

@@ -13,7 +13,7 @@ sys.path.insert(0, str(pathlib.Path(os.path.abspath(__file__)).parents[1] / "har
 import cluster
 import server
 
-VALUE = "the value that will be damaged"
+VALUE = "the value that will be damaged" + "." * 200  # too long for the key index
 
 
 def flip_value(database):

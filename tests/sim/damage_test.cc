@@ -15,7 +15,9 @@ using std::chrono::seconds;
 
 class DamageTest : public testing::Test {
  protected:
-  static constexpr char kValue[] = "the value that will be damaged";
+  static constexpr char kValue[] =
+      "the value that will be damaged, which is so long that the key index has "
+      "no copy of it, and each read of it has to use the database file";
 
   explicit DamageTest(size_t members = 3) : cluster_(Options(members)) {
     CHECK_OK(cluster_.StartAll());

@@ -21,7 +21,10 @@ class RejoinTest : public ::testing::Test {
  protected:
   using Step = server::rejoin::Step;
   static constexpr char kDatabase[] = "data/member/snap/db";
-  static constexpr char kValue[] = "a value that every member must keep";
+  static constexpr char kValue[] =
+      "a value that every member must keep, which is so long that the key "
+      "index has no copy of it, and each read of it has to use the database "
+      "file";
 
   void Create(size_t members, server::NodeOptions node = {}) {
     node.auto_rejoin = true;

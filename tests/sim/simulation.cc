@@ -80,6 +80,8 @@ class Simulation {
         .pause = milliseconds(100),
         .rest = 1,
         .resident_bytes = options_.seed % 2 == 0 ? 0 : UINT64_MAX};
+    // Without values in the index, each get meets the damage of the database.
+    if (options_.seed % 4 < 2) node.index_file.value_bytes = 0;
     return options;
   }
 
