@@ -64,6 +64,8 @@ class CombiningLoop : public Loop {
 
   // If the loop has nothing else to do, runs `function` on it, on the caller's
   // thread, and returns true. Never waits. Returns false on the loop.
+  // If `function` throws, the loop runs nothing more, as with a posted
+  // function: later work must not build on a half-finished change.
   template <typename Work>
   bool RunIfIdle(const Work& function) {
     if (!EnterIfIdle()) return false;

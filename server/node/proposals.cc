@@ -1,6 +1,7 @@
 #include "server/node/proposals.h"
 
 #include <memory>
+#include <new>
 
 #include "base/limits.h"
 #include "server/errors.h"
@@ -76,7 +77,13 @@ std::optional<SpaceClaim> Proposals::TryAdmit(const PlainWrite& write,
   const int64_t cost = SpaceCost(write.puts(), bytes);
   std::optional<SpaceClaim> claim =
       cost == 0 ? SpaceClaim() : space_->TryClaim(cost);
-  if (claim.has_value()) write.Encode(id, data);
+  try {
+    if (claim.has_value()) write.Encode(id, data);
+  } catch (const std::bad_alloc&) {
+    // An exception would stop the loop. The caller copies the request for
+    // Propose instead, outside the loop, where a failure does no harm.
+    return std::nullopt;
+  }
   return claim;
 }
 

@@ -51,7 +51,7 @@ class Proposals final : public Consensus {
   void Propose(Term only_in, etcdserverpb::InternalRaftRequest* request,
                Reply reply, std::optional<bool> sync = std::nullopt);
   // If no limit would make Propose refuse or delay `write`, encodes it into
-  // `data` and returns its disk space.
+  // `data` and returns its disk space. Also nullopt if `data` cannot grow.
   std::optional<SpaceClaim> TryAdmit(const PlainWrite& write,
                                      std::string* data);
   // Raises the NOSPACE alarm for this member if it is not raised yet.
