@@ -116,8 +116,12 @@ void AppendCrcRecord(std::string* out, uint32_t crc) {
 }
 
 bool CanStoreRecords(uint64_t offset, uint64_t bytes, uint64_t segment_bytes) {
+  // Pages are written back at different times, so the disk could get the real
+  // head in one page and an unfinished copy in the next.
+  constexpr uint64_t kPageBytes = 4096;
+  static_assert(kPageBytes + 2 * kSectorBytes <= kPlaceholderFrameBytes);
   return offset % kSectorBytes + kPlaceholder.size() <= kSectorBytes &&
-         bytes + 2 * kSectorBytes <= kPlaceholderFrameBytes &&
+         offset % kPageBytes + bytes <= kPageBytes &&
          offset + kPlaceholderFrameBytes <= segment_bytes;
 }
 

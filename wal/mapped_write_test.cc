@@ -1,5 +1,6 @@
 // Unsynced writes through a mapping, which only the real file system has.
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/mman.h>
 #include <sys/ptrace.h>
@@ -14,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/posix/append_window.h"
 #include "tests/plants/planted.h"
 #include "wal/format.h"
 #include "wal/tail.h"
@@ -66,7 +68,7 @@ bool IsTornAt(std::string_view segment, uint64_t offset) {
 int CountDamagedStores() {
   int damaged = 0;
   for (const uint64_t offset : {512, 776, 1008}) {
-    for (const size_t bytes : {40, 700, 4000}) {
+    for (const size_t bytes : {40, 700, 3000}) {
       for (std::string& segment : PartialStores(offset, bytes)) {
         damaged += IsTornAt(segment, offset) ? 0 : 1;
         // As a reader judges it that does not know the placeholder.
@@ -89,6 +91,22 @@ TEST(StoreRecordsTest, APowerLossMayKeepThePlaceholderAndLaterSectors) {
   std::vector<std::string> states = PartialStores(512, 40);
   if (states.empty()) GTEST_SKIP() << "ptrace is unavailable";
   EXPECT_TRUE(IsTornAt(states[0].replace(1024, 9000, 9000, 'x'), 512));
+}
+
+TEST(StoreRecordsTest, StaysWithinOnePage) {
+  EXPECT_TRUE(CanStoreRecords(4096, 4096, 1 << 20));
+  EXPECT_TRUE(CanStoreRecords(8000, 192, 1 << 20));
+  EXPECT_FALSE(CanStoreRecords(8000, 200, 1 << 20));
+}
+
+TEST(AppendWindowTest, TrustsOnlyKnownFileSystems) {
+  const int in_tmpfs = memfd_create("log", MFD_CLOEXEC);
+  const int in_procfs = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
+  EXPECT_TRUE(OverwritesInPlace(in_tmpfs));
+  EXPECT_FALSE(OverwritesInPlace(in_procfs));
+  EXPECT_FALSE(OverwritesInPlace(-1));
+  close(in_tmpfs);
+  close(in_procfs);
 }
 
 class MappedLogTest : public testing::Test {
@@ -125,7 +143,8 @@ class MappedLogTest : public testing::Test {
   }
 
   const std::string directory_ = testing::TempDir() + "/mapped_log";
-  const WalOptions options_ = {.segment_bytes = 2'500'000};
+  const WalOptions options_ = {.segment_bytes = 2'500'000,
+                               .map_anywhere = true};
   std::vector<raft::Entry> entries_;
   std::unique_ptr<Wal> wal_;
 };

@@ -45,6 +45,8 @@ struct WalOptions {
   // For Open: Create has just made this log durable. If the log is still empty,
   // Open does not sync it again.
   bool just_created = false;
+  // For tests: use mapped writes on any file system.
+  bool map_anywhere = false;
 };
 
 // Where a reader of the log starts: the state machine has everything up to

@@ -43,7 +43,7 @@ Writer::~Writer() {
 
 Status Writer::Init() {
   ASSIGN_OR_RETURN(allocated_, tail()->Size());
-  window_ = AppendWindow::Of(tail());
+  window_ = AppendWindow::Of(tail(), options_.map_anywhere);
   PrepareNext();
   return Status::Ok();
 }
@@ -410,7 +410,8 @@ Status Writer::WriteHeader(SegmentKind kind, const std::string& header,
 
 void Writer::Adopt(PreparedSegment next, const SegmentName& name,
                    uint64_t header_bytes, uint32_t crc) {
-  window_ = short_ ? nullptr : AppendWindow::Of(next.file.get());
+  window_ = short_ ? nullptr
+                   : AppendWindow::Of(next.file.get(), options_.map_anywhere);
   TrimLastSegment();
   segments_.push_back(Segment{.name = name,
                               .path = JoinPath(directory_, name.ToString()),

@@ -1,7 +1,9 @@
 #include "base/posix/append_window.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/mman.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -20,17 +22,26 @@ constexpr std::array<char, kStepBytes + AppendWindow::kMaxBytes> kZeros = {};
 
 }  // namespace
 
-std::unique_ptr<AppendWindow> AppendWindow::Of(File* file) {
+// Not XFS, where a plain `cp` can share the blocks of an open file, and not
+// overlayfs, which hides the file system below it.
+bool OverwritesInPlace(int descriptor) {
+  struct statfs info = {};
+  return fstatfs(descriptor, &info) == 0 &&
+         (info.f_type == EXT4_SUPER_MAGIC || info.f_type == TMPFS_MAGIC);
+}
+
+std::unique_ptr<AppendWindow> AppendWindow::Of(File* file, bool map_anywhere) {
   const std::optional<int> descriptor = PosixDescriptor(*file);
   if (!descriptor.has_value()) return nullptr;
-  return std::unique_ptr<AppendWindow>(new AppendWindow(file, *descriptor));
+  return std::unique_ptr<AppendWindow>(new AppendWindow(
+      file, *descriptor, map_anywhere || OverwritesInPlace(*descriptor)));
 }
 
 // Writing zeros creates the pages faster than faults do. Populating them
 // returns an error where a store would raise SIGBUS; it needs Linux 5.14.
 bool AppendWindow::Advance(uint64_t offset, uint64_t bytes,
                            uint64_t file_bytes) {
-  if (failed_ || offset + bytes > file_bytes) return false;
+  if (!may_map_ || failed_ || offset + bytes > file_bytes) return false;
   const auto page = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   const uint64_t first = offset / page * page;
   const uint64_t zeros = std::max(offset, ready_);

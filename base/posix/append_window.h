@@ -10,6 +10,11 @@
 
 namespace strata {
 
+// Whether the file system of `descriptor` is known to need no new space to
+// overwrite allocated bytes. On others, a store into a mapping can raise SIGBUS
+// when the disk is full.
+bool OverwritesInPlace(int descriptor);
+
 // A writable mapping that follows the end of a log, so that a small append
 // needs no system call. Stored bytes are in the page cache: they survive the
 // process, and File::Sync makes them durable. Used by one thread at a time.
@@ -19,7 +24,8 @@ class AppendWindow {
 
   // Null unless Env::Posix() has opened `file`: another Env must see every
   // write. `file` outlives the window, and does not shrink while it exists.
-  static std::unique_ptr<AppendWindow> Of(File* file);
+  // Prepare always returns null, unless OverwritesInPlace or `map_anywhere`.
+  static std::unique_ptr<AppendWindow> Of(File* file, bool map_anywhere);
   ~AppendWindow() { Unmap(); }
 
   // Returns the address of `bytes` at `offset`, valid until the next call. The
@@ -43,8 +49,8 @@ class AppendWindow {
   }
 
  private:
-  AppendWindow(File* file, int descriptor)
-      : file_(file), descriptor_(descriptor) {}
+  AppendWindow(File* file, int descriptor, bool may_map)
+      : file_(file), descriptor_(descriptor), may_map_(may_map) {}
 
   bool Advance(uint64_t offset, uint64_t bytes, uint64_t file_bytes);
   bool Map(uint64_t begin);
@@ -52,10 +58,13 @@ class AppendWindow {
 
   File* const file_;
   const int descriptor_;
+  const bool may_map_;
   char* data_ = nullptr;  // null: nothing is mapped
   std::optional<MappingGuard> guard_;
   uint64_t begin_ = 0;  // the file offset of data_
-  uint64_t ready_ = 0;  // stores before this offset cause no page fault
+  // Pages before this offset have been made writable. Writeback may protect
+  // them again at any time, so a store can still fault.
+  uint64_t ready_ = 0;
   uint64_t written_back_ = 0;
   bool failed_ = false;
 };
