@@ -49,6 +49,17 @@ uint64_t MemoryFileBytes() {
   return bytes;
 }
 
+uint64_t LogBytes(Env* env) {
+  uint64_t bytes = 0;
+  const std::vector<std::string> names = env->List("db/member/wal").value();
+  for (const std::string& name : names) {
+    if (!name.ends_with(".wal")) continue;
+    const auto file = env->Open("db/member/wal/" + name, OpenMode::kReadOnly);
+    bytes += file.value()->Size().value();
+  }
+  return bytes;
+}
+
 int64_t ThreadCount() {
   return std::distance(fs::directory_iterator("/proc/self/task"), {});
 }
@@ -207,10 +218,13 @@ TEST_P(CheckpointTest, APowerLossAtAnyPointOfACloseLosesNothing) {
       const auto reopened = Db::Open("db", options);
       ASSERT_TRUE(reopened.ok()) << reopened.status();
       EXPECT_EQ((*reopened)->GetStats().value().keys, 30);
+      // The next Close makes up for the interrupted one.
+      ASSERT_TRUE((*reopened)->Close().ok());
+      EXPECT_LE(LogBytes(image.get()), 4U << 20);
     }).join();
   });
   auto db = Db::Open("db", options_).value();
-  for (int i = GetParam() ? 10 : 1; i > 0; --i) Fill(db.get(), 30, 10'000);
+  for (int i = GetParam() ? 15 : 1; i > 0; --i) Fill(db.get(), 30, 10'000);
   closing = true;
   ASSERT_TRUE(db->Close().ok());
   db.reset();

@@ -21,6 +21,7 @@ class DiscardingWal final : public Wal {
   Status ReleaseTo(LogIndex, uint64_t) override { return Status::Ok(); }
   void ShareDisk(LogSpace*) override {}
   Stats GetStats() const override { return {}; }
+  uint64_t TotalBytes() const override { return 0; }
 };
 
 }  // namespace

@@ -164,6 +164,9 @@ class Wal {
     uint64_t last_segment_bytes = 0;  // with its unused space
   };
   virtual Stats GetStats() const = 0;
+  // The size of all segments, with unused space. Asks the file system, and
+  // omits a segment for which that fails.
+  virtual uint64_t TotalBytes() const = 0;
 };
 
 }  // namespace strata

@@ -481,4 +481,14 @@ Wal::Stats Writer::GetStats() const {
   return stats;
 }
 
+uint64_t Writer::TotalBytes() const {
+  uint64_t total = allocated_;
+  for (size_t i = 0; i + 1 < segments_.size(); ++i) {
+    const auto file = env_->Open(segments_[i].path, OpenMode::kReadOnly);
+    if (!file.ok()) continue;
+    if (const auto bytes = (*file)->Size(); bytes.ok()) total += *bytes;
+  }
+  return total;
+}
+
 }  // namespace strata::wal

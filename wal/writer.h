@@ -56,6 +56,7 @@ class Writer final : public Wal {
   Status ReleaseTo(LogIndex index, uint64_t keep) override;
   void ShareDisk(LogSpace* space) override;
   Stats GetStats() const override;
+  uint64_t TotalBytes() const override;
 
  private:
   File* tail() { return segments_.back().file.get(); }

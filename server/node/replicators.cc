@@ -27,9 +27,15 @@ namespace {
 constexpr Duration kLeaseExtension = std::chrono::seconds(1);
 // To read this much of the log takes about as long as a checkpoint does.
 constexpr uint64_t kCheckpointBytes = 256 << 10;
-// A smaller segment is not worth the sync and the commit that removing it
-// takes.
-constexpr uint64_t kKeptSegmentBytes = 4 << 20;
+// A smaller log is not worth the sync and the commit that removing it takes.
+constexpr uint64_t kKeptLogBytes = 4 << 20;
+
+// A lower bound on how much of the log was read to open `dir`.
+uint64_t EntryBytes(const DataDir& dir) {
+  uint64_t bytes = 0;
+  for (const raft::Entry& entry : dir.entries) bytes += entry.data.size();
+  return bytes;
+}
 
 // Fails if the backend does not support a cluster of several members.
 Status CheckBackend(const NodeOptions& options) {
@@ -86,12 +92,14 @@ bool Replicators::MayDeferOpening(const DataDir& dir) const {
   return HasPrivateLog() && dir.applied == dir.last_index &&
          member_->cluster.snapshots_wanted() == 0 &&
          log.last_segment_bytes <= kCheckpointBytes &&
-         (log.segments == 1 || dir.snapshot_index == dir.last_index);
+         (log.segments == 1 || dir.snapshot_index == dir.last_index) &&
+         dir.wal->TotalBytes() <= kKeptLogBytes;
 }
 
 // A member that is alone has decided everything in its log, so all of it is
 // applied here.
 Status Replicators::StartAlone(DataDir* dir) {
+  checkpoint_overdue_ = HasPrivateLog() && EntryBytes(*dir) > kCheckpointBytes;
   AppliedPosition* const applied = parts_.machine->applied();
   RETURN_IF_ERROR(applied->Replay(*dir, parts_.machine->applier()));
   Opening opening(member_->options, *dir, member_->cluster.membership(),
@@ -299,8 +307,7 @@ void Replicators::PrepareCheckpoint() {
   // The flusher may still sync the log on the loop.
   const auto prepare = [this] {
     checkpoint_prepared_ =
-        wal_->GetStats().last_segment_bytes > kKeptSegmentBytes &&
-        local_->StartSegment().ok();
+        wal_->TotalBytes() > kKeptLogBytes && local_->StartSegment().ok();
   };
   // Avoids starting the loop's thread.
   auto* const loop = dynamic_cast<CombiningLoop*>(member_->world.loop);
@@ -311,7 +318,7 @@ void Replicators::PrepareCheckpoint() {
 void Replicators::Checkpoint() {
   if (!member_->options.checkpoint_on_stop) return;
   if (local_ == nullptr || raft_ != nullptr) return;
-  if (!checkpoint_prepared_ &&
+  if (!checkpoint_prepared_ && !checkpoint_overdue_ &&
       wal_->GetStats().last_segment_bytes <= kCheckpointBytes) {
     return;
   }
