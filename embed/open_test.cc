@@ -197,6 +197,26 @@ TEST_F(OpenTest, AnOpenThatOnlyReadsChangesNoFile) {
   }
 }
 
+TEST_F(OpenTest, TheErrorForADamagedSnapFileSaysHowToRecover) {
+  Fill(Db::Open("db", options_).value().get(), 500, 10'000);
+  std::string path;
+  const std::vector<std::string> names = env_.List("db/member/snap").value();
+  for (const std::string& name : names) {
+    if (name.ends_with(".snap"))
+      path = std::max(path, "db/member/snap/" + name);
+  }
+  std::string bytes = ReadFile(&env_, path, 1 << 20).value();
+  bytes[bytes.size() / 2] ^= 1;
+  ASSERT_TRUE(WriteFileAtomically(&env_, path, bytes).ok());
+  const Status refused = Db::Open("db", options_).status();
+  EXPECT_EQ(refused.code(), Code::kDataLoss);
+  EXPECT_NE(refused.message().find(path + " out of its directory"),
+            std::string::npos)
+      << refused;
+  ASSERT_TRUE(env_.Remove(path).ok());
+  EXPECT_EQ(Db::Open("db", options_).value()->GetStats().value().keys, 500);
+}
+
 // The parameter is whether the log is large enough for Close to remove it.
 class CheckpointTest : public OpenTest,
                        public testing::WithParamInterface<bool> {};

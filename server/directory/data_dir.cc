@@ -245,7 +245,10 @@ Status OpenAtKnownSnapshot(const NodeOptions& options, const NodeWorld& world,
   if (!log.ok() && !damaged.empty()) {
     // Nothing was changed: the member can start once the file is repaired.
     return DataLossError(damaged.front().error.message() +
-                         "; without it: " + log.status().message());
+                         "; without it: " + log.status().message() +
+                         ". To rebuild the file from the database, move " +
+                         damaged.front().path +
+                         " out of its directory and try again");
   }
   ASSIGN_OR_RETURN(dir->wal, std::move(log));
   return snapshot::SetAside(world.env, damaged, world.logger);
