@@ -406,6 +406,56 @@ TEST_F(ReadOnlyTest, AScanOfKeysKeepsNoValues) {
   EXPECT_EQ(keys[100].key, "large");
 }
 
+class CompressedScanTest : public ReadOnlyTest {
+ protected:
+  // 100 values of 2,000 bytes.
+  auto OpenStore() {
+    options_.compression = Compression::kZstd;
+    StartWriter();
+    Overwrite('a');
+    return Must(server::ReadOnlyStore::Open({.data_dir = "/d",
+                                             .env = &env_,
+                                             .logger = Logger::Null(),
+                                             .clock = NewLazyLoop("clock")}));
+  }
+};
+
+TEST_F(CompressedScanTest, ASortByValueCountsTheValuesThatItKeeps) {
+  const auto state = OpenStore();
+  const auto reader = state->store().Pin();
+  RangeRequest request = {.range = {"k", "m"}, .limit = 10};
+  request.sort_order = SortOrder::kAscend;
+  request.sort_target = SortTarget::kValue;
+  const auto scan = reader->Scan(request, std::nullopt);
+  size_t work = 800;  // for half of the keys
+  ASSERT_FALSE(Must(scan->Select(&work)));
+  EXPECT_GT(scan->memory_bytes(), 20'000u);
+  EXPECT_LT(scan->memory_bytes(), 40'000u);
+  work = SIZE_MAX;
+  ASSERT_TRUE(Must(scan->Step(&work)));
+  const RangeResult sorted = scan->Take();
+  ASSERT_EQ(sorted.size(), 10u);
+  EXPECT_EQ(sorted[0].key, "k0");
+}
+
+TEST_F(CompressedScanTest, EachPieceOwnsItsValues) {
+  const auto state = OpenStore();
+  const auto reader = state->store().Pin();
+  auto scan = reader->Scan({.range = {"k", "m"}}, std::nullopt);
+  size_t work = SIZE_MAX;
+  ASSERT_TRUE(Must(scan->Select(&work)));
+  std::vector<RangeResult> pieces;
+  for (bool done = false; !done; pieces.push_back(scan->Take())) {
+    work = 10;
+    done = Must(scan->Step(&work));
+    EXPECT_LT(scan->memory_bytes(), 40'000u);
+  }
+  scan.reset();
+  for (const RangeResult& piece : pieces) {
+    EXPECT_EQ(piece[0].value, std::string(2000, 'a'));
+  }
+}
+
 TEST_F(ReadOnlyTest, StaysWhereItWasAfterAFailedRefresh) {
   StartWriter();
   const Revision shown = Put("k", "1");

@@ -124,13 +124,16 @@ StatusOr<bool> RangeScan::Select(size_t* work) {
     keys_.resize(static_cast<size_t>(request_.limit));
     result_.more = true;
   }
-  view_copies_ = selection_.state()->view->Fork() != nullptr;
   return true;
 }
 
 StatusOr<bool> RangeScan::Step(size_t* work) {
   ASSIGN_OR_RETURN(const bool selected, Select(work));
   if (!selected) return false;
+  if (state_ == nullptr) {
+    state_ = ForOneRange(selection_.state());
+    view_copies_ = state_ != selection_.state();
+  }
   if (result_.kvs.empty()) {
     result_.kvs.reserve(std::min(keys_.size() - next_, *work));
   }
@@ -145,8 +148,7 @@ StatusOr<bool> RangeScan::Step(size_t* work) {
     for (size_t i = next_; i < next_ + count; ++i) {
       if (selection_.row(i).empty()) unread[size++] = keys_[i];
     }
-    const auto state = request_.keys_only ? ForOneRange(selection_.state())
-                                          : selection_.state();
+    const auto state = request_.keys_only ? ForOneRange(state_) : state_;
     const ReadState::Located located =
         state->Locate(std::span(unread).first(size));
     for (size_t i = 0, read = 0; i < count && unfinished(); ++i) {
@@ -155,7 +157,7 @@ StatusOr<bool> RangeScan::Step(size_t* work) {
       if (row.empty()) {
         ASSIGN_OR_RETURN(stored_bytes, AddNext(located[read++]));
       } else {
-        copied_bytes_ += row.size();
+        index_row_bytes_ += row.size();
         Append(row);
       }
       *work -= std::min(*work, 1 + stored_bytes / kBytesPerWork);
@@ -169,8 +171,8 @@ StatusOr<size_t> RangeScan::AddNext(std::string_view located) {
   // through short-lived views.
   const bool transient = view_copies_ && request_.keys_only;
   const std::shared_ptr<const ReadState> own =
-      transient && located.empty() ? ForOneRange(selection_.state()) : nullptr;
-  const ReadState& state = own != nullptr ? *own : *selection_.state();
+      transient && located.empty() ? ForOneRange(state_) : nullptr;
+  const ReadState& state = own != nullptr ? *own : *state_;
   ASSIGN_OR_RETURN(const std::string_view stored,
                    keyspace_.Value(state, keys_[next_], located));
   std::string_view kv = stored;
@@ -201,7 +203,8 @@ void RangeScan::Append(std::string_view kv) {
 uint64_t RangeScan::memory_bytes() const {
   return (selected_ ? keys_.capacity() * sizeof(KeyState)
                     : selection_.memory_bytes()) +
-         result_.kvs.capacity() * sizeof(std::string_view) + copied_bytes_;
+         result_.kvs.capacity() * sizeof(std::string_view) + copied_bytes_ +
+         index_row_bytes_;
 }
 
 RangeResult RangeScan::Take() {
@@ -212,9 +215,10 @@ RangeResult RangeScan::Take() {
   result.count = result_.count;
   result.revision = result_.revision;
   if (!result.kvs.empty()) {
-    result.pin =
-        Both(owner_, Both(selection_.row_bytes(),
-                          Both(std::move(copies_), selection_.state())));
+    result.pin = Both(
+        owner_, Both(selection_.row_bytes(),
+                     Both(std::move(copies_), std::exchange(state_, nullptr))));
+    copied_bytes_ = 0;
   }
   return result;
 }

@@ -71,7 +71,8 @@ class RangeScan {
   // An estimate of the memory that the scan holds.
   uint64_t memory_bytes() const;
 
-  // Returns the key-values located since the last call.
+  // Returns the key-values located since the last call. Their copies are freed
+  // with the result, and no longer count in memory_bytes().
   RangeResult Take();
 
  private:
@@ -92,6 +93,9 @@ class RangeScan {
   uint64_t bytes_ = 0;
   std::shared_ptr<Copies> copies_;  // shared with the result
   uint64_t copied_bytes_ = 0;       // there, or by the backend's view
+  uint64_t index_row_bytes_ = 0;    // kept by selection_
+  // Reads the values of the next result, and goes with it.
+  std::shared_ptr<const ReadState> state_;
   bool view_copies_ = false;
 };
 

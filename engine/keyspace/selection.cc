@@ -144,7 +144,7 @@ uint64_t Selection::memory_bytes() const {
       request_.limit > 0 ? std::min(taken_, static_cast<size_t>(request_.limit))
                          : taken_;
   return found_.capacity() * sizeof(KeyState) + sorted * kSortedKeyBytes +
-         copied_bytes_;
+         copied_bytes_ + (sorted_.has_value() ? sorted_->copied_bytes() : 0);
 }
 
 // Where the walk begins or continues.

@@ -1,6 +1,8 @@
 #include "engine/keyspace/sorted_keys.h"
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 #include "base/check.h"
 
@@ -27,14 +29,28 @@ Status SortedKeys::Fill(const KeyState& key, Row* row) const {
     case SortTarget::kMod:
       row->number = key.id.main.value();
       break;
-    case SortTarget::kValue: {
-      ASSIGN_OR_RETURN(const std::string_view bytes, state_->Value(key));
-      ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(bytes));
-      row->value = kv.value;
-      break;
-    }
+    case SortTarget::kValue:
+      return ReadValue(row);
     case SortTarget::kKey:
       break;
+  }
+  return Status::Ok();
+}
+
+// A view that copies values keeps them, so each is read through its own fork.
+Status SortedKeys::ReadValue(Row* row) const {
+  std::optional<ReadState> forked;
+  if (auto fork = state_->view->Fork()) {
+    forked.emplace(*state_).view = std::move(fork);
+  }
+  const ReadState& state = forked.has_value() ? *forked : *state_;
+  ASSIGN_OR_RETURN(const std::string_view bytes, state.Value(row->key));
+  ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(bytes));
+  row->value = kv.value;
+  if (forked.has_value()) {
+    row->copy = std::make_unique_for_overwrite<char[]>(kv.value.size());
+    std::ranges::copy(kv.value, row->copy.get());
+    row->value = {row->copy.get(), kv.value.size()};
   }
   return Status::Ok();
 }
@@ -54,13 +70,17 @@ Status SortedKeys::Add(const KeyState& key) {
   RETURN_IF_ERROR(Fill(key, &row));
   row.turn = added_++;
   if (rows_.size() < limit_) {
-    rows_.push_back(row);
+    if (row.copy != nullptr) copied_bytes_ += row.value.size();
+    rows_.push_back(std::move(row));
     if (rows_.size() == limit_) {
       std::make_heap(rows_.begin(), rows_.end(), before);
     }
   } else if (Before(row, rows_.front())) {
     std::pop_heap(rows_.begin(), rows_.end(), before);
-    rows_.back() = row;
+    Row& worst = rows_.back();
+    if (worst.copy != nullptr) copied_bytes_ -= worst.value.size();
+    if (row.copy != nullptr) copied_bytes_ += row.value.size();
+    worst = std::move(row);
     std::push_heap(rows_.begin(), rows_.end(), before);
   }
   return Status::Ok();
@@ -72,6 +92,8 @@ std::vector<KeyState> SortedKeys::Take() {
   std::vector<KeyState> keys;
   keys.reserve(rows_.size());
   for (const Row& row : rows_) keys.push_back(row.key);
+  rows_ = std::vector<Row>();
+  copied_bytes_ = 0;
   return keys;
 }
 

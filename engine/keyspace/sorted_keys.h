@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -28,7 +29,9 @@ class SortedKeys {
 
   Status Add(const KeyState& key);
   uint64_t added() const { return added_; }
-  // Returns the best keys, in order. Call after the last Add().
+  // The size of the values that it owns, which it does if the view copies.
+  uint64_t copied_bytes() const { return copied_bytes_; }
+  // Returns the best keys, in order. Call once, after the last Add().
   std::vector<KeyState> Take();
 
  private:
@@ -37,9 +40,11 @@ class SortedKeys {
     std::string_view value;  // then this; one of the two is the same in all
     uint64_t turn = 0;
     KeyState key;
+    std::unique_ptr<char[]> copy;  // owns `value`, or is null
   };
 
   Status Fill(const KeyState& key, Row* row) const;
+  Status ReadValue(Row* row) const;
   bool Before(const Row& a, const Row& b) const;
 
   const SortTarget target_;
@@ -47,6 +52,7 @@ class SortedKeys {
   const size_t limit_;
   const ReadState* const state_;
   uint64_t added_ = 0;
+  uint64_t copied_bytes_ = 0;
   std::vector<Row> rows_;  // a heap once there are limit_
 };
 
