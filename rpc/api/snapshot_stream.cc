@@ -60,6 +60,7 @@ class SnapshotStream : public StreamHandler,
 
   // On the copier.
   Status Send(std::string_view bytes) {
+    if (bytes.empty()) return AwaitRoom();  // fails if the client has left
     while (!bytes.empty()) {
       RETURN_IF_ERROR(AwaitRoom());
       const std::string_view piece = bytes.substr(0, kBlobBytes);

@@ -53,33 +53,23 @@ bool IsLate(const server::OutgoingSnapshot& snapshot, uint64_t sent_bytes) {
                          due * static_cast<double>(snapshot.database_bytes);
 }
 
-// Passes on what comes after the first `offset` bytes.
-class Rest {
- public:
-  Rest(uint64_t offset, server::OutgoingSnapshot::Sink sink)
-      : skip_(offset), sink_(std::move(sink)) {}
-
-  Status Write(std::string_view bytes) {
-    const uint64_t skipped = std::min<uint64_t>(skip_, bytes.size());
-    skip_ -= skipped;
-    bytes.remove_prefix(skipped);
-    return bytes.empty() ? Status::Ok() : sink_(bytes);
-  }
-
- private:
-  uint64_t skip_;
-  const server::OutgoingSnapshot::Sink sink_;
-};
-
-// The message, then the database from `offset` on.
+// The message, then the database from `offset` on. Until the database has
+// produced that byte, `sink` gets only empty pieces.
 Status WriteBody(const server::OutgoingSnapshot& snapshot, uint64_t offset,
                  const server::OutgoingSnapshot::Sink& sink) {
   std::string head;
   MessageEncoder().Encode(snapshot.message, &head);
-  RETURN_IF_ERROR(sink(head));
-  Rest rest(offset, sink);
-  return snapshot.write_database(
-      [&rest](std::string_view bytes) { return rest.Write(bytes); });
+  const auto write = [&](std::string_view bytes) {
+    const uint64_t skipped = std::min<uint64_t>(offset, bytes.size());
+    offset -= skipped;
+    bytes.remove_prefix(skipped);
+    if (!bytes.empty() && !head.empty()) {
+      RETURN_IF_ERROR(sink(std::exchange(head, {})));
+    }
+    return sink(bytes);
+  };
+  RETURN_IF_ERROR(snapshot.write_database(write));
+  return head.empty() ? Status::Ok() : sink(head);
 }
 
 Status WriteCompressed(const server::OutgoingSnapshot& snapshot,
@@ -89,7 +79,7 @@ Status WriteCompressed(const server::OutgoingSnapshot& snapshot,
   ZstdWriter writer(sink);
   RETURN_IF_ERROR(WriteBody(snapshot, offset, [&](std::string_view bytes) {
     RETURN_IF_ERROR(pace(bytes));
-    return writer.Write(bytes);
+    return bytes.empty() ? Status::Ok() : writer.Write(bytes);
   }));
   return writer.Finish();
 }
@@ -189,10 +179,8 @@ Status SnapshotSender::SendAll(const server::OutgoingSnapshot& snapshot,
   return outcome.status;
 }
 
-SnapshotSender::Outcome SnapshotSender::SendFrom(
-    const server::OutgoingSnapshot& snapshot, bool ours,
-    const std::string& name, uint64_t offset) {
-  const bool compress = ours && options_.compress;
+FetchRequest SnapshotSender::MakeRequest(bool ours, const std::string& name,
+                                         uint64_t offset) const {
   FetchRequest request;
   request.url = options_.urls->Pick();
   request.method = "POST";
@@ -201,22 +189,37 @@ SnapshotSender::Outcome SnapshotSender::SendFrom(
   request.headers.emplace_back("Content-Type", "application/octet-stream");
   request.own_connection = true;
   if (ours) {
-    if (compress) request.headers.emplace_back("Content-Encoding", "zstd");
+    if (options_.compress) {
+      request.headers.emplace_back("Content-Encoding", "zstd");
+    }
     request.headers.emplace_back("X-Strata-Snapshot", name);
     request.headers.emplace_back("X-Strata-Offset", std::to_string(offset));
   }
   request.streams_body = true;
   request.idle_timeout = kIdleTimeout;
-  const std::string url = request.url;
-  auto answer = std::make_shared<std::promise<StatusOr<HttpResponse>>>();
-  const auto fetch = Begin(std::move(request), [answer](auto response) {
-    answer->set_value(std::move(response));
-  });
-  if (fetch == nullptr) return {.status = Cut()};
+  return request;
+}
 
+// The request begins only when there are bytes to send. A large store can take
+// longer to produce the first one than either end lets a connection idle.
+SnapshotSender::Outcome SnapshotSender::SendFrom(
+    const server::OutgoingSnapshot& snapshot, bool ours,
+    const std::string& name, uint64_t offset) {
+  const bool compress = ours && options_.compress;
+  const FetchRequest request = MakeRequest(ours, name, offset);
+  const std::string& url = request.url;
+  auto answer = std::make_shared<std::promise<StatusOr<HttpResponse>>>();
+  std::shared_ptr<Fetch> fetch;
   Pace pace(options_.bytes_per_second, options_.client->Now());
   uint64_t sent = offset;
   const auto wait = [&](std::string_view bytes) {
+    if (bytes.empty()) return stopped() ? Cut() : Status::Ok();
+    if (fetch == nullptr) {
+      fetch = Begin(request, [answer](auto response) {
+        answer->set_value(std::move(response));
+      });
+      if (fetch == nullptr) return Cut();
+    }
     if (!IsLate(snapshot, sent)) {
       Wait(pace.After(bytes.size(), options_.client->Now()));
     }
@@ -231,8 +234,9 @@ SnapshotSender::Outcome SnapshotSender::SendFrom(
       compress ? WriteCompressed(snapshot, offset, send, wait)
                : WriteBody(snapshot, offset, [&](std::string_view bytes) {
                    RETURN_IF_ERROR(wait(bytes));
-                   return send(bytes);
+                   return bytes.empty() ? Status::Ok() : send(bytes);
                  });
+  if (fetch == nullptr) return {.status = status};
   if (status.ok()) {
     fetch->EndBody();
   } else {

@@ -48,6 +48,8 @@ class SnapshotSender {
     bool broken = false;
   };
   Status SendAll(const server::OutgoingSnapshot& snapshot, bool ours);
+  FetchRequest MakeRequest(bool ours, const std::string& name,
+                           uint64_t offset) const;
   Outcome SendFrom(const server::OutgoingSnapshot& snapshot, bool ours,
                    const std::string& name, uint64_t offset);
   std::optional<uint64_t> AskProgress(const std::string& name);

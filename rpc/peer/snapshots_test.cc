@@ -64,6 +64,19 @@ TEST_F(SnapshotsTest, SnapshotsArriveWhole) {
   EXPECT_EQ(two_.inbox.messages[0], Snapshot(0, nullptr).message);
 }
 
+TEST_F(SnapshotsTest, EmptyPiecesDoNotEndTheBody) {
+  Connect();
+  server::OutgoingSnapshot snapshot = Snapshot(4, Told());
+  snapshot.write_database = [](const server::OutgoingSnapshot::Sink& sink) {
+    for (const char* piece : {"", "da", "", "ta"}) RETURN_IF_ERROR(sink(piece));
+    return Status::Ok();
+  };
+  one_.transport->SendSnapshot(std::move(snapshot));
+  ASSERT_TRUE(one_.inbox.Await([&] { return sent_ + failed_ > 0; }));
+  EXPECT_EQ(sent_, 1);
+  EXPECT_EQ(two_.inbox.database, "data");
+}
+
 // Nor does it take a stream to know that the other is ours.
 TEST_F(SnapshotsTest, SnapshotsToWhoIsNewAreCompressedToo) {
   one_.transport->SetPeer(MemberId(2), {relay_.url()});

@@ -163,6 +163,20 @@ TEST_F(CompressionTest, ADictionaryStaysWhileARowOrAViewNeedsIt) {
   EXPECT_EQ(Shows(*reader->NewView().value()->Fork(), before), Status::Ok());
 }
 
+TEST_F(CompressionTest, ASnapshotCanBeCanceledBeforeItsFirstByte) {
+  Batch batch;
+  for (int i = 0; i < 100; ++i) {
+    batch.Put(Table::kKey, Key(i), std::string(50'000, '\n'));
+  }
+  CHECK_OK(backend_->Write(batch));
+  const Status status = backend_->WriteSnapshot(
+      *backend_->NewView().value(), [](std::string_view piece) {
+        EXPECT_TRUE(piece.empty());
+        return UnavailableError("stopped");
+      });
+  EXPECT_EQ(status.code(), Code::kUnavailable);
+}
+
 TEST_F(CompressionTest, ProgramsThatWriteLittleInEachRunGetADictionary) {
   for (int run = 0; run < 40; ++run) {
     backend_.reset();

@@ -16,6 +16,13 @@ namespace strata::engine::btree {
 namespace {
 
 constexpr size_t kImagePieceBytes = 1 << 20;
+constexpr uint64_t kPagesPerCancelCheck = 4096;
+
+// A page of the image and its overflow pages.
+struct ImageRun {
+  PageId first;
+  uint64_t count = 0;
+};
 
 // An element of a page of the image.
 struct ImageItem {
@@ -34,7 +41,7 @@ size_t ImagePageBytes(std::span<const ImageItem> items) {
   return bytes;
 }
 
-void EncodeImagePage(std::span<const ImageItem> items, bool leaf, PageRun run,
+void EncodeImagePage(std::span<const ImageItem> items, bool leaf, ImageRun run,
                      char* out) {
   std::vector<Item> views;
   views.reserve(items.size());
@@ -45,21 +52,28 @@ void EncodeImagePage(std::span<const ImageItem> items, bool leaf, PageRun run,
               static_cast<uint32_t>(run.count - 1), out);
 }
 
-// Numbers the pages after the metas, and sends them to the sink, if any.
+// Numbers the pages after the metas, and sends them to the sink unless only
+// the layout is wanted.
 class PageStream {
  public:
-  PageStream(uint32_t page_size, const Backend::Sink* sink)
-      : page_size_(page_size), sink_(sink) {}
+  PageStream(uint32_t page_size, const Backend::Sink* sink, bool layout_only)
+      : page_size_(page_size), sink_(sink), layout_only_(layout_only) {}
 
   uint32_t page_size() const { return page_size_; }
   uint64_t pages() const { return pages_; }
-  bool layout_only() const { return sink_ == nullptr; }
+  bool layout_only() const { return layout_only_; }
 
   StatusOr<PageId> Append(std::span<const ImageItem> items, bool leaf) {
-    const PageRun run = {PageId(pages_),
-                         PagesForBytes(ImagePageBytes(items), page_size_)};
+    const ImageRun run = {PageId(pages_),
+                          PagesForBytes(ImagePageBytes(items), page_size_)};
     pages_ += run.count;
-    if (layout_only()) return run.first;
+    if (layout_only_) {
+      if (pages_ >= next_check_) {
+        next_check_ = pages_ + kPagesPerCancelCheck;
+        RETURN_IF_ERROR((*sink_)(""));
+      }
+      return run.first;
+    }
     if (piece_.size() >= kImagePieceBytes) RETURN_IF_ERROR(Flush());
     const size_t at = piece_.size();
     piece_.resize(at + run.count * page_size_);
@@ -77,6 +91,8 @@ class PageStream {
  private:
   const uint32_t page_size_;
   const Backend::Sink* const sink_;
+  const bool layout_only_;
+  uint64_t next_check_ = kPagesPerCancelCheck;
   uint64_t pages_ = 2;
   std::string piece_;
 };
@@ -210,7 +226,7 @@ class ImagePass {
 
 Status WritePlainImage(const PlainView& view, const Backend::Sink& sink) {
   Meta meta = view.state().meta();
-  PageStream layout(meta.page_size, nullptr);
+  PageStream layout(meta.page_size, &sink, /*layout_only=*/true);
   ASSIGN_OR_RETURN(const PageId root, ImagePass(&view, &layout).Run());
   meta.version = kVersion;
   meta.root.root = root.value();
@@ -221,7 +237,7 @@ Status WritePlainImage(const PlainView& view, const Backend::Sink& sink) {
     meta.tx = meta.tx / 2 * 2 + slot;  // bbolt derives the slot from it
     RETURN_IF_ERROR(sink(EncodeMeta(meta, slot, mark)));
   }
-  PageStream pages(meta.page_size, &sink);
+  PageStream pages(meta.page_size, &sink, /*layout_only=*/false);
   RETURN_IF_ERROR(ImagePass(&view, &pages).Run().status());
   return pages.Flush();
 }
