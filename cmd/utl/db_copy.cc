@@ -1,3 +1,9 @@
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+
 #include "base/bytes.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/reading/db_reader.h"
@@ -148,14 +154,38 @@ StatusOr<Sizes> Copy(const Context& context, CopyPlan plan,
   return sizes;
 }
 
-// Replaces the file at `path` with its copy.
+// Gives `to` the owner and mode of `from`. If this user may not change the
+// owner, `to` stays as it is.
+Status KeepOwnerAndMode(const std::string& from, const std::string& to) {
+  struct stat old = {};
+  if (stat(from.c_str(), &old) != 0) return ErrnoError("stat " + from, errno);
+  const int fd = open(to.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+  if (fd < 0) return ErrnoError("open " + to, errno);
+  const bool kept = fchown(fd, old.st_uid, old.st_gid) == 0 &&
+                    fchmod(fd, old.st_mode & 0777) == 0 && fsync(fd) == 0;
+  const int error = errno;
+  close(fd);
+  if (kept || error == EPERM || error == ENOTSUP) return Status::Ok();
+  return ErrnoError("keep the owner and mode of " + from, error);
+}
+
+// Replaces the file at `path` with its copy. Removes the directory
+// `stale_index`, if given, while the database is still locked.
 StatusOr<Sizes> CopyInPlace(const Context& context, const std::string& path,
-                            std::optional<Compression> compression) {
+                            std::optional<Compression> compression,
+                            const std::string& stale_index = "") {
   const CopyPlan plan = {.from = path,
                          .to = path + ".tmp",
                          .mode = OpenMode::kCreate,
                          .compression = compression};
   return Copy(context, plan, [&]() -> Status {
+    if (context.env == Env::Posix()) {
+      RETURN_IF_ERROR(KeepOwnerAndMode(path, plan.to));
+    }
+    if (!stale_index.empty()) {
+      RETURN_IF_ERROR(context.env->RemoveAll(stale_index));
+      RETURN_IF_ERROR(context.env->SyncDir(DirName(stale_index)));
+    }
     RETURN_IF_ERROR(context.env->Rename(plan.to, path));
     return context.env->SyncDir(DirName(path));
   });
@@ -200,7 +230,10 @@ Status RewriteFile(const Context& context, const CopyArguments& options) {
                    DatabasePath(context.env, options.target));
   const Compression compression =
       options.compression == "zstd" ? Compression::kZstd : Compression::kNone;
-  ASSIGN_OR_RETURN(const Sizes sizes, CopyInPlace(context, path, compression));
+  // Only the index of an uncompressed store has copies of small values.
+  const std::string index = JoinPath(options.target.data_dir, "member/index");
+  ASSIGN_OR_RETURN(const Sizes sizes,
+                   CopyInPlace(context, path, compression, index));
   PrintFields(context, {{"file", path},
                         {"compression", options.compression},
                         {"before_bytes", sizes.before},

@@ -43,6 +43,20 @@ Status RemoveIfThere(Env* env, const std::string& path, BackendKind kind) {
                                        : env->Remove(path);
 }
 
+// Removes the files of an interrupted `stratautl db rewrite`. The caller holds
+// the database's write lock, so no rewrite is running.
+void RemoveUnfinishedRewrite(Env* env, const std::string& database,
+                             Logger* logger) {
+  const std::string copy = database + ".tmp.rewriting";
+  if (!env->Exists(copy)) return;
+  for (const std::string& path : {database + ".tmp", copy}) {
+    const Status removed = RemoveIfThere(env, path, BackendKind::kBtree);
+    if (removed.ok()) continue;
+    logger->Warn("failed to remove a file of an interrupted rewrite",
+                 {{"error", removed}});
+  }
+}
+
 // One conversion.
 class Conversion {
  public:
@@ -228,7 +242,13 @@ StatusOr<std::unique_ptr<Backend>> OpenBackend(Env* env,
   }
   if (options.kind == BackendKind::kMem) return NewMemBackend();
   RETURN_IF_ERROR(env->MakeDirs(snap));
-  return OpenAt(env, BackendPath(snap, options.kind), options, logger);
+  const std::string path = BackendPath(snap, options.kind);
+  auto backend = OpenAt(env, path, options, logger);
+  if (backend.ok() && options.kind == BackendKind::kBtree &&
+      !options.btree.read_only) {
+    RemoveUnfinishedRewrite(env, path, logger);
+  }
+  return backend;
 }
 
 StatusOr<ConvertResult> ConvertBackend(Env* env, const std::string& snap,

@@ -5,6 +5,7 @@ compression_test.py STRATAD STRATAUTL STORED_DIRECTORY [OLDER_STRATAD...]
 STORED_DIRECTORY is an archive of the directory that fill() wrote when the format was new.
 """
 import base64
+import contextlib
 import json
 import os
 import pathlib
@@ -51,6 +52,11 @@ def contents(folder: pathlib.Path) -> dict[pathlib.Path, int]:
     return {path: hash(path.read_bytes()) for path in folder.rglob("*") if path.is_file()}
 
 
+def has_flag(program: str, flag: str) -> bool:
+    done = subprocess.run([program, "--help"], capture_output=True, text=True)
+    return flag in done.stdout + done.stderr
+
+
 def utl(*arguments: object, code: int = 0) -> str:
     done = subprocess.run([STRATAUTL, *map(str, arguments)], capture_output=True, text=True)
     assert done.returncode == code, (arguments, done.stdout, done.stderr)
@@ -82,9 +88,11 @@ class DirectoryTest(unittest.TestCase):
             member.stop()
         self.assertEqual(COMPRESSED, versions(data / DATABASE))
         before = contents(data)
-        for program in (server.ETCD, server.ETCD_3_5, *OLDER):
-            with self.subTest(program):
-                other = server.Server(program, data_dir=data)
+        commands = [[program] for program in (server.ETCD, server.ETCD_3_5, *OLDER)]
+        commands += [[program, "--auto-rejoin"] for program in OLDER if has_flag(program, "--auto-rejoin")]
+        for program, *flags in commands:
+            with self.subTest(program, flags=flags):
+                other = server.Server(program, data_dir=data, flags=flags)
                 self.addCleanup(other.close)
                 other.launch()
                 self.assertFalse(other.serves())
@@ -100,6 +108,26 @@ class DirectoryTest(unittest.TestCase):
         self.rewrite("zstd")
         self.assertLess(self.database.stat().st_size, plain_bytes / 3)
         self.assertEqual([self.database], list(self.database.parent.glob("db*")))
+        self.check_serves(STRATAD, self.data)
+
+    def test_a_start_removes_an_interrupted_rewrite(self) -> None:
+        for name in ("db.tmp", "db.tmp.rewriting"):
+            self.database.with_name(name).touch()
+        self.check_serves(STRATAD, self.data)
+        self.assertEqual([self.database], list(self.database.parent.glob("db*")))
+
+    def test_a_rewrite_keeps_owner_and_mode_and_removes_the_index(self) -> None:
+        self.check_serves(STRATAD, self.data)
+        index = self.data / "member/index"
+        index.mkdir(exist_ok=True)
+        self.database.chmod(0o660)
+        with contextlib.suppress(OSError):  # needs root
+            os.chown(self.database, 1234, 1234)
+        old = self.database.stat()
+        self.rewrite("none")
+        new = self.database.stat()
+        self.assertEqual((old.st_uid, old.st_gid, old.st_mode), (new.st_uid, new.st_gid, new.st_mode))
+        self.assertFalse(index.exists())
         self.check_serves(STRATAD, self.data)
 
     def test_tools_show_plain_data(self) -> None:
