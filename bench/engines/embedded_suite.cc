@@ -214,9 +214,29 @@ class EmbeddedSuite {
     return WithStore([&] { return Write(0, data_->keys(), batch); });
   }
 
-  // LevelDB turns its log into tables when it is opened.
+  // Waits up to two minutes for background writes to stop. Once there have been
+  // some, it takes a longer pause, because a compaction may be in a sync.
+  Status AwaitQuiet() {
+    constexpr uint64_t kNoiseBytes = 64 << 10;  // such as an engine's info log
+    const Clock::time_point deadline = Clock::now() + std::chrono::minutes(2);
+    std::chrono::milliseconds pause(DiskBytes() < (4 << 20) ? 5 : 100);
+    while (Clock::now() < deadline) {
+      const uint64_t before = ReadProcessStat().written_bytes;
+      std::this_thread::sleep_for(pause);
+      RETURN_IF_ERROR(monitor_->CheckInterrupt());
+      if (ReadProcessStat().written_bytes <= before + kNoiseBytes) {
+        return Status::Ok();
+      }
+      pause = std::chrono::seconds(1);
+    }
+    notes_.push_back(engine_ + " was still writing two minutes after a load.");
+    return Status::Ok();
+  }
+
+  // Lets an LSM tree turn its log into tables and finish its compactions, which
+  // would otherwise be charged to later rows.
   Status Settle() {
-    RETURN_IF_ERROR(WithStore([] { return Status::Ok(); }));
+    RETURN_IF_ERROR(WithStore([&] { return AwaitQuiet(); }));
     return SyncFiles(options_.directory, /*evict=*/false);
   }
 
@@ -508,19 +528,22 @@ class EmbeddedSuite {
     if (const Status usable = CheckMemoryCgroup(cgroup_); !usable.ok()) {
       return SkipLowMemory(usable.message());
     }
+    const DataShape shape = KilobyteShape();
+    const uint64_t quarter =
+        shape.keys * (shape.key_bytes + shape.value_bytes) / 4;
+    const uint64_t limit = quarter - quarter % (1 << 20);
+    if (limit < kMinLimitBytes) {
+      return SkipLowMemory("the limit would be less than " +
+                           FormatBytes(kMinLimitBytes) + "; raise --keys");
+    }
     monitor_->Show("scan-low-memory");
-    RETURN_IF_ERROR(StartOver(KilobyteShape()));
+    RETURN_IF_ERROR(StartOver(shape));
     const auto load = [&]() -> StatusOr<std::string> {
       RETURN_IF_ERROR(Load(spec_.batch));
       RETURN_IF_ERROR(Settle());
       return std::string();
     };
     RETURN_IF_ERROR(RunInChild(load, *monitor_).status());
-    const uint64_t limit = AllocatedBytes(options_.directory) / 4;
-    if (limit < kMinLimitBytes) {
-      return SkipLowMemory(engine_ + " would get less than " +
-                           FormatBytes(kMinLimitBytes) + "; raise --keys");
-    }
     RETURN_IF_ERROR(SyncFiles(options_.directory, /*evict=*/true));
     const auto nanoseconds = RunWithMemoryLimit(
         cgroup_, limit, [&] { return ScanBriefly(limit / 4); }, *monitor_);

@@ -94,10 +94,11 @@ class ProgramTest(unittest.TestCase):
                                       ("v2", "cgroup.subtree_control", "memory.max")):
             (self.folder / parent).mkdir()
             (self.folder / parent / marker).write_text("cpu memory\n")
-            metrics, = self.summary(f"{line} --keys 100k --cgroup {parent}").values()
+            metrics, = self.summary(f"{line} --keys 140k --cgroup {parent}").values()
             group, = (self.folder / parent).glob("stratabench-*")
             self.assertEqual(int((group / limit).read_text()), metrics["memory-limit"] * 2**20)
             self.assertGreater(int((group / "cgroup.procs").read_text()), 1)
+            self.assertEqual(16, metrics["memory-limit"])
             self.assertGreater(metrics["scan-low-memory"], 0)
         for flags, reason in (("", "name its parent with --cgroup"), ("--cgroup .", "is not a cgroup"),
                               ("--cgroup missing", "cannot create a cgroup"), ("--cgroup v2", "raise --keys")):
