@@ -1,6 +1,7 @@
 """The Python interface. The tests of AnyStore run on an embedded store, a member and two servers."""
 import collections.abc
 import concurrent.futures
+import copy
 import gc
 import pickle
 import time
@@ -120,6 +121,11 @@ class AnyStore:
         batch.put(b"a", b"1").delete(b"old").put(b"a", b"2")
         self.assertEqual((3, before + 1), (len(batch), self.db.write(batch, sync=False)))
         self.assertEqual([(b"a", b"2")], [record[:2] for record in self.db.iterator()])
+
+    def test_a_copy_of_a_batch_outlives_the_original(self) -> None:
+        batch = copy.copy(strata.Batch().put(b"a", b"1")).put(b"b", b"2")
+        self.db.write(batch)
+        self.assertEqual((2, [b"a", b"b"]), (len(batch), keys(self.db.iterator())))
 
     def test_bulk_load(self):
         before = self.db.revision()

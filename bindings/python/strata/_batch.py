@@ -13,6 +13,14 @@ class Batch(_core.Batch):
     def __len__(self) -> int:
         return self._size
 
+    def __copy__(self) -> Self:
+        """A shallow copy: both batches share their operations until one is cleared."""
+        other = type(self).__new__(type(self))
+        other.__dict__.update(self.__dict__)
+        other._attach(address(self._handle), True)
+        other._size = self._size
+        return other
+
     def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
                end: Bytes | None = None) -> Self:
         keys = select(key, prefix, begin, end)
