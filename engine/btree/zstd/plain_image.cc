@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/btree/free/free_runs.h"
 #include "engine/btree/page/checksum.h"
 #include "engine/btree/page/node.h"
 #include "engine/btree/zstd/catalog.h"
@@ -17,12 +18,6 @@ namespace {
 
 constexpr size_t kImagePieceBytes = 1 << 20;
 constexpr uint64_t kPagesPerCancelCheck = 4096;
-
-// A page of the image and its overflow pages.
-struct ImageRun {
-  PageId first;
-  uint64_t count = 0;
-};
 
 // An element of a page of the image.
 struct ImageItem {
@@ -41,7 +36,7 @@ size_t ImagePageBytes(std::span<const ImageItem> items) {
   return bytes;
 }
 
-void EncodeImagePage(std::span<const ImageItem> items, bool leaf, ImageRun run,
+void EncodeImagePage(std::span<const ImageItem> items, bool leaf, PageRun run,
                      char* out) {
   std::vector<Item> views;
   views.reserve(items.size());
@@ -64,8 +59,8 @@ class PageStream {
   bool layout_only() const { return layout_only_; }
 
   StatusOr<PageId> Append(std::span<const ImageItem> items, bool leaf) {
-    const ImageRun run = {PageId(pages_),
-                          PagesForBytes(ImagePageBytes(items), page_size_)};
+    const PageRun run = {PageId(pages_),
+                         PagesForBytes(ImagePageBytes(items), page_size_)};
     pages_ += run.count;
     if (layout_only_) {
       if (pages_ >= next_check_) {
