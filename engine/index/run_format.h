@@ -64,8 +64,10 @@ struct Leaf {
   uint32_t live_before;
   std::array<uint32_t, kSlots> heads;    // unused ones have all bits set
   std::array<uint16_t, kSlots> offsets;  // from `begin`
+  // The low byte of each key's hash, which tells most equal heads apart.
+  std::array<uint8_t, kSlots> fingerprints;
 };
-static_assert(sizeof(Leaf) == 232);
+static_assert(sizeof(Leaf) == 264);
 
 // A node of the directory. Child i of node n is number n * kFanout + i of the
 // level below.

@@ -153,6 +153,7 @@ Status RunWriter::EndLeaf(std::string_view bound) {
   for (size_t slot = 0; slot < leaf_.size; ++slot) {
     leaf_.heads[slot] = leaf_.HeadOf(KeyOfSlot(slot));
     const uint64_t hash = hashes_[slot];
+    leaf_.fingerprints[slot] = static_cast<uint8_t>(hash);
     filter_[FilterLine::NumberOf(hash, filter_.size())].Add(hash);
   }
   if (leased_slots_ != 0) leased_.push_back({0, leaf_.number, leased_slots_});

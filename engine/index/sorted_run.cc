@@ -363,6 +363,7 @@ bool SortedRun::FindLeaf(std::string_view key, uint64_t* number) const {
       const uint64_t leaf = (first + child) << (Node::kFanoutBits * level);
       RecordBuffer buffer;
       KeyRecord record;
+      WarmLeaf(leaf, 2 * kRecordWarmBytes);
       if (!ReadAt(leaf * kLeafSlots, &buffer, &record)) return false;
       if (record.key <= key) {
         low = child;
@@ -376,15 +377,17 @@ bool SortedRun::FindLeaf(std::string_view key, uint64_t* number) const {
   return true;
 }
 
+bool SortedRun::FindLeaf(std::string_view key, Leaf* leaf) const {
+  uint64_t number = 0;
+  if (!FindLeaf(key, &number)) return false;
+  WarmLeaf(number, 1);  // the records may have a TLB miss of their own
+  return ReadLeaf(number, leaf);
+}
+
 bool SortedRun::Search(std::string_view key, size_t warm_bytes, Leaf* leaf,
                        Slot* slot, RecordBuffer* buffer,
                        KeyRecord* record) const {
-  uint64_t number = 0;
-  if (!FindLeaf(key, &number)) return false;
-  // The records begin at the leaf before, on a page with a TLB miss of its own.
-  if (number > 0) PrefetchLines(&bytes_[LeafOffset(number - 1)], 1);
-  PrefetchLines(&bytes_[LeafOffset(number)], sizeof(Leaf) + 64);
-  if (!ReadLeaf(number, leaf)) return false;
+  if (!FindLeaf(key, leaf)) return false;
   auto [low, high] = EqualHeads(leaf->heads, leaf->size, leaf->HeadOf(key));
   if (low < leaf->size) {
     PrefetchLines(&bytes_[leaf->begin + leaf->offsets[low]], warm_bytes);
@@ -413,11 +416,18 @@ StatusOr<bool> SortedRun::Find(const HashedKey& key, RecordBuffer* buffer,
   if (!Copy(FilterOffset(key.hash), sizeof(line), &line)) return damage();
   if (!line.MayHave(key.hash) || !Spans(key.key)) return false;
   Leaf leaf;
-  Slot slot;
-  if (!Search(key.key, kRecordWarmBytes, &leaf, &slot, buffer, record)) {
-    return damage();
+  if (!FindLeaf(key.key, &leaf)) return damage();
+  const auto [low, high] =
+      EqualHeads(leaf.heads, leaf.size, leaf.HeadOf(key.key));
+  for (size_t slot = low; slot < high; ++slot) {
+    if (leaf.fingerprints[slot] != static_cast<uint8_t>(key.hash)) continue;
+    PrefetchLines(
+        &bytes_[leaf.begin + leaf.offsets[slot]],
+        kRecordWarmBytes + std::min(key.key.size(), kRecordWarmBytes));
+    if (!ReadRecord(leaf, slot, buffer, record)) return damage();
+    if (CompareKeys(record->key, key.key) == 0) return true;
   }
-  return slot.equal;
+  return false;
 }
 
 std::unique_ptr<LayerCursor> SortedRun::NewCursor(bool reverse) const {
@@ -473,12 +483,20 @@ Status SortedRun::ForEachLeased(
 
 // --- prefetching ---
 
+// A leaf's records begin where the leaf before it ends.
+void SortedRun::WarmLeaf(uint64_t number, size_t record_bytes) const {
+  PrefetchLines(&bytes_[LeafOffset(number)], sizeof(Leaf));
+  const uint64_t begin =
+      number == 0 ? 0 : LeafOffset(number - 1) + sizeof(run_format::Leaf);
+  if (begin < bytes()) PrefetchLines(&bytes_[begin], record_bytes);
+}
+
 void SortedRun::WarmFilter(const HashedKey& key) const {
   PrefetchLines(&bytes_[FilterOffset(key.hash)], 1);
 }
 
 size_t SortedRun::Warm(std::span<HashedKey> keys, bool from_disk) const {
-  std::array<std::pair<std::string_view, uint64_t>, kWarmKeys> found;
+  std::array<std::pair<HashedKey, uint64_t>, kWarmKeys> found;
   size_t count = 0;
   size_t lacking = 0;
   for (const HashedKey key : keys) {
@@ -494,16 +512,16 @@ size_t SortedRun::Warm(std::span<HashedKey> keys, bool from_disk) const {
       mapping_->Prefetch(begin, std::min<uint64_t>(bytes, UINT16_MAX));
     } else {
       PrefetchLines(&bytes_[LeafOffset(number)], sizeof(Leaf));
-      found[count++] = {key.key, number};
+      found[count++] = {key, number};
     }
   }
   for (const auto& [key, number] : std::span(found).first(count)) {
     Leaf leaf;
     if (!ReadLeaf(number, &leaf)) break;
-    const auto [low, high] =
-        EqualHeads(leaf.heads, leaf.size, leaf.HeadOf(key));
-    if (low == high) continue;
-    PrefetchLines(&bytes_[leaf.begin + leaf.offsets[low]], kRecordWarmBytes);
+    for (size_t slot = 0; slot < leaf.size; ++slot) {
+      if (leaf.fingerprints[slot] != static_cast<uint8_t>(key.hash)) continue;
+      PrefetchLines(&bytes_[leaf.begin + leaf.offsets[slot]], kRecordWarmBytes);
+    }
   }
   return lacking;
 }

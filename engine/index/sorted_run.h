@@ -64,6 +64,8 @@ class SortedRun final : public Layer {
   uint64_t TableOffset(uint64_t leaf) const;
   uint64_t LeafOffset(uint64_t leaf) const;  // within the file, but unverified
 
+  void WarmLeaf(uint64_t number, size_t record_bytes) const;
+
   // These return false if they meet damage, which damage() then describes.
   bool Fail(uint64_t offset) const;
   bool Copy(uint64_t offset, size_t bytes, void* to) const;
@@ -73,6 +75,7 @@ class SortedRun final : public Layer {
   bool ReadAt(uint64_t position, RecordBuffer* buffer, KeyRecord* record) const;
   // The last leaf whose first key is <= `key`. REQUIRES: Spans(key)
   bool FindLeaf(std::string_view key, uint64_t* number) const;
+  bool FindLeaf(std::string_view key, Leaf* leaf) const;
   // Also finds the first slot with a key >= `key`. If they are equal, `record`
   // is that slot's. Prefetches `warm_bytes` from there. REQUIRES: Spans(key)
   bool Search(std::string_view key, size_t warm_bytes, Leaf* leaf, Slot* slot,

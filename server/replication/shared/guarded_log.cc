@@ -80,6 +80,7 @@ Status GuardedLog::StoreSnapshot(
   const auto watched = [&](const Sink& sink) {
     return write([&](std::string_view piece) {
       progressed_ = true;
+      if (piece.empty()) return Status::Ok();
       return Catching([&] { return sink(piece); });
     });
   };
