@@ -86,7 +86,7 @@ class RangeCursorTest : public ::testing::Test {
     std::vector<KeyValue> page;
     for (bool more = true; more;) {
       ASSIGN_OR_RETURN(more, cursor->Read({begin, end}, reverse, &page));
-      if (!page.empty()) between(page);
+      between(page);
       for (const KeyValue& kv : page) pairs.emplace_back(kv.key, kv.value);
       if (more && reverse) end = page.back().key;
       if (more && !reverse) begin = std::string(page.back().key) + '\0';
@@ -163,6 +163,7 @@ TEST_F(RangeCursorTest, MemoryIsOnePageOrOneLargeValue) {
   }
   Write(keys);
   const auto got = WalkAll(/*reverse=*/false, [&](const auto& page) {
+    if (page.empty()) return;
     if (page[0].key == "k") {
       EXPECT_EQ(page.size(), 1u);
     } else {

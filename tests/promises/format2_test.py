@@ -1,6 +1,6 @@
-"""A directory that release 822b301 wrote opens whole: format2_test.py STRATAD ARCHIVE
+"""A directory that release 822b301 or d6c9c407 wrote opens whole: format2_test.py STRATAD ARCHIVE
 
-It has level 3.7, auth, an index file of version 1, and a log that ends in a kill -9.
+It has level 3.7, auth, an index file of version 1 or 2, and a log that ends in a kill -9.
 The archive is laid out as for format1_test.py.
 """
 import json
