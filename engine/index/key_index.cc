@@ -243,7 +243,8 @@ void KeyIndex::Freeze(Revision complete) {
 
 void KeyIndex::Replace(LayerSpan inputs, std::shared_ptr<const Layer> merged,
                        const SweepState& swept) {
-  const auto first = std::ranges::search(layers_, inputs).begin();
+  const auto first =
+      std::search(layers_.begin(), layers_.end(), inputs.begin(), inputs.end());
   CHECK(first != layers_.end());
   // A merge down to the lowest layer also corrects the estimate.
   const uint64_t dropped =

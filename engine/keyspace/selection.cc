@@ -202,7 +202,8 @@ StatusOr<size_t> Selection::Walk(size_t keys) {
 void Selection::Take(const KeyRecord& record) {
   const bool keys_only = request_.keys_only;
   if (copies_rows_ && record.Serves(keys_only) &&
-      copied_bytes_ + found_.size() * sizeof(rows_[0]) < kMaxCopiedBytes) {
+      copied_bytes_ + found_.size() * sizeof(std::string_view) <
+          kMaxCopiedBytes) {
     if (row_bytes_ == nullptr) row_bytes_ = std::make_shared<Arena>();
     const KeyValue kv = record.ToKeyValue(keys_only);
     const size_t size = KeyValueSize(kv);

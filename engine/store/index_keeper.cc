@@ -78,10 +78,10 @@ bool IndexKeeper::UsesFiles() const {
 
 IndexKeeper::Snapshot IndexKeeper::Look() const {
   const ReaderLock lock(&keyspace_->lock);
-  const KeyIndex& index = keyspace_->index;
-  return {{index.frozen().begin(), index.frozen().end()},
-          index.swept(),
-          index.changes()};
+  const LayerSpan frozen = keyspace_->index.frozen();
+  return {{frozen.begin(), frozen.end()},
+          keyspace_->index.swept(),
+          keyspace_->index.changes()};
 }
 
 void IndexKeeper::Wake() {

@@ -277,8 +277,12 @@ TEST_F(TxnReadsTest, TheIndexDecidesWhatIsLong) {
        {.range = {"k10000", "k10003"}, .sort_order = SortOrder::kDescend},
        &few);
   EXPECT_EQ(few, Status::Ok()) << "whatever its flags";
-  ASSERT_TRUE(store_.Txn(AsTxn(DeleteRangeRequest{kAll})).ok());
+  const Revision empty = store_.Txn(AsTxn(DeleteRangeRequest{kAll}))->revision;
   Read(&call, {.range = kAll, .limit = 1}, &deleted);
+  EXPECT_EQ(deleted, Status::Ok()) << "it skips keys that are still deleted";
+  deleted.reset();
+  store_.Fill(600, "v");
+  Read(&call, {.range = kAll, .limit = 1, .revision = empty}, &deleted);
   EXPECT_FALSE(deleted.has_value()) << "it walks over 600 tombstones";
   RunAWhile();
   EXPECT_EQ(deleted, Status::Ok());
