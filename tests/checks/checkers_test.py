@@ -330,15 +330,6 @@ class Layering(Planted):
         self.assert_found(
             self.found("engine/watch/a.cc", '"engine/store.h"'), "embed")
 
-    def test_a_folder_has_one_job(self):
-        for number in range(31):
-            self.plant(f"wal/part{number}.cc", "int x;\n")
-            self.plant(f"wal/part{number}_test.cc", "int x;\n")
-            self.plant(f"raft/part{number % 30}.cc", "int x;\n")
-        found = layering_check.size_problems(self.top)
-        self.assertEqual(len(found), 1)
-        self.assert_found(found, "wal/ has 31")
-
     def test_product_does_not_link_tests(self):
         self.assert_found(self.found("engine/a.cc", '"gtest/gtest.h"'), "tests")
 

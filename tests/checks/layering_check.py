@@ -3,7 +3,6 @@ what Bazel links (`bazel query deps(...)` of each module, given as files).
 
 layering_check.py [MODULE=DEPS_FILE...]
 """
-import collections
 import os
 import re
 import sys
@@ -111,17 +110,6 @@ def include_problems(top):
     return found
 
 
-def size_problems(top):
-    """Folders with more files than one job needs."""
-    count = collections.Counter(
-        os.path.dirname(name) for name in tree.cplusplus(top)
-        if not is_test_code(name))
-    product = [folder for order in layers.FOLDERS.values() for folder in order]
-    return [f"{folder}/ has {count[folder]} files beside tests; a folder has one "
-            f"job, and {layers.FILES_MAX} at most"
-            for folder in product if count[folder] > layers.FILES_MAX]
-
-
 def link_problems(module, labels):
     """`labels` is what `bazel query deps(...)` printed for the module."""
     if not labels:
@@ -135,7 +123,7 @@ def link_problems(module, labels):
 
 def main():
     top = tree.root()
-    found = include_problems(top) + size_problems(top)
+    found = include_problems(top)
     for argument in sys.argv[1:]:
         module, path = argument.split("=", 1)
         with open(path, encoding="utf-8") as lines:

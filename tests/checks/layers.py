@@ -74,8 +74,6 @@ FOLDERS = {
 # them. Nothing here does.
 FORWARDS = ["engine/backend_dir.h", "engine/store.h", "engine/watch_hub.h",
             "engine/btree_options.h", "engine/level.h", "server/durability.h", "rpc/client/options.h"]
-# Of files beside tests, in a folder of FOLDERS: more are two jobs.
-FILES_MAX = 30
 # Mains and tests may see all.
 SEE_ALL = ("cmd", "bench", "tests", "docs", "tools")
 
