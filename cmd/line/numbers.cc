@@ -18,14 +18,16 @@ struct Unit {
   double nanoseconds;
 };
 // Longer names first: "ms" is not minutes.
-constexpr std::array<Unit, 8> kUnits = {{{"ns", 1},
-                                         {"us", 1e3},
-                                         {"\u00b5s", 1e3},  // micro
-                                         {"\u03bcs", 1e3},  // mu
-                                         {"ms", 1e6},
-                                         {"s", 1e9},
-                                         {"m", 60e9},
-                                         {"h", 3600e9}}};
+constexpr std::array<Unit, 10> kUnits = {{{"ns", 1},
+                                          {"us", 1e3},
+                                          {"\u00b5s", 1e3},  // micro
+                                          {"\u03bcs", 1e3},  // mu
+                                          {"ms", 1e6},
+                                          {"s", 1e9},
+                                          {"m", 60e9},
+                                          {"h", 3600e9},
+                                          {"d", 24 * 3600e9},
+                                          {"w", 7 * 24 * 3600e9}}};
 constexpr double kDurationMax = 9.2e18;
 
 Status ParseError() { return InvalidArgumentError("parse error"); }

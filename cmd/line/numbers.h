@@ -18,7 +18,8 @@ StatusOr<bool> ParseBool(std::string_view text);
 StatusOr<uint64_t> ParseUnsigned(std::string_view text);
 // Like ParseUnsigned, with an optional sign.
 StatusOr<int64_t> ParseSigned(std::string_view text);
-// "5s", "1h30m", "1.5ms", "-5s", "0"; a number needs its unit.
+// "5s", "1h30m", "1.5ms", "-5s", "0"; a number needs its unit. Unlike Go, it
+// also takes days of 24 hours and weeks: "7d", "2w".
 StatusOr<Duration> ParseDuration(std::string_view text);
 
 // Arguments of commands. `base` is 10 or 16, without a prefix. Errors are those

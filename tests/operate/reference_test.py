@@ -27,7 +27,7 @@ CONFIGURATION = """\
 - With `--config-file`, all other flags and variables are ignored.
 - `stratad --check-config`, added to any command line, validates it without starting.
 - A size may have a unit: `8GB` and `512M` are powers of 1000, `8GiB` and `512Mi` powers of 1024.
-- A duration has a unit, as in `100ms`, `5s` or `1h30m`, unless the flag's description names one.
+- A duration has a unit, as in `100ms`, `5s`, `1h30m`, `7d` or `2w`, unless the flag's description names one.
 - etcd does not accept the flags marked "Strata only".
 
 For the proxies' flags, run `stratad gateway start --help` or `stratad grpc-proxy start --help`.

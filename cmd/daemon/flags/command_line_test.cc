@@ -558,6 +558,7 @@ TEST(ValuesTest, Numbers) {
 
 TEST(ValuesTest, Durations) {
   using std::chrono::microseconds;
+  EXPECT_EQ(line::ParseDuration("1w1.5d2h").value(), std::chrono::hours(206));
   EXPECT_EQ(line::ParseDuration("+.5ms").value(), microseconds(500));
   EXPECT_EQ(line::ParseDuration("-1m0.5s").value(), microseconds(-60'500'000));
   EXPECT_EQ(line::ParseDuration("1\u00b5s").value(), microseconds(1));
