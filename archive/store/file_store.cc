@@ -1,6 +1,7 @@
 #include "archive/store/file_store.h"
 
 #include <atomic>
+#include <cerrno>
 #include <charconv>
 #include <string_view>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "archive/store/names.h"
 #include "base/bytes.h"
 #include "base/mutex.h"
+#include "base/posix/owner.h"
 #include "base/random.h"
 #include "base/strings.h"
 
@@ -20,6 +22,8 @@ constexpr int64_t kLeftoverSeconds = 3600;
 constexpr size_t kWriteBytes = 4 << 20;
 // For races with other processes, which are rare and brief.
 constexpr int kRaceAttempts = 8;
+// Of temporary files and folders in the root.
+constexpr char kTemporaryPrefix[] = ".incomplete-";
 
 // One call of List.
 struct Listing {
@@ -87,12 +91,23 @@ class FileStore : public ObjectStore {
   Status Explain(const std::string& verb, std::string_view name, Status status);
 
   Status Write(const std::string& name, std::string_view bytes);
+  Status CreateIncomplete();
+  // Creates `folder` and its parents. None is ever visible with another owner
+  // than that of `model`.
+  Status CreateFolderLike(const std::string& model, const std::string& folder);
+  int64_t NowSeconds() const { return clock_->WallNow() / 1'000'000'000; }
+  std::string TemporaryName();
   StatusOr<std::unique_ptr<File>> CreateTemporary();
-  void RemoveLeftovers(int64_t now_seconds);
+  void RemoveLeftovers(const std::string& directory, std::string_view prefix);
   Status Fill(File* file, std::string_view bytes) const;
-  Status Publish(const std::string& temporary, const std::string& name);
+  Status Publish(const std::string& temporary, const std::string& name,
+                 bool for_other_user);
   Status Remove(const std::string& name);
   Status Walk(const std::string& folder, Listing* listing);
+  bool IsFile(const std::string& name) const {
+    return env_->List(PathOf(name)).status().code() ==
+           ErrnoError("", ENOTDIR).code();
+  }
 
   Env* const env_;
   const std::string root_;
@@ -131,35 +146,71 @@ Status FileStore::Explain(const std::string& verb, std::string_view name,
                           Status status) {
   if (status.ok()) return status;
   if (Status root = CheckRoot(); !root.ok()) status = std::move(root);
-  const bool keeps_code = status.code() == Code::kCanceled ||
-                          status.code() == Code::kFailedPrecondition ||
-                          status.code() == Code::kPermissionDenied ||
-                          status.code() == Code::kOutOfRange;
+  const bool keeps_code =
+      status.code() == Code::kCanceled ||
+      status.code() == Code::kFailedPrecondition ||
+      status.code() == Code::kPermissionDenied ||
+      status.code() == Code::kOutOfRange ||
+      (status.code() == Code::kResourceExhausted && verb == "write");
   return Status(keeps_code ? status.code() : Code::kUnavailable,
                 "cannot " + verb + " " + UrlOf(name) + ": " + status.message());
 }
 
 Status FileStore::Write(const std::string& name, std::string_view bytes) {
   RETURN_IF_ERROR(CheckRoot());
-  if (!saw_incomplete_) RETURN_IF_ERROR(env_->MakeDirs(incomplete_));
+  if (!saw_incomplete_) RETURN_IF_ERROR(CreateIncomplete());
   saw_incomplete_ = true;
   ASSIGN_OR_RETURN(std::unique_ptr<File> file, CreateTemporary());
   const std::string temporary = file->path();
+  const bool for_other_user = CopyOwner(env_, incomplete_, temporary);
   Status status = Fill(file.get(), bytes);
   file = nullptr;
-  if (status.ok()) status = Publish(temporary, name);
+  if (status.ok()) status = Publish(temporary, name, for_other_user);
   if (!status.ok()) env_->Remove(temporary).IgnoreError();
   return status;
 }
 
+// A copy of an archive may lack the folder, but it has an owner already.
+Status FileStore::CreateIncomplete() {
+  ASSIGN_OR_RETURN(const auto entries, env_->List(root_));
+  for (const std::string& entry : entries) {
+    if (IsObjectName(entry))
+      return CreateFolderLike(PathOf(entry), ".incomplete");
+  }
+  return env_->MakeDirs(incomplete_);
+}
+
+Status FileStore::CreateFolderLike(const std::string& model,
+                                   const std::string& folder) {
+  if (folder == "." || env_->Exists(PathOf(folder))) return Status::Ok();
+  RETURN_IF_ERROR(CreateFolderLike(model, DirName(folder)));
+  const std::string temporary = PathOf(kTemporaryPrefix + TemporaryName());
+  RETURN_IF_ERROR(env_->MakeDirs(temporary));
+  const Status status = CopyOwner(env_, model, temporary)
+                            ? env_->Rename(temporary, PathOf(folder))
+                            : env_->MakeDirs(PathOf(folder));
+  env_->Remove(temporary).IgnoreError();
+  return env_->Exists(PathOf(folder)) ? Status::Ok() : status;
+}
+
+std::string FileStore::TemporaryName() {
+  const MutexLock lock(&mutex_);
+  return std::to_string(NowSeconds()) + "-" + HexId(random_.Next());
+}
+
 StatusOr<std::unique_ptr<File>> FileStore::CreateTemporary() {
-  const int64_t now = clock_->WallNow() / 1'000'000'000;
-  if (now >= next_cleanup_seconds_) RemoveLeftovers(now);
+  if (NowSeconds() >= next_cleanup_seconds_) {
+    next_cleanup_seconds_ = NowSeconds() + kLeftoverSeconds;
+    RemoveLeftovers(incomplete_, "");
+    RemoveLeftovers(root_, kTemporaryPrefix);
+  }
   for (int attempt = 1;; ++attempt) {
-    MutexLock lock(&mutex_);
-    const std::string name = std::to_string(now) + "-" + HexId(random_.Next());
-    lock.Unlock();
+    const std::string name = TemporaryName();
     auto file = env_->Open(JoinPath(incomplete_, name), OpenMode::kCreateNew);
+    // Another user's command may have created the folder.
+    if (file.status().code() == Code::kPermissionDenied) {
+      file = env_->Open(PathOf(kTemporaryPrefix + name), OpenMode::kCreateNew);
+    }
     if (file.status().code() != Code::kAlreadyExists ||
         attempt == kRaceAttempts) {
       return file;
@@ -168,15 +219,18 @@ StatusOr<std::unique_ptr<File>> FileStore::CreateTemporary() {
 }
 
 // If a wrong clock makes this remove a file in use, that Put fails.
-void FileStore::RemoveLeftovers(int64_t now_seconds) {
-  next_cleanup_seconds_ = now_seconds + kLeftoverSeconds;
-  const auto names = env_->List(incomplete_);
+void FileStore::RemoveLeftovers(const std::string& directory,
+                                std::string_view prefix) {
+  const int64_t now = NowSeconds();
+  const auto names = env_->List(directory);
   if (!names.ok()) return;
   for (const std::string& name : *names) {
-    int64_t created = now_seconds;
-    std::from_chars(name.data(), name.data() + name.size(), created);
-    if (created <= now_seconds - kLeftoverSeconds) {
-      env_->Remove(JoinPath(incomplete_, name)).IgnoreError();
+    if (!name.starts_with(prefix)) continue;
+    int64_t created = now;
+    std::from_chars(name.data() + prefix.size(), name.data() + name.size(),
+                    created);
+    if (created <= now - kLeftoverSeconds) {
+      env_->Remove(JoinPath(directory, name)).IgnoreError();
     }
   }
 }
@@ -189,14 +243,15 @@ Status FileStore::Fill(File* file, std::string_view bytes) const {
   return file->Sync();
 }
 
-Status FileStore::Publish(const std::string& temporary,
-                          const std::string& name) {
+Status FileStore::Publish(const std::string& temporary, const std::string& name,
+                          bool for_other_user) {
   const std::string path = PathOf(name);
   Status status = env_->Rename(temporary, path);
   // A concurrent Delete may remove the new folder while it is still empty.
   for (int i = 0; i < kRaceAttempts && status.code() == Code::kNotFound; ++i) {
     RETURN_IF_ERROR(CheckRoot());
-    status = env_->MakeDirs(DirName(path));
+    status = for_other_user ? CreateFolderLike(incomplete_, DirName(name))
+                            : env_->MakeDirs(DirName(path));
     if (status.ok()) status = env_->Rename(temporary, path);
   }
   RETURN_IF_ERROR(status);
@@ -246,6 +301,9 @@ Status FileStore::Walk(const std::string& folder, Listing* listing) {
     if (file.ok()) {
       ASSIGN_OR_RETURN(const uint64_t bytes, (*file)->Size());
       if (name > listing->after) listing->found.push_back({name, bytes});
+    } else if (file.status().code() == Code::kPermissionDenied &&
+               IsFile(name)) {
+      if (name > listing->after) listing->found.push_back({name, 0});
     } else if (file.status().code() == Code::kUnknown) {
       waiting.push_back(name + "/");  // if it is no folder, Walk fails
     } else if (file.status().code() != Code::kNotFound) {

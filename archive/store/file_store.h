@@ -16,6 +16,9 @@ namespace strata::archive {
 // there is deleted by a Put an hour later. Empty folders are removed. A List
 // reads only the folders on the path to `after` and those of its results.
 //
+// The archive belongs to the user who first wrote to it, and so does whatever
+// the superuser adds. A file that the caller may not read is listed as empty.
+//
 // Calls return FailedPrecondition while `root` is missing, and Unavailable
 // while root/.incomplete is missing after this store has seen it: an unmounted
 // file system leaves an empty directory, which must not become a new archive.

@@ -1,9 +1,12 @@
 #include "archive/store/file_store.h"
 
 #include <gtest/gtest.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <chrono>
+#include <cstdlib>
 #include <memory>
 #include <string>
 #include <vector>
@@ -103,7 +106,7 @@ TEST_F(FileStoreTest, RemovesOldTemporaryFilesAndListsOnlyObjects) {
   ASSERT_EQ(store_->Put("x", ""), Status::Ok());
   env_.Inject({.operation = DiskOperation::kWrite,
                .status = ErrnoError("write", ENOSPC)});
-  EXPECT_EQ(store_->Put("y", "1").code(), Code::kUnavailable);
+  EXPECT_EQ(store_->Put("y", "1").code(), Code::kResourceExhausted);
   EXPECT_EQ(env_.List("/mnt/a/.incomplete").value(), Names{recent});
   EXPECT_EQ(ListNames(store_.get()), Names{"x"});
 }
@@ -132,6 +135,62 @@ TEST_F(FileStoreTest, AnUnreadableFolderIsAnErrorRatherThanEmpty) {
   ASSERT_EQ(store_->Put("t/x", ""), Status::Ok());
   env_.Inject({.operation = DiskOperation::kRead, .path_part = "/t/"});
   EXPECT_EQ(store_->List("", "", 1).status().code(), Code::kUnavailable);
+}
+
+// A server's archive, in a directory in which any user may write.
+class FileStoreOfTwoUsers : public testing::Test {
+ protected:
+  static constexpr uid_t kServer = 65534;
+
+  void SetUp() override {
+    if (geteuid() != 0 || seteuid(kServer) != 0) GTEST_SKIP() << "needs root";
+    Become(0);
+    // Not in the test's own directory, which another user may not reach.
+    root_ = "/tmp/strata-owners-XXXXXX";
+    ASSERT_NE(mkdtemp(root_.data()), nullptr);
+    ASSERT_EQ(chmod(root_.c_str(), 0777), 0);
+    ASSERT_EQ(OpenAs(kServer)->Put("t/a", "1"), Status::Ok());
+  }
+  void TearDown() override {
+    if (root_.empty()) return;
+    Become(0);
+    EXPECT_EQ(env_->RemoveAll(root_), Status::Ok());
+  }
+
+  static void Become(uid_t user) {
+    CHECK(seteuid(0) == 0 && seteuid(user) == 0);
+  }
+  std::unique_ptr<ObjectStore> OpenAs(uid_t user) {
+    Become(user);
+    return NewFileStore(env_, root_, clock_.get(), user);
+  }
+
+  Env* const env_ = Env::Posix();
+  const std::unique_ptr<Loop> clock_ = NewThreadedLoop("clock");
+  std::string root_;
+};
+
+TEST_F(FileStoreOfTwoUsers, WhatRootWritesBelongsToTheServer) {
+  ASSERT_EQ(OpenAs(0)->Put("v", "2"), Status::Ok());
+  ASSERT_EQ(env_->Remove(root_ + "/.incomplete"), Status::Ok());
+  ASSERT_EQ(OpenAs(0)->Put("u/w/x", "3"), Status::Ok());
+  const auto server = OpenAs(kServer);
+  EXPECT_EQ(server->Get("v").status(), Status::Ok());
+  EXPECT_EQ(server->Get("u/w/x").status(), Status::Ok());
+  EXPECT_EQ(server->Put("u/w/y", ""), Status::Ok());
+  EXPECT_EQ(env_->List(root_).value(), (Names{".incomplete", "t", "u", "v"}));
+}
+
+TEST_F(FileStoreOfTwoUsers, AnotherUsersFilesDoNotStopTheServer) {
+  ASSERT_EQ(env_->Remove(root_ + "/.incomplete"), Status::Ok());
+  ASSERT_EQ(OpenAs(kServer - 1)->Put("v", "2"), Status::Ok());
+  const auto server = OpenAs(kServer);
+  EXPECT_EQ(server->Put("t/b", ""), Status::Ok());
+  EXPECT_EQ(ListNames(server.get()), (Names{"t/a", "t/b", "v"}));
+  EXPECT_EQ(server->Get("v").status().code(), Code::kPermissionDenied);
+  // An unreadable folder must not pass for a file.
+  EXPECT_EQ(OpenAs(kServer - 1)->List("", "", 9).status().code(),
+            Code::kPermissionDenied);
 }
 
 }  // namespace

@@ -25,7 +25,8 @@ struct ObjectInfo {
 //
 // Thread-safe. Calls block, for a bounded time. Errors name the object's URL:
 // Unavailable if another attempt may succeed, PermissionDenied for refused
-// credentials, FailedPrecondition if there is no such bucket.
+// credentials and for a forbidden overwrite or delete, ResourceExhausted if the
+// destination is full, FailedPrecondition if there is no such bucket.
 class ObjectStore {
  public:
   virtual ~ObjectStore() = default;

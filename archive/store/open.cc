@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "archive/store/file_store.h"
+#include "archive/store/s3/upload_headers.h"
 #include "archive/store/s3_store.h"
 #include "archive/store/url.h"
 
@@ -21,10 +22,12 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(std::string_view url,
                            .random_seed = deps.random_seed};
   ASSIGN_OR_RETURN(parts.address,
                    s3::AddressOf(parsed.bucket, s3, deps.variables));
-  ASSIGN_OR_RETURN(parts.credentials,
-                   s3::CredentialSource::Open(
-                       s3.credentials_file, deps.variables, deps.env, logger));
-  if (parts.address.tls()) {
+  ASSIGN_OR_RETURN(
+      parts.credentials,
+      s3::CredentialSource::Open(s3.credentials_file, deps.variables,
+                                 parts.address.region, deps.env, logger));
+  ASSIGN_OR_RETURN(parts.upload_headers, s3::EncryptionHeaders(s3));
+  if (parts.address.tls() || parts.credentials->needs_tls()) {
     rpc::TlsOptions options = {.client_only = true};
     ASSIGN_OR_RETURN(
         options.trusted_ca_file,

@@ -65,7 +65,10 @@ class S3Store : public ObjectStore {
   Status Explain(const std::string& verb, std::string_view name,
                  const Status& status) const {
     if (status.ok()) return status;
-    return status.WithContext("cannot " + verb + " " + UrlOf(name));
+    const bool refused = status.code() == Code::kUnauthenticated;
+    return Status(
+        refused ? Code::kPermissionDenied : status.code(),
+        "cannot " + verb + " " + UrlOf(name) + ": " + status.message());
   }
 
   Status ReadPages(s3::ListQuery query, size_t limit,

@@ -66,8 +66,8 @@ class S3StoreTest : public testing::Test {
     return NewS3Store(
         ParseArchiveUrl("s3://b/p&é").value(),
         {.address = s3::AddressOf("b", options_, {}).value(),
-         .credentials = s3::CredentialSource::Open("", variables_, Env::Posix(),
-                                                   Logger::Null())
+         .credentials = s3::CredentialSource::Open("", variables_, "",
+                                                   Env::Posix(), Logger::Null())
                             .value(),
          .clock = clock_.get(),
          .retry = retry_});
@@ -85,9 +85,9 @@ class S3StoreTest : public testing::Test {
     if (script_.size() > 1) script_.pop_front();
   }
 
-  const s3::Variables variables_ = {{"AWS_ACCESS_KEY_ID", "id"},
-                                    {"AWS_SECRET_ACCESS_KEY", "hunter2"},
-                                    {"AWS_SESSION_TOKEN", "hunter3"}};
+  s3::Variables variables_ = {{"AWS_ACCESS_KEY_ID", "id"},
+                              {"AWS_SECRET_ACCESS_KEY", "hunter2"},
+                              {"AWS_SESSION_TOKEN", "hunter3"}};
   S3Options options_;
   s3::RetryPolicy retry_ = {.first_backoff = 1ms, .timeout = 60s};
   const std::unique_ptr<Loop> clock_ = NewThreadedLoop("clock");
@@ -107,6 +107,7 @@ TEST_F(S3StoreTest, EvenAnEmptyPutHasALengthAndASignedHash) {
   EXPECT_EQ(request.path, "/b/p&é/x");
   EXPECT_THAT(request.headers, testing::IsSupersetOf<rpc::HttpRequest::Header>(
                                    {{"Content-Length", "0"},
+                                    {"content-md5", "1B2M2Y8AsgTpgAmY7PhCfg=="},
                                     {"x-amz-content-sha256", s3::Sha256Hex("")},
                                     {"x-amz-security-token", "hunter3"}}));
 }
@@ -162,6 +163,9 @@ TEST_F(S3StoreTest, ExplainsLastingFailuresWithoutRetriesOrSecrets) {
   const std::string echo = "<Message>hunter2 hunter3\n</Message>";
   const std::tuple<HttpResponse, Code, const char*> cases[] = {
       {moved, Code::kFailedPrecondition, "region eu-west-1, not us-east-1"},
+      {Error(403, "QuotaExceeded"), Code::kResourceExhausted, "quota"},
+      {Error(400, "KMS.DisabledException"), Code::kFailedPrecondition,
+       "KMS key"},
       {{.status = 307}, Code::kFailedPrecondition, "are not followed"},
       {Error(400, "ExpiredToken", echo), Code::kPermissionDenied,
        "(******* *******\\x0a): renew the session token in the AWS_*"},
@@ -178,6 +182,60 @@ TEST_F(S3StoreTest, ExplainsLastingFailuresWithoutRetriesOrSecrets) {
     EXPECT_THAT(status.message(), HasSubstr(advice));
     EXPECT_THAT(status.message(), Not(HasSubstr("hunter")));
     EXPECT_EQ(Requests().size(), 1U);
+  }
+}
+
+TEST_F(S3StoreTest, SendsIfNoneMatchWhileThePolicyDemandsIt) {
+  const auto store = Open({Error(403, "AccessDenied"), kStored, kStored,
+                           Error(412, "PreconditionFailed"), kStored});
+  for (const char* const name : {"a", "b", "b", "c"}) {
+    EXPECT_EQ(store->Put(name, "1"), Status::Ok());
+  }
+  std::string sent;
+  for (const rpc::HttpRequest& request : Requests()) {
+    sent += request.path.back();
+    sent += s3::HeaderOf({.headers = request.headers}, "if-none-match") + " ";
+  }
+  EXPECT_EQ(sent, "a a* b* b* b c ");
+}
+
+TEST_F(S3StoreTest, AForbiddenOverwriteSucceedsOnlyIfItChangesNothing) {
+  const HttpResponse denied = Error(403, "AccessDenied");
+  for (const HttpResponse& conditional :
+       {denied, Error(412, "PreconditionFailed"),
+        Error(501, "NotImplemented")}) {
+    const auto put_over = [&](const HttpResponse& stored) {
+      return Open({denied, conditional, stored})->Put("x", "1").code();
+    };
+    EXPECT_EQ(put_over({.body = "1"}), Code::kOk);
+    EXPECT_EQ(put_over({.body = "2"}), Code::kPermissionDenied);
+    EXPECT_EQ(put_over({.body = "11"}), Code::kPermissionDenied);
+    EXPECT_EQ(put_over({.status = 503}), Code::kUnavailable);
+  }
+  EXPECT_EQ(Open({denied})->Delete("x").code(), Code::kPermissionDenied);
+}
+
+TEST_F(S3StoreTest, RenewsARefusedSessionOnce) {
+  variables_ = {{"AWS_CONTAINER_CREDENTIALS_FULL_URI", options_.endpoint}};
+  const HttpResponse session = {
+      .body = R"({"AccessKeyId":"a","SecretAccessKey":"s"})"};
+  const HttpResponse expired = Error(400, "ExpiredToken");
+  EXPECT_EQ(Open({session, expired, session, kStored})->Put("x", "1"),
+            Status::Ok());
+  EXPECT_EQ(Open({session, expired, session, expired})->Put("x", "1").code(),
+            Code::kPermissionDenied);
+  EXPECT_EQ(Requests().size(), 4U);
+}
+
+TEST_F(S3StoreTest, OpenRefusesInvalidEncryption) {
+  const StoreDeps deps = {
+      .env = Env::Posix(), .clock = clock_.get(), .variables = variables_};
+  for (const auto& [sse, key] :
+       {std::pair("kms", ""), {"AES256", "k"}, {"", "a b"}}) {
+    options_.sse = sse;
+    options_.sse_kms_key_id = key;
+    EXPECT_EQ(OpenObjectStore("s3://b", options_, deps).status().code(),
+              Code::kInvalidArgument);
   }
 }
 

@@ -14,6 +14,7 @@
 
 #include "base/status.h"
 #include "base/strings.h"
+#include "base/time_text.h"
 
 namespace strata::c {
 namespace {
@@ -62,10 +63,15 @@ Status Parse(std::string_view text, T* field) {
 }
 
 Status Parse(std::string_view text, Duration* field) {
+  if (const auto nanos = ParseAge(text); nanos && *nanos <= kSecondsMax * 1e9) {
+    *field = std::chrono::nanoseconds(*nanos);
+    return Status::Ok();
+  }
   double seconds = 0;
   if (!ParseNumber(text, &seconds) ||
       !(seconds >= 0 && seconds <= kSecondsMax)) {
-    return InvalidArgumentError("a number of seconds from 0 to 1e9");
+    return InvalidArgumentError(
+        "a number of seconds from 0 to 1e9, or a time such as 7d");
   }
   *field = std::chrono::ceil<Duration>(std::chrono::duration<double>(seconds));
   return Status::Ok();
@@ -157,6 +163,8 @@ Setters StoreSetters(DbOptions* db) {
       {"archive_key_file", &archive->key_file},
       {"archive_interval", &archive->interval},
       {"archive_retention", &archive->retention},
+      {"archive_s3_sse", &archive->s3.sse},
+      {"archive_s3_sse_kms_key_id", &archive->s3.sse_kms_key_id},
       {"compression", &db->compression},
       {"create_if_missing", &db->create_if_missing},
       {"error_if_exists", &db->error_if_exists},

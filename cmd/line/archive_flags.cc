@@ -34,7 +34,15 @@ void AddArchiveAccessFlags(ArchiveOptions* options, Flags* flags) {
              "the system's)");
   flags->Add("archive-s3-credentials-file", &options->s3.credentials_file,
              "File like ~/.aws/credentials, reread when it changes (default: "
-             "$AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY)");
+             "$AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, a web identity, "
+             "or container credentials)");
+  flags->Add("archive-s3-sse", &options->s3.sse,
+             {"AES256", "aws:kms", "aws:kms:dsse"},
+             "Server-side encryption of uploads: AES256, aws:kms or "
+             "aws:kms:dsse (default: the bucket's)");
+  flags->Add(
+      "archive-s3-sse-kms-key-id", &options->s3.sse_kms_key_id,
+      "ID, ARN or alias of the KMS key that encrypts uploads; implies aws:kms");
 }
 
 }  // namespace strata::line

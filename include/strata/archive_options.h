@@ -15,8 +15,8 @@ namespace strata {
 struct S3Driver;
 const S3Driver* GetS3Driver();
 
-// How to reach the server of an s3:// URL. No instance metadata service is
-// ever queried.
+// How to reach the server of an s3:// URL. EC2's instance metadata service is
+// never queried.
 struct S3Options {
   enum class Addressing : uint8_t {
     kAuto,  // kPath with a custom endpoint or a dot in the bucket, else kHost
@@ -35,10 +35,16 @@ struct S3Options {
   std::string ca_file = {};
   // A file in the format of ~/.aws/credentials, which is reread when it
   // changes. Empty: $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and
-  // $AWS_SESSION_TOKEN, then $AWS_SHARED_CREDENTIALS_FILE.
+  // $AWS_SESSION_TOKEN, then $AWS_SHARED_CREDENTIALS_FILE, then a web identity
+  // or container credentials, as the variables describe them (docs/s3.md).
   std::string credentials_file = {};
   // Db::Open requires GetS3Driver() here. A Member has it already.
   const S3Driver* driver = nullptr;
+  // The server-side encryption that uploads request: "AES256", "aws:kms" or
+  // "aws:kms:dsse". Empty: "aws:kms" with a key, else the bucket's default.
+  std::string sse = {};
+  // The ID, ARN or alias of the KMS key. Empty: the server chooses.
+  std::string sse_kms_key_id = {};
 };
 
 // Continuous backup: see docs/backup.md. Writes never wait for the archive.

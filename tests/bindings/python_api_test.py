@@ -349,7 +349,7 @@ class OpenTest(stores.Case):
         self.assertEqual(1, len(list(archive.rglob("*.base"))))
 
     def test_automatic_compaction_in_memory(self):
-        for options, kept in [({"keep_revisions": 3}, 3), ({"keep_age": 0.05}, 0)]:
+        for options, kept in [({"keep_revisions": 3}, 3), ({"keep_age": 0.05}, 0), ({"keep_age": "0.000001d"}, 0)]:
             with strata.open(in_memory=True, **options) as db:
                 last = max(db.put(b"k", b"v").revision for _ in range(20))
                 self.wait_until(lambda: db.stats().oldest_revision == last - kept)

@@ -95,7 +95,7 @@ LIBRARIES = {
     "leveldb/": ["engine"],
     "postgresql/": ["plugins"],
     "CLI/": [],
-    "nlohmann/": ["snapshot", "server", "rpc", "console", "discovery", "proxy", "cmd"],
+    "nlohmann/": ["snapshot", "server", "rpc", "archive", "console", "discovery", "proxy", "cmd"],
     "gtest/": [],
     "gmock/": [],
     "rapidcheck/": [],

@@ -43,6 +43,10 @@ def signed_by_botocore(case, credentials):
     path = botocore.utils.percent_encode(case["path"], safe="/~")
     query = botocore.utils.percent_encode_sequence(case["query"])
     request = botocore.awsrequest.AWSRequest(case["method"], f"https://{case['host']}{path}?{query}", data=case["body"])
+    if case["method"] == "PUT":
+        request.headers["Content-MD5"] = botocore.utils.calculate_md5(case["body"])
+        request.headers["x-amz-server-side-encryption"] = "aws:kms"
+        request.headers["x-amz-server-side-encryption-aws-kms-key-id"] = "alias/k"
     with mock.patch("botocore.auth.datetime") as module:
         module.datetime.utcnow.return_value = datetime.datetime.utcfromtimestamp(case["seconds"])
         botocore.auth.S3SigV4Auth(credentials, "s3", case["region"]).add_auth(request)

@@ -18,17 +18,24 @@ bool IsLowerCaseOr(std::string_view text, std::string_view others) {
   });
 }
 
-std::string AwsEndpoint(const std::string& region) {
-  return "https://s3." + region + ".amazonaws.com" +
+bool IsIpAddress(const std::string& host) {
+  return host.starts_with('[') ||
+         host.find_first_not_of("0123456789.:") == host.npos;
+}
+
+}  // namespace
+
+std::string AwsEndpoint(const std::string& service, const std::string& region) {
+  return "https://" + service + "." + region + ".amazonaws.com" +
          (region.starts_with("cn-") ? ".cn" : "");
 }
 
-// Fills in all but the region, as if there were no bucket.
-StatusOr<Address> ParseS3Endpoint(const std::string& endpoint) {
+StatusOr<Address> ParseAddress(const std::string& what,
+                               const std::string& endpoint) {
   if (endpoint.find_first_of("@?#") != endpoint.npos) {
-    return InvalidArgumentError(
-        "invalid S3 endpoint: it must not contain credentials or a query; "
-        "expected https://HOST[:PORT]");
+    return InvalidArgumentError("invalid " + what +
+                                ": it must not contain credentials or a query; "
+                                "expected https://HOST[:PORT]");
   }
   const size_t separator = endpoint.find("://");
   const bool has_scheme = separator != endpoint.npos;
@@ -47,7 +54,7 @@ StatusOr<Address> ParseS3Endpoint(const std::string& endpoint) {
       address.host.starts_with(':') || address.host.ends_with(':') ||
       !IsLowerCaseOr(address.host, "-_.:[]") ||
       !rpc::ParseEndpoint(address.url, /*tls=*/false).ok()) {
-    return InvalidArgumentError("invalid S3 endpoint " + Quoted(endpoint) +
+    return InvalidArgumentError("invalid " + what + " " + Quoted(endpoint) +
                                 ": expected https://HOST[:PORT] or "
                                 "http://HOST[:PORT]");
   }
@@ -56,13 +63,6 @@ StatusOr<Address> ParseS3Endpoint(const std::string& endpoint) {
   }
   return address;
 }
-
-bool IsIpAddress(const std::string& host) {
-  return host.starts_with('[') ||
-         host.find_first_not_of("0123456789.:") == host.npos;
-}
-
-}  // namespace
 
 StatusOr<Address> AddressOf(const std::string& bucket, const S3Options& options,
                             const Variables& variables) {
@@ -78,7 +78,8 @@ StatusOr<Address> AddressOf(const std::string& bucket, const S3Options& options,
                {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
   ASSIGN_OR_RETURN(
       Address address,
-      ParseS3Endpoint(custom.empty() ? AwsEndpoint(region) : custom));
+      ParseAddress("S3 endpoint",
+                   custom.empty() ? AwsEndpoint("s3", region) : custom));
   address.region = region;
   // A wildcard certificate does not cover a bucket with a dot.
   const bool in_host = options.addressing == S3Options::Addressing::kAuto

@@ -9,7 +9,7 @@
 
 namespace strata::archive::s3 {
 
-// Where the requests for one bucket go. It contains no secret.
+// Where the requests for a bucket or a service go. It contains no secret.
 struct Address {
   std::string url = {};   // to connect to: scheme, host and port
   std::string host = {};  // the Host header, which omits a default port
@@ -19,8 +19,15 @@ struct Address {
   bool tls() const { return url.starts_with("https:"); }
 };
 
-// Applies the defaults of S3Options, without using the network. An endpoint
-// without a scheme means https, and one may have a path.
+// The URL of a service such as "s3" in one of AWS's regions.
+std::string AwsEndpoint(const std::string& service, const std::string& region);
+
+// Fills in all but the region. An endpoint without a scheme means https, and
+// one may have a path. Errors call it `what`.
+StatusOr<Address> ParseAddress(const std::string& what,
+                               const std::string& endpoint);
+
+// Applies the defaults of S3Options, without using the network.
 StatusOr<Address> AddressOf(const std::string& bucket, const S3Options& options,
                             const Variables& variables);
 

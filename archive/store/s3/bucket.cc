@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "archive/store/s3/upload_headers.h"
+
 namespace strata::archive::s3 {
 namespace {
 
@@ -18,6 +20,11 @@ constexpr uint64_t kSocketBufferBytes = 4 << 20;
 
 bool IsSuccess(const rpc::HttpResponse& response) {
   return response.status / 100 == 2;
+}
+
+bool IsInconclusive(const Status& status) {
+  return status.code() == Code::kUnavailable ||
+         status.code() == Code::kCanceled;
 }
 
 }  // namespace
@@ -75,7 +82,35 @@ Bucket::Bucket(BucketParts parts)
       client_(rpc::HttpClient::New("s3", parts_.tls.get())) {}
 
 Status Bucket::Put(const std::string& key, std::string_view bytes) {
-  return Send(RequestFor("PUT", key), bytes, kMaxMessageBytes,
+  const bool only_if_new = only_if_new_;
+  Status first = Upload(key, bytes, only_if_new);
+  if (first.code() != Code::kPermissionDenied &&
+      first.code() != Code::kAlreadyExists) {
+    return first;
+  }
+  // On AWS, a policy forbids overwrites by denying uploads that lack
+  // If-None-Match. Other servers may not support that header.
+  Status second = Upload(key, bytes, !only_if_new);
+  if (second.ok()) only_if_new_ = !only_if_new;
+  if (second.ok() || IsInconclusive(second)) return second;
+  const auto stored = Get(key, bytes.size());
+  if (stored.ok() && *stored == bytes) return Status::Ok();
+  if (IsInconclusive(stored.status())) return stored.status();
+  if (first.code() == Code::kAlreadyExists ||
+      second.code() == Code::kAlreadyExists) {
+    return Status(Code::kPermissionDenied,
+                  "the object exists, and the bucket forbids overwriting it");
+  }
+  return first;
+}
+
+Status Bucket::Upload(const std::string& key, std::string_view bytes,
+                      bool only_if_new) {
+  UnsignedRequest request = RequestFor("PUT", key);
+  request.headers = parts_.upload_headers;
+  request.headers.insert(ChecksumHeader(bytes));
+  if (only_if_new) request.headers["if-none-match"] = "*";
+  return Send(std::move(request), bytes, kMaxMessageBytes,
               [this](const rpc::HttpResponse& response) {
                 // Some web servers return 200 to any request.
                 if (!HeaderOf(response, "etag").empty()) return Status::Ok();
@@ -161,33 +196,46 @@ Status Bucket::Send(UnsignedRequest request, std::string_view body,
 StatusOr<rpc::HttpResponse> Bucket::Attempt(const UnsignedRequest& request,
                                             std::string_view body,
                                             uint64_t max_response_bytes) {
-  const Credentials credentials = parts_.credentials->Current();
-  const int64_t wall_now = parts_.clock->WallNow();
-  SignedRequest signed_request =
-      Sign(request, credentials, parts_.address.region, wall_now);
-  signed_request.headers.emplace_back("User-Agent", "strata");
-  ASSIGN_OR_RETURN(rpc::HttpResponse response,
-                   Transfer({.url = parts_.address.url,
-                             .method = request.method,
-                             .path = std::move(signed_request.target),
-                             .headers = std::move(signed_request.headers),
-                             .body = std::string(body),
-                             .idempotent = true,
-                             .connect_timeout = parts_.retry.timeout,
-                             .idle_timeout = TimeFor(std::min<uint64_t>(
-                                 body.size(), kSocketBufferBytes)),
-                             .max_response_bytes = max_response_bytes,
-                             .host = request.host}));
-  if (IsSuccess(response)) return response;
-  return ExplainFailure(response,
-                        {.address = parts_.address,
-                         .credentials = credentials,
-                         .credentials_origin = parts_.credentials->origin(),
-                         .wall_now = wall_now});
+  CredentialSource& source = *parts_.credentials;
+  const Transport transport = std::bind_front(&Bucket::Transfer, this);
+  for (bool renewed = false;; renewed = true) {
+    ASSIGN_OR_RETURN(const Credentials credentials,
+                     source.Current(parts_.clock->WallNow(), transport));
+    rpc::FetchRequest fetch = Signed(request, body, credentials);
+    fetch.max_response_bytes = max_response_bytes;
+    ASSIGN_OR_RETURN(rpc::HttpResponse response, Transfer(std::move(fetch)));
+    if (IsSuccess(response)) return response;
+    if (renewed || !IsUnknownSession(response) ||
+        !source.Discard(credentials)) {
+      return ExplainFailure(response, {.address = parts_.address,
+                                       .credentials = credentials,
+                                       .credentials_origin = source.origin(),
+                                       .wall_now = parts_.clock->WallNow(),
+                                       .method = request.method});
+    }
+  }
+}
+
+rpc::FetchRequest Bucket::Signed(const UnsignedRequest& request,
+                                 std::string_view body,
+                                 const Credentials& credentials) const {
+  SignedRequest result = Sign(request, credentials, parts_.address.region,
+                              parts_.clock->WallNow());
+  return {.url = parts_.address.url,
+          .method = request.method,
+          .path = std::move(result.target),
+          .headers = std::move(result.headers),
+          .body = std::string(body),
+          .idempotent = true,
+          .host = request.host};
 }
 
 StatusOr<rpc::HttpResponse> Bucket::Transfer(rpc::FetchRequest request) {
+  const std::string url = request.url;
   const uint64_t sent = request.body.size();
+  request.headers.emplace_back("User-Agent", "strata");
+  request.connect_timeout = parts_.retry.timeout;
+  request.idle_timeout = TimeFor(std::min(sent, kSocketBufferBytes));
   const auto receiver =
       std::make_shared<Receiver>(this, request.max_response_bytes);
   const MutexLock lock(&mutex_);
@@ -202,12 +250,12 @@ StatusOr<rpc::HttpResponse> Bucket::Transfer(rpc::FetchRequest request) {
       fetch->Cancel();
       if (canceled_) return Status(Code::kCanceled, "canceled");
       return UnavailableError(
-          parts_.address.url + ": the transfer is slower than " +
+          url + ": the transfer is slower than " +
           std::to_string(parts_.retry.min_bytes_per_second) + " bytes/s");
     }
     changed_.WaitFor(&mutex_, left);
   }
-  RETURN_IF_ERROR(receiver->outcome->WithContext(parts_.address.url));
+  RETURN_IF_ERROR(receiver->outcome->WithContext(url));
   return std::move(receiver->response);
 }
 

@@ -1,6 +1,7 @@
 #ifndef STRATA_ARCHIVE_STORE_S3_BUCKET_H_
 #define STRATA_ARCHIVE_STORE_S3_BUCKET_H_
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -9,7 +10,7 @@
 #include <string_view>
 
 #include "archive/store/s3/address.h"
-#include "archive/store/s3/credentials.h"
+#include "archive/store/s3/credential_source.h"
 #include "archive/store/s3/responses.h"
 #include "archive/store/s3/signature.h"
 #include "base/loop.h"
@@ -39,6 +40,7 @@ struct BucketParts {
   const Loop* clock = nullptr;
   uint64_t random_seed = 0;
   RetryPolicy retry = {};
+  Headers upload_headers = {};
 };
 
 struct ListQuery {
@@ -50,12 +52,15 @@ struct ListQuery {
 
 // Makes the four requests that an archive needs, and retries those that fail
 // with Unavailable. Each has a length and a signed SHA-256 of its body, the
-// form that every S3 server accepts. It contacts no host but that of the
-// address. Errors are those of ExplainFailure, or Canceled. Thread-safe.
+// form that every S3 server accepts. It contacts no host but those of the
+// address and of the credentials' role. Errors are those of ExplainFailure, or
+// Canceled. Thread-safe.
 class Bucket {
  public:
   explicit Bucket(BucketParts parts);
 
+  // If the bucket forbids overwrites and has the key, OK only if it has these
+  // bytes: an earlier attempt stored them, and its response was lost.
   Status Put(const std::string& key, std::string_view bytes);
   // OutOfRange if the object is larger than `max_bytes`.
   StatusOr<std::string> Get(const std::string& key, uint64_t max_bytes);
@@ -71,17 +76,24 @@ class Bucket {
   using Accept = std::function<Status(rpc::HttpResponse&)>;
 
   UnsignedRequest RequestFor(std::string method, const std::string& key) const;
+  Status Upload(const std::string& key, std::string_view bytes,
+                bool only_if_new);
   Status Send(UnsignedRequest request, std::string_view body,
               uint64_t max_response_bytes, const Accept& accept);
   StatusOr<rpc::HttpResponse> Attempt(const UnsignedRequest& request,
                                       std::string_view body,
                                       uint64_t max_response_bytes);
+  rpc::FetchRequest Signed(const UnsignedRequest& request,
+                           std::string_view body,
+                           const Credentials& credentials) const;
   // Waits for the response; Unavailable if the transfer fails or is too slow.
   StatusOr<rpc::HttpResponse> Transfer(rpc::FetchRequest request);
   Duration TimeFor(uint64_t bytes) const;
   void BackOff(Duration most);
 
   const BucketParts parts_;
+  // Whether uploads begin with If-None-Match, because the policy demands it.
+  std::atomic<bool> only_if_new_ = false;
   Mutex mutex_;
   CondVar changed_;
   bool canceled_ GUARDED_BY(mutex_) = false;

@@ -1,18 +1,13 @@
 #include "archive/store/s3/credentials.h"
 
 #include <algorithm>
-#include <cstdint>
-#include <utility>
 #include <vector>
 
-#include "base/posix/pipes.h"
 #include "base/strings.h"
 #include "base/text.h"
 
 namespace strata::archive::s3 {
 namespace {
-
-constexpr uint64_t kMaxCredentialsFileBytes = 1 << 20;
 
 // Removes the first line from `text` and returns it, trimmed. Byte order marks
 // and the no-break spaces of text pasted from a web page count as spaces.
@@ -84,9 +79,7 @@ Status CheckCredentials(Credentials credentials,
       return InvalidArgumentError(spell(name) + " is missing");
     }
     // The other two are sent in headers.
-    if (value != &credentials.secret_access_key &&
-        !std::ranges::all_of(*value,
-                             [](char c) { return c > ' ' && c < 0x7f; })) {
+    if (value != &credentials.secret_access_key && !IsVisibleAscii(*value)) {
       return InvalidArgumentError(
           spell(name) +
           " contains a space, or a character that is not "
@@ -96,19 +89,17 @@ Status CheckCredentials(Credentials credentials,
   return Status::Ok();
 }
 
-StatusOr<Credentials> FromVariables(const Variables& variables) {
+}  // namespace
+
+bool IsVisibleAscii(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) { return c > ' ' && c < 0x7f; });
+}
+
+StatusOr<Credentials> CredentialsOf(const Variables& variables) {
   const Credentials credentials = {
       .access_key_id = FirstSet("", variables, {"AWS_ACCESS_KEY_ID"}),
       .secret_access_key = FirstSet("", variables, {"AWS_SECRET_ACCESS_KEY"}),
       .session_token = FirstSet("", variables, {"AWS_SESSION_TOKEN"})};
-  if (credentials.access_key_id.empty() &&
-      credentials.secret_access_key.empty()) {
-    return InvalidArgumentError(
-        "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
-        "or name a credentials file in its option or in "
-        "AWS_SHARED_CREDENTIALS_FILE (instance roles and web identities are "
-        "not supported)");
-  }
   const auto unchanged = [](std::string_view name) {
     return std::string(name);
   };
@@ -116,8 +107,6 @@ StatusOr<Credentials> FromVariables(const Variables& variables) {
       CheckCredentials(credentials, unchanged).WithContext("S3 credentials"));
   return credentials;
 }
-
-}  // namespace
 
 StatusOr<Credentials> ParseCredentials(std::string_view text,
                                        const std::string& profile) {
@@ -146,63 +135,6 @@ StatusOr<Credentials> ParseCredentials(std::string_view text,
   RETURN_IF_ERROR(CheckCredentials(credentials, Lower)
                       .WithContext("profile " + Quoted(profile)));
   return credentials;
-}
-
-CredentialSource::CredentialSource(std::string file, std::string profile,
-                                   Env* env, Logger* logger)
-    : file_(std::move(file)),
-      profile_(profile.empty() ? "default" : std::move(profile)),
-      env_(env),
-      logger_(logger) {}
-
-StatusOr<std::unique_ptr<CredentialSource>> CredentialSource::Open(
-    const std::string& file, const Variables& variables, Env* env,
-    Logger* logger) {
-  const bool has_variables =
-      !FirstSet("", variables, {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"})
-           .empty();
-  const std::string chosen =
-      has_variables
-          ? file
-          : FirstSet(file, variables, {"AWS_SHARED_CREDENTIALS_FILE"});
-  ASSIGN_OR_RETURN(std::string path, AbsolutePath(env, chosen));
-  std::unique_ptr<CredentialSource> source(new CredentialSource(
-      std::move(path), FirstSet("", variables, {"AWS_PROFILE"}), env, logger));
-  const MutexLock lock(&source->mutex_);
-  ASSIGN_OR_RETURN(source->current_, chosen.empty() ? FromVariables(variables)
-                                                    : source->ReadProfile());
-  return source;
-}
-
-StatusOr<Credentials> CredentialSource::ReadProfile() const {
-  const auto text = ReadFileOrPipe(env_, file_, kMaxCredentialsFileBytes);
-  if (!text.ok()) {
-    return InvalidArgumentError("cannot read the S3 credentials: " +
-                                text.status().message());
-  }
-  auto credentials = ParseCredentials(*text, profile_);
-  RETURN_IF_ERROR(
-      credentials.status().WithContext("S3 credentials file " + file_));
-  return credentials;
-}
-
-Credentials CredentialSource::Current() {
-  const MutexLock lock(&mutex_);
-  if (file_.empty()) return current_;
-  const StatusOr<Credentials> read = ReadProfile();
-  if (read.ok()) {
-    current_ = *read;
-  } else if (read.status() != logged_) {
-    logger_->Warn("cannot reload the S3 credentials; keeping the previous ones",
-                  {{"error", read.status()}});
-  }
-  logged_ = read.status();
-  return current_;
-}
-
-std::string CredentialSource::origin() const {
-  return file_.empty() ? "the AWS_* variables"
-                       : "profile " + Quoted(profile_) + " of " + file_;
 }
 
 }  // namespace strata::archive::s3

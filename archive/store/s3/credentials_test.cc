@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "archive/store/s3/credential_source.h"
 #include "base/check.h"
 #include "base/testing/fake_env.h"
 
@@ -62,8 +63,10 @@ class S3CredentialSource : public testing::Test, public Logger {
             "\naws_secret_access_key=s\naws_session_token=t=="));
   }
   std::string Found(const std::string& file, const Variables& variables) {
-    const auto source = CredentialSource::Open(file, variables, &env_, this);
-    return source.ok() ? Shown((*source)->Current()) : Shown(source.status());
+    const auto source =
+        CredentialSource::Open(file, variables, "", &env_, this);
+    return source.ok() ? Shown((*source)->Current(0, {}))
+                       : Shown(source.status());
   }
 
   FakeEnv env_;
@@ -92,14 +95,14 @@ TEST_F(S3CredentialSource, PrefersTheOptionThenTheVariablesThenTheSharedFile) {
 TEST_F(S3CredentialSource, RereadsTheFileAndSurvivesItsReplacement) {
   Write("/file", "old");
   const auto source =
-      CredentialSource::Open("/file", {{"AWS_PROFILE", "p"}}, &env_, this)
+      CredentialSource::Open("/file", {{"AWS_PROFILE", "p"}}, "", &env_, this)
           .value();
   ASSERT_EQ(env_.Remove("/file"), Status::Ok());
-  EXPECT_EQ(source->Current().access_key_id, "old");
-  EXPECT_EQ(source->Current().access_key_id, "old");
+  EXPECT_EQ(source->Current(0, {})->access_key_id, "old");
+  EXPECT_EQ(source->Current(0, {})->access_key_id, "old");
   EXPECT_EQ(log_lines_, 1);
   Write("/file", "new");
-  EXPECT_EQ(source->Current().access_key_id, "new");
+  EXPECT_EQ(source->Current(0, {})->access_key_id, "new");
 }
 
 }  // namespace

@@ -23,19 +23,6 @@ bool IsOneOf(std::string_view code,
   return std::ranges::find(codes, code) != codes.end();
 }
 
-// A server may repeat parts of the request in its message.
-std::string WithoutSecrets(std::string text, const Credentials& credentials) {
-  for (const std::string* const secret :
-       {&credentials.session_token, &credentials.secret_access_key}) {
-    if (secret->empty()) continue;
-    for (size_t at = 0; (at = text.find(*secret, at)) != text.npos;
-         at += secret->size()) {
-      text.replace(at, secret->size(), secret->size(), '*');
-    }
-  }
-  return Printable(text, 300);
-}
-
 // The bucket's region, if the response blames that of the request.
 std::string ExpectedRegion(const rpc::HttpResponse& response,
                            const std::string& code) {
@@ -48,19 +35,30 @@ std::string ExpectedRegion(const rpc::HttpResponse& response,
   return region.empty() ? ElementText(response.body, "Region") : region;
 }
 
+std::string EncryptionAdvice(const std::string& method) {
+  if (method == "GET") return "; a KMS key needs kms:Decrypt";
+  if (method != "PUT") return "";
+  return "; a KMS key needs kms:GenerateDataKey, and the bucket's policy may "
+         "require --archive-s3-sse or a certain --archive-s3-sse-kms-key-id";
+}
+
 // The error's code, and what to do about it, if anything.
 std::pair<Code, std::string> Diagnose(const rpc::HttpResponse& response,
                                       const std::string& code,
                                       const RequestContext& context) {
   const int status = response.status;
   const std::string& origin = context.credentials_origin;
-  if (status >= 500 ? status != 501 : status == 408 || status == 429) {
-    return {Code::kUnavailable, ""};
+  if (status == 507 ||
+      IsOneOf(code, {"QuotaExceeded", "XMinioAdminBucketQuotaExceeded"})) {
+    return {Code::kResourceExhausted,
+            "raise the bucket's quota, or shorten the archive's retention"};
   }
-  if (IsOneOf(code, {"RequestTimeout", "SlowDown", "OperationAborted",
-                     "ConditionalRequestConflict", "IncompleteBody",
-                     "BadDigest", "XAmzContentSHA256Mismatch"})) {
-    return {Code::kUnavailable, ""};
+  if (IsTransient(response)) return {Code::kUnavailable, ""};
+  if (status == 412) return {Code::kAlreadyExists, ""};
+  if (Lower(code).starts_with("kms")) {
+    return {
+        Code::kFailedPrecondition,
+        "check that the KMS key exists in the bucket's region, and is enabled"};
   }
   const std::string region = ExpectedRegion(response, code);
   if (!region.empty() && region != context.address.region) {
@@ -81,19 +79,19 @@ std::pair<Code, std::string> Diagnose(const rpc::HttpResponse& response,
                 " and the server's " + HeaderOf(response, "date") +
                 "; synchronize them"};
   }
-  if (IsOneOf(code, {"ExpiredToken", "InvalidToken", "InvalidTokenId",
-                     "TokenRefreshRequired"})) {
-    return {Code::kPermissionDenied, "renew the session token in " + origin};
-  }
   if (IsOneOf(code, {"InvalidAccessKeyId", "SignatureDoesNotMatch"})) {
-    return {Code::kPermissionDenied,
+    return {Code::kUnauthenticated,
             "check the access key and its secret in " + origin};
+  }
+  if (IsUnknownSession(response)) {
+    return {Code::kUnauthenticated, "renew the session token in " + origin};
   }
   if (status == 401 || status == 403) {
     return {Code::kPermissionDenied,
             "check that the key in " + origin +
                 " is allowed s3:ListBucket and s3:GetObject, and for "
-                "archiving also s3:PutObject and s3:DeleteObject"};
+                "archiving also s3:PutObject and s3:DeleteObject" +
+                EncryptionAdvice(context.method)};
   }
   return {Code::kFailedPrecondition,
           code.empty() ? "this is not an S3 response; check the S3 endpoint, "
@@ -138,6 +136,35 @@ std::string HeaderOf(const rpc::HttpResponse& response, std::string_view name) {
   return "";
 }
 
+std::string WithoutSecrets(std::string text, const Credentials& credentials) {
+  for (const std::string* const secret :
+       {&credentials.session_token, &credentials.secret_access_key}) {
+    if (secret->empty()) continue;
+    for (size_t at = 0; (at = text.find(*secret, at)) != text.npos;
+         at += secret->size()) {
+      text.replace(at, secret->size(), secret->size(), '*');
+    }
+  }
+  return Printable(text, 300);
+}
+
+bool IsTransient(const rpc::HttpResponse& response) {
+  const int status = response.status;
+  return (status >= 500 ? status != 501 : status == 408 || status == 429) ||
+         IsOneOf(
+             ElementText(response.body, "Code"),
+             {"RequestTimeout", "SlowDown", "OperationAborted",
+              "ConditionalRequestConflict", "IncompleteBody", "BadDigest",
+              "XAmzContentSHA256Mismatch", "Throttling", "ThrottlingException",
+              "KMS.ThrottlingException", "IDPCommunicationError"});
+}
+
+bool IsUnknownSession(const rpc::HttpResponse& response) {
+  return IsOneOf(ElementText(response.body, "Code"),
+                 {"ExpiredToken", "InvalidToken", "InvalidTokenId",
+                  "TokenRefreshRequired", "InvalidAccessKeyId"});
+}
+
 Status ExplainFailure(const rpc::HttpResponse& response,
                       const RequestContext& context) {
   const std::string code = ElementText(response.body, "Code");
@@ -152,7 +179,7 @@ Status ExplainFailure(const rpc::HttpResponse& response,
   return Status(error,
                 context.address.url + " returned " +
                     WithoutSecrets(said, context.credentials) +
-                    (advice.empty() ? "" : ": " + Printable(advice, 500)));
+                    (advice.empty() ? "" : ": " + Printable(advice, 800)));
 }
 
 }  // namespace strata::archive::s3

@@ -31,18 +31,29 @@ StatusOr<ListPage> ParseListPage(std::string_view xml);
 // The value of a header, whose `name` is in lower case; empty if it is missing.
 std::string HeaderOf(const rpc::HttpResponse& response, std::string_view name);
 
+// Makes a server's message fit for the log: it may repeat parts of the request.
+std::string WithoutSecrets(std::string text, const Credentials& credentials);
+
+// Whether a failed request, to S3 or STS, may succeed if it is repeated.
+bool IsTransient(const rpc::HttpResponse& response);
+// Whether it may succeed with new temporary credentials.
+bool IsUnknownSession(const rpc::HttpResponse& response);
+
 // How a request was sent.
 struct RequestContext {
   const Address& address;
   const Credentials& credentials;
   std::string credentials_origin = {};
   int64_t wall_now = 0;
+  std::string method = {};
 };
 
 // Turns a response other than 2xx into an error that says what to do, and that
 // contains no secret: Unavailable if a retry may succeed, NotFound only if the
-// server says that the key is missing, PermissionDenied for refused
-// credentials, and otherwise FailedPrecondition.
+// server says that the key is missing, Unauthenticated for refused
+// credentials, PermissionDenied for a forbidden request, AlreadyExists for a
+// failed If-None-Match, ResourceExhausted for a full bucket, and otherwise
+// FailedPrecondition.
 Status ExplainFailure(const rpc::HttpResponse& response,
                       const RequestContext& context);
 

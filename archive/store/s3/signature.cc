@@ -41,19 +41,6 @@ std::string UriEncoded(std::string_view text, std::string_view kept) {
   return encoded;
 }
 
-std::string CanonicalQuery(const std::map<std::string, std::string>& query) {
-  // The order is that of the encoded names.
-  std::map<std::string, std::string> encoded;
-  for (const auto& [name, value] : query) {
-    encoded[UriEncoded(name, "-_.~")] = UriEncoded(value, "-_.~");
-  }
-  std::string text;
-  for (const auto& [name, value] : encoded) {
-    text += (text.empty() ? "" : "&") + name + "=" + value;
-  }
-  return text;
-}
-
 // "20130524T000000Z"
 std::string Timestamp(int64_t wall_now) {
   const auto seconds = static_cast<time_t>(wall_now / 1'000'000'000);
@@ -73,6 +60,19 @@ std::string Sha256Hex(std::string_view bytes) {
   return ToHex(digest);
 }
 
+std::string CanonicalQuery(const std::map<std::string, std::string>& query) {
+  // The order is that of the encoded names.
+  std::map<std::string, std::string> encoded;
+  for (const auto& [name, value] : query) {
+    encoded[UriEncoded(name, "-_.~")] = UriEncoded(value, "-_.~");
+  }
+  std::string text;
+  for (const auto& [name, value] : encoded) {
+    text += (text.empty() ? "" : "&") + name + "=" + value;
+  }
+  return text;
+}
+
 SignedRequest Sign(const UnsignedRequest& request,
                    const Credentials& credentials, const std::string& region,
                    int64_t wall_now) {
@@ -80,20 +80,19 @@ SignedRequest Sign(const UnsignedRequest& request,
   const std::string date = timestamp.substr(0, 8);
   const std::string path = UriEncoded(request.path, "-_.~/");
   const std::string query = CanonicalQuery(request.query);
-  // The headers are in the order of their names.
-  SignedRequest result = {
-      .target = query.empty() ? path : path + "?" + query,
-      .headers = {{"x-amz-content-sha256", request.body_sha256},
-                  {"x-amz-date", timestamp}}};
+  Headers headers = request.headers;
+  headers["host"] = request.host;
+  headers["x-amz-content-sha256"] = request.body_sha256;
+  headers["x-amz-date"] = timestamp;
   if (!credentials.session_token.empty()) {
-    result.headers.emplace_back("x-amz-security-token",
-                                credentials.session_token);
+    headers["x-amz-security-token"] = credentials.session_token;
   }
-  std::string names = "host";
-  std::string canonical = request.method + "\n" + path + "\n" + query +
-                          "\nhost:" + request.host + "\n";
-  for (const auto& [name, value] : result.headers) {
-    names += ";" + name;
+  SignedRequest result = {.target = query.empty() ? path : path + "?" + query};
+  std::string names;
+  std::string canonical = request.method + "\n" + path + "\n" + query + "\n";
+  for (const auto& [name, value] : headers) {
+    if (name != "host") result.headers.emplace_back(name, value);
+    names += (names.empty() ? "" : ";") + name;
     canonical += name + ":" + value + "\n";
   }
   canonical += "\n" + names + "\n" + request.body_sha256;

@@ -14,6 +14,9 @@
 // not normalized.
 namespace strata::archive::s3 {
 
+// By their names in lower case. The values contain no white space.
+using Headers = std::map<std::string, std::string>;
+
 // Nothing in it is percent-encoded.
 struct UnsignedRequest {
   std::string method = {};
@@ -21,6 +24,7 @@ struct UnsignedRequest {
   std::string path = {};
   std::map<std::string, std::string> query = {};
   std::string body_sha256 = {};  // Sha256Hex of the body
+  Headers headers = {};
 };
 
 struct SignedRequest {
@@ -30,6 +34,8 @@ struct SignedRequest {
 };
 
 std::string Sha256Hex(std::string_view bytes);
+// Percent-encodes the names and values, for a URL or a form.
+std::string CanonicalQuery(const std::map<std::string, std::string>& query);
 
 // `wall_now` is in nanoseconds since 1970.
 SignedRequest Sign(const UnsignedRequest& request,

@@ -39,7 +39,7 @@ def open(path: Path = "", *,
          read_only: bool | None = None,
          durability: Literal["each_write", "interval", "none"] | None = None,
          sync_interval: float | None = None,
-         keep_age: float | None = None,
+         keep_age: float | str | None = None,
          keep_revisions: int | None = None,
          max_request_bytes: int | None = None,
          max_txn_ops: int | None = None,
@@ -51,7 +51,9 @@ def open(path: Path = "", *,
          archive_url: str | None = None,
          archive_key_file: Path | None = None,
          archive_interval: float | None = None,
-         archive_retention: float | None = None) -> Db:
+         archive_s3_sse: Literal["AES256", "aws:kms", "aws:kms:dsse"] | None = None,
+         archive_s3_sse_kms_key_id: str | None = None,
+         archive_retention: float | str | None = None) -> Db:
     """Opens the store in the directory `path`, which in_memory=True does not need. None is an option's default."""
     options = dict(locals())
     del options["path"]
@@ -86,7 +88,7 @@ def member(path: Path, *,
            force_new_cluster: bool | None = None,
            create_if_missing: bool | None = None,
            error_if_exists: bool | None = None,
-           keep_age: float | None = None,
+           keep_age: float | str | None = None,
            keep_revisions: int | None = None,
            max_request_bytes: int | None = None,
            max_txn_ops: int | None = None,
@@ -97,7 +99,9 @@ def member(path: Path, *,
            archive_url: str | None = None,
            archive_key_file: Path | None = None,
            archive_interval: float | None = None,
-           archive_retention: float | None = None) -> Member:
+           archive_s3_sse: Literal["AES256", "aws:kms", "aws:kms:dsse"] | None = None,
+           archive_s3_sse_kms_key_id: str | None = None,
+           archive_retention: float | str | None = None) -> Member:
     """Starts a cluster member in this process, with its data in the directory `path`.
 
     `peers` has the name and peer URL of every member, including this one. Does not wait for an election; see
