@@ -29,6 +29,7 @@ void AddDowngrade(Command* root);
 void AddEndpoint(Command* root);
 void AddMember(Command* root);
 void AddMemberDrain(Command* member);
+void AddMemberFixRollout(Command* member);
 void AddMemberPrune(Command* member);
 void AddMoveLeader(Command* root);
 void AddStandby(Command* root);

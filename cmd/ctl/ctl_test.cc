@@ -49,11 +49,26 @@ class CtlTest : public testing::Test {
 };
 
 TEST_F(CtlTest, EveryHelpFitsATerminal) {
-  for (const char* command :
-       {"", "get", "put", "txn", "watch", "endpoint", "endpoint status", "lock",
-        "snapshot restore", "context", "check perf", "role grant-permission",
-        "member", "member drain", "member prune", "auth setup", "certs",
-        "certs member", "certs renew"}) {
+  for (const char* command : {"",
+                              "get",
+                              "put",
+                              "txn",
+                              "watch",
+                              "endpoint",
+                              "endpoint status",
+                              "lock",
+                              "snapshot restore",
+                              "context",
+                              "check perf",
+                              "role grant-permission",
+                              "member",
+                              "member drain",
+                              "member prune",
+                              "auth setup",
+                              "certs",
+                              "certs member",
+                              "certs renew",
+                              "member fix-rollout"}) {
     std::vector<std::string> words = {"help"};
     std::istringstream names(command);
     for (std::string name; names >> name;) words.push_back(name);

@@ -185,6 +185,7 @@ void AddMember(Command* root) {
       "member <command>", "Manages cluster membership", Group::kCluster);
   AddAdd(member);
   AddMemberDrain(member);
+  AddMemberFixRollout(member);
   AddList(member);
   member->Add("promote <name|id>", "Promotes a learner to a voting member")
       ->run = Promote;
