@@ -15,6 +15,9 @@ STORES = {"strata": "Strata", "strata-zstd": "Strata, zstd", "leveldb": "LevelDB
 CPU_ROWS = ("overwrite-cpu", "put-cpu", "put-batch-cpu", "put-steady-cpu")
 # A setting, of which less is not better.
 UNRANKED = "memory-limit"
+README_ROWS = {"get": "get, µs", "seek": "seek and ten rows, µs", "scan": "scan, µs per key",
+               "put-sync": "synced put, µs", "put": "put without sync, µs",
+               "overwrite-written": "bytes written per overwrite", "disk": "bytes on disk per key"}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -72,6 +75,14 @@ def render(reports: list[tuple[str, Any]]) -> str:
             notes += one.get("notes", [])
     remarks = "\n".join(f"- {remark}" for remark in dict.fromkeys(stores + notes))
     return "\n\n".join([*(sheet.text(title) for title, sheet in sheets.items()), remarks])
+
+
+def headline(section: str) -> str:
+    """The main rows of the first table that `render` returned."""
+    head, _, *rows = ([text.strip() for text in line.strip("|").split("|")]
+                      for line in section.split("\n\n")[0].splitlines())
+    cells = {row[0].split("`")[1]: row[1:] for row in rows}
+    return table([[label, *cells[name]] for name, label in README_ROWS.items() if name in cells], head)
 
 
 def read(argument: str) -> tuple[str, Any]:

@@ -128,12 +128,14 @@ def main() -> None:
         (args.out / "benchmarks.md").write_text(report, encoding="utf-8")
         if args.write:
             write_section(args.page, name, text)
+            if name == "embedded":
+                write_section(args.readme, name, embedded_table.headline(text))
     if headline := tables.headline(etcd_version(args) if tables.loads else ""):
         print(headline)
         if args.write:
             write_section(args.readme, "headline", headline)
     if args.write:
-        print(f"Wrote {args.page}" + (f" and {args.readme}." if headline else "."), file=sys.stderr)
+        print(f"Wrote the results into {args.page}, and any headlines into {args.readme}.", file=sys.stderr)
 
 
 if __name__ == "__main__":

@@ -35,6 +35,8 @@ class ReportTest(unittest.TestCase):
         self.assertEqual([name for name in new if new[name] != old[name]], SECTIONS)
         self.assertRegex(new["goals"], r"put, three members +(\| +[\d.,]+ ){3}\| +≤0.2 \| +[\d.,]+ \|")
         self.assertRegex(sections(readme.read_text())["headline"], r"stock gRPC client(.|\n)*etcd 3\.5")
+        self.assertEqual(*(re.search(r"get`?, µs +\| +(\S+)", text["embedded"])[1]
+                           for text in (new, sections(readme.read_text()))))
 
     def test_it_merges_embedded_reports(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
