@@ -11,6 +11,8 @@ namespace strata::engine {
 namespace {
 
 constexpr size_t kDeltaFanout = 64;
+// What a search reads of an inner node.
+constexpr size_t kHeadsBytes = 64 + kDeltaFanout * sizeof(uint64_t);
 // The filter is built at this many keys. It has the right size for 160,000
 // keys, and passes more missing keys beyond that.
 constexpr uint64_t kFilterFromKeys = 512;
@@ -138,7 +140,12 @@ const KeyState* Delta::Place::newest() const {
 }
 
 Delta::Delta()
-    : last_leaf_(new (Allocate(sizeof(Leaf))) Leaf), root_(last_leaf_) {}
+    : last_leaf_(new (AllocateNode(sizeof(Leaf))) Leaf), root_(last_leaf_) {}
+
+void* Delta::AllocateNode(size_t bytes) {
+  bytes_ += bytes;
+  return node_arena_.Allocate(bytes);
+}
 
 void* Delta::Allocate(size_t bytes) {
   bytes_ += RoundUpTo8(bytes);
@@ -241,7 +248,7 @@ void Delta::Split(const Place& place, Entry* coming) {
   while (level > 0 && place.nodes_[level - 1]->separators.full()) --level;
   if (level == 0) {
     CHECK_LT(height_, kMaxHeight);
-    auto* const root = new (Allocate(sizeof(Inner))) Inner;
+    auto* const root = new (AllocateNode(sizeof(Inner))) Inner;
     root->children[0] = {root_, {summary_.keys, summary_.live}};
     root_ = root;
     ++height_;
@@ -251,14 +258,14 @@ void Delta::Split(const Place& place, Entry* coming) {
   Entry* separator = coming;
   if (level < height_) {
     Inner* const left = place.nodes_[level];
-    auto* const right = new (Allocate(sizeof(Inner))) Inner;
+    auto* const right = new (AllocateNode(sizeof(Inner))) Inner;
     left->separators.MoveTail(kHalf, &right->separators);
     separator = left->separators.PopBack();
     std::copy_n(&left->children[kHalf], kHalf, right->children.begin());
     added = {right, right->RankAt(kHalf)};
   } else {
     Leaf* const left = place.leaf_;
-    auto* const right = new (Allocate(sizeof(Leaf))) Leaf;
+    auto* const right = new (AllocateNode(sizeof(Leaf))) Leaf;
     // Keys that arrive in order leave full leaves behind.
     if (left != last_leaf_ || place.slot_ < kDeltaFanout) {
       left->entries.MoveTail(kHalf, &right->entries);
@@ -360,7 +367,26 @@ void Delta::WarmFilter(const HashedKey& key) const {
   PrefetchLines(&filter_[FilterLine::NumberOf(key.hash, kDeltaFilterLines)], 1);
 }
 
-// The tree is small enough to stay in the CPU caches.
+// Descends for all keys together, so that their cache misses overlap.
+void Delta::WarmPlaces(std::span<const std::string_view> keys) const {
+  if (height_ < 2) return;
+  std::array<const void*, kWarmKeys> nodes;
+  std::array<const Inner::Child*, kWarmKeys> children;
+  nodes.fill(root_);
+  for (size_t below = height_; below-- > 0;) {
+    for (size_t i = 0; i < keys.size(); ++i) {
+      const auto* const inner = static_cast<const Inner*>(nodes[i]);
+      children[i] = &inner->children[inner->separators.UpperBound(keys[i])];
+      PrefetchLines(children[i], 1);
+    }
+    for (size_t i = 0; i < keys.size(); ++i) {
+      nodes[i] = children[i]->node;
+      if (below < 2)
+        PrefetchLines(nodes[i], below == 0 ? sizeof(Leaf) : kHeadsBytes);
+    }
+  }
+}
+
 size_t Delta::Warm(std::span<HashedKey> keys, bool /*from_disk*/) const {
   if (filter_.empty()) return keys.size();
   const auto has = [this](const HashedKey& key) { return MayHave(key.hash); };

@@ -37,6 +37,8 @@ class Delta final : public Layer {
   Delta();
 
   Place Locate(std::string_view key) const;
+  // Prefetches the places of at most kWarmKeys keys.
+  void WarmPlaces(std::span<const std::string_view> keys) const;
   // Adds the newest change of `change`, whose live_before counts only if the
   // key is new here. REQUIRES: it is after the key's other changes
   void Add(Place* place, const KeyRecord& change, uint64_t hash);
@@ -61,6 +63,7 @@ class Delta final : public Layer {
   class Cursor;
 
   void* Allocate(size_t bytes);
+  void* AllocateNode(size_t bytes);
   Entry* NewEntry(const KeyRecord& change);
   void Insert(Place* place, const KeyRecord& change);
   void Update(const Place& place, const KeyRecord& change);
@@ -71,6 +74,8 @@ class Delta final : public Layer {
   void Read(const Leaf& leaf, size_t slot, KeyRecord* record) const;
 
   Arena arena_;
+  Arena node_arena_;  // apart from the entries, so that a search touches few
+                      // pages
   uint64_t bytes_ = 0;
   Leaf* last_leaf_;
   void* root_;

@@ -145,6 +145,7 @@ void KeyIndex::Warm(std::span<const std::string_view> keys,
     hashed[count] = HashedKey(key);
     WarmFilters(layers_, hashed[count++]);
   }
+  if (!from_disk) delta_->WarmPlaces(keys);
   for (size_t i = layers_.size(); i-- > 0;) {
     count = layers_[i]->Warm(std::span(hashed).first(count), from_disk);
   }
