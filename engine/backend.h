@@ -173,8 +173,8 @@ class Backend {
       const std::function<void(const std::string&)>& report) = 0;
 
   // A consistent copy of `view` as a bbolt-format file, written piece by piece
-  // in file order; `sink` may fail, which ends the copy. From any thread.
-  // REQUIRES: `view` is one of this backend's.
+  // in file order; `sink` may fail, which ends the copy. A piece may be empty.
+  // From any thread. REQUIRES: `view` is one of this backend's.
   using Sink = std::function<Status(std::string_view piece)>;
   virtual Status WriteSnapshot(const View& view, const Sink& sink) = 0;
 

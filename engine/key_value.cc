@@ -24,15 +24,6 @@ size_t NumberFieldSize(int64_t number) {
   return number == 0 ? 0 : 1 + VarintSize(static_cast<uint64_t>(number));
 }
 
-char* WriteVarint(char* out, uint64_t v) {
-  while (v >= 0x80) {
-    *out++ = static_cast<char>(v | 0x80);
-    v >>= 7;
-  }
-  *out++ = static_cast<char>(v);
-  return out;
-}
-
 char* WriteTag(char* out, Field field, wire::Type type) {
   *out = static_cast<char>(field << 3 | static_cast<uint32_t>(type));
   return out + 1;
@@ -40,15 +31,16 @@ char* WriteTag(char* out, Field field, wire::Type type) {
 
 char* WriteBytes(char* out, Field field, std::string_view bytes) {
   if (bytes.empty()) return out;
-  out = WriteVarint(WriteTag(out, field, wire::Type::kBytes), bytes.size());
+  out =
+      wire::StoreVarint(WriteTag(out, field, wire::Type::kBytes), bytes.size());
   std::memcpy(out, bytes.data(), bytes.size());
   return out + bytes.size();
 }
 
 char* WriteNumber(char* out, Field field, int64_t number) {
   if (number == 0) return out;
-  return WriteVarint(WriteTag(out, field, wire::Type::kVarint),
-                     static_cast<uint64_t>(number));
+  return wire::StoreVarint(WriteTag(out, field, wire::Type::kVarint),
+                           static_cast<uint64_t>(number));
 }
 
 bool StoreField(const wire::Field& field, KeyValue* kv) {

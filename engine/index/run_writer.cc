@@ -6,18 +6,13 @@
 
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "base/wire.h"
 
 namespace strata::engine {
 namespace {
 
 // With the default piece a write is 2 MiB, the size of a large page.
 constexpr uint64_t kPiecesPerWrite = 4;
-
-[[gnu::always_inline]] inline char* PutVarint(char* to, uint64_t value) {
-  for (; value >= 0x80; value >>= 7) *to++ = static_cast<char>(value | 0x80);
-  *to = static_cast<char>(value);
-  return to + 1;
-}
 
 // Rounded up to four significant bits, so that the filter can be halved.
 uint64_t FilterLinesFor(uint64_t keys) {
@@ -113,28 +108,30 @@ Status RunWriter::AppendRecord(const KeyRecord& record) {
   std::array<char, 80> fields;  // five bytes and at most seven varints
   auto flags = static_cast<uint8_t>(record.detail);
   StoreLittle32(&fields[1], state.checksum);
-  char* end = PutVarint(&fields[1 + sizeof(uint32_t)], state.id.main.value());
-  end = PutVarint(end, state.id.sub);
+  char* end =
+      wire::StoreVarint(&fields[1 + sizeof(uint32_t)], state.id.main.value());
+  end = wire::StoreVarint(end, state.id.sub);
   if (state.version != 1 || state.create_revision != state.id.main) {
     flags |= run_format::kHasVersion;
-    end =
-        PutVarint(PutVarint(end, state.create_revision.value()), state.version);
+    end = wire::StoreVarint(
+        wire::StoreVarint(end, state.create_revision.value()), state.version);
   }
   if (record.lease != LeaseId()) {
     flags |= run_format::kHasLease;
-    end = PutVarint(end, record.lease.value());
+    end = wire::StoreVarint(end, record.lease.value());
   }
   if (record.older > 0) {
     flags |= run_format::kHasOlder;
-    end = PutVarint(end, record.older);
+    end = wire::StoreVarint(end, record.older);
   }
-  end = PutVarint(end, record.key.size());
+  end = wire::StoreVarint(end, record.key.size());
   fields[0] = static_cast<char>(flags);
 
   const size_t body =
       end - fields.data() + record.key.size() + record.value.size();
   const size_t bytes = run_format::kChecksumBytes + VarintSize(body) + body;
-  char* to = PutVarint(Extend(bytes) + run_format::kChecksumBytes, body);
+  char* to =
+      wire::StoreVarint(Extend(bytes) + run_format::kChecksumBytes, body);
   to = std::copy(fields.data(), end, to);
   to += record.key.copy(to, record.key.size());
   record.value.copy(to, record.value.size());
