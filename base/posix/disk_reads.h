@@ -2,6 +2,7 @@
 #define STRATA_BASE_POSIX_DISK_READS_H_
 
 #include <cstdint>
+#include <string_view>
 
 namespace strata {
 
@@ -9,6 +10,17 @@ namespace strata {
 // faults and read-ahead. Hits in the page cache do not count. Always 0 on a
 // kernel without I/O accounting. Costs a system call.
 uint64_t ThreadDiskReadBytes();
+
+inline constexpr uint64_t kHugeReadBytes = 2 << 20;
+
+// Reads the aligned kHugeReadBytes around `offset` of a shared file mapping,
+// and waits for them. With `ahead`, it also starts to read the next ones. Where
+// the file system can, they are cached as one huge page, which saves page
+// faults and TLB misses for as long as they stay cached. Mapping::Prefetch
+// gives small pages.
+//
+// Only a hint. False if the kernel cannot do it, or `mapped` is other memory.
+bool ReadHugePage(std::string_view mapped, uint64_t offset, bool ahead);
 
 }  // namespace strata
 

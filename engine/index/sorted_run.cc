@@ -6,6 +6,7 @@
 
 #include "base/cpu/crc32c_copy.h"
 #include "base/memory.h"
+#include "base/posix/disk_reads.h"
 
 namespace strata::engine {
 namespace {
@@ -20,6 +21,8 @@ constexpr size_t kCursorWarmBytes = 1024;
 
 // Levels of the directory with at most this many nodes are kept in memory.
 constexpr uint64_t kCachedNodes = 256;
+// Smaller search sections are read by ordinary page faults.
+constexpr uint64_t kMinLoadedSectionBytes = kHugeReadBytes / 2;
 
 // REQUIRES: the bytes are verified
 [[gnu::always_inline]] inline uint64_t TakeVarint(const char** at) {
@@ -100,6 +103,7 @@ class SortedRun::ReadAhead {
     last_ = at;
     if (run_->mapping_ == nullptr || at - start_ < kMinDistance) return;
     const uint64_t window = std::min(kGrowth * (at - start_), kMaxWindow);
+    if (!reverse_ && at - start_ >= kHugeDistance && ReadHuge(at)) return;
     if (requested_ >= std::min(size, at + window * 3 / 4)) return;
     const uint64_t from = std::max(at, requested_);
     requested_ = std::min(size, at + window);
@@ -111,6 +115,17 @@ class SortedRun::ReadAhead {
   static constexpr uint64_t kMinDistance = 8 << 10;
   static constexpr uint64_t kGrowth = 8;
   static constexpr uint64_t kMaxWindow = 2 << 20;
+  static constexpr uint64_t kHugeDistance = 2 * kHugeReadBytes;
+
+  // Stays a little ahead of the walk: one small page in its place would prevent
+  // a huge one.
+  bool ReadHuge(uint64_t at) {
+    const uint64_t unit = (at + kHugeReadBytes / 8) / kHugeReadBytes;
+    if (huge_ && std::exchange(unit_, unit) != unit) {
+      huge_ = ReadHugePage(run_->bytes_, unit * kHugeReadBytes, /*ahead=*/true);
+    }
+    return huge_;
+  }
 
   const SortedRun* const run_;
   const bool reverse_;
@@ -118,6 +133,8 @@ class SortedRun::ReadAhead {
   uint64_t start_ = 0;
   uint64_t last_ = UINT64_MAX;
   uint64_t requested_ = 0;
+  uint64_t unit_ = 0;  // the last huge page that was read
+  bool huge_ = true;
 };
 
 class SortedRun::Cursor final : public LayerCursor {
@@ -204,6 +221,11 @@ StatusOr<SortedRun::Pointer> SortedRun::Open(File* file, uint64_t id) {
                    file->Map(size, {.random = true, .zero_on_fault = true}));
   run->bytes_ = {run->mapping_->data(), size};
   RETURN_IF_ERROR(run->ReadFooter());
+  const uint64_t sections = run->footer_.directory_at;
+  if (size - sections >= kMinLoadedSectionBytes) {
+    run->loaded_ = std::vector<std::atomic<bool>>(
+        size / kHugeReadBytes - sections / kHugeReadBytes + 1);
+  }
   return run;
 }
 
@@ -270,9 +292,24 @@ bool SortedRun::Fail(uint64_t offset) const {
   return checksum == LoadLittle32(from) || Fail(offset);
 }
 
+// Each part is loaded only once, so a store that is short of memory does not
+// read megabytes for every get.
+[[gnu::always_inline]] inline uint64_t SortedRun::Load(uint64_t offset) const {
+  const uint64_t part =
+      offset / kHugeReadBytes - footer_.directory_at / kHugeReadBytes;
+  if (part < loaded_.size() && !loaded_[part].load(std::memory_order_relaxed)) {
+    loaded_[part].store(true, std::memory_order_relaxed);
+    ReadHugePage(bytes_, offset, /*ahead=*/false);
+    // That reads nothing if the part's first page is cached.
+    mapping_->Prefetch(offset - offset % kHugeReadBytes, kHugeReadBytes);
+  }
+  return offset;
+}
+
 uint64_t SortedRun::FilterOffset(uint64_t hash) const {
-  return footer_.filter_at +
-         FilterLine::NumberOf(hash, footer_.filter_lines) * sizeof(FilterLine);
+  return Load(footer_.filter_at +
+              FilterLine::NumberOf(hash, footer_.filter_lines) *
+                  sizeof(FilterLine));
 }
 
 uint64_t SortedRun::TableOffset(uint64_t leaf) const {
@@ -344,9 +381,9 @@ bool SortedRun::FindLeaf(std::string_view key, uint64_t* number) const {
   for (size_t level = levels_.size(); level-- > 0;) {
     const uint64_t first = at * Node::kFanout;
     if (level == 0) {
-      PrefetchLines(&bytes_[levels_[0].offset + at * sizeof(Node)],
+      PrefetchLines(&bytes_[Load(levels_[0].offset + at * sizeof(Node))],
                     sizeof(Node));
-      PrefetchLines(&bytes_[TableOffset(first)], sizeof(Node));
+      PrefetchLines(&bytes_[Load(TableOffset(first))], sizeof(Node));
     }
     const std::vector<Node>& cached = levels_[level].nodes;
     Node copy;

@@ -60,6 +60,9 @@ class SortedRun final : public Layer {
   explicit SortedRun(uint64_t id) : id_(id) {}
   Status ReadFooter();
   bool Spans(std::string_view key) const;
+  // Every search needs the directory, the filter and the table, which are a
+  // hundredth of the file. So they are read in large parts. Returns `offset`.
+  uint64_t Load(uint64_t offset) const;
   uint64_t FilterOffset(uint64_t hash) const;
   uint64_t TableOffset(uint64_t leaf) const;
   uint64_t LeafOffset(uint64_t leaf) const;  // within the file, but unverified
@@ -92,6 +95,7 @@ class SortedRun final : public Layer {
   std::string smallest_;
   std::string largest_;
 
+  mutable std::vector<std::atomic<bool>> loaded_;  // the parts of Load
   mutable std::atomic<uint64_t> damaged_at_ = kUndamaged;
 };
 

@@ -151,6 +151,37 @@ TEST(SortedRunTest, TheFilterStopsMostMissingKeys) {
   EXPECT_LT(passed, 400);  // one percent
 }
 
+// Such a file is read in huge pages. Another Env's mapping is left alone.
+TEST(SortedRunTest, ALargeFileIsWalkedAndSearched) {
+  constexpr int kFirst = 100'000;
+  constexpr int kEnd = 700'000;
+  IndexModel model;
+  for (Env* const env : {Env::Posix(), static_cast<Env*>(&model.env)}) {
+    ASSERT_TRUE(env->MakeDirs(::testing::TempDir()).ok());
+    const std::string path = JoinPath(::testing::TempDir(), "large.index");
+    RunWriter writer({.file = env->Open(path, OpenMode::kCreateNew).value()},
+                     kEnd - kFirst);
+    for (int i = kFirst; i < kEnd; ++i) {
+      const std::string key = RunKey(i);
+      ASSERT_TRUE(
+          writer.Add({.key = key, .newest = {.id = {Revision(i), 0}}}).ok());
+    }
+    const SortedRun::Pointer run = writer.Finish(Revision(kEnd)).value();
+    ASSERT_TRUE(env->Remove(path).ok());
+    const auto cursor = run->NewCursor(/*reverse=*/false);
+    int walked = 0;
+    for (bool valid = *cursor->Seek(""); valid; valid = *cursor->Next())
+      ++walked;
+    EXPECT_EQ(walked, kEnd - kFirst);
+    for (int i = kFirst; i < kEnd; i += 997) {
+      RecordBuffer buffer;
+      KeyRecord record;
+      ASSERT_TRUE(*run->Find(HashedKey(RunKey(i)), &buffer, &record));
+      EXPECT_EQ(record.newest.id.main, Revision(i));
+    }
+  }
+}
+
 TEST(SortedRunTest, CompactedKeysLeaveNothingBehind) {
   IndexModel model;
   for (int i = 0; i < 10'000; ++i) model.Put(RunKey(i));
