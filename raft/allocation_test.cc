@@ -26,7 +26,7 @@ namespace {
 TEST(AllocationTest, NoneForAHeartbeat) {
   Trio trio;
   trio.Propose(1, "a");
-  // The buffers find their sizes.
+  // Warm up, so that the buffers reach their final sizes.
   for (int i = 0; i < 50; ++i) {
     trio.leader()->Tick();
     trio.Settle();
@@ -39,7 +39,7 @@ TEST(AllocationTest, NoneForAHeartbeat) {
   EXPECT_EQ(allocations, before);
   EXPECT_TRUE(trio.leader()->is_leader());
 
-  // The counter counts.
+  // Check that the counter detects an allocation.
   trio.Propose(1, std::string(100, 'b'));
   trio.Settle();
   EXPECT_GT(allocations, before);

@@ -16,8 +16,8 @@ void MakeVoter(MemberId member, Configuration* to) {
   to->voters.incoming.Insert(member);
 }
 
-// Who still votes in the old half learns only when that has gone: no member is
-// voter and learner at once.
+// A voter of C_old becomes a learner only when joint consensus ends, so that no
+// member is both.
 void MakeLearner(MemberId member, Configuration* to) {
   if (to->learners.Contains(member)) return;
   Remove(member, to);

@@ -7,14 +7,14 @@
 #include "raft/quorum.h"
 #include "raft/types.h"
 
-// Who is a member, and how that may change: one voter at a time (thesis 4.1) or
-// through a joint configuration (thesis 4.3). Values; the rules are those of
-// etcd's raft, so that equal entries give equal members everywhere.
+// The cluster's configuration, which changes by one voter at a time (thesis
+// 4.1) or through joint consensus (paper 6, thesis 4.3). The rules are those of
+// etcd's raft, so that all members derive the same configuration from a log.
 namespace strata::raft {
 
-// Voters, in one set or while they change in two; learners, which get the log
-// but have no vote; and voters of the old set that become learners when it
-// goes.
+// Learners receive the log but do not vote (thesis 4.2.1). During joint
+// consensus there are two sets of voters, and `learners_next` become learners
+// when it ends.
 struct Configuration {
   JointVoters voters = {};
   MemberSet learners = {};
@@ -34,11 +34,11 @@ struct Configuration {
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };
 
-// The members after `change`. FailedPrecondition, and nothing changed, if it
+// Returns the configuration after `change`, or FailedPrecondition if it
 // - would leave no voter,
 // - changes more than one voter in one step (kAuto does not, with one change),
-// - begins a joint configuration in one, or ends one where there is none.
-// A change for member 0 is one that was refused by those who apply it.
+// - enters joint consensus twice, or leaves it without having entered it.
+// A change of member 0 has no effect: it marks one that the shell rejected.
 StatusOr<Configuration> ChangedBy(const Configuration& now,
                                   const ConfChangeV2& change);
 

@@ -23,7 +23,7 @@ class Player {
     StatusOr<Configuration> next = ChangedBy(now_, *change);
     if (!next.ok()) return next.status().message();
     now_ = *next;
-    // What a snapshot keeps of it is all of it.
+    // The conversion to a snapshot's ConfState loses nothing.
     EXPECT_EQ(Configuration::From(now_.ToConfState()), now_);
     return ToString(now_);
   }

@@ -4,7 +4,8 @@
 #include "base/check.h"
 #include "raft/raft.h"
 
-// Elections: thesis chapter 3.4, pre-vote 9.6, transfer 3.10.
+// Leader election (paper 5.2, 5.4.1), with pre-vote (thesis 9.6) and leadership
+// transfer (thesis 3.10).
 namespace strata::raft {
 
 void Raft::TickElection() {
@@ -15,9 +16,9 @@ void Raft::TickElection() {
   StartElection(/*transfer=*/false);
 }
 
-// Those who find it out with us ask at different ticks. Who has not found it
-// out refuses us, and will not refuse once it has; so too early costs no more
-// than an election timeout.
+// The shortened timeout is still randomized, to avoid split votes. Members that
+// have not noticed the failure ignore the request, so campaigning too early
+// costs at most one election timeout.
 void Raft::ReportGone(MemberId member) {
   constexpr uint32_t kSpreadTicks = 3;
   if (follower() == nullptr || leader() != member) return;
@@ -38,13 +39,13 @@ void Raft::StartElection(bool transfer) {
   }
 }
 
-// The members after such a change may differ from ours.
+// With such a change, a candidate would count votes by an old configuration.
 bool Raft::HasUnappliedChange() const {
   std::vector<Entry> entries;
   LogIndex next = log_.applied() + 1;
   while (next <= log_.committed()) {
     entries.clear();
-    // What cannot be read may be one.
+    // An unreadable entry may be a configuration change.
     if (!log_.Read(next, log_.committed() + 1, options_.max_append_bytes,
                    &entries)
              .ok()) {
@@ -67,9 +68,10 @@ void Raft::BecomePreCandidate() {
   CountVote(options_.id, true);
 }
 
-// Requests wait for the disk, like votes: if we forgot this campaign and had
-// another in the same term with a shorter log, votes for the longer one would
-// count for it. Our own vote is a held message to ourselves.
+// Vote requests wait for the disk, like votes. Otherwise the candidate could
+// crash, campaign again in the same term with a shorter log, and count votes
+// that were granted to the longer one. Its own vote is a held message to
+// itself.
 void Raft::BecomeCandidate(bool transfer) {
   ResetElection(term_ + 1);
   vote_ = options_.id;
@@ -120,9 +122,9 @@ void Raft::HandleVoteRequest(const Message& message) {
   SendWhenDurable(std::move(answer));
 }
 
-// Who refuses us says how much is committed, which etcd's members do not heed.
-// It is the way out for a candidate that counts on members of before: they know
-// of a change that it has in its log, but not that it is committed.
+// A Strata member's rejection carries its commit index. This unblocks a
+// candidate that uses an old configuration because it does not know that a
+// change in its log is committed.
 void Raft::LearnCommit(const Message& refusal) {
   if (refusal.log_term != Term() &&
       log_.Matches(refusal.commit, refusal.log_term)) {
@@ -136,7 +138,7 @@ void Raft::HandleVoteResponse(const Message& message) {
   if (candidacy == nullptr) return;
   const bool pre = message.type == MessageType::kPreVoteResponse;
   if (pre != candidacy->pre) return;
-  // A grant of a pre-vote that we asked for in an earlier term.
+  // Ignore a pre-vote that was granted for an earlier term.
   if (pre && !message.reject && message.term != term_ + 1) return;
   CountVote(message.from, !message.reject);
 }
@@ -160,7 +162,7 @@ void Raft::CountVote(MemberId from, bool granted) {
   }
 }
 
-// A refusal may have taught us that a change is committed.
+// A rejection may have revealed a committed configuration change.
 void Raft::WinPreVote() {
   if (HasUnappliedChange()) return BecomeFollower(term_, MemberId());
   BecomeCandidate(/*transfer=*/false);
@@ -171,10 +173,10 @@ void Raft::BecomeLeader() {
   role_ = Leader{.pending_conf_index = log_.last_index()};
   local_reads_.AskAgain();
   UpdatePeers(leading());
-  // Who was not heard of before shows itself within the first election timeout.
+  // A quorum must respond within the first election timeout.
   for (Peer& peer : leading()->peers) peer.progress.recent_active = false;
-  // An entry of the new term: with it all before it is committed
-  // (thesis 3.6.2).
+  // Committing this no-op also commits all entries of earlier terms (paper
+  // 5.4.2, 8).
   AppendAsLeader(Entry{});
 }
 

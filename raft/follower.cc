@@ -4,7 +4,8 @@
 #include "base/bytes.h"
 #include "raft/raft.h"
 
-// What a member does when it hears from a leader.
+// The follower's rules: AppendEntries (paper 5.3, figure 2), InstallSnapshot
+// (paper 7, figure 13) and forwarding (thesis 6.2).
 namespace strata::raft {
 
 Status Raft::HearLeader(Message message) {
@@ -53,8 +54,8 @@ Status Raft::HandleAppend(Message message) {
   return Status::Ok();
 }
 
-// It says up to `index` this member has, durably, what the leader of this term
-// has. When that is so already, nothing is to be waited for.
+// Acknowledges that the log matches the leader's up to `index`, as soon as
+// those entries and the term are durable.
 void Raft::SendAccepted(LogIndex index) {
   std::get<Follower>(role_).accepted = index;
   Message answer{
@@ -66,9 +67,9 @@ void Raft::SendAccepted(LogIndex index) {
   }
 }
 
-// The hint skips what cannot match: our newest entry whose term is not above
-// the one that the leader has before its entries. Its term lets the leader skip
-// its own in the same way. etcd 3.4 reads the index only.
+// The hint is the newest local entry whose term is at most prevLogTerm. With it
+// the leader skips whole terms of conflicting entries (paper 5.3). etcd 3.4
+// reads only the hint's index.
 void Raft::SendRefusal(const Message& message) {
   const LogIndex hint = log_.GreatestAtMost(message.index, message.log_term);
   Send({.type = MessageType::kAppendResponse,
@@ -101,8 +102,8 @@ void Raft::HandleSnapshot(Message message) {
   }
 }
 
-// False if it is not needed: what it stands for is committed here, or only that
-// is news.
+// Returns false if the snapshot is not installed, usually because the log
+// already has its last entry.
 bool Raft::Restore(Snapshot* snapshot) {
   const SnapshotMetadata& metadata = snapshot->metadata;
   if (metadata.index <= log_.committed()) return false;
@@ -111,16 +112,16 @@ bool Raft::Restore(Snapshot* snapshot) {
     return false;
   }
   const Configuration restored = Configuration::From(metadata.conf_state);
-  // Not for us: we would be no member of it.
+  // The snapshot predates this member's addition.
   if (!restored.Contains(options_.id)) return false;
-  // Its members take effect when it is applied: entries before it, changes
-  // among them, may still be on their way to be applied.
+  // The configuration takes effect when the snapshot is applied, because
+  // earlier configuration changes may still be queued for applying.
   restored_members_.push_back({metadata.index, restored});
   log_.Restore(std::move(*snapshot));
   return true;
 }
 
-// Proposals that follow each other share a message.
+// Consecutive proposals share a message.
 Status Raft::Forward(Entry entry) {
   const MemberId to = leader();
   if (to == MemberId()) return UnavailableError("raft: no leader");

@@ -3,8 +3,8 @@
 #include "base/check.h"
 #include "raft/raft.h"
 
-// What only a leader does: proposals, commitment, reads, heartbeats, handing
-// over. Sending the log is in replication.cc.
+// The leader's rules: proposals, commitment, reads, heartbeats and leadership
+// transfer. Log replication is in replication.cc.
 namespace strata::raft {
 
 void Raft::TickLeader() {
@@ -14,7 +14,7 @@ void Raft::TickLeader() {
     if (options_.check_quorum && !QuorumActive()) {
       return BecomeFollower(term_, MemberId());
     }
-    self->transferee = MemberId();  // it took too long
+    self->transferee = MemberId();  // the transfer has timed out
   }
   if (++self->heartbeat_elapsed >= options_.heartbeat_ticks) {
     self->heartbeat_elapsed = 0;
@@ -22,7 +22,7 @@ void Raft::TickLeader() {
   }
 }
 
-// Whether a quorum was heard of since the last time; it begins anew.
+// Returns whether a quorum has responded since the last call (thesis 6.2).
 bool Raft::QuorumActive() {
   Leader* self = leading();
   const auto active = [&](MemberId voter) -> std::optional<bool> {
@@ -35,8 +35,8 @@ bool Raft::QuorumActive() {
   return quorum;
 }
 
-// The commit index goes only as far as the member is known to agree with us. A
-// round of reads that is not confirmed is asked again.
+// A heartbeat has no consistency check, so its commit index is capped at the
+// follower's matchIndex. It repeats the newest unconfirmed read round.
 void Raft::SendHeartbeats() {
   const uint64_t round = leading()->reads.Newest();
   for (const Peer& peer : leading()->peers) {
@@ -79,7 +79,7 @@ bool Raft::TakesProposals() const {
   return self.transferee == MemberId() && self.retire_at == LogIndex();
 }
 
-// One that is larger than the whole bound is let through alone.
+// A proposal above the limit is admitted if no other is uncommitted.
 Status Raft::AdmitProposal(uint64_t bytes) const {
   if (!TakesProposals()) {
     return UnavailableError("raft: leadership transfer in progress");
@@ -109,7 +109,7 @@ void Raft::AppendAsLeader(Entry entry) {
   Leader* self = leading();
   entry.term = term_;
   entry.index = log_.last_index() + 1;
-  // An empty entry is not refused, so it does not count either.
+  // Empty entries are exempt from the limit.
   if (!entry.data.empty()) {
     self->uncommitted.Add(entry.index, EntryBytes(entry));
   }
@@ -118,12 +118,12 @@ void Raft::AppendAsLeader(Entry entry) {
   log_.Append(std::move(entry));
 }
 
-// From a follower, which waits for what it proposed to be applied. A change
-// that cannot be now becomes an empty entry, as in etcd.
+// Appends forwarded proposals. As in etcd, a configuration change that is not
+// allowed yet becomes an empty entry.
 Status Raft::HandleProposals(Message message) {
   uint64_t bytes = 0;
   for (const Entry& entry : message.entries) bytes += EntryBytes(entry);
-  // It is lost, as any message may be.
+  // The proposer times out, as if the network had dropped the message.
   if (!AdmitProposal(bytes).ok()) return Status::Ok();
   for (Entry& entry : message.entries) {
     if (entry.type != EntryType::kNormal && !AdmitConfChange(entry).ok()) {
@@ -140,8 +140,8 @@ LogIndex Raft::MatchOf(MemberId member) const {
   return peer == nullptr ? LogIndex() : peer->progress.match();
 }
 
-// What a quorum has is committed, if it is of our term; what is before it, of
-// whatever term, with it (Raft paper, 5.4.2 and figure 8).
+// Only an entry of the current term is committed by counting replicas. Earlier
+// entries are committed with it (paper 5.4.2, figure 8).
 bool Raft::MaybeCommit() {
   const auto match = [this](MemberId member) {
     return MatchOf(member).value();
@@ -154,7 +154,8 @@ bool Raft::MaybeCommit() {
   return true;
 }
 
-// Before that it does not know how much its predecessors have committed.
+// Until then, a leader's commit index may be behind its predecessor's (paper
+// 8).
 bool Raft::CommittedInTerm() const {
   return log_.Matches(log_.committed(), term_);
 }
@@ -167,7 +168,7 @@ void Raft::HandleReadIndex(Message message) {
                        .context = std::move(context),
                        .index = log_.committed()});
   }
-  // With too many waiting it is lost; the reader asks again.
+  // If the queue is full, the request is dropped and the reader retries.
   leading()->reads.Add(message.from, std::move(context));
 }
 
@@ -198,7 +199,7 @@ void Raft::HandleHeartbeatResponse(const Message& message) {
   Progress& progress = peer->progress;
   progress.recent_active = true;
   progress.HeartbeatAnswered();
-  // It lives but has not all: something may have been lost on the way.
+  // The follower is alive but behind: an append may have been lost.
   if (progress.match() < log_.last_index()) progress.must_send = true;
   const uint64_t round = DecodeRound(message.context);
   if (round > progress.read_round && round <= self->reads.last()) {
@@ -246,7 +247,7 @@ void Raft::HandleTransfer(MemberId to) {
   if (self == nullptr || to == options_.id || to == self->transferee) return;
   Peer* peer = self->Find(to);
   if (peer == nullptr || !configuration_.voters.Contains(to)) return;
-  // It has one election timeout from now.
+  // The transfer may take one election timeout (thesis 3.10).
   election_elapsed_ = 0;
   self->transferee = to;
   peer->progress.must_send = true;

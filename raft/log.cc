@@ -177,7 +177,7 @@ void Log::SnapshotPersisted(LogIndex index) {
   if (index == restored_.index) restored_ = {};
 }
 
-// The last entry stays, for its term is asked for often.
+// Keeps the last entry, because its term is needed often.
 void Log::Trim() {
   if (restoring()) return;
   while (tail_.size() > 1 && tail_.first() <= stable_ &&
@@ -191,7 +191,7 @@ void Log::TakeCommitted(LogIndex limit, uint64_t max_bytes,
   limit = std::min(limit, committed_);
   if (applying_ >= limit || pages_bytes_ >= max_bytes) return;
   const size_t before = entries->size();
-  // What cannot be read now is asked for again with the next output.
+  // A failed read is retried with the next output.
   if (!Read(applying_ + 1, limit + 1, max_bytes, entries).ok()) return;
   Page page;
   for (size_t i = before; i < entries->size(); ++i) {

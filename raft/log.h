@@ -15,12 +15,12 @@
 // (paper 5.3, thesis 3.5). Used by one thread.
 namespace strata::raft {
 
-// Entries of consecutive indexes, taken off at the front and cut at the back.
+// Consecutive entries, which can be removed from either end.
 class EntryQueue {
  public:
   explicit EntryQueue(LogIndex first) : first_(first) {}
 
-  LogIndex first() const { return first_; }  // of an empty one: the next
+  LogIndex first() const { return first_; }  // if empty, the next index
   LogIndex end() const { return first_ + size(); }
   uint64_t size() const { return entries_.size() - head_; }
   uint64_t bytes() const { return bytes_; }
@@ -42,15 +42,15 @@ class EntryQueue {
   uint64_t bytes_ = 0;
 };
 
-// The whole log as the core sees it: the caller's storage, and in front of it a
-// tail in memory with all that is not yet durable and the newest of what is.
+// The whole log: the caller's storage, followed by a tail in memory. The tail
+// has all entries that are not yet durable, and caches the newest durable ones.
 //
 //         storage            tail: cache     to be persisted
 //   ├──────────────────┼────────────────┼──────────────────────┤
 //   first                       stable ─┘                 last ─┘
 //          applied ≤ applying ≤ committed ≤ last
 //
-// Without I/O. What may be sent or counted is for Raft to decide.
+// Performs no I/O. Raft decides which entries are sent and committed.
 class Log {
  public:
   // `cache_bytes` of durable entries stay in memory, so that followers that
@@ -61,47 +61,45 @@ class Log {
   LogIndex FirstIndex() const;
   LogIndex last_index() const { return tail_.end() - 1; }
   Term LastTerm() const;
-  LogIndex stable() const { return stable_; }  // durable here, all up to it
+  LogIndex stable() const { return stable_; }  // the last durable index
   LogIndex committed() const { return committed_; }
   LogIndex applying() const { return applying_; }  // handed out to be applied
   LogIndex applied() const { return applied_; }
 
-  // Nothing for what has been compacted, but for the one before FirstIndex(),
-  // or is not there yet.
+  // Returns nullopt outside [FirstIndex() - 1, last_index()].
   std::optional<Term> TermAt(LogIndex index) const;
   bool Matches(LogIndex index, Term term) const {
     return TermAt(index) == term;
   }
-  // Whether a log that ends so is at least as new as this one (paper 5.4.1).
+  // Whether a log with this last entry is at least as up-to-date (paper 5.4.1).
   bool IsUpToDate(LogIndex last, Term last_term) const;
-  // The greatest index up to `index` whose term is at most `term`: nobody who
-  // has `term` at `index` agrees with us above it.
+  // Returns the greatest index up to `index` whose term is at most `term`. A
+  // log that has `term` at `index` cannot match this one above the result.
   LogIndex GreatestAtMost(LogIndex index, Term term) const;
 
-  // A leader's: at the end. REQUIRES: entry.index == last_index() + 1
+  // For a leader. REQUIRES: entry.index == last_index() + 1
   void Append(Entry entry) { tail_.PushBack(std::move(entry)); }
-  // A follower's: `entries` follow an entry that Matches(). Those already there
-  // stay; from the first that conflicts on, the log is replaced. DataLoss if
-  // that was committed, and nothing is changed.
+  // For a follower; `entries` follow an entry that Matches(). Keeps matching
+  // entries, and replaces the log from the first conflict on (paper, figure 2).
+  // Returns DataLoss and changes nothing if that entry is committed.
   Status Merge(std::vector<Entry> entries);
   // REQUIRES: index <= last_index()
   void CommitTo(LogIndex index);
 
-  // Entries from `low` on, and errors, as LogStorage::Entries.
+  // Like LogStorage::Entries, for the whole log.
   Status Read(LogIndex low, LogIndex high, uint64_t max_bytes,
               std::vector<Entry>* entries) const;
 
-  // The log is to begin after this snapshot (paper, figure 13).
+  // Discards the log, and continues after `snapshot` (paper, figure 13).
   void Restore(Snapshot snapshot);
   // There is a snapshot that is not yet durable.
   bool restoring() const { return restored_.index != LogIndex(); }
 
-  // What has not yet been given to the caller to persist.
+  // Return the data that the caller has not yet been given to persist.
   std::optional<Snapshot> TakeSnapshot();
   void TakeEntries(std::vector<Entry>* entries);
-  // All up to `index`, whose entry was of `term` when it was handed out, is
-  // durable. What has been replaced since does not count. So does not a
-  // snapshot but that of `snapshot_index`.
+  // Mark the entries up to (`index`, `term`), or the snapshot at `index`, as
+  // durable. They have no effect if that entry or snapshot has been replaced.
   void Persisted(LogIndex index, Term term);
   void SnapshotPersisted(LogIndex index);
 

@@ -3,8 +3,8 @@
 
 #include "raft/raft.h"
 
-// Who takes part: thesis chapter 4, with etcd's rule that a change takes effect
-// when it is applied.
+// Membership changes (paper 6, thesis 4), with etcd's rule that a change takes
+// effect when it is applied.
 namespace strata::raft {
 
 StatusOr<ConfState> Raft::ApplyConfChange(const ConfChangeV2& change) {
@@ -16,7 +16,7 @@ StatusOr<ConfState> Raft::ApplyConfChange(const ConfChangeV2& change) {
 Progress Raft::NewProgress() const {
   Progress progress(log_.last_index(), options_.max_inflight_appends,
                     options_.max_inflight_bytes);
-  // Else check-quorum could count it as silent before it could speak.
+  // A quorum check may come before the new member has had time to respond.
   progress.recent_active = true;
   return progress;
 }
@@ -41,18 +41,19 @@ void Raft::SwitchTo(Configuration configuration) {
   if (!configuration_.voters.Contains(self->transferee)) {
     self->transferee = MemberId();
   }
-  // A smaller quorum may have what a larger one had not.
+  // A smaller quorum may commit more entries and confirm more reads.
   MaybeCommit();
   ConfirmReads();
   if (!configuration_.voters.Contains(options_.id)) BeginRetirement();
 }
 
-// A leader that was removed, or has no vote any more, must not go at once. The
-// others may not know that the change is committed; then they go on with the
-// members from before, might need our vote, and it might not be theirs to have:
-// our log may be longer. So we lead on, without a vote of our own and without
-// proposals, until the new members have committed one more entry: who has it on
-// disk has on disk, too, that the change is committed.
+// A removed or demoted leader must not step down immediately (thesis 4.2.2).
+// Followers that do not know that the change is committed still use the old
+// configuration. They might need this member's vote, which it would deny if its
+// log is longer. So it keeps leading, without counting itself or accepting
+// proposals, until the new configuration has committed one more entry. A member
+// that has stored that entry has also stored a commit index that covers the
+// change.
 void Raft::BeginRetirement() {
   Leader* self = leading();
   if (self->retire_at != LogIndex()) return;
@@ -66,7 +67,7 @@ void Raft::MaybeRetire() {
       log_.committed() < self->retire_at) {
     return;
   }
-  // One who has all may begin at once.
+  // Transfer leadership to a voter with the whole log (thesis 3.10).
   for (const Peer& peer : self->peers) {
     if (!configuration_.voters.Contains(peer.id) ||
         peer.progress.match() != log_.last_index()) {
@@ -94,8 +95,8 @@ void Raft::MaybeLeaveJoint() {
       !configuration_.auto_leave || self->pending_conf_index > log_.applied()) {
     return;
   }
-  // No data is an empty ConfChangeV2. It is appended even while handing over:
-  // if it were not, nobody would try again.
+  // An entry without data is an empty ConfChangeV2. It is appended even during
+  // a leadership transfer, because it would not be retried.
   AppendAsLeader({.type = EntryType::kConfChangeV2});
 }
 

@@ -58,8 +58,8 @@ TEST(MessageTest, ComesBack) {
 TEST(MessageTest, OtherBytesAreRefused) {
   for (const char* hex : {
            "",          // nothing, not even a type
-           "0800",      // hup: a member says that to itself only
-           "0813",      // a type of etcd 3.6 that does not travel
+           "0800",      // hup, a local type
+           "0813",      // a local type of etcd 3.6
            "08081201",  // a number in another wire type
            "08083a02",  // an entry cut short
            "08083a0108",
@@ -70,7 +70,7 @@ TEST(MessageTest, OtherBytesAreRefused) {
   }
 }
 
-// etcd 3.6 has more fields, for talk within a member.
+// etcd 3.6 has additional fields for local messages.
 TEST(MessageTest, FieldsOfLaterReleasesArePassedOver) {
   std::string bytes = EncodeMessage(Message{});
   wire::AppendUint(&bytes, 13, 5);

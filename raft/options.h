@@ -12,22 +12,21 @@
 #include "raft/read_index.h"
 #include "raft/types.h"
 
-// What the core is given and what it gives. Values; a tick is however long the
-// shell's is.
+// The core's options, initial state and output. The shell chooses the length of
+// a tick.
 namespace strata::raft {
 
 struct RaftOptions {
   MemberId id = {};
-  // A follower that hears nothing for this many ticks, and up to as many again
-  // by chance, campaigns (paper 5.2, thesis 3.4). As etcd: 10 ticks of 100 ms.
+  // The election timeout is randomized between this many ticks and twice as
+  // many (paper 5.2). As in etcd, the default is 10 ticks of 100 ms.
   uint32_t election_ticks = 10;
   uint32_t heartbeat_ticks = 1;  // between a leader's heartbeats
-  // Election timeouts and the names of read requests are drawn from it. No two
-  // members, and no two lives of one, may have the same: an answer to a read of
-  // an earlier life would be taken for one of now.
+  // Seeds election timeouts and read contexts. Must differ between members and
+  // between restarts, or an old response could be matched to a new read.
   uint64_t random_seed = 0;
-  // Ask before campaigning whether it could be won, so that a member that was
-  // cut off does not depose a leader (thesis 9.6).
+  // Check that an election can be won before incrementing the term, so that a
+  // partitioned member does not depose the leader on its return (thesis 9.6).
   bool pre_vote = true;
   // A leader that has not heard from a quorum for election_ticks steps down,
   // and a member that hears from a leader ignores candidates
@@ -35,40 +34,39 @@ struct RaftOptions {
   bool check_quorum = true;
   // Proposals of a follower are refused instead of sent to the leader.
   bool disable_proposal_forwarding = false;
-  // Hand out committed entries that this member has not yet persisted itself: a
-  // quorum has. Who says so must not let the state on disk get ahead of the
-  // log.
+  // Output committed entries before they are durable locally. The shell must
+  // then keep the stored state from getting ahead of the stored log.
   bool apply_unpersisted = false;
-  // Bounds, in EntryBytes() (log_storage.h). One entry is always let through.
+  // Limits, in EntryBytes() (log_storage.h). A single entry may exceed them.
   uint64_t max_append_bytes = limits::kMaxAppendBytes;  // of one message
-  // For a member that is behind, in one output, besides what was proposed.
+  // Sent to a lagging follower per output, in addition to new proposals.
   uint64_t catch_up_bytes = 128 << 10;
-  // Sent ahead of the answers, to each member (thesis 10.2.1).
+  // The pipelining window of each follower (thesis 10.2.2).
   uint64_t max_inflight_appends = limits::kMaxInflightAppends;
   uint64_t max_inflight_bytes = limits::kMaxInflightAppendBytes;
-  // More is not proposed: ResourceExhausted.
+  // Beyond this, proposals fail with ResourceExhausted.
   uint64_t max_uncommitted_bytes = limits::kMaxUncommittedBytes;
-  // Handed out and not yet Applied().
+  // Committed entries that were output and are not yet Applied().
   uint64_t max_applying_bytes = limits::kMaxApplyingBytes;
-  // Of durable entries, in memory for those who keep up.
+  // Durable entries that stay in memory for up-to-date followers.
   uint64_t cache_bytes = limits::kRaftCacheBytes;
   // Wait this much longer before each campaign, so that others win first.
   uint32_t campaign_delay_ticks = 0;
 };
 
-// What a member remembers from its earlier life; all zero in a new one.
+// The state recovered at a restart; all zero for a new member.
 struct RaftStart {
   HardState hard_state = {};
-  // The state machine has everything up to here,
+  // The last index that the state machine has applied.
   LogIndex applied = {};
-  // and these were the members then.
+  // The configuration at that index.
   ConfState conf_state = {};
 };
 
 enum class RoleName { kFollower, kPreCandidate, kCandidate, kLeader };
 std::string_view ToString(RoleName role);
 
-// What need not be remembered (paper, figure 2: "volatile state").
+// State that is not persisted (paper, figure 2: "volatile state").
 struct SoftState {
   RoleName role = RoleName::kFollower;
   MemberId leader = {};  // 0: unknown
@@ -77,10 +75,10 @@ struct SoftState {
   friend bool operator==(const SoftState&, const SoftState&) = default;
 };
 
-// Outputs are numbered from 1 on, in each life of a member.
+// Outputs are numbered from 1 after each start.
 using OutputSequence = TaggedInt<struct OutputSequenceTag, uint64_t>;
 
-// What there is to do. See Raft::TakeOutput.
+// The actions for the shell to perform. See Raft::TakeOutput.
 struct Output {
   // Counts the outputs that have something to persist; 0 if this has nothing.
   OutputSequence sequence = {};
@@ -90,18 +88,17 @@ struct Output {
   bool must_sync = false;
   std::optional<Snapshot> snapshot = {};  // replaces log and state
   std::optional<HardState> hard_state = {};
-  // They replace what the log has from the first one's index on.
+  // These replace the log's entries from the first one's index on.
   std::vector<Entry> entries = {};
-  // 2. To send now, in any order; losing some is no harm. A kSnapshot message
-  // has metadata only: see Raft::ReportSnapshot.
+  // 2. To send now; they may be reordered or lost. A kSnapshot message has only
+  // metadata: see Raft::ReportSnapshot.
   std::vector<Message> messages = {};
-  // A member is behind, and the next output has more for it. That may go on for
-  // long, so a shell does its other work in between.
+  // The next output has more entries for a lagging follower. There may be many
+  // such outputs, so the shell should do other work between them.
   bool more_appends = false;
-  // 3. To apply, after `snapshot` and what earlier outputs had.
+  // 3. To apply, after `snapshot` and the entries of earlier outputs.
   std::vector<Entry> committed = {};
-  // 4. Reads that may be served when applied() has reached their index; and
-  // reads that got no answer, from a leader that may not exist.
+  // 4. Reads to serve once their index is applied, and reads that timed out.
   std::vector<SafeRead> reads = {};
   std::vector<ReadId> lost_reads = {};
   std::optional<SoftState> soft_state = {};  // if it has changed

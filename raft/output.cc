@@ -4,7 +4,8 @@
 #include "base/check.h"
 #include "raft/raft.h"
 
-// The door to the shell: what leaves, and what waits for the disk.
+// Builds the outputs, and holds messages until the state that they depend on is
+// durable (thesis 3.8).
 namespace strata::raft {
 
 bool Output::empty() const {
@@ -34,7 +35,7 @@ Status Raft::ReadIndex(ReadId id) {
   return Status::Ok();
 }
 
-// Asks the leader, ourselves or another, for what came since the last output.
+// Requests a read index for new reads and retries.
 void Raft::FlushReads() {
   const MemberId to = leader();
   if (to == MemberId() || !local_reads_.HasUnasked()) return;
@@ -62,8 +63,7 @@ void Raft::TakeOutput(Output* output) {
   }
   MaybeRetire();
   TakeDurable(output);
-  // What was held since the last output waits for this one if it has to be
-  // synced, else for the last that had.
+  // Newly held messages wait for the latest output that needs a sync.
   for (auto at = held_.rbegin();
        at != held_.rend() && !at->sequence.has_value(); ++at) {
     at->sequence = last_sync_sequence_;
@@ -109,9 +109,9 @@ void Raft::Persisted(OutputSequence sequence) {
   while (!in_flight_.empty() && in_flight_.front().sequence <= persisted_) {
     const InFlight& done = in_flight_.front();
     log_.SnapshotPersisted(done.snapshot);
-    // What was written in an earlier term may have been replaced since and have
-    // come back: then the disk is to write it once more. An output of this term
-    // follows, as it has to be remembered, and covers all that is still there.
+    // An entry written in an earlier term may have been truncated and appended
+    // again, and then needs another write. The output that persists the current
+    // term covers all entries that remain.
     if (done.term == term_) log_.Persisted(done.last, done.last_term);
     durable_term_ = done.term;
     in_flight_.pop_front();
@@ -120,8 +120,8 @@ void Raft::Persisted(OutputSequence sequence) {
   if (is_leader()) MaybeCommit();
 }
 
-// A promise made in an earlier term is not kept any more: an acknowledgement
-// may be of entries that a newer leader has replaced since.
+// Drops messages of earlier terms: they may acknowledge entries that a newer
+// leader has replaced.
 void Raft::ReleaseHeld(OutputSequence persisted) {
   while (!held_.empty() && held_.front().sequence.has_value() &&
          *held_.front().sequence <= persisted) {

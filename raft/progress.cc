@@ -81,7 +81,7 @@ bool Progress::Paused() const {
 void Progress::Sent(LogIndex last, uint64_t bytes, bool entries) {
   must_send = false;
   if (state_ == ProgressState::kProbe) {
-    // Without news for the log, there may be no response to wait for.
+    // An append without entries may get no response.
     probe_sent_ = entries || last > match_;
   } else if (entries) {
     next_ = last + 1;

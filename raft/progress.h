@@ -7,14 +7,13 @@
 
 #include "base/types.h"
 
-// What a leader knows of one other member's log: nextIndex and matchIndex of
-// the paper's figure 2, and what is on its way (thesis 10.2.1). Values, each
-// used by one thread; no messages here.
+// The leader's state for one follower: nextIndex and matchIndex (paper, figure
+// 2), and the appends in flight (thesis 10.2.2). Not thread-safe.
 namespace strata::raft {
 
-// The appends on their way to a member, oldest first: each is its last index
-// and its bytes. Full when either bound is reached; one more is always taken
-// below the bounds, however large. Memory grows with use, up to max_count.
+// The last index and size of each append in flight, oldest first. The window is
+// full when either limit is reached; until then it accepts an append of any
+// size. Memory grows with use, up to max_count.
 class Inflights {
  public:
   Inflights(size_t max_count, uint64_t max_bytes)
@@ -23,9 +22,9 @@ class Inflights {
   bool Full() const { return count_ >= max_count_ || bytes_ >= max_bytes_; }
   // REQUIRES: !Full(), and `last` is above those before
   void Add(LogIndex last, uint64_t bytes);
-  // Those up to `index` have arrived.
+  // Frees the appends up to `index`, which are acknowledged.
   void FreeTo(LogIndex index);
-  // Lets one more through, for a member that was silent with all in flight.
+  // Frees one slot, in case all appends of a full window were lost.
   void FreeFirst();
   void Clear();
   size_t count() const { return count_; }
@@ -47,9 +46,9 @@ class Inflights {
 };
 
 enum class ProgressState {
-  kProbe,      // where its log parts from ours is not known: one at a time
-  kReplicate,  // it follows: appends are sent ahead of its answers
-  kSnapshot,   // it needs what our log no longer has: nothing but a snapshot
+  kProbe,      // searching for the matching index, one append at a time
+  kReplicate,  // the logs match, and appends are pipelined
+  kSnapshot,   // a snapshot is in flight, and appends are paused
 };
 
 // The state of one member's log, as its leader sees it.
@@ -59,13 +58,13 @@ enum class ProgressState {
 //     │ ◄── the snapshot arrived or failed ── snapshot ◄── from either
 class Progress {
  public:
-  // The first append will be what follows `last`.
+  // nextIndex starts at `last` + 1.
   Progress(LogIndex last, size_t max_inflight, uint64_t max_inflight_bytes)
       : next_(last + 1), inflights_(max_inflight, max_inflight_bytes) {}
 
   ProgressState state() const { return state_; }
-  LogIndex match() const { return match_; }  // it has all up to here
-  LogIndex next() const { return next_; }    // what to send next
+  LogIndex match() const { return match_; }  // matchIndex
+  LogIndex next() const { return next_; }    // nextIndex
   LogIndex pending_snapshot() const { return pending_snapshot_; }
   const Inflights& inflights() const { return inflights_; }
 
@@ -75,26 +74,26 @@ class Progress {
 
   // Nothing more may be sent for now.
   bool Paused() const;
-  // An append up to `last`, of so many bytes of entries, was sent; `entries` is
-  // false if it had none.
+  // Records a sent append that ends at `last`. `entries` is false if it was
+  // empty.
   void Sent(LogIndex last, uint64_t bytes, bool entries);
-  // It has all up to `index`. False if that was known.
+  // Records an acknowledgement. Returns whether matchIndex advanced.
   bool Accepted(LogIndex index);
-  // It refused the append after `rejected`, and may have what we have up to
-  // `hint`. False if the refusal is old news.
+  // Records the rejection of the append whose prevLogIndex was `rejected`; the
+  // logs may match up to `hint`. Returns false if the rejection is stale.
   bool Rejected(LogIndex rejected, LogIndex hint);
-  // It lives: what was sent without an answer may be lost.
+  // Allows another append, because unacknowledged ones may have been lost.
   void HeartbeatAnswered();
-  // The snapshot was sent, or not; a heartbeat's answer will wake the probe.
+  // Ends the snapshot transfer. The next heartbeat response resumes probing.
   void SnapshotReported(bool ok);
 
-  // Set by the leader: it wants to hear of this member, entries or not.
+  // Send an append even if there are no new entries.
   bool must_send = true;
-  // The commit index it was last told.
+  // The commit index in the last append.
   LogIndex sent_commit = {};
-  // Heard of since check-quorum last looked.
+  // Whether the follower has responded since the last quorum check.
   bool recent_active = false;
-  // The newest read round it has answered.
+  // The newest read round that the follower has acknowledged.
   uint64_t read_round = 0;
 
  private:
@@ -104,7 +103,7 @@ class Progress {
   LogIndex match_;
   LogIndex next_;
   LogIndex pending_snapshot_;  // kSnapshot only
-  bool probe_sent_ = false;    // kProbe only: the one has gone
+  bool probe_sent_ = false;    // kProbe only: an append is in flight
   Inflights inflights_;        // kReplicate only
 };
 

@@ -12,11 +12,11 @@
 
 #include "base/types.h"
 
-// Arithmetic of majorities (paper 5.2, 5.4.2; of two at once, thesis 4.3).
-// Values; nothing here knows of terms or logs.
+// Majorities for elections (paper 5.2), commitment (5.3) and joint consensus
+// (6). Independent of terms and logs.
 namespace strata::raft {
 
-// Members, each once, in the order of their ids.
+// A sorted set of member IDs.
 class MemberSet {
  public:
   MemberSet() = default;
@@ -33,7 +33,7 @@ class MemberSet {
   auto end() const { return members_.end(); }
   const std::vector<MemberId>& members() const { return members_; }
 
-  // How many are in exactly one of the two.
+  // The size of the symmetric difference.
   static size_t Difference(const MemberSet& a, const MemberSet& b);
 
   friend bool operator==(const MemberSet&, const MemberSet&) = default;
@@ -47,10 +47,9 @@ std::string ToString(const MemberSet& members);
 
 enum class VoteResult { kPending, kLost, kWon };
 
-// The largest number that a majority of `voters` has reached, where
-// reached(member) is a uint64_t. Nobody agrees to everything: with no voters it
-// is the greatest of all numbers, so that it does not count in a joint quorum.
-// Allocates nothing up to 16 voters.
+// Returns the largest value of reached(member) that a majority of `voters` has
+// reached. An empty set gives UINT64_MAX, so that it does not limit a joint
+// quorum. Does not allocate for up to 16 voters.
 template <typename Reached>
 uint64_t MajorityValue(const MemberSet& voters, const Reached& reached) {
   const size_t n = voters.size();
@@ -66,8 +65,8 @@ uint64_t MajorityValue(const MemberSet& voters, const Reached& reached) {
   return *middle;
 }
 
-// vote(member) is an std::optional<bool>: nothing if not yet heard of. No
-// voters have won.
+// vote(member) returns an std::optional<bool>, which is empty if the member has
+// not responded. An empty set of voters gives kWon.
 template <typename Vote>
 VoteResult MajorityVote(const MemberSet& voters, const Vote& vote) {
   const size_t needed = voters.empty() ? 0 : voters.size() / 2 + 1;
@@ -82,7 +81,8 @@ VoteResult MajorityVote(const MemberSet& voters, const Vote& vote) {
   return yes + open >= needed ? VoteResult::kPending : VoteResult::kLost;
 }
 
-// One majority, or while members change both of two.
+// Requires a majority of `incoming` (C_new) and, during joint consensus, also
+// one of `outgoing` (C_old).
 struct JointVoters {
   MemberSet incoming = {};
   MemberSet outgoing = {};  // empty: not joint

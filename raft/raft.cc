@@ -145,22 +145,23 @@ Status Raft::Step(Message message) {
   return StepRole(std::move(message));
 }
 
-// A leader was heard of within the least election timeout.
+// Whether the leader was heard from within the minimum election timeout. Vote
+// requests are then ignored (paper 6, thesis 4.2.3).
 bool Raft::InLease() const {
   return options_.check_quorum && leader() != MemberId() &&
          election_elapsed_ < options_.election_ticks;
 }
 
-// False if the message is not heeded.
+// Adopts a higher term (paper 5.1). Returns false if the message is ignored.
 bool Raft::StepHigherTerm(const Message& message) {
   const bool vote = IsVote(message.type);
   if (vote && message.context != kTransferContext && InLease()) {
     return false;
   }
   if (message.type == MessageType::kPreVote) {
-    // Our term does not change: nobody campaigns yet.
+    // A pre-vote does not change the term (thesis 9.6).
   } else if (message.type == MessageType::kPreVoteResponse && !message.reject) {
-    // It has the term of the campaign that we asked about.
+    // A granted pre-vote carries the proposed term, not the voter's.
   } else {
     BecomeFollower(message.term,
                    IsFromLeader(message.type) ? message.from : MemberId());
@@ -168,9 +169,8 @@ bool Raft::StepHigherTerm(const Message& message) {
   return true;
 }
 
-// A leader that is behind may never hear from anyone but us: with check-quorum
-// we do not disturb it by campaigns, so we tell it our term. With pre-vote the
-// same for a candidate, which asks at a term that is not higher.
+// A stale leader ignores this member's vote requests, so it has to learn the
+// newer term from a response. So does a stale pre-candidate.
 void Raft::StepLowerTerm(const Message& message) {
   const bool told = options_.check_quorum || options_.pre_vote;
   if (told && (message.type == MessageType::kHeartbeat ||
@@ -193,9 +193,9 @@ Status Raft::StepWithoutTerm(Message message) {
     HandleReadIndex(std::move(message));
     return Status::Ok();
   }
-  // It took us for the leader. Whom we take for it leads in a later term than
-  // we did, so a proposal may go back to where it came from: this has an end.
-  // Reads are asked again by who leads now.
+  // The sender believes that this member leads. Each hop leads to the leader of
+  // a later term, so forwarding terminates, even if a proposal returns to its
+  // sender. A new leader retries its own reads.
   if (leader() == MemberId()) return Status::Ok();
   if (message.type == MessageType::kReadIndex && leader() == message.from) {
     return Status::Ok();

@@ -22,32 +22,33 @@
 
 namespace strata::raft {
 
-// One member of a replicated log: Raft (Ongaro and Ousterhout 2014; Ongaro's
-// thesis), speaking etcd's messages to members of etcd 3.4 and later.
+// One member of a Raft cluster. It uses etcd's messages, so its peers may run
+// etcd 3.4 or later. In this folder, "paper" is the extended version of "In
+// Search of an Understandable Consensus Algorithm" (Ongaro and Ousterhout,
+// 2014), and "thesis" is Ongaro's "Consensus: Bridging Theory and Practice".
 //
-// It decides and does nothing else: no I/O, no clock, no thread, no chance but
-// from a seed. Its caller, the shell, puts in what happens and takes out what
-// is to be done:
+// This class is a deterministic state machine: it has no I/O, clock or thread,
+// and its randomness comes from a seed. Its caller, the shell, feeds it events
+// and performs the resulting actions:
 //
-//   raft.Tick(); raft.Step(message); raft.Propose(data); ...   // what happened
-//   raft.TakeOutput(&output);                                  // what to do
+//   raft.Tick(); raft.Step(message); raft.Propose(data); ...   // events
+//   raft.TakeOutput(&output);                                  // actions
 //   send(output.messages);                      // now, before the disk
 //   write(output.snapshot, output.hard_state, output.entries);
 //   ...sync...  raft.Persisted(output.sequence);               // later
 //   ...apply(output.committed)...  raft.Applied(index);        // later
 //
-// - Everything in `messages` may be sent at once. What promises something that
-//   is not yet durable (a vote, a request for votes, the acknowledgement of
-//   entries) is held back in here until Persisted() covers it, and thrown away
-//   if the term has changed by then. A leader's appends promise nothing: they
-//   go out before its own disk has them.
+// - All of `messages` may be sent immediately. A message that depends on
+//   persistent state (a vote, a vote request, an acknowledgement of entries) is
+//   held here until Persisted() covers that state, and dropped if the term has
+//   changed by then. A leader sends its appends in parallel with its own disk
+//   write (thesis 10.2.1).
 // - Outputs are persisted in order; any number may be in flight. Persisted()
 //   covers all outputs up to its sequence. Entries that a later output replaced
 //   before they were durable do not count when they become so.
 // - A hard state is written whenever one is given, with or without a sync: an
 //   entry must never be durable without the commit index that came before it.
-// - A member is elected, commits and answers reads by rounds of messages: the
-//   clock matters to progress only, never to safety.
+// - Timing affects only availability, never safety (paper 5.6).
 //
 // Configuration changes take effect when they are applied, as in etcd's raft
 // and unlike in the thesis: mixed clusters must agree on it. Therefore a leader
@@ -65,66 +66,64 @@ class Raft {
   Raft(const Raft&) = delete;
   Raft& operator=(const Raft&) = delete;
 
-  // --- What happens ---
+  // --- Events ---
 
   // A tick of the shell's clock has passed.
   void Tick();
-  // A message has come. InvalidArgument if it makes no sense, DataLoss if it
-  // contradicts what was committed here; nothing is changed then.
+  // Handles a message. Returns InvalidArgument if it is malformed, and DataLoss
+  // if it contradicts a committed entry; the log is then unchanged.
   Status Step(Message message);
 
-  // To be appended to the log, by the leader: a follower sends it on. OK says
-  // only that it is on its way; it may be lost, and it may be applied even if
-  // this member never learns how. Unavailable if there is no leader or it hands
-  // over; ResourceExhausted if too much is not yet committed.
+  // Proposes an entry; a follower forwards it to the leader (thesis 6.2). OK
+  // means only that it is in flight: it may be lost, or be committed without
+  // this member learning of it. Unavailable if there is no leader or leadership
+  // is being transferred; ResourceExhausted if too many bytes are uncommitted.
   Status Propose(std::string data);
-  // The same for a change of members (thesis 4). FailedPrecondition if it leads
-  // and another change is not yet applied, or it does not fit to a joint
-  // configuration; another leader turns such a change into an empty entry.
+  // Like Propose, for a configuration change (thesis 4). A leader returns
+  // FailedPrecondition if an earlier change is not yet applied, or if the
+  // change is invalid for the state of joint consensus. If such a change is
+  // forwarded, the leader replaces it with an empty entry.
   Status ProposeConfChange(const ConfChange& change);
   Status ProposeConfChange(const ConfChangeV2& change);
-  // A linearizable read (thesis 6.4): Output::reads will say from which index
-  // on it may be served, or Output::lost_reads that nobody answered for ten
-  // election timeouts. ResourceExhausted if too many wait.
+  // Starts a linearizable read (thesis 6.4). Output::reads later has its read
+  // index, or Output::lost_reads reports that no leader responded for ten
+  // election timeouts. ResourceExhausted if too many reads are pending.
   Status ReadIndex(ReadId id);
-  // The leader is to hand over to `to`, a voter (3.10); a follower passes it
-  // on. The leader brings it up to date first, takes no proposals meanwhile,
-  // and gives up after election_ticks.
+  // Transfers leadership to the voter `to` (thesis 3.10); a follower forwards
+  // the request. The leader stops accepting proposals, brings `to` up to date,
+  // and aborts the transfer after election_ticks.
   void TransferLeadership(MemberId to);
-  // Do not wait for the election timeout (paper 5.2).
+  // Starts an election without waiting for the timeout (paper 5.2).
   void Campaign();
-  // The process of `member` is not there: its machine refuses connections. If
-  // we took it for the leader, we do not wait for the election timeout to find
-  // that it is dead. A hint: nothing depends on it.
+  // Reports that the host of `member` refuses connections. If it was the
+  // leader, the election timeout is shortened. Safety does not depend on this.
   void ReportGone(MemberId member);
-  // The transport could not deliver to `member`: stop sending ahead.
+  // Reports a lost message, so that the leader stops pipelining to `member`.
   void ReportUnreachable(MemberId member);
-  // Every kSnapshot message must be answered by this: whether `member` has got
-  // the whole snapshot. Until then it gets nothing else. The shell completes
-  // the message with the data; and as the newest snapshot of its storage may be
-  // older than the membership of the receiver, which then refuses it, the shell
-  // should send the state as it is now, with the metadata of that.
+  // Reports whether `member` received the whole snapshot. Call it for every
+  // kSnapshot message: until then the member gets no entries. The shell adds
+  // the data to that message. It should send the current state and its
+  // metadata, because a receiver rejects a snapshot from before it joined.
   void ReportSnapshot(MemberId member, bool ok);
 
-  // --- What to do ---
+  // --- Actions ---
 
-  // *output is cleared first; its memory is used again.
+  // Overwrites *output, reusing its memory.
   void TakeOutput(Output* output);
-  // Everything of the outputs up to `sequence` is durable, or written if they
-  // had no must_sync.
+  // Reports that all outputs up to `sequence` are durable, or only written if
+  // they had no must_sync.
   void Persisted(OutputSequence sequence);
-  // A committed change is being applied: gives the members from now on, to be
-  // kept with the state. To be called between the applications of the entries
-  // before and after it, on every member, unless the shell refuses the change
-  // on every member. FailedPrecondition if it cannot be: then nothing changes,
-  // on any member.
+  // Applies a committed configuration change, and returns the new configuration
+  // for the shell to store. Call it in log order on every member, unless every
+  // member's shell rejects the change. An invalid change returns
+  // FailedPrecondition on all members and has no effect.
   StatusOr<ConfState> ApplyConfChange(const ConfChangeV2& change);
-  // Everything up to `index` is applied, changes of members included. To be
-  // said of a snapshot's index as soon as it is installed, before entries after
-  // it are applied: its members take effect then.
+  // Advances lastApplied to `index`, including configuration changes. Call it
+  // with a snapshot's index as soon as that is installed, before later entries
+  // are applied: the snapshot's configuration takes effect then.
   void Applied(LogIndex index);
 
-  // --- What it knows; for the shell's decisions, metrics and tests ---
+  // --- State, for the shell's decisions, metrics and tests ---
 
   MemberId id() const { return options_.id; }
   Term term() const { return term_; }
@@ -135,10 +134,10 @@ class Raft {
   const Role& role() const { return role_; }
   const Log& log() const { return log_; }
   const Configuration& configuration() const { return configuration_; }
-  // Whether what another member proposes would be taken, or sent on. If not, a
-  // kPropose message is lost; its sender is not told.
+  // Whether a kPropose message would be appended or forwarded. Otherwise it is
+  // dropped without notice.
   bool TakesProposals() const;
-  // A voter that may stand for election.
+  // Whether this member may become a candidate.
   bool Promotable() const;
 
  private:
@@ -230,17 +229,18 @@ class Raft {
   Random random_;
   Log log_;
   Configuration configuration_;
-  // Of snapshots that are not yet applied.
+  // The configurations of snapshots that are not yet applied.
   std::deque<std::pair<LogIndex, Configuration>> restored_members_;
   Term term_;
   MemberId vote_;
   Role role_;
-  // Ticks since a leader was heard of, or as a leader since check-quorum.
+  // Ticks since the leader's last message; on a leader, since the last quorum
+  // check.
   uint32_t election_elapsed_ = 0;
   uint32_t election_timeout_ = 0;
   LocalReads local_reads_;
 
-  // What TakeOutput will take.
+  // The contents of the next output.
   std::vector<Message> messages_;
   std::vector<SafeRead> reads_;
   std::vector<ReadId> lost_reads_;
@@ -249,7 +249,7 @@ class Raft {
   HardState given_hard_state_;
   SoftState given_soft_state_;
 
-  // Outputs in flight, and what waits for them.
+  // Outputs that are not yet durable, and the messages that wait for them.
   struct InFlight {
     OutputSequence sequence;
     LogIndex last;

@@ -21,8 +21,8 @@ std::vector<uint64_t> Numbers(const std::string& text) {
   return numbers;
 }
 
-// One transcript: a cluster that does what the lines say. After every line the
-// invariants hold, or the answer says which does not.
+// Runs a transcript's commands on a cluster. Checks the invariants after each
+// command, and adds any violation to its output.
 class Story {
  public:
   std::string operator()(const TranscriptCommand& command) {
@@ -75,7 +75,7 @@ class Story {
     raft.catch_up_bytes = command.Number("catch_up_bytes", 1 << 20);
     raft.max_uncommitted_bytes = command.Number("uncommitted", 1 << 20);
     raft.max_applying_bytes = command.Number("applying", 1 << 20);
-    // By hand, the storage has to be asked for what is durable.
+    // Without a cache, durable entries are read from the storage.
     raft.cache_bytes = command.Number("cache", 1 << 20);
     mistake_.reset();
     const std::string mistake = command.Option("mistake");
@@ -133,7 +133,7 @@ class Story {
     return status.ok() ? "" : status.ToString();
   }
 
-  // All, if it is not said.
+  // The default is all.
   static size_t Count(const Command& command) {
     return command.args.size() > 1 ? std::stoull(command.args[1])
                                    : size_t{1} << 20;
@@ -195,7 +195,8 @@ class Story {
     return "";
   }
 
-  // All messages that fit, but not those that come of it; repeat only one.
+  // Acts on all matching messages, but not on their responses. "repeat" acts on
+  // only one.
   std::string DoMessages(const Command& command) {
     size_t left = cluster_->network().size();
     size_t at;

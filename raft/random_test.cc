@@ -55,9 +55,9 @@ TEST(RandomTest, TheSameSeedGivesTheSameRun) {
   EXPECT_EQ(one.counts().elections, two.counts().elections);
 }
 
-// How many seeds each takes: bazel run //raft:random_test -- --plants=2000
-// --gtest_filter='*IsFound*'. Those that need a rare order of events are left
-// out of the quick run; a story has each of them (raft/testdata: "mistake=").
+// Bugs that need a rare order of events are skipped in the quick run; a
+// transcript covers each of them (raft/testdata: "mistake="). To see how many
+// seeds each needs, pass --plants=2000 --gtest_filter='*IsFound*'.
 bool IsRare(std::string_view name) {
   return name == "raft/commit_old_term" || name == "raft/any_read_round" ||
          name == "raft/persist_replaced" || name == "raft/reader_is_quorum";

@@ -9,30 +9,30 @@
 
 #include "base/types.h"
 
-// Reads without a log entry (thesis 6.4). A reader asks its leader for the
-// commit index; the leader answers as soon as a quorum has confirmed, in a
-// round of heartbeats that began after the question, that it still leads. Then
-// the reader waits until it has applied that much. Values, each used by one
-// thread; no messages here.
+// Linearizable reads that bypass the log (paper 8, thesis 6.4). A member
+// requests the leader's commit index. The leader responds once a quorum has
+// acknowledged a round of heartbeats that began after the request. The member
+// serves the read when it has applied that index. Not thread-safe.
 namespace strata::raft {
 
-// The caller's name for a read.
+// Chosen by the caller.
 using ReadId = TaggedInt<struct ReadIdTag, uint64_t>;
 
 struct SafeRead {
   ReadId id = {};
-  LogIndex index = {};  // read when this much is applied
+  LogIndex index = {};  // the read index
 
   friend bool operator==(const SafeRead&, const SafeRead&) = default;
 };
 
-// Eight bytes that name a round on the wire, and back; 0 of other bytes.
+// Convert between a number and its eight-byte context. A context of another
+// size decodes to 0.
 std::string EncodeRound(uint64_t round);
 uint64_t DecodeRound(std::string_view context);
 
-// The leader's side: rounds of heartbeats. All requests that wait when a round
-// begins share it. Rounds are numbered from 1 in each leader's reign, so an
-// answer to an old round can never confirm a new one.
+// The leader's side. All requests that are waiting when a heartbeat round
+// begins share it. Round numbers increase within a term, so a response to an
+// old round never confirms a newer one.
 class ReadRounds {
  public:
   struct Request {
@@ -41,18 +41,18 @@ class ReadRounds {
     LogIndex index = {};  // set when its round began
   };
 
-  // False if too many wait.
+  // Returns false if too many are pending.
   bool Add(MemberId from, std::string context);
-  // There are requests that no round has taken, and one more round may begin.
+  // Whether requests are waiting, and the limit allows another round.
   bool CanStart() const;
-  // Gives the new round's number. `index` is the commit index now.
+  // Returns the new round's number. `index` is the current commit index.
   uint64_t Start(LogIndex index);
   // The newest round that is not confirmed; 0 if all are.
   uint64_t Newest() const;
   // The number of the last round that began.
   uint64_t last() const { return last_; }
-  // A quorum has answered this round or a later one: the requests of it and of
-  // all before it. No allocation if there are none.
+  // Call when a quorum has acknowledged `round`. Returns the requests of all
+  // rounds up to it. Does not allocate if there are none.
   std::vector<Request> Confirm(uint64_t round);
 
  private:
@@ -66,27 +66,25 @@ class ReadRounds {
   std::deque<Round> rounds_;
 };
 
-// The reader's side, whatever the member's role: reads that came between two
-// outputs go as one request, which is asked again when its answer does not come
-// or the leader changes; any answer to it is good, for it was asked before.
+// The reader's side, in any role. Reads that arrive between two outputs share
+// one request, which is retried after a timeout or a leader change.
 class LocalReads {
  public:
-  // Requests are numbered from `first` on. It must be one that no earlier life
-  // of this member used: an old answer would let a new read see too little.
+  // Contexts are numbered from `first`. They must differ from those before a
+  // restart, or an old response could make a new read stale.
   explicit LocalReads(uint64_t first) : next_(first) {}
 
-  // False if too many wait.
+  // Returns false if too many are pending.
   bool Add(ReadId id);
-  // Closes the request that gathers, and gives the contexts to ask for now.
+  // Ends the current batch, and appends the contexts to send now.
   void TakeUnasked(std::vector<std::string>* contexts);
   bool HasUnasked() const { return unasked_ > 0 || !gathering_.empty(); }
-  // All are to be asked again: of a new leader, or because time passed.
+  // Marks all requests for a retry.
   void AskAgain();
-  // The reads that asked with `context`, once.
+  // Completes the request that was sent with `context`, if it is pending.
   void Answer(std::string_view context, LogIndex index,
               std::vector<SafeRead>* reads);
-  // A tick; those that have waited for `limit` are given up, and those that
-  // have waited for a multiple of `again` are asked again.
+  // Retries a request every `again` ticks, and abandons it after `limit`.
   void Tick(uint32_t again, uint32_t limit, std::vector<ReadId>* lost);
 
  private:

@@ -4,14 +4,14 @@
 #include "base/check.h"
 #include "raft/raft.h"
 
-// How a leader brings its log to the others: thesis 3.5, flow control by
-// progress.h. Appends are made when an output is taken, so that all that was
-// proposed since the last one goes as one.
+// Log replication (paper 5.3), with the flow control of progress.h. Appends are
+// built when an output is taken, so that all proposals since the previous
+// output form one batch (thesis 10.2.2).
 namespace strata::raft {
 
-// An output has for each member what was proposed since the last one, and for a
-// member that is behind one piece more: so it gains on the leader, and no
-// output takes long to make. True if one of them could be sent more.
+// Sends each follower as many bytes as were proposed since the last output,
+// plus catch_up_bytes if it lags. So it gains on the leader, and each output is
+// quick to build. Returns whether more could be sent.
 bool Raft::SendAppends() {
   const uint64_t proposed = std::exchange(leading()->proposed_bytes, 0);
   bool more = false;
@@ -57,7 +57,7 @@ bool Raft::SendAppend(Peer* peer, uint64_t max_bytes, uint64_t* sent) {
   return true;
 }
 
-// To a member that lives; another would only keep us from probing.
+// Skips an inactive follower, because a pending snapshot suspends probing.
 bool Raft::SendSnapshot(Peer* peer) {
   if (!peer->progress.recent_active) return false;
   SnapshotMetadata newest = storage_->NewestSnapshot();
@@ -82,8 +82,8 @@ void Raft::HandleAppendResponse(const Message& message) {
   }
 }
 
-// The member's entry at its hint is of log_term (0: it did not say, as etcd 3.4
-// does not). Where our log has a higher term it cannot agree.
+// log_term is the term of the follower's entry at the hint; etcd 3.4 sends 0.
+// Local entries with a higher term cannot match.
 void Raft::HandleRefused(Peer* peer, const Message& message) {
   LogIndex hint = message.reject_hint;
   if (message.log_term > Term()) {

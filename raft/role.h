@@ -12,9 +12,8 @@
 #include "raft/progress.h"
 #include "raft/read_index.h"
 
-// What a member knows in one of its roles only (paper 5.1, figure 4). It
-// changes its role by becoming another of these: a follower has no progress to
-// be wrong about. Values of the Raft that holds them, on its thread.
+// The state that exists in only one role (paper 5.1, figure 4). A role change
+// replaces the variant, so no state outlives its role. Owned by a Raft.
 namespace strata::raft {
 
 struct Follower {
@@ -23,11 +22,11 @@ struct Follower {
 };
 
 struct Candidate {
-  bool pre = false;  // asks whether it would win; its term has not changed
-  std::vector<std::pair<MemberId, bool>> votes = {};  // who answered, and how
+  bool pre = false;  // in the pre-vote phase; the term is unchanged
+  std::vector<std::pair<MemberId, bool>> votes = {};  // voter, granted
 };
 
-// A leader's entries that are not yet committed, by batches.
+// Counts the bytes of a leader's uncommitted entries.
 class Uncommitted {
  public:
   void Add(LogIndex last, uint64_t bytes) {
@@ -58,7 +57,8 @@ struct Leader {
   // No configuration change may be appended before this one is applied.
   LogIndex pending_conf_index = {};
   MemberId transferee = {};  // 0: none
-  // It has no vote any more, and leads until this is committed; 0: it has.
+  // A leader that is no longer a voter steps down once this index is committed
+  // (thesis 4.2.2). 0 while it is a voter.
   LogIndex retire_at = {};
   uint32_t heartbeat_elapsed = 0;
   uint64_t proposed_bytes = 0;  // appended since the last output

@@ -5,11 +5,10 @@
 namespace strata::raft {
 namespace {
 
-// raftpb's fields. Each is written even when zero, in this order, as by etcd up
-// to 3.6; only bytes that are empty are left out. etcd 3.7 reads that too, but
-// leaves out what it did not set: it writes an entry of kind 0 without the
-// kind, and an entry that is proposed without term and index. A missing field
-// is 0, and whoever needs another value checks the value.
+// raftpb's fields. Like etcd up to 3.6, the encoder writes them in this order,
+// including zeros, and omits only empty bytes. etcd 3.7 omits unset fields,
+// such as a normal entry's type or a proposal's term and index. So the decoder
+// reads a missing field as 0, and callers validate the values.
 enum EntryField : uint32_t {
   kEntryType = 1,
   kEntryTerm = 2,
@@ -151,8 +150,8 @@ StatusOr<HardState> DecodeHardState(std::string_view bytes) {
     }
     seen |= 1U << field.number;
   }
-  // All releases write all three. A record's kind is not covered by its sum: by
-  // these fields a state is told from an entry and a snapshot.
+  // All releases write all three fields. A WAL record's checksum does not cover
+  // its type, so they also distinguish a state from an entry or a snapshot.
   constexpr uint32_t kNeeded =
       1U << kHardStateTerm | 1U << kHardStateVote | 1U << kHardStateCommit;
   if (!reader.ok() || seen != kNeeded) return NoSuchMessage("HardState");

@@ -9,12 +9,10 @@
 #include "base/status.h"
 #include "base/types.h"
 
-// The plain values of a replicated log, in the encodings of etcd's raftpb, so
-// that a log written here can be read by an etcd member and the other way
-// round. Values, no I/O: any thread, each on its own.
+// The plain values of a replicated log. They use the encodings of etcd's
+// raftpb, so that etcd and Strata can read each other's logs.
 //
-// Indexes count entries from 1 on, terms reigns from 1 on (paper 5.1, 5.3); 0
-// is the one before the first.
+// Indexes and terms start at 1 (paper 5.1, 5.3); 0 means "before the first".
 namespace strata::raft {
 
 enum class EntryType : uint64_t {
@@ -33,18 +31,18 @@ struct Entry {
   friend bool operator==(const Entry&, const Entry&) = default;
 };
 
-// What a member must remember across a restart (paper, figure 2: "persistent
-// state"; thesis 3.8). Without the commit index it would only be slower.
+// The state that survives a restart (paper, figure 2: "persistent state";
+// thesis 3.8), and the commit index.
 struct HardState {
   Term term = {};
-  MemberId vote = {};    // whom it voted for in `term`; 0 nobody
-  LogIndex commit = {};  // a lower bound of what is committed
+  MemberId vote = {};    // votedFor in `term`; 0: none
+  LogIndex commit = {};  // a lower bound of commitIndex
 
   friend bool operator==(const HardState&, const HardState&) = default;
 };
 
-// The members, as Configuration has them (configuration.h), each list by id.
-// voters_outgoing is empty but while two sets of voters count (thesis 4.3).
+// The stored form of a Configuration (configuration.h); each list is sorted.
+// voters_outgoing is empty except during joint consensus (thesis 4.3).
 struct ConfState {
   std::vector<MemberId> voters = {};
   std::vector<MemberId> learners = {};
@@ -56,13 +54,13 @@ struct ConfState {
 };
 
 enum class ConfChangeType : uint64_t {
-  kAddNode = 0,  // a voter; of a learner: it is promoted
+  kAddNode = 0,  // adds a voter, or promotes a learner
   kRemoveNode = 1,
-  kUpdateNode = 2,      // nothing here; the context has what is new
-  kAddLearnerNode = 3,  // of a voter: it loses its vote
+  kUpdateNode = 2,      // no effect on raft; see the context
+  kAddLearnerNode = 3,  // adds a learner, or demotes a voter
 };
 
-// One change of the members (thesis 4.1).
+// A single-server configuration change (thesis 4.1).
 struct ConfChange {
   uint64_t id = 0;  // of the proposal
   ConfChangeType type = ConfChangeType::kAddNode;
@@ -87,8 +85,8 @@ struct ConfChangeSingle {
                          const ConfChangeSingle&) = default;
 };
 
-// Several changes at once (thesis 4.3). Without any, and kAuto, it ends a joint
-// configuration.
+// An atomic set of changes (thesis 4.3). An empty one with kAuto leaves joint
+// consensus.
 struct ConfChangeV2 {
   ConfChangeTransition transition = ConfChangeTransition::kAuto;
   std::vector<ConfChangeSingle> changes = {};
@@ -101,8 +99,8 @@ struct ConfChangeV2 {
   friend bool operator==(const ConfChangeV2&, const ConfChangeV2&) = default;
 };
 
-// What a snapshot stands for: the state after the entry at `index`, and the
-// members then (paper 7, thesis 5.1).
+// A snapshot's last included index and term, and the configuration at that
+// index (paper 7, thesis 5.1).
 struct SnapshotMetadata {
   ConfState conf_state = {};
   LogIndex index = {};  // 0: there is none
@@ -113,7 +111,7 @@ struct SnapshotMetadata {
 };
 
 struct Snapshot {
-  std::string data = {};  // the caller's
+  std::string data = {};  // opaque to raft
   SnapshotMetadata metadata = {};
 
   friend bool operator==(const Snapshot&, const Snapshot&) = default;
@@ -122,8 +120,8 @@ struct Snapshot {
 // The same change in the other form.
 ConfChangeV2 AsV2(const ConfChange& change);
 
-// Encode gives the very bytes etcd's generated code gives; Decode is DataLoss
-// if the bytes are no such message.
+// The encoders produce the same bytes as etcd. The decoders return DataLoss for
+// malformed input.
 std::string EncodeEntry(const Entry& entry);
 void AppendEntry(std::string* out, const Entry& entry);
 StatusOr<Entry> DecodeEntry(std::string_view bytes);
@@ -138,8 +136,8 @@ StatusOr<ConfChangeV2> DecodeConfChangeV2(std::string_view bytes);
 std::string EncodeSnapshot(const Snapshot& snapshot);
 StatusOr<Snapshot> DecodeSnapshot(std::string_view bytes);
 
-// The change in an entry of one of the two types; DataLoss if its data are
-// none. REQUIRES: entry.type is not kNormal
+// Decodes either type of configuration change; DataLoss if it is malformed.
+// REQUIRES: entry.type is not kNormal
 StatusOr<ConfChangeV2> DecodeConfChangeEntry(const Entry& entry);
 
 }  // namespace strata::raft

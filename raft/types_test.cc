@@ -37,7 +37,7 @@ TEST(EntryTest, ComesBack) {
   }
 }
 
-// What is 0 is left out by etcd 3.7.
+// etcd 3.7 omits fields that are 0.
 TEST(EntryTest, BytesOfEtcd37) {
   const Entry first{.term = Term(2), .index = LogIndex(2)};
   EXPECT_EQ(*DecodeEntry(Bytes("10021802")), first);
@@ -47,8 +47,8 @@ TEST(EntryTest, BytesOfEtcd37) {
 
 TEST(EntryTest, OtherBytesAreRefused) {
   for (const char* hex : {
-           "080310021802",          // a type that is none
-           "0800100218022801",      // a field that is none
+           "080310021802",          // an unknown type
+           "0800100218022801",      // an unknown field
            "08001002180222056162",  // data cut short
            "080010021d02000000",    // index in another wire type
        }) {

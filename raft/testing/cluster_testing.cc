@@ -340,7 +340,7 @@ void Cluster::Drop(size_t at) {
 }
 
 void Cluster::Settle() {
-  // Enough for every story; a storm of messages would be a fault.
+  // Enough for every transcript; more would indicate a message loop.
   for (int steps = 0; !network_.empty() && violation_.empty(); ++steps) {
     CHECK_LT(steps, 100000) << "messages without end";
     Deliver(0);

@@ -25,8 +25,8 @@ struct ClusterOptions {
   uint64_t spares = 0;    // running, but not members yet
   RaftOptions raft = {};  // id and seed are filled in
   uint64_t seed = 1;
-  bool auto_disk = true;       // outputs are durable at once
-  bool auto_apply = true;      // what is committed is applied at once
+  bool auto_disk = true;       // outputs are durable immediately
+  bool auto_apply = true;      // committed entries are applied immediately
   bool check = true;           // check the invariants after every step
   bool through_bytes = false;  // messages travel encoded
 };
@@ -35,9 +35,8 @@ struct ClusterOptions {
 // memory, and a network that does what it is told. The invariants are checked
 // after every step; the first violation is kept.
 //
-// A member's outputs are taken after each step that it makes. Its messages go
-// into the network, what is to be persisted into a queue of the disk, what is
-// committed into a queue of the state machine.
+// A member's outputs are taken after each step. Messages, writes and committed
+// entries are queued for the network, the disk and the state machine.
 class Cluster {
  public:
   struct ToPersist {
@@ -99,7 +98,7 @@ class Cluster {
   void Apply(MemberId id, size_t count);
   // Snapshots the applied state and compacts all but `keep` applied entries.
   void SaveSnapshot(MemberId id, uint64_t keep);
-  // What was not persisted is lost.
+  // Loses the outputs that are not yet durable.
   void Crash(MemberId id);
   void Restart(MemberId id);
   // Sets what the member's disk holds. Call only before its first step.

@@ -168,8 +168,8 @@ std::string Invariants::CheckLog(const MemberView& member, Mirror* mirror) {
   return "";
 }
 
-// An index and a term name one entry, everywhere, with one entry before it; so
-// logs that agree at one place agree before it.
+// Log Matching (paper 5.3): an index and a term identify one entry and its
+// predecessor, so logs that match at one index match at all earlier ones.
 std::string Invariants::CheckEntry(const Raft& raft, const Entry& entry,
                                    Term before) {
   const Known now{.before = before, .digest = Digest(entry)};
@@ -244,8 +244,8 @@ std::string Invariants::CheckElection(const MemberView& member) {
   return fresh ? CheckCompleteness(raft, LogIndex(0)) : "";
 }
 
-// What was committed in an earlier term, from index `from` on, is in the log of
-// a leader.
+// Leader Completeness (paper 5.4.3): the leader has all entries from `from` on
+// that were committed in earlier terms.
 std::string Invariants::CheckCompleteness(const Raft& leader, LogIndex from) {
   from = std::max(from, leader.log().FirstIndex());
   for (auto at = committed_.lower_bound(from); at != committed_.end(); ++at) {
@@ -345,7 +345,7 @@ std::string Invariants::CheckLeader(const Raft& raft,
   return "";
 }
 
-// The members are a function of what is applied.
+// The configuration depends only on the applied index.
 std::string Invariants::CheckConfiguration(const Raft& raft) {
   const Log& log = raft.log();
   auto at = configurations_.upper_bound(log.applied());

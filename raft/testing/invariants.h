@@ -12,10 +12,9 @@
 #include "raft/raft.h"
 #include "raft/types.h"
 
-// What must hold of a cluster after every single step, whatever was lost,
-// delayed or crashed: the five properties of the Raft paper (figure 3) and
-// those of our own that they rest on. For tests; anyone who can see all members
-// at once may call it.
+// The invariants that hold after every step, despite lost messages and crashes:
+// the paper's five safety properties (figure 3), and the properties of this
+// implementation that they rely on. For tests that can inspect all members.
 namespace strata::raft {
 
 struct MemberView {

@@ -35,7 +35,7 @@ class MemoryStorage : public LogStorage {
   void Install(const Snapshot& snapshot);
   // Saves a snapshot that this member took; keeps the log.
   void Save(Snapshot snapshot) { snapshot_ = std::move(snapshot); }
-  // Lets go of the entries up to `index`. REQUIRES: a snapshot at or after it
+  // Compacts the entries up to `index`. REQUIRES: a snapshot at or after it
   void CompactTo(LogIndex index);
 
   HardState hard_state;
