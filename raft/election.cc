@@ -63,7 +63,7 @@ void Raft::BecomePreCandidate() {
   // Neither term nor vote change.
   ResetElection(term_);
   role_ = Candidate{.pre = true};
-  local_reads_.AskAgain();
+  local_reads_.RetryAll();
   AskForVotes(MessageType::kPreVote, term_ + 1, /*transfer=*/false);
   CountVote(options_.id, true);
 }
@@ -76,7 +76,7 @@ void Raft::BecomeCandidate(bool transfer) {
   ResetElection(term_ + 1);
   vote_ = options_.id;
   role_ = Candidate{.pre = false};
-  local_reads_.AskAgain();
+  local_reads_.RetryAll();
   AskForVotes(MessageType::kVote, term_, transfer);
   SendWhenDurable({.type = MessageType::kVoteResponse, .to = options_.id});
 }
@@ -171,7 +171,7 @@ void Raft::WinPreVote() {
 void Raft::BecomeLeader() {
   ResetElection(term_);
   role_ = Leader{.pending_conf_index = log_.last_index()};
-  local_reads_.AskAgain();
+  local_reads_.RetryAll();
   UpdatePeers(leading());
   // A quorum must respond within the first election timeout.
   for (Peer& peer : leading()->peers) peer.progress.recent_active = false;

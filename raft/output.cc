@@ -38,8 +38,8 @@ Status Raft::ReadIndex(ReadId id) {
 // Requests a read index for new reads and retries.
 void Raft::FlushReads() {
   const MemberId to = leader();
-  if (to == MemberId() || !local_reads_.HasUnasked()) return;
-  local_reads_.TakeUnasked(&read_contexts_);
+  if (to == MemberId() || !local_reads_.HasUnsent()) return;
+  local_reads_.TakeUnsent(&read_contexts_);
   for (std::string& context : read_contexts_) {
     if (is_leader()) {
       leading()->reads.Add(options_.id, std::move(context));

@@ -90,7 +90,7 @@ void Raft::ResetElection(Term term) {
 void Raft::BecomeFollower(Term term, MemberId leader) {
   ResetElection(term);
   role_ = Follower{.leader = leader};
-  local_reads_.AskAgain();
+  local_reads_.RetryAll();
 }
 
 void Raft::Tick() {

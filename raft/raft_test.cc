@@ -314,5 +314,26 @@ INSTANTIATE_TEST_SUITE_P(Stories, RaftStoryTest,
                            return std::string(story.param);
                          });
 
+// A leader may need longer to respond than the reader waits before a retry.
+TEST(LocalReadsTest, AResponseToAnyAttemptCompletesTheReadOnce) {
+  for (size_t attempt = 0; attempt < 3; ++attempt) {
+    LocalReads local(/*first=*/7);
+    std::vector<std::string> contexts;
+    std::vector<ReadId> lost;
+    ASSERT_TRUE(local.Add(ReadId(1)));
+    local.TakeUnsent(&contexts);
+    local.Tick(/*again=*/1, /*limit=*/10, &lost);
+    local.TakeUnsent(&contexts);
+    local.RetryAll();
+    local.TakeUnsent(&contexts);
+    ASSERT_EQ(contexts,
+              (std::vector{EncodeRound(7), EncodeRound(8), EncodeRound(9)}));
+    std::vector<SafeRead> reads;
+    local.Answer(contexts[attempt], LogIndex(5), &reads);
+    for (const auto& late : contexts) local.Answer(late, LogIndex(6), &reads);
+    EXPECT_EQ(reads, (std::vector<SafeRead>{{ReadId(1), LogIndex(5)}}));
+  }
+}
+
 }  // namespace
 }  // namespace strata::raft

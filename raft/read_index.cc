@@ -1,5 +1,6 @@
 #include "raft/read_index.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/bytes.h"
@@ -58,33 +59,42 @@ bool LocalReads::Add(ReadId id) {
   return true;
 }
 
-void LocalReads::TakeUnasked(std::vector<std::string>* contexts) {
+void LocalReads::TakeUnsent(std::vector<std::string>* contexts) {
   if (!gathering_.empty()) {
-    requests_.push_back({.number = next_++,
-                         .age = std::exchange(gathering_age_, 0),
+    requests_.push_back({.age = std::exchange(gathering_age_, 0),
                          .ids = std::exchange(gathering_, {})});
-    ++unasked_;
+    ++unsent_;
   }
-  if (unasked_ == 0) return;
+  if (unsent_ == 0) return;
   for (Request& request : requests_) {
-    if (std::exchange(request.asked, true)) continue;
-    contexts->push_back(EncodeRound(request.number));
+    if (std::exchange(request.sent, true)) continue;
+    const uint64_t number = next_++;
+    if (request.number.has_value()) {
+      request.retries.push_back(number);
+    } else {
+      request.number = number;
+    }
+    contexts->push_back(EncodeRound(number));
   }
-  unasked_ = 0;
+  unsent_ = 0;
 }
 
-void LocalReads::AskAgain() {
-  for (Request& request : requests_) request.asked = false;
-  unasked_ = requests_.size();
+void LocalReads::RetryAll() {
+  for (Request& request : requests_) request.sent = false;
+  unsent_ = requests_.size();
 }
 
 void LocalReads::Answer(std::string_view context, LogIndex index,
                         std::vector<SafeRead>* reads) {
+  if (context.size() != sizeof(uint64_t)) return;
+  const uint64_t number = DecodeRound(context);
   for (auto at = requests_.begin(); at != requests_.end(); ++at) {
-    if (EncodeRound(at->number) != context) continue;
+    if (at->number != number && std::ranges::count(at->retries, number) == 0) {
+      continue;
+    }
     for (ReadId id : at->ids) reads->push_back({.id = id, .index = index});
     count_ -= at->ids.size();
-    if (!at->asked) --unasked_;
+    if (!at->sent) --unsent_;
     requests_.erase(at);
     return;
   }
@@ -100,15 +110,15 @@ void LocalReads::Tick(uint32_t again, uint32_t limit,
     gathering_age_ = 0;
   }
   for (Request& request : requests_) {
-    if (++request.age % again != 0 || !request.asked) continue;
-    request.asked = false;
-    ++unasked_;
+    if (++request.age % again != 0 || !request.sent) continue;
+    request.sent = false;
+    ++unsent_;
   }
   while (!requests_.empty() && requests_.front().age >= limit) {
     const Request& old = requests_.front();
     lost->insert(lost->end(), old.ids.begin(), old.ids.end());
     count_ -= old.ids.size();
-    if (!old.asked) --unasked_;
+    if (!old.sent) --unsent_;
     requests_.pop_front();
   }
 }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,6 +69,11 @@ class ReadRounds {
 
 // The reader's side, in any role. Reads that arrive between two outputs share
 // one request, which is retried after a timeout or a leader change.
+//
+// Each attempt has a new context. An etcd leader identifies its heartbeat round
+// by that context, so it would count a late acknowledgement of one attempt for
+// the next, and confirm reads that arrived in between. A response to any
+// attempt completes the request, since all attempts began after its reads.
 class LocalReads {
  public:
   // Contexts are numbered from `first`. They must differ from those before a
@@ -77,10 +83,10 @@ class LocalReads {
   // Returns false if too many are pending.
   bool Add(ReadId id);
   // Ends the current batch, and appends the contexts to send now.
-  void TakeUnasked(std::vector<std::string>* contexts);
-  bool HasUnasked() const { return unasked_ > 0 || !gathering_.empty(); }
+  void TakeUnsent(std::vector<std::string>* contexts);
+  bool HasUnsent() const { return unsent_ > 0 || !gathering_.empty(); }
   // Marks all requests for a retry.
-  void AskAgain();
+  void RetryAll();
   // Completes the request that was sent with `context`, if it is pending.
   void Answer(std::string_view context, LogIndex index,
               std::vector<SafeRead>* reads);
@@ -89,14 +95,15 @@ class LocalReads {
 
  private:
   struct Request {
-    uint64_t number = 0;
+    std::optional<uint64_t> number = {};  // of the first attempt
+    std::vector<uint64_t> retries = {};
     uint32_t age = 0;
-    bool asked = false;
+    bool sent = false;
     std::vector<ReadId> ids;
   };
   uint64_t next_;
-  size_t count_ = 0;    // of reads
-  size_t unasked_ = 0;  // of requests
+  size_t count_ = 0;   // of reads
+  size_t unsent_ = 0;  // of requests
   uint32_t gathering_age_ = 0;
   std::vector<ReadId> gathering_;
   std::deque<Request> requests_;

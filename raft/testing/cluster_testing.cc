@@ -189,6 +189,9 @@ void Cluster::AnswerReads(Node* node, const Output& output) {
 // the saved snapshot may predate the receiver's membership.
 void Cluster::Emit(Node* node, Message message) {
   Violated(invariants_.SeeMessage(message));
+  if (message.type == MessageType::kReadIndex && message.from == node->id) {
+    Violated(invariants_.SeeReadRequest(message));
+  }
   if (message.type == MessageType::kSnapshot) {
     message.snapshot = StateNow(*node);
   }

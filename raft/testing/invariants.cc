@@ -371,6 +371,11 @@ std::string Invariants::SeeMessage(const Message& message) {
                      << candidate << " in term " << message.term;
 }
 
+std::string Invariants::SeeReadRequest(const Message& request) {
+  if (read_contexts_.insert(request.entries.front().data).second) return "";
+  return Violation() << request.from << " repeated the context of a read";
+}
+
 std::string Invariants::SeeState(LogIndex index, uint64_t digest) {
   const auto [at, fresh] = applied_.emplace(index, digest);
   if (at->second == digest) return "";

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -32,6 +33,9 @@ class Invariants {
 
   // Records a sent message, and checks that no member votes twice in a term.
   std::string SeeMessage(const Message& message);
+  // Records a ReadIndex request as its reader sends it, and checks that its
+  // context is new.
+  std::string SeeReadRequest(const Message& request);
   // A member's state machine has this digest after the entry at `index`, by
   // applying it or from a snapshot.
   std::string SeeState(LogIndex index, uint64_t digest);
@@ -92,6 +96,7 @@ class Invariants {
   std::map<LogIndex, uint64_t> applied_;
   std::map<LogIndex, ConfState> configurations_;
   std::map<std::pair<MemberId, Term>, MemberId> votes_;
+  std::set<std::string> read_contexts_;
 };
 
 }  // namespace strata::raft
