@@ -159,6 +159,7 @@ void PeerPort::AddTo(server::NodeWorld* world) {
   world->transport = transport_.get();
   world->leader_client = leader_client_.get();
   world->log = &log_;
+  world->heartbeats = heartbeats_.get();
   world->random_seed = Random::SeedFromSystem();
 }
 

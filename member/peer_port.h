@@ -77,6 +77,7 @@ class PeerPort {
   CombiningLoop log_{"log"};
   const std::unique_ptr<rpc::peer::PeerTransport> transport_;
   const std::unique_ptr<server::LeaderClient> leader_client_;
+  const std::unique_ptr<Loop> heartbeats_ = NewThreadedLoop("heartbeats");
   rpc::IoThread thread_{"peer-port"};
   std::unique_ptr<rpc::HttpServer> server_;
   std::unique_ptr<rpc::Front> front_;

@@ -204,6 +204,8 @@ struct NodeWorld {
   // Connects to the other members. Null: this stays a cluster of one.
   Transport* transport = nullptr;
   Loop* log = nullptr;  // writes the raft log; set with `transport`
+  // Sends heartbeats while `loop` applies a slow request; null: they wait.
+  Loop* heartbeats = nullptr;
   LeaderClient* leader_client = nullptr;  // null: followers refuse
   // Mixed into raft's random seed.
   uint64_t random_seed = 0;

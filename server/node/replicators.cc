@@ -230,7 +230,8 @@ void Replicators::MakeRaft(RaftReplicatorOptions options,
                             .transport = world.transport,
                             .logger = world.logger,
                             .counters = &member_->counters,
-                            .space = member_->space.get()},
+                            .space = member_->space.get(),
+                            .heartbeats = world.heartbeats},
       std::move(wal), parts_.machine);
 }
 

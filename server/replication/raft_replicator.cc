@@ -1,5 +1,6 @@
 #include "server/replication/raft_replicator.h"
 
+#include <algorithm>
 #include <chrono>
 #include <future>
 #include <string>
@@ -248,6 +249,10 @@ void RaftReplicator::LeaderChanged(const raft::SoftState& now) {
 void RaftReplicator::OnTick() {
   tick_ = world_.loop->After(options_.heartbeat_interval, [this] { OnTick(); });
   if (shell_.failed()) return;
+  if (shell_.keeper()->Tick()) {
+    resumed_at_ = world_.loop->Now();
+    heartbeat_at_.reset();
+  }
   if (leading()) NoteLateHeartbeats();
   shell_.raft()->Tick();
   if (first_election_.pending()) HelpElection();
@@ -286,7 +291,9 @@ void RaftReplicator::HelpElection() {
 void RaftReplicator::CheckDisk() {
   const Time now = world_.loop->Now();
   const bool has_room = machine_->HasRoom() && !shell_.space().ShouldTransfer();
-  if (!disk_.IsTooSlow(has_room, shell_.LogWaits(), now)) return;
+  // A slow apply may have occupied the log's thread; the disk is not to blame.
+  const Duration log_waits = std::min(shell_.LogWaits(), now - resumed_at_);
+  if (!disk_.IsTooSlow(has_room, log_waits, now)) return;
   const MemberId to = BestSuccessor();
   if (to == MemberId()) return;
   disk_.HandedOver(now);

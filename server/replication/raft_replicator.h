@@ -127,6 +127,8 @@ class RaftReplicator final : public Replicator {
   std::optional<Time> leader_lost_at_;
   // When the last heartbeats of this term went out.
   std::optional<Time> heartbeat_at_;
+  // The first tick after the last slow apply.
+  Time resumed_at_ = {};
 
   RaftReceiver receiver_;  // thread-safe
   std::atomic<bool> listening_{false};

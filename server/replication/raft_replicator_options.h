@@ -61,6 +61,7 @@ struct RaftReplicatorWorld {
   Logger* logger = nullptr;
   NodeCounters* counters = nullptr;
   DiskSpace* space = nullptr;  // null: disk space is not watched
+  Loop* heartbeats = nullptr;  // see heartbeat_keeper.h
 };
 
 }  // namespace strata::server

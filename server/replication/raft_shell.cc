@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "base/bytes.h"
 #include "base/loop/combining_loop.h"
@@ -46,6 +47,10 @@ RaftShell::RaftShell(RaftReplicatorOptions* options,
       raft_(MakeRaftOptions(*options), options->start, &log_),
       proposals_(world.loop, inbox->in_flight(), world.counters),
       reads_(world.counters),
+      keeper_({.loop = world.heartbeats,
+               .transport = world.transport,
+               .heartbeat_interval = options->heartbeat_interval,
+               .election_timeout = options->election_timeout}),
       apply_({.raft = &raft_,
               .machine = machine,
               .proposals = &proposals_,
@@ -146,6 +151,7 @@ void RaftShell::HandleOutputs() {
   // A reply in the middle of an output may propose, and so come here again.
   if (handling_outputs_ || ended()) return;
   handling_outputs_ = true;
+  const HeartbeatKeeper::Busy busy(&keeper_);
   for (;;) {
     raft_.TakeOutput(&output_);
     if (output_.empty()) break;
@@ -165,6 +171,7 @@ void RaftShell::HandleOutput(raft::Output* output) {
     snapshots_.Clear();
     write_pace_.Stop();
     Publish();
+    PrepareHeartbeats();
     events_.leader_changed(*output->soft_state);
   }
   const bool answers_first = AnswersFirst(*output);
@@ -204,6 +211,25 @@ void RaftShell::SendMessages(std::vector<raft::Message>* messages) {
     }
   }
   if (!plain.empty()) world_.transport->Send(std::move(plain));
+}
+
+void RaftShell::PrepareHeartbeats() {
+  std::vector<raft::Message> messages;
+  const auto add = [&](raft::MessageType type, MemberId to) {
+    raft::Message message{
+        .type = type, .to = to, .from = options_.self, .term = raft_.term()};
+    space_.Send(&message);
+    preference_.Send(&message);
+    messages.push_back(std::move(message));
+  };
+  if (const auto* const leader = std::get_if<raft::Leader>(&raft_.role())) {
+    for (const raft::Peer& peer : leader->peers) {
+      add(raft::MessageType::kHeartbeat, peer.id);
+    }
+  } else if (raft_.leader() != MemberId()) {
+    add(raft::MessageType::kHeartbeatResponse, raft_.leader());
+  }
+  keeper_.Prepare(std::move(messages));
 }
 
 void RaftShell::Persist(raft::Output* output) {
@@ -248,10 +274,12 @@ void RaftShell::ApplyOrKeep(raft::Output* output) {
 }
 
 void RaftShell::ApplyReady() {
+  const HeartbeatKeeper::Busy busy(&keeper_);
   while (!failed_ && apply_.ApplyNext()) ReleaseLog();
 }
 
 void RaftShell::AnswerReads() {
+  const HeartbeatKeeper::Busy busy(&keeper_);
   if (!apply_.installing()) reads_.AnswerUpTo(apply_.applied());
 }
 
@@ -267,6 +295,7 @@ void RaftShell::OnTick() {
   releasable_ =
       std::max(releasable_, std::min(space_.Tick(), apply_.applied()));
   ReleaseLog();
+  PrepareHeartbeats();
   ApplyReady();
   AnswerReads();
 }

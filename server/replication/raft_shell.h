@@ -12,6 +12,7 @@
 #include "base/status.h"
 #include "raft/raft.h"
 #include "server/replication/apply_queue.h"
+#include "server/replication/heartbeat_keeper.h"
 #include "server/replication/leader_snapshots.h"
 #include "server/replication/leadership/batch_pace.h"
 #include "server/replication/leadership/cluster_space.h"
@@ -58,6 +59,7 @@ class RaftShell {
   const raft::Raft& raft() const { return raft_; }
   WaitingProposals* proposals() { return &proposals_; }
   WaitingReads* reads() { return &reads_; }
+  HeartbeatKeeper* keeper() { return &keeper_; }
   const ClusterSpace& space() const { return space_; }
   LeaderPreference* preference() { return &preference_; }
   const LeaderPreference& preference() const { return preference_; }
@@ -99,6 +101,7 @@ class RaftShell {
   bool Gathers() const;
   bool AnswersFirst(const raft::Output& output) const;
   void SendMessages(std::vector<raft::Message>* messages);
+  void PrepareHeartbeats();
   void Persist(raft::Output* output);
   void OnPersisted(raft::OutputSequence sequence);
   void ApplyOrKeep(raft::Output* output);
@@ -129,6 +132,7 @@ class RaftShell {
   raft::Output output_;  // its memory is used again
   WaitingProposals proposals_;
   WaitingReads reads_;
+  HeartbeatKeeper keeper_;
   ApplyQueue apply_;
   LeaderSnapshots snapshots_;
   QuorumPace pace_;

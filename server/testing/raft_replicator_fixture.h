@@ -48,7 +48,8 @@ class RaftReplicatorTest : public testing::Test {
                               .log = log_.get(),
                               .transport = &transport_,
                               .logger = Logger::Null(),
-                              .counters = &counters_},
+                              .counters = &counters_,
+                              .heartbeats = heartbeats_.get()},
         *std::move(wal), &machine_);
     loop_->Post([this] { replicator_->Start(); });
     Lead();
@@ -289,6 +290,9 @@ class RaftReplicatorTest : public testing::Test {
   SimWorld world_;
   std::unique_ptr<SimLoop> loop_ = world_.NewLoop("node");
   std::unique_ptr<SimLoop> log_ = world_.NewLoop("log");
+  // A separate world, so that its time can pass in the middle of an apply.
+  SimWorld heartbeat_world_;
+  std::unique_ptr<SimLoop> heartbeats_ = heartbeat_world_.NewLoop("heartbeats");
   bool log_waits_ = false;
   std::deque<SimLoop::Held> held_;
   NodeCounters counters_;
