@@ -173,7 +173,7 @@ void HttpTransport::Deliver(std::vector<raft::Message> messages) {
   gate_.With([&](server::Receiver* receiver) {
     for (raft::Message& message : messages) {
       // A snapshot without its database is of no use.
-      if (message.to != self->member || receiver->IsRemoved(message.from) ||
+      if (message.to != self->member ||
           message.type == raft::MessageType::kSnapshot) {
         continue;
       }

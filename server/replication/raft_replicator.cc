@@ -145,7 +145,7 @@ void RaftReplicator::TakeRequests() {
   for (auto& proposal : requests.own) Add(std::move(proposal));
   for (auto& read : requests.reads) AddRead(std::move(read));
   if (shell_.ended()) return;
-  for (auto& message : requests.forwarded) shell_.Step(std::move(message));
+  shell_.StepForwarded(std::move(requests.forwarded));
   shell_.NoteProposals(requests.proposals);
 }
 
@@ -165,7 +165,9 @@ Status RaftReplicator::SubmitToRaft(const Proposal& proposal) {
     return errors::NotLeader();
   }
   // Fail early without a leader: parked proposals are retried at every tick.
-  if (raft().leader() == MemberId()) return UnavailableError("no leader");
+  if (raft().leader() == MemberId() || shell_.LeaderIsRemoved()) {
+    return UnavailableError("no leader");
+  }
   return proposal.conf_change
              ? shell_.raft()->ProposeConfChange(*proposal.conf_change)
              : shell_.raft()->Propose(Encode(*proposal.request));
@@ -227,6 +229,8 @@ void RaftReplicator::Reply(uint64_t id, StatusOr<ApplyResult>&& result,
 void RaftReplicator::LeaderChanged(const raft::SoftState& now) {
   if (leader_ != MemberId() && leader_ != now.leader) {
     leader_lost_at_ = world_.loop->Now();
+    orphans_ =
+        Orphans{.leader = leader_, .ids = shell_.proposals()->Submitted()};
   }
   // LogLeaderChange reports the outcome of an election.
   if (now.role != raft::RoleName::kLeader &&
@@ -258,6 +262,7 @@ void RaftReplicator::OnTick() {
   if (first_election_.pending()) HelpElection();
   if (shell_.proposals()->has_parked()) SubmitParked();
   shell_.proposals()->Expire(TimeoutError());
+  ExpireOrphans();
   shell_.reads()->Expire(world_.loop->Now());
   CheckDamage();
   CheckDisk();
@@ -266,6 +271,21 @@ void RaftReplicator::OnTick() {
   transfer_.Check(raft().leader(), world_.loop->Now());
   TakeRequests();
   shell_.HandleOutputs();
+}
+
+// A removed leader that did not hand over has dropped the proposals that it was
+// sent. They cannot be retried, because it may have logged some, so their
+// clients get the timeout early.
+void RaftReplicator::ExpireOrphans() {
+  if (!orphans_.has_value() || raft().leader() == MemberId() ||
+      ++orphans_->ticks < options_.election_ticks()) {
+    return;
+  }
+  const Orphans orphans = *std::exchange(orphans_, std::nullopt);
+  if (!machine_->IsRemoved(orphans.leader)) return;
+  for (const uint64_t id : orphans.ids) {
+    shell_.proposals()->GiveUp(id, errors::TimedOutLeaderFailed());
+  }
 }
 
 // Heartbeats go out with the ticks. As etcd: one is late after two intervals.

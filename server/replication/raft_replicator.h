@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "base/loop.h"
 #include "base/status.h"
@@ -86,6 +87,13 @@ class RaftReplicator final : public Replicator {
   MemberId BestSuccessor() const;
 
  private:
+  // The proposals that were in flight when this member lost its leader.
+  struct Orphans {
+    MemberId leader;
+    std::vector<uint64_t> ids;
+    uint32_t ticks = 0;  // under a new leader
+  };
+
   const raft::Raft& raft() const { return shell_.raft(); }
 
   void StopListening();
@@ -100,6 +108,7 @@ class RaftReplicator final : public Replicator {
   void SubmitParked();
   void AddRead(WaitingReads::Done done);
   void OnTick();
+  void ExpireOrphans();
   void NoteLateHeartbeats();
   void HelpElection();
   void CheckDisk();
@@ -125,6 +134,7 @@ class RaftReplicator final : public Replicator {
   std::optional<Loop::TimerId> tick_;
   MemberId leader_;
   std::optional<Time> leader_lost_at_;
+  std::optional<Orphans> orphans_;
   // When the last heartbeats of this term went out.
   std::optional<Time> heartbeat_at_;
   // The first tick after the last slow apply.

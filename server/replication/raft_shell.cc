@@ -91,8 +91,34 @@ LogWriter::Options RaftShell::WriterOptions() {
               }};
 }
 
+bool RaftShell::LeaderIsRemoved() const {
+  const MemberId leader = raft_.leader();
+  return !raft_.configuration().voters.Contains(leader) &&
+         machine_->IsRemoved(leader);
+}
+
+// A removed leader commits one more entry and names its successor. Its
+// heartbeats are ignored, so that a leader that fails to hand over, as etcd's
+// does, cannot delay the election.
+bool RaftShell::IsHandover(const raft::Message& message) const {
+  return message.from == raft_.leader() && message.term == raft_.term() &&
+         (message.type == raft::MessageType::kAppend ||
+          message.type == raft::MessageType::kTimeoutNow);
+}
+
+// A removed member never hears from the next leader, so raft could not forward
+// the proposals that were held during the handover.
+void RaftShell::StepForwarded(std::vector<raft::Message> proposals) {
+  if (successor_ == MemberId()) {
+    for (raft::Message& proposal : proposals) Step(std::move(proposal));
+    return;
+  }
+  for (raft::Message& proposal : proposals) proposal.to = successor_;
+  SendMessages(&proposals);
+}
+
 void RaftShell::Step(raft::Message message) {
-  if (machine_->IsRemoved(message.from)) return;
+  if (machine_->IsRemoved(message.from) && !IsHandover(message)) return;
   // Unapplied entries stay in memory. While too many have piled up, drop
   // appends: the leader waits as if its message had been lost. Only applying
   // relieves that: an uncommitted tail needs appends to be committed or
@@ -133,7 +159,8 @@ RaftInbox::Turn RaftShell::Turn() const {
   return {.min_proposals =
               Gathers() ? RaftInbox::Turn::kNever : write_pace_.wanted(),
           .reads = !read_pace_.IsNear(options_.heartbeat_interval),
-          .forwarded = raft_.TakesProposals()};
+          .forwarded = successor_ != MemberId() ||
+                       (raft_.TakesProposals() && !LeaderIsRemoved())};
 }
 
 void RaftShell::NoteProposals(size_t count) {
@@ -199,6 +226,10 @@ void RaftShell::SendMessages(std::vector<raft::Message>* messages) {
   std::vector<raft::Message> plain;
   plain.reserve(messages->size());
   for (raft::Message& message : *messages) {
+    if (message.type == raft::MessageType::kTimeoutNow &&
+        machine_->IsRemoved(options_.self)) {
+      successor_ = message.to;
+    }
     if (message.type != raft::MessageType::kSnapshot) {
       if (!space_.Send(&message)) continue;
       preference_.Send(&message);

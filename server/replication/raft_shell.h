@@ -68,6 +68,8 @@ class RaftShell {
   bool failed() const { return failed_; }
   // How long the oldest pending log write has waited.
   Duration LogWaits() const { return writer_.Waiting(); }
+  // Whether the leader has been removed, and so appends no more proposals.
+  bool LeaderIsRemoved() const;
   // Which requests are to be taken now.
   RaftInbox::Turn Turn() const;
   // To be called when requests of a turn have been given to raft.
@@ -76,6 +78,8 @@ class RaftShell {
 
   // Passes a message from another member to raft.
   void Step(raft::Message message);
+  // Like Step, for the proposals that other members have forwarded.
+  void StepForwarded(std::vector<raft::Message> proposals);
   // To be called when messages have been handled: a quorum may have the log.
   void NoteQuorum();
   // Takes raft's outputs and does what they say, until there is no more, or
@@ -98,6 +102,7 @@ class RaftShell {
  private:
   LogWriter::Options WriterOptions();
   void HandleOutput(raft::Output* output);
+  bool IsHandover(const raft::Message& message) const;
   bool Gathers() const;
   bool AnswersFirst(const raft::Output& output) const;
   void SendMessages(std::vector<raft::Message>* messages);
@@ -142,6 +147,7 @@ class RaftShell {
   LeaderPreference preference_;
   LogWriter writer_;
   LogIndex releasable_;  // a snapshot on the disk covers the log up to here
+  MemberId successor_;  // set when this member, as a removed leader, hands over
   bool handling_outputs_ = false;
   bool failed_ = false;
   bool stopped_ = false;

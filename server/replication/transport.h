@@ -60,7 +60,8 @@ class Receiver {
   // The process of `member` was running and has gone: nothing listens at its
   // addresses.
   virtual void Gone(MemberId member) = 0;
-  // A removed member never comes back: it is told so, and not listened to.
+  // A removed member's new connections are refused. Its open streams still
+  // deliver, so that a removed leader can hand over.
   virtual bool IsRemoved(MemberId member) const = 0;
   // Another member says that this one has been removed.
   virtual void RemovedHere() = 0;

@@ -1,5 +1,7 @@
 #include "server/replication/waiting_proposals.h"
 
+#include <set>
+
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/histogram.h"
@@ -35,6 +37,13 @@ void WaitingProposals::Refuse(std::unique_ptr<Proposal> proposal,
 const Proposal* WaitingProposals::Find(uint64_t id) const {
   const auto at = waiting_.find(id);
   return at == waiting_.end() ? nullptr : at->second.get();
+}
+
+std::vector<uint64_t> WaitingProposals::Submitted() const {
+  std::set<uint64_t> ids;
+  for (const auto& [id, proposal] : waiting_) ids.insert(id);
+  for (const uint64_t id : parked_) ids.erase(id);
+  return {ids.begin(), ids.end()};
 }
 
 // Entries of an earlier term from this index on may still be committed. So

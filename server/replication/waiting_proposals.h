@@ -7,6 +7,7 @@
 #include <memory>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "base/loop.h"
 #include "base/status.h"
@@ -50,6 +51,8 @@ class WaitingProposals {
   // The parked ids, in the order in which they were parked. Some of them may
   // have been answered meanwhile.
   std::deque<uint64_t> TakeParked() { return std::exchange(parked_, {}); }
+  // The ids that are not parked, in ascending order.
+  std::vector<uint64_t> Submitted() const;
 
   // Notes that this member, leading in `term`, has logged the proposal at
   // `index`.

@@ -4,6 +4,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -89,7 +90,9 @@ class FakeMachine final : public ReplicatedMachine {
   }
   void LeaderChanged(const raft::SoftState&) override {}
   void Removed() override { removed = true; }
-  bool IsRemoved(MemberId) const override { return false; }
+  bool IsRemoved(MemberId member) const override {
+    return removed_member == member;
+  }
 
   WalSnapshot at = {.index = kBefore, .term = Term(1)};
   std::vector<uint64_t> applied;
@@ -103,6 +106,7 @@ class FakeMachine final : public ReplicatedMachine {
   std::vector<std::function<void()>> making;
   std::vector<std::function<void(const Status&)>> installing;
   bool removed = false;
+  std::optional<MemberId> removed_member;
 };
 
 }  // namespace strata::server
