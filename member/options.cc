@@ -13,7 +13,7 @@ void FitToMachine(ServerOptions* options) {
   options->grpc.memory_bytes = memory / 4;
   if (server::NodeOptions& node = options->node; memory > 0) {  // 0: unknown
     node.max_memtable_bytes = std::min(node.max_memtable_bytes, memory / 8);
-    // A start holds the log since the last snapshot in memory.
+    // A start reads the log since the last snapshot, through the page cache.
     node.snapshot_bytes = std::min(node.snapshot_bytes, memory / 4);
     node.max_log_bytes = std::min(node.max_log_bytes, memory / 8);
     uint64_t& backlog = options->archive.max_backlog_bytes;

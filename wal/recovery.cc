@@ -1,6 +1,7 @@
 #include "wal/recovery.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "wal/tail.h"
 
@@ -15,8 +16,11 @@ std::string Number(LogIndex index) { return std::to_string(index.value()); }
 
 }  // namespace
 
-Replay::Replay(const WalSnapshot& start, LogIndex first_index)
+Replay::Replay(const WalSnapshot& start, LogIndex first_index,
+               LogIndex durable_index, EntryFilter filter)
     : start_(start),
+      durable_index_(durable_index),
+      filter_(std::move(filter)),
       last_index_(first_index == LogIndex(0) ? first_index : first_index - 1) {}
 
 Status Replay::Add(const Record& record) {
@@ -81,20 +85,45 @@ Status Replay::AddEntry(std::string_view data) {
     if (entry.index == start_.index) term_at_start_ = entry.term;
     return Status::Ok();
   }
-  const uint64_t place = entry.index - start_.index - 1;
-  if (place > entries.size()) {
+  if (entry.index > CollectedTo() + 1) {
     return DataLossError(
         "entry " + Number(entry.index) +
         " follows a snapshot newer than the starting snapshot, " +
         Number(start_.index));
   }
-  entries.resize(place);
-  if (place > 0 && entries.back().term > entry.term) {
+  while (CollectedTo() >= entry.index) entries.pop_back();
+  if (!entries.empty() && entries.back().term > entry.term) {
     return DataLossError("entry " + Number(entry.index) +
                          " has a lower term than the one before it");
   }
+  if (filter_.needed != nullptr) FilterBefore(entry);
   entries.push_back(std::move(entry));
   return Status::Ok();
+}
+
+LogIndex Replay::CollectedTo() const {
+  return content_.entries.empty() ? start_.index
+                                  : content_.entries.back().index;
+}
+
+// Filters in batches, so that each entry is moved at most twice.
+void Replay::FilterBefore(const raft::Entry& entry) {
+  if (entry.index > durable_index_) return;
+  // The entry may replace earlier ones.
+  unfiltered_ = std::min(unfiltered_, entry.index);
+  recent_ = std::min(recent_, entry.index);
+  if (recent_bytes_ >= filter_.recent_bytes) {
+    std::vector<raft::Entry>& entries = content_.entries;
+    const auto first =
+        std::ranges::lower_bound(entries, unfiltered_, {}, &raft::Entry::index);
+    const auto omitted = [this](const raft::Entry& old) {
+      return old.index < recent_ && !filter_.needed(old);
+    };
+    entries.erase(std::remove_if(first, entries.end(), omitted), entries.end());
+    unfiltered_ = std::exchange(recent_, entry.index);
+    recent_bytes_ = 0;
+  }
+  recent_bytes_ += sizeof entry + entry.data.size();
 }
 
 Status Replay::AddState(std::string_view data) {
@@ -129,19 +158,19 @@ Status Replay::AddSnapshot(std::string_view data) {
   return Status::Ok();
 }
 
-Status Replay::CheckEnd(LogIndex durable_index) const {
+Status Replay::CheckEnd() const {
   if (!has_metadata_) return DataLossError("the log has no metadata");
   // More may have been seen: a snapshot of another member, later than the one
   // to start from, and not the entries between the two.
-  const LogIndex last = start_.index + content_.entries.size();
+  const LogIndex last = CollectedTo();
   if (content_.hard_state.commit > last) {
     return DataLossError("the log ends at entry " + Number(last) +
                          ", but entry " + Number(content_.hard_state.commit) +
                          " is committed");
   }
-  if (durable_index > last) {
+  if (durable_index_ > last) {
     return DataLossError("the log ends at entry " + Number(last) +
-                         ", but entry " + Number(durable_index) +
+                         ", but entry " + Number(durable_index_) +
                          " is in the backend");
   }
   if (!start_found_) {
@@ -184,8 +213,10 @@ StatusOr<uint64_t> JudgeTail(const WalReader& reader,
 
 StatusOr<LogImage> ReadLog(std::vector<Segment> segments,
                            const WalSnapshot& start, LogIndex durable_index,
-                           uint64_t max_batch_bytes) {
-  Replay replay(start, segments.front().name.first_index);
+                           uint64_t max_batch_bytes,
+                           const EntryFilter& filter) {
+  Replay replay(start, segments.front().name.first_index, durable_index,
+                filter);
   WalReader reader(std::move(segments));
   LogImage image;
   uint64_t records_in_segment = 0;
@@ -199,7 +230,7 @@ StatusOr<LogImage> ReadLog(std::vector<Segment> segments,
   if (reader.offset() == 0) records_in_segment = 0;
   ASSIGN_OR_RETURN(const uint64_t torn_end,
                    JudgeTail(reader, records_in_segment, max_batch_bytes));
-  if (Status status = replay.CheckEnd(durable_index); !status.ok()) {
+  if (Status status = replay.CheckEnd(); !status.ok()) {
     return status.WithContext(Place(reader));
   }
   image.content = std::move(replay.content());

@@ -18,12 +18,13 @@ class Replay {
  public:
   // Collects the entries after `start`; `first_index` is that of the first
   // segment read.
-  Replay(const WalSnapshot& start, LogIndex first_index);
+  Replay(const WalSnapshot& start, LogIndex first_index, LogIndex durable_index,
+         EntryFilter filter);
 
   Status Add(const Record& record);
 
   // To be called once all records are in.
-  Status CheckEnd(LogIndex durable_index) const;
+  Status CheckEnd() const;
 
   // That of the last entry, or of a snapshot beyond it.
   LogIndex last_index() const { return last_index_; }
@@ -33,16 +34,26 @@ class Replay {
   Status AddMetadata(std::string_view data);
   Status AddEntry(std::string_view data);
   Status CheckEntry(const raft::Entry& entry) const;
+  void FilterBefore(const raft::Entry& entry);
+  // The index of the last collected entry, or else that of the start.
+  LogIndex CollectedTo() const;
   Status AddState(std::string_view data);
   Status AddSnapshot(std::string_view data);
 
   const WalSnapshot start_;
+  const LogIndex durable_index_;
+  const EntryFilter filter_;
   WalContent content_;
   bool has_metadata_ = false;
   bool start_found_ = false;
   // Of the entry at the start, if the log has it.
   std::optional<Term> term_at_start_;
   LogIndex last_index_;
+  // The entries before `unfiltered_` have passed the filter. Those from
+  // `recent_` on take `recent_bytes_` of memory.
+  LogIndex unfiltered_;
+  LogIndex recent_;
+  uint64_t recent_bytes_ = 0;
 };
 
 // A log that was read to its end.
@@ -65,7 +76,8 @@ StatusOr<uint64_t> JudgeTail(const WalReader& reader,
 // Reads all of it and decides what its tail is. Changes nothing.
 StatusOr<LogImage> ReadLog(std::vector<Segment> segments,
                            const WalSnapshot& start, LogIndex durable_index,
-                           uint64_t max_batch_bytes);
+                           uint64_t max_batch_bytes,
+                           const EntryFilter& filter = {});
 
 // Everything behind the last record becomes zero; `tail` is the last segment.
 // Does not sync.

@@ -151,7 +151,7 @@ StatusOr<std::unique_ptr<Wal>> Wal::Open(Env* env, const std::string& directory,
       wal::OpenSegments(env, directory, selected, OpenMode::kReadWrite));
   ASSIGN_OR_RETURN(LogImage image,
                    wal::ReadLog(std::move(segments), start, durable_index,
-                                options.max_batch_bytes));
+                                options.max_batch_bytes, options.filter));
   if (options.accept) RETURN_IF_ERROR(options.accept(image.content));
   File* const tail = image.segments.back().file.get();
   RETURN_IF_ERROR(CutTail(tail, image));

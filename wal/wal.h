@@ -21,6 +21,16 @@ namespace strata {
 class LogSpace;  // wal/log_space.h
 struct WalContent;
 
+// Bounds the memory of Wal::Open, which then omits old entries that are below
+// its `durable_index`. They are still read and checked.
+struct EntryFilter {
+  // Whether an entry has to be returned however old it is. Null: all have to.
+  std::function<bool(const raft::Entry&)> needed = nullptr;
+  // Of the newest entries below that index, between this many bytes and twice
+  // as many are returned without a gap.
+  uint64_t recent_bytes = 0;
+};
+
 struct WalOptions {
   // A segment is closed by the first batch that does not fit into it. The first
   // one starts small and grows to this size.
@@ -42,6 +52,7 @@ struct WalOptions {
   // Asked by Open about what it has read, before it changes anything; an error
   // ends the open. Null: all is accepted.
   std::function<Status(const WalContent&)> accept = nullptr;
+  EntryFilter filter = {};
   // For Open: Create has just made this log durable. If the log is still empty,
   // Open does not sync it again.
   bool just_created = false;
@@ -62,9 +73,10 @@ struct WalSnapshot {
 
 // What an open found.
 struct WalContent {
-  std::string metadata;              // as given to Create
-  raft::HardState hard_state;        // the last one
-  std::vector<raft::Entry> entries;  // after the start, in index order
+  std::string metadata;        // as given to Create
+  raft::HardState hard_state;  // the last one
+  // After the start, in index order. Only an EntryFilter leaves gaps.
+  std::vector<raft::Entry> entries;
   // The snapshot records of the segments read, oldest first.
   std::vector<WalSnapshot> snapshots;
   std::optional<std::string> cut_tail;  // what was cut as torn, for the log

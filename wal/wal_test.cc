@@ -131,6 +131,41 @@ TEST_F(WalTest, RotatesAndGoesOn) {
   }
 }
 
+TEST_F(WalTest, AFilterOmitsOnlyOldEntriesThatTheBackendHas) {
+  auto wal = Create();
+  // The second term replaces entries that have already been filtered.
+  for (const uint64_t term : {1, 2}) {
+    for (uint64_t i = term == 1 ? 1 : 25; i <= 100; ++i) {
+      const Entry entry = MakeEntry(i, std::string(1000, 'x'), term);
+      wal->Append(std::span(&entry, 1), State(term, 1));
+    }
+    ASSERT_TRUE(wal->Sync().ok());
+  }
+  wal.reset();
+  Open();
+  const std::vector<Entry> all = content_.entries;
+  options_.filter = {
+      .needed =
+          [](const Entry& entry) { return entry.index.value() % 10 == 0; },
+      .recent_bytes = 3000};
+  for (const uint64_t durable : {0, 24, 50, 77, 100}) {
+    Open(durable);
+    for (const Entry& entry : all) {
+      const uint64_t index = entry.index.value();
+      const auto found = std::ranges::count(content_.entries, entry);
+      if (index % 10 == 0 || index + 3 >= durable) {
+        EXPECT_EQ(found, 1) << index << " of " << durable;
+      } else if (index + 6 < durable) {
+        EXPECT_EQ(found, 0) << index << " of " << durable;
+      }
+    }
+    for (const Entry& entry : content_.entries) {
+      EXPECT_EQ(entry, all[entry.index.value() - 1]);
+    }
+  }
+  EXPECT_EQ(TryOpen(101).status().code(), Code::kDataLoss);
+}
+
 TEST_F(WalTest, ALaterEntryReplacesTheRest) {
   auto wal = Create();
   Fill(wal.get(), 1, 10);

@@ -149,7 +149,32 @@ StatusOr<Level> RestoredLevel(const std::string& backup,
   return *options.level;
 }
 
+bool ChangesOnlyDatabase(const Command& command) {
+  const auto* request =
+      std::get_if<etcdserverpb::InternalRaftRequest>(&command);
+  if (request == nullptr)
+    return std::holds_alternative<std::monostate>(command);
+  return request->has_put() || request->has_delete_range() ||
+         request->has_txn() || request->has_range() ||
+         request->has_compaction() || request->has_lease_grant() ||
+         request->has_lease_revoke() || request->has_lease_checkpoint() ||
+         request->has_alarm() || request->has_authenticate();
+}
+
 }  // namespace
+
+EntryFilter StartFilter(const NodeOptions& options) {
+  // For followers that are slightly behind. The others get a snapshot.
+  constexpr uint64_t kRecentBytes = 8 << 20;
+  const auto needed = [](const raft::Entry& entry) {
+    Command command;
+    // CheckLog reports an entry that cannot be decoded.
+    return !DecodeCommand(entry, &command).ok() ||
+           !ChangesOnlyDatabase(command);
+  };
+  return {.needed = needed,
+          .recent_bytes = std::min(kRecentBytes, options.max_log_bytes)};
+}
 
 Status CheckLog(const NodeOptions& options, const NodeWorld& world,
                 const WalContent& log, DataDir* dir,

@@ -20,6 +20,10 @@ struct Departure {
   std::vector<raft::Entry> entries = {};
 };
 
+// Omits the old entries whose whole effect is in the database. The membership
+// and the cluster version are rebuilt from the others.
+EntryFilter StartFilter(const NodeOptions& options);
+
 // Looks at the whole log before any of it is applied, or repaired, and refuses
 // what this version cannot honour. Sets the ids, `alone` and `level` in *dir,
 // which must already hold the state of the backend and the newest snapshot.

@@ -394,6 +394,7 @@ Status OpenLog(const NodeOptions& options, const NodeWorld& world,
                const DataPaths& paths, bool just_created, DataDir* dir) {
   WalOptions wal = MakeWalOptions(options, world);
   wal.just_created = just_created;
+  wal.filter = StartFilter(options);
   std::optional<Departure> departure;
   wal.accept = [&](const WalContent& log) {
     return CheckLog(options, world, log, dir, &departure);

@@ -39,8 +39,10 @@ struct DataDir {
   raft::HardState hard_state;
   LogIndex last_index;  // of the log, durable
   Term last_term;
-  std::vector<raft::Entry> entries;  // those after the newest raft snapshot
-  LogIndex snapshot_index;           // of that snapshot; 0 if there is none
+  // Those after the newest raft snapshot. There may be gaps before `applied`:
+  // see StartFilter in check_log.h.
+  std::vector<raft::Entry> entries;
+  LogIndex snapshot_index;  // of that snapshot; 0 if there is none
   Term snapshot_term;
   snapshot::Membership snapshot_membership;  // as of that snapshot
   raft::ConfState snapshot_conf_state;

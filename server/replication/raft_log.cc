@@ -13,7 +13,19 @@ RaftLog::RaftLog(LogIndex before, Term term, std::vector<raft::Entry> entries,
       spill_(spill),
       before_(before),
       before_term_(term) {
-  Append(std::move(entries));
+  for (raft::Entry& entry : entries) {
+    if (entry.index > LastIndex() + 1) {
+      Restart(entry.index, entry.term);
+    } else {
+      PushBack(std::move(entry));
+    }
+  }
+}
+
+void RaftLog::PushBack(raft::Entry&& entry) {
+  CHECK_EQ(entry.index, LastIndex() + 1);
+  bytes_ += raft::EntryBytes(entry);
+  entries_.push_back(std::move(entry));
 }
 
 void RaftLog::Append(std::vector<raft::Entry> entries) {
@@ -25,11 +37,7 @@ void RaftLog::Append(std::vector<raft::Entry> entries) {
     bytes_ -= raft::EntryBytes(entries_.back());
     entries_.pop_back();
   }
-  for (raft::Entry& entry : entries) {
-    CHECK_EQ(entry.index, LastIndex() + 1);
-    bytes_ += raft::EntryBytes(entry);
-    entries_.push_back(std::move(entry));
-  }
+  for (raft::Entry& entry : entries) PushBack(std::move(entry));
 }
 
 void RaftLog::Restart(LogIndex index, Term term) {

@@ -22,8 +22,9 @@ class RaftLog final : public raft::LogStorage {
   // log does not go back far enough.
   using Newest = std::function<raft::SnapshotMetadata()>;
 
-  // `entries` follow the entry at index `before`, whose term is `term`. `spill`
-  // outlives this object; if it is null, nothing is held.
+  // `entries` follow the entry at index `before`, whose term is `term`. If they
+  // have gaps, the first entry after the last gap takes the place of `before`.
+  // `spill` outlives this object; if it is null, nothing is held.
   RaftLog(LogIndex before, Term term, std::vector<raft::Entry> entries,
           uint64_t max_bytes, Newest newest, LogSpill* spill = nullptr);
 
@@ -53,6 +54,7 @@ class RaftLog final : public raft::LogStorage {
 
  private:
   bool spilled() const { return spill_ != nullptr && !spill_->empty(); }
+  void PushBack(raft::Entry&& entry);
   void PopFront();
 
   const uint64_t max_bytes_;
