@@ -8,6 +8,7 @@
 #include "base/posix/pipes.h"
 #include "base/strings.h"
 #include "rpc/x509/chain.h"
+#include "rpc/x509/extensions.h"
 #include "rpc/x509/openssl.h"
 #include "rpc/x509/pem.h"
 
@@ -255,6 +256,12 @@ Status TlsConfig::TrustAuthorities(ssl_ctx_st* context, bool as_server) {
   for (const x509::OwnedX509& authority : authorities.all) {
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
     if (as_server) SSL_CTX_add_client_CA(context, authority.get());
+    const Status valid = x509::CheckExtensions(authority.get());
+    if (valid.ok()) continue;
+    ERR_clear_error();
+    warnings_.insert(
+        file + ": " + valid.message() +
+        "; chains that end at this CA are rejected, so reissue it");
   }
   NoteFile(authorities, file, &expiries_, &warnings_);
   return Status::Ok();

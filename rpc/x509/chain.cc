@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "rpc/x509/extensions.h"
 #include "rpc/x509/identity.h"
 #include "rpc/x509/name_constraints.h"
 
@@ -20,17 +21,6 @@ constexpr int kSignatureChecksMax = 100;
 constexpr int kRsaBitsMin = 1024;
 constexpr int kSentRsaBitsMax = 8192;
 
-// The extensions that Go interprets, and that may therefore be critical.
-constexpr std::array kUnderstood = {NID_key_usage,
-                                    NID_ext_key_usage,
-                                    NID_basic_constraints,
-                                    NID_subject_alt_name,
-                                    NID_name_constraints,
-                                    NID_crl_distribution_points,
-                                    NID_certificate_policies,
-                                    NID_policy_constraints,
-                                    NID_policy_mappings,
-                                    NID_inhibit_any_policy};
 constexpr std::array kSecureSignatures = {NID_sha256WithRSAEncryption,
                                           NID_sha384WithRSAEncryption,
                                           NID_sha512WithRSAEncryption,
@@ -66,40 +56,6 @@ std::string_view Encoded(const X509_NAME* name) {
   return {reinterpret_cast<const char*>(bytes), size};
 }
 
-bool IsDecodable(X509_EXTENSION* extension) {
-  void* const value = X509V3_EXT_d2i(extension);
-  if (value == nullptr) return false;
-  ASN1_item_free(static_cast<ASN1_VALUE*>(value),
-                 ASN1_ITEM_ptr(X509V3_EXT_get(extension)->it));
-  return true;
-}
-
-Verdict CheckExtensions(const X509* certificate) {
-  for (int i = 0; i < X509_get_ext_count(certificate); ++i) {
-    X509_EXTENSION* const extension = X509_get_ext(certificate, i);
-    const ASN1_OBJECT* const id = X509_EXTENSION_get_object(extension);
-    const int nid = OBJ_obj2nid(id);
-    const bool understood = std::ranges::count(kUnderstood, nid) > 0;
-    const char* problem = nullptr;
-    if (X509_get_ext_by_OBJ(certificate, id, i) >= 0) {
-      problem = "certificate contains duplicate extension";
-    } else if (understood && !IsDecodable(extension)) {
-      problem = "malformed extension";
-    } else if (X509_EXTENSION_get_critical(extension) != 0 &&
-               (!understood || (nid == NID_name_constraints &&
-                                HasUnsupportedConstraint(certificate)))) {
-      problem = "unhandled critical extension";
-    } else {
-      continue;
-    }
-    std::array<char, 128> name = {};
-    OBJ_obj2txt(name.data(), name.size(), id, /*no_name=*/0);
-    return Rejected(std::string(problem) + " (" + name.data() + ") in " +
-                    Named(certificate));
-  }
-  return {};
-}
-
 // The checks that do not depend on a certificate's place in a chain.
 Verdict CheckCertificate(const X509* certificate) {
   const ASN1_TIME* const begin = X509_get0_notBefore(certificate);
@@ -116,7 +72,8 @@ Verdict CheckCertificate(const X509* certificate) {
   if (const Status key = CheckKeyType(certificate); !key.ok()) {
     return Rejected(key.message());
   }
-  return CheckExtensions(certificate);
+  const Status extensions = CheckExtensions(certificate);
+  return extensions.ok() ? Verdict() : Rejected(extensions.message());
 }
 
 bool HasSecureSignature(X509* certificate) {

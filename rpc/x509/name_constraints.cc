@@ -1,6 +1,7 @@
 #include "rpc/x509/name_constraints.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <string_view>
 #include <vector>
@@ -44,7 +45,8 @@ std::vector<std::string_view> Subtrees(const STACK_OF(GENERAL_SUBTREE) * all,
 bool InDomain(std::string_view name, std::string_view constraint) {
   const std::string host = Lower(name);
   const std::string domain = Lower(constraint);
-  if (domain.empty() || domain.starts_with('.')) return host.ends_with(domain);
+  if (domain.empty() || domain == ".") return true;
+  if (domain.starts_with('.')) return host.ends_with(domain);
   return host == domain || host.ends_with("." + domain);
 }
 
@@ -59,31 +61,92 @@ bool InNetwork(std::string_view address, std::string_view network) {
   return true;
 }
 
+bool IsAscii(std::string_view text) {
+  return std::ranges::all_of(text, [](unsigned char c) { return c < 0x80; });
+}
+
+// Printable ASCII without an empty label. The empty domain has no labels.
+bool IsDomain(std::string_view text) {
+  return !text.starts_with('.') && !text.ends_with('.') &&
+         text.find("..") == text.npos &&
+         std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
+}
+
+// Leading ones, then only zeros.
+bool IsNetmask(std::string_view mask) {
+  const size_t edge = mask.find_first_not_of('\xff');
+  if (edge == mask.npos) return true;
+  const auto byte = static_cast<unsigned char>(mask[edge]);
+  return std::countl_one(byte) == std::popcount(byte) &&
+         mask.find_first_not_of('\0', edge + 1) == mask.npos;
+}
+
+// Returns an email address without quoting and with its domain in lower case;
+// empty if it is malformed.
+std::string CanonicalMailbox(std::string_view address) {
+  const size_t at = address.rfind('@');
+  if (at == address.npos || at == 0 || !IsDomain(address.substr(at + 1)))
+    return "";
+  std::string_view local = address.substr(0, at);
+  if (local.size() > 1 && local.starts_with('"') && local.ends_with('"')) {
+    local = local.substr(1, local.size() - 2);
+  } else if (!IsDomain(local) ||
+             local.find_first_of("\"(),:;<>@[]") != local.npos) {
+    return "";
+  }
+  std::string mailbox;
+  for (size_t i = 0; i < local.size(); ++i) {
+    if (local[i] == '\\' && ++i == local.size()) return "";
+    mailbox += local[i];
+  }
+  return mailbox + Lower(address.substr(at));
+}
+
+// With the port; empty if the URI has no host.
+std::string_view UriHost(std::string_view uri) {
+  const size_t end = uri.find_first_of(":/?#");
+  if (end == uri.npos || uri.substr(end, 3) != "://") return "";
+  uri.remove_prefix(end + 3);
+  uri = uri.substr(0, uri.find_first_of("/?#"));
+  return uri.substr(uri.rfind('@') + 1);
+}
+
 // The part of a name that a domain constraint applies to; empty if it has none
 // that can be compared.
 std::string_view DomainOf(int type, std::string_view name) {
   if (type == GEN_EMAIL) {
-    const size_t at = name.rfind('@');
-    name = at == name.npos ? "" : name.substr(at + 1);
+    if (CanonicalMailbox(name).empty()) return "";
+    name.remove_prefix(name.rfind('@') + 1);
   } else if (type == GEN_URI) {
-    const size_t slashes = name.find("://");
-    name = slashes == name.npos ? "" : name.substr(slashes + 3);
-    name = name.substr(0, name.find_first_of("/?#"));
-    name = name.substr(name.rfind('@') + 1);
+    name = UriHost(name);
     name = name.substr(0, name.find(':'));
     if (name.starts_with('[') || !CanonicalAddress(name).empty()) return "";
   }
-  return name.ends_with('.') ? "" : name;
+  return IsDomain(name) ? name : "";
+}
+
+bool IsMailboxConstraint(int type, std::string_view constraint) {
+  return type == GEN_EMAIL && constraint.find('@') != constraint.npos;
+}
+
+bool IsValidConstraint(int type, std::string_view value) {
+  if (type == GEN_IPADD) {
+    return (value.size() == 8 || value.size() == 32) &&
+           IsNetmask(value.substr(value.size() / 2));
+  }
+  if (IsMailboxConstraint(type, value)) {
+    return IsAscii(value) && !CanonicalMailbox(value).empty();
+  }
+  if (type == GEN_URI && !CanonicalAddress(value).empty()) return false;
+  return IsDomain(value.substr(value.starts_with('.') ? 1 : 0));
 }
 
 bool Covers(std::string_view constraint, int type, std::string_view name) {
   if (type == GEN_IPADD) return InNetwork(name, constraint);
-  const size_t at = constraint.rfind('@');
-  if (type != GEN_EMAIL || at == constraint.npos) {
-    return InDomain(DomainOf(type, name), constraint);
+  if (IsMailboxConstraint(type, constraint)) {
+    return CanonicalMailbox(name) == CanonicalMailbox(constraint);
   }
-  return name.starts_with(constraint.substr(0, at + 1)) &&
-         Lower(name) == Lower(constraint);
+  return InDomain(DomainOf(type, name), constraint);
 }
 
 // Whether the wildcard `name` can stand for the name `constraint`.
@@ -125,6 +188,43 @@ bool HasUnsupportedConstraint(const X509* authority) {
     }
   }
   return false;
+}
+
+bool HasSupportedName(const X509* certificate) {
+  const OwnedNames names = AlternativeNamesOf(certificate);
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    if (IsConstrainable(sk_GENERAL_NAME_value(names.get(), i)->type))
+      return true;
+  }
+  return false;
+}
+
+bool IsValidName(const GENERAL_NAME* name) {
+  if (!IsConstrainable(name->type)) return true;
+  const std::string_view value = ValueOf(name);
+  if (name->type == GEN_IPADD) return value.size() == 4 || value.size() == 16;
+  if (!IsAscii(value)) return false;
+  if (name->type != GEN_URI) return true;
+  // An escape could hide an excluded host. After "[" it begins an IPv6 zone.
+  const std::string_view host = UriHost(value);
+  return IsDomain(host) &&
+         (host.starts_with('[') || host.find_first_of("%\\") == host.npos);
+}
+
+bool AreValidConstraints(const NAME_CONSTRAINTS& constraints) {
+  bool any = false;
+  for (const auto* all :
+       {constraints.permittedSubtrees, constraints.excludedSubtrees}) {
+    for (int i = 0; i < sk_GENERAL_SUBTREE_num(all); ++i) {
+      const GENERAL_NAME* const base = sk_GENERAL_SUBTREE_value(all, i)->base;
+      if (IsConstrainable(base->type) &&
+          !IsValidConstraint(base->type, ValueOf(base))) {
+        return false;
+      }
+      any = true;
+    }
+  }
+  return any;
 }
 
 std::string ConstraintViolation(const X509* authority,

@@ -12,6 +12,15 @@ namespace strata::rpc::x509 {
 // Whether `authority` constrains a kind of name other than those four.
 bool HasUnsupportedConstraint(const X509* authority);
 
+// Whether `certificate` has a SAN of one of those kinds.
+bool HasSupportedName(const X509* certificate);
+
+// Whether a SAN is well-formed. Other kinds are not examined.
+bool IsValidName(const GENERAL_NAME* name);
+
+// Whether there is at least one constraint, and all are well-formed.
+bool AreValidConstraints(const NAME_CONSTRAINTS& constraints);
+
 // Returns why `authority` may not vouch for the names of `certificate`, which
 // is below it in a chain; empty if it may.
 std::string ConstraintViolation(const X509* authority, const X509* certificate);

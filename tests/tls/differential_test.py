@@ -95,6 +95,14 @@ class DifferentialTest(unittest.TestCase):
         self.compare(self.chains.presented, lambda program, cert: trusts(program, self.ca_file, cert),
                      (server.ETCDCTL_3_5, STRATACTL), CHAIN_DIFFERENCES)
 
+    def test_a_malformed_root_admits_no_client(self):
+        root = self.pki.ca(nameConstraints="excluded;DNS:localhost.")
+        flags = [f"--trusted-ca-file={self.pki.chain(root, self.chains.root).path}"]
+        with pki.TlsServer(STRATAD, self.plain, flags) as member:
+            self.assertTrue(pki.is_served(member.client_port, self.plain))
+            self.assertIn("malformed extension (X509v3 Name Constraints)", member.log())
+            self.assertFalse(pki.is_served(member.client_port, self.pki.leaf(root)))
+
     def test_host_names(self):
         table = {f"{san} for {host}": self.pki.leaf(self.chains.root, name="common.name.test", subjectAltName=san)
                  for san, host in shapes.HOSTS}

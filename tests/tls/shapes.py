@@ -16,7 +16,7 @@ class Chains:
         self.anchors = []
         self.presented = {}
         self.root = self.anchor()
-        for group in (self.leaves, self.algorithms, self.paths, self.authorities, self.constraints):
+        for group in (self.leaves, self.algorithms, self.paths, self.authorities, self.constraints, self.malformed):
             group()
 
     def anchor(self, issuer=None, **how):
@@ -137,6 +137,40 @@ class Chains:
         for critical in ("", "critical,"):
             self.add(f"{critical}dirName constraint",
                      self.anchor(nameConstraints=critical + "permitted;dirName:other", sections="[other]\nO=other\n"))
+
+    def malformed(self):
+        """Extensions that are invalid, mostly although OpenSSL decodes them, and their valid neighbors."""
+        leaf = self.pki.leaf(self.pki.ca(self.root, name="malformed"), **NO_KEY_IDS)
+        huge = "09" + "01" * 9  # the length and bytes of a number above 64 bits
+        excluded = ["DNS:localhost.", "DNS:a..test", "DNS:..a.test", "DNS:a test", "DNS:\u00e4.test", "DNS:.",
+                    "DNS:a_b.test", "IP:10.0.0.0/255.0.255.0", "IP:10.0.0.0/255.160.0.0", "IP:10.0.0.0/255.192.0.0",
+                    "email:@a.test", "email:m e@a.test", "email:me.@a.test", "email:me@a.test.", "email:a.test.",
+                    "email:.a.test", "URI:10.0.0.1", "URI:a.test.", "URI:.a.test"]
+        for extension, values in {
+            "nameConstraints": ["DER:3000", "critical,DER:3000", "DER:3002a000", "DER:3007a1053003820161",
+                                "DER:3007a105300382016100", "DER:300aa108300687040a000000",
+                                *("excluded;" + subtree for subtree in excluded)],
+            "subjectAltName": ["DER:3000", "critical,DER:3000", "critical,RID:1.2.3", "DER:300587030a0000",
+                               "DNS:\u00e4.test", "email:\u00e4@a.test", "URI:x://a..test", "URI:x://a%2etest",
+                               "URI:x://[::1]:1/p"],
+            "basicConstraints": ["DER:300e0101ff02" + huge],
+            "keyUsage": ["DER:0500"],
+            "extendedKeyUsage": ["DER:3000", "DER:30020500"],
+            "certificatePolicies": ["1.2.3,1.2.3", "1.2.3,1.2.4"],
+            "policyMappings": ["2.5.29.32.0:1.2.3", "1.2.3:1.2.4"],
+            "policyConstraints": ["DER:300b80" + huge],
+            "inhibitAnyPolicy": ["DER:02" + huge, "1"],
+            "crlDistributionPoints": ["DER:0500", "URI:http://a.test/crl"],
+            "authorityInfoAccess": ["DER:0500", "OCSP;URI:http://a.test"],
+            "authorityKeyIdentifier": ["DER:0500"],
+            "subjectKeyIdentifier": ["DER:0500"],
+        }.items():
+            for value in values:
+                middle = self.pki.ca(self.root, name="malformed", **{extension: value})
+                self.presented[f"intermediate with {extension}={value}"] = self.pki.chain(leaf, middle)
+        top = self.anchor(nameConstraints="excluded;DNS:a.test,excluded;email:me@a.test")
+        for name in ("DNS:a..test", "email:m e@b.test", r"email:\"me\"@a.test"):
+            self.add(f"constrained name {name}", top, subjectAltName="DNS:localhost," + name)
 
 
 # (SAN, host). No SAN fits the host of another row, so that one server can allow all the hosts.

@@ -1,0 +1,15 @@
+#ifndef STRATA_RPC_X509_EXTENSIONS_H_
+#define STRATA_RPC_X509_EXTENSIONS_H_
+
+#include "base/status.h"
+#include "rpc/x509/openssl.h"
+
+namespace strata::rpc::x509 {
+
+// Fails if an extension is repeated, invalid, or critical and not supported.
+// OpenSSL decodes many invalid values, which would then restrict nothing.
+Status CheckExtensions(const X509* certificate);
+
+}  // namespace strata::rpc::x509
+
+#endif  // STRATA_RPC_X509_EXTENSIONS_H_
