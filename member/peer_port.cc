@@ -116,9 +116,9 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
     const std::function<Status(PeerPort*)>& rejoin) {
   PortTls flags = options.peer_tls;
   const auto open_tls = [&] {
-    return OpenTls(flags, options.tls, options.peer_urls,
-                   JoinPath(options.node.data_dir, "fixtures/peer"),
-                   Env::Posix(), node_loop->WallNow(), logger);
+    return OpenPeerTls(flags, options.tls, options.peer_urls,
+                       JoinPath(options.node.data_dir, "fixtures/peer"),
+                       Env::Posix(), node_loop->WallNow(), logger);
   };
   // Load TLS first, so that a member with unusable files is never announced.
   ASSIGN_OR_RETURN(std::unique_ptr<rpc::TlsContext> tls, open_tls());

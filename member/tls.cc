@@ -2,7 +2,32 @@
 
 #include <algorithm>
 
+#include "rpc/x509/pem.h"
+
 namespace strata::member {
+namespace {
+
+StatusOr<rpc::x509::Certificates> LoadCertificates(Env* env,
+                                                   const std::string& path) {
+  constexpr uint64_t kMaxBytes = 16 << 20;
+  ASSIGN_OR_RETURN(const std::string pem, ReadFile(env, path, kMaxBytes));
+  return rpc::x509::ReadCertificates({path, pem});
+}
+
+// Whether members can authenticate each other in spite of auto-TLS: they have
+// separate client certificates, or trust certificates that are not CAs, such as
+// the generated ones.
+StatusOr<bool> CanAuthenticate(const rpc::TlsOptions& options, Env* env) {
+  if (!options.client_cert_file.empty()) return true;
+  if (options.trusted_ca_file.empty()) return false;
+  ASSIGN_OR_RETURN(const auto trusted,
+                   LoadCertificates(env, options.trusted_ca_file));
+  return std::ranges::any_of(trusted.all, [](const auto& certificate) {
+    return X509_check_ca(certificate.get()) == 0;
+  });
+}
+
+}  // namespace
 
 StatusOr<std::unique_ptr<rpc::TlsContext>> OpenTls(
     const PortTls& tls, const SharedTls& shared,
@@ -26,6 +51,29 @@ StatusOr<std::unique_ptr<rpc::TlsContext>> OpenTls(
     logger->Warn("ignoring auto TLS since certificates are given");
   }
   return rpc::TlsContext::Make(options, env, logger);
+}
+
+StatusOr<std::unique_ptr<rpc::TlsContext>> OpenPeerTls(
+    const PortTls& tls, const SharedTls& shared,
+    const std::vector<ListenUrl>& urls, const std::string& directory, Env* env,
+    int64_t wall_now, Logger* logger) {
+  PortTls used = tls;
+  rpc::TlsOptions& options = used.options;
+  if (tls.auto_tls && options.empty() &&
+      std::ranges::any_of(urls, &ListenUrl::tls) &&
+      (options.client_cert_auth || !options.trusted_ca_file.empty())) {
+    ASSIGN_OR_RETURN(const bool authenticates, CanAuthenticate(options, env));
+    if (!authenticates) {
+      logger->Warn(
+          "--peer-auto-tls encrypts peer traffic but does not authenticate "
+          "members; ignoring --peer-client-cert-auth and "
+          "--peer-trusted-ca-file. To authenticate members, set "
+          "--peer-cert-file and --peer-key-file");
+      options.client_cert_auth = false;
+      options.trusted_ca_file.clear();
+    }
+  }
+  return OpenTls(used, shared, urls, directory, env, wall_now, logger);
 }
 
 }  // namespace strata::member

@@ -38,6 +38,13 @@ StatusOr<std::unique_ptr<rpc::TlsContext>> OpenTls(
     const std::vector<ListenUrl>& urls, const std::string& directory, Env* env,
     int64_t wall_now, Logger* logger);
 
+// Like OpenTls, for the peer port. As in etcd, auto-TLS turns off the checks of
+// other members' certificates, unless the generated one could pass them.
+StatusOr<std::unique_ptr<rpc::TlsContext>> OpenPeerTls(
+    const PortTls& tls, const SharedTls& shared,
+    const std::vector<ListenUrl>& urls, const std::string& directory, Env* env,
+    int64_t wall_now, Logger* logger);
+
 }  // namespace strata::member
 
 #endif  // STRATA_MEMBER_TLS_H_

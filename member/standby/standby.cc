@@ -139,8 +139,9 @@ Status StandbyServer::CheckPromotedOptions() const {
   if (!options_.serve_peers) return Status::Ok();
   RETURN_IF_ERROR(PeerPort::CheckFree(options_));
   if (options_.peer_tls.options.empty()) return Status::Ok();
-  return OpenTls(options_.peer_tls, options_.tls, options_.peer_urls,
-                 /*directory=*/"", Env::Posix(), reader_->WallNow(), logger_)
+  return OpenPeerTls(options_.peer_tls, options_.tls, options_.peer_urls,
+                     /*directory=*/"", Env::Posix(), reader_->WallNow(),
+                     logger_)
       .status();
 }
 
