@@ -73,6 +73,7 @@ struct AuthOptions {
   // A simple token expires after being unused for this long.
   Duration token_ttl = std::chrono::minutes(5);
   int bcrypt_cost = 10;  // each increment doubles the time
+  bool allow_anonymous_member_list = false;
 };
 
 // The running cluster that a new member joins, as its members describe it.

@@ -113,7 +113,7 @@ void ClusterService::MemberList(const server::Credentials& credentials,
       [this, credentials, reply = std::move(reply)](const Status& read) {
         // This member may only now have learned that auth is on.
         const Status status =
-            read.ok() ? node_->auth()->CheckUser(credentials) : read;
+            read.ok() ? node_->auth()->CheckMemberList(credentials) : read;
         if (!status.ok()) return reply(status);
         AnswerMemberList(reply);
       });

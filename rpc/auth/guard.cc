@@ -47,6 +47,7 @@ enum class Rule {
   kNobody,  // the method is not listed
   kAnyone,
   kUser,
+  kMemberList,  // kUser, unless a flag makes it kAnyone
   kRoot,
   // Checked by the handler, or when the log entry is applied (Access::Check):
   // the verdict depends on the request, or must follow the order of the log.
@@ -71,7 +72,7 @@ constexpr MethodRule kRules[] = {
     {"/etcdserverpb.Lease/LeaseKeepAlive", Rule::kCheckedLater},
     {"/etcdserverpb.Lease/LeaseTimeToLive", Rule::kUser},
     {"/etcdserverpb.Lease/LeaseLeases", Rule::kUser},
-    {"/etcdserverpb.Cluster/MemberList", Rule::kUser},
+    {"/etcdserverpb.Cluster/MemberList", Rule::kMemberList},
     {"/etcdserverpb.Cluster/MemberAdd", Rule::kRoot},
     {"/etcdserverpb.Cluster/MemberRemove", Rule::kRoot},
     {"/etcdserverpb.Cluster/MemberUpdate", Rule::kRoot},
@@ -153,6 +154,9 @@ class CallerCheck {
                     "etcdserver: permission denied: the server has no access "
                     "rule for " +
                         path_);
+    }
+    if (rule_ == Rule::kMemberList) {
+      return node_->auth()->CheckMemberList(credentials);
     }
     Status allowed = rule_ == Rule::kUser
                          ? node_->auth()->CheckUser(credentials)

@@ -61,7 +61,10 @@ Auth::Auth(Level level, const AuthOptions& options, const NodeWorld& world,
     : tokens_(std::move(tokens)),
       store_(level, options.bcrypt_cost, tokens_.get(), world.logger),
       logins_(std::make_shared<Logins>(LoginThreads(world), SecretsOf(world),
-                                       options.bcrypt_cost)) {}
+                                       options.bcrypt_cost)),
+      allow_anonymous_member_list_(options.allow_anonymous_member_list),
+      clock_(world.loop),
+      logger_(world.logger) {}
 
 StatusOr<Caller> Auth::Identify(const Credentials& credentials) const {
   if (!store_.enabled()) return Caller();
@@ -90,6 +93,22 @@ Status Auth::CheckUser(const Credentials& credentials) const {
 Status Auth::CheckRoot(const Credentials& credentials) const {
   ASSIGN_OR_RETURN(const Access access, AccessOf(credentials));
   return access.CheckRoot();
+}
+
+Status Auth::CheckMemberList(const Credentials& credentials) const {
+  if (allow_anonymous_member_list_) return Status::Ok();
+  Status allowed = CheckUser(credentials);
+  if (allowed.ok() || !credentials.token.empty()) return allowed;
+  const Time now = clock_->Now();
+  Time due = next_hint_;
+  if (now >= due &&
+      next_hint_.compare_exchange_strong(due, now + std::chrono::minutes(1))) {
+    logger_->Warn(
+        "refused to list the members for a client that has not logged in; if "
+        "the client cannot log in first, as with Patroni 3.0, start all "
+        "members with --auth-allow-anonymous-member-list");
+  }
+  return allowed;
 }
 
 Status Auth::CheckUnchanged(const Access& access) const {

@@ -1,6 +1,7 @@
 #ifndef STRATA_SERVER_AUTH_AUTH_H_
 #define STRATA_SERVER_AUTH_AUTH_H_
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -42,6 +43,9 @@ class Auth {
   // Whether somebody calls, or somebody with the role "root".
   Status CheckUser(const Credentials& credentials) const;
   Status CheckRoot(const Credentials& credentials) const;
+  // Like CheckUser, unless the options open the member list to all. Logs a
+  // hint, at most once a minute, when it refuses an anonymous caller.
+  Status CheckMemberList(const Credentials& credentials) const;
   // After something has been read for `access`: AuthOldRevision if users or
   // roles have changed meanwhile.
   Status CheckUnchanged(const Access& access) const;
@@ -66,6 +70,10 @@ class Auth {
   const std::unique_ptr<Tokens> tokens_;
   AuthStore store_;
   const std::shared_ptr<Logins> logins_;
+  const bool allow_anonymous_member_list_;
+  const Loop* const clock_;
+  Logger* const logger_;
+  mutable std::atomic<Time> next_hint_ = Time::min();
 };
 
 }  // namespace strata::server

@@ -106,6 +106,10 @@ void AddAuthFlags(server::AuthOptions* auth, std::vector<std::string>* warnings,
   flags->AddCustom(
       "auth-token-ttl", "300", "Seconds until an unused simple token expires.",
       line::Store(&auth->token_ttl, ParseTokenTtl), line::Kind::kNumber);
+  flags->Add("auth-allow-anonymous-member-list",
+             &auth->allow_anonymous_member_list,
+             "Strata only: let clients list the members without a login, as "
+             "older etcd releases do. Patroni 3.0 needs this.");
   const auto set_cost = [=](const std::string& value) {
     return ParseCost(value, &auth->bcrypt_cost, warnings);
   };
