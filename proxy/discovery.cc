@@ -32,7 +32,7 @@ Status Add(discovery::Dns* dns, const std::string& scheme,
   return Status::Ok();
 }
 
-// Whether TLS can be agreed on with the endpoint.
+// Checks that a TLS handshake with the endpoint succeeds.
 Status Dial(rpc::IoThread* thread, const std::string& url,
             rpc::TlsContext* tls) {
   ASSIGN_OR_RETURN(const rpc::Endpoint endpoint,

@@ -12,22 +12,21 @@
 
 namespace strata::proxy {
 
-// Where a cluster serves its clients, as DNS says it.
+// A client endpoint from a DNS SRV record.
 struct FoundEndpoint {
   std::string url = {};  // "https://db1.example.com.:2379"
   EndpointShare share = {};
 };
 
-// --discovery-srv: what is at _etcd-client-ssl._tcp.DOMAIN (https) and at
-// _etcd-client._tcp.DOMAIN (http), together; `suffix` is --discovery-srv-name.
-// Blocks. An error if neither has any.
+// Implements --discovery-srv: returns the records of both
+// _etcd-client-ssl._tcp.DOMAIN (https) and _etcd-client._tcp.DOMAIN (http).
+// `suffix` is --discovery-srv-name. Blocks. Fails if there are no records.
 StatusOr<std::vector<FoundEndpoint>> FindClientEndpoints(
     discovery::Dns* dns, const std::string& domain, const std::string& suffix);
 
-// Those of `endpoints` that show a certificate for `domain`, of the authority
-// in `ca_file` or, if that is empty, of one that the system trusts. Without
-// --insecure-discovery no other is used, because anybody may have answered for
-// DNS. Blocks.
+// Returns the endpoints whose certificate is valid for `domain`, by `ca_file`
+// or else the system's CAs. DNS responses can be forged, so others are used
+// only with --insecure-discovery. Blocks.
 StatusOr<std::vector<FoundEndpoint>> KeepSecure(
     std::vector<FoundEndpoint> endpoints, const std::string& domain,
     const std::string& ca_file, Env* env, Logger* logger);

@@ -20,7 +20,7 @@ std::optional<size_t> EndpointPicker::Pick(const std::vector<bool>& tried) {
   return sum == 0 ? InTurn(candidates) : ByWeight(candidates, sum);
 }
 
-// Those of the first priority that has any.
+// Returns the eligible endpoints of the best priority.
 std::vector<size_t> EndpointPicker::Candidates(const std::vector<bool>& tried,
                                                bool alive) const {
   std::vector<size_t> candidates;
@@ -47,7 +47,7 @@ size_t EndpointPicker::ByWeight(const std::vector<size_t>& candidates,
 }
 
 size_t EndpointPicker::InTurn(const std::vector<size_t>& candidates) {
-  // The first one from the place where the last one stood.
+  // Round-robin: continue after the previous pick.
   const auto found = std::ranges::lower_bound(candidates, next_);
   const size_t picked = found == candidates.end() ? candidates.front() : *found;
   next_ = picked + 1;

@@ -10,22 +10,21 @@
 
 namespace strata::proxy {
 
-// What DNS says of an endpoint beside its address (RFC 2782).
+// The priority and weight of an SRV record (RFC 2782).
 struct EndpointShare {
-  uint16_t priority = 0;  // those with the lowest go first
-  uint16_t weight = 0;    // how often, among them; 0: in turn
+  uint16_t priority = 0;  // the lowest is preferred
+  uint16_t weight = 0;    // share within a priority; 0: round-robin
 };
 
-// Which endpoint the next connection goes to: in turn, or by weight, among
-// those that are alive. Decides only. Used by one thread.
+// Chooses a live endpoint for each connection, round-robin or by weight.
+// Performs no I/O. Used by one thread.
 class EndpointPicker {
  public:
-  // Endpoints go by their place in `shares`.
+  // An endpoint is identified by its index in `shares`.
   EndpointPicker(std::vector<EndpointShare> shares, uint64_t random_seed);
 
-  // The next one for a connection that has tried `tried` of them in vain. One
-  // that rests is tried if no other is left: it may be back before its time.
-  // Nothing: all were tried.
+  // Returns an endpoint that is not in `tried`, or nullopt. An endpoint in
+  // backoff is the last resort, because it may have recovered.
   std::optional<size_t> Pick(const std::vector<bool>& tried);
 
   void SetAlive(size_t endpoint, bool alive) { alive_[endpoint] = alive; }

@@ -30,7 +30,7 @@ namespace {
 
 constexpr Duration kRevokeTimeout = std::chrono::seconds(1);
 
-// Answers of Authenticate tell which user a token is of.
+// Learns each token's user from the Authenticate responses.
 proxy::Witness LoginWitness(proxy::Callers* callers) {
   return [callers](std::string_view method, std::string_view request,
                    const std::string& answer) {
@@ -51,8 +51,7 @@ class GrpcProxyImpl : public GrpcProxy {
       : options_(std::move(options)) {}
 
   ~GrpcProxyImpl() override {
-    // What is bound to the channel's thread ends there, after the calls that
-    // use it.
+    // Destroy these on the channel's thread, after the calls that use them.
     OnLoop([this] {
       sync_ = nullptr;
       registration_ = nullptr;
@@ -93,8 +92,8 @@ class GrpcProxyImpl : public GrpcProxy {
   }
 
  private:
-  // Who asks is above: keys are translated first, and old answers are noticed
-  // before they are given.
+  // Calls enter at the last layer added. So keys are translated first, and the
+  // ordering check also covers cached responses.
   void BuildLayers() {
     const auto add = [this](std::unique_ptr<proxy::ChannelLayer> layer) {
       top_ = layer.get();
@@ -186,7 +185,7 @@ class GrpcProxyImpl : public GrpcProxy {
     return families.Text();
   }
 
-  // Clients are sent elsewhere at once, not when the lease has ended.
+  // Removes the registration without waiting for its lease to expire.
   void Unregister() {
     int64_t lease = 0;
     OnLoop([&] {
@@ -198,7 +197,7 @@ class GrpcProxyImpl : public GrpcProxy {
     request.set_id(lease);
     client::CallTerms terms = proxy::TermsFor("");
     terms.timeout = kRevokeTimeout;
-    // If it cannot be told, the lease ends by itself.
+    // If this fails, the lease expires.
     cluster_
         ->CallAndWait("/etcdserverpb.Lease/LeaseRevoke",
                       request.SerializeAsString(), terms)

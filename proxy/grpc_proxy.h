@@ -18,8 +18,8 @@ namespace strata::proxy {
 
 struct GrpcProxyOptions {
   std::string listen_address = "127.0.0.1:23790";
-  rpc::TlsContext* tls = nullptr;  // for clients; null: without
-  // More places for the paths of HTTP alone; null TLS: without.
+  rpc::TlsContext* tls = nullptr;  // for clients; null: plaintext
+  // An additional address that serves only the HTTP paths, with optional TLS.
   struct MetricsAddress {
     std::string address;
     rpc::TlsContext* tls = nullptr;
@@ -31,7 +31,7 @@ struct GrpcProxyOptions {
   ClientOptions cluster = {};
   // For the members' metrics; null: no member has https.
   rpc::TlsContext* cluster_tls = nullptr;
-  // Learns the members' URLs from the cluster so often; 0: never.
+  // How often to refresh the members' URLs; 0: never.
   Duration sync_interval{};
 
   proxy::AdvertiseOptions advertise = {};  // no address: the members' own
@@ -40,20 +40,20 @@ struct GrpcProxyOptions {
   Logger* logger = Logger::Null();
 };
 
-// `stratad grpc-proxy`: serves the whole API, and has the members answer. Many
-// watchers of a range are one at the cluster, and so are many that keep leases
-// alive; a serializable read may be answered from what the same caller was told
-// a moment ago. Who calls is for the members to say: tokens are passed on.
+// `stratad grpc-proxy`: serves the whole API by forwarding calls to members. It
+// coalesces watchers of the same range and lease keep-alive streams, and
+// briefly caches serializable reads. It forwards tokens, so the members
+// authenticate the callers.
 class GrpcProxy {
  public:
-  // Serves when it returns, also while no member can be reached.
+  // Starts serving, even if no member is reachable.
   static StatusOr<std::unique_ptr<GrpcProxy>> Start(GrpcProxyOptions options);
   virtual ~GrpcProxy() = default;  // REQUIRES: Shutdown has returned
 
-  // Of the listen address, then of those of the metrics.
+  // The client port, followed by the metrics ports.
   virtual std::vector<int> ports() const = 0;
 
-  // Lets what is being served end, and cuts off what has not after `grace`.
+  // Waits up to `grace` for the calls in flight, then cancels the rest.
   virtual void Shutdown(Duration grace) = 0;
 };
 

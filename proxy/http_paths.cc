@@ -49,8 +49,8 @@ void HttpPaths::ServeHealth(const rpc::HttpReply& reply) const {
   channel_->Call(
       "/etcdserverpb.KV/Range", request.SerializeAsString(), terms,
       [reply](const StatusOr<std::string>& answer) {
-        // A cluster that asks who we are lives: nobody may read without a name.
-        const bool well = answer.ok() || !IsPassing(answer.status());
+        // An authentication error still shows that the cluster is serving.
+        const bool well = answer.ok() || !IsTransient(answer.status());
         const nlohmann::json body = {
             {"health", well ? "true" : "false"},
             {"reason", well ? "" : "GET ERROR:" + answer.status().message()}};

@@ -13,13 +13,13 @@
 
 namespace strata::proxy {
 
-// The paths of grpc-proxy that need no protocol but HTTP: /health is the
-// cluster's, as seen from here, and /metrics a member's; /proxy/health and
-// /proxy/metrics are the proxy's own. Thread-safe; outlives its routes.
+// The plain HTTP paths of grpc-proxy. /health checks the cluster and /metrics
+// is fetched from a member; /proxy/health and /proxy/metrics describe the
+// proxy. Thread-safe; outlives its routes.
 class HttpPaths {
  public:
-  // `metrics` gives the text of the proxy's own. All outlive this; `tls` is for
-  // members with https, null: none has.
+  // `metrics` renders the proxy's metrics. `tls` may be null if no member uses
+  // https. All pointers outlive this object.
   HttpPaths(client::Channel* channel, rpc::TlsContext* tls,
             std::function<std::string()> metrics)
       : channel_(channel),

@@ -15,8 +15,8 @@ using client::Renewals;
 // here or at another endpoint. Three default election timeouts.
 constexpr Duration kRenewalTimeout = std::chrono::seconds(3);
 
-// One client's stream. The transport's callbacks are passed on to the channel's
-// thread, to which all else is bound.
+// One client's stream. The transport's callbacks are posted to the channel's
+// thread, which owns the state.
 class KeepAlives::Call : public rpc::StreamHandler,
                          public std::enable_shared_from_this<Call> {
  public:

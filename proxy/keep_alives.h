@@ -12,8 +12,8 @@
 
 namespace strata::proxy {
 
-// etcdserverpb.Lease/LeaseKeepAlive for the clients of a proxy: those of a user
-// share one stream to a member.
+// Serves etcdserverpb.Lease/LeaseKeepAlive. All clients of a user share one
+// stream to a member.
 class KeepAlives {
  public:
   // Both outlive this.

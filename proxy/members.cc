@@ -23,7 +23,7 @@ void AddMember(const std::string& name, const std::string& address,
   member->add_clienturls(address);
 }
 
-// A value of another shape is passed over.
+// Skips a malformed value.
 void AddRegistered(const std::string& value, MemberListResponse* list) {
   const Json update = Json::parse(value, nullptr, /*allow_exceptions=*/false);
   if (!update.is_object() || !update.contains("Addr") ||
@@ -44,7 +44,7 @@ void AddRegistered(const std::string& value, MemberListResponse* list) {
 std::string RegisteredRequest(const std::string& prefix) {
   etcdserverpb::RangeRequest request;
   request.set_key(prefix + "/");
-  request.set_range_end(prefix + "0");  // what follows "/"
+  request.set_range_end(prefix + "0");  // the byte after "/"
   request.set_serializable(true);
   return request.SerializeAsString();
 }

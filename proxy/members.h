@@ -10,15 +10,15 @@
 #include "client/store/renewals.h"
 #include "rpc/api/stream.h"
 
-// What clients take for the members of the cluster: the proxies themselves, so
-// that they stay with them. Proxies that share a --resolver-prefix find each
-// other there, as keys in the format of etcd's:
+// The member list that clients get names the proxies, so that clients that sync
+// their endpoints keep using them. Proxies register under --resolver-prefix, in
+// etcd's format:
 //   PREFIX/ADDRESS  {"Op":0,"Addr":"ADDRESS","Metadata":"{\"name\":\"HOST\"}"}
 namespace strata::proxy {
 
 struct AdvertiseOptions {
   std::string address = {};  // --advertise-client-url
-  std::string prefix = {};   // --resolver-prefix; empty: others are not known
+  std::string prefix = {};   // --resolver-prefix; empty: no registration
   int64_t ttl_seconds = 0;   // --resolver-ttl
   std::string host_name = {};
 };
@@ -28,14 +28,14 @@ struct AdvertiseOptions {
 rpc::StreamMethod MemberListMethod(client::Channel* channel,
                                    const AdvertiseOptions& options);
 
-// Keeps this proxy registered, by a lease that is renewed at a third of its
-// time. Bound to the channel's thread.
+// Keeps this proxy registered under a lease, which it renews after a third of
+// the TTL. Bound to the channel's thread.
 class Registration {
  public:
-  // Begins at once.
+  // Starts registering immediately.
   Registration(client::Channel* channel, AdvertiseOptions options,
                Logger* logger);
-  // What is registered is gone after its TTL, or once Lease() is revoked.
+  // The registration remains until lease() expires or is revoked.
   ~Registration();
 
   int64_t lease() const { return lease_; }  // 0: there is none

@@ -19,14 +19,14 @@ namespace {
 using google::protobuf::FileDescriptor;
 using google::protobuf::MethodDescriptor;
 
-// Of those that have one message each way.
+// Unary methods that may run for a long time.
 constexpr std::string_view kLong[] = {"/etcdserverpb.KV/Compact",
                                       "/etcdserverpb.Maintenance/Defragment",
                                       "/etcdserverpb.Maintenance/Hash",
                                       "/etcdserverpb.Maintenance/HashKV",
                                       "/v3lockpb.Lock/Lock",
                                       "/v3electionpb.Election/Campaign"};
-// They change nothing, or nothing that matters when it is done twice.
+// Methods that are safe to retry.
 constexpr std::string_view kReads[] = {
     "/etcdserverpb.KV/Range",           "/etcdserverpb.Lease/LeaseTimeToLive",
     "/etcdserverpb.Lease/LeaseLeases",  "/etcdserverpb.Cluster/MemberList",
@@ -41,7 +41,7 @@ bool IsAmong(const List& list, std::string_view method) {
   return std::ranges::count(list, method) > 0;
 }
 
-// A call with one message each way.
+// A unary call.
 class SingleCall : public rpc::StreamHandler {
  public:
   SingleCall(client::Channel* channel, std::string method, Witness witness,
@@ -81,7 +81,7 @@ class SingleCall : public rpc::StreamHandler {
   bool called_ = false;
 };
 
-// What the member says, for the client.
+// Relays the member's responses to the client.
 class Answers : public client::StreamReader {
  public:
   explicit Answers(std::shared_ptr<rpc::StreamSink> sink)
@@ -98,7 +98,7 @@ class Answers : public client::StreamReader {
   const std::shared_ptr<rpc::StreamSink> sink_;
 };
 
-// A call with any number of messages, or one that may take long.
+// A streaming call, or a long unary one.
 class StreamedCall : public rpc::StreamHandler {
  public:
   explicit StreamedCall(std::unique_ptr<client::Stream> stream)

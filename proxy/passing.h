@@ -10,16 +10,16 @@
 
 namespace strata::proxy {
 
-// The methods of the API as calls to the members: bytes in, bytes out, in the
-// client's own name and with its own time. A call that may take long is passed
-// on as a stream, so that it ends when its client goes.
+// Forwards API calls to members as opaque bytes, with the client's token and
+// deadline. A long call is forwarded as a stream, so that it is canceled when
+// its client disconnects.
 
-// Hears of what a call was answered, before its client does.
+// Observes a response before it is sent to the client.
 using Witness =
     std::function<void(std::string_view method, std::string_view request,
                        const std::string& answer)>;
 
-// All of the API. The channel outlives them and their calls.
+// Returns all API methods. The channel outlives them and their calls.
 std::vector<rpc::StreamMethod> PassAllMethods(client::Channel* channel,
                                               const Witness& witness);
 

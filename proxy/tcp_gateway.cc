@@ -51,15 +51,14 @@ class TcpGatewayImpl : public TcpGateway {
   int port() const override { return port_; }
 
  private:
-  // A client's connection: first it looks for a member, then the two are
-  // joined.
+  // A client's connection. It dials a member, and is then relayed to it.
   struct Connection {
     std::unique_ptr<rpc::ByteStream> client;
     std::vector<bool> tried;
     std::unique_ptr<rpc::Dialer> dialer;
     std::unique_ptr<rpc::Relay> relay;
   };
-  // Of an endpoint that rests.
+  // Probes an endpoint that is in backoff.
   struct Revival {
     std::unique_ptr<rpc::Deadline> rest;
     std::unique_ptr<rpc::Dialer> dialer;

@@ -17,32 +17,30 @@
 namespace strata::proxy {
 
 struct GatewayEndpoint {
-  rpc::Endpoint address = {};  // its `tls` is the client's matter
+  rpc::Endpoint address = {};  // its `tls` is ignored
   EndpointShare share = {};
 };
 
 struct TcpGatewayOptions {
   std::string listen_address = "127.0.0.1:23790";
   std::vector<GatewayEndpoint> endpoints = {};
-  // One that could not be reached rests for so long; then it is tried again,
-  // until it answers.
+  // The interval between probes of an unreachable endpoint.
   Duration retry_delay = std::chrono::minutes(1);
-  // One that does not answer for so long cannot be reached.
+  // After this long, an endpoint counts as unreachable.
   Duration connect_timeout = std::chrono::seconds(5);
   uint64_t random_seed = 0;
   Env* env = Env::Posix();
   Logger* logger = Logger::Null();
 };
 
-// `stratad gateway`: passes connections on to a cluster's members, without a
-// look at what is in them, so TLS and auth are between client and member. Each
-// end may close its half and go on to read. All of it is done on one thread;
-// what waits on a connection is bounded by rpc/net/relay.h.
+// `stratad gateway`: relays TCP connections to members without inspecting them,
+// so TLS and authentication are end to end. Supports half-closed connections.
+// Runs on one thread; rpc/net/relay.h bounds the buffers.
 class TcpGateway {
  public:
-  // Serves when it returns. Unavailable if the address cannot be listened on.
+  // Starts serving. Unavailable if the address cannot be bound.
   static StatusOr<std::unique_ptr<TcpGateway>> Start(TcpGatewayOptions options);
-  // Cuts off the connections there are.
+  // Closes all connections.
   virtual ~TcpGateway() = default;
 
   virtual int port() const = 0;

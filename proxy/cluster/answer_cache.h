@@ -15,20 +15,20 @@
 namespace strata::proxy {
 
 struct CacheCounts {
-  uint64_t answers = 0;  // in it now
+  uint64_t answers = 0;  // currently cached
   uint64_t hits = 0;
   uint64_t misses = 0;
 };
 
-// Answers to serializable reads. One is good for a second, or until its keys
-// are known to have changed, and only for who asked: the question that it is
-// found by has the caller's token in it. Bounded by number and bytes; the
-// oldest go first. Thread-safe.
+// Caches responses to serializable reads for a second, or until their keys are
+// known to have changed. The cache key includes the caller's token, so callers
+// never share a response. Bounded by count and bytes; evicts the oldest first.
+// Thread-safe.
 class AnswerCache {
  public:
   static constexpr Duration kGoodFor = std::chrono::seconds(1);
 
-  // A read under way, of which the answer may be kept.
+  // A read in flight, whose response may be cached.
   class Read {
    public:
     Read(std::string question, const KeyRange& range)
@@ -46,19 +46,19 @@ class AnswerCache {
     bool spoiled_ = false;
   };
 
-  // Null: there is none.
+  // Returns null on a miss.
   std::shared_ptr<const std::string> Find(const std::string& question,
                                           Time now);
 
-  // Before a member is asked: what it answers may be from before a change that
-  // comes meanwhile, and is not kept then. Ends with the last reference.
+  // Call before sending the read. If `range` changes while it is in flight, the
+  // response is not cached. Tracking ends with the last reference.
   std::shared_ptr<Read> Begin(std::string question, const KeyRange& range);
   void Keep(const std::shared_ptr<Read>& read, const std::string& answer,
             Time now);
 
-  // After a change of these keys, before its client hears of it.
+  // Invalidates `range`. Call before responding to the write.
   void Changed(const KeyRange& range);
-  // After a change of which the keys are not known, or of who may see them.
+  // Call after a change of unknown keys, or of permissions.
   void Clear();
 
   CacheCounts counts() const;
@@ -78,7 +78,7 @@ class AnswerCache {
   Answers answers_ GUARDED_BY(mutex_);  // the oldest first
   std::unordered_map<std::string, Answers::iterator> by_question_
       GUARDED_BY(mutex_);
-  std::list<std::weak_ptr<Read>> reads_ GUARDED_BY(mutex_);  // under way
+  std::list<std::weak_ptr<Read>> reads_ GUARDED_BY(mutex_);  // in flight
   uint64_t bytes_ GUARDED_BY(mutex_) = 0;
   uint64_t hits_ GUARDED_BY(mutex_) = 0;
   uint64_t misses_ GUARDED_BY(mutex_) = 0;

@@ -13,7 +13,7 @@ using etcdserverpb::TxnRequest;
 
 constexpr std::string_view kRange = "/etcdserverpb.KV/Range";
 
-// Calls after which what was read before still holds.
+// Whether cached responses stay valid after the call.
 bool ChangesNothing(std::string_view method) {
   static constexpr std::string_view kReads[] = {
       kRange,
@@ -42,10 +42,10 @@ void ForgetWritten(const TxnRequest& request, AnswerCache* cache) {
   }
 }
 
-// What has to be done once the call has ended, in whatever way: a call that
-// failed may still have changed something.
-std::function<void(AnswerCache*)> Forgetting(std::string_view method,
-                                             const std::string& request) {
+// Returns the invalidation to run when the call ends. Even a failed call may
+// have been applied.
+std::function<void(AnswerCache*)> InvalidationFor(std::string_view method,
+                                                  const std::string& request) {
   if (method == "/etcdserverpb.KV/Put") {
     etcdserverpb::PutRequest put;
     if (put.ParseFromString(request)) {
@@ -93,7 +93,7 @@ void CacheLayer::Call(std::string_view method, std::string request,
                       const client::CallTerms& terms, Done done) {
   if (method == kRange) {
     etcdserverpb::RangeRequest range;
-    // Who asks for a leader wants to know whether there is one.
+    // A call that requires a leader must reach the cluster.
     if (range.ParseFromString(request) && range.serializable() &&
         !terms.needs_leader) {
       return Read(range, std::move(request), terms, done);
@@ -102,7 +102,7 @@ void CacheLayer::Call(std::string_view method, std::string request,
   if (ChangesNothing(method)) {
     return below()->Call(method, std::move(request), terms, std::move(done));
   }
-  auto forget = Forgetting(method, request);
+  auto forget = InvalidationFor(method, request);
   below()->Call(method, std::move(request), terms,
                 [cache = cache_, forget = std::move(forget),
                  done = std::move(done)](StatusOr<std::string> answer) {
@@ -114,7 +114,7 @@ void CacheLayer::Call(std::string_view method, std::string request,
 void CacheLayer::Read(const etcdserverpb::RangeRequest& request,
                       std::string bytes, const client::CallTerms& terms,
                       const Done& done) {
-  // The token's length keeps it apart from the request.
+  // The length prefix separates the token from the request.
   std::string question =
       std::to_string(terms.token.size()) + " " + terms.token + bytes;
   if (const auto kept = cache_->Find(question, loop()->Now())) {

@@ -10,8 +10,8 @@
 
 namespace strata::proxy {
 
-// Answers serializable reads from what the same caller was answered a moment
-// ago. Whoever has changed something through here reads it from then on.
+// Serves serializable reads from the same caller's recent responses. A write
+// through this layer invalidates the responses that it affects.
 class CacheLayer : public ChannelLayer {
  public:
   CacheLayer(client::Channel* below, AnswerCache* cache)
@@ -19,7 +19,7 @@ class CacheLayer : public ChannelLayer {
 
   void Call(std::string_view method, std::string request,
             const client::CallTerms& terms, Done done) override;
-  // Of locks and elections, which write keys too.
+  // For locks and elections, which also write keys.
   std::unique_ptr<client::Stream> Open(
       std::string_view method, const client::CallTerms& terms,
       std::shared_ptr<client::StreamReader> reader) override;

@@ -11,7 +11,7 @@
 namespace strata::proxy {
 namespace {
 
-// Answers with how often it was asked.
+// Responds with the number of calls so far.
 class Member : public ChannelLayer {
  public:
   explicit Member(Loop* loop) : ChannelLayer(nullptr), loop_(loop) {}

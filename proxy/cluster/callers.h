@@ -11,15 +11,14 @@
 
 namespace strata::proxy {
 
-// Which user a token is of, as far as the user has logged in through here: so
-// clients of one user share watchers. Says nothing of whether the token is
-// still good. Thread-safe.
+// Maps tokens to the users who logged in through this proxy, so that one user's
+// clients can share watchers. Does not validate tokens. Thread-safe.
 class Callers {
  public:
-  // A member has given the user this token.
+  // Records that a member has issued `token` to `user`.
   void LoggedIn(const std::string& user, const std::string& token);
 
-  // The same for all tokens of a user; for another token, itself.
+  // Equal for all known tokens of a user. An unknown token is its own identity.
   std::string IdentityOf(std::string_view token) const;
 
  private:

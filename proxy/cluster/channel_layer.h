@@ -10,8 +10,8 @@
 
 namespace strata::proxy {
 
-// A channel that does something to what goes through it, and leaves the rest to
-// the one below, which outlives it. As it is, it changes nothing.
+// The base class of channel decorators. By default it forwards every call to
+// the channel below, which outlives it.
 class ChannelLayer : public client::Channel {
  public:
   explicit ChannelLayer(client::Channel* below) : below_(below) {}

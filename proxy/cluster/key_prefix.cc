@@ -12,9 +12,9 @@ namespace {
 using etcdserverpb::RequestOp;
 using etcdserverpb::ResponseOp;
 
-// Field 0 does not exist: no parser takes it.
+// Field 0 is invalid, so every parser rejects this.
 constexpr std::string_view kNoMessage("\0", 1);
-// An end that stands for that of all keys.
+// The range end that means "to the last key".
 constexpr std::string_view kNoEnd("\0", 1);
 
 using Translate = void (*)(const KeyPrefix& prefix, std::string* bytes);
@@ -26,7 +26,7 @@ void TranslateAs(const KeyPrefix& prefix, std::string* bytes) {
     *bytes = kNoMessage;
     return;
   }
-  // A field that a later release has may hold a key.
+  // An unknown field from a later release could contain a key.
   request.DiscardUnknownFields();
   prefix.Add(&request);
   *bytes = request.SerializeAsString();
@@ -151,7 +151,7 @@ void KeyPrefix::AddTo(RequestOp* operation) const {
 void KeyPrefix::Add(etcdserverpb::WatchRequest* request) const {
   if (!request->has_create_request()) return;
   auto* const create = request->mutable_create_request();
-  // No key is the smallest one.
+  // An empty key means the smallest key.
   if (create->key().empty()) create->set_key(std::string(1, '\0'));
   AddToRange(create->mutable_key(), create->mutable_range_end());
 }

@@ -10,18 +10,18 @@
 
 namespace strata::proxy {
 
-// --namespace: puts a prefix before the keys in requests, and takes it off in
-// answers, so that nothing outside of it can be named or seen. A value.
+// Implements --namespace: adds a prefix to the keys in requests and strips it
+// from responses, so that clients cannot reach other keys. A value.
 //
-// With "ns/", a range from "a" to "b" is one from "ns/a" to "ns/b", and one to
-// the end of all keys is one to the end of those that begin with "ns/".
+// With "ns/", the range ["a", "b") becomes ["ns/a", "ns/b"), and an open-ended
+// range stops after the last key that begins with "ns/".
 class KeyPrefix {
  public:
   explicit KeyPrefix(std::string prefix) : prefix_(std::move(prefix)) {}
 
-  // The bytes of a request to, or an answer of `method`, translated in place.
-  // What is no such message becomes one that no member takes. Methods without
-  // keys stay as they are; those of Auth, too, as their keys are of roles.
+  // Translate an encoded request or response of `method` in place. A malformed
+  // request is replaced by one that every member rejects. Methods without keys
+  // are unchanged, as are those of Auth, whose keys describe permissions.
   void TranslateRequest(std::string_view method, std::string* bytes) const;
   void TranslateAnswer(std::string_view method, std::string* bytes) const;
 
@@ -50,7 +50,7 @@ class KeyPrefix {
   void Remove(v3electionpb::LeaderResponse* answer) const;
 
  private:
-  // The member refuses no key in its own words.
+  // Leaves an empty key empty, so that the member returns its usual error.
   void AddToKey(std::string* key) const;
   void AddToName(std::string* name) const { name->insert(0, prefix_); }
   void AddToRange(std::string* key, std::string* end) const;

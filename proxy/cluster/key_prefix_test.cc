@@ -9,7 +9,7 @@ namespace {
 
 const std::string kNoEnd(1, '\0');
 
-// The range that a member is asked for, as "key..end".
+// The range that is sent to the member, as "key..end".
 std::string Asked(const std::string& prefix, const std::string& key,
                   const std::string& end) {
   etcdserverpb::RangeRequest request;
@@ -25,7 +25,7 @@ TEST(KeyPrefixTest, KeepsRangesInside) {
   EXPECT_EQ(Asked("ns/", "a", kNoEnd), "ns/a..ns0");
   EXPECT_EQ(Asked("a\xff", "k", kNoEnd), "a\xffk..b");
   EXPECT_EQ(Asked("\xff", "k", kNoEnd), "\xffk.." + kNoEnd);
-  // No key is for the member to refuse.
+  // An empty key is left for the member to reject.
   EXPECT_EQ(Asked("ns/", "", ""), "..");
 }
 
@@ -63,7 +63,7 @@ TEST(KeyPrefixTest, WhatIsNoRequestStaysNone) {
   std::string bytes = "\x0a\x7fshort";
   prefix.TranslateRequest("/etcdserverpb.KV/Put", &bytes);
   EXPECT_FALSE(etcdserverpb::PutRequest().ParseFromString(bytes));
-  // A field that we do not know may hold a key: it does not get through.
+  // An unknown field could contain a key, so it is dropped.
   etcdserverpb::PutRequest put;
   put.set_key("a");
   bytes = put.SerializeAsString() + "\xfa\x01\x03key";

@@ -8,7 +8,7 @@
 namespace strata::proxy {
 namespace {
 
-// Of the header, with which all answers of KV begin.
+// Reads the header, which is the first field of every KV response.
 int64_t RevisionOf(std::string_view answer) {
   wire::Field field;
   wire::Reader fields(answer);

@@ -9,9 +9,9 @@
 
 namespace strata::proxy {
 
-// --experimental-serializable-ordering: no serializable read answers from
-// before what another read or a change has shown already, as members that are
-// behind would. One that does is made again, linearizable.
+// Implements --experimental-serializable-ordering. If a lagging member serves a
+// serializable read at a revision below one that the proxy has already seen,
+// the read is repeated as a linearizable one.
 class OrderLayer : public ChannelLayer {
  public:
   explicit OrderLayer(client::Channel* below) : ChannelLayer(below) {}
@@ -20,7 +20,7 @@ class OrderLayer : public ChannelLayer {
             const client::CallTerms& terms, Done done) override;
 
  private:
-  // False: it is older than what was seen.
+  // Records the response's revision. Returns false if it is stale.
   bool See(const std::string& answer);
 
   std::atomic<int64_t> seen_ = 0;  // the highest revision

@@ -10,7 +10,7 @@
 
 namespace strata::proxy {
 
-// Shows above it nothing but the keys with a prefix, and those without it.
+// Exposes only the keys that have a prefix, with that prefix stripped.
 class PrefixLayer : public ChannelLayer {
  public:
   PrefixLayer(client::Channel* below, std::string prefix)

@@ -9,14 +9,14 @@
 
 namespace strata::proxy {
 
-// For a call in the name of whoever `token` is; empty: of nobody.
+// Options for a call with `token`; anonymous if that is empty.
 inline client::CallTerms TermsFor(std::string_view token) {
   using As = client::CallTerms::As;
   return {.as = token.empty() ? As::kNobody : As::kToken,
           .token = std::string(token)};
 }
 
-// For passing on a client's call: as itself, and with its own time.
+// Options that forward a client's call with its token and deadline.
 inline client::CallTerms TermsOf(const rpc::StreamSink& call) {
   client::CallTerms terms = TermsFor(call.credentials().token);
   const rpc::CallMetadata metadata = call.metadata();
@@ -25,9 +25,9 @@ inline client::CallTerms TermsOf(const rpc::StreamSink& call) {
   return terms;
 }
 
-// Whether it is about the cluster, and not about what was asked of it: the
-// same may be answered later.
-inline bool IsPassing(const Status& status) {
+// Whether the cluster's state, not the request, caused the error, so that a
+// retry may succeed.
+inline bool IsTransient(const Status& status) {
   switch (status.code()) {
     case Code::kUnavailable:
     case Code::kDeadlineExceeded:

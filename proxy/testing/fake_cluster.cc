@@ -12,7 +12,7 @@ namespace {
 using etcdserverpb::WatchCreateRequest;
 using etcdserverpb::WatchResponse;
 
-// Revisions that a watcher that is behind is told at once.
+// Revisions per response to a lagging watcher.
 constexpr int64_t kStep = 3;
 
 }  // namespace
@@ -54,7 +54,7 @@ class FakeCluster::Stream : public client::Stream {
     watchers_.clear();
     Post([reader = reader_, status] { reader->OnEnd(status); });
   }
-  // Tells each watcher the next of what it has not heard.
+  // Sends each watcher its next events.
   void Deliver() {
     Post([this] {
       bool more = false;
@@ -107,7 +107,7 @@ class FakeCluster::Stream : public client::Stream {
     Say(response);
   }
 
-  // True: there is more.
+  // Returns whether more events remain.
   bool Tell(int64_t id, Watcher* watcher) {
     WatchResponse response;
     response.set_watch_id(id);

@@ -13,8 +13,8 @@
 
 namespace strata::proxy {
 
-// A cluster that keeps what was written, and has watchers as etcd's members do.
-// In one thread, that of `loop`.
+// An in-memory cluster with a history and etcd's watch semantics. Bound to
+// `loop`.
 class FakeCluster : public client::Channel {
  public:
   explicit FakeCluster(Loop* loop) : loop_(loop) {}
@@ -23,9 +23,9 @@ class FakeCluster : public client::Channel {
   // One revision, with a put of each key; no value: a delete.
   void Write(const std::vector<std::string>& keys, const std::string& value);
   void Compact(int64_t revision);
-  // Its streams end, as those of a member that is lost do.
+  // Ends all streams, as the failure of a member does.
   void Break(const Status& status);
-  // Whoever shows it is refused.
+  // Rejects later requests that carry `token`.
   void Refuse(const std::string& token,
               const std::string& reason = "etcdserver: invalid auth token") {
     refused_[token] = reason;

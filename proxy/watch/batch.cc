@@ -9,10 +9,9 @@ namespace {
 
 using etcdserverpb::WatchResponse;
 
-bool IsWanted(const mvccpb::Event& event, const WatcherForm& form,
-              int64_t from) {
+bool IsWanted(const mvccpb::Event& event, const WatchSpec& spec, int64_t from) {
   if (event.kv().mod_revision() < from) return false;
-  return !(event.type() == mvccpb::Event::PUT ? form.no_put : form.no_delete);
+  return !(event.type() == mvccpb::Event::PUT ? spec.no_put : spec.no_delete);
 }
 
 std::string EncodeEvent(const mvccpb::Event& event) {
@@ -34,32 +33,32 @@ Batch::Batch(Kind kind, WatchResponse response)
   }
 }
 
-std::vector<rpc::StreamMessage> Batch::MessagesFor(const WatcherForm& form,
+std::vector<rpc::StreamMessage> Batch::MessagesFor(const WatchSpec& spec,
                                                    int64_t from,
                                                    size_t max_bytes) const {
   if (kind_ == Kind::kProgress) {
-    if (!form.progress_notify || next_ < from) return {};
-    return {rpc::StreamMessage(Head(form.id, /*fragment=*/false))};
+    if (!spec.progress_notify || next_ < from) return {};
+    return {rpc::StreamMessage(Head(spec.id, /*fragment=*/false))};
   }
-  const Encoded events = EventsFor(form, from);
+  const Encoded events = EventsFor(spec, from);
   if (events->empty()) return {};
-  if (form.fragment && events->size() > max_bytes) {
-    return Fragments(form, from, max_bytes);
+  if (spec.fragment && events->size() > max_bytes) {
+    return Fragments(spec, from, max_bytes);
   }
-  rpc::StreamMessage message(Head(form.id, /*fragment=*/false));
+  rpc::StreamMessage message(Head(spec.id, /*fragment=*/false));
   message.AppendShared(*events, events);
   return {std::move(message)};
 }
 
-Batch::Encoded Batch::EventsFor(const WatcherForm& form, int64_t from) const {
+Batch::Encoded Batch::EventsFor(const WatchSpec& spec, int64_t from) const {
   Encoded* const kept =
-      &encoded_[(form.no_put ? 1 : 0) + (form.no_delete ? 2 : 0)];
-  // Only a watcher that has just come knows a part of it already.
+      &encoded_[(spec.no_put ? 1 : 0) + (spec.no_delete ? 2 : 0)];
+  // Only a watcher that has just joined can start inside the batch.
   const bool all = response_.events(0).kv().mod_revision() >= from;
   if (all && *kept != nullptr) return *kept;
   std::string encoded;
   for (const mvccpb::Event& event : response_.events()) {
-    if (IsWanted(event, form, from)) encoded += EncodeEvent(event);
+    if (IsWanted(event, spec, from)) encoded += EncodeEvent(event);
   }
   auto result = std::make_shared<const std::string>(std::move(encoded));
   if (all) *kept = result;
@@ -74,12 +73,12 @@ std::string Batch::Head(int64_t id, bool fragment) const {
   return head.SerializeAsString();
 }
 
-std::vector<rpc::StreamMessage> Batch::Fragments(const WatcherForm& form,
+std::vector<rpc::StreamMessage> Batch::Fragments(const WatchSpec& spec,
                                                  int64_t from,
                                                  size_t max_bytes) const {
   std::vector<std::string> parts;
   for (const mvccpb::Event& event : response_.events()) {
-    if (!IsWanted(event, form, from)) continue;
+    if (!IsWanted(event, spec, from)) continue;
     std::string encoded = EncodeEvent(event);
     if (parts.empty() || parts.back().size() + encoded.size() > max_bytes) {
       parts.emplace_back();
@@ -89,7 +88,7 @@ std::vector<rpc::StreamMessage> Batch::Fragments(const WatcherForm& form,
   std::vector<rpc::StreamMessage> messages;
   for (std::string& part : parts) {
     rpc::StreamMessage message(
-        Head(form.id, /*fragment=*/&part != &parts.back()));
+        Head(spec.id, /*fragment=*/&part != &parts.back()));
     message.Append(std::move(part));
     messages.push_back(std::move(message));
   }

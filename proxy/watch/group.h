@@ -11,50 +11,50 @@
 
 namespace strata::proxy {
 
-// Clients' watchers of one range that share a watcher of the member. What the
-// member has told is kept until all have read it, within limits: who is later
-// than that is lost, and has to begin again where it was. Used by one thread.
+// The clients' watchers that share one upstream watcher. Batches are buffered,
+// up to a limit, until all have read them. A watcher that falls further behind
+// must rejoin at its next revision. Used by one thread.
 class Group {
  public:
-  // `kept_bytes` counts what all groups keep, and outlives this.
+  // `kept_bytes` sums the buffers of all groups, and outlives this object.
   Group(WatchedRange range, int64_t start, uint64_t* kept_bytes)
       : range_(std::move(range)), next_(start), kept_bytes_(kept_bytes) {}
   ~Group();  // REQUIRES: no watcher is in it
 
-  // Of its watch at the cluster.
+  // The ID of the upstream watch.
   uint64_t id() const { return id_; }
   void set_id(uint64_t id) { id_ = id; }
   const WatchedRange& range() const { return range_; }
-  // The member has told of all before it.
+  // The first revision that has not been received.
   int64_t next() const { return next_; }
   size_t size() const { return watchers_.size(); }
   const std::unordered_set<Watcher*>& watchers() const { return watchers_; }
 
-  // The member watches; its store was at `revision` then.
+  // Records that the member created the upstream watcher at `revision`.
   void SetCreated(int64_t revision) {
     created_ = true;
     began_at_ = revision;
   }
   void SetUncreated() { created_ = false; }
   bool created() const { return created_; }
-  // What comes is new, and not the past that it was begun for.
+  // Whether the upstream watcher has caught up with the history.
   bool current() const { return created_ && next_ > began_at_; }
   void SetCurrent() { began_at_ = 0; }
-  // No more will come.
+  // Whether the last batch has been appended.
   bool ended() const { return ended_; }
 
   // REQUIRES: next() <= watcher->next, and not ended()
   void Add(Watcher* watcher);
   void Remove(Watcher* watcher);
 
-  // Keeps it for the watchers, and tells their owners.
+  // Buffers the batch, and notifies the watchers' owners.
   void Append(std::shared_ptr<const Batch> batch);
 
-  // What the watcher has to read next; null: nothing.
+  // Returns the watcher's next batch, or null.
   std::shared_ptr<const Batch> Read(const Watcher& watcher) const;
-  // It has read it. The batch may be gone with that.
+  // Advances the watcher past that batch, which may free it.
   void Pass(Watcher* watcher);
-  // It was too late: what it has to read next is gone.
+  // Whether the watcher's next batch has been evicted.
   bool HasLost(const Watcher& watcher) const {
     return watcher.sequence < first_;
   }

@@ -12,26 +12,25 @@ namespace {
 
 using etcdserverpb::WatchResponse;
 
-// A member that is behind does not answer: it is asked again after this.
+// A lagging member ignores progress requests, so they are retried.
 constexpr Duration kProgressPause = std::chrono::milliseconds(100);
-// Three election timeouts, as members wait before they tell their clients.
+// Three election timeouts, as long as a member waits to report a lost leader.
 constexpr Duration kLeaderPatience = std::chrono::seconds(3);
 
 }  // namespace
 
-Upstream::Upstream(WatchWorld* world)
-    : world_(world), watches_(world->channel) {}
+Upstream::Upstream(WatchDeps* deps) : deps_(deps), watches_(deps->channel) {}
 
 Upstream::~Upstream() {
   CHECK(groups_.empty());
-  world_->channel->loop()->Cancel(patience_);
+  deps_->channel->loop()->Cancel(patience_);
 }
 
 void Upstream::Join(Watcher* watcher) {
   Group* group = FindGroup(*watcher);
   if (group == nullptr) group = NewGroup(*watcher);
   group->Add(watcher);
-  if (group->size() > 1) ++world_->shared_watchers;
+  if (group->size() > 1) ++deps_->shared_watchers;
   if (group->created() && !watcher->created) {
     watcher->owner->OnCreated(watcher);
   }
@@ -42,7 +41,7 @@ void Upstream::Leave(Watcher* watcher) {
   if (group == nullptr) return;
   group->Remove(watcher);
   if (group->size() > 0) {
-    --world_->shared_watchers;
+    --deps_->shared_watchers;
   } else {
     RemoveGroup(group);
   }
@@ -53,7 +52,7 @@ void Upstream::JoinAgain(Watcher* watcher) {
   Join(watcher);
 }
 
-// The one that is nearest to where the watcher stands, and not beyond it.
+// Returns the most advanced group that is not ahead of the watcher.
 Group* Upstream::FindGroup(const Watcher& watcher) const {
   const auto found = ranges_.find(watcher.range);
   if (found == ranges_.end()) return nullptr;
@@ -67,7 +66,7 @@ Group* Upstream::FindGroup(const Watcher& watcher) const {
 
 Group* Upstream::NewGroup(const Watcher& watcher) {
   auto group =
-      std::make_unique<Group>(watcher.range, watcher.next, &world_->kept_bytes);
+      std::make_unique<Group>(watcher.range, watcher.next, &deps_->kept_bytes);
   Group* const added = group.get();
   added->set_id(watches_.Add({.key = watcher.range.key,
                               .end = watcher.range.end,
@@ -107,7 +106,7 @@ std::set<WatcherOwner*> Upstream::Owners() const {
 
 void Upstream::RequestProgress(WatcherOwner* owner) {
   await_progress_.insert(owner);
-  const Time now = world_->channel->loop()->Now();
+  const Time now = deps_->channel->loop()->Now();
   if (now < asked_for_progress_ + kProgressPause) return;
   asked_for_progress_ = now;
   watches_.RequestProgress();
@@ -146,7 +145,7 @@ void Upstream::OnUpdate(Group* group, const client::WatchUpdate& update) {
 }
 
 void Upstream::OnCreated(Group* group, int64_t revision) {
-  world_->channel->loop()->Cancel(std::exchange(patience_, 0));
+  deps_->channel->loop()->Cancel(std::exchange(patience_, 0));
   group->SetCreated(revision);
   for (Watcher* const watcher : group->watchers()) {
     if (!watcher->created) watcher->owner->OnCreated(watcher);
@@ -161,7 +160,7 @@ void Upstream::OnRefused(Group* group, WatchResponse response) {
     Leave(watcher);
     watcher->owner->OnRefused(watcher, response);
   }
-  // Others have been told of events already, by a member that is gone.
+  // The remaining watchers were already created, by a member that has failed.
   if (!groups_.contains(id)) return;
   response.set_created(false);
   OnTold(group, std::move(response));
@@ -172,7 +171,7 @@ void Upstream::OnTold(Group* group, WatchResponse response) {
   const Kind kind = response.canceled()         ? Kind::kEnded
                     : response.events().empty() ? Kind::kProgress
                                                 : Kind::kEvents;
-  if (kind == Kind::kEvents) world_->shared_events += group->size() - 1;
+  if (kind == Kind::kEvents) deps_->shared_events += group->size() - 1;
   if (kind == Kind::kEnded) Unlist(group);
   group->Append(std::make_shared<const Batch>(kind, std::move(response)));
   if (kind != Kind::kEnded) Gather(*group);
@@ -201,8 +200,8 @@ void Upstream::Dissolve(Group* group) {
 void Upstream::OnInterrupted(Group* group, const Status& why) {
   group->SetUncreated();
   if (patience_ != 0) return;
-  world_->logger->Info("watch stream ended; reconnecting", {{"error", why}});
-  patience_ = world_->channel->loop()->After(kLeaderPatience, [this] {
+  deps_->logger->Info("watch stream ended; reconnecting", {{"error", why}});
+  patience_ = deps_->channel->loop()->After(kLeaderPatience, [this] {
     patience_ = 0;
     for (WatcherOwner* const owner : Owners()) owner->OnNoLeader();
   });

@@ -19,14 +19,14 @@
 
 namespace strata::proxy {
 
-// What all watch streams have in common.
-struct WatchWorld {
+// The dependencies and counters that all watch streams share.
+struct WatchDeps {
   client::Channel* channel = nullptr;
   Logger* logger = Logger::Null();
   uint64_t kept_bytes = 0;         // of all groups
-  uint64_t shared_events = 0;      // told to one more client than the first
-  int64_t shared_watchers = 0;     // clients' beyond the members' own
-  uint64_t max_message_bytes = 0;  // to those who take fragments
+  uint64_t shared_events = 0;      // deliveries beyond an event's first
+  int64_t shared_watchers = 0;     // client watchers minus upstream ones
+  uint64_t max_message_bytes = 0;  // the size of a fragment
 };
 
 // The watches of one user at the cluster: one for each range, shared by the
@@ -34,27 +34,27 @@ struct WatchWorld {
 // member without the clients noticing. Bound to the channel's thread.
 class Upstream {
  public:
-  explicit Upstream(WatchWorld* world);
+  explicit Upstream(WatchDeps* deps);
   ~Upstream();  // REQUIRES: no watcher has joined
 
   // A token of this user that a member has just accepted. Call it before Join.
   void SetFreshToken(const std::string& token) { watches_.SetToken(token); }
 
-  // Has the watcher told of all from watcher->next on. Its owner hears more.
+  // Subscribes the watcher from watcher->next on. Its owner gets the results.
   void Join(Watcher* watcher);
   void Leave(Watcher* watcher);
-  // Once it has read to the end of what its group has, or lost it.
+  // Call when the watcher's group has ended, or has evicted its next batch.
   void JoinAgain(Watcher* watcher);
 
   void RequestProgress(WatcherOwner* owner);
-  // It is not to hear of progress any more.
+  // Cancels the owner's progress request.
   void Forget(WatcherOwner* owner);
 
  private:
   Group* FindGroup(const Watcher& watcher) const;
   Group* NewGroup(const Watcher& watcher);
   void RemoveGroup(Group* group);
-  // Nobody joins it any more.
+  // Closes the group to new watchers.
   void Unlist(Group* group);
   std::set<WatcherOwner*> Owners() const;
 
@@ -68,17 +68,17 @@ class Upstream {
   // Ends the group's watch; its watchers are to join other groups.
   void Dissolve(Group* group);
 
-  // Those of a range that have come to the same point become one.
+  // Merges the groups of a range that have reached the same revision.
   void Gather(const Group& group);
 
-  WatchWorld* const world_;
+  WatchDeps* const deps_;
   client::Watches watches_;
   // By the ID of their watch.
   std::map<client::Watches::Id, std::unique_ptr<Group>> groups_;
-  std::map<WatchedRange, std::vector<Group*>> ranges_;  // without the ended
+  std::map<WatchedRange, std::vector<Group*>> ranges_;  // open groups only
   std::set<WatcherOwner*> await_progress_;
   Time asked_for_progress_ = Time::min();
-  Loop::TimerId patience_ = 0;  // while no member watches
+  Loop::TimerId patience_ = 0;  // runs while there is no upstream stream
 };
 
 }  // namespace strata::proxy

@@ -13,7 +13,7 @@ using etcdserverpb::ResponseHeader;
 using etcdserverpb::WatchCreateRequest;
 using etcdserverpb::WatchResponse;
 
-WatcherForm FormOf(const WatchCreateRequest& request, int64_t id) {
+WatchSpec FormOf(const WatchCreateRequest& request, int64_t id) {
   const auto leaves_out = [&](int what) {
     return std::ranges::count(request.filters(), what) > 0;
   };
@@ -25,7 +25,7 @@ WatcherForm FormOf(const WatchCreateRequest& request, int64_t id) {
 }
 
 WatchedRange RangeOf(const WatchCreateRequest& request) {
-  // No key is the smallest one.
+  // An empty key means the smallest key.
   return {.key = request.key().empty() ? std::string(1, '\0') : request.key(),
           .end = request.range_end(),
           .prev_kv = request.prev_kv()};
@@ -41,7 +41,7 @@ WatchResponse Refusal(const ResponseHeader& header, std::string reason) {
   return refusal;
 }
 
-// As a Go program prints an error of gRPC's: clients look for it.
+// Formats a gRPC error as Go does, because clients match that text.
 std::string GoText(const Status& status) {
   return "rpc error: code = " + std::string(CodeName(status.code())) +
          " desc = " + status.message();
@@ -53,12 +53,12 @@ WatchCall::WatchCall(WatchProxy* proxy, std::shared_ptr<rpc::StreamSink> sink)
     : proxy_(proxy), sink_(std::move(sink)) {}
 
 void WatchCall::Post(void (WatchCall::*function)()) {
-  proxy_->world_.channel->loop()->Post(
+  proxy_->deps_.channel->loop()->Post(
       [self = shared_from_this(), function] { (self.get()->*function)(); });
 }
 
 bool WatchCall::OnMessage(std::string_view bytes) {
-  proxy_->world_.channel->loop()->Post(
+  proxy_->deps_.channel->loop()->Post(
       [self = shared_from_this(), message = std::string(bytes)] {
         if (!self->over_) self->Handle(message);
       });
@@ -116,10 +116,10 @@ void WatchCall::Create(const WatchCreateRequest& request) {
   if (upstream_ == nullptr) upstream_ = proxy_->UpstreamOf(token);
   auto watcher =
       std::make_unique<Watcher>(Watcher{.owner = this,
-                                        .form = FormOf(request, *id),
+                                        .spec = FormOf(request, *id),
                                         .range = RangeOf(request),
                                         .next = request.start_revision()});
-  proxy_->entrance_.Ask(
+  proxy_->authorizer_.Ask(
       token, watcher->range,
       [self = shared_from_this(), id = *id](const auto& header) {
         if (!self->over_) self->Entered(id, header);
@@ -131,7 +131,7 @@ void WatchCall::Create(const WatchCreateRequest& request) {
 void WatchCall::Entered(int64_t id, const StatusOr<ResponseHeader>& header) {
   Watcher* const watcher = watchers_.at(id).get();
   if (!header.ok()) {
-    if (IsPassing(header.status())) return OnLost(header.status());
+    if (IsTransient(header.status())) return OnLost(header.status());
     return OnRefused(watcher, Refusal(header_, GoText(header.status())));
   }
   header_ = *header;
@@ -146,21 +146,21 @@ WatchCall::Creation* WatchCall::FindCreation(int64_t id) {
 }
 
 void WatchCall::OnCreated(Watcher* watcher) {
-  Creation* const creation = FindCreation(watcher->form.id);
+  Creation* const creation = FindCreation(watcher->spec.id);
   WatchResponse answer;
   *answer.mutable_header() = creation->header;
-  answer.set_watch_id(watcher->form.id);
+  answer.set_watch_id(watcher->spec.id);
   answer.set_created(true);
   creation->answer = std::move(answer);
   AnswerCreations();
 }
 
 void WatchCall::OnRefused(Watcher* watcher, const WatchResponse& answer) {
-  Creation* const creation = FindCreation(watcher->form.id);
+  Creation* const creation = FindCreation(watcher->spec.id);
   creation->answer = answer;
   creation->answer->set_watch_id(kNoWatcher);
   creation->id = kNoWatcher;
-  watchers_.erase(watcher->form.id);
+  watchers_.erase(watcher->spec.id);
   AnswerCreations();
 }
 
@@ -174,7 +174,7 @@ void WatchCall::AnswerCreations() {
     watcher->created = true;
     OnReady(watcher);
     if (!watcher->canceled) continue;
-    proxy_->world_.channel->loop()->Post(
+    proxy_->deps_.channel->loop()->Post(
         [self = shared_from_this(), id = creation.id] {
           if (!self->over_) self->Cancel(id);
         });
@@ -200,7 +200,7 @@ void WatchCall::Cancel(int64_t id) {
 void WatchCall::Remove(Watcher* watcher) {
   if (watcher->queued) std::erase(ready_, watcher);
   upstream_->Leave(watcher);
-  watchers_.erase(watcher->form.id);
+  watchers_.erase(watcher->spec.id);
 }
 
 void WatchCall::RequestProgress() {
@@ -218,7 +218,7 @@ void WatchCall::OnNoLeader() {
 }
 
 void WatchCall::OnLost(const Status& why) {
-  // Its client begins again elsewhere, or here, at what it has seen last.
+  // The client reconnects, and resumes from the last revision that it received.
   sink_->Finish(UnavailableError(why.message()));
 }
 
@@ -280,7 +280,7 @@ void WatchCall::Tell(Watcher* watcher) {
     return TellEnd(watcher, batch->response());
   }
   for (rpc::StreamMessage& message : batch->MessagesFor(
-           watcher->form, watcher->next, proxy_->world_.max_message_bytes)) {
+           watcher->spec, watcher->next, proxy_->deps_.max_message_bytes)) {
     sink_->Write(std::move(message));
   }
   watcher->next = std::max(watcher->next, batch->next());
@@ -289,11 +289,11 @@ void WatchCall::Tell(Watcher* watcher) {
 }
 
 void WatchCall::TellEnd(Watcher* watcher, WatchResponse end) {
-  // A compaction ends only those who still need what it has taken.
+  // A compaction cancels only the watchers that need a compacted revision.
   if (end.compact_revision() > 0 && watcher->next >= end.compact_revision()) {
     return upstream_->JoinAgain(watcher);
   }
-  end.set_watch_id(watcher->form.id);
+  end.set_watch_id(watcher->spec.id);
   sink_->Write(rpc::StreamMessage(end.SerializeAsString()));
   Remove(watcher);
 }
@@ -303,7 +303,7 @@ void WatchCall::TellProgress() {
   WatchResponse response;
   *response.mutable_header() = *std::exchange(progress_, std::nullopt);
   response.set_watch_id(kNoWatcher);
-  // One that catches up has not been told all: the client asks again.
+  // Report no progress while a watcher is catching up; the client retries.
   const bool all = std::ranges::all_of(watchers_, [](const auto& entry) {
     const Group* const group = entry.second->group;
     return group != nullptr && group->current();

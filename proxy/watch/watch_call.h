@@ -17,8 +17,8 @@
 
 namespace strata::proxy {
 
-// One client's watch stream. The transport's callbacks are passed on to the
-// channel's thread, to which all else is bound.
+// One client's watch stream. The transport's callbacks are posted to the
+// channel's thread, which owns the state.
 class WatchCall : public rpc::StreamHandler,
                   public WatcherOwner,
                   public std::enable_shared_from_this<WatchCall> {
@@ -28,7 +28,7 @@ class WatchCall : public rpc::StreamHandler,
   // StreamHandler
   bool OnMessage(std::string_view bytes) override;
   void OnWritable() override;
-  // It goes on to be told, as by etcd.
+  // As in etcd, events continue after the client half-closes the stream.
   void OnReadsDone() override {}
   void OnDone() override;
 
@@ -42,7 +42,7 @@ class WatchCall : public rpc::StreamHandler,
   void OnLost(const Status& why) override;
 
  private:
-  // A request to watch, answered after those before it.
+  // A create request. Responses are sent in the order of the requests.
   struct Creation {
     int64_t id = 0;
     etcdserverpb::ResponseHeader header = {};  // when it came in
@@ -57,7 +57,7 @@ class WatchCall : public rpc::StreamHandler,
   void RequestProgress();
   void Close();
 
-  // Nothing: the client has one of that id.
+  // Returns nullopt if the client already uses that ID.
   std::optional<int64_t> ChooseId(int64_t wanted);
   Creation* FindCreation(int64_t id);
   void AnswerCreations();
@@ -65,9 +65,9 @@ class WatchCall : public rpc::StreamHandler,
   void ReadMoreIfRoom();
   void Remove(Watcher* watcher);
 
-  // Has Write called soon.
+  // Schedules a call of Write.
   void WriteSoon();
-  // Sends what there is, while the client takes it.
+  // Sends pending responses while the stream is writable.
   void Write();
   void Tell(Watcher* watcher);
   void TellEnd(Watcher* watcher, etcdserverpb::WatchResponse end);
@@ -80,15 +80,15 @@ class WatchCall : public rpc::StreamHandler,
   // Bound to the channel's thread.
   bool over_ = false;
   bool paused_ = false;   // nothing is read from the client
-  bool writing_ = false;  // soon
+  bool writing_ = false;  // Write is scheduled
   std::shared_ptr<Upstream> upstream_;
   int64_t next_id_ = 0;
   std::deque<Creation> creations_;
   std::map<int64_t, std::unique_ptr<Watcher>> watchers_;
-  std::deque<std::string> answers_;  // to its requests, before all events
+  std::deque<std::string> answers_;  // sent before any event
   std::deque<Watcher*> ready_;
-  std::optional<etcdserverpb::ResponseHeader> progress_;  // to be told
-  etcdserverpb::ResponseHeader header_;                   // the last one heard
+  std::optional<etcdserverpb::ResponseHeader> progress_;  // not yet sent
+  etcdserverpb::ResponseHeader header_;                   // the last received
 };
 
 }  // namespace strata::proxy

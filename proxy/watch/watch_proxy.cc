@@ -10,11 +10,11 @@ namespace strata::proxy {
 WatchProxy::WatchProxy(client::Channel* channel, const Callers* callers,
                        uint64_t max_request_bytes, Logger* logger)
     : callers_(callers),
-      world_{
+      deps_{
           .channel = channel,
           .logger = logger,
           .max_message_bytes = max_request_bytes + limits::kGrpcOverheadBytes},
-      entrance_(channel) {}
+      authorizer_(channel) {}
 
 WatchProxy::~WatchProxy() = default;
 
@@ -31,7 +31,7 @@ std::shared_ptr<Upstream> WatchProxy::UpstreamOf(const std::string& token) {
   std::weak_ptr<Upstream>& known = upstreams_[callers_->IdentityOf(token)];
   std::shared_ptr<Upstream> upstream = known.lock();
   if (upstream == nullptr) {
-    upstream = std::make_shared<Upstream>(&world_);
+    upstream = std::make_shared<Upstream>(&deps_);
     known = upstream;
   }
   return upstream;

@@ -8,27 +8,26 @@
 #include "base/logger.h"
 #include "client/channel.h"
 #include "proxy/cluster/callers.h"
-#include "proxy/watch/entrance.h"
 #include "proxy/watch/upstream.h"
+#include "proxy/watch/watch_authorizer.h"
 #include "rpc/api/stream.h"
 
 namespace strata::proxy {
 
 struct WatchCounts {
-  uint64_t shared_events = 0;   // told to one more client than the first
-  int64_t shared_watchers = 0;  // clients' beyond those at the members
+  uint64_t shared_events = 0;   // deliveries beyond an event's first
+  int64_t shared_watchers = 0;  // client watchers minus upstream ones
 };
 
-// etcdserverpb.Watch for the clients of a proxy. However many of a user's
-// watch a range, the cluster has one watcher for them. Each client has what a
-// member promises: all events from its start on, in order, each once; that of
-// a compaction; filters, previous values, fragments, progress.
+// Serves etcdserverpb.Watch. A user's watchers of the same range share one
+// upstream watcher. Each client gets a member's guarantees: every event from
+// its start revision, in order and once, or a compaction error. Filters,
+// previous values, fragments and progress notifications are supported.
 //
 //   WatchCall (of a client) -> Group (of a range) -> Upstream (of a user)
 //
-// What waits for a client is bounded by its group. One that reads too slowly
-// leaves it and is told the rest by a watcher of its own, until it has caught
-// up.
+// Each group has a bounded buffer. A client that reads too slowly leaves its
+// group, and uses a separate upstream watcher until it has caught up.
 class WatchProxy {
  public:
   // `channel` and `callers` outlive this.
@@ -41,20 +40,20 @@ class WatchProxy {
 
   // On the channel's thread.
   WatchCounts counts() const {
-    return {.shared_events = world_.shared_events,
-            .shared_watchers = world_.shared_watchers};
+    return {.shared_events = deps_.shared_events,
+            .shared_watchers = deps_.shared_watchers};
   }
 
  private:
   friend class WatchCall;
 
-  // Of the user whose token it is. Shared by the user's calls: the last one
-  // ends it.
+  // Returns the Upstream of the token's user, which lives until that user's
+  // last call ends.
   std::shared_ptr<Upstream> UpstreamOf(const std::string& token);
 
   const Callers* const callers_;
-  WatchWorld world_;
-  Entrance entrance_;
+  WatchDeps deps_;
+  WatchAuthorizer authorizer_;
   std::map<std::string, std::weak_ptr<Upstream>> upstreams_;  // by identity
 };
 

@@ -34,7 +34,7 @@ std::string BytesOf(const rpc::StreamMessage& message) {
   return bytes;
 }
 
-// What a client has been sent. It takes `room` more messages.
+// Records the messages to a client, and accepts `room` more.
 class Client : public rpc::StreamSink {
  public:
   explicit Client(std::string token) : token_(std::move(token)) {}
@@ -151,7 +151,7 @@ TEST_F(WatchProxyTest, ANewcomerIsNotToldWhatWasBefore) {
   const auto first = NewClient();
   first->Watch(On("k"));
   Run();
-  cluster_.Write({"k"}, "v");  // on its way when the other one comes
+  cluster_.Write({"k"}, "v");  // in flight when the second one joins
   const auto second = NewClient();
   second->Watch(On("k"));
   Run();
@@ -265,7 +265,7 @@ TEST_F(WatchProxyTest, ALostMemberIsReplacedWithAGoodToken) {
   cluster_.Refuse("new");
   cluster_.Break(UnavailableError("gone"));
   Run();
-  // They log in and begin again.
+  // The clients have to log in and watch again.
   ASSERT_TRUE(second->end.has_value());
   EXPECT_EQ(second->end->code(), Code::kUnavailable);
 }
@@ -307,11 +307,11 @@ TEST_F(WatchProxyTest, AnswersComeInTheOrderOfTheRequests) {
   WatchCreateRequest chosen = On("a");
   chosen.set_watch_id(7);
   client->Watch(chosen);
-  client->Watch(chosen);  // there is one
+  client->Watch(chosen);  // a duplicate ID
   client->Watch(On("b"));
   client->Cancel(7);
   Run();
-  client->Cancel(7);  // there is none any more
+  client->Cancel(7);  // already canceled
   client->Cancel(0);
   Run();
   EXPECT_EQ(client->Story(), (Story{"created 7", "created -1", "canceled -1",
@@ -374,7 +374,7 @@ TEST_F(WatchProxyTest, ProgressComesAfterTheEventsBeforeIt) {
   EXPECT_EQ(client->told[2].header().revision(), 2);
 }
 
-// What a watcher has to be told, and was.
+// A watcher's expected and received events.
 struct Watched {
   std::shared_ptr<Client> client;
   int64_t id;
@@ -383,8 +383,8 @@ struct Watched {
   bool ended = false;
 };
 
-// Clients come, go, read and do not, members are lost, all by chance: in the
-// end each has been told each event of its range once, in order.
+// Clients join, leave and stall, and members fail, at random. In the end each
+// client must have received every event of its range once, in order.
 class RandomWatches : public WatchProxyTest,
                       public testing::WithParamInterface<int> {
  protected:
@@ -480,7 +480,7 @@ TEST_P(RandomWatches, TellEachEventOnce) {
         << (first == told.end() ? "no more" : *first) << " instead of "
         << (second == expected.end() ? "no more" : *second);
   }
-  // The next event brings those of a range together.
+  // The next event merges the groups of a range.
   cluster_.Write({"a"}, "v");
   Run();
   EXPECT_LE(cluster_.watchers(), 2);

@@ -17,7 +17,7 @@ inline constexpr int64_t kNoWatcher = -1;
 class Group;
 struct Watcher;
 
-// What clients share a member's watcher by.
+// Watchers can share an upstream watcher if these fields are equal.
 struct WatchedRange {
   std::string key = {};
   std::string end = {};
@@ -26,38 +26,38 @@ struct WatchedRange {
   friend auto operator<=>(const WatchedRange&, const WatchedRange&) = default;
 };
 
-// Who has watchers: a client's stream. Called on the channel's thread, and must
-// not call back at once.
+// A client's stream, which owns watchers. Called on the channel's thread; must
+// not call back synchronously.
 class WatcherOwner {
  public:
   virtual ~WatcherOwner() = default;
 
-  // The member watches for it.
+  // The upstream watcher exists.
   virtual void OnCreated(Watcher* watcher) = 0;
-  // The member does not, and says why. The watcher has left.
+  // The member has rejected the watcher, which has left its group.
   virtual void OnRefused(Watcher* watcher,
                          const etcdserverpb::WatchResponse& answer) = 0;
-  // Its group has something for it.
+  // The watcher's group has a batch for it.
   virtual void OnReady(Watcher* watcher) = 0;
-  // Who asked for progress: all that came before is at its group.
+  // Responds to a progress request. All earlier events are in the groups.
   virtual void OnProgress(const etcdserverpb::ResponseHeader& header) = 0;
-  // The cluster has had no leader for long, or could not be reached. They go on
-  // when it can, for whoever waits for that.
+  // The cluster has been leaderless or unreachable for a while. The watchers
+  // resume when it recovers, unless the owner ends them.
   virtual void OnNoLeader() = 0;
-  // None of them goes on.
+  // The owner's watchers cannot continue.
   virtual void OnLost(const Status& why) = 0;
 };
 
-// A client's watcher. Its owner's; the rest is for the group that it is in.
+// A client's watcher. Its stream owns it, and its group tracks its position.
 struct Watcher {
   WatcherOwner* const owner;
-  const WatcherForm form;
+  const WatchSpec spec;
   const WatchedRange range;
-  // All before this revision has been told.
+  // The first revision that has not been sent.
   int64_t next = 0;
-  bool created = false;   // and its client knows
-  bool canceled = false;  // by its client, before that
-  bool queued = false;    // its owner is about to read for it
+  bool created = false;   // the client has been notified
+  bool canceled = false;  // by the client, before it was created
+  bool queued = false;    // in its owner's queue of ready watchers
 
   Group* group = nullptr;
   uint64_t sequence = 0;  // of the group's batch that it reads next

@@ -1,5 +1,5 @@
-#ifndef STRATA_PROXY_WATCH_ENTRANCE_H_
-#define STRATA_PROXY_WATCH_ENTRANCE_H_
+#ifndef STRATA_PROXY_WATCH_WATCH_AUTHORIZER_H_
+#define STRATA_PROXY_WATCH_WATCH_AUTHORIZER_H_
 
 #include <functional>
 #include <map>
@@ -14,27 +14,26 @@
 
 namespace strata::proxy {
 
-// What the cluster says before a client's watcher may join others: that its own
-// token lets it read the range, and which revision is the last one now. Without
-// the one a watcher would see what it may not, without the other what happened
-// before it was made. A member does next to nothing for it. Bound to the
-// channel's thread.
-class Entrance {
+// Before a watcher joins a group, checks that its token may read the range, and
+// fetches the current revision. Otherwise it could receive forbidden events, or
+// events from before its creation. The check is cheap for the member. Bound to
+// the channel's thread.
+class WatchAuthorizer {
  public:
   using Done =
       std::function<void(const StatusOr<etcdserverpb::ResponseHeader>&)>;
 
-  explicit Entrance(client::Channel* channel) : channel_(channel) {}
-  ~Entrance() { *alive_ = false; }
+  explicit WatchAuthorizer(client::Channel* channel) : channel_(channel) {}
+  ~WatchAuthorizer() { *alive_ = false; }
 
-  // `done` is called later, unless this is gone by then. Those who ask the same
-  // while an answer is awaited get the next one, together.
+  // Calls `done` later, unless this object is destroyed first. Identical checks
+  // that arrive while one is in flight share the next request.
   void Ask(const std::string& token, const WatchedRange& range, Done done);
 
  private:
   struct Question {
     bool asked = false;
-    std::vector<Done> asking;   // for the answer that is awaited
+    std::vector<Done> asking;   // for the request in flight
     std::vector<Done> waiting;  // for the next one
   };
   struct Key {
@@ -52,4 +51,4 @@ class Entrance {
 
 }  // namespace strata::proxy
 
-#endif  // STRATA_PROXY_WATCH_ENTRANCE_H_
+#endif  // STRATA_PROXY_WATCH_WATCH_AUTHORIZER_H_

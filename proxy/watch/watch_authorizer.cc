@@ -1,4 +1,4 @@
-#include "proxy/watch/entrance.h"
+#include "proxy/watch/watch_authorizer.h"
 
 #include <utility>
 
@@ -7,8 +7,8 @@
 namespace strata::proxy {
 namespace {
 
-// The range stands where it is never read, but looked at before anything is: a
-// transaction needs the right to all that it could do.
+// The range is in a branch that never runs. Permissions are checked for both
+// branches, so the member checks it without reading it.
 std::string Request(const std::string& key, const std::string& end) {
   etcdserverpb::TxnRequest request;
   auto* const range = request.add_failure()->mutable_request_range();
@@ -29,15 +29,15 @@ StatusOr<etcdserverpb::ResponseHeader> HeaderOf(
 
 }  // namespace
 
-void Entrance::Ask(const std::string& token, const WatchedRange& range,
-                   Done done) {
+void WatchAuthorizer::Ask(const std::string& token, const WatchedRange& range,
+                          Done done) {
   const Key key{.token = token, .key = range.key, .end = range.end};
   Question& question = questions_[key];
   question.waiting.push_back(std::move(done));
   if (!question.asked) Send(key);
 }
 
-void Entrance::Send(const Key& key) {
+void WatchAuthorizer::Send(const Key& key) {
   Question& question = questions_.at(key);
   question.asked = true;
   question.asking = std::exchange(question.waiting, {});
@@ -51,7 +51,8 @@ void Entrance::Send(const Key& key) {
       });
 }
 
-void Entrance::Answered(const Key& key, const StatusOr<std::string>& answer) {
+void WatchAuthorizer::Answered(const Key& key,
+                               const StatusOr<std::string>& answer) {
   const auto header = HeaderOf(answer);
   Question& question = questions_.at(key);
   question.asked = false;
