@@ -24,8 +24,9 @@ namespace strata {
 // one requires it. Neither may be negative.
 //
 // More may be kept for a while: a compaction visits every key, so it waits
-// until there is one revision to discard for every ten keys, or for five
-// minutes. Close() applies the same rule and waits up to five seconds for the
+// until there is one revision to discard for every ten keys, until the data has
+// grown by half, or for five minutes. It also runs before the quota refuses a
+// write. Close() applies the same rule and waits up to five seconds for the
 // space to be freed, so a program that runs only briefly is compacted too,
 // provided that it closes the store. Close() does neither in a Member or with
 // `replication`. A ReadView or Iterator stays readable.
@@ -150,6 +151,16 @@ struct DbOptions {
   // converts them. Snapshots, the archive and quota_bytes use the uncompressed
   // data. Requires the btree backend. See docs/compression.md.
   Compression compression = Compression::kNone;
+
+  // How long Open waits while another Db or process has the directory open,
+  // before it returns Unavailable. Duration::max() waits without limit.
+  Duration lock_timeout = Duration::zero();
+  // The permissions of the files and directories that the store creates,
+  // whatever the umask is. Existing ones are not changed. The owner needs full
+  // access. A directory_mode of 0 is file_mode, plus search permission for
+  // those who may read. A custom `env` ignores both.
+  uint32_t file_mode = 0600;
+  uint32_t directory_mode = 0;
 };
 
 }  // namespace strata
