@@ -19,6 +19,9 @@ CurrentStore::Pointer CurrentStore::Get() const {
 
 void CurrentStore::Set(Pointer store) {
   const MutexLock lock(&mutex_);
+  if (store == nullptr || store->store().revision() != revision_) {
+    for (const auto& waiter : std::exchange(waiting_, {})) waiter.second();
+  }
   if (store != nullptr) revision_ = store->store().revision();
   store_.swap(store);  // the old one is freed after the lock is released
   changed_.NotifyAll();
@@ -42,6 +45,15 @@ void CurrentStore::Wake() {
   changed_.NotifyAll();
 }
 
+void CurrentStore::Notify(const WatchReader* reader, Revision wanted,
+                          const std::function<void()>& on_ready) {
+  const MutexLock lock(&mutex_);
+  waiting_.erase(reader);
+  if (on_ready == nullptr) return;
+  if (store_ == nullptr || revision_ >= wanted) return on_ready();
+  waiting_.emplace(reader, on_ready);
+}
+
 namespace {
 
 class CurrentStoreWatch final : public WatchReader {
@@ -60,6 +72,7 @@ class CurrentStoreWatch final : public WatchReader {
         no_delete_(request.no_delete),
         next_(request.start > Revision() ? request.start
                                          : current_->revision() + 1) {}
+  ~CurrentStoreWatch() override { current_->Notify(this, next_, nullptr); }
 
   StatusOr<std::optional<WatchedChanges>> Next(Duration timeout) override {
     const Time deadline = clock_->Now() + BoundedDelay(timeout);
@@ -81,6 +94,11 @@ class CurrentStoreWatch final : public WatchReader {
   void Stop() override {
     stopped_ = true;
     current_->Wake();
+  }
+
+  bool NotifyWhenReady(const std::function<void()>& on_ready) override {
+    current_->Notify(this, next_, on_ready);
+    return true;
   }
 
  private:

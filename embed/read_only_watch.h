@@ -2,6 +2,8 @@
 #define STRATA_EMBED_READ_ONLY_WATCH_H_
 
 #include <atomic>
+#include <functional>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -30,12 +32,18 @@ class CurrentStore {
   void Wait(Revision wanted, const std::atomic<bool>& stopped,
             Duration timeout);
   void Wake();
+  // Like Wait, but calls `on_ready` once instead of blocking. It replaces the
+  // earlier function of `reader`; null only removes that.
+  void Notify(const WatchReader* reader, Revision wanted,
+              const std::function<void()>& on_ready);
 
  private:
   mutable Mutex mutex_;
   CondVar changed_;
   Pointer store_ GUARDED_BY(mutex_);
   Revision revision_ GUARDED_BY(mutex_);
+  std::map<const WatchReader*, std::function<void()>> waiting_
+      GUARDED_BY(mutex_);
 };
 
 // A watch that reads the changes of whichever store is current. The arguments

@@ -1,5 +1,6 @@
 #include "embed/watch_reader.h"
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,6 +21,17 @@ class Signal {
     MutexLock lock(&mutex_);
     set_ = true;
     changed_.NotifyAll();
+    if (on_set_ != nullptr) Notify();
+  }
+  void NotifyWhenSet(const std::function<void()>& on_set) {
+    MutexLock lock(&mutex_);
+    on_set_ = on_set;
+    if (on_set_ != nullptr && set_) Notify();
+  }
+  // Call before looking for a response.
+  void Clear() {
+    MutexLock lock(&mutex_);
+    set_ = false;
   }
   void Stop() {
     MutexLock lock(&mutex_);
@@ -34,12 +46,14 @@ class Signal {
   void Wait(Duration timeout) {
     MutexLock lock(&mutex_);
     if (!set_ && !stopped_) changed_.WaitFor(&mutex_, timeout);
-    set_ = false;
   }
 
  private:
+  void Notify() REQUIRES(mutex_) { std::exchange(on_set_, nullptr)(); }
+
   mutable Mutex mutex_;
   CondVar changed_;
+  std::function<void()> on_set_ GUARDED_BY(mutex_);
   bool set_ GUARDED_BY(mutex_) = false;
   bool stopped_ GUARDED_BY(mutex_) = false;
 };
@@ -92,6 +106,7 @@ class WatchReaders::Link {
       if (stream_ == nullptr) {
         return Status(Code::kCanceled, "the store is closed");
       }
+      signal_->Clear();
       std::optional<engine::WatchResponse> response = stream_->Next();
       if (response.has_value()) return response;
       const Time now = clock_->Now();
@@ -135,6 +150,10 @@ class WatchReaders::Reader : public WatchReader {
   }
   Revision compact_revision() const override { return compact_revision_; }
   void Stop() override { link_->signal()->Stop(); }
+  bool NotifyWhenReady(const std::function<void()>& on_ready) override {
+    link_->signal()->NotifyWhenSet(on_ready);
+    return true;
+  }
 
  private:
   StatusOr<std::optional<WatchedChanges>> Take(

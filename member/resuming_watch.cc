@@ -38,7 +38,8 @@ class ResumingWatch final : public WatchReader {
       StatusOr<std::optional<WatchedChanges>> next = reader_->Next(timeout);
       if (next.ok() && next->has_value()) Advance(**next);
       // Canceled: the reader's node has been closed.
-      if (next.status().code() != Code::kCanceled) return next;
+      detached_ = next.status().code() == Code::kCanceled;
+      if (!detached_) return next;
       if (ended_.ok()) ended_ = slot_->stopped();
       if (ended_ == errors::Stopped()) return next;
       RETURN_IF_ERROR(ended_);
@@ -60,6 +61,10 @@ class ResumingWatch final : public WatchReader {
     reader_->Stop();
   }
 
+  bool NotifyWhenReady(const std::function<void()>& on_ready) override {
+    return !detached_ && reader_->NotifyWhenReady(on_ready);
+  }
+
  private:
   void Advance(const WatchedChanges& seen) {
     const Revision last = seen.changes.empty()
@@ -71,8 +76,9 @@ class ResumingWatch final : public WatchReader {
   const std::shared_ptr<const DbSlot> slot_;  // may outlive the Member
   const std::string key_;
   const std::string end_;
-  WatchRequest request_;  // from the first revision that has not been returned
-  Status ended_;          // why the member has stopped
+  WatchRequest request_;   // from the first revision that has not been returned
+  Status ended_;           // why the member has stopped
+  bool detached_ = false;  // the last Next found no open node
 
   Mutex mutex_;
   // The reading thread replaces it, under mutex_.

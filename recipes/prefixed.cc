@@ -30,6 +30,9 @@ class PrefixedReader : public WatchReader {
     return reader_->compact_revision();
   }
   void Stop() override { reader_->Stop(); }
+  bool NotifyWhenReady(const std::function<void()>& on_ready) override {
+    return reader_->NotifyWhenReady(on_ready);
+  }
 
  private:
   const size_t prefix_size_;

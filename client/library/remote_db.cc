@@ -160,6 +160,10 @@ class RemoteWatchReader : public WatchReader {
     return watcher_->compact_revision();
   }
   void Stop() override { watcher_->Stop(); }
+  bool NotifyWhenReady(const std::function<void()>& on_ready) override {
+    watcher_->NotifyOnce(on_ready);
+    return true;
+  }
 
  private:
   // On the client's thread, if the client is still there.

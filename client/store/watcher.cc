@@ -50,7 +50,15 @@ bool Watcher::TakeWakeUp() {
   return true;
 }
 
+void Watcher::NotifyOnce(const std::function<void()>& on_ready) {
+  const MutexLock lock(&mutex_);
+  const bool ready = !batches_.empty() || !end_.ok();
+  notify_once_ = ready ? nullptr : on_ready;
+  if (ready && on_ready != nullptr) on_ready();
+}
+
 bool Watcher::Wake() {
+  if (notify_once_ != nullptr) std::exchange(notify_once_, nullptr)();
   changed_.NotifyAll();
   return std::exchange(asked_, false) && on_ready_ != nullptr;
 }

@@ -33,6 +33,8 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   // kEvents or kProgress.
   StatusOr<std::optional<WatchUpdate>> Next(Duration timeout);
   void Stop();
+  // See WatchReader::NotifyWhenReady.
+  void NotifyOnce(const std::function<void()>& on_ready);
   // The first revision that can be watched, if that is why it ended.
   Revision compact_revision() const;
   // True once when a paused watch has room again: Attach is then due.
@@ -59,6 +61,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
 
   mutable Mutex mutex_;
   CondVar changed_;
+  std::function<void()> notify_once_ GUARDED_BY(mutex_);
   std::deque<WatchUpdate> batches_ GUARDED_BY(mutex_);
   size_t bytes_ GUARDED_BY(mutex_) = 0;
   bool rests_ GUARDED_BY(mutex_) = false;

@@ -60,6 +60,15 @@ class WatchReader {
 
   // Makes a waiting Next, and all later ones, return. Any thread may call it.
   virtual void Stop() = 0;
+
+  // Lets one thread read many watches. Call it after Next has returned nullopt.
+  // `on_ready` is then called once, when Next may have changes or an error: on
+  // any thread, perhaps before this returns or after the reader is destroyed.
+  // It must not block, throw or call the library. It replaces an earlier one.
+  // Returns false if the reader cannot notify now; call Next again soon then.
+  virtual bool NotifyWhenReady(const std::function<void()>& /*on_ready*/) {
+    return false;
+  }
 };
 
 // The state of a lease. When a lease expires, its keys are deleted.
