@@ -27,6 +27,7 @@
 #include "server/load/txn_reads.h"
 #include "server/state/convert.h"
 #include "server/state/validate.h"
+#include "snapshot/db_snapshot.h"
 #include "strata/sources.h"
 
 namespace strata::embed {
@@ -132,6 +133,7 @@ class ReadOnlyDb final : public Db {
   StatusOr<std::vector<LeaseId>> ListLeases() const override;
   std::vector<LeaseId> Leases() const override;
   Revision revision() const override { return current_->revision(); }
+  Status Snapshot(const std::string& path) override;
   Status Close() override;
   bool closed() const override { return calls_->closed(); }
 
@@ -156,9 +158,6 @@ class ReadOnlyDb final : public Db {
   }
   Status RevokeLease(LeaseId /*id*/) override { return Refuse("RevokeLease"); }
   Status Compact(Revision /*revision*/) override { return Refuse("Compact"); }
-  Status Snapshot(const std::string& /*path*/) override {
-    return Refuse("Snapshot");
-  }
   StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> /*progress*/) override {
     return Refuse("Shrink");
@@ -201,7 +200,8 @@ class ReadOnlyDb final : public Db {
   const std::shared_ptr<CurrentStore> current_ =
       std::make_shared<CurrentStore>();
 
-  Mutex refresh_mutex_;  // keeps a slow Refresh from undoing a later one
+  Mutex refresh_mutex_;   // keeps a slow Refresh from undoing a later one
+  Mutex snapshot_mutex_;  // snapshots to one path share a temporary file
   Mutex close_mutex_;
 };
 
@@ -315,6 +315,15 @@ StatusOr<std::vector<LeaseId>> ReadOnlyDb::ListLeases() const {
 std::vector<LeaseId> ReadOnlyDb::Leases() const {
   StatusOr<std::vector<LeaseId>> leases = ListLeases();
   return leases.ok() ? *std::move(leases) : std::vector<LeaseId>();
+}
+
+Status ReadOnlyDb::Snapshot(const std::string& path) {
+  const CallGate::Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  const MutexLock lock(&snapshot_mutex_);
+  return snapshot::WriteDbSnapshotFile(
+      options_.env, path,
+      std::bind_front(&server::ReadOnlyStore::WriteSnapshot, current_->Get()));
 }
 
 Status ReadOnlyDb::Close() {

@@ -204,8 +204,7 @@ TEST_F(ReadOnlyTest, RefusesEveryWrite) {
         reader->Write(WriteBatch().Put("k", "v")).status(),
         reader->Txn(txn).status(), reader->GrantLease(60).status(),
         reader->KeepLeaseAlive(lease).status(), reader->RevokeLease(lease),
-        reader->Compact(Revision(1)), reader->Snapshot("/copy"),
-        reader->Shrink().status()}) {
+        reader->Compact(Revision(1)), reader->Shrink().status()}) {
     EXPECT_EQ(status.code(), Code::kFailedPrecondition) << status;
     EXPECT_NE(status.message().find("read_only"), std::string::npos) << status;
   }

@@ -13,6 +13,26 @@ constexpr uint64_t kPieceBytes = 1 << 20;
 // A bbolt file is whole pages, so the checksum is what is left over.
 constexpr uint64_t kSmallestPageBytes = 512;
 
+// Replaces the leftover of a killed process, but not the file of a running one,
+// which would then rename this incomplete file instead of its own.
+StatusOr<std::unique_ptr<File>> NewPartFile(Env* env, const std::string& path) {
+  if (env->Exists(path)) {
+    const auto old = env->Open(path, OpenMode::kReadWrite);
+    if (old.ok() && (*old)->Lock().code() == Code::kUnavailable) {
+      return Status(Code::kAborted,
+                    "another process is writing " + path +
+                        "; wait for it, or choose another name");
+    }
+    RETURN_IF_ERROR(env->Remove(path));
+  }
+  ASSIGN_OR_RETURN(auto file, env->Open(path, OpenMode::kCreateNew));
+  // A backup may go to a file system that has no locks.
+  if (Status locked = file->Lock(); locked.code() == Code::kUnavailable) {
+    return locked;
+  }
+  return file;
+}
+
 }  // namespace
 
 struct Sha256::State {
@@ -54,9 +74,7 @@ Status StreamDbSnapshot(const DatabaseWriter& database, const ByteSink& sink) {
 Status WriteDbSnapshotFile(Env* env, const std::string& path,
                            const DatabaseWriter& database) {
   const std::string part = path + ".part";
-  if (env->Exists(part)) RETURN_IF_ERROR(env->Remove(part));
-  ASSIGN_OR_RETURN(std::unique_ptr<File> file,
-                   env->Open(part, OpenMode::kCreateNew));
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, NewPartFile(env, part));
   uint64_t offset = 0;
   Status status = StreamDbSnapshot(database, [&](std::string_view piece) {
     const uint64_t at = offset;
@@ -64,7 +82,6 @@ Status WriteDbSnapshotFile(Env* env, const std::string& path,
     return file->WriteAt(at, piece);
   });
   if (status.ok()) status = file->Sync();
-  file.reset();
   if (status.ok()) status = env->Rename(part, path);
   if (!status.ok()) {
     // The first error is the one to tell; a leftover is removed next time.

@@ -81,6 +81,14 @@ TEST_F(LiveTest, StatusIncludesTheLog) {
       << status;
 }
 
+TEST_F(LiveTest, SnapshotSaveIncludesTheLog) {
+  Output({"snapshot", "save", "live.db", "--data-dir", kData});
+  Output({"snapshot", "status", "live.db"});
+  Output({"snapshot", "restore", "live.db", "--data-dir", "restored"});
+  EXPECT_EQ(Output({"db", "hash", "restored"}), Output({"db", "hash", kData}));
+  EXPECT_NE(RunLine(&env_, {"snapshot", "save", "live.db"}).code, 0);
+}
+
 TEST_F(LiveTest, OtherCommandsSayWhatToDo) {
   const LineResult check = RunLine(&env_, {"db", "check", kData});
   EXPECT_EQ(check.code, 1);

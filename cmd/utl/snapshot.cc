@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/reading/db_reader.h"
+#include "cmd/utl/reading/live_store.h"
 #include "cmd/utl/reading/output.h"
 #include "cmd/utl/reading/snapshot_status.h"
 #include "engine/btree/zstd/catalog.h"
@@ -114,6 +115,38 @@ line::Outcome ShowStatus(const Context& context, const std::string& release) {
       release == "3.7" ? ctl::TableStyle::kBox : ctl::TableStyle::kAscii);
 }
 
+line::Outcome SaveSnapshot(const Context& context, const LiveTarget& target) {
+  if (context.arguments.size() != 1 || target.data_dir.empty()) {
+    return line::Outcome::BadArguments(
+        "snapshot save requires --data-dir, and the file to write");
+  }
+  const std::string& path = context.arguments[0];
+  ASSIGN_OR_RETURN(const auto live, OpenLiveStore(context, target));
+  RETURN_IF_ERROR(snapshot::WriteDbSnapshotFile(
+      context.env, path, [&live](const snapshot::ByteSink& sink) {
+        return live->WriteSnapshot(sink);
+      }));
+  PrintFields(context, {{"snapshot", path},
+                        {"revision", live->store().revision().value()}});
+  return Status::Ok();
+}
+
+void AddSnapshotSave(Command* snapshot) {
+  auto target = std::make_shared<LiveTarget>();
+  Command* save = snapshot->Add(
+      "save FILE", "Back up a data directory, even while it is open");
+  save->flags.Add("data-dir", &target->data_dir,
+                  "The directory to back up; Strata may be using it");
+  save->flags.Add("wal-dir", &target->wal_dir,
+                  "The member's --wal-dir, if it has one");
+  save->notes =
+      "Needs only read access, and does not block the writer. The snapshot\n"
+      "has every acknowledged write; for a cluster member, those that its log\n"
+      "records as committed. FILE is replaced once it is complete. Example:\n\n"
+      "  stratautl snapshot save backup.db --data-dir /var/lib/app";
+  SetRun(save, target, SaveSnapshot);
+}
+
 }  // namespace
 
 StatusOr<SnapshotStatus> ReadSnapshotStatus(const Context& context,
@@ -151,8 +184,9 @@ StatusOr<SnapshotStatus> ReadSnapshotStatus(const Context& context,
 }
 
 void AddSnapshot(Command* root) {
-  Command* snapshot = root->Add("snapshot <command>",
-                                "Inspect and restore snapshots", kEtcdutlGroup);
+  Command* snapshot =
+      root->Add("snapshot <command>", "Save, inspect and restore snapshots",
+                kEtcdutlGroup);
   snapshot->notes = "Example:\n\n  stratautl snapshot status backup.db";
   auto release = std::make_shared<std::string>("3.7");
   Command* status =
@@ -169,6 +203,7 @@ void AddSnapshot(Command* root) {
       "  stratautl snapshot status backup.db -w table";
   SetRun(status, release, ShowStatus);
   AddSnapshotRestore(snapshot);
+  AddSnapshotSave(snapshot);
 }
 
 }  // namespace strata::utl

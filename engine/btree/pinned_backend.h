@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -36,8 +37,12 @@ class PinnedBackend final : public Backend {
   // FailedPrecondition if a program that ignores read marks, such as etcd, has
   // committed to the file since Open. Makes no system call.
   Status CheckNoForeignCommit() const;
+  // Streams the state, with `batches` applied, as a file that etcd can read.
+  Status WriteImageWith(std::span<const Batch> batches, const Sink& sink) const;
 
-  StatusOr<std::shared_ptr<const View>> NewView() override;
+  StatusOr<std::shared_ptr<const View>> NewView() override {
+    return PlainRows();
+  }
   BackendSizes Sizes() const override;
   // These return FailedPrecondition.
   Status Write(const Batch& /*batch*/) override { return ReadOnly(); }
@@ -55,6 +60,7 @@ class PinnedBackend final : public Backend {
 
   Status Load(const FoundMeta& found);
   Status ReadOnly() const;
+  std::shared_ptr<const View> PlainRows() const;
 
   const std::unique_ptr<File> file_;
   std::unique_ptr<State> state_;

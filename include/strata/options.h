@@ -100,10 +100,11 @@ struct DbOptions {
   // the writes that its log records as committed; with `replication`, those
   // that were flushed (batch_interval).
   //
-  // Writes, lease changes and renewals, Compact, Snapshot and Shrink return
+  // Writes, lease changes and renewals, Compact and Shrink return
   // FailedPrecondition, as does a Txn with a write in either branch. A watch
   // returns the changes up to the current revision, and more after each
   // Refresh. A lease has its full TTL left, as only the writer counts it down.
+  // Snapshot writes a backup of the revision that is shown.
   //
   // The writer cannot reuse the space of a revision that is still shown, so
   // refresh or close a reader that lives long. Open returns NotFound if there

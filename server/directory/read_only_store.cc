@@ -13,6 +13,7 @@
 #include "engine/backends/backend_dir.h"
 #include "engine/meta.h"
 #include "engine/store/index_files.h"
+#include "engine/store/pinned_reader.h"
 #include "server/auth/password.h"
 #include "server/auth/simple_tokens.h"
 #include "server/directory/data_dir.h"
@@ -250,11 +251,23 @@ Status ReadOnlyStore::Load(const ReadOnlyOptions& options, Files files) {
   store.index_opener = files.index.get();
   backend_ = files.backend.get();
   log_end_ = files.log.end;
+  level_ = store.level;
   ASSIGN_OR_RETURN(store_, engine::Store::Open(std::move(files.backend), store,
                                                options.logger));
   RETURN_IF_ERROR(ApplyEntries(files.log.entries, files.members, store.level,
                                flusher_.get(), store_.get()));
   return CheckIntact();
+}
+
+Status ReadOnlyStore::WriteSnapshot(const engine::Backend::Sink& sink) const {
+  const auto state = store_->Pin()->keyspace()->CurrentState();
+  std::vector<engine::Batch> batches;
+  batches.reserve(state->frozen.size() + 1);
+  for (const auto& frozen : state->frozen) {
+    batches.push_back(frozen->ToBatch(level_));
+  }
+  batches.push_back(state->active->ToBatch(level_));
+  return backend_->WriteImageWith(batches, sink);
 }
 
 StatusOr<bool> ReadOnlyStore::IsCurrent(const ReadOnlyOptions& options) const {

@@ -45,6 +45,8 @@ class ReadOnlyStore {
   // Call after each read, when its bytes have been copied. If this fails, the
   // result must be discarded.
   Status CheckIntact() const { return backend_->CheckNoForeignCommit(); }
+  // Like Store::WriteSnapshot; it includes the entries from the log.
+  Status WriteSnapshot(const engine::Backend::Sink& sink) const;
 
  private:
   struct Files;
@@ -59,6 +61,7 @@ class ReadOnlyStore {
   std::unique_ptr<engine::Store> store_;
   const engine::btree::PinnedBackend* backend_ = nullptr;  // owned by store_
   wal::LogEnd log_end_;
+  Level level_ = engine::StoreOptions().level;
 };
 
 }  // namespace strata::server

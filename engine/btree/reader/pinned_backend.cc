@@ -9,6 +9,7 @@
 #include "engine/btree/reader/copying_view.h"
 #include "engine/btree/state.h"
 #include "engine/btree/zstd/catalog.h"
+#include "engine/btree/zstd/plain_image.h"
 #include "engine/btree/zstd/plain_view.h"
 
 namespace strata::engine::btree {
@@ -132,7 +133,15 @@ Status PinnedBackend::CheckNoForeignCommit() const {
   return Status::Ok();
 }
 
-StatusOr<std::shared_ptr<const View>> PinnedBackend::NewView() {
+Status PinnedBackend::WriteImageWith(std::span<const Batch> batches,
+                                     const Sink& sink) const {
+  Status written =
+      WriteMergedImage(*PlainRows(), batches, state_->meta().page_size, sink);
+  RETURN_IF_ERROR(CheckNoForeignCommit());
+  return written;
+}
+
+std::shared_ptr<const View> PinnedBackend::PlainRows() const {
   std::shared_ptr<const View> stored = NewCopyingView(state_.get());
   if (decompressor_ == nullptr) return stored;
   return std::make_shared<const PlainView>(std::move(stored), state_.get(),

@@ -2,6 +2,8 @@
 
 #include <cstring>
 #include <deque>
+#include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <utility>
@@ -23,7 +25,7 @@ constexpr uint64_t kPagesPerCancelCheck = 4096;
 struct ImageItem {
   size_t bytes() const { return kElementBytes + key.size() + value_bytes; }
 
-  std::string_view key;  // in the pinned state
+  std::string key;
   uint32_t flags = 0;
   size_t value_bytes = 0;
   std::string value = {};  // may be empty in the layout pass
@@ -147,12 +149,12 @@ class BulkLoader {
   // Makes a page of the level's first `count` items.
   Status Emit(size_t level, size_t count) {
     std::vector<ImageItem>& items = levels_[level].items;
-    const std::string_view first = items.front().key;
+    std::string first = items.front().key;
     ASSIGN_OR_RETURN(const PageId id,
                      out_->Append(std::span(items).first(count), level == 0));
     items.erase(items.begin(), items.begin() + static_cast<ptrdiff_t>(count));
     levels_[level].bytes = ImagePageBytes(items);
-    return Add({.key = first, .child = id}, level + 1);
+    return Add({.key = std::move(first), .child = id}, level + 1);
   }
 
   PageStream* const out_;
@@ -179,7 +181,7 @@ class ImagePass {
               BulkLoader* tree) {
     const auto add = [&](PageId leaf, const Item& item) -> Status {
       if (nesting == 0 && IsCatalogBucket(item.key)) return Status::Ok();
-      ImageItem copy = {item.key, item.flags, item.value.size()};
+      ImageItem copy = {std::string(item.key), item.flags, item.value.size()};
       if (item.flags == kBucketFlag) {
         ASSIGN_OR_RETURN(copy.value, CopyBucket(leaf, item, nesting + 1));
         copy.value_bytes = copy.value.size();
@@ -217,12 +219,59 @@ class ImagePass {
   PageStream* const out_;
 };
 
-}  // namespace
+// Returns the value of the table's bucket.
+StatusOr<std::string> MergeTable(const View& view,
+                                 std::span<const Batch> batches, Table table,
+                                 PageStream* out) {
+  std::map<std::string_view, const Batch::Change*> changes;
+  for (const Batch& batch : batches) {
+    for (const Batch::Change& change : batch.changes()) {
+      if (change.table == table) changes[change.key] = &change;
+    }
+  }
+  BulkLoader tree(out);
+  const auto add = [&](std::string_view key, std::string_view value) {
+    return tree.Add({.key = std::string(key),
+                     .value_bytes = value.size(),
+                     .value = std::string(out->layout_only() ? "" : value)});
+  };
+  const auto rows = view.NewIterator(table);
+  rows->SeekToFirst();
+  for (const auto& [key, change] : changes) {
+    for (; rows->Valid() && rows->key() <= key; rows->Next()) {
+      if (rows->key() != key) RETURN_IF_ERROR(add(rows->key(), rows->value()));
+    }
+    if (!change->erase) RETURN_IF_ERROR(add(key, change->value));
+  }
+  for (; rows->Valid(); rows->Next()) {
+    RETURN_IF_ERROR(add(rows->key(), rows->value()));
+  }
+  RETURN_IF_ERROR(rows->status());
+  return tree.FinishBucket(/*sequence=*/0);
+}
 
-Status WritePlainImage(const PlainView& view, const Backend::Sink& sink) {
-  Meta meta = view.state().meta();
+// Returns the root page.
+StatusOr<PageId> MergeTables(const View& view, std::span<const Batch> batches,
+                             PageStream* out) {
+  std::map<std::string, std::string> buckets;
+  for (int i = 0; i < kTableCount; ++i) {
+    const auto table = static_cast<Table>(i);
+    ASSIGN_OR_RETURN(buckets[std::string(TableName(table))],
+                     MergeTable(view, batches, table, out));
+  }
+  BulkLoader root(out);
+  for (const auto& [name, value] : buckets) {
+    RETURN_IF_ERROR(root.Add({name, kBucketFlag, value.size(), value}));
+  }
+  return root.Finish();
+}
+
+// Runs `pass`, which returns the root page, for the layout and for the pages.
+Status WriteInTwoPasses(
+    Meta meta, const Backend::Sink& sink,
+    const std::function<StatusOr<PageId>(PageStream*)>& pass) {
   PageStream layout(meta.page_size, &sink, /*layout_only=*/true);
-  ASSIGN_OR_RETURN(const PageId root, ImagePass(&view, &layout).Run());
+  ASSIGN_OR_RETURN(const PageId root, pass(&layout));
   meta.version = kVersion;
   meta.root.root = root.value();
   meta.freelist = kNoFreelist;
@@ -233,8 +282,25 @@ Status WritePlainImage(const PlainView& view, const Backend::Sink& sink) {
     RETURN_IF_ERROR(sink(EncodeMeta(meta, slot, mark)));
   }
   PageStream pages(meta.page_size, &sink, /*layout_only=*/false);
-  RETURN_IF_ERROR(ImagePass(&view, &pages).Run().status());
+  RETURN_IF_ERROR(pass(&pages).status());
   return pages.Flush();
+}
+
+}  // namespace
+
+Status WritePlainImage(const PlainView& view, const Backend::Sink& sink) {
+  return WriteInTwoPasses(view.state().meta(), sink, [&](PageStream* out) {
+    return ImagePass(&view, out).Run();
+  });
+}
+
+Status WriteMergedImage(const View& view, std::span<const Batch> batches,
+                        uint32_t page_size, const Backend::Sink& sink) {
+  // bbolt's first commit has this transaction id.
+  const Meta meta = {.page_size = page_size, .tx = 2};
+  return WriteInTwoPasses(meta, sink, [&](PageStream* out) {
+    return MergeTables(view, batches, out);
+  });
 }
 
 }  // namespace strata::engine::btree

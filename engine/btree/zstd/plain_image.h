@@ -1,6 +1,9 @@
 #ifndef STRATA_ENGINE_BTREE_ZSTD_PLAIN_IMAGE_H_
 #define STRATA_ENGINE_BTREE_ZSTD_PLAIN_IMAGE_H_
 
+#include <cstdint>
+#include <span>
+
 #include "engine/backend.h"
 #include "engine/btree/zstd/plain_view.h"
 
@@ -12,6 +15,11 @@ namespace strata::engine::btree {
 // computes the layout from the recorded sizes. During that pass `sink` gets
 // empty pieces, so that it can cancel by failing.
 Status WritePlainImage(const PlainView& view, const Backend::Sink& sink);
+
+// The same for the tables of any view, with `batches` applied in order. Both
+// passes read all rows.
+Status WriteMergedImage(const View& view, std::span<const Batch> batches,
+                        uint32_t page_size, const Backend::Sink& sink);
 
 }  // namespace strata::engine::btree
 
