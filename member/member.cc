@@ -15,6 +15,7 @@
 #include "base/loop.h"
 #include "base/loop/timer_queue.h"
 #include "base/mutex.h"
+#include "base/posix/stderr_logger.h"
 #include "base/text.h"
 #include "embed/callbacks.h"
 #include "embed/db_options.h"
@@ -146,6 +147,7 @@ class RunningMember final : public SlotMember {
   const MemberOptions options_;
   const ServerOptions server_options_;
   CallbackLogger logger_{this, options_.db.logger};
+  CallbackLogger archive_logger_{this, OrStderr(options_.db.logger)};
 
   Mutex mutex_;
   CondVar changed_;
@@ -189,7 +191,8 @@ void RunningMember::StartServer() {
       .after_flush =
           [this](const Status& status) {
             if (const auto db = slot()->Get(); db.ok()) (*db)->OnFlush(status);
-          }};
+          },
+      .archive_logger = &archive_logger_};
   StatusOr<std::unique_ptr<Server>> server =
       Server::Start(server_options_, std::move(hooks));
   if (server.ok()) {

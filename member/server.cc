@@ -136,6 +136,8 @@ class RunningServer final : public Server {
   const ServerHooks hooks_;
   RejoinLink* const link_;
   Logger* const logger_ = hooks_.logger;
+  Logger* const archive_logger_ =
+      hooks_.archive_logger != nullptr ? hooks_.archive_logger : logger_;
 
   // In the order of their creation; each may use those before it.
   CombiningLoop loop_{"node"};
@@ -163,7 +165,7 @@ class RunningServer final : public Server {
 };
 
 Status RunningServer::Open() {
-  ASSIGN_OR_RETURN(archive_, NewArchiveService(options_, logger_));
+  ASSIGN_OR_RETURN(archive_, NewArchiveService(options_, archive_logger_));
   // Bind the ports first, so that a failure here leaves nothing behind.
   ASSIGN_OR_RETURN(rpc::Listeners listeners,
                    ClientPorts::Listen(options_, logger_));

@@ -63,6 +63,7 @@ struct ServerHooks {
   std::function<void()> on_ready = nullptr;
   std::function<void(const Status&)> after_flush = nullptr;  // see NodeWorld
   const ServerExtension* extension = nullptr;
+  Logger* archive_logger = nullptr;  // null: `logger`
 };
 
 // Returns the error, if any, with which Start would refuse `options.archive`.

@@ -71,26 +71,34 @@ StatusOr<std::unique_ptr<Service>> Service::New(const ArchiveOptions& options,
   return service;
 }
 
-Status Service::Connect(const Keys& keys, Connection* connection) const {
-  ASSIGN_OR_RETURN(const ArchiveUrl url, ParseArchiveUrl(options_.url));
+StatusOr<std::unique_ptr<ObjectStore>> OpenStoreByDriver(const std::string& url,
+                                                         const S3Options& s3,
+                                                         Env* env,
+                                                         const Loop* clock,
+                                                         Logger* logger) {
+  ASSIGN_OR_RETURN(const ArchiveUrl parsed, ParseArchiveUrl(url));
   const uint64_t seed = Archive(nullptr, Keys()).RandomId();
-  if (url.bucket.empty()) {
-    connection->store = NewFileStore(env_, url.directory, loop_.get(), seed);
-  } else if (options_.s3.driver == nullptr) {
-    return InvalidArgumentError(
-        options_.url +
-        " needs the S3 client: set DbOptions::archive.s3.driver to "
-        "strata::GetS3Driver(), and link //:strata_s3");
-  } else {
-    ASSIGN_OR_RETURN(
-        connection->store,
-        options_.s3.driver->open(options_.url, options_.s3,
-                                 {.env = env_,
-                                  .clock = loop_.get(),
-                                  .logger = logger_,
-                                  .random_seed = seed,
-                                  .variables = EnvironmentVariables("AWS_")}));
+  if (parsed.bucket.empty()) {
+    return NewFileStore(env, parsed.directory, clock, seed);
   }
+  if (s3.driver == nullptr) {
+    return InvalidArgumentError(
+        url +
+        " needs the S3 client: set the option s3.driver to "
+        "strata::GetS3Driver(), and link //:strata_s3");
+  }
+  return s3.driver->open(url, s3,
+                         {.env = env,
+                          .clock = clock,
+                          .logger = logger,
+                          .random_seed = seed,
+                          .variables = EnvironmentVariables("AWS_")});
+}
+
+Status Service::Connect(const Keys& keys, Connection* connection) const {
+  ASSIGN_OR_RETURN(
+      connection->store,
+      OpenStoreByDriver(options_.url, options_.s3, env_, loop_.get(), logger_));
   connection->archive.emplace(connection->store.get(), keys);
   return Status::Ok();
 }

@@ -22,6 +22,14 @@
 
 namespace strata::archive {
 
+// Like OpenObjectStore, but reaches S3 only through `s3.driver`, so that the
+// caller links no networking.
+StatusOr<std::unique_ptr<ObjectStore>> OpenStoreByDriver(const std::string& url,
+                                                         const S3Options& s3,
+                                                         Env* env,
+                                                         const Loop* clock,
+                                                         Logger* logger);
+
 // An Archiver with its threads and object stores, for one node. It must outlive
 // that node. The owner calls, in this order:
 //

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/posix/memory_env.h"
+#include "base/posix/stderr_logger.h"
 #include "embed/db_options.h"
 #include "embed/read_only_db.h"
 #include "server/directory/data_dir.h"
@@ -17,8 +18,9 @@ Status LocalDb::Start(const std::string& directory) {
   if (options().in_memory) memory_env_ = NewMemoryEnv();
   Env* const env = options().in_memory ? memory_env_.get() : options().env;
   RETURN_IF_ERROR(CheckExistence(env, node, options()));
-  ASSIGN_OR_RETURN(own_archive_, archive::Service::New(options().archive, node,
-                                                       env, options().logger));
+  ASSIGN_OR_RETURN(own_archive_,
+                   archive::Service::New(options().archive, node, env,
+                                         OrStderr(options().logger)));
   const server::NodeWorld world{
       .env = env,
       .loop = &node_loop_,

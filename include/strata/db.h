@@ -213,7 +213,8 @@ class Db {
 
   // Writes a backup to a new file, in the format of `etcdctl snapshot save`,
   // while other calls continue. The file is either complete and durable, or
-  // absent. stratautl and etcd's tools can restore it.
+  // absent. RestoreBackup (strata/restore.h), stratautl and etcd's tools can
+  // restore it.
   virtual Status Snapshot(const std::string& path) = 0;
 
   // Shrinks the database file while other calls continue, and returns the final

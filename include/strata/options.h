@@ -144,6 +144,7 @@ struct DbOptions {
   // Continuous backup. Requires the btree backend, and cannot be combined with
   // in_memory, read_only or replication. Close uploads the remaining changes,
   // for up to ten seconds; it succeeds even if that fails.
+  // Failures are logged as warnings; without a `logger`, to stderr.
   ArchiveOptions archive = {};
 
   // With kZstd, new values are compressed in the database file, and etcd and

@@ -1,0 +1,200 @@
+#include "strata/restore.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "archive/restore/plan.h"
+#include "archive/restore/restore.h"
+#include "archive/restore/scratch_dir.h"
+#include "archive/writer/service.h"
+#include "base/loop/lazy_loop.h"
+#include "base/posix/stderr_logger.h"
+#include "embed/db_options.h"
+#include "engine/btree/pinned_backend.h"
+#include "engine/key_value.h"
+#include "engine/meta.h"
+#include "server/directory/restore.h"
+#include "snapshot/db_snapshot.h"
+
+namespace strata::embed {
+namespace {
+
+constexpr Duration kRestoreClockSkew = std::chrono::minutes(1);
+
+bool IsArchiveUrl(const std::string& source) {
+  return source.find("://") != std::string::npos;
+}
+
+Status CheckRestorePoint(const std::string& source,
+                         const RestoreBackupOptions& options) {
+  if (source.empty() || source.find('\0') != std::string::npos) {
+    return InvalidArgumentError("the source is empty or has a NUL character");
+  }
+  if (options.to_revision && options.to_time) {
+    return InvalidArgumentError("set only one of to_revision and to_time");
+  }
+  if (options.to_revision && *options.to_revision <= Revision()) {
+    return InvalidArgumentError("to_revision must be at least 1");
+  }
+  if (!IsArchiveUrl(source) &&
+      (options.to_revision || options.to_time || !options.timeline.empty())) {
+    return InvalidArgumentError(
+        "to_revision, to_time and timeline need an archive's URL, such as "
+        "file:///directory, but " +
+        source + " is a path");
+  }
+  return Status::Ok();
+}
+
+// A compaction may have removed the last changes from the key table.
+StatusOr<Revision> RevisionOfSnapshot(Env* env, const std::string& path) {
+  RETURN_IF_ERROR(snapshot::VerifyDbSnapshotFile(env, path).status());
+  ASSIGN_OR_RETURN(const auto file,
+                   engine::btree::PinnedBackend::Open(env, path));
+  ASSIGN_OR_RETURN(const auto view, file->NewView());
+  ASSIGN_OR_RETURN(const Revision newest, server::NewestRevision(*view));
+  ASSIGN_OR_RETURN(const auto row, view->Get(engine::Table::kMeta,
+                                             engine::meta::kScheduledCompact));
+  engine::ChangeId compacted;
+  bool tombstone = false;
+  if (row && !engine::ParseRevisionKey(*row, &compacted, &tombstone)) {
+    return DataLossError(path + ": cannot decode the compacted revision");
+  }
+  return std::max({newest, compacted.main, Revision(1)});
+}
+
+// One call of RestoreBackup.
+class BackupRestore {
+ public:
+  BackupRestore(const server::NodeOptions& node,
+                const RestoreBackupOptions* options, Env* env)
+      : options_(*options),
+        env_(env),
+        member_{
+            .name = node.name,
+            .data_dir = node.data_dir,
+            .initial_cluster =
+                node.name + "=" + node.initial_advertise_peer_urls.front(),
+            .initial_advertise_peer_urls = node.initial_advertise_peer_urls} {}
+
+  StatusOr<Revision> Run(const std::string& source) const {
+    if (!server::CheckRestoreOptions(env_, member_).ok()) {
+      RETURN_IF_ERROR(env_->List(member_.data_dir).status());
+      return Status(
+          Code::kAlreadyExists,
+          member_.data_dir +
+              " is not empty; move it away, or restore to another directory");
+    }
+    return IsArchiveUrl(source) ? FromArchive(source) : FromSnapshot(source);
+  }
+
+ private:
+  StatusOr<Revision> FromSnapshot(const std::string& path) const {
+    if (env_->List(path).ok()) {
+      return InvalidArgumentError(
+          path +
+          " is a directory, not a snapshot file; for an archive, pass its URL, "
+          "such as file:///directory");
+    }
+    ASSIGN_OR_RETURN(const Revision revision, RevisionOfSnapshot(env_, path));
+    // Inside the directory, which may be a mount point.
+    ASSIGN_OR_RETURN(
+        const auto scratch,
+        archive::ScratchDir::At(
+            env_, JoinPath(member_.data_dir, server::kRestoringName)));
+    server::RestoreOptions member = member_;
+    member.snapshot = path;
+    member.data_dir = scratch->Path("data");
+    if (!options_.keep_revision.value_or(true)) {
+      member.new_revision = archive::RevisionBeyond(revision);
+    }
+    RETURN_IF_ERROR(
+        server::RestoreSnapshot(env_, member, options_.logger).status());
+    RETURN_IF_ERROR(env_->Rename(JoinPath(member.data_dir, "member"),
+                                 JoinPath(member_.data_dir, "member")));
+    RETURN_IF_ERROR(env_->SyncDir(member_.data_dir));
+    return revision;
+  }
+
+  StatusOr<Revision> FromArchive(const std::string& url) const {
+    ASSIGN_OR_RETURN(archive::Keys keys,
+                     archive::Keys::Load(env_, options_.archive_key_file));
+    ASSIGN_OR_RETURN(const auto store,
+                     archive::OpenStoreByDriver(url, options_.s3, env_,
+                                                clock_.get(), options_.logger));
+    const archive::Archive source(store.get(), std::move(keys));
+    ASSIGN_OR_RETURN(const archive::Catalog catalog,
+                     archive::ReadCatalog(source));
+    ASSIGN_OR_RETURN(const archive::Target target, TargetIn(catalog));
+    ASSIGN_OR_RETURN(const archive::RestorePlan plan,
+                     archive::PlanRestore(source, catalog, target));
+    for (const std::string& warning : plan.warnings) Warn(warning);
+    const bool keep = options_.keep_revision.value_or(false);
+    const Revision next =
+        keep ? Revision() : archive::RevisionBeyond(catalog.HighestRevision());
+    const archive::ReplayOptions replay = {
+        .env = env_,
+        .warn = [this](const Status& error) { Warn(error.message()); }};
+    ASSIGN_OR_RETURN(
+        const archive::Restored restored,
+        archive::RestoreDataDir(source, plan, next, member_, replay));
+    // Read access must be enough for a restore.
+    const Status reserved =
+        keep ? Status::Ok() : source.PutReservation({.revision = next});
+    if (!reserved.ok()) {
+      Warn(
+          "cannot record the new revision in the archive, so another restore "
+          "may get the same one: " +
+          reserved.message());
+    }
+    return restored.position.revision;
+  }
+
+  StatusOr<archive::Target> TargetIn(const archive::Catalog& catalog) const {
+    archive::Target target{.revision = options_.to_revision,
+                           .timeline = options_.timeline};
+    if (!options_.to_time) return target;
+    const int64_t time = Duration(options_.to_time->time_since_epoch()).count();
+    int64_t latest = clock_->WallNow();
+    for (const archive::TimelineInfo& timeline : catalog.timelines) {
+      latest = std::max(latest, timeline.End().time);
+    }
+    if (time > latest + kRestoreClockSkew.count()) {
+      return InvalidArgumentError("to_time " + archive::TimeText(time) +
+                                  " is in the future; check the time zone");
+    }
+    target.time = time;
+    return target;
+  }
+
+  void Warn(const std::string& warning) const {
+    OrStderr(options_.logger)->Warn(warning, {{"restoring", member_.data_dir}});
+  }
+
+  const RestoreBackupOptions& options_;
+  Env* const env_;
+  const server::RestoreOptions member_;
+  const std::unique_ptr<Loop> clock_ = NewLazyLoop("strata-clock");
+};
+
+}  // namespace
+}  // namespace strata::embed
+
+namespace strata {
+
+StatusOr<Revision> RestoreBackup(const std::string& source,
+                                 const std::string& directory,
+                                 const RestoreBackupOptions& options) {
+  RETURN_IF_ERROR(embed::CheckRestorePoint(source, options));
+  const DbOptions db = {.env = options.env,
+                        .logger = options.logger,
+                        .file_mode = options.file_mode,
+                        .directory_mode = options.directory_mode};
+  ASSIGN_OR_RETURN(const auto node, embed::ToNodeOptions(directory, db));
+  return embed::BackupRestore(node, &options, options.env).Run(source);
+}
+
+}  // namespace strata

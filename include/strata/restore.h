@@ -1,0 +1,58 @@
+#ifndef STRATA_INCLUDE_STRATA_RESTORE_H_
+#define STRATA_INCLUDE_STRATA_RESTORE_H_
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "strata/archive_options.h"
+#include "strata/env.h"
+#include "strata/logger.h"
+#include "strata/status.h"
+#include "strata/types.h"
+
+namespace strata {
+
+struct RestoreBackupOptions {
+  // For an archive: the point to restore, even if it was compacted later. Set
+  // at most one; with neither, it is the latest.
+  std::optional<Revision> to_revision = std::nullopt;
+  std::optional<std::chrono::system_clock::time_point> to_time = std::nullopt;
+  // A timeline's id, or its first digits. Required if several histories fit;
+  // the error then lists them.
+  std::string timeline = {};
+
+  // If true, the store keeps the backup's revision and history. That is safe
+  // only if nothing remembers a later revision. If false, it moves at least a
+  // billion beyond the backup, and earlier revisions are compacted, so that
+  // watchers and caches notice the restore. Unset, as in stratautl: true for a
+  // snapshot, and false for an archive.
+  std::optional<bool> keep_revision = std::nullopt;
+
+  // As in ArchiveOptions.
+  std::string archive_key_file = {};
+  S3Options s3 = {};
+
+  // As in DbOptions.
+  uint32_t file_mode = 0600;
+  uint32_t directory_mode = 0;
+  Env* env = Env::Posix();
+  Logger* logger = Logger::Null();
+};
+
+// Creates a store in `directory` from `source`: the path of a snapshot file, or
+// the URL of an archive ("file:///directory", "s3://bucket/prefix"). Returns
+// the revision that the restored state had in the original store. Open the
+// result with Db::Open, or start it as the first Member of a new cluster.
+//
+// The store appears complete and durable, or not at all. Returns AlreadyExists
+// unless `directory` is missing or empty, NotFound if the source holds no
+// backup, OutOfRange if the archive lacks the point, and DataLoss for damage.
+StatusOr<Revision> RestoreBackup(const std::string& source,
+                                 const std::string& directory,
+                                 const RestoreBackupOptions& options = {});
+
+}  // namespace strata
+
+#endif  // STRATA_INCLUDE_STRATA_RESTORE_H_
