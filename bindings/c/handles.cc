@@ -129,22 +129,31 @@ uintptr_t KeyOf(const void* pointer) {
   return reinterpret_cast<uintptr_t>(pointer);
 }
 
-constexpr strata_error kOutOfMemory = {STRATA_NO_MEMORY, "out of memory"};
+constexpr strata_error kOutOfMemory = {STRATA_NO_MEMORY, "out of memory",
+                                       "out of memory"};
 
 struct Error : Object {
   std::string message;
+  std::string text;
   strata_error error = {};
 };
 
-const strata_error* NewError(int code, std::string_view message) noexcept {
+const strata_error* NewError(int code, std::string_view message,
+                             std::string_view text) noexcept {
   try {
     auto object = std::make_shared<Error>();
     object->message = message;
-    object->error = {code, object->message.c_str()};
+    object->text = text;
+    object->error = {code, object->message.c_str(), object->text.c_str()};
     return Publish(&object->error, object);
   } catch (const std::bad_alloc&) {
     return &kOutOfMemory;
   }
+}
+
+// ToString() without the name of the code.
+std::string TextOf(const Status& status) {
+  return status.ToString().erase(0, CodeName(status.code()).size() + 2);
 }
 
 // The C++ library names an option by its struct and field. This gives it the
@@ -207,7 +216,8 @@ const strata_error* ToError(const Status& status) noexcept {
         compacted ? STRATA_COMPACTED : static_cast<int>(status.code()),
         WithOptionNames(status.hint().empty()
                             ? status.message()
-                            : status.message() + ": " + status.hint()));
+                            : status.message() + ": " + status.hint()),
+        WithOptionNames(TextOf(status)));
   } catch (const std::bad_alloc&) {
     return &kOutOfMemory;
   }
@@ -217,7 +227,7 @@ const strata_error* ToError(const std::exception& exception) noexcept {
   if (dynamic_cast<const std::bad_alloc*>(&exception) != nullptr) {
     return &kOutOfMemory;
   }
-  return NewError(STRATA_INTERNAL, exception.what());
+  return NewError(STRATA_INTERNAL, exception.what(), exception.what());
 }
 
 }  // namespace strata::c

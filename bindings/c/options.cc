@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "base/strings.h"
 #include "base/time_text.h"
+#include "bindings/c/log.h"
 
 namespace strata::c {
 namespace {
@@ -117,10 +118,54 @@ Status Parse(std::string_view text, std::map<std::string, std::string>* peers) {
   return Status::Ok();
 }
 
+Status Parse(std::string_view text, std::optional<bool>* field) {
+  return Parse(text, &field->emplace());
+}
+
+Status Parse(std::string_view text, std::optional<Revision>* field) {
+  int64_t number = 0;
+  RETURN_IF_ERROR(Parse(text, &number));
+  field->emplace(number);
+  return Status::Ok();
+}
+
+Status Parse(std::string_view text,
+             std::optional<std::chrono::system_clock::time_point>* field) {
+  constexpr double kYear2255 = 9e9;  // nanoseconds overflow soon after
+  double seconds = 0;
+  if (!ParseNumber(text, &seconds) || !(seconds > 0 && seconds < kYear2255)) {
+    return InvalidArgumentError("a time in seconds since 1970");
+  }
+  field->emplace(std::chrono::round<std::chrono::microseconds>(
+      std::chrono::duration<double>(seconds)));
+  return Status::Ok();
+}
+
+struct OctalMode {
+  uint32_t* bits;
+};
+
+Status Parse(std::string_view text, OctalMode field) {
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, *field.bits, 8);
+  if (error == std::errc() && stop == end) return Status::Ok();
+  return InvalidArgumentError("an octal mode such as 0640");
+}
+
+struct TimeLimit {
+  Duration* limit;
+};
+
+Status Parse(std::string_view text, TimeLimit field) {
+  *field.limit = Duration::max();
+  if (text == "inf" || Parse(text, field.limit).ok()) return Status::Ok();
+  return InvalidArgumentError("a number of seconds from 0 to 1e9, or inf");
+}
+
 // Parses a value into the field that it was constructed with.
 struct Setter {
-  template <typename T>
-  Setter(T* field)  // NOLINT: implicit, for the tables below
+  template <typename Field>
+  Setter(Field field)  // NOLINT: implicit, for the tables below
       : set([field](std::string_view text) { return Parse(text, field); }) {}
 
   std::function<Status(std::string_view)> set;
@@ -158,6 +203,7 @@ Status Apply(const char* const* settings, const Setters& setters) {
 Setters StoreSetters(DbOptions* db) {
   ArchiveOptions* const archive = &db->archive;
   archive->s3.driver = GetS3Driver();
+  db->logger = ProgramLogger();
   return {
       {"archive_url", &archive->url},
       {"archive_key_file", &archive->key_file},
@@ -167,10 +213,13 @@ Setters StoreSetters(DbOptions* db) {
       {"archive_s3_sse_kms_key_id", &archive->s3.sse_kms_key_id},
       {"compression", &db->compression},
       {"create_if_missing", &db->create_if_missing},
+      {"directory_mode", OctalMode{&db->directory_mode}},
       {"error_if_exists", &db->error_if_exists},
+      {"file_mode", OctalMode{&db->file_mode}},
       {"keep_age", &db->auto_compaction.keep_age},
       {"keep_revisions", &db->auto_compaction.keep_revisions},
       {"level", &db->level},
+      {"lock_timeout", TimeLimit{&db->lock_timeout}},
       {"max_request_bytes", &db->max_request_bytes},
       {"max_tail_bytes", &db->max_tail_bytes},
       {"max_txn_ops", &db->max_txn_ops},
@@ -225,7 +274,7 @@ StatusOr<MemberOptions> ParseMemberOptions(const char* const* settings) {
 }
 
 StatusOr<ClientOptions> ParseClientOptions(const char* const* settings) {
-  ClientOptions client;
+  ClientOptions client = {.logger = ProgramLogger()};
   const Setters setters = {
       {"ca_file", &client.tls.ca_file},
       {"call_timeout", &client.call_timeout},
@@ -244,6 +293,23 @@ StatusOr<ClientOptions> ParseClientOptions(const char* const* settings) {
   };
   RETURN_IF_ERROR(Apply(settings, setters));
   return client;
+}
+
+StatusOr<RestoreBackupOptions> ParseRestoreOptions(
+    const char* const* settings) {
+  RestoreBackupOptions restore = {.s3 = {.driver = GetS3Driver()},
+                                  .logger = ProgramLogger()};
+  const Setters setters = {
+      {"archive_key_file", &restore.archive_key_file},
+      {"directory_mode", OctalMode{&restore.directory_mode}},
+      {"file_mode", OctalMode{&restore.file_mode}},
+      {"keep_revision", &restore.keep_revision},
+      {"timeline", &restore.timeline},
+      {"to_revision", &restore.to_revision},
+      {"to_time", &restore.to_time},
+  };
+  RETURN_IF_ERROR(Apply(settings, setters));
+  return restore;
 }
 
 }  // namespace strata::c

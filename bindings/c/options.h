@@ -4,6 +4,7 @@
 #include "strata/client_options.h"
 #include "strata/member.h"
 #include "strata/options.h"
+#include "strata/restore.h"
 #include "strata/status.h"
 
 // The C API takes options as text, so that adding one does not change the ABI.
@@ -13,6 +14,7 @@ namespace strata::c {
 StatusOr<DbOptions> ParseDbOptions(const char* const* settings);
 StatusOr<MemberOptions> ParseMemberOptions(const char* const* settings);
 StatusOr<ClientOptions> ParseClientOptions(const char* const* settings);
+StatusOr<RestoreBackupOptions> ParseRestoreOptions(const char* const* settings);
 
 }  // namespace strata::c
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "bindings/c/handles.h"
+#include "bindings/c/log.h"
 #include "strata/c.h"
 #include "strata/db.h"
 
@@ -24,7 +25,9 @@ class Store : public Object {
   Db* db() const { return db_.get(); }
   Status Close() {
     closed_ = true;
-    return db_->Close();
+    Status status = db_->Close();
+    FlushLog();
+    return status;
   }
   void OnFree() override { Close().IgnoreError(); }
 

@@ -1,4 +1,4 @@
-// The exported functions for watches.
+// The exported functions for watches and pollers.
 #include <atomic>
 #include <memory>
 #include <optional>
@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "bindings/c/poller.h"
 #include "bindings/c/requests.h"
 #include "bindings/c/results.h"
 #include "bindings/c/store.h"
@@ -22,14 +23,20 @@ class Watch : public StoreUser {
   Watch(StorePtr store, std::unique_ptr<WatchReader> reader)
       : StoreUser(std::move(store)), reader_(std::move(reader)) {}
 
-  // A second reader is refused: waiting for the first would exceed its timeout.
   ResultOr Next(Duration timeout) {
-    if (reading_.exchange(true)) {
-      return FailedPreconditionError("another thread is reading this watch");
-    }
-    const auto release = [](Watch* watch) { watch->reading_ = false; };
-    const std::unique_ptr<Watch, decltype(release)> reading(this, release);
-    return Read(timeout);
+    return Exclusively([&] { return Read(timeout); });
+  }
+
+  Status Arm(Poller* poller, uint64_t tag) {
+    return Exclusively([&] {
+      const std::function<void()> report = poller->Reporter(tag);
+      if (!drained_ || stopped_) {
+        report();
+      } else if (!reader_->NotifyWhenReady(report)) {
+        poller->ReportSoon(tag);
+      }
+      return Status::Ok();
+    });
   }
 
   void Stop() {
@@ -39,8 +46,20 @@ class Watch : public StoreUser {
   void OnFree() override { Stop(); }
 
  private:
+  // A second reader is refused: waiting for the first would exceed its timeout.
+  template <typename Body>
+  auto Exclusively(const Body& body) -> decltype(body()) {
+    if (reading_.exchange(true)) {
+      return FailedPreconditionError("another thread is reading this watch");
+    }
+    const auto release = [](Watch* watch) { watch->reading_ = false; };
+    const std::unique_ptr<Watch, decltype(release)> reading(this, release);
+    return body();
+  }
+
   ResultOr Read(Duration timeout) {
     const StatusOr<std::optional<WatchedChanges>> next = reader_->Next(timeout);
+    drained_ = next.ok() && !next->has_value();
     if (next.status().code() == Code::kOutOfRange) {
       return next.status().WithContext(
           "the watch can resume at revision " +
@@ -59,6 +78,7 @@ class Watch : public StoreUser {
 
   const std::unique_ptr<WatchReader> reader_;
   std::atomic<bool> reading_ = false;
+  bool drained_ = false;  // the last read found nothing; guarded by reading_
   std::atomic<bool> stopped_ = false;
 };
 
@@ -99,6 +119,34 @@ const strata_error* strata_watch_next(strata_watch* watch, int64_t timeout_ms,
 const strata_error* strata_watch_stop(strata_watch* watch) {
   return With<Watch>(watch, [](const std::shared_ptr<Watch>& found) {
     found->Stop();
+    return Status::Ok();
+  });
+}
+
+const strata_error* strata_poller_new(strata_poller** poller) {
+  return Create(
+      poller, []() -> StatusOr<strata_poller*> { return NewHandle<Poller>(); });
+}
+
+const strata_error* strata_poller_arm(strata_poller* poller,
+                                      strata_watch* watch, uint64_t tag) {
+  return With<Watch>(watch, [&](const std::shared_ptr<Watch>& found) -> Status {
+    ASSIGN_OR_RETURN(const auto queue, Find<Poller>(poller));
+    return found->Arm(queue.get(), tag);
+  });
+}
+
+const strata_error* strata_poller_wait(strata_poller* poller,
+                                       int64_t timeout_ms, uint64_t* tags,
+                                       size_t capacity, size_t* count) {
+  return Guard([&]() -> Status {
+    if (count == nullptr) return NullError("count");
+    *count = 0;
+    if (tags == nullptr) return NullError("tags");
+    if (capacity == 0) return InvalidArgumentError("capacity must be positive");
+    ASSIGN_OR_RETURN(const auto queue, Find<Poller>(poller));
+    ASSIGN_OR_RETURN(*count,
+                     queue->Wait(ToTimeout(timeout_ms), {tags, capacity}));
     return Status::Ok();
   });
 }

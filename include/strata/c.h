@@ -37,6 +37,7 @@ typedef struct strata_view strata_view;
 typedef struct strata_iterator strata_iterator;
 typedef struct strata_changes strata_changes;
 typedef struct strata_watch strata_watch;
+typedef struct strata_poller strata_poller;
 typedef struct strata_batch strata_batch;
 typedef struct strata_loader strata_loader;
 
@@ -72,7 +73,8 @@ enum {
 
 typedef struct strata_error {
   int code;
-  const char* message;
+  const char* message;  // etcd's, where etcd has this error
+  const char* text;     // for printing: an embedded store's does not name etcd
 } strata_error;
 
 // Flags. A flag that does not apply to a call is STRATA_INVALID_ARGUMENT.
@@ -127,6 +129,25 @@ const char* strata_version(void);
 // Frees an error, a result or a handle. NULL and freed handles are ignored.
 // Freeing a strata_db closes it, and freeing a strata_watch stops it.
 void strata_free(const void* object);
+
+// --- The log ---
+
+enum {
+  STRATA_LOG_DEBUG = 0,
+  STRATA_LOG_INFO = 1,
+  STRATA_LOG_WARNING = 2,
+  STRATA_LOG_ERROR = 3
+};
+
+// Calls come one at a time, on a thread that does nothing else, so the function
+// may block and may call the library. `line` is valid until it returns. If it
+// falls 1 MiB behind, lines are dropped, and a warning says how many.
+typedef void (*strata_log)(void* context, int level, const char* line);
+// Sets the function that receives the log of this process's stores, from
+// `level` up; NULL removes it. A store that is opened while there is none has
+// no log, and prints only the warnings of its archive, to stderr. A function
+// that is replaced is not running when this returns, unless it is the caller.
+const strata_error* strata_set_logger(int level, strata_log log, void* context);
 
 // --- Opening and closing. `options` is NULL, or a NULL-terminated array of
 // "name=value" strings; docs/c.md lists them. ---
@@ -355,6 +376,20 @@ const strata_error* strata_watch_next(strata_watch* watch, int64_t timeout_ms,
 // Makes a waiting strata_watch_next, and later ones, return STRATA_CANCELED.
 const strata_error* strata_watch_stop(strata_watch* watch);
 
+// --- Pollers: one thread waits for many watches, of any stores. ---
+
+const strata_error* strata_poller_new(strata_poller** poller);
+// Makes the poller report `tag` once, when strata_watch_next may have changes
+// or an error. Then read the watch with a timeout of 0, and arm it again.
+const strata_error* strata_poller_arm(strata_poller* poller,
+                                      strata_watch* watch, uint64_t tag);
+// Waits for tags, and stores up to `capacity`. On timeout, `*count` is 0. A
+// negative timeout waits without limit. Freeing the poller ends the wait with
+// STRATA_CANCELED.
+const strata_error* strata_poller_wait(strata_poller* poller,
+                                       int64_t timeout_ms, uint64_t* tags,
+                                       size_t capacity, size_t* count);
+
 // --- Leases ---
 
 typedef struct strata_lease_info {
@@ -446,6 +481,31 @@ const strata_error* strata_snapshot(strata_db* db, const char* path);
 const strata_error* strata_shrink(strata_db* db);
 // Moves a store that was opened with read_only=true to the latest revision.
 const strata_error* strata_refresh(strata_db* db);
+
+// --- Backups ---
+
+// The fields of strata::ArchiveStatus.
+typedef struct strata_archive_status {
+  int64_t revision;  // the newest that can be restored; 0: none is known
+  int64_t lag_ms;
+  uint64_t backlog_bytes;
+  uint64_t gaps;
+  // Why archiving fails now, or NULL. Freed with this status.
+  const strata_error* error;
+} strata_archive_status;
+
+// These two return STRATA_FAILED_PRECONDITION without the option archive_url.
+const strata_error* strata_get_archive_status(
+    strata_db* db, const strata_archive_status** status);
+// Waits until `revision` (0: the current one) can be restored, or returns
+// STRATA_DEADLINE_EXCEEDED. A negative timeout waits without limit.
+const strata_error* strata_wait_archived(strata_db* db, int64_t revision,
+                                         int64_t timeout_ms);
+// Creates a store in `directory` from a snapshot file or an archive's URL, as
+// in <strata/restore.h>. `revision` may be NULL.
+const strata_error* strata_restore(const char* source, const char* directory,
+                                   const char* const* options,
+                                   int64_t* revision);
 
 #ifdef __cplusplus
 }  // extern "C"

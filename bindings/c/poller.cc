@@ -1,0 +1,52 @@
+#include "bindings/c/poller.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "base/loop/timer_queue.h"
+
+namespace strata::c {
+
+std::function<void()> Poller::Reporter(uint64_t tag) {
+  return [self = shared_from_this(),
+          node = std::make_shared<std::list<uint64_t>>(1, tag)] {
+    const MutexLock lock(&self->mutex_);
+    self->ready_.splice(self->ready_.end(), *node);
+    self->changed_.NotifyAll();
+  };
+}
+
+void Poller::ReportSoon(uint64_t tag) {
+  constexpr Duration kPause = std::chrono::milliseconds(20);
+  const MutexLock lock(&mutex_);
+  if (delayed_.empty()) delayed_until_ = clock_->Now() + kPause;
+  delayed_.push_back(tag);
+  changed_.NotifyAll();
+}
+
+StatusOr<size_t> Poller::Wait(Duration timeout, std::span<uint64_t> tags) {
+  const Time deadline = clock_->Now() + BoundedDelay(timeout);
+  const MutexLock lock(&mutex_);
+  for (;;) {
+    if (freed_) return Status(Code::kCanceled, "the poller was freed");
+    const Time now = clock_->Now();
+    if (now >= delayed_until_) ready_.splice(ready_.end(), delayed_);
+    if (!ready_.empty() || now >= deadline) break;
+    const Time until =
+        delayed_.empty() ? deadline : std::min(deadline, delayed_until_);
+    changed_.WaitFor(&mutex_, until - now);
+  }
+  size_t count = 0;
+  for (; count < tags.size() && !ready_.empty(); ready_.pop_front()) {
+    tags[count++] = ready_.front();
+  }
+  return count;
+}
+
+void Poller::OnFree() {
+  const MutexLock lock(&mutex_);
+  freed_ = true;
+  changed_.NotifyAll();
+}
+
+}  // namespace strata::c
