@@ -51,6 +51,15 @@ class CoreTest(stores.Case):
         self.assertEqual(results, pickle.loads(pickle.dumps(results)))
         self.assertRaises(dataclasses.FrozenInstanceError, setattr, results[0], "revision", 3)
 
+    def test_a_put_result_that_is_kept_does_not_change(self) -> None:
+        results = (self.db.put(b"k", b"") for _ in range(9))
+        self.assertEqual([2, 5, 8], [each.revision for each in list(itertools.islice(results, 0, None, 3))])
+
+    def test_seeks_of_any_length(self) -> None:
+        expected, iterator = self.fill(100), self.db.iterator()
+        for start, count in enumerate([1, 3, 0, 40, 10, 10, 11, 200]):
+            self.assertEqual(expected[start:][:count], list(itertools.islice(iterator.seek(b"%05d" % start), count)))
+
     def test_arguments(self) -> None:
         db, lease = self.db, self.db.lease(600)
         first = db.put(value=memoryview(b"v-w")[::2], key=b"k", lease=lease, previous=0, sync=1).revision

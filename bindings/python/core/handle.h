@@ -7,7 +7,8 @@
 namespace strata::python {
 
 // An instance of _core.Handle, the base class of the module's other types.
-// Python allocates it zeroed, and a subclass in the package calls _attach.
+// Python allocates it zeroed, and a subclass in the package calls _attach,
+// except for an Iterator.
 struct Handle {
   PyObject head;
   const Module* module;  // the object's type keeps it alive

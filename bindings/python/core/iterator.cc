@@ -1,8 +1,7 @@
-// Iterator.__next__ and Iterator.seek.
-#include <algorithm>
+#include "bindings/python/core/iterator.h"
 
-#include "bindings/python/core/arguments.h"
-#include "bindings/python/core/handle.h"
+#include <algorithm>
+#include <utility>
 
 namespace strata::python {
 namespace {
@@ -16,18 +15,23 @@ struct IteratorObject {
 
   // Takes ownership of `result`, which may be null.
   void SetPage(const strata_result* result) {
-    if (page != nullptr) free_page(page);
-    if (result != nullptr) free_page = handle.module->free;
+    if (page != nullptr) free_object(page);
     page = result;
     unread = result == nullptr ? 0 : result->record_count;
+  }
+
+  void Release() {
+    SetPage(nullptr);
+    if (free_object != nullptr) free_object(handle.c_handle);
   }
 
   Handle handle;
   const strata_result* page;
   // A copy: at exit the collector may destroy the module before this object.
-  decltype(&strata_free) free_page;
+  decltype(&strata_free) free_object;
   size_t unread;  // records at the end of the page
-  size_t limit;   // of the last page; 0 at the start and after a seek
+  size_t limit;   // of the next page
+  size_t taken;   // records since the last seek
   bool reverse;
   bool interrupted;  // _dispatch sets it, and then raises AbortedError
 };
@@ -41,18 +45,19 @@ PyObject* LoadPage(PyObject* self, PyObject* /*unused*/) {
   IteratorObject& it = IteratorOf(self);
   const Module& module = *it.handle.module;
   it.SetPage(nullptr);
-  it.limit = std::clamp(2 * it.limit, kFirstPage, kLargestPage);
+  const size_t limit = it.limit;
+  it.limit = std::clamp(2 * limit, kFirstPage, kLargestPage);
   const strata_result* page = nullptr;
   if (!Call(module, it.reverse ? module.prev : module.next, it.c_iterator(),
-            it.limit, &page)) {
+            limit, &page)) {
     return nullptr;
   }
   it.SetPage(page);
   return Py_NewRef(Py_None);
 }
 
-PyObject* DiscardPage(PyObject* self, PyObject* /*unused*/) {
-  IteratorOf(self).SetPage(nullptr);
+PyObject* ReleaseIterator(PyObject* self, PyObject* /*unused*/) {
+  IteratorOf(self).Release();
   return Py_NewRef(Py_None);
 }
 
@@ -68,6 +73,7 @@ PyObject* NextRecord(PyObject* self) {
     if (!loaded || it.unread == 0) return nullptr;  // an error, or the end
   }
   const size_t index = it.page->record_count - it.unread--;
+  ++it.taken;
   PyObject* const record =
       it.handle.records.Get(*it.handle.module, it.page->records[index]);
   // After a MemoryError, the next call returns this record.
@@ -95,7 +101,9 @@ PyObject* SeekIterator(PyObject* self, PyObject* const* args, Py_ssize_t count,
     return PyObject_CallMethod(self, "_dispatch", "sO", "_seek", key.get());
   }
   it.SetPage(nullptr);
-  it.limit = 0;
+  // A program tends to read the same number of records after each seek.
+  const size_t taken = std::exchange(it.taken, 0);
+  it.limit = taken == 0 ? kFirstPage : std::min(taken, kFirstPage);
   if (!Call(module, it.reverse ? module.seek_for_prev : module.seek,
             it.c_iterator(), Borrow(key.get()))) {
     return nullptr;
@@ -104,7 +112,7 @@ PyObject* SeekIterator(PyObject* self, PyObject* const* args, Py_ssize_t count,
 }
 
 void DeallocateIterator(PyObject* self) {
-  IteratorOf(self).SetPage(nullptr);
+  IteratorOf(self).Release();
   DeallocateHandle(self);
 }
 
@@ -115,10 +123,9 @@ PyMethodDef iterator_methods[] = {
      "`key`. Returns the iterator."},
     {"_seek", AsMethod(SeekIterator<true>), kFastCall, nullptr},
     {"_load_page", LoadPage, METH_NOARGS, nullptr},
-    {"_discard_page", DiscardPage, METH_NOARGS, nullptr},
+    {"_release", ReleaseIterator, METH_NOARGS, nullptr},
     {}};
 PyMemberDef iterator_members[] = {
-    {"_reverse", T_BOOL, offsetof(IteratorObject, reverse), 0, nullptr},
     {"_interrupted", T_BOOL, offsetof(IteratorObject, interrupted), 0, nullptr},
     {}};
 PyType_Slot iterator_slots[] = {
@@ -130,6 +137,62 @@ PyType_Slot iterator_slots[] = {
     {}};
 
 }  // namespace
+
+bool ScanArguments::Convert(const Module& module, PyObject* const* values) {
+  strata_bytes* const fields[] = {&scan.prefix, &scan.begin, &scan.end};
+  for (int i = 0; i < 3; ++i) {
+    const bool unset = values[i] == nullptr || values[i] == Py_None;
+    bounds[i] =
+        unset ? Ref(Py_NewRef(Py_None)) : ToBytes(module, values[i], kNames[i]);
+    if (!bounds[i]) return false;
+    if (!unset) *fields[i] = Borrow(bounds[i].get());
+  }
+  // No key is below b"", but for the C API that is no bound.
+  if (scan.end.data != nullptr && scan.end.size == 0) scan.end = {"\0", 1};
+  const int backwards = values[4] == nullptr ? 0 : PyObject_IsTrue(values[4]);
+  if (backwards < 0) return false;
+  const int keys_only = values[5] == nullptr ? 0 : PyObject_IsTrue(values[5]);
+  if (keys_only < 0) return false;
+  reverse = backwards != 0;
+  scan.flags = keys_only != 0 ? STRATA_KEYS_ONLY : 0;
+  return ToRevision(module, values[3], &scan.revision);
+}
+
+PyObject* ScanArguments::Dispatch(PyObject* source) const {
+  return PyObject_CallMethod(source, "_dispatch", "sOOOLiI", "_iterator",
+                             bounds[0].get(), bounds[1].get(), bounds[2].get(),
+                             scan.revision, reverse ? 1 : 0, scan.flags);
+}
+
+PyObject* WrapIterator(PyObject* source, strata_iterator* iterator,
+                       bool reverse) {
+  const Module& module = *HandleOf(source).module;
+  const Ref type(PyObject_GetAttr(source, module.iterator_type_name));
+  Ref self(
+      type ? PyType_GenericAlloc(reinterpret_cast<PyTypeObject*>(type.get()), 0)
+           : nullptr);
+  if (!self) {
+    module.free(iterator);
+    return nullptr;
+  }
+  IteratorObject& it = IteratorOf(self.get());
+  it.handle.module = &module;
+  it.handle.c_handle = iterator;
+  it.handle.direct = HandleOf(source).direct;
+  it.free_object = module.free;
+  it.limit = kFirstPage;
+  it.reverse = reverse;
+  int64_t revision = 0;
+  if (!Check(module, module.iterator_revision(iterator, &revision))) {
+    return nullptr;
+  }
+  const Ref number(PyLong_FromLongLong(revision));
+  const bool ok =
+      number &&
+      PyObject_SetAttr(self.get(), module.revision_name, number.get()) == 0 &&
+      PyObject_SetAttr(self.get(), module.store_name, source) == 0;
+  return ok ? self.release() : nullptr;
+}
 
 PyType_Spec iterator_spec = {"strata._core.Iterator", sizeof(IteratorObject), 0,
                              kTypeFlags, iterator_slots};

@@ -4,6 +4,7 @@
 
 #include "bindings/python/core/arguments.h"
 #include "bindings/python/core/handle.h"
+#include "bindings/python/core/iterator.h"
 
 namespace strata::python {
 namespace {
@@ -87,7 +88,7 @@ struct PutArguments {
   int64_t lease = 0;
 };
 
-PyObject* PutKey(const Handle& db, const PutArguments& put, PyObject* sync) {
+PyObject* PutKey(Handle& db, const PutArguments& put, PyObject* sync) {
   unsigned flags = 0;
   if (sync != Py_None) {
     const int wait = PyObject_IsTrue(sync);
@@ -100,7 +101,7 @@ PyObject* PutKey(const Handle& db, const PutArguments& put, PyObject* sync) {
             Borrow(put.value.get()), put.lease, flags, &revision)) {
     return nullptr;
   }
-  return NewPutResult(*db.module, revision);
+  return db.records.GetPutResult(*db.module, revision);
 }
 
 template <bool kDispatched>
@@ -111,7 +112,7 @@ PyObject* DbPut(PyObject* self, PyObject* const* args, Py_ssize_t count,
   static constexpr Signature kSignature = {"Db.put", kNames,
                                            kDispatched ? 4 : 2};
   PyObject* values[5] = {};
-  const Handle& db = HandleOf(self);
+  Handle& db = HandleOf(self);
   PutArguments put;
   if (!Parse(kSignature, args, count, keywords, values) || !CheckOpen(self) ||
       !put.Convert(*db.module, values)) {
@@ -166,6 +167,9 @@ PyMethodDef db_methods[] = {
      "put($self, key, value, *, lease=None, previous=False, sync=None)\n--\n\n"
      "Sets a key, and returns a PutResult. "
      "`sync` is as in write(), and excludes `previous`."},
+    {"iterator", AsMethod(NewIterator<strata_db, false>), kFastCall,
+     kNewIteratorHelp},
+    {"_iterator", AsMethod(NewIterator<strata_db, true>), kFastCall, nullptr},
     {"_get", AsMethod(DbGet<true>), kFastCall, nullptr},
     {"_put", AsMethod(DbPut<true>), kFastCall, nullptr},
     {}};
@@ -175,6 +179,9 @@ PyMethodDef view_methods[] = {
     {"get", AsMethod(ViewGet<false>), kFastCall,
      "get($self, key)\n--\n\n"
      "Returns the key's Record, or None if it does not exist."},
+    {"iterator", AsMethod(NewIterator<strata_view, false>), kFastCall,
+     kNewIteratorHelp},
+    {"_iterator", AsMethod(NewIterator<strata_view, true>), kFastCall, nullptr},
     {"_get", AsMethod(ViewGet<true>), kFastCall, nullptr},
     {}};
 PyType_Slot view_slots[] = {{Py_tp_methods, view_methods}, {}};

@@ -45,6 +45,30 @@ PyObject* LoadPairs(PyObject* self, PyObject* args) {
   return Py_NewRef(Py_None);
 }
 
+// Runs on the library's logging thread, without the GIL.
+void ForwardLogLine(void* context, int level, const char* line) {
+  auto* const function = static_cast<PyObject*>(context);
+  const PyGILState_STATE state = PyGILState_Ensure();
+  if (!Ref(PyObject_CallFunction(function, "iy", level, line))) {
+    PyErr_WriteUnraisable(function);
+  }
+  PyGILState_Release(state);
+}
+
+// set_logger(level, function or None). The caller keeps the function alive. A
+// cffi callback would need memory that is both writable and executable.
+PyObject* SetLogger(PyObject* self, PyObject* args) {
+  const Module& module = StateOf(self);
+  int level = 0;
+  PyObject* function = nullptr;
+  if (PyArg_ParseTuple(args, "iO", &level, &function) == 0 ||
+      !Call(module, module.set_logger, level,
+            function == Py_None ? nullptr : ForwardLogLine, function)) {
+    return nullptr;
+  }
+  return Py_NewRef(Py_None);
+}
+
 bool FindFunctions(Module* module) {
   const auto find = [module]<typename F>(const char* name, F* function) {
     const Ref address(
@@ -60,6 +84,10 @@ bool FindFunctions(Module* module) {
          find("strata_write_key", &module->write_key) &&
          find("strata_batch_put", &module->batch_put) &&
          find("strata_loader_put", &module->loader_put) &&
+         find("strata_set_logger", &module->set_logger) &&
+         find("strata_iterator_new", &module->db_iterator) &&
+         find("strata_view_iterator", &module->view_iterator) &&
+         find("strata_iterator_revision", &module->iterator_revision) &&
          find("strata_iterator_next", &module->next) &&
          find("strata_iterator_prev", &module->prev) &&
          find("strata_iterator_seek", &module->seek) &&
@@ -83,6 +111,9 @@ bool FindObjects(Module* module) {
              PyObject_GetAttrString(results.get(), "Record")) &&
          set(&module->put_result_type,
              PyObject_GetAttrString(results.get(), "PutResult")) &&
+         set(&module->iterator_type_name,
+             PyUnicode_InternFromString("_iterator_type")) &&
+         set(&module->store_name, PyUnicode_InternFromString("_store")) &&
          set(&module->revision_name, PyUnicode_InternFromString("revision")) &&
          set(&module->previous_name, PyUnicode_InternFromString("previous"));
 }
@@ -108,10 +139,11 @@ int InitializeModule(PyObject* self) {
   return PyModule_AddIntConstant(self, "LARGEST_PAGE", kLargestPage);
 }
 
-std::array<PyObject*, 5> ObjectsOf(PyObject* self) {
+std::array<PyObject*, 7> ObjectsOf(PyObject* self) {
   const Module& module = StateOf(self);
-  return {module.native, module.record_type, module.put_result_type,
-          module.revision_name, module.previous_name};
+  return {module.native,        module.record_type,   module.put_result_type,
+          module.revision_name, module.previous_name, module.iterator_type_name,
+          module.store_name};
 }
 
 int TraverseModule(PyObject* self, visitproc visit, void* arg) {
@@ -128,6 +160,7 @@ void FreeModule(void* self) {
 PyMethodDef module_functions[] = {
     {"records", ConvertRecords, METH_VARARGS, nullptr},
     {"load", LoadPairs, METH_VARARGS, nullptr},
+    {"set_logger", SetLogger, METH_VARARGS, nullptr},
     {}};
 PyModuleDef_Slot module_slots[] = {
     {Py_mod_exec, reinterpret_cast<void*>(InitializeModule)}, {}};
@@ -145,8 +178,9 @@ PyModuleDef module_definition = {.m_base = PyModuleDef_HEAD_INIT,
 
 bool Check(const Module& module, const strata_error* error) {
   if (error == nullptr) return true;
-  const Ref exception(PyObject_CallMethod(module.native, "to_exception", "iy",
-                                          error->code, error->message));
+  const Ref exception(PyObject_CallMethod(module.native, "to_exception", "iyy",
+                                          error->code, error->message,
+                                          error->text));
   module.free(error);
   if (exception) {
     PyErr_SetObject(PyExceptionInstance_Class(exception.get()),

@@ -38,15 +38,21 @@ struct Module {
   decltype(&strata_write_key) write_key;
   decltype(&strata_batch_put) batch_put;
   decltype(&strata_loader_put) loader_put;
+  decltype(&strata_iterator_new) db_iterator;
+  decltype(&strata_view_iterator) view_iterator;
+  decltype(&strata_iterator_revision) iterator_revision;
   decltype(&strata_iterator_next) next;
   decltype(&strata_iterator_prev) prev;
   decltype(&strata_iterator_seek) seek;
   decltype(&strata_iterator_seek_for_prev) seek_for_prev;
+  decltype(&strata_set_logger) set_logger;
 
   PyObject* native;  // strata._native
   PyObject* record_type;
   PyObject* put_result_type;
-  // The names of PutResult's fields.
+  // The names of attributes.
+  PyObject* iterator_type_name;
+  PyObject* store_name;
   PyObject* revision_name;
   PyObject* previous_name;
   // A tuple consists only of its items. From 3.14 on it also caches its hash.

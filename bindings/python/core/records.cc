@@ -81,17 +81,24 @@ PyObject* NewRecord(const Module& module, const strata_record& source) {
   return record.release();
 }
 
-PyObject* NewPutResult(const Module& module, int64_t revision) {
+// A frozen dataclass initializes itself with the generic setter too.
+PyObject* RecordPool::GetPutResult(const Module& module, int64_t revision) {
   const Ref number(PyLong_FromLongLong(revision));
   if (!number) return nullptr;
-  Ref result(Allocate(module.put_result_type, 0));
-  // This is how a frozen dataclass initializes itself.
-  const auto set = [&result](PyObject* name, PyObject* value) {
-    return PyObject_GenericSetAttr(result.get(), name, value) == 0;
-  };
-  const bool ok = result && set(module.revision_name, number.get()) &&
-                  set(module.previous_name, Py_None);
-  return ok ? result.release() : nullptr;
+  if (put_result_ == nullptr || Py_REFCNT(put_result_) != 1) {
+    Ref created(Allocate(module.put_result_type, 0));
+    if (!created || PyObject_GenericSetAttr(created.get(), module.previous_name,
+                                            Py_None) != 0) {
+      return nullptr;
+    }
+    const Ref replaced(std::exchange(put_result_, created.release()));
+  }
+  if (PyObject_GenericSetAttr(put_result_, module.revision_name,
+                              number.get()) != 0) {
+    return nullptr;
+  }
+  Py_INCREF(put_result_);
+  return put_result_;
 }
 
 PyObject* RecordPool::Get(const Module& module, const strata_record& source) {
@@ -118,6 +125,7 @@ PyObject* RecordPool::Get(const Module& module, const strata_record& source) {
 
 void RecordPool::Clear() {
   for (Slot& slot : slots_) Py_CLEAR(slot.record);
+  Py_CLEAR(put_result_);
 }
 
 }  // namespace strata::python

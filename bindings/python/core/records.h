@@ -12,8 +12,6 @@ namespace strata::python {
 // such as a finalizer that frees it.
 PyObject* NewRecord(const Module& module, const strata_record& source);
 
-PyObject* NewPutResult(const Module& module, int64_t revision);
-
 // Creating and destroying a Record costs more than reading it from the store.
 // So, as zip() does with its tuples, this refills an earlier Record to which
 // the program has no reference left. Zeroed memory is an empty pool.
@@ -24,6 +22,8 @@ class RecordPool {
 
   // Like NewRecord.
   PyObject* Get(const Module& module, const strata_record& source);
+  // Returns a PutResult, which is reused in the same way.
+  PyObject* GetPutResult(const Module& module, int64_t revision);
   void Clear();
 
  private:
@@ -35,6 +35,7 @@ class RecordPool {
   // Two, because a loop variable holds one while the next is read.
   std::array<Slot, 2> slots_;
   size_t turn_;
+  PyObject* put_result_;
 };
 
 }  // namespace strata::python

@@ -4,17 +4,21 @@
         db.put(b"color", b"blue")
         print(db.get(b"color").value)
 
-docs/python.md is the manual.
+strata.aio has the same calls for asyncio. docs/python.md is the manual.
 """
+import importlib as _importlib
+import typing as _typing
+
 from . import _native
 from ._batch import Batch
 from ._db import Db
 from ._iterators import Changes, Iterator, Watch
 from ._lease import Lease
 from ._member import Leadership, Member, MemberInfo
-from ._open import connect, member, open
+from ._open import connect, member, open, restore
 from ._operations import Compare, Delete, Operation, Put, Range, Txn
-from ._results import Change, DeleteResult, LeaseInfo, PutResult, RangeResult, Record, Response, Stats, TxnResult
+from ._results import (ArchiveStatus, Change, DeleteResult, LeaseInfo, PutResult, RangeResult, Record, Response, Stats,
+                       TxnResult)
 from ._view import View
 from .errors import (AbortedError, AlreadyExistsError, CanceledError, ClosedError, CompactedError, DataLossError,
                      DeadlineExceededError, Error, FailedPreconditionError, ForkedError, InternalError,
@@ -24,8 +28,8 @@ from .errors import (AbortedError, AlreadyExistsError, CanceledError, ClosedErro
 __version__: str = _native.ffi.string(_native.lib.strata_version()).decode()
 
 __all__ = [
-    "open", "member", "connect", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
-    "Leadership", "MemberInfo",
+    "open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
+    "Leadership", "MemberInfo", "ArchiveStatus",
     "Compare", "Operation", "Put", "Delete", "Range", "Txn",
     "Record", "Change", "Response", "PutResult", "DeleteResult", "RangeResult", "TxnResult", "LeaseInfo", "Stats",
     "Error", "AbortedError", "AlreadyExistsError", "CanceledError", "ClosedError", "CompactedError", "DataLossError",
@@ -33,3 +37,10 @@ __all__ = [
     "NotFoundError", "OutOfMemoryError", "OutOfRangeError", "PermissionDeniedError", "ResourceExhaustedError",
     "UnauthenticatedError", "UnavailableError", "UnimplementedError",
 ]
+
+if not _typing.TYPE_CHECKING:
+    def __getattr__(name: str) -> object:
+        """Imports strata.aio on first use, because asyncio is slow to import."""
+        if name == "aio":
+            return _importlib.import_module(".aio", __name__)
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

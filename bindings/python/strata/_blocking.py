@@ -6,14 +6,31 @@ and discards the result.
 """
 import os
 import queue
+import signal
 import threading
 from collections.abc import Callable
 from typing import Any, Protocol, TypeVar
+
+from . import errors
 
 T = TypeVar("T")
 
 # A signal that is delivered to another thread does not wake the main thread, so waits are sliced.
 SIGNAL_CHECK_SECONDS = 0.1
+# All but those that a thread's own faults raise.
+_PROGRAM_SIGNALS = signal.valid_signals() - {signal.SIGBUS, signal.SIGSEGV, signal.SIGFPE, signal.SIGILL, signal.SIGSYS}
+
+
+def start_thread(name: str, function: Callable[[], object]) -> None:
+    """Starts a daemon thread that takes none of the program's signals."""
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, ())
+    try:
+        signal.pthread_sigmask(signal.SIG_BLOCK, _PROGRAM_SIGNALS)
+        threading.Thread(target=function, name=name, daemon=True).start()
+    except RuntimeError as cause:
+        raise errors.ResourceExhaustedError(f"cannot start the thread {name}: {cause}") from cause
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
 class Runner(Protocol):
@@ -58,7 +75,7 @@ def _take_worker() -> queue.SimpleQueue[_Job]:
     if _idle:
         return _idle.pop()
     inbox: queue.SimpleQueue[_Job] = queue.SimpleQueue()
-    threading.Thread(target=_work, args=(inbox,), name="strata-call", daemon=True).start()
+    start_thread("strata-call", lambda: _work(inbox))
     return inbox
 
 

@@ -12,10 +12,11 @@ from ._blocking import Runner, interruptibly
 from ._iterators import Changes, Watch
 from ._keys import Scan, select
 from ._lease import Lease
-from ._native import Bytes, Path, address, c_bytes, c_string, check, integer, lib, owned, to_bytes, to_int
+from ._native import (Bytes, Path, address, c_bytes, c_string, check, from_c_error, integer, lib, owned, to_bytes,
+                      to_int, to_milliseconds)
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
 from ._responses import to_changes
-from ._results import Change, DeleteResult, Response, Stats, TxnResult
+from ._results import ArchiveStatus, Change, DeleteResult, Record, Response, Stats, TxnResult
 from ._view import Reader, View
 
 # A bulk load passes this much at a time to its Runner, which may switch threads for each call.
@@ -42,7 +43,7 @@ class Db(_core.Db, Reader):
     """An embedded store (strata.open), a cluster member (strata.member) or a client (strata.connect). Thread-safe."""
 
     def __init__(self, handle: Any, run: Runner) -> None:
-        super().__init__(handle, run, lib.strata_execute, lib.strata_iterator_new)
+        super().__init__(handle, run, lib.strata_execute)
 
     def close(self) -> None:
         """Flushes and closes the store. Waiting calls and watches raise ClosedError. May be called again."""
@@ -54,7 +55,7 @@ class Db(_core.Db, Reader):
         finally:
             self._closed = True  # the handle is freed by the collector, as other threads may be using it
 
-    # Reads; get() is in _core.
+    # Reads; get() and iterator() are in _core.
 
     def view(self, revision: int = 0) -> View:
         """Returns the store at one revision, for several reads that must agree."""
@@ -76,7 +77,7 @@ class Db(_core.Db, Reader):
         scan = Scan(prefix, begin, end, to_int(until, "until"), to_flags(previous=previous))
         first = to_int(after, "after")
         handle = self._run(lambda: owned("strata_changes", lib.strata_changes_new, self._handle, scan.pointer, first))
-        return Changes(handle, self, self._run)
+        return Changes(handle, self)
 
     def watch(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
               end: Bytes | None = None, start_revision: int = 0, previous: bool = False, puts: bool = True,
@@ -119,11 +120,14 @@ class Db(_core.Db, Reader):
 
         It is not atomic: after an error the store has the pairs up to some point. A limit of 0 is the default.
         """
-        limits = to_int(batch_puts, "batch_puts"), to_int(batch_bytes, "batch_bytes")
-        loader = owned("strata_loader", lib.strata_loader_new, self._handle, *limits)
+        loader = self._new_loader(batch_puts, batch_bytes)
         for chunk in _chunks(pairs):
             self._run(functools.partial(_load_chunk, loader, chunk))
         return self._run(lambda: integer(lib.strata_loader_finish, loader))
+
+    def _new_loader(self, batch_puts: int, batch_bytes: int) -> Any:
+        limits = to_int(batch_puts, "batch_puts"), to_int(batch_bytes, "batch_bytes")
+        return owned("strata_loader", lib.strata_loader_new, self._handle, *limits)
 
     def txn(self, when: Iterable[Compare] = (), then: Iterable[Operation] = (),
             otherwise: Iterable[Operation] = ()) -> TxnResult:
@@ -144,14 +148,18 @@ class Db(_core.Db, Reader):
         """
         for _ in range(attempts):
             current = self.get(key)
-            seen = current.mod_revision if current else 0
-            value = edit(current.value if current else None)
-            if value is None:
-                return seen
-            put = Put(key, value, keep_lease=current is not None)
-            if result := self.txn([Compare(key, "mod_revision", "==", seen)], [put]):
-                return result.revision
+            revision = self._replace(key, current, edit(current.value if current else None))
+            if revision is not None:
+                return revision
         raise errors.AbortedError(f"another writer changed the key in each of {attempts} attempts")
+
+    def _replace(self, key: Bytes, current: Record | None, value: Bytes | None) -> int | None:
+        """One attempt of update(); None after a conflict."""
+        seen = current.mod_revision if current else 0
+        if value is None:
+            return seen
+        result = self.txn([Compare(key, "mod_revision", "==", seen)], [Put(key, value, keep_lease=current is not None)])
+        return result.revision if result else None
 
     # Leases
 
@@ -186,9 +194,23 @@ class Db(_core.Db, Reader):
         self._run(lambda: check(lib.strata_compact(self._handle, at)))
 
     def snapshot(self, path: Path) -> None:
-        """Writes a backup in the format of `etcdctl snapshot save`."""
+        """Writes a backup in the format of `etcdctl snapshot save`, for strata.restore()."""
         name = c_string(path, "path")
         interruptibly(lambda: check(lib.strata_snapshot(self._handle, name)))
+
+    def archive_status(self) -> ArchiveStatus:
+        """Returns the state of the continuous backup. Raises FailedPreconditionError without `archive_url`."""
+        c = self._run(lambda: owned("strata_archive_status", lib.strata_get_archive_status, self._handle))
+        error = from_c_error(c.error) if c.error else None
+        return ArchiveStatus(c.revision, c.lag_ms / 1000, c.backlog_bytes, c.gaps, error)
+
+    def wait_archived(self, revision: int = 0, *, timeout: float | None = None) -> None:
+        """Uploads now, and waits until `revision` (0: the current one) can be restored from the archive.
+
+        After `timeout` seconds, raises DeadlineExceededError with the archive's error.
+        """
+        arguments = to_int(revision, "revision"), to_milliseconds(timeout)
+        interruptibly(lambda: check(lib.strata_wait_archived(self._handle, *arguments)))
 
     def shrink(self) -> None:
         """Returns the free space in the database file to the file system."""

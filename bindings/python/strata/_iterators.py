@@ -7,7 +7,7 @@ from types import TracebackType
 from typing import Any, NoReturn, cast
 
 from . import _core, errors
-from ._blocking import SIGNAL_CHECK_SECONDS, Runner, T, directly
+from ._blocking import SIGNAL_CHECK_SECONDS, T
 from ._native import Self, check, ffi, integer, lib, owned, to_seconds
 from ._resource import Resource
 from ._responses import to_changes
@@ -17,10 +17,9 @@ from ._results import Change
 class _Cursor(Resource):
     """A C cursor, which is read one page at a time."""
 
-    def __init__(self, handle: Any, store: object, run: Runner) -> None:
-        super().__init__(handle, run is directly)
+    def __init__(self, handle: Any, store: Resource) -> None:
+        super().__init__(handle)
         self._store = store  # the collector would close it
-        self._run = run
         self._interrupted = False
 
     def _move(self, call: Callable[[Any], T]) -> T:
@@ -30,7 +29,7 @@ class _Cursor(Resource):
             raise errors.AbortedError("the iterator was interrupted and could skip records; create a new one")
         self._interrupted = True
         try:
-            result = self._run(lambda: call(handle))
+            result = self._store._run(lambda: call(handle))
         except errors.Error:
             self._interrupted = False
             raise
@@ -41,25 +40,23 @@ class _Cursor(Resource):
 class Iterator(_core.Iterator, _Cursor):
     """Yields records in key order, at one revision, in bounded memory."""
 
-    def __init__(self, handle: Any, store: object, run: Runner, reverse: bool) -> None:
-        super().__init__(handle, store, run)
-        self._reverse = bool(reverse)
-        self.revision = integer(lib.strata_iterator_revision, handle)
+    revision: int
+    _owned = ffi.NULL  # _core creates the object, and owns its handle
 
     def _dispatch(self, method: str, *arguments: object) -> object:
         call: Callable[..., object] = getattr(self, method)
         return self._move(lambda _: call(*arguments))
 
     def close(self) -> None:
-        super().close()
-        self._discard_page()
+        self._closed = True
+        self._release()
 
 
 class Changes(_Cursor):
     """Yields past changes, oldest first, and ends at revision `until`."""
 
-    def __init__(self, handle: Any, store: object, run: Runner) -> None:
-        super().__init__(handle, store, run)
+    def __init__(self, handle: Any, store: Resource) -> None:
+        super().__init__(handle, store)
         self._page: collections.deque[Change] = collections.deque()
         self._limit = _core.FIRST_PAGE
         self.until = integer(lib.strata_changes_until, handle)

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from types import TracebackType
 
 from . import errors
-from ._blocking import Runner, T
+from ._blocking import Runner, T, start_thread
 from ._native import Self, check, from_c_bytes, integer, lib, owned
 from ._resource import Resource
 from ._results import LeaseInfo
@@ -66,13 +66,17 @@ class Lease:
         return LeaseInfo(c.ttl_seconds, c.remaining_ms / 1000, [from_c_bytes(c.keys[i]) for i in range(c.key_count)])
 
     def __enter__(self) -> Self:
-        threading.Thread(target=self._renew, args=(self.keep_alive(),), name="strata-lease", daemon=True).start()
+        ttl = self.keep_alive()
+        start_thread("strata-lease", lambda: self._renew(ttl))
         self._in_block = True
         return self
 
     def __exit__(self, kind: type[BaseException] | None, exception: BaseException | None,
                  traceback: TracebackType | None) -> None:
         self._in_block = False
+        self._revoke_after(exception)
+
+    def _revoke_after(self, exception: BaseException | None) -> None:
         try:
             self.revoke()
         except (errors.NotFoundError, errors.ClosedError, errors.ForkedError):
@@ -90,11 +94,15 @@ class Lease:
             raise
 
     def _renew(self, ttl: int) -> None:
-        delay = ttl / _RENEWALS_PER_TTL
-        while not self._stop_renewing.wait(min(delay, threading.TIMEOUT_MAX)):
-            try:
-                delay = self.keep_alive() / _RENEWALS_PER_TTL
-            except (errors.NotFoundError, errors.ClosedError):
-                return
-            except errors.Error:
-                delay = _RETRY_SECONDS
+        delay: float | None = ttl / _RENEWALS_PER_TTL
+        while delay is not None and not self._stop_renewing.wait(min(delay, threading.TIMEOUT_MAX)):
+            delay = self._renew_once()
+
+    def _renew_once(self) -> float | None:
+        """Returns the time until the next renewal, or None if the lease has ended."""
+        try:
+            return self.keep_alive() / _RENEWALS_PER_TTL
+        except (errors.NotFoundError, errors.ClosedError):
+            return None
+        except errors.Error:
+            return _RETRY_SECONDS

@@ -1,13 +1,12 @@
 """A cluster member inside the program."""
 import dataclasses
-import math
 from collections.abc import Generator
 from typing import Any
 
 from . import errors
 from ._blocking import interruptibly
 from ._db import Db
-from ._native import c_string, check, ffi, lib, output, owned, to_int, to_seconds
+from ._native import c_string, check, ffi, lib, output, owned, to_int, to_milliseconds
 from ._operations import to_flags
 
 
@@ -27,11 +26,6 @@ class MemberInfo:
     peer_urls: list[str]
     client_urls: list[str]
     is_learner: bool
-
-
-def _milliseconds(timeout: float | None) -> int:
-    seconds = to_seconds(timeout)
-    return -1 if seconds > 1e9 else math.ceil(1000 * seconds)
 
 
 def _member_id(id: int) -> int:
@@ -61,7 +55,7 @@ class Member(Db):
 
     def wait_ready(self, timeout: float | None = None) -> None:
         """Waits until there is a leader and this member has caught up with it, or raises DeadlineExceededError."""
-        limit = _milliseconds(timeout)
+        limit = to_milliseconds(timeout)
         self._run(lambda: check(lib.strata_member_wait_ready(self._handle, limit)))
 
     def leadership(self, known: Leadership | None = None, timeout: float | None = None) -> Leadership:
@@ -69,7 +63,7 @@ class Member(Db):
         if not isinstance(known, (Leadership, type(None))):
             raise TypeError(f"known must be a strata.Leadership or None, not {type(known).__name__}")
         before = ffi.new("strata_leadership*", dataclasses.asdict(known)) if known else ffi.NULL
-        limit, now = _milliseconds(timeout), ffi.new("strata_leadership*")
+        limit, now = to_milliseconds(timeout), ffi.new("strata_leadership*")
         self._run(lambda: check(lib.strata_member_leadership(self._handle, before, limit, now)))
         return Leadership(now.leader, now.term, bool(now.is_self))
 

@@ -45,14 +45,21 @@ def function_address(name: str) -> int:
         raise ImportError(f"{_SONAME} is older than the strata module; upgrade it: {cause}") from cause
 
 
-def to_exception(code: int, message: bytes) -> errors.Error:
-    return _ERRORS.get(code, errors.Error)(message.decode(errors="replace"))
+def to_exception(code: int, message: bytes, text: bytes) -> errors.Error:
+    exception = _ERRORS.get(code, errors.Error)(message.decode(errors="replace"))
+    if text != message:
+        exception._text = text.decode(errors="replace")
+    return exception
+
+
+def from_c_error(error: Any) -> errors.Error:
+    return to_exception(error.code, ffi.string(error.message), ffi.string(error.text))
 
 
 def check(error: Any) -> None:
     """Raises the exception for a C function's return value, if there is one."""
     if error:
-        exception = to_exception(error.code, ffi.string(error.message))
+        exception = from_c_error(error)
         lib.strata_free(error)
         raise exception
 
@@ -105,6 +112,11 @@ def to_seconds(timeout: float | None) -> float:
     if not isinstance(timeout, (int, float, type(None))):
         raise TypeError(f"timeout must be a number of seconds or None, not {type(timeout).__name__}")
     return math.inf if timeout is None else max(0, timeout)
+
+
+def to_milliseconds(timeout: float | None) -> int:
+    seconds = to_seconds(timeout)
+    return -1 if seconds > 1e9 else math.ceil(1000 * seconds)
 
 
 def c_bytes(value: Bytes, name: str) -> tuple[Any, int]:

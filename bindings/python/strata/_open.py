@@ -1,16 +1,20 @@
-"""Opens a store, a member or a client. docs/c.md describes the options; durations are in seconds."""
+"""Opens or restores a store. docs/c.md describes the options; durations are in seconds."""
+import datetime
+import functools
 import os
 from collections.abc import Iterable, Mapping
 from typing import Any, Literal
 
-from . import errors
+from . import _log, errors
 from ._blocking import directly, interruptibly
 from ._db import Db
 from ._member import Member
-from ._native import Path, c_string, ffi, lib, owned
+from ._native import Path, c_string, ffi, integer, lib, owned
 
 
 def _setting(name: str, value: object) -> bytes:
+    if name in ("file_mode", "directory_mode") and isinstance(value, int):
+        value = f"{value:o}"
     if isinstance(value, (bool, int, float)):
         value = str(value).lower()
     if not isinstance(value, (str, bytes, os.PathLike)):
@@ -18,9 +22,15 @@ def _setting(name: str, value: object) -> bytes:
     return name.encode() + b"=" + c_string(value, name)
 
 
+def _settings(options: dict[str, object]) -> list[Any]:
+    given = [ffi.new("char[]", _setting(name, value)) for name, value in options.items() if value is not None]
+    return [*given, ffi.NULL]
+
+
 def _new_handle(function: Any, target: bytes, options: dict[str, object]) -> Any:
-    settings = [ffi.new("char[]", _setting(name, value)) for name, value in options.items() if value is not None]
-    return interruptibly(lambda: owned("strata_db", function, target, [*settings, ffi.NULL]))
+    settings = _settings(options)
+    _log.follow_level()
+    return interruptibly(lambda: owned("strata_db", function, target, settings))
 
 
 def _peer_list(peers: Mapping[str, str]) -> str:
@@ -39,6 +49,9 @@ def open(path: Path = "", *,
          read_only: bool | None = None,
          durability: Literal["each_write", "interval", "none"] | None = None,
          sync_interval: float | None = None,
+         lock_timeout: float | None = None,
+         file_mode: int | None = None,
+         directory_mode: int | None = None,
          keep_age: float | str | None = None,
          keep_revisions: int | None = None,
          max_request_bytes: int | None = None,
@@ -88,6 +101,9 @@ def member(path: Path, *,
            force_new_cluster: bool | None = None,
            create_if_missing: bool | None = None,
            error_if_exists: bool | None = None,
+           lock_timeout: float | None = None,
+           file_mode: int | None = None,
+           directory_mode: int | None = None,
            keep_age: float | str | None = None,
            keep_revisions: int | None = None,
            max_request_bytes: int | None = None,
@@ -135,3 +151,26 @@ def connect(endpoints: str | Iterable[str], *,
     if not all(isinstance(url, str) for url in urls):
         raise TypeError("endpoints must be a str such as 'http://127.0.0.1:2379', or a list of them")
     return Db(_new_handle(lib.strata_connect, c_string(",".join(urls), "endpoints"), options), interruptibly)
+
+
+def restore(source: Path, path: Path, *,
+            to_revision: int | None = None,
+            to_time: datetime.datetime | float | None = None,
+            timeline: str | None = None,
+            keep_revision: bool | None = None,
+            archive_key_file: Path | None = None,
+            file_mode: int | None = None,
+            directory_mode: int | None = None) -> int:
+    """Creates a store in the new or empty directory `path`, from a snapshot file or an archive's URL.
+
+    Returns the revision that the restored state had. `to_time` is a datetime with a time zone, or a time.time().
+    """
+    options = dict(locals())
+    del options["source"], options["path"]
+    if isinstance(to_time, datetime.datetime):
+        if to_time.utcoffset() is None:
+            raise errors.InvalidArgumentError("to_time has no time zone; for local time, pass to_time.astimezone()")
+        options["to_time"] = to_time.timestamp()
+    arguments = c_string(source, "source"), c_string(path, "path"), _settings(options)
+    _log.follow_level()
+    return interruptibly(functools.partial(integer, lib.strata_restore, *arguments))

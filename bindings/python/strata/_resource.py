@@ -3,15 +3,17 @@ from types import TracebackType
 from typing import Any
 
 from . import _core, errors
+from ._blocking import Runner, directly
 from ._native import Self, address, lib
 
 
 class Resource(_core.Handle):
     """A context manager that owns a C handle. The handle is also freed when it is collected."""
 
-    def __init__(self, handle: Any, direct: bool = True) -> None:
+    def __init__(self, handle: Any, run: Runner = directly) -> None:
+        self._run = run
         self._owned = handle
-        self._attach(address(handle), direct)
+        self._attach(address(handle), run is directly)
 
     @property
     def _handle(self) -> Any:

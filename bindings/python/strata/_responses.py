@@ -7,7 +7,11 @@ from ._results import Change, DeleteResult, PutResult, RangeResult, Record, Resp
 
 
 def _records(result: Any) -> list[Record]:
-    return _core.records(address(result.records), result.record_count)
+    # A page at a time, so that other threads, such as an event loop's, get the GIL in between.
+    count, records = result.record_count, []
+    for start in range(0, count, _core.LARGEST_PAGE):
+        records += _core.records(address(result.records + start), min(count - start, _core.LARGEST_PAGE))
+    return records
 
 
 def to_changes(result: Any) -> list[Change]:

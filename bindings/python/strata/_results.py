@@ -3,6 +3,8 @@ import dataclasses
 from collections.abc import Iterator
 from typing import NamedTuple, Union
 
+from .errors import Error
+
 
 class Record(NamedTuple):
     """A key at one revision."""
@@ -99,3 +101,12 @@ class Stats:
     file_bytes: int  # of the database file; of one member, in a cluster
     live_bytes: int  # the part of it that is in use
     unflushed_bytes: int
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ArchiveStatus:
+    revision: int  # the newest that can be restored; 0: none is known
+    lag: float  # seconds; the age of the oldest change that cannot be restored yet
+    backlog_bytes: int
+    gaps: int  # recorded since the store was opened
+    error: Error | None  # why archiving fails now

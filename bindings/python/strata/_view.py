@@ -4,11 +4,10 @@ from collections.abc import Callable
 from typing import Any, cast
 
 from . import _core
-from ._blocking import Runner, directly
+from ._blocking import Runner
 from ._iterators import Iterator
-from ._keys import Scan
 from ._native import Bytes, integer, lib, owned
-from ._operations import Operation, Range, SortField, to_flags
+from ._operations import Operation, Range, SortField
 from ._resource import Resource
 from ._responses import to_response
 from ._results import RangeResult, Record, Response
@@ -17,11 +16,11 @@ from ._results import RangeResult, Record, Response
 class Reader(Resource, abc.ABC):
     """A range is the keys that start with `prefix` and are in [begin, end). Revision 0 is the current one."""
 
-    def __init__(self, handle: Any, run: Runner, execute: Any, new_iterator: Any) -> None:
-        super().__init__(handle, run is directly)
-        self._run = run
+    _iterator_type = Iterator  # for iterator(), which is in _core
+
+    def __init__(self, handle: Any, run: Runner, execute: Any) -> None:
+        super().__init__(handle, run)
         self._c_execute = execute
-        self._c_new_iterator = new_iterator
 
     @abc.abstractmethod
     def get(self, key: Bytes) -> Record | None:
@@ -38,13 +37,6 @@ class Reader(Resource, abc.ABC):
             prefix=prefix, begin=begin, end=end, revision=revision, limit=limit, reverse=reverse, sort_by=sort_by,
             keys_only=keys_only, count_only=count_only)))
 
-    def iterator(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
-                 revision: int = 0, reverse: bool = False, keys_only: bool = False) -> Iterator:
-        """Iterates over a range at one revision. Later writes are not visible."""
-        scan = Scan(prefix, begin, end, revision, to_flags(keys_only=keys_only))
-        handle = self._run(lambda: owned("strata_iterator", self._c_new_iterator, self._handle, scan.pointer))
-        return Iterator(handle, self, self._run, reverse)
-
     def _dispatch(self, method: str, *arguments: object) -> object:
         call: Callable[..., object] = getattr(self, method)
         return self._run(lambda: call(*arguments))
@@ -58,6 +50,6 @@ class View(_core.View, Reader):
     """The store at one revision. In an embedded store it stays readable after a compaction."""
 
     def __init__(self, handle: Any, store: Reader) -> None:
-        super().__init__(handle, store._run, lib.strata_view_range, lib.strata_view_iterator)
+        super().__init__(handle, store._run, lib.strata_view_range)
         self._store = store  # the collector would close it
         self.revision = integer(lib.strata_view_revision, handle)

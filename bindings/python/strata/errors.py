@@ -5,6 +5,15 @@ class Error(Exception):
     """The base class of all errors from a store."""
 
     code = 2  # the C API's error code
+    _text = ""
+
+    @property
+    def message(self) -> str:
+        """etcd's message, where etcd has this error. For an embedded store, str() omits its mention of etcd."""
+        return super().__str__()
+
+    def __str__(self) -> str:
+        return self._text or self.message
 
 
 class CanceledError(Error):

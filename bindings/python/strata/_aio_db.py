@@ -1,0 +1,369 @@
+"""The stores, views and leases of strata.aio. Each wraps its blocking counterpart."""
+import asyncio
+import contextlib
+import copy
+import functools
+import inspect
+import operator
+import os
+import time
+import weakref
+from collections.abc import (AsyncGenerator, AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Generator,
+                             Iterable)
+from types import TracebackType
+from typing import Any, Concatenate, ParamSpec, TypeVar, cast
+
+from . import _db, _lease, _member, _view, errors
+from ._aio_streams import Changes, Iterator, Poller, Watch
+from ._aio_workers import Threads
+from ._batch import Batch
+from ._blocking import T
+from ._member import Leadership
+from ._native import Bytes, Self, integer, lib, to_bytes, to_seconds
+from ._operations import Compare, Operation, Range, Txn
+from ._results import Response, TxnResult
+
+P = ParamSpec("P")
+Opened = TypeVar("Opened", bound=contextlib.AbstractAsyncContextManager[Any])
+Pairs = Iterable[tuple[Bytes, Bytes]] | AsyncIterable[tuple[Bytes, Bytes]]
+
+# A long wait returns its thread after this time, so that it can be canceled, and others get a turn.
+_SLICE_SECONDS = 0.5
+
+
+class Opening(Coroutine[Any, Any, Opened]):
+    """A coroutine that also works in `async with`, which then closes its result."""
+
+    def __init__(self, coroutine: Coroutine[Any, Any, Opened]) -> None:
+        self._coroutine = coroutine
+
+    def __await__(self) -> Generator[Any, None, Opened]:
+        return self._coroutine.__await__()
+
+    def send(self, value: Any) -> Any:
+        return self._coroutine.send(value)
+
+    def throw(self, *exception: Any, **keywords: Any) -> Any:
+        return self._coroutine.throw(*exception, **keywords)
+
+    def close(self) -> None:
+        self._coroutine.close()
+
+    async def __aenter__(self) -> Opened:
+        self._opened = await self._coroutine
+        await self._opened.__aenter__()
+        return self._opened
+
+    async def __aexit__(self, *exception: Any) -> None:
+        await self._opened.__aexit__(*exception)
+
+
+def _frozen(value: object) -> object:
+    if isinstance(value, (bytearray, memoryview)):
+        return bytes(value)
+    return copy.copy(value) if isinstance(value, Batch) else value
+
+
+def _bind(function: Callable[..., T], /, *arguments: object, **keywords: object) -> Callable[[], T]:
+    """Like partial(). The program may then reuse its buffers and clear its batches, although the call runs later."""
+    return functools.partial(function, *map(_frozen, arguments), **{k: _frozen(v) for k, v in keywords.items()})
+
+
+def _coroutine(method: Callable[Concatenate[Any, P], T],
+               runner: Callable[[Threads], Any]) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
+    """Turns a method of a blocking class into a coroutine with the same arguments and help."""
+    @functools.wraps(method)
+    async def call(self: Any, /, *arguments: P.args, **keywords: P.kwargs) -> T:
+        result: T = await runner(self._threads)(_bind(method, self._blocking, *arguments, **keywords))
+        return result
+
+    return call
+
+
+_READ = operator.attrgetter("reads.run")
+_WRITE = operator.attrgetter("write")
+_MAINTAIN = operator.attrgetter("maintenance.run")
+
+
+async def _chunks(pairs: Pairs) -> AsyncGenerator[list[tuple[bytes, bytes]], None]:
+    if not isinstance(pairs, AsyncIterable):
+        for chunk in _db._chunks(pairs):
+            yield chunk
+        return
+    chunk, size = [], 0
+    async for key, value in pairs:
+        chunk.append((to_bytes(key, "key"), to_bytes(value, "value")))
+        size += 1 + len(key) + len(value)
+        if size >= _db._CHUNK_BYTES:
+            yield chunk
+            chunk, size = [], 0
+    yield chunk
+
+
+class _Reader:
+    def __init__(self, blocking: _db.Db | _view.View, threads: Threads) -> None:
+        self._blocking = blocking
+        self._threads = threads
+
+    range = _coroutine(_view.Reader.range, _READ)
+
+    async def contains(self, key: Bytes) -> bool:
+        """The blocking module's `key in db`."""
+        return await self._threads.reads.run(_bind(self._blocking.__contains__, key))
+
+    def iterator(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
+                 revision: int = 0, reverse: bool = False, keys_only: bool = False) -> Iterator:
+        """Iterates over a range at one revision, with `async for`. Later writes are not visible."""
+        return Iterator(self._threads, self._threads.reads, _bind(
+            self._blocking.iterator, prefix=prefix, begin=begin, end=end, revision=revision, reverse=reverse,
+            keys_only=keys_only))
+
+    async def close(self) -> None:
+        """Closes the object, even if the task is canceled meanwhile. May be called again."""
+        await self._threads.closing.complete(self._close)
+
+    def _close(self) -> None:
+        self._blocking.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+
+class View(_Reader):
+    """The store at one revision."""
+
+    def __init__(self, blocking: _view.View, threads: Threads) -> None:
+        super().__init__(blocking, threads)
+        self.revision = blocking.revision
+
+    get = _coroutine(_view.View.get, _READ)
+
+
+class Lease:
+    """In an `async with` block a task keeps the lease alive, and leaving the block revokes it."""
+
+    def __init__(self, blocking: _lease.Lease, threads: Threads) -> None:
+        self._blocking = blocking
+        self._threads = threads
+        self.id = blocking.id
+
+    def __index__(self) -> int:
+        return self.id
+
+    def __repr__(self) -> str:
+        return f"<strata.aio.Lease {self.id:x}>"
+
+    @property
+    def lost(self) -> bool:
+        """Whether it is known to have ended, or this object has not renewed it within the TTL. Never blocks."""
+        return self._blocking._ended or time.monotonic() >= self._blocking._safe_until
+
+    keep_alive = _coroutine(_lease.Lease.keep_alive, operator.attrgetter("renewals.run"))
+    revoke = _coroutine(_lease.Lease.revoke, _WRITE)
+    info = _coroutine(_lease.Lease.info, _READ)
+
+    async def __aenter__(self) -> Self:
+        try:
+            self._renewal = asyncio.create_task(self._renew(await self.keep_alive()))
+        except asyncio.CancelledError:
+            self._threads.writes.submit(self._blocking.revoke)
+            raise
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, exception: BaseException | None,
+                        traceback: TracebackType | None) -> None:
+        self._renewal.cancel()
+        await self._threads.writes.complete(lambda: self._blocking._revoke_after(exception))
+
+    async def _renew(self, ttl: int) -> None:
+        delay: float | None = ttl / _lease._RENEWALS_PER_TTL
+        while delay is not None:
+            await asyncio.sleep(delay)
+            try:
+                delay = await self._threads.renewals.run(self._blocking._renew_once)
+            except errors.ResourceExhaustedError:  # no thread could be started
+                delay = _lease._RETRY_SECONDS
+
+
+class Db(_Reader):
+    """strata.Db for asyncio. Any number of tasks may share it."""
+
+    _blocking: _db.Db
+
+    def __init__(self, blocking: _db.Db, threads: Threads) -> None:
+        super().__init__(blocking, threads)
+        self._poller: Poller | None = None
+        self._updating: weakref.WeakValueDictionary[bytes, asyncio.Lock] = weakref.WeakValueDictionary()
+
+    def _close(self) -> None:
+        try:
+            self._blocking.close()
+        finally:
+            if self._poller:
+                self._poller.close()
+            self._threads.retire()
+
+    get = _coroutine(_db.Db.get, _READ)
+    history = _coroutine(_db.Db.history, _READ)
+    revision = _coroutine(_db.Db.revision, _READ)
+    stats = _coroutine(_db.Db.stats, _READ)
+    archive_status = _coroutine(_db.Db.archive_status, _READ)
+    refresh = _coroutine(_db.Db.refresh, _READ)
+    put = _coroutine(_db.Db.put, _WRITE)
+    delete = _coroutine(_db.Db.delete, _WRITE)
+    write = _coroutine(_db.Db.write, _WRITE)
+    compact = _coroutine(_db.Db.compact, _WRITE)
+    snapshot = _coroutine(_db.Db.snapshot, _MAINTAIN)
+    shrink = _coroutine(_db.Db.shrink, _MAINTAIN)
+
+    def view(self, revision: int = 0) -> Opening[View]:
+        """Returns the store at one revision, for several reads that must agree."""
+        return Opening(self._threads.reads.create(
+            lambda: View(self._blocking.view(revision), self._threads), View._close))
+
+    def local_view(self) -> Opening[View]:
+        """On a Member, returns its local copy, which needs no majority and may be stale. Otherwise like view()."""
+        # Its reads get workers of their own, as the others may all be waiting for a majority.
+        threads = copy.copy(self._threads)
+        threads.reads = threads.local_reads
+        return Opening(threads.reads.create(lambda: View(self._blocking.local_view(), threads), View._close))
+
+    def changes(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
+                after: int = 0, until: int = 0, previous: bool = False) -> Changes:
+        """Iterates over the changes after revision `after`, up to and including `until`."""
+        return Changes(self._threads, self._threads.reads, _bind(
+            self._blocking.changes, prefix=prefix, begin=begin, end=end, after=after, until=until, previous=previous))
+
+    def watch(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
+              end: Bytes | None = None, start_revision: int = 0, previous: bool = False, puts: bool = True,
+              deletes: bool = True) -> Watch:
+        """Watches a key or a range, with `async for`. It has started once `await` or `async with` returns it."""
+        if self._poller is None or self._poller.pid != os.getpid():
+            self._poller = Poller()
+            if self._blocking._closed:
+                self._poller.close()
+        return Watch(self._threads, self._poller, _bind(
+            self._blocking.watch, key, prefix=prefix, begin=begin, end=end, start_revision=start_revision,
+            previous=previous, puts=puts, deletes=deletes))
+
+    @contextlib.asynccontextmanager
+    async def batch(self, *, sync: bool | None = None) -> AsyncGenerator[Batch, None]:
+        """A batch that is written at the end of the `async with` block, unless the block raises."""
+        batch = Batch()
+        yield batch
+        await self.write(batch, sync=sync)
+
+    async def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: int = 0) -> int:
+        """Like strata.Db.load. `pairs` is read on the event loop, and may be asynchronous."""
+        loader = self._blocking._new_loader(batch_puts, batch_bytes)
+        async for chunk in _chunks(pairs):
+            await self._threads.write(functools.partial(_db._load_chunk, loader, chunk))
+        return await self._threads.write(lambda: integer(lib.strata_loader_finish, loader))
+
+    async def txn(self, when: Iterable[Compare] = (), then: Iterable[Operation] = (),
+                  otherwise: Iterable[Operation] = ()) -> TxnResult:
+        """Atomically runs `then` if every compare in `when` holds, and `otherwise` if not."""
+        return cast(TxnResult, await self.execute(Txn(when, then, otherwise)))
+
+    async def execute(self, operation: Operation) -> Response:
+        """Runs one Put, Delete, Range or Txn, with any of its options."""
+        call = _bind(self._blocking.execute, operation)
+        return await (self._threads.reads.run(call) if isinstance(operation, Range) else self._threads.write(call))
+
+    async def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None | Awaitable[Bytes | None]], *,
+                     attempts: int = 1000) -> int:
+        """Like strata.Db.update. `edit` runs on the event loop, and may be a coroutine function."""
+        name = to_bytes(key, "key")
+        # Tasks take turns: a thousand of them would otherwise use up each other's attempts.
+        async with self._updating.setdefault(name, asyncio.Lock()):
+            for _ in range(attempts):
+                current = await self.get(name)
+                edited = edit(current.value if current else None)
+                value = await edited if inspect.isawaitable(edited) else edited
+                revision = await self._threads.write(_bind(self._blocking._replace, name, current, value))
+                if revision is not None:
+                    return revision
+        raise errors.AbortedError(f"another writer changed the key in each of {attempts} attempts")
+
+    def lease(self, ttl: int, *, id: int = 0) -> Opening[Lease]:
+        """Grants a lease for `ttl` seconds. If `id` is 0, the store chooses one."""
+        return Opening(self._threads.writes.create(
+            lambda: Lease(self._blocking.lease(ttl, id=id), self._threads), lambda lease: lease._blocking.revoke()))
+
+    def get_lease(self, id: int) -> Lease:
+        """Returns the object for a lease id, without checking that the lease exists."""
+        return Lease(self._blocking.get_lease(id), self._threads)
+
+    async def leases(self) -> list[Lease]:
+        return [Lease(each, self._threads) for each in await self._threads.reads.run(self._blocking.leases)]
+
+    async def wait_archived(self, revision: int = 0, *, timeout: float | None = None) -> None:
+        """Like strata.Db.wait_archived."""
+        deadline = time.monotonic() + to_seconds(timeout)
+        # Revision 0 also covers changes to leases, but amid writes each slice would wait for a later revision.
+        goal = revision or await self.revision()
+
+        def wait(seconds: float) -> None:
+            is_current = not revision and self._blocking.revision() == goal
+            self._blocking.wait_archived(0 if is_current else goal, timeout=seconds)
+
+        await self._wait(wait, deadline)
+
+    async def _wait(self, wait: Callable[[float], T], deadline: float,
+                    is_final: Callable[[T], bool] = lambda result: True) -> T:
+        """Calls wait(seconds) until it has a final result, or until the deadline."""
+        while True:
+            end = min(deadline, time.monotonic() + _SLICE_SECONDS)
+            try:
+                result = await self._threads.waits.run(lambda: wait(end - time.monotonic()))
+                if is_final(result) or end == deadline:
+                    return result
+            except errors.DeadlineExceededError:
+                if end == deadline:
+                    raise
+
+
+class Member(Db):
+    """strata.Member for asyncio. Timeouts are in seconds; None is no limit."""
+
+    _blocking: _member.Member
+
+    @property
+    def id(self) -> int:
+        return self._blocking.id
+
+    members = _coroutine(_member.Member.members, _READ)
+    add_member = _coroutine(_member.Member.add_member, _WRITE)
+    promote_learner = _coroutine(_member.Member.promote_learner, _WRITE)
+    remove_member = _coroutine(_member.Member.remove_member, _WRITE)
+    move_leader = _coroutine(_member.Member.move_leader, _WRITE)
+
+    async def wait_ready(self, timeout: float | None = None) -> None:
+        """Waits until there is a leader and this member has caught up with it, or raises DeadlineExceededError."""
+        await self._wait(self._blocking.wait_ready, time.monotonic() + to_seconds(timeout))
+
+    async def leadership(self, known: Leadership | None = None, timeout: float | None = None) -> Leadership:
+        """Returns the leadership. With `known`, first waits until it differs from that, or for `timeout`."""
+        if known is None:
+            return await self._threads.watches.run(self._blocking.leadership)
+        return await self._wait(functools.partial(self._blocking.leadership, known),
+                                time.monotonic() + to_seconds(timeout), lambda now: now != known)
+
+    def leadership_changes(self) -> AsyncIterator[Leadership]:
+        """Yields the current leadership, and then each change. A slow reader may miss some, but never the latest."""
+        return _LeadershipChanges(self)
+
+
+class _LeadershipChanges(AsyncIterator[Leadership]):
+    """Not a generator, which a canceled step would end."""
+
+    def __init__(self, member: Member) -> None:
+        self._member = member
+        self._known: Leadership | None = None
+
+    async def __anext__(self) -> Leadership:
+        self._known = await self._member.leadership(self._known)
+        return self._known

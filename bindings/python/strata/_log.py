@@ -1,0 +1,27 @@
+"""Sends the library's log to the logger "strata"."""
+import atexit
+import logging
+
+from . import _core
+
+_LEVELS = logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR  # by STRATA_LOG_*
+_exiting = False
+
+
+def _emit(level: int, line: bytes) -> None:
+    logging.getLogger("strata").log(_LEVELS[level], line.decode(errors="replace"))
+
+
+def follow_level() -> None:
+    """Asks the library for the levels that are enabled now, and in any case for warnings."""
+    least = min(logging.getLogger("strata").getEffectiveLevel(), logging.WARNING)
+    if not _exiting:
+        _core.set_logger(sum(level < least for level in _LEVELS), _emit)
+
+
+@atexit.register
+def _stop() -> None:
+    """The library's thread must not call into an interpreter that is shutting down."""
+    global _exiting
+    _exiting = True
+    _core.set_logger(0, None)
