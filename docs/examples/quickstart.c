@@ -5,7 +5,7 @@
 
 static void check(const strata_error* error) {
   if (error == NULL) return;
-  fprintf(stderr, "strata: %s\n", error->message);
+  fprintf(stderr, "strata: %s\n", error->text);
   strata_free(error);
   exit(1);
 }

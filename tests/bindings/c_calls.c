@@ -1,5 +1,6 @@
 // The C API, used correctly. The Python tests cover the same functions on a
 // cluster.
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -288,6 +289,71 @@ static void maintenance(strata_db* db) {
   EXPECT(strchr(strata_version(), '.') != NULL);
 }
 
+static void pollers(strata_db* db) {
+  strata_poller* poller;
+  strata_watch* watch;
+  const strata_result* result;
+  uint64_t tag;
+  size_t count;
+  OK(strata_poller_new(&poller));
+  OK(strata_watch_new(db, B("k"), B(""), 0, 0, &watch));
+  OK(strata_watch_next(watch, 0, &result));
+  OK(strata_poller_arm(poller, watch, 7));
+  OK(strata_put(db, B("k"), B("v")));
+  OK(strata_poller_wait(poller, -1, &tag, 1, &count));
+  EXPECT(count == 1 && tag == 7);
+  OK(strata_poller_wait(poller, 1, &tag, 1, &count));
+  EXPECT(count == 0);
+  // The change is still unread.
+  OK(strata_poller_arm(poller, watch, 8));
+  OK(strata_poller_wait(poller, 0, &tag, 1, &count));
+  EXPECT(count == 1 && tag == 8);
+  INVALID(strata_poller_wait(poller, 0, NULL, 1, &count));
+  strata_free(poller);
+  INVALID(strata_poller_arm(poller, watch, 9));
+  strata_free(watch);
+}
+
+static void restore(strata_db* db) {
+  char backup[4096];
+  int64_t revision;
+  snprintf(backup, sizeof backup, "%s", test_path("backup"));
+  put_three(db);
+  OK(strata_snapshot(db, backup));
+  OK(strata_restore(backup, test_path("restored"), NULL, &revision));
+  EXPECT(revision == 4);
+  FAILS(STRATA_ALREADY_EXISTS,
+        strata_restore(backup, test_path("restored"), NULL, NULL));
+  INVALID(strata_restore(NULL, test_path("other"), NULL, NULL));
+}
+
+static void count_reports(void* count, int level, const char* line) {
+  EXPECT(level >= STRATA_LOG_WARNING);
+  if (strstr(line, "/missing") != NULL) ++*(int*)count;
+}
+
+static void failing_archive(strata_db* db) {
+  char url[4096];
+  const char* const options[] = {url, NULL};
+  const strata_archive_status* status = NULL;
+  int reports = 0;
+  FAILS(STRATA_FAILED_PRECONDITION, strata_get_archive_status(db, &status));
+  snprintf(url, sizeof url, "archive_url=file://%s", test_path("missing"));
+  INVALID(strata_set_logger(4, count_reports, &reports));
+  OK(strata_set_logger(STRATA_LOG_WARNING, count_reports, &reports));
+  OK(strata_open(test_path("other"), options, &db));
+  do {
+    strata_free(status);
+    FAILS(STRATA_DEADLINE_EXCEEDED, strata_wait_archived(db, 0, 10));
+    OK(strata_get_archive_status(db, &status));
+  } while (status->error == NULL);
+  strata_free(db);
+  EXPECT(status->revision == 0 && strstr(status->error->text, "/missing"));
+  strata_free(status);
+  OK(strata_set_logger(STRATA_LOG_WARNING, NULL, NULL));
+  EXPECT(reports > 0);
+}
+
 void run_call_tests(void) {
   RUN(single_keys);
   RUN(update);
@@ -301,4 +367,7 @@ void run_call_tests(void) {
   RUN(changes_and_watches);
   RUN(leases);
   RUN(maintenance);
+  RUN(pollers);
+  RUN(restore);
+  RUN(failing_archive);
 }
