@@ -32,6 +32,7 @@ std::string_view CodeName(Code code) {
 struct Status::Text {
   std::string message;
   std::string hint;
+  bool embedded = false;
 };
 
 namespace {
@@ -66,21 +67,41 @@ const std::string& Status::hint() const {
 Status Status::WithHint(std::string hint) const {
   if (ok() || hint == this->hint()) return *this;
   Status hinted(code_, "");
-  hinted.message_.reset(new Text{message(), std::move(hint)});
+  const bool embedded = message_ != nullptr && message_->embedded;
+  hinted.message_.reset(new Text{message(), std::move(hint), embedded});
   return hinted;
+}
+
+constexpr std::string_view kEtcdPrefix = "etcdserver: ";
+
+Status Status::AsEmbedded() const {
+  if (message().find(kEtcdPrefix) == std::string::npos) return *this;
+  Status marked(code_, "");
+  marked.message_.reset(new Text{message(), hint(), /*embedded=*/true});
+  return marked;
 }
 
 std::string Status::ToString() const {
   std::string text(CodeName(code_));
   if (!message().empty()) text.append(": ").append(message());
   if (!hint().empty()) text.append(": ").append(hint());
+  if (message_ == nullptr || !message_->embedded) return text;
+  const size_t at = text.find(kEtcdPrefix);
+  text.erase(at, kEtcdPrefix.size());
+  // After Close there is a hint, which says what happened.
+  constexpr std::string_view kStopped = "server stopped: ";
+  if (text.compare(at, kStopped.size(), kStopped) == 0) {
+    text.erase(at, kStopped.size());
+  }
   return text;
 }
 
 Status Status::WithContext(std::string_view context) const {
   if (ok()) return *this;
-  return Status(code_, std::string(context) + ": " + message())
-      .WithHint(hint());
+  Status longer =
+      Status(code_, std::string(context) + ": " + message()).WithHint(hint());
+  if (message_ != nullptr && message_->embedded) return longer.AsEmbedded();
+  return longer;
 }
 
 std::ostream& operator<<(std::ostream& out, const Status& status) {

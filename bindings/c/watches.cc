@@ -10,6 +10,7 @@
 #include "bindings/c/requests.h"
 #include "bindings/c/results.h"
 #include "bindings/c/store.h"
+#include "strata/client.h"
 
 namespace strata::c {
 namespace {
@@ -102,7 +103,10 @@ const strata_error* strata_watch_new(strata_db* db, strata_bytes key,
         ASSIGN_OR_RETURN(request.range, builder.ToKeys(key, end, flags));
         // etcd would watch the key "\0" instead.
         if (request.range.key.empty()) {
-          return InvalidArgumentError("etcdserver: key is not provided");
+          const bool remote = dynamic_cast<Client*>(store->db()) != nullptr;
+          const Status error =
+              InvalidArgumentError("etcdserver: key is not provided");
+          return remote ? error : error.AsEmbedded();
         }
         ASSIGN_OR_RETURN(auto reader, store->db()->Watch(request));
         return NewHandle<Watch>(store, std::move(reader));

@@ -63,6 +63,10 @@ class [[nodiscard]] Status {
   // offset 512: crc mismatch"; or "OK".
   std::string ToString() const;
 
+  // The same error, from a store inside this program: ToString() omits the
+  // "etcdserver: " in its message. It does not count in comparisons.
+  Status AsEmbedded() const;
+
   // The same code, the message prefixed by `context` and ": ". OK stays OK.
   Status WithContext(std::string_view context) const;
 
