@@ -28,6 +28,10 @@ inline constexpr std::string_view kConfState = "confState";
 
 // Strata only: the files of the key index (engine/store/index_files.h).
 inline constexpr std::string_view kIndexFile = "strataIndexFile";
+// Strata only: the history's identity and the running checksum
+// (server/history/README.md).
+inline constexpr std::string_view kHistory = "strataHistory";
+inline constexpr std::string_view kChecksum = "strataChecksum";
 
 inline std::string EncodeNumber(uint64_t number) {
   std::string bytes;

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/env.h"
-#include "base/random.h"
 #include "rpc/members/join.h"
 #include "rpc/members/leader_client.h"
 #include "rpc/members/member_routes.h"
@@ -160,7 +159,6 @@ void PeerPort::AddTo(server::NodeWorld* world) {
   world->leader_client = leader_client_.get();
   world->log = &log_;
   world->heartbeats = heartbeats_.get();
-  world->random_seed = Random::SeedFromSystem();
 }
 
 Status PeerPort::CheckHashes(server::Node* node) {

@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/env.h"
 #include "base/posix/cpu_quota.h"
+#include "base/random.h"
 #include "console/recorder.h"
 #include "console/report_routes.h"
 #include "member/client_ports.h"
@@ -232,6 +233,7 @@ Status RunningServer::OpenDirectory(server::NodeOptions node) {
   logins_ = AddLoginThreads(&world);
   if (peers_ != nullptr) peers_->AddTo(&world);
   if (archive_ != nullptr) world.observer = archive_->observer();
+  world.random_seed = Random::SeedFromSystem();
   if (hooks_.extension != nullptr) hooks_.extension->Configure(&node, &world);
   ASSIGN_OR_RETURN(node_, server::Node::Open(node, world));
   if (archive_ != nullptr) archive_->Start(node_.get());

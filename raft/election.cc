@@ -177,7 +177,11 @@ void Raft::BecomeLeader() {
   for (Peer& peer : leading()->peers) peer.progress.recent_active = false;
   // Committing this no-op also commits all entries of earlier terms (paper
   // 5.4.2, 8).
-  AppendAsLeader(Entry{});
+  Entry first;
+  if (options_.first_entry != nullptr) {
+    first.data = options_.first_entry(term_, log_.last_index() + 1);
+  }
+  AppendAsLeader(std::move(first));
 }
 
 }  // namespace strata::raft

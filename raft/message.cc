@@ -20,6 +20,7 @@ enum MessageField : uint32_t {
   kReject = 10,
   kRejectHint = 11,
   kContext = 12,
+  kGreeting = 1000,
 };
 
 using wire::Field;
@@ -74,6 +75,8 @@ Status TakeBytes(const Field& field, Message* message) {
     if (snapshot != Snapshot{}) message->snapshot = std::move(snapshot);
   } else if (field.number == kContext) {
     message->context.assign(field.bytes);
+  } else if (field.number == kGreeting) {
+    message->greeting.assign(field.bytes);
   } else if (field.number < kContext) {
     return NoMessage();
   }
@@ -135,6 +138,9 @@ std::string EncodeMessage(const Message& message) {
   wire::AppendUint(&out, kRejectHint, message.reject_hint.value());
   if (!message.context.empty()) {
     wire::AppendBytes(&out, kContext, message.context);
+  }
+  if (!message.greeting.empty()) {
+    wire::AppendBytes(&out, kGreeting, message.greeting);
   }
   return out;
 }

@@ -2,7 +2,9 @@
 #define STRATA_RAFT_OPTIONS_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -52,6 +54,9 @@ struct RaftOptions {
   uint64_t cache_bytes = limits::kRaftCacheBytes;
   // Wait this much longer before each campaign, so that others win first.
   uint32_t campaign_delay_ticks = 0;
+  // Returns the data of the entry with which this member begins its term as
+  // the leader; null: the entry is empty. Must not call raft.
+  std::function<std::string(Term, LogIndex)> first_entry = nullptr;
 };
 
 // The state recovered at a restart; all zero for a new member.

@@ -49,6 +49,8 @@ struct CorruptionCheckOptions {
   // (--compact-hash-check-time).
   bool compactions = false;
   Duration compaction_period = std::chrono::minutes(1);
+  // --divergence-check; see server/members/divergence_check.h.
+  bool divergence = true;
 };
 
 // How snapshots are sent.
@@ -100,6 +102,9 @@ struct NodeOptions {
   // The member of a cluster that lost its quorum goes on alone: what is not
   // known to be committed is cut off its log, and the others are removed.
   bool force_new_cluster = false;
+  // With force_new_cluster: the directory is a copy, and the members of the
+  // original cluster must not take it for their successor.
+  bool clone = false;
   std::vector<std::string> advertise_client_urls;
 
   BackendKind backend = BackendKind::kBtree;
@@ -208,7 +213,7 @@ struct NodeWorld {
   // Sends heartbeats while `loop` applies a slow request; null: they wait.
   Loop* heartbeats = nullptr;
   LeaderClient* leader_client = nullptr;  // null: followers refuse
-  // Mixed into raft's random seed.
+  // Mixed into the random seeds of raft and of the history.
   uint64_t random_seed = 0;
   Logger* logger = nullptr;
   // Passed on to StoreOptions, for code that blocks callers while the memtable

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/posix/memory_env.h"
 #include "base/posix/stderr_logger.h"
+#include "base/random.h"
 #include "embed/db_options.h"
 #include "embed/read_only_db.h"
 #include "server/directory/data_dir.h"
@@ -29,6 +30,7 @@ Status LocalDb::Start(const std::string& directory) {
       .compactor = compaction_loop_.get(),
       .helper = flush_loop_.get(),
       .watch_feeder = watch_loop_.get(),
+      .random_seed = own_archive_ == nullptr ? 0 : Random::SeedFromSystem(),
       .logger = options().logger,
       .after_flush = [this](const Status& status) { OnFlush(status); },
       .on_fatal = [this](const Status& status) { OnFatal(status); },

@@ -2,6 +2,7 @@
 
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "engine/checksum.h"
 #include "engine/meta.h"
 
 namespace strata::engine {
@@ -75,9 +76,10 @@ void Memtable::OverlayRecords(
   }
 }
 
-void Memtable::EndEntry(LogIndex index, Term term) {
+void Memtable::EndEntry(LogIndex index, Term term, uint64_t checksum) {
   index_ = index;
   term_ = term;
+  checksum_ = checksum;
   dirty_.store(true, std::memory_order_relaxed);
 }
 
@@ -105,6 +107,10 @@ Batch Memtable::ToBatch(Level level) const {
     if (level.StoresTerm() && term_ > Term(0)) {
       batch.Put(Table::kMeta, meta::kTerm, meta::EncodeNumber(term_.value()));
     }
+  }
+  if (checksum_ != 0) {
+    batch.Put(Table::kMeta, meta::kChecksum,
+              EncodeChecksum(index_, term_, checksum_));
   }
   return batch;
 }

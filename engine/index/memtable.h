@@ -80,7 +80,7 @@ class Memtable {
   // --- the log entries it covers ---
 
   // The last entry. Only for the adding thread, until that has finished adding.
-  void EndEntry(LogIndex index, Term term);
+  void EndEntry(LogIndex index, Term term, uint64_t checksum = 0);
   LogIndex index() const { return index_; }
   // Any thread may call the methods below.
   // Whether there is anything for the backend.
@@ -119,6 +119,7 @@ class Memtable {
   Arena arena_;
   LogIndex index_;
   Term term_;
+  uint64_t checksum_ = 0;
 
   std::atomic<bool> dirty_{false};
   std::atomic<uint64_t> changes_{0};

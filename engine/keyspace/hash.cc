@@ -123,6 +123,7 @@ StatusOr<Kept> KeptAt(const Keyspace& keyspace, Revision at,
 bool IsHashed(std::string_view meta_key, Level level) {
   return meta_key != meta::kConsistentIndex && meta_key != meta::kTerm &&
          meta_key != meta::kStorageVersion && meta_key != meta::kIndexFile &&
+         meta_key != meta::kHistory && meta_key != meta::kChecksum &&
          (meta_key != meta::kConfState || level.HashesConfState());
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "base/limits.h"
+#include "engine/checksum.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/range.h"
@@ -47,7 +48,20 @@ void AppliedState::EndEntry(LogIndex index, Term term) {
   if (halted_) return;
   CHECK_EQ(changes_, 0u);
   memtable_ = nullptr;
-  flusher_.EndEntry(index, term);
+  flusher_.EndEntry(index, term, checksum_);
+}
+
+// Leaves out what differs between healthy members: a lease's time depends on
+// their flags, a password's hash on a salt, and other tables on their level.
+void AppliedState::AddToChecksum(Table table, std::string_view key,
+                                 bool erased) {
+  if (checksum_ == 0) return;
+  if (table != Table::kKey && table != Table::kLease &&
+      table != Table::kAuthUsers && table != Table::kAuthRoles) {
+    return;
+  }
+  const uint64_t crc = crc32c::Extend(crc32c::Value(TableName(table)), key);
+  checksum_ = ExtendChecksum(checksum_, crc | uint64_t{erased ? 2U : 1U} << 32);
 }
 
 ChangeId AppliedState::NextChange() {
@@ -120,7 +134,9 @@ Status AppliedState::Write(std::string_view key, std::string_view value,
     const size_t size = KeyValueSize(kv);
     char* const bytes = memtable_->Append(state.id, size, /*tombstone=*/false);
     EncodeKeyValue(kv, bytes);
-    return crc32c::Value({bytes, size});
+    const uint32_t crc = crc32c::Value({bytes, size});
+    if (checksum_ != 0) checksum_ = ExtendChecksum(checksum_, crc);
+    return crc;
   };
   RETURN_IF_ERROR(damage_.Run([&] {
     const WriterLock lock(&keyspace_.lock);
@@ -169,6 +185,7 @@ Status AppliedState::WriteTombstone(std::string_view key) {
     EncodeKeyValue(kv, memtable_->Append(id, size, /*tombstone=*/true));
     return Status::Ok();
   }));
+  AddToChecksum(Table::kKey, key, /*erased=*/true);
   leases_.Attach(key, LeaseId(0));
   return Status::Ok();
 }
@@ -189,12 +206,15 @@ void AppliedState::PutRecord(Table table, std::string_view key,
   CHECK(table != Table::kKey);
   BeginEntry();
   memtable_->PutRecord(table, key, value);
+  // Only some members rewrite a lease's record at a checkpoint.
+  if (table != Table::kLease) AddToChecksum(table, key, /*erased=*/false);
 }
 
 void AppliedState::EraseRecord(Table table, std::string_view key) {
   CHECK(table != Table::kKey);
   BeginEntry();
   memtable_->EraseRecord(table, key);
+  AddToChecksum(table, key, /*erased=*/true);
 }
 
 // --- leases, as the log has them: time is not part of the replicated state ---
@@ -211,6 +231,7 @@ Status AppliedState::GrantLease(const LeaseRecord& lease) {
   }
   if (leases_.Find(lease.id)) return errors::LeaseExists();
   leases_.Grant(lease);
+  AddToChecksum(Table::kLease, LeaseRecordKey(lease.id), /*erased=*/false);
   PutRecord(Table::kLease, LeaseRecordKey(lease.id), EncodeLeaseRecord(lease));
   return Status::Ok();
 }

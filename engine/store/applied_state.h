@@ -65,6 +65,8 @@ class AppliedState {
   StatusOr<Revision> SetCompacted(Revision revision);
 
   void EndEntry(LogIndex index, Term term);
+  uint64_t checksum() const { return checksum_; }
+  void SetChecksum(uint64_t checksum) { checksum_ = checksum; }
   bool in_entry() const { return memtable_ != nullptr; }
   // The sequence of the open entry's memtable. REQUIRES: in_entry()
   uint64_t sequence() const { return memtable_->sequence(); }
@@ -94,6 +96,7 @@ class AppliedState {
   ChangeId NextChange();
   Status Write(std::string_view key, std::string_view value, LeaseId lease);
   Status WriteTombstone(std::string_view key);
+  void AddToChecksum(Table table, std::string_view key, bool erased);
 
   Keyspace keyspace_;
   LeaseTable leases_;
@@ -102,6 +105,7 @@ class AppliedState {
   uint32_t changes_ = 0;          // made at the next revision
   Memtable* memtable_ = nullptr;  // the active memtable; null between entries
   bool halted_ = false;
+  uint64_t checksum_ = 0;
   std::atomic<uint64_t> puts_{0};
   std::atomic<uint64_t> deletes_{0};
   std::atomic<uint64_t> put_bytes_{0};

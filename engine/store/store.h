@@ -151,6 +151,11 @@ class Store {
   // Ends the entry: what was written since the last call belongs to it and goes
   // into the backend together with `index`.
   virtual void EndEntry(LogIndex index, Term term) = 0;
+  // A running checksum of the changes to keys, leases, users and roles, which
+  // continues from the value that was set, and is stored with each flush. It is
+  // 0 after Open, and neither computed nor stored while it is 0.
+  virtual uint64_t checksum() const { return 0; }
+  virtual void SetChecksum(uint64_t /*checksum*/) {}
 
   // Has the memtable written to the backend and synced; `done` is called on the
   // flusher. Any thread.

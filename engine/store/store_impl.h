@@ -107,6 +107,8 @@ class StoreImpl final : public Store {
   void EndEntry(LogIndex index, Term term) override {
     state_.EndEntry(index, term);
   }
+  uint64_t checksum() const override { return state_.checksum(); }
+  void SetChecksum(uint64_t checksum) override { state_.SetChecksum(checksum); }
 
   void Flush(std::function<void(Status)> done) override {
     state_.flusher()->Flush(std::move(done));

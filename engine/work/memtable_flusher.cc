@@ -44,10 +44,10 @@ Memtable* MemtableFlusher::BeginEntry() {
   return active_.get();
 }
 
-void MemtableFlusher::EndEntry(LogIndex index, Term term) {
+void MemtableFlusher::EndEntry(LogIndex index, Term term, uint64_t checksum) {
   const MutexLock lock(&mutex_);
   CHECK(!closed_) << "a change after Close";
-  active_->EndEntry(index, term);
+  active_->EndEntry(index, term, checksum);
   applied_.store(index.value(), std::memory_order_release);
   entry_open_ = false;
   entry_ended_.NotifyAll();

@@ -53,7 +53,7 @@ class MemtableFlusher {
   // Returns the active memtable, which stays so until the entry ends.
   Memtable* BeginEntry();
   // Also called, without BeginEntry(), for an entry that changes nothing.
-  void EndEntry(LogIndex index, Term term);
+  void EndEntry(LogIndex index, Term term, uint64_t checksum = 0);
   // Gives up the open entry, if any, because of `damage`. Nothing is written to
   // the backend any more, and the store's owner is told.
   void Halt(const Status& damage);

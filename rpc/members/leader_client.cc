@@ -39,9 +39,14 @@ class HttpLeaderClient : public server::LeaderClient {
   void HashKv(
       MemberId member, Revision revision,
       std::function<void(StatusOr<server::MemberHash>)> reply) override {
+    SlowHashKv(member, revision, Duration::zero(), std::move(reply));
+  }
+  void SlowHashKv(
+      MemberId member, Revision revision, Duration extra,
+      std::function<void(StatusOr<server::MemberHash>)> reply) override {
     const auto self = transport_->Self();
     AskHashKv(transport_->client(), self ? self->cluster : ClusterId(),
-              transport_->UrlsOf(member), revision, std::move(reply));
+              transport_->UrlsOf(member), revision, std::move(reply), extra);
   }
   void Release(
       MemberId member,
@@ -234,13 +239,14 @@ void HttpLeaderClient::Release(
 
 void AskHashKv(HttpClient* client, ClusterId cluster,
                std::vector<std::string> urls, Revision revision,
-               std::function<void(StatusOr<server::MemberHash>)> reply) {
+               std::function<void(StatusOr<server::MemberHash>)> reply,
+               Duration extra_time) {
   FetchRequest request;
   request.path = "/members/hashkv";
   request.headers = {{"Content-Type", "application/json"},
                      {"X-Etcd-Cluster-ID", HexId(cluster.value())}};
   request.body = R"({"revision":)" + std::to_string(revision.value()) + "}";
-  request.idle_timeout = kTimeout;
+  request.idle_timeout = kTimeout + extra_time;
   FetchFromAny(client, std::move(urls), std::move(request),
                [reply = std::move(reply)](const auto& response) {
                  if (!response.ok()) return reply(response.status());

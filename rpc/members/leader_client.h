@@ -14,7 +14,8 @@ namespace strata::rpc::peer {
 // client's thread.
 void AskHashKv(HttpClient* client, ClusterId cluster,
                std::vector<std::string> urls, Revision revision,
-               std::function<void(StatusOr<server::MemberHash>)> reply);
+               std::function<void(StatusOr<server::MemberHash>)> reply,
+               Duration extra_time = Duration::zero());
 
 // Before this member takes part, compares its HashKV with all members that
 // respond. A mismatch is FailedPrecondition, with etcd's text. Blocks.

@@ -86,7 +86,7 @@ void AppendEncoder::Encode(const raft::Message& message, std::string* out) {
     return;
   }
   if (message.index == index_ && message.log_term == term_ &&
-      message.term == term_) {
+      message.term == term_ && message.greeting.empty()) {
     out->push_back(kFollowingFrame);
     AppendBig64(out, message.entries.size());
     for (const raft::Entry& entry : message.entries) {

@@ -28,7 +28,7 @@ Peer::Peer(Options options)
       pipeline_(std::make_shared<Pipeline>(Pipeline::Options{
           .client = options_.client,
           .urls = urls_,
-          .headers = [self = options_.self] { return RequestHeaders(self()); },
+          .headers = HeaderSource(),
           .lost =
               [lost = options_.lost, counters = counters_] {
                 ++counters->sent_failures;
@@ -39,14 +39,24 @@ Peer::Peer(Options options)
           .removed = options_.removed})),
       messages_in_(options_.stranger ? nullptr : MakeReader(false)),
       appends_in_(options_.stranger ? nullptr : MakeReader(true)),
-      snapshots_(
-          {.client = options_.snapshot_client,
-           .logger = options_.logger,
-           .urls = urls_,
-           .headers = [self = options_.self] { return RequestHeaders(self()); },
-           .counters = counters_,
-           .bytes_per_second = options_.snapshots.bytes_per_second,
-           .compress = options_.snapshots.compress}) {
+      snapshots_({.client = options_.snapshot_client,
+                  .logger = options_.logger,
+                  .urls = urls_,
+                  .headers = HeaderSource(),
+                  .counters = counters_,
+                  .bytes_per_second = options_.snapshots.bytes_per_second,
+                  .compress = options_.snapshots.compress}) {
+  Redial();
+}
+
+std::function<Greeter::Headers()> Peer::HeaderSource(
+    std::optional<MemberId> to) const {
+  return [self = options_.self, greeter = options_.greeter,
+          member = options_.member,
+          to] { return greeter->Greet(member, RequestHeaders(self(), to)); };
+}
+
+void Peer::Redial() {
   if (options_.stranger) return;
   options_.client->Post([messages = messages_in_] { messages->Start(); });
   options_.append_client->Post([appends = appends_in_] { appends->Start(); });
@@ -79,8 +89,9 @@ std::shared_ptr<StreamReader> Peer::MakeReader(bool appends) {
       .local = HexId(self.member.value()),
       .peer = HexId(options_.member.value()),
       .urls = urls_,
-      .headers = [self = options_.self,
-                  to = options_.member] { return RequestHeaders(self(), to); },
+      .headers = HeaderSource(options_.member),
+      .greeter = options_.greeter,
+      .member = options_.member,
       .make_decoder = [appends, local = self.member,
                        remote = options_.member]() -> std::unique_ptr<Decoder> {
         if (appends) return std::make_unique<AppendDecoder>(local, remote);
@@ -149,9 +160,11 @@ std::shared_ptr<HttpHandler> Peer::Attach(
     bool appends, const std::shared_ptr<HttpSink>& sink) {
   const PeerIdentity self = options_.self();
   return (appends ? appends_out_ : messages_out_)
-      ->Attach(sink, {{"X-Server-Version", self.version},
-                      {"X-Etcd-Cluster-ID", HexId(self.cluster.value())},
-                      {"X-Strata-Accept", "zstd"}});
+      ->Attach(sink, options_.greeter->Greet(
+                         options_.member,
+                         {{"X-Server-Version", self.version},
+                          {"X-Etcd-Cluster-ID", HexId(self.cluster.value())},
+                          {"X-Strata-Accept", "zstd"}}));
 }
 
 void Peer::Probe() {

@@ -11,6 +11,7 @@
 
 #include "base/logger.h"
 #include "rpc/http/client.h"
+#include "rpc/peer/greeter.h"
 #include "rpc/peer/identity.h"
 #include "rpc/peer/pipeline.h"
 #include "rpc/peer/snapshot_sender.h"
@@ -38,6 +39,7 @@ class Peer {
     HttpClient* snapshot_client = nullptr;
     server::SnapshotSendOptions snapshots = {};
     Logger* logger = nullptr;
+    const Greeter* greeter = nullptr;
     std::function<PeerIdentity()> self = {};
     // On the thread of the stream's client. `appends`: of which stream.
     std::function<void(bool appends, std::vector<raft::Message>)> receive = {};
@@ -63,6 +65,9 @@ class Peer {
   // a snapshot is cut off.
   void Stop();
 
+  // Dials the missing streams now, instead of after their back-off.
+  void Redial();
+
   // It has dialled a stream. `appends`: which one.
   std::shared_ptr<HttpHandler> Attach(bool appends,
                                       const std::shared_ptr<HttpSink>& sink);
@@ -81,6 +86,9 @@ class Peer {
   std::shared_ptr<PeerCounters> counters() const { return counters_; }
 
  private:
+  // Makes the headers of a request; `to` as for RequestHeaders.
+  std::function<Greeter::Headers()> HeaderSource(
+      std::optional<MemberId> to = std::nullopt) const;
   std::shared_ptr<StreamReader> MakeReader(bool appends);
   std::shared_ptr<StreamWriter> MakeWriter(bool appends);
   // False: the message is dropped.

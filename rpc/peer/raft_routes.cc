@@ -52,6 +52,11 @@ HttpResponse RemovedSender(const PeerIdentity& self) {
   return refusal;
 }
 
+MemberId CallerOf(const HttpRequest& request) {
+  const std::string* const from = request.Find("X-Server-From");
+  return MemberId(from == nullptr ? 0 : ParseHexId(*from).value_or(0));
+}
+
 void RecordRelease(const HttpRequest& request, Peer* peer) {
   const std::string* const version = request.Find("X-Server-Version");
   if (version != nullptr) peer->SetRelease(*version);
@@ -104,7 +109,31 @@ std::optional<HttpResponse> RaftRoutes::Check(const PeerIdentity& self,
              : "failed version compatibility check",
          self, request);
   }
-  return refusal;
+  return refusal.has_value() ? refusal : CheckCaller(self, request);
+}
+
+// Precedes the checks of the member list: in another history, "removed" and
+// "not found" say nothing about the caller.
+std::optional<HttpResponse> RaftRoutes::CheckCaller(
+    const PeerIdentity& self, const HttpRequest& request) {
+  const MemberId from = CallerOf(request);
+  const Status verdict = greeter_->Called(from, request);
+  if (verdict.ok()) return std::nullopt;
+  const bool unverified = verdict.code() == Code::kUnauthenticated;
+  if (const auto peer = unverified ? host_->FindPeer(from) : nullptr)
+    peer->Redial();
+  const bool transient = unverified || verdict.code() == Code::kUnavailable;
+  return Refusal(self, request, transient ? 503 : 412, verdict.message());
+}
+
+// The greeting lets the caller admit this process, or see who is wrong.
+HttpResponse RaftRoutes::Refusal(const PeerIdentity& self,
+                                 const HttpRequest& request, int status,
+                                 std::string_view text) const {
+  HttpResponse response = TextResponse(self, status, text);
+  response.headers =
+      greeter_->Greet(CallerOf(request), std::move(response.headers));
+  return response;
 }
 
 RaftRoutes::Handler RaftRoutes::OpenStream(const HttpRequest& request,
@@ -129,13 +158,13 @@ RaftRoutes::Handler RaftRoutes::OpenStream(const HttpRequest& request,
   if (IsRemoved(MemberId(*from))) {
     Warn("rejected stream from remote peer because it was removed", *self,
          request);
-    return Answer(sink, TextResponse(*self, 410, "removed member"));
+    return Answer(sink, Refusal(*self, request, 410, "removed member"));
   }
   const auto peer = host_->FindPeer(MemberId(*from));
   if (peer == nullptr || peer->stranger()) {
     Meet(request);
     Warn("failed to find remote peer in cluster", *self, request);
-    return Answer(sink, TextResponse(*self, 404, "error sender not found"));
+    return Answer(sink, Refusal(*self, request, 404, "error sender not found"));
   }
   const std::string* const to = request.Find("X-Raft-To");
   if (to == nullptr || *to != HexId(self->member.value())) {

@@ -35,9 +35,11 @@ class RaftRoutes {
   };
 
   // Snapshots that come are written on `disk`.
-  RaftRoutes(Host* host, const ReceiverGate* gate, Loop* disk, Logger* logger)
+  RaftRoutes(Host* host, const ReceiverGate* gate, const Greeter* greeter,
+             Loop* disk, Logger* logger)
       : host_(host),
         gate_(gate),
+        greeter_(greeter),
         disk_(disk),
         logger_(logger),
         broken_(std::make_shared<BrokenSnapshots>(disk)) {}
@@ -56,16 +58,22 @@ class RaftRoutes {
   bool IsRemoved(MemberId member) const;
   // Who asks may be a member that we have not heard of yet.
   void Meet(const HttpRequest& request);
-  // CheckRequest, with a log line for a refusal.
+  // CheckRequest, with a log line for a refusal; then CheckCaller.
   std::optional<HttpResponse> Check(const PeerIdentity& self,
                                     const HttpRequest& request,
                                     std::string_view method);
+  // The refusal of a caller that the handshake does not admit.
+  std::optional<HttpResponse> CheckCaller(const PeerIdentity& self,
+                                          const HttpRequest& request);
+  HttpResponse Refusal(const PeerIdentity& self, const HttpRequest& request,
+                       int status, std::string_view text) const;
   // `message` is a literal, in etcd's words because scripts wait for it.
   void Warn(std::string_view message, const PeerIdentity& self,
             const HttpRequest& request);
 
   Host* const host_;
   const ReceiverGate* const gate_;
+  const Greeter* const greeter_;
   Loop* const disk_;
   Logger* const logger_;
   const std::shared_ptr<BrokenSnapshots> broken_;

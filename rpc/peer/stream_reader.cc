@@ -14,6 +14,7 @@ constexpr Duration kFirstBackOff = milliseconds(20);
 constexpr Duration kMaxBackOff = milliseconds(500);
 constexpr size_t kMaxRefusalBytes = 1024;
 constexpr int kGone = 410;
+constexpr int kTryLater = 503;
 
 }  // namespace
 
@@ -34,6 +35,8 @@ class StreamReader::Stream : public FetchHandler {
 
 void StreamReader::Dial() {
   if (stopped_) return;
+  ++dials_;
+  verdict_ = Status::Ok();
   status_ = 0;
   refusal_.clear();
   decoder_ = options_.make_decoder();
@@ -49,6 +52,8 @@ void StreamReader::Dial() {
 bool StreamReader::Begin(const HttpResponse& head) {
   if (stopped_) return false;
   status_ = head.status;
+  verdict_ = options_.greeter->Dialed(options_.member, head);
+  if (!verdict_.ok()) return false;
   if (status_ != 200) return true;  // its text follows
   for (const auto& [name, value] : head.headers) {
     if (name == "X-Server-Version") options_.release(value);
@@ -73,6 +78,7 @@ bool StreamReader::Read(std::string_view bytes) {
     refusal_.append(bytes.substr(0, kMaxRefusalBytes - refusal_.size()));
     return refusal_.size() < kMaxRefusalBytes;
   }
+  if (options_.greeter->Refuses(options_.member)) return false;
   options_.received(bytes.size());
   std::vector<raft::Message> messages;
   const Status status = decoder_->Decode(bytes, &messages);
@@ -95,6 +101,10 @@ void StreamReader::Warn(std::string_view message, const std::string& error) {
 
 // Scripts wait for these lines, so those that etcd has are in its words.
 void StreamReader::LogEnd(const Status& status) {
+  // The handshake logs a mismatch at both ends, and at a limited rate.
+  if (!verdict_.ok()) return;
+  // A peer defers the first calls of a process, until it has dialed back.
+  if (status_ == kTryLater && back_off_ < kMaxBackOff) return;
   if (status_ == 0) {
     return Warn("failed to connect to remote peer", status.message());
   }
@@ -127,13 +137,15 @@ void StreamReader::Ended(const Status& status) {
   if (stopped_) return;
   NoticeRefusal(status);
   options_.urls->Failed(url_);
-  if (status_ == kGone) options_.removed();
+  if (status_ == kGone && verdict_.ok()) options_.removed();
   LogEnd(status);
   back_off_ = std::exchange(was_working_, false)
                   ? kFirstBackOff
                   : std::clamp(2 * back_off_, kFirstBackOff, kMaxBackOff);
   options_.client->After(back_off_,
-                         [self = shared_from_this()] { self->Dial(); });
+                         [self = shared_from_this(), dials = dials_] {
+                           if (self->dials_ == dials) self->Dial();
+                         });
 }
 
 void StreamReader::Stop() {

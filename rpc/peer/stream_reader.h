@@ -12,6 +12,7 @@
 #include "raft/message.h"
 #include "rpc/http/client.h"
 #include "rpc/peer/codec.h"
+#include "rpc/peer/greeter.h"
 #include "rpc/peer/urls.h"
 
 namespace strata::rpc::peer {
@@ -30,6 +31,8 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
     std::string peer = {};
     std::shared_ptr<Urls> urls = {};
     std::function<std::vector<HttpRequest::Header>()> headers = {};
+    const Greeter* greeter = nullptr;
+    MemberId member = {};  // at the other end
     std::function<std::unique_ptr<Decoder>()> make_decoder = {};
     std::function<void(std::vector<raft::Message>)> receive = {};
     std::function<void(size_t bytes)> received = {};
@@ -42,7 +45,10 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   };
   explicit StreamReader(Options options) : options_(std::move(options)) {}
 
-  void Start() { Dial(); }
+  // Dials, unless a call is in progress.
+  void Start() {
+    if (fetch_ == nullptr) Dial();
+  }
   // Hands on nothing more.
   void Stop();
   // Whether there is a stream. Any thread.
@@ -70,6 +76,8 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   bool was_there_ = false;    // since it was last gone
   size_t refused_ = 0;        // dials in a row, as nobody listens
   Duration back_off_ = {};
+  uint64_t dials_ = 0;
+  Status verdict_;   // of the handshake, on the response
   std::string url_;  // of the last dial
   std::shared_ptr<Fetch> fetch_;
   std::unique_ptr<Decoder> decoder_;

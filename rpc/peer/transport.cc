@@ -31,9 +31,12 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
         snapshot_client_(
             HttpClient::New("snapshots", tls, ThreadPriority::kLow)),
         disk_(NewThreadedLoop("snapshot-in", ThreadPriority::kLow)),
-        routes_(this, &gate_, disk_.get(), logger) {}
+        routes_(this, &gate_, &greeter_, disk_.get(), logger) {}
   ~HttpTransport() override { Stop(); }
 
+  void SetHandshake(server::Handshake* handshake) override {
+    greeter_.Set(handshake);
+  }
   void Start(server::Receiver* receiver) override {
     gate_.Open(receiver);
     client_->After(Peer::kTickPeriod, [this] { Tick(); });
@@ -78,6 +81,7 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
   const server::SnapshotSendOptions snapshots_;
   const NodeLoops loops_;
   ReceiverGate gate_;
+  Greeter greeter_;
   const std::unique_ptr<HttpClient> client_;
   // Its thread may wait for the disk; no heartbeat comes through it.
   const std::unique_ptr<HttpClient> append_client_;
@@ -111,6 +115,7 @@ std::shared_ptr<Peer> HttpTransport::MakePeer(MemberId member,
       .snapshot_client = snapshot_client_.get(),
       .snapshots = snapshots_,
       .logger = logger_,
+      .greeter = &greeter_,
       // Copied, as it does not change.
       .self = [self = *self_] { return self; },
       .receive =

@@ -2,6 +2,7 @@
 #define STRATA_SERVER_DIRECTORY_OPENING_H_
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/logger.h"
@@ -33,6 +34,9 @@ class Opening {
   Term term() const { return term_; }
   const std::vector<raft::Entry>& entries() const { return entries_; }
   LogIndex last_index() const { return last_index_; }
+
+  // Puts `mark` into the entry that opens the term. Call it first.
+  void SetMark(std::string mark) { entries_.front().data = std::move(mark); }
 
   // If the opening would record only the new term, leaves that to the member's
   // first write: it becomes empty, and WriteTo writes nothing.

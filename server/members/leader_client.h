@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/loop.h"
@@ -58,6 +59,12 @@ class LeaderClient {
   // have that revision, not yet or not any more.
   virtual void HashKv(MemberId member, Revision revision,
                       std::function<void(StatusOr<MemberHash>)> reply) = 0;
+  // The same with `extra` time before it times out, for a large database.
+  virtual void SlowHashKv(MemberId member, Revision revision,
+                          Duration /*extra*/,
+                          std::function<void(StatusOr<MemberHash>)> reply) {
+    HashKv(member, revision, std::move(reply));
+  }
   // Asks any member for its release.
   virtual void Release(MemberId member,
                        std::function<void(StatusOr<MemberRelease>)> reply) = 0;

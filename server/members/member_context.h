@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "server/directory/data_dir.h"
+#include "server/history/tracker.h"
 #include "server/members/damage_alarms.h"
 #include "server/members/timers.h"
 #include "server/options.h"
@@ -37,6 +38,9 @@ struct MemberContext {
                 options.max_learners),
         joins_as_learner(JoinsAsLearner(options, self)),
         damage(self, world.loop, world.logger),
+        history(TracksHistory(options, world),
+                Random(world.random_seed ^ self.value()).Next() ^
+                    static_cast<uint64_t>(world.loop->WallNow())),
         timers(world.loop) {}
   MemberContext(const MemberContext&) = delete;
   MemberContext& operator=(const MemberContext&) = delete;
@@ -82,6 +86,7 @@ struct MemberContext {
   Cluster cluster;
   const bool joins_as_learner;
   DamageAlarms damage;
+  HistoryTracker history;
   std::atomic<uint64_t> reign{0};  // see ReignTerm; written on the loop
   // For LogBeforeStore; null while the member is opened.
   std::atomic<Replicator*> log{nullptr};
@@ -90,6 +95,13 @@ struct MemberContext {
   Timers timers;
 
  private:
+  // Only peers and archives ask for it. A plug-in's log has its own identity.
+  static bool TracksHistory(const NodeOptions& options,
+                            const NodeWorld& world) {
+    return world.replication == nullptr && world.source == nullptr &&
+           (world.transport != nullptr || world.observer != nullptr ||
+            options.force_new_cluster);
+  }
   static bool JoinsAsLearner(const NodeOptions& options, MemberId self) {
     if (!options.join.has_value()) return false;
     const auto& members = options.join->members;

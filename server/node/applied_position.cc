@@ -9,6 +9,28 @@
 
 namespace strata::server {
 
+Status AppliedPosition::LoadHistory(const DataDir& dir) {
+  if (!member_->history.enabled()) return Status::Ok();
+  Term term = dir.snapshot_term;
+  for (const raft::Entry& entry : dir.entries) {
+    if (entry.index <= dir.applied) term = entry.term;
+  }
+  RETURN_IF_ERROR(
+      member_->history.Load(store_, {.term = term,
+                                     .has_log = dir.last_index != LogIndex(),
+                                     .alone = dir.alone}));
+  member_->history.Logged(dir.entries);
+  return Status::Ok();
+}
+
+Status AppliedPosition::ReplayEntry(const raft::Entry& entry,
+                                    Applier* applier) {
+  member_->history.BeforeApply(entry, store_);
+  RETURN_IF_ERROR(applier->Replay(entry));
+  member_->history.AfterApply(entry.index, entry.term, *store_);
+  return Status::Ok();
+}
+
 Status AppliedPosition::Replay(const DataDir& dir, Applier* applier) {
   Cluster& cluster = member_->cluster;
   uint64_t replayed = 0;
@@ -17,7 +39,7 @@ Status AppliedPosition::Replay(const DataDir& dir, Applier* applier) {
   for (const raft::Entry& entry : dir.entries) {
     if (entry.index == dir.applied + 1) cluster.SetStored(std::nullopt);
     if (entry.index > dir.applied) {
-      RETURN_IF_ERROR(applier->Replay(entry));
+      RETURN_IF_ERROR(ReplayEntry(entry, applier));
       ++replayed;
     } else {
       RETURN_IF_ERROR(DecodeCommand(entry, &command));
@@ -51,6 +73,10 @@ Status AppliedPosition::ReplayMembers(const DataDir& dir, LogIndex last) {
 Status AppliedPosition::Replace(const raft::SnapshotMetadata& snapshot) {
   Advance(snapshot.index, snapshot.term);
   tables_mended_ = false;
+  // A database from etcd may be at a later entry, whose term is not known.
+  const bool exact = store_->applied() == snapshot.index;
+  RETURN_IF_ERROR(member_->history.Load(
+      store_, {.term = exact ? snapshot.term : Term(), .has_log = exact}));
   RETURN_IF_ERROR(MendTables());
   if (snapshotter_ != nullptr) snapshotter_->Installed(index_);
   return Status::Ok();

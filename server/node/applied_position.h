@@ -42,6 +42,9 @@ class AppliedPosition {
   // committed, through `applier`. Entries that the store already has change
   // only the membership, as in ReplayMembers.
   Status Replay(const DataDir& dir, Applier* applier);
+  Status ReplayEntry(const raft::Entry& entry, Applier* applier);
+  // Starts MemberContext::history. Call before any entry is replayed.
+  Status LoadHistory(const DataDir& dir);
   // For the start of a member that uses raft, which delivers committed entries
   // later: applies the entries up to `last`, which the store already has, to
   // the membership only. The log is the only source of the membership.

@@ -110,6 +110,7 @@ std::optional<StatusOr<PlainWrite::Result>> MemberMachine::WriteNow(
     return Undecided(member_->damage.HaltedError(Code::kDataLoss));
   auto result = applier_.Apply(write, written_.index, written_.term);
   if (applier_.damage().ok()) {
+    member_->history.AfterApply(written_.index, written_.term, *store_);
     if (observer_ != nullptr) Observe(written_);
     applied_.Advance(written_.index, written_.term);
     duties_.Applied(written_.term);
@@ -183,6 +184,7 @@ void MemberMachine::ApplyOne(const CommittedEntry& entry,
     if (observer_ != nullptr) Observe(*entry.entry);
   }
   if (!applier_.damage().ok()) return;
+  member_->history.AfterApply(entry.index, entry.term, *store_);
   applied_.Advance(entry.index, entry.term);
   duties_.Applied(entry.term);
 }
@@ -217,10 +219,14 @@ void MemberMachine::ApplyProposed(const CommittedEntry& entry) {
 }
 
 AppliedPoint MemberMachine::PointAt(LogIndex index, Term term) const {
-  return {
-      .index = index,
-      .term = term,
-      .revision = store_->applied() > index ? Revision() : store_->revision()};
+  if (store_->applied() > index) return {.index = index, .term = term};
+  const HistoryTracker::Current current = member_->history.current();
+  return {.index = index,
+          .term = term,
+          .revision = store_->revision(),
+          .history = current.id,
+          .epoch = current.epoch,
+          .checksum = store_->checksum()};
 }
 
 void MemberMachine::ResetObserver() {
@@ -283,6 +289,7 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
     if (!status.ok()) Fail(status);
     return;
   }
+  member_->history.BeforeApply(entry, store_);
   const auto* request =
       std::get_if<etcdserverpb::InternalRaftRequest>(&command);
   if (request == nullptr) return store_->EndEntry(entry.index, entry.term);
@@ -339,12 +346,14 @@ void MemberMachine::ApplyConfChange(const raft::Entry& entry,
   if (!command.ok()) return Fail(command.status());
   const auto& change = std::get<raft::ConfChange>(*command);
   const bool stored = entry.index <= store_->applied();
+  if (!stored) member_->history.BeforeApply(entry, store_);
   if (admitted.ok()) {
     const Status applied =
         member_->cluster.Apply(*command, stored ? nullptr : store_);
     if (!applied.ok()) return Fail(applied);
   }
   if (!stored) store_->EndEntry(entry.index, entry.term);
+  member_->history.AfterApply(entry.index, entry.term, *store_);
   if (observer_ != nullptr) {
     Observe(entry);
     observer_->OnBatchEnd();

@@ -13,6 +13,7 @@
 #include "engine/store/store.h"
 #include "engine/watch/watch_hub.h"
 #include "server/auth/auth.h"
+#include "server/history/history.h"
 #include "server/members/leader_client.h"
 #include "server/options.h"
 #include "server/replication/replicator.h"
@@ -162,6 +163,8 @@ class Node {
   // False for a learner that becomes a voter by itself.
   virtual bool is_learner() const = 0;
   virtual ClusterId cluster_id() const = 0;
+  // Empty for a node without a transport or an observer. Any thread.
+  virtual History history() const = 0;
   virtual Level level() const = 0;
   virtual ReplicatorStatus replication() const = 0;     // term, leader, indexes
   virtual snapshot::Membership membership() const = 0;  // a copy

@@ -142,6 +142,7 @@ class NodeImpl final : public Node {
   MemberId member_id() const override { return member_->self; }
   bool is_learner() const override { return member_->IsLearner(); }
   ClusterId cluster_id() const override { return member_->cluster_id; }
+  History history() const override { return member_->history.history(); }
   Level level() const override { return member_->level; }
   ReplicatorStatus replication() const override;
   snapshot::Membership membership() const override {

@@ -87,6 +87,10 @@ class ReplaceableStore final : public engine::Store {
                  std::string_view value) override;
   void EraseRecord(engine::Table table, std::string_view key) override;
   void EndEntry(LogIndex index, Term term) override;
+  uint64_t checksum() const override { return current_->checksum(); }
+  void SetChecksum(uint64_t checksum) override {
+    current_->SetChecksum(checksum);
+  }
 
   void Flush(std::function<void(Status)> done) override;
   Status WriteSnapshot(const engine::Backend::Sink& sink) override;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <future>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -46,6 +47,11 @@ Status CheckBackend(const NodeOptions& options) {
       " is for a single node only");
 }
 
+std::optional<Origin> ForkOf(const NodeOptions& options) {
+  if (!options.force_new_cluster) return std::nullopt;
+  return options.clone ? Origin::kCloned : Origin::kForced;
+}
+
 }  // namespace
 
 Replicators::Replicators(MemberContext* member, const Parts& parts)
@@ -68,6 +74,8 @@ Status Replicators::AwaitStart() {
 Status Replicators::Start(DataDir* dir) {
   if (member_->world.source != nullptr) return StartStandby(*dir);
   if (member_->world.replication != nullptr) return StartShared(dir);
+  RETURN_IF_ERROR(parts_.machine->applied()->LoadHistory(*dir));
+  parts_.workers->guard()->Start(dir->alone);
   return dir->alone ? StartAlone(dir) : StartMember(dir);
 }
 
@@ -89,7 +97,8 @@ bool Replicators::HasPrivateLog() const {
 // reason to take a raft snapshot before the first write.
 bool Replicators::MayDeferOpening(const DataDir& dir) const {
   const Wal::Stats log = dir.wal->GetStats();
-  return HasPrivateLog() && dir.applied == dir.last_index &&
+  return HasPrivateLog() && !member_->history.enabled() &&
+         dir.applied == dir.last_index &&
          member_->cluster.snapshots_wanted() == 0 &&
          log.last_segment_bytes <= kCheckpointBytes &&
          (log.segments == 1 || dir.snapshot_index == dir.last_index) &&
@@ -104,12 +113,19 @@ Status Replicators::StartAlone(DataDir* dir) {
   RETURN_IF_ERROR(applied->Replay(*dir, parts_.machine->applier()));
   Opening opening(member_->options, *dir, member_->cluster.membership(),
                   parts_.proposals->ids());
+  opening.SetMark(member_->history.NewMark(opening.term(), dir->last_index + 1,
+                                           ForkOf(member_->options)));
   if (MayDeferOpening(*dir)) opening.Defer();
   RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
+  if (member_->options.force_new_cluster && opening.entries().empty()) {
+    return ResourceExhaustedError(
+        "cannot force a new cluster: the disk is full; free some space and try "
+        "again");
+  }
   LogLeaderChange(*member_, MemberId(), member_->self, opening.term());
   const std::string version = member_->cluster.membership().cluster_version;
   for (const raft::Entry& entry : opening.entries()) {
-    RETURN_IF_ERROR(parts_.machine->applier()->Replay(entry));
+    RETURN_IF_ERROR(applied->ReplayEntry(entry, parts_.machine->applier()));
   }
   LogVersionChange(*member_, version);
   const LogPosition position{.term = opening.term(),
@@ -231,7 +247,8 @@ void Replicators::MakeRaft(RaftReplicatorOptions options,
                             .logger = world.logger,
                             .counters = &member_->counters,
                             .space = member_->space.get(),
-                            .heartbeats = world.heartbeats},
+                            .heartbeats = world.heartbeats,
+                            .guard = parts_.workers->guard()},
       std::move(wal), parts_.machine);
 }
 

@@ -6,6 +6,7 @@
 #include "base/types.h"
 #include "engine/store/store.h"
 #include "server/directory/snapshotter.h"
+#include "server/members/history_guard.h"
 #include "server/members/member_context.h"
 #include "server/node/applied_position.h"
 #include "server/node/own_requests.h"
@@ -26,7 +27,11 @@ class Workers {
       : member_(member),
         store_(store),
         proposals_(proposals),
-        requests_(requests) {}
+        requests_(requests),
+        guard_(member, store,
+               [requests](MemberId wrong) { requests->RaiseCorrupt(wrong); }) {}
+
+  HistoryGuard* guard() { return &guard_; }
 
   // REQUIRES: `proposals` is started. `snapshot_index` is the index of the last
   // raft snapshot. `applied` notifies the snapshotter of applied entries; the
@@ -59,6 +64,7 @@ class Workers {
   Proposals* const proposals_;
   OwnRequests* const requests_;
 
+  HistoryGuard guard_;
   std::unique_ptr<Snapshotter> snapshotter_;
   std::unique_ptr<AutoCompactor> compactor_;
   std::unique_ptr<CorruptionChecker> checker_;

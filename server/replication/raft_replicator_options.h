@@ -19,6 +19,7 @@
 namespace strata::server {
 
 class DiskSpace;  // server/space/disk_space.h
+class RaftGuard;  // server/replication/raft_guard.h
 
 // Options for constructing a RaftReplicator.
 struct RaftReplicatorOptions {
@@ -62,6 +63,7 @@ struct RaftReplicatorWorld {
   NodeCounters* counters = nullptr;
   DiskSpace* space = nullptr;  // null: disk space is not watched
   Loop* heartbeats = nullptr;  // see heartbeat_keeper.h
+  RaftGuard* guard = nullptr;  // null: histories are not compared
 };
 
 }  // namespace strata::server

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/loop/combining_loop.h"
+#include "server/replication/raft_guard.h"
 #include "server/space/disk_space.h"
 
 namespace strata::server {
@@ -16,7 +17,8 @@ constexpr size_t kManyEntries = 8;
 // Limits the log entries released in one step, as freeing them takes time.
 constexpr uint64_t kReleasedEntries = 1024;
 
-raft::RaftOptions MakeRaftOptions(const RaftReplicatorOptions& options) {
+raft::RaftOptions MakeRaftOptions(const RaftReplicatorOptions& options,
+                                  RaftGuard* guard) {
   return {.id = options.self,
           .election_ticks = options.election_ticks(),
           .heartbeat_ticks = 1,
@@ -25,7 +27,10 @@ raft::RaftOptions MakeRaftOptions(const RaftReplicatorOptions& options) {
           // RaftLog has all entries.
           .cache_bytes = 0,
           .campaign_delay_ticks =
-              options.avoid_leadership ? options.election_ticks() : 0};
+              options.avoid_leadership ? options.election_ticks() : 0,
+          .first_entry = [guard](Term term, LogIndex index) {
+            return guard == nullptr ? "" : guard->FirstEntry(term, index);
+          }};
 }
 
 }  // namespace
@@ -44,7 +49,7 @@ RaftShell::RaftShell(RaftReplicatorOptions* options,
           options->log_before, options->log_before_term,
           std::exchange(options->entries, {}), options->max_log_bytes,
           [machine] { return machine->Applied(); }, &spill_),
-      raft_(MakeRaftOptions(*options), options->start, &log_),
+      raft_(MakeRaftOptions(*options, world.guard), options->start, &log_),
       proposals_(world.loop, inbox->in_flight(), world.counters),
       reads_(world.counters),
       keeper_({.loop = world.heartbeats,
@@ -128,6 +133,7 @@ void RaftShell::Step(raft::Message message) {
       raft_.log().committed() > apply_.applied()) {
     return;
   }
+  if (world_.guard != nullptr && !world_.guard->Receive(message)) return;
   if (!space_.Receive(&message)) return;
   preference_.Receive(message);
   const MemberId from = message.from;
@@ -194,6 +200,7 @@ void RaftShell::HandleOutputs() {
 }
 
 void RaftShell::HandleOutput(raft::Output* output) {
+  if (world_.guard != nullptr) world_.guard->Observe(*output);
   if (output->soft_state) {
     snapshots_.Clear();
     write_pace_.Stop();
@@ -232,6 +239,7 @@ void RaftShell::SendMessages(std::vector<raft::Message>* messages) {
     }
     if (message.type != raft::MessageType::kSnapshot) {
       if (!space_.Send(&message)) continue;
+      if (world_.guard != nullptr && !world_.guard->Send(&message)) continue;
       preference_.Send(&message);
       plain.push_back(std::move(message));
     } else if (apply_.installing()) {
@@ -321,6 +329,10 @@ void RaftShell::CatchUp() {
 }
 
 void RaftShell::OnTick() {
+  if (world_.guard != nullptr) {
+    const Status belongs = world_.guard->Tick(&raft_);
+    if (!belongs.ok()) return Fail(belongs);
+  }
   snapshots_.ReportFailures();
   snapshots_.FollowProgress(std::max(releasable_, log_.FirstInMemory() - 1));
   releasable_ =

@@ -67,10 +67,30 @@ class Receiver {
   virtual void RemovedHere() = 0;
 };
 
+// Decides which processes a member talks to. Both ends of a connection send a
+// greeting, which is empty from etcd and from older releases. Any thread.
+class Handshake {
+ public:
+  virtual ~Handshake() = default;
+
+  virtual std::string Greet(MemberId to) const = 0;
+  // Judges the process that has responded at the URLs of `member`, even if it
+  // has refused the call. After an error, nothing else in the response counts.
+  virtual Status Dialed(MemberId member, std::string_view greeting) = 0;
+  // Judges a caller that claims to be `member`. Unauthenticated: it has not
+  // responded at that member's URLs yet. Unavailable: it is being checked.
+  virtual Status Called(MemberId member, std::string_view greeting) = 0;
+  // Whether the connections to `member` should end.
+  virtual bool Refuses(MemberId member) const = 0;
+};
+
 class Transport {
  public:
   virtual ~Transport() = default;
 
+  // Applies even before Start; null accepts everyone. Blocks until no call to
+  // the previous handshake is running.
+  virtual void SetHandshake(Handshake* /*handshake*/) {}
   // Begins to deliver to `receiver`, which outlives the transport or its Stop.
   virtual void Start(Receiver* receiver) = 0;
   // Blocks until no call to the receiver is running. None follows.

@@ -14,6 +14,7 @@
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "server/auth/auth_store.h"
+#include "server/history/history.h"
 #include "strata/level.h"
 
 namespace strata::server {
@@ -237,7 +238,7 @@ Status DecodeCommand(const raft::Entry& entry, Command* command) {
     *command = std::move(*change);
     return Status::Ok();
   }
-  if (entry.data.empty()) {
+  if (entry.data.empty() || IsMark(entry.data)) {
     *command = std::monostate();
     return Status::Ok();
   }

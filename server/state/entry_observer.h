@@ -1,6 +1,7 @@
 #ifndef STRATA_SERVER_STATE_ENTRY_OBSERVER_H_
 #define STRATA_SERVER_STATE_ENTRY_OBSERVER_H_
 
+#include <cstdint>
 #include <string_view>
 
 #include "base/types.h"
@@ -14,6 +15,11 @@ struct AppliedPoint {
   Term term = {};
   // 0 if it is not known, because the store already had a later entry.
   Revision revision = {};
+  // The history's id, the nonce of the entry's term, and the running checksum
+  // (server/history/README.md). Each is 0 if it is not known.
+  uint64_t history = 0;
+  uint64_t epoch = 0;
+  uint64_t checksum = 0;
 };
 
 // Follows the committed log of a node: see NodeWorld::observer. Calls come one

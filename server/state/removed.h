@@ -1,6 +1,9 @@
 #ifndef STRATA_SERVER_STATE_REMOVED_H_
 #define STRATA_SERVER_STATE_REMOVED_H_
 
+#include <string>
+#include <utility>
+
 #include "base/status.h"
 
 namespace strata::server {
@@ -13,6 +16,25 @@ inline Status MemberRemovedError() {
 }
 inline bool IsMemberRemoved(const Status& status) {
   return status == MemberRemovedError();
+}
+
+// The same, for a member that a peer has left behind by forcing a new cluster.
+inline Status SupersededError(std::string details) {
+  return MemberRemovedError().WithHint(std::move(details));
+}
+inline bool IsSuperseded(const Status& status) {
+  return IsMemberRemoved(status) && !status.hint().empty();
+}
+
+// The status with which a member stops if its peers have another history, or
+// know another process as this member. Its data is intact.
+inline Status ForeignHistoryError(std::string details) {
+  return FailedPreconditionError(
+             "this member does not belong to the cluster at its peers' URLs")
+      .WithHint(std::move(details));
+}
+inline bool IsForeignHistory(const Status& status) {
+  return status == ForeignHistoryError("");
 }
 
 }  // namespace strata::server

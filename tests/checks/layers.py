@@ -47,7 +47,7 @@ FOLDERS = {
     "api": ["api"],
     "recipes": ["recipes"],
     "server": ["server", "server/stats", "server/auth", "server/load",
-               "server/state", "server/space",
+               "server/history", "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/replication/shared", "server/replication/standby",
                "server/members", "server/node", "server/rejoin"],

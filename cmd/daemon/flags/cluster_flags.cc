@@ -101,6 +101,10 @@ void AddSnapshotSendFlags(server::NodeOptions* node, line::Flags* flags) {
 void AddCorruptionFlags(StratadOptions* options, line::Flags* flags) {
   flags->Group("Corruption checks");
   server::CorruptionCheckOptions* const check = &options->node.corruption_check;
+  flags->Add(
+      "divergence-check", &check->divergence,
+      "Strata only: raise the CORRUPT alarm if the members' running checksums "
+      "differ, or their key hashes after a start.");
   flags->Add("experimental-initial-corrupt-check",
              &options->initial_corrupt_check,
              "Compare the key hash with peers before serving clients, and exit "

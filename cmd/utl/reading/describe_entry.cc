@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "cmd/utl/reading/describe.h"
+#include "server/history/history.h"
 #include "server/state/command.h"
 
 namespace strata::utl {
@@ -136,6 +137,12 @@ std::string DescribeEntry(const raft::Entry& entry) {
   }
   if (const auto* request = std::get_if<InternalRaftRequest>(&*command)) {
     return RequestText(*request);
+  }
+  if (const auto mark = server::DecodeMark(entry.data)) {
+    return "the empty entry of a leader, marked with history " +
+           HexId(mark->lineage.id) + " (" +
+           std::string(server::OriginName(mark->lineage.origin)) +
+           ") and epoch " + HexId(mark->nonce);
   }
   return "the empty entry of a new leader";
 }

@@ -5,6 +5,7 @@
 #include "engine/backend.h"
 #include "engine/btree/zstd/codec.h"
 #include "engine/meta.h"
+#include "server/history/history.h"
 
 namespace strata::utl {
 namespace {
@@ -66,6 +67,11 @@ std::string DescribeUser(std::string_view value) {
 }
 
 std::string DescribeMetaValue(std::string_view key, std::string_view value) {
+  if (key == engine::meta::kChecksum) return ToHex(value);
+  if (key == engine::meta::kHistory) {
+    if (const auto history = server::DecodeHistory(value))
+      return server::DescribeHistory(*history);
+  }
   if (value.size() == sizeof(uint64_t)) {
     return std::to_string(LoadBig64(value.data()));
   }

@@ -1,0 +1,61 @@
+#ifndef STRATA_SERVER_MEMBERS_HISTORY_GUARD_H_
+#define STRATA_SERVER_MEMBERS_HISTORY_GUARD_H_
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "engine/store/store.h"
+#include "server/members/divergence_check.h"
+#include "server/members/member_context.h"
+#include "server/members/peer_gate.h"
+#include "server/replication/raft_guard.h"
+
+namespace strata::server {
+
+// Connects raft to the member's HistoryTracker, PeerGate and DivergenceCheck.
+// Histories can fork while a connection is open, so greetings also travel with
+// the messages of an election, and with a leader's until the follower has its
+// first entry. A follower adds one to a heartbeat response every second.
+class HistoryGuard final : public RaftGuard {
+ public:
+  // The pointers outlive this object.
+  HistoryGuard(MemberContext* member, const engine::Store* store,
+               DivergenceCheck::Raise raise)
+      : member_(member),
+        gate_(member, store),
+        divergence_(member, store, &gate_, std::move(raise)) {}
+  ~HistoryGuard() override;
+
+  // Call once, while the member opens and after its history is loaded.
+  void Start(bool alone);
+
+  // RaftGuard.
+  std::string FirstEntry(Term term, LogIndex index) override;
+  void Observe(const raft::Output& output) override;
+  bool Send(raft::Message* message) override;
+  bool Receive(const raft::Message& message) override;
+  Status Tick(raft::Raft* raft) override;
+
+ private:
+  bool NeedsGreeting(const raft::Message& message);
+  bool TakeGreeting(const raft::Message& message);
+
+  MemberContext* const member_;
+  PeerGate gate_;
+  DivergenceCheck divergence_;
+
+  // Of the last term in which this member led.
+  Term term_;
+  LogIndex last_mark_;
+  std::set<MemberId> following_;
+  bool mark_wanted_ = false;
+
+  Time next_report_ = {};
+  uint64_t logged_id_ = 0;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_MEMBERS_HISTORY_GUARD_H_

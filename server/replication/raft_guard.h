@@ -1,0 +1,30 @@
+#ifndef STRATA_SERVER_REPLICATION_RAFT_GUARD_H_
+#define STRATA_SERVER_REPLICATION_RAFT_GUARD_H_
+
+#include <string>
+
+#include "base/types.h"
+#include "raft/raft.h"
+
+namespace strata::server {
+
+// Stands between raft and the other members, to keep histories apart. Bound to
+// the node's loop.
+class RaftGuard {
+ public:
+  virtual ~RaftGuard() = default;
+
+  // See RaftOptions::first_entry.
+  virtual std::string FirstEntry(Term term, LogIndex index) = 0;
+  // Sees each output before any of it is sent, logged or applied.
+  virtual void Observe(const raft::Output& output) = 0;
+  // Both return false if the message must be dropped.
+  virtual bool Send(raft::Message* message) = 0;
+  virtual bool Receive(const raft::Message& message) = 0;
+  // May propose an entry. An error stops the member.
+  virtual Status Tick(raft::Raft* raft) = 0;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_REPLICATION_RAFT_GUARD_H_
