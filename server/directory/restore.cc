@@ -191,7 +191,7 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
 }
 
 Status WriteLog(Env* env, const DataPaths& paths, const NewMember& made,
-                const FirstLog& log, Logger* logger) {
+                const FirstLog& log, uint64_t segment_bytes, Logger* logger) {
   const raft::Entry& last = log.entries.back();
   snapshot::RaftSnapshot snapshot{.index = last.index, .term = last.term};
   snapshot::Membership membership;
@@ -206,7 +206,8 @@ Status WriteLog(Env* env, const DataPaths& paths, const NewMember& made,
   const std::string owner =
       EncodeLogOwner({.member = made.self.id, .cluster = made.cluster});
   ASSIGN_OR_RETURN(const auto wal,
-                   Wal::Create(env, paths.wal, owner, WalOptions(), logger));
+                   Wal::Create(env, paths.wal, owner,
+                               {.segment_bytes = segment_bytes}, logger));
   raft::HardState state = log.hard_state;
   state.vote = snapshot.conf_state.voters.front();  // as etcdutl's
   wal->Append(log.entries, state);
@@ -289,7 +290,8 @@ StatusOr<RestoredMember> RestoreSnapshot(Env* env,
     return made_db;
   }
   RETURN_IF_ERROR(env->SyncDir(paths.snap));
-  RETURN_IF_ERROR(WriteLog(env, paths, made, log, logger));
+  RETURN_IF_ERROR(
+      WriteLog(env, paths, made, log, options.wal_segment_bytes, logger));
   return RestoredMember{.data_dir = node.data_dir,
                         .member = made.self.id,
                         .cluster = made.cluster,

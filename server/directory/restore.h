@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/limits.h"
 #include "base/logger.h"
 #include "base/status.h"
 #include "base/types.h"
@@ -46,6 +47,7 @@ struct RestoreOptions {
   // If not 0, it goes into the cluster id. Members that were restored with
   // different values then refuse each other.
   uint64_t cluster_salt = 0;
+  uint64_t wal_segment_bytes = limits::kLogSegmentBytes;
 };
 
 struct RestoredMember {

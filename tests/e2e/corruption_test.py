@@ -1,6 +1,6 @@
 """A member whose db was changed by hand: corruption_test.py STRATAD SPOIL_DB
 
-It is found at its start, by the leader's periodic check and after a compaction,
+It is found by default, at its start, by the leader's periodic check and after a compaction,
 and the CORRUPT alarm does what etcd's does. Where members are mixed, our leader
 finds ours that is wrong while etcd's agrees.
 """
@@ -75,6 +75,17 @@ def found_at_the_start():
         check("CORRUPT" not in some.leader().must("alarm", "list"), "an alarm")
 
 
+def found_by_default() -> None:
+    with cluster.Cluster([STRATAD] * 3, level="3.6") as some:
+        fill(some)
+        victim = some.follower()
+        victim_id = victim.id()
+        spoil(victim)
+        victim.start()
+        wait_for_alarm(some, victim_id)
+        check_refusals(some)
+
+
 def found_by_time(binaries, victims_at, level="3.4"):
     """The leader is ours, or etcd's; the other is wrong."""
     flags = ["--experimental-corrupt-check-time=1s"]
@@ -93,7 +104,8 @@ def found_by_time(binaries, victims_at, level="3.4"):
 
 
 def found_after_a_compaction(level):
-    flags = ["--experimental-compact-hash-check-enabled", "--experimental-compact-hash-check-time=1s"]
+    flags = ["--experimental-compact-hash-check-enabled", "--experimental-compact-hash-check-time=1s",
+             "--divergence-check=false"]
     with cluster.Cluster([STRATAD] * 3, flags=flags, level=level) as some:
         fill(some)
         victim = some.follower()
@@ -109,6 +121,7 @@ def found_after_a_compaction(level):
 
 
 def main():
+    found_by_default()
     found_at_the_start()
     found_by_time([STRATAD] * 3, 2, level="3.6")
     found_by_time([STRATAD, STRATAD, server.ETCD], 1)

@@ -85,6 +85,15 @@ void Member::Wipe() {
   progress_.set_rejoining(options_.auto_rejoin);
 }
 
+std::unique_ptr<FakeEnv> Member::CopyDisk() const {
+  return env_->AfterPowerLoss(PowerLoss::Random(seed_ + lives_));
+}
+
+void Member::ReplaceDisk(const FakeEnv& disk) {
+  Wipe();
+  env_ = disk.AfterPowerLoss(PowerLoss::Random(seed_ + lives_));
+}
+
 bool Member::Rot(Random* random) {
   const std::vector<std::string> files = FilesThatCount(env_.get());
   if (files.empty()) return false;
@@ -261,8 +270,10 @@ void Member::StartLoops() {
 }
 
 Status Member::OpenNode(const server::NodeOptions& options) {
-  transport_ = network_->NewTransport(id_);
-  leader_client_ = network_->NewLeaderClient(id_);
+  transport_ = urls_ != nullptr ? urls_->NewTransport(url())
+                                : network_->NewTransport(id_);
+  leader_client_ = urls_ != nullptr ? urls_->NewLeaderClient(url())
+                                    : network_->NewLeaderClient(id_);
   const server::NodeWorld world{
       .env = env_.get(),
       .loop = loop_.get(),
@@ -282,6 +293,7 @@ Status Member::OpenNode(const server::NodeOptions& options) {
   }
   node_ = std::move(*opened);
   network_->SetNode(id_, node_.get());
+  if (urls_ != nullptr) urls_->Serve(url(), node_.get());
   return Status::Ok();
 }
 

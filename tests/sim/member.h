@@ -15,6 +15,7 @@
 #include "server/rejoin/rejoin.h"
 #include "tests/sim/member_loop.h"
 #include "tests/sim/network.h"
+#include "tests/sim/url_network.h"
 
 namespace strata::sim {
 
@@ -41,6 +42,14 @@ class Member {
   void LosePowerAt(uint64_t operation) { env_->PowerOffAt(operation); }
   // All that it had is gone, as with a new disk.
   void Wipe();
+  // A snapshot of its volume, and a copy of such a one in place of its own.
+  std::unique_ptr<FakeEnv> CopyDisk() const;
+  void ReplaceDisk(const FakeEnv& disk);
+  // From the next start on, raft's messages take that network.
+  void UseUrls(UrlNetwork* urls) { urls_ = urls; }
+  const std::string& url() const {
+    return options_.initial_advertise_peer_urls.front();
+  }
   // A bit flips in a file of its log, in its database or in a snapshot, and may
   // be found at the next start or by a read; false if there is nothing yet. A
   // start that fails for it is made again with the bit as it was, as by one who
@@ -132,6 +141,7 @@ class Member {
 
   SimWorld* const world_;
   Network* const network_;
+  UrlNetwork* urls_ = nullptr;
   MemberId id_;
   server::NodeOptions options_;
   const uint64_t seed_;

@@ -1,6 +1,7 @@
 // Runs the simulator: --seed=N for one run; --seeds=N runs, --minutes=M of runs
 // or --hours-simulated=H, from --first on, on as many cores as --jobs says.
 // --auto-rejoin=1: members have that flag, and also lose their disks.
+// --operator=1: an operator's actions instead of the nemesis (operator.h).
 // --seconds: simulated, of each run. --plant=TEXT: with the planted mistake
 // that has it in its name or sentence. A run that fails is made again and drawn
 // as a page
@@ -16,6 +17,7 @@
 #include <fstream>
 #include <iomanip>
 #include <iostream>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -23,6 +25,7 @@
 #include <thread>
 #include <vector>
 
+#include "tests/sim/operator.h"
 #include "tests/sim/plants.h"
 #include "tests/sim/simulation.h"
 
@@ -38,6 +41,7 @@ struct Flags {
   uint64_t members = 3;
   bool faults = true;
   bool auto_rejoin = false;
+  bool with_operator = false;
   uint64_t jobs = 1;
   std::string plant = {};
   std::string timeline = {};  // of the run that fails, or of the last one
@@ -66,6 +70,8 @@ bool ReadFlag(std::string_view argument, Flags* flags) {
     flags->faults = value != "0";
   } else if (name == "--auto-rejoin") {
     flags->auto_rejoin = value != "0";
+  } else if (name == "--operator") {
+    flags->with_operator = value != "0";
   } else if (name == "--jobs") {
     flags->jobs = std::clamp<uint64_t>(std::stoull(value), 1, 64);
   } else if (name == "--plant") {
@@ -99,6 +105,7 @@ struct Totals {
   uint64_t rejoins = 0;
   uint64_t sets_aside = 0;
   std::array<uint64_t, kFaults> faults{};
+  std::map<std::string, uint64_t> operator_actions;
 
   void Add(const Outcome& outcome) {
     ++seeds;
@@ -113,6 +120,8 @@ struct Totals {
     rejoins += outcome.rejoins;
     sets_aside += outcome.sets_aside;
     for (size_t i = 0; i < kFaults; ++i) faults[i] += outcome.faults[i];
+    for (const auto& [name, count] : outcome.operator_actions)
+      operator_actions[name] += count;
   }
   uint64_t AllFaults() const {
     uint64_t all = 0;
@@ -153,6 +162,9 @@ void PrintSummary(const Totals& totals) {
     std::cout << (i == 0 ? " " : ", ") << FaultName(static_cast<Fault>(i))
               << ' ' << totals.faults[i];
   }
+  for (const auto& [name, count] : totals.operator_actions) {
+    std::cout << "\noperator: " << name << ' ' << count;
+  }
   if (totals.rejoins > 0) {
     std::cout << "\nrejoins " << totals.rejoins << ", after damage "
               << totals.sets_aside;
@@ -164,6 +176,7 @@ void PrintSummary(const Totals& totals) {
 
 // The same run once more, written down.
 void Draw(const Flags& flags, uint64_t seed, const std::string& violation) {
+  if (flags.with_operator) return;  // such a run has no timeline
   const std::string path =
       flags.timeline.empty()
           ? "/tmp/strata-sim-" + std::to_string(seed) + ".html"
@@ -190,6 +203,7 @@ void Report(const Flags& flags, uint64_t seed, const Outcome& outcome) {
             << " --seconds=" << flags.seconds << " --members=" << flags.members
             << " --faults=" << (flags.faults ? 1 : 0)
             << (flags.auto_rejoin ? " --auto-rejoin=1" : "")
+            << (flags.with_operator ? " --operator=1" : "")
             << (flags.plant.empty() ? "" : " --plant='" + flags.plant + "'")
             << std::endl;
   Draw(flags, seed, outcome.violation);
@@ -240,7 +254,8 @@ class Runner {
   void Work() {
     while (const std::optional<uint64_t> seed = Next()) {
       running_seed = *seed;
-      Outcome outcome = Simulate(OptionsOf(flags_, *seed));
+      Outcome outcome = (flags_.with_operator ? SimulateOperator : Simulate)(
+          OptionsOf(flags_, *seed));
       const std::lock_guard lock(mutex_);
       Took(*seed, std::move(outcome));
     }
@@ -295,9 +310,13 @@ int main(int argc, char** argv) {
       std::cerr << "usage: sim [--seed=N] [--first=N] [--seeds=N] "
                    "[--minutes=M] [--hours-simulated=H] [--seconds=S] "
                    "[--members=N] [--faults=0|1] [--jobs=N] [--plant=TEXT] "
-                   "[--timeline=FILE] [--auto-rejoin=0|1]\n";
+                   "[--timeline=FILE] [--auto-rejoin=0|1] [--operator=0|1]\n";
       return 2;
     }
+  }
+  if (flags.with_operator && flags.members < 3) {
+    std::cerr << "--operator=1 needs at least three members\n";
+    return 2;
   }
   const std::string_view mistake =
       flags.plant.empty() ? "" : strata::sim::FindPlant(flags.plant);

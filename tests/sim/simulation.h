@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "tests/sim/nemesis.h"
@@ -42,6 +43,7 @@ struct Outcome {
   uint64_t rejoins = 0;     // completed
   uint64_t sets_aside = 0;  // rejoins that followed damage
   std::array<uint64_t, kFaults> faults{};
+  std::map<std::string, uint64_t> operator_actions = {};
 };
 
 // One run, all of it decided by the seed: a cluster of whole nodes, clients,

@@ -1,0 +1,16 @@
+#ifndef STRATA_TESTS_SIM_OPERATOR_H_
+#define STRATA_TESTS_SIM_OPERATOR_H_
+
+#include "tests/sim/simulation.h"
+
+namespace strata::sim {
+
+// One run in which an operator reinstalls, restores, rolls back, clones and
+// forces a cluster and reuses its addresses, often carelessly. After each
+// action the operator replaces the members that have stopped, and the cluster
+// has to become whole. Site has the checks. REQUIRES: at least three members
+Outcome SimulateOperator(const SimulationOptions& options);
+
+}  // namespace strata::sim
+
+#endif  // STRATA_TESTS_SIM_OPERATOR_H_
