@@ -59,6 +59,11 @@ StatusOr<Database> MakeDatabase(const Archive& archive, const RestorePlan& plan,
                    engine::OpenBtreeBackend(options.env, database.path,
                                             kScratchBtree, Logger::Null()));
   engine::Batch batch;
+  {
+    ASSIGN_OR_RETURN(const auto view, database.backend->NewView());
+    ASSIGN_OR_RETURN(database.restored.cleared_alarms,
+                     server::ClearAlarms(*view, &batch));
+  }
   batch.Erase(engine::Table::kMeta, engine::meta::kIndexFile);
   if (new_revision != Revision()) server::BumpRevision(new_revision, &batch);
   RETURN_IF_ERROR(database.backend->Write(batch));

@@ -2,6 +2,7 @@
 #define STRATA_ARCHIVE_RESTORE_RESTORE_H_
 
 #include <string>
+#include <vector>
 
 #include "archive/format/archive.h"
 #include "archive/restore/plan.h"
@@ -18,9 +19,10 @@
 namespace strata::archive {
 
 struct Restored {
-  Position position = {};              // in the archive
-  Revision revision = {};              // of the result
-  server::RestoredMember member = {};  // if that is a data directory
+  Position position = {};                        // in the archive
+  Revision revision = {};                        // of the result
+  server::RestoredMember member = {};            // if that is a data directory
+  std::vector<std::string> cleared_alarms = {};  // see server::ClearAlarms
 };
 
 // Makes the data directory of one member of a new cluster. Of `member`, only

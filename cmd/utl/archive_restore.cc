@@ -274,6 +274,8 @@ class ArchiveRestore {
                                   options_.snapshot, replay));
     origin_.position = restored.position;
     member_ = restored.member;
+    session_.HideProgress();
+    *context_.err << server::ClearedAlarmsNote(restored.cleared_alarms);
     if (!options_.keep_revision) Reserve();
     return Status::Ok();
   }
@@ -359,8 +361,7 @@ void AddArchiveRestoreFlags(ArchiveRestoreOptions* options,
   flags->Add("to-index", &options->to_index,
              "Restore the state after this log entry");
   flags->Add("timeline", &options->timeline,
-             "Its id, or the first digits (default: the newest with the point, "
-             "unless it began without an older one's data)");
+             "Its id, or the first digits; needed if several histories fit");
   flags->Add("dry-run", &options->dry_run,
              "Show what would be restored, and write nothing");
   flags->Add("keep-revision", &options->keep_revision,

@@ -20,6 +20,7 @@ line::Outcome Restore(const Context& context, RestoreArguments options) {
   ASSIGN_OR_RETURN(
       const server::RestoredMember made,
       server::RestoreSnapshot(context.env, options.restore, Logger::Null()));
+  *context.err << server::ClearedAlarmsNote(made.cleared_alarms);
   PrintFields(context, {{"data_dir", made.data_dir},
                         {"name", options.restore.name},
                         {"member_id", HexId(made.member.value())},

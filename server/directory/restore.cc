@@ -9,6 +9,7 @@
 #include "engine/backends/btree_backend.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
+#include "proto/rpc.pb.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/first_log.h"
 #include "server/directory/identity.h"
@@ -144,7 +145,8 @@ Status CheckPages(engine::Backend* backend, const std::string& path) {
 // Rewrites the database for the new cluster. Returns its newest revision.
 StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
                            const std::string& path, const NewMember& made,
-                           const FirstLog& log, Logger* logger) {
+                           const FirstLog& log, Logger* logger,
+                           std::vector<std::string>* alarms) {
   BtreeOptions btree;
   btree.initial_mmap_bytes = 0;
   ASSIGN_OR_RETURN(const auto backend,
@@ -155,6 +157,7 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
   {
     ASSIGN_OR_RETURN(const auto view, backend->NewView());
     ASSIGN_OR_RETURN(newest, NewestRevision(*view));
+    ASSIGN_OR_RETURN(*alarms, ClearAlarms(*view, &batch));
     RETURN_IF_ERROR(EraseAll(*view, engine::Table::kMembers, &batch));
     RETURN_IF_ERROR(EraseAll(*view, engine::Table::kMembersRemoved, &batch));
   }
@@ -234,6 +237,32 @@ StatusOr<Revision> NewestRevision(const engine::View& view) {
   return Revision(static_cast<int64_t>(low));
 }
 
+StatusOr<std::vector<std::string>> ClearAlarms(const engine::View& view,
+                                               engine::Batch* batch) {
+  std::vector<std::string> alarms;
+  const auto rows = view.NewIterator(engine::Table::kAlarm);
+  for (rows->SeekToFirst(); rows->Valid(); rows->Next()) {
+    etcdserverpb::AlarmMember alarm;
+    const bool known = alarm.ParseFromString(std::string(rows->key())) &&
+                       etcdserverpb::AlarmType_IsValid(alarm.alarm());
+    alarms.push_back(
+        (known ? etcdserverpb::AlarmType_Name(alarm.alarm()) : "UNKNOWN") +
+        " of member " + HexId(alarm.memberid()));
+    batch->Erase(engine::Table::kAlarm, rows->key());
+  }
+  RETURN_IF_ERROR(rows->status());
+  return alarms;
+}
+
+std::string ClearedAlarmsNote(const std::vector<std::string>& alarms) {
+  std::string note;
+  for (const std::string& alarm : alarms) {
+    note += (note.empty() ? "note: cleared the old cluster's alarms: " : ", ") +
+            alarm;
+  }
+  return note.empty() ? note : note + "\n";
+}
+
 // Like etcdutl, writes a change without a key at the bumped revision. That sets
 // the store's revision, and all earlier revisions are compacted.
 void BumpRevision(Revision revision, engine::Batch* batch) {
@@ -280,8 +309,9 @@ StatusOr<RestoredMember> RestoreSnapshot(Env* env,
                        ? MoveDatabase(env, options.snapshot, paths.database)
                        : CopyDatabase(env, options, paths.database);
   StatusOr<Revision> newest = Revision(0);
+  std::vector<std::string> alarms;
   if (made_db.ok()) {
-    newest = Rewrite(env, options, paths.database, made, log, logger);
+    newest = Rewrite(env, options, paths.database, made, log, logger, &alarms);
     made_db = newest.status();
   }
   if (!made_db.ok()) {
@@ -295,7 +325,8 @@ StatusOr<RestoredMember> RestoreSnapshot(Env* env,
   return RestoredMember{.data_dir = node.data_dir,
                         .member = made.self.id,
                         .cluster = made.cluster,
-                        .revision = *newest};
+                        .revision = *newest,
+                        .cleared_alarms = std::move(alarms)};
 }
 
 }  // namespace strata::server

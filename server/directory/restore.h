@@ -54,7 +54,8 @@ struct RestoredMember {
   std::string data_dir = {};
   MemberId member = {};
   ClusterId cluster = {};
-  Revision revision = {};  // the newest in its key table
+  Revision revision = {};                        // the newest in its key table
+  std::vector<std::string> cleared_alarms = {};  // see ClearAlarms
 };
 
 // Makes the data directory of one member of a new cluster, whose store is that
@@ -81,6 +82,13 @@ ClusterId RestoredClusterId(const std::vector<snapshot::MemberRecord>& members,
 // The newest revision of the key table; 0 if there is none. The store's own is
 // higher if its last changes were compacted away.
 StatusOr<Revision> NewestRevision(const engine::View& view);
+
+// Adds the changes that clear all alarms, which were about the old members and
+// their disks. Returns them, each like "NOSPACE of member 8e9e05c52164694d".
+StatusOr<std::vector<std::string>> ClearAlarms(const engine::View& view,
+                                               engine::Batch* batch);
+// The line with which a command reports them; empty if there are none.
+std::string ClearedAlarmsNote(const std::vector<std::string>& alarms);
 
 // Adds the changes that move a database to `revision`, which must be above its
 // own, and mark all earlier revisions compacted.

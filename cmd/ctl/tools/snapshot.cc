@@ -54,7 +54,8 @@ line::Outcome Restore(Context& context, server::RestoreOptions* options) {
   *context.err << "restored " << options->snapshot << " to " << made.data_dir
                << ": member " << HexId(made.member.value()) << " of cluster "
                << HexId(made.cluster.value()) << ", revision "
-               << made.revision.value() << "\n";
+               << made.revision.value() << "\n"
+               << server::ClearedAlarmsNote(made.cleared_alarms);
   return {};
 }
 
