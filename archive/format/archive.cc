@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <deque>
 
 #include "archive/format/envelope.h"
@@ -12,6 +13,18 @@ namespace {
 
 // Of timelines, or of one timeline's bases or gaps.
 constexpr size_t kMaxListed = 1'000'000;
+
+constexpr uint64_t kNoVersion = 10'000'000'000;
+
+std::string VersionName(const std::string& name, uint64_t version) {
+  return version == kNoVersion ? name : name + "-" + std::to_string(version);
+}
+
+// Whether an error of a Put may mean that the store forbids overwriting.
+bool MayBeWriteOnce(const Status& status) {
+  return status.code() == Code::kPermissionDenied ||
+         status.code() == Code::kFailedPrecondition;
+}
 
 // `status` comes from a decoder.
 Status About(const std::string& url, const Status& status) {
@@ -63,8 +76,44 @@ uint64_t Archive::RandomId() const {
   return std::max<uint64_t>(1, LoadLittle64(bytes.data()));
 }
 
+// Objects of one name are interchangeable. A name is written again after a lost
+// response, or by two members.
 StatusOr<uint64_t> Archive::Put(const std::string& name,
                                 std::string_view content) const {
+  StatusOr<uint64_t> put = Replace(name, content);
+  if (!MayBeWriteOnce(put.status())) return put;
+  StatusOr<std::string> stored = store_->Get(name);
+  if (!stored.ok()) return put;
+  const uint64_t bytes = stored->size();
+  if (!Unpack(name, *std::move(stored)).ok()) return put;
+  return bytes;
+}
+
+StatusOr<uint64_t> Archive::NewestVersion(const std::string& name) const {
+  ASSIGN_OR_RETURN(const std::vector<ObjectInfo> next,
+                   store_->List("", name + "-", 1));
+  if (next.empty() || !next.front().name.starts_with(name + "-")) {
+    return kNoVersion;
+  }
+  const std::string& found = next.front().name;
+  uint64_t version = kNoVersion;
+  std::from_chars(found.data() + name.size() + 1, found.data() + found.size(),
+                  version);
+  return found == VersionName(name, version) ? version : kNoVersion;
+}
+
+Status Archive::PutVersion(const std::string& name,
+                           std::string_view content) const {
+  ASSIGN_OR_RETURN(const uint64_t newest, NewestVersion(name));
+  if (newest == kNoVersion) {
+    Status replaced = Replace(name, content).status();
+    if (!MayBeWriteOnce(replaced)) return replaced;
+  }
+  return Put(VersionName(name, newest - 1), content).status();
+}
+
+StatusOr<uint64_t> Archive::Replace(const std::string& name,
+                                    std::string_view content) const {
   if (content.size() > kMaxContentBytes) {
     return InvalidArgumentError(UrlOf(name) + " would exceed 512 MiB");
   }
@@ -138,13 +187,19 @@ StatusOr<Head> Archive::GetHead(TimelineId id) const {
 }
 
 StatusOr<Verified> Archive::GetVerified() const {
-  return GetRecord<Verified>(kVerifiedName);
+  ASSIGN_OR_RETURN(const uint64_t version, NewestVersion(kVerifiedName));
+  return GetRecord<Verified>(VersionName(kVerifiedName, version));
+}
+
+StatusOr<VerifyFailure> Archive::GetVerifyFailure() const {
+  ASSIGN_OR_RETURN(const uint64_t version, NewestVersion(kVerifyFailedName));
+  return GetRecord<VerifyFailure>(VersionName(kVerifyFailedName, version));
 }
 
 Status Archive::PutTimeline(const Timeline& timeline) const {
   RETURN_IF_ERROR(
       Put(TimelineName(timeline.id), EncodeRecord(timeline)).status());
-  return AdvanceHead(timeline.id, Head());
+  return AdvanceHead(timeline.id, Head()).status();
 }
 
 StatusOr<SegmentName> Archive::PutSegment(TimelineId timeline,
@@ -167,7 +222,8 @@ Status Archive::PutReservation(const Reservation& reservation) const {
 }
 
 // Concurrent calls may lose an update, which leaves an older but true record.
-Status Archive::AdvanceHead(TimelineId timeline, const Head& newest) const {
+StatusOr<bool> Archive::AdvanceHead(TimelineId timeline,
+                                    const Head& newest) const {
   const StatusOr<Head> old = GetHead(timeline);
   if (!old.ok() && !IsBadObject(old.status())) return old.status();
   Head head = old.ok() ? *old : Head();
@@ -179,11 +235,24 @@ Status Archive::AdvanceHead(TimelineId timeline, const Head& newest) const {
                                         newest.base->position.index)) {
     head.base = newest.base;
   }
-  return Put(HeadName(timeline), EncodeRecord(head)).status();
+  const Status put = Replace(HeadName(timeline), EncodeRecord(head)).status();
+  if (MayBeWriteOnce(put) && old.status().code() != Code::kNotFound) {
+    return false;
+  }
+  RETURN_IF_ERROR(put);
+  return true;
+}
+
+Status Archive::PutPromotion(TimelineId timeline) const {
+  return Put(PromotionName(timeline), "").status();
 }
 
 Status Archive::PutVerified(const Verified& verified) const {
-  return Put(kVerifiedName, EncodeRecord(verified)).status();
+  return PutVersion(kVerifiedName, EncodeRecord(verified));
+}
+
+Status Archive::PutVerifyFailure(const VerifyFailure& failure) const {
+  return PutVersion(kVerifyFailedName, EncodeRecord(failure));
 }
 
 Status Archive::ForEachObject(
@@ -272,6 +341,23 @@ StatusOr<std::vector<Reservation>> Archive::ListReservations() const {
         return object.name.starts_with(kReservationPrefix);
       }));
   return std::vector<Reservation>(highest.begin(), highest.end());
+}
+
+// In short pages, because the timelines' objects follow.
+StatusOr<std::vector<TimelineId>> Archive::ListPromotions() const {
+  constexpr size_t kPage = 8;
+  std::vector<TimelineId> ids;
+  for (std::string after = kPromotionPrefix;
+       after.starts_with(kPromotionPrefix) && ids.size() < kMaxListed;) {
+    ASSIGN_OR_RETURN(const std::vector<ObjectInfo> page,
+                     store_->List("", after, kPage));
+    for (const ObjectInfo& object : page) {
+      if (const auto id = ParsePromotionName(object.name)) ids.push_back(*id);
+    }
+    if (page.size() < kPage) break;
+    after = page.back().name;
+  }
+  return ids;
 }
 
 StatusOr<LogIndex> Archive::ExpiredBefore(TimelineId id) const {

@@ -60,9 +60,12 @@ class Archive {
   // Later restores and promotions move beyond this revision.
   Status PutReservation(const Reservation& reservation) const;
   // Merges `newest`, whose objects must exist, into the head record. Call it
-  // now and then, and before stopping. Two requests.
-  Status AdvanceHead(TimelineId timeline, const Head& newest) const;
+  // now and then, and before stopping. Two requests. Returns false if the store
+  // forbids overwriting, so that the old record stays.
+  StatusOr<bool> AdvanceHead(TimelineId timeline, const Head& newest) const;
+  Status PutPromotion(TimelineId timeline) const;
   Status PutVerified(const Verified& verified) const;
+  Status PutVerifyFailure(const VerifyFailure& failure) const;
 
   // NotFound if the object is missing.
   StatusOr<Timeline> GetTimeline(TimelineId id) const;
@@ -71,6 +74,7 @@ class Archive {
   StatusOr<Gap> GetGap(const GapName& name) const;
   StatusOr<Head> GetHead(TimelineId id) const;
   StatusOr<Verified> GetVerified() const;
+  StatusOr<VerifyFailure> GetVerifyFailure() const;
 
   // Lists fetch no object, and skip names that are not of their kind.
   StatusOr<std::vector<TimelineId>> ListTimelines() const;
@@ -78,6 +82,7 @@ class Archive {
   StatusOr<std::vector<GapName>> ListGaps(TimelineId id) const;
   StatusOr<std::vector<JumpName>> ListJumps(TimelineId id) const;
   StatusOr<std::vector<Reservation>> ListReservations() const;
+  StatusOr<std::vector<TimelineId>> ListPromotions() const;
   // The newest ExpiryName::before; 0 if there is none.
   StatusOr<LogIndex> ExpiredBefore(TimelineId id) const;
   // Visits the segments that end after `after`, in order, while `visit` returns
@@ -93,7 +98,8 @@ class Archive {
       const std::string& folder, std::string after,
       const std::function<bool(const ObjectInfo&)>& visit) const;
 
-  // Any object, by its content. Put returns the stored size.
+  // Any object, by its content. Put returns the stored size. It also succeeds
+  // if the store refuses to replace an intact object of that name.
   StatusOr<uint64_t> Put(const std::string& name,
                          std::string_view content) const;
   StatusOr<std::string> Get(const std::string& name) const;
@@ -104,6 +110,12 @@ class Archive {
                                   std::string stored) const;
 
  private:
+  StatusOr<uint64_t> Replace(const std::string& name,
+                             std::string_view content) const;
+  // Versions stand in for a top-level object that cannot be overwritten.
+  // The newest has the lowest number; kNoVersion means the object itself.
+  StatusOr<uint64_t> NewestVersion(const std::string& name) const;
+  Status PutVersion(const std::string& name, std::string_view content) const;
   StatusOr<Segment> Decode(const SegmentName& name,
                            const StatusOr<std::string>& content) const;
   template <typename Record>

@@ -71,12 +71,20 @@ StatusOr<Manifest> PutBase(const Archive& archive, const Timeline& timeline,
       .name = {timeline.id, description.position, archive.RandomId()},
       .term = description.term,
       .fingerprint = description.fingerprint,
-      .settings = description.settings};
+      .settings = description.settings,
+      .interval = description.interval};
   Position& position = manifest.name.position;
   position.time = std::max<int64_t>(position.time, 0);
   RETURN_IF_ERROR(archive.PutTimeline(timeline));
-  RETURN_IF_ERROR(
-      WriteParts(archive, description.part_bytes, database, &manifest));
+  Status written =
+      WriteParts(archive, description.part_bytes, database, &manifest);
+  if (!written.ok()) {
+    // On a full destination, these parts would take the segments' space.
+    for (uint64_t number = 0; number < manifest.parts; ++number) {
+      if (!archive.store()->Delete(manifest.name.PartName(number)).ok()) break;
+    }
+    return written;
+  }
   ASSIGN_OR_RETURN(const std::vector<BaseName> others,
                    archive.ListBases(timeline.id));
   for (const BaseName& other : others) {
@@ -84,8 +92,31 @@ StatusOr<Manifest> PutBase(const Archive& archive, const Timeline& timeline,
   }
   RETURN_IF_ERROR(
       archive.Put(manifest.name.ToString(), EncodeRecord(manifest)).status());
-  RETURN_IF_ERROR(archive.AdvanceHead(timeline.id, {.base = manifest.name}));
+  RETURN_IF_ERROR(
+      archive.AdvanceHead(timeline.id, {.base = manifest.name}).status());
   return manifest;
+}
+
+Status CheckBaseComplete(const Archive& archive, const BaseName& base) {
+  ASSIGN_OR_RETURN(const Manifest manifest, archive.GetManifest(base));
+  std::string before_first = base.PartName(0);
+  before_first.pop_back();
+  uint64_t parts = 0, bytes = 0;
+  RETURN_IF_ERROR(archive.ForEachObject(
+      PartFolder(base.timeline), before_first, [&](const ObjectInfo& object) {
+        if (object.name == base.PartName(parts)) {
+          ++parts;
+          bytes += object.bytes;
+        }
+        return parts < manifest.parts;
+      }));
+  if (parts < manifest.parts) {
+    return NotFoundError(archive.UrlOf(base.PartName(parts)) + " is missing");
+  }
+  if (bytes == manifest.stored_bytes) return Status::Ok();
+  return DataLossError(
+      archive.UrlOf(base.ToString()) +
+      " is damaged: its parts do not have the size that it names");
 }
 
 Status ReadBase(const Archive& archive, const Manifest& manifest,

@@ -23,9 +23,10 @@ struct BaseDescription {
   // both.
   Position position = {};
   Term term = {};
-  uint64_t fingerprint = 0;
+  Fingerprint fingerprint = {};
   ApplySettings settings = {};
   uint64_t part_bytes = kPartBytes;  // at most kPartBytes
+  int64_t interval = 0;              // as Manifest's
 };
 
 // Uploads what `database` writes (StoreImage::Write), then the manifest, and
@@ -35,6 +36,10 @@ struct BaseDescription {
 StatusOr<Manifest> PutBase(const Archive& archive, const Timeline& timeline,
                            const BaseDescription& description,
                            const snapshot::DatabaseWriter& database);
+
+// NotFound or DataLoss unless the manifest is intact, and the parts are listed
+// with the size that it states. Reads no part.
+Status CheckBaseComplete(const Archive& archive, const BaseName& base);
 
 // Streams the database, without the SHA-256 that follows it. What `sink` got is
 // valid only if this returns OK.

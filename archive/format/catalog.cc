@@ -1,6 +1,7 @@
 #include "archive/format/catalog.h"
 
 #include <algorithm>
+#include <string>
 #include <tuple>
 #include <utility>
 
@@ -8,6 +9,15 @@
 
 namespace strata::archive {
 namespace {
+
+// The part of `path` before a timeline's folder.
+std::optional<std::string> ArchiveRootOf(const std::string& path) {
+  const size_t at = path.rfind("/timeline-");
+  if (at == std::string::npos || !TimelineOf(path.substr(at + 1) + "/")) {
+    return std::nullopt;
+  }
+  return path.substr(0, at);
+}
 
 // The head record says where to look, unless its segment is gone.
 StatusOr<std::optional<SegmentName>> FindLastSegment(
@@ -137,6 +147,7 @@ StatusOr<Catalog> ReadCatalog(const Archive& archive) {
   ASSIGN_OR_RETURN(const std::vector<TimelineId> ids, archive.ListTimelines());
   Catalog catalog;
   ASSIGN_OR_RETURN(catalog.reservations, archive.ListReservations());
+  ASSIGN_OR_RETURN(catalog.promotions, archive.ListPromotions());
   for (const TimelineId id : ids) {
     ASSIGN_OR_RETURN(TimelineInfo timeline, ReadTimeline(archive, id));
     catalog.timelines.push_back(std::move(timeline));
@@ -146,6 +157,39 @@ StatusOr<Catalog> ReadCatalog(const Archive& archive) {
                       timeline.id());
   });
   return catalog;
+}
+
+Status NoArchiveError(const Archive& archive) {
+  constexpr int kMaxFolders = 32;
+  constexpr size_t kPage = 100;
+  const std::string url = archive.UrlOf("");
+  if (const auto root = ArchiveRootOf(url)) {
+    return InvalidArgumentError(url + " is a folder inside an archive; try " +
+                                *root);
+  }
+  std::string after;
+  for (int i = 0; i < kMaxFolders; ++i) {
+    const auto page = archive.store()->List("", after, kPage);
+    if (!page.ok()) break;
+    for (const ObjectInfo& object : *page) {
+      if (const auto root = ArchiveRootOf(object.name)) {
+        return InvalidArgumentError(
+            url + " has no timeline, but a folder below it has; try " +
+            archive.UrlOf(*root));
+      }
+    }
+    if (page->size() < kPage) break;
+    // Skips the rest of a folder that has filled the page.
+    after = page->back().name;
+    const std::string folder = after.substr(0, after.find('/')) + "/";
+    if (page->front().name.starts_with(folder)) {
+      after = std::max(after, folder + "zzzz");
+    }
+  }
+  return NotFoundError(
+      url +
+      " has no timeline: nothing was archived there; check the spelling of the "
+      "URL against the server's --archive-url");
 }
 
 }  // namespace strata::archive

@@ -42,6 +42,7 @@ struct Catalog {
   // Oldest first; those without a readable record come before all others.
   std::vector<TimelineInfo> timelines = {};
   std::vector<Reservation> reservations = {};  // the lowest first
+  std::vector<TimelineId> promotions = {};     // those with a promoted standby
 
   const TimelineInfo* Find(TimelineId id) const;
   // For Timeline::number.
@@ -55,6 +56,10 @@ struct Catalog {
 };
 
 StatusOr<Catalog> ReadCatalog(const Archive& archive);
+
+// The error for a URL without a timeline: InvalidArgument, with the right URL,
+// if it is above or below an archive, and otherwise NotFound.
+Status NoArchiveError(const Archive& archive);
 
 }  // namespace strata::archive
 

@@ -44,7 +44,14 @@ StatusOr<bool> ExpireFolder(const Archive& archive, const std::string& folder,
 StatusOr<bool> ExpireBefore(const Archive& archive, TimelineId timeline,
                             LogIndex base, uint64_t limit) {
   const std::string record = ExpiryName{timeline, base}.ToString();
-  RETURN_IF_ERROR(archive.Put(record, "").status());
+  if (!archive.Put(record, "").ok()) {
+    for (const std::string& folder :
+         {BaseFolder(timeline), PartFolder(timeline),
+          SegmentFolder(timeline)}) {
+      RETURN_IF_ERROR(ExpireFolder(archive, folder, base, &limit).status());
+    }
+    RETURN_IF_ERROR(archive.Put(record, "").status());
+  }
   for (const std::string& folder :
        {BaseFolder(timeline), PartFolder(timeline), SegmentFolder(timeline),
         GapFolder(timeline), JumpFolder(timeline), ExpiryFolder(timeline)}) {

@@ -166,7 +166,8 @@ std::optional<GapName> GapName::Parse(std::string_view name) {
 
 std::string JumpName::ToString() const {
   return JumpFolder(timeline) + Decimal(index.value(), kIndexDigits) + "-" +
-         std::to_string(from) + "-" + std::to_string(to) + ".jump";
+         std::to_string(from) + "-" + std::to_string(to) +
+         (step ? ".step" : ".jump");
 }
 
 std::optional<JumpName> JumpName::Parse(std::string_view name) {
@@ -174,7 +175,8 @@ std::optional<JumpName> JumpName::Parse(std::string_view name) {
   if (!numbers) return std::nullopt;
   const auto [index, from, to] = *numbers;
   const JumpName parsed{*TimelineOf(name), LogIndex(index),
-                        static_cast<int64_t>(from), static_cast<int64_t>(to)};
+                        static_cast<int64_t>(from), static_cast<int64_t>(to),
+                        name.ends_with(".step")};
   if (index > INT64_MAX || parsed.ToString() != name) return std::nullopt;
   return parsed;
 }
@@ -207,6 +209,19 @@ std::optional<ExpiryName> ExpiryName::Parse(std::string_view name) {
   const ExpiryName parsed{*TimelineOf(name), LogIndex(numbers->front())};
   if (parsed.ToString() != name) return std::nullopt;
   return parsed;
+}
+
+std::string PromotionName(TimelineId id) {
+  return kPromotionPrefix + TimelineText(id);
+}
+
+std::optional<TimelineId> ParsePromotionName(std::string_view name) {
+  if (!name.starts_with(kPromotionPrefix)) return std::nullopt;
+  const auto numbers = NumbersAfter<1>(name, name.find('-'), {16});
+  if (!numbers) return std::nullopt;
+  const TimelineId id(numbers->front());
+  if (PromotionName(id) != name) return std::nullopt;
+  return id;
 }
 
 std::string TimelineFolder(TimelineId id) {

@@ -18,6 +18,8 @@ using TimelineId = TaggedInt<struct TimelineIdTag, uint64_t>;
 std::string TimelineText(TimelineId id);  // 16 hexadecimal digits
 // RFC 3339 in UTC, with as many decimals as needed.
 std::string TimeText(int64_t time);
+// Smaller delays and steps of a clock are not recorded.
+inline constexpr int64_t kTimeTolerance = 1'000'000'000;
 
 // The state after one log entry.
 struct Position {
@@ -69,14 +71,15 @@ struct GapName {
   static std::optional<GapName> Parse(std::string_view name);
 };
 
-// The entry before `index` has the time `from`, and `index` has `to`. If that
-// is earlier, a clock went back. If it is later, the entries from `index` on
-// that have this time were applied at unknown times in between.
+// Before entry `index`, the clock went from `from` to `to`. Earlier releases
+// gave a forward jump another meaning: the entries from `index` on that have
+// the time `to` were committed at unknown times since `from`.
 struct JumpName {
   TimelineId timeline = {};
   LogIndex index = {};
   int64_t from = 0;
   int64_t to = 0;
+  bool step = false;  // forward, and about the clock
 
   bool backward() const { return to < from; }
   std::string ToString() const;
@@ -112,6 +115,11 @@ inline constexpr LogIndex kWholeTimeline(UINT64_MAX);
 std::string TimelineName(TimelineId id);
 std::string HeadName(TimelineId id);
 inline constexpr char kVerifiedName[] = "verified";
+inline constexpr char kVerifyFailedName[] = "verify-failed";
+// Says that a standby of the timeline was promoted.
+std::string PromotionName(TimelineId id);
+std::optional<TimelineId> ParsePromotionName(std::string_view name);
+inline constexpr char kPromotionPrefix[] = "promoted-";
 
 // Folders, for ObjectStore::List.
 std::string TimelineFolder(TimelineId id);

@@ -22,7 +22,7 @@ auto FieldsOf(Origin* r, auto visit) {
 }
 auto FieldsOf(Timeline* r, auto visit) {
   return visit(&r->id, &r->number, &r->created, &r->cluster, &r->parent,
-               &r->reason);
+               &r->reason, &r->history, &r->parent_end, &r->forced);
 }
 auto FieldsOf(ApplySettings* r, auto visit) {
   return visit(&r->level, &r->min_lease_ttl_seconds,
@@ -30,13 +30,17 @@ auto FieldsOf(ApplySettings* r, auto visit) {
 }
 // The name is the envelope's.
 auto FieldsOf(Manifest* r, auto visit) {
-  return visit(&r->term, &r->fingerprint, &r->settings, &r->bytes, &r->parts,
-               &r->stored_bytes, &r->sha256, &r->previous);
+  return visit(&r->term, &r->fingerprint.checksum, &r->settings, &r->bytes,
+               &r->parts, &r->stored_bytes, &r->sha256, &r->previous,
+               &r->fingerprint.epoch, &r->interval);
 }
 auto FieldsOf(Head* r, auto visit) { return visit(&r->segment, &r->base); }
 auto FieldsOf(Gap* r, auto visit) { return visit(&r->time, &r->reason); }
 auto FieldsOf(Verified* r, auto visit) {
   return visit(&r->time, &r->timeline, &r->position, &r->hash);
+}
+auto FieldsOf(VerifyFailure* r, auto visit) {
+  return visit(&r->time, &r->problem, &r->bases);
 }
 
 template <typename Record>
@@ -117,6 +121,9 @@ std::string EncodeRecord(const Manifest& record) {
 }
 std::string EncodeRecord(const Head& record) { return EncodeFields(record); }
 std::string EncodeRecord(const Gap& record) { return EncodeFields(record); }
+std::string EncodeRecord(const VerifyFailure& record) {
+  return EncodeFields(record);
+}
 std::string EncodeRecord(const Verified& record) {
   return EncodeFields(record);
 }
@@ -134,6 +141,9 @@ Status DecodeRecord(std::string_view bytes, Head* record) {
   return DecodeOrExplain(bytes, record);
 }
 Status DecodeRecord(std::string_view bytes, Gap* record) {
+  return DecodeOrExplain(bytes, record);
+}
+Status DecodeRecord(std::string_view bytes, VerifyFailure* record) {
   return DecodeOrExplain(bytes, record);
 }
 Status DecodeRecord(std::string_view bytes, Verified* record) {

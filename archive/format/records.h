@@ -38,6 +38,18 @@ struct Timeline {
   ClusterId cluster = {};
   Origin parent = {};
   std::string reason = {};  // for people, such as "restore"
+  uint64_t history = 0;     // the identity of the cluster's history; 0: unknown
+  LogIndex parent_end = {};  // when this one began; 0: unknown
+  bool forced = false;       // a member was forced to be a new cluster
+
+  // Only a restore or a promotion records its parent's time.
+  bool restored() const { return parent.position.time != 0; }
+};
+
+// Identifies a log up to one entry (server/history). 0 is unknown.
+struct Fingerprint {
+  uint64_t checksum = 0;  // the running checksum after the entry
+  uint64_t epoch = 0;     // the nonce of its term
 };
 
 // The settings of a member that affect how it applies entries.
@@ -53,7 +65,7 @@ struct ApplySettings {
 struct Manifest {
   BaseName name = {};
   Term term = {};
-  uint64_t fingerprint = 0;  // see SegmentBuilder::set_fingerprint
+  Fingerprint fingerprint = {};
   ApplySettings settings = {};
   uint64_t bytes = 0;  // of the snapshot, with its SHA-256
   uint64_t parts = 0;
@@ -61,6 +73,7 @@ struct Manifest {
   std::string sha256 = {};
   // The newest base before it, so that a deletion is noticed.
   std::optional<BaseName> previous = std::nullopt;
+  int64_t interval = 0;  // between the member's uploads; 0: unknown
 };
 
 // The newest objects of a timeline a short while ago, so that their deletion is
@@ -83,12 +96,21 @@ struct Verified {
   uint32_t hash = 0;       // HashKV there
 };
 
+// The last `stratautl archive verify` that found a problem.
+struct VerifyFailure {
+  int64_t time = 0;
+  std::string problem = {};  // one of them
+  // The name of the newest base of each timeline that failed, one per line.
+  std::string bases = {};
+};
+
 std::string EncodeRecord(const Origin& record);
 std::string EncodeRecord(const Timeline& record);
 std::string EncodeRecord(const Manifest& record);
 std::string EncodeRecord(const Head& record);
 std::string EncodeRecord(const Gap& record);
 std::string EncodeRecord(const Verified& record);
+std::string EncodeRecord(const VerifyFailure& record);
 // DataLoss if `bytes` are not such a record.
 Status DecodeRecord(std::string_view bytes, Origin* record);
 Status DecodeRecord(std::string_view bytes, Timeline* record);
@@ -96,6 +118,7 @@ Status DecodeRecord(std::string_view bytes, Manifest* record);
 Status DecodeRecord(std::string_view bytes, Head* record);
 Status DecodeRecord(std::string_view bytes, Gap* record);
 Status DecodeRecord(std::string_view bytes, Verified* record);
+Status DecodeRecord(std::string_view bytes, VerifyFailure* record);
 
 // A restore or a promotion leaves its origin in the new data directory, for the
 // record of the next timeline. Nothing if the directory has no such file.

@@ -15,6 +15,8 @@ constexpr uint32_t kPreviousField = 1;
 constexpr uint32_t kFingerprintField = 2;
 constexpr uint32_t kEntriesField = 3;
 constexpr uint32_t kHashesField = 4;
+constexpr uint32_t kEpochField = 5;
+constexpr uint32_t kUncertaintiesField = 6;
 
 // Takes the entry at `index` off the front. `time` is that of the one before.
 bool ConsumeEntry(std::string_view* in, LogIndex index, int64_t time,
@@ -52,6 +54,19 @@ bool DecodeEntries(const SegmentName& name, std::string_view in,
          EntryChecksum(entries->back().entry) == name.checksum;
 }
 
+bool DecodeUncertainties(std::string_view in,
+                         std::vector<ArchivedEntry>* entries) {
+  while (!in.empty()) {
+    uint64_t offset = 0, nanos = 0;
+    if (!ConsumeVarint64(&in, &offset) || !ConsumeVarint64(&in, &nanos) ||
+        offset >= entries->size() || nanos > INT64_MAX) {
+      return false;
+    }
+    (*entries)[offset].uncertainty = static_cast<int64_t>(nanos);
+  }
+  return true;
+}
+
 bool DecodeHashes(std::string_view in, std::vector<HashCheckpoint>* hashes) {
   while (!in.empty()) {
     uint64_t revision = 0, compact_revision = 0, hash = 0;
@@ -85,10 +100,15 @@ uint32_t EntryChecksum(const raft::Entry& entry) {
 }
 
 void SegmentBuilder::Add(LogIndex index, Term term, raft::EntryType type,
-                         std::string_view data, Revision revision,
-                         int64_t time) {
+                         std::string_view data, Revision revision, int64_t time,
+                         int64_t uncertainty) {
   CHECK(empty() || index == last_.index + 1);
+  const int64_t earliest = time > uncertainty ? time - uncertainty : 0;
   time = std::max(time, last_.time);
+  if (time - earliest > kTimeTolerance) {
+    AppendVarint64(&uncertainties_, count_);
+    AppendVarint64(&uncertainties_, static_cast<uint64_t>(time - earliest));
+  }
   AppendVarint64(&entries_, term.value());
   AppendVarint64(&entries_, static_cast<uint64_t>(type));
   AppendVarint64(&entries_, static_cast<uint64_t>(revision.value()));
@@ -123,7 +143,9 @@ std::string SegmentBuilder::Encode() const {
   }
   std::string content;
   wire::AppendUint(&content, kPreviousField, previous_);
-  wire::AppendUint(&content, kFingerprintField, fingerprint_);
+  wire::AppendUint(&content, kFingerprintField, fingerprint_.checksum);
+  wire::AppendUint(&content, kEpochField, fingerprint_.epoch);
+  wire::AppendBytes(&content, kUncertaintiesField, uncertainties_);
   wire::AppendBytes(&content, kHashesField, hashes);
   wire::AppendBytes(&content, kEntriesField, entries_);
   return content;
@@ -134,16 +156,22 @@ StatusOr<Segment> DecodeSegment(const SegmentName& name,
   Segment segment;
   std::string_view entries;
   std::string_view hashes;
+  std::string_view uncertainties;
   wire::Reader reader(content);
   for (wire::Field field; reader.Next(&field);) {
     if (field.number == kPreviousField) {
       segment.previous = static_cast<uint32_t>(field.varint);
     }
-    if (field.number == kFingerprintField) segment.fingerprint = field.varint;
+    if (field.number == kFingerprintField) {
+      segment.fingerprint.checksum = field.varint;
+    }
+    if (field.number == kEpochField) segment.fingerprint.epoch = field.varint;
+    if (field.number == kUncertaintiesField) uncertainties = field.bytes;
     if (field.number == kEntriesField) entries = field.bytes;
     if (field.number == kHashesField) hashes = field.bytes;
   }
   if (!reader.ok() || !DecodeEntries(name, entries, &segment.entries) ||
+      !DecodeUncertainties(uncertainties, &segment.entries) ||
       !DecodeHashes(hashes, &segment.hashes)) {
     return DataLossError("is damaged: it is not the segment that it names");
   }

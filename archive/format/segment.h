@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "archive/format/names.h"
+#include "archive/format/records.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "raft/types.h"
@@ -26,6 +27,8 @@ struct ArchivedEntry {
   raft::Entry entry = {};
   Revision revision = {};  // after it was applied; 0: unknown
   int64_t time = 0;
+  // It may have been committed this long before `time`.
+  int64_t uncertainty = 0;
 
   Position position() const { return {entry.index, revision, time}; }
 };
@@ -39,7 +42,7 @@ struct HashCheckpoint {
 
 struct Segment {
   uint32_t previous = 0;  // EntryChecksum of the entry before; 0: unknown
-  uint64_t fingerprint = 0;
+  Fingerprint fingerprint = {};  // of the last entry
   std::vector<ArchivedEntry> entries = {};
   std::vector<HashCheckpoint> hashes = {};
 };
@@ -56,11 +59,14 @@ class SegmentBuilder {
   // `revision` is the store's after the entry, or 0 if that is unknown.
   // REQUIRES: `index` follows that of the last call
   void Add(LogIndex index, Term term, raft::EntryType type,
-           std::string_view data, Revision revision, int64_t time);
+           std::string_view data, Revision revision, int64_t time,
+           int64_t uncertainty = 0);
   // The compaction must be in this segment or an earlier one.
   void AddHash(const HashCheckpoint& hash) { hashes_.push_back(hash); }
-  // Any number by which the writer recognizes its log. Readers ignore it.
-  void set_fingerprint(uint64_t fingerprint) { fingerprint_ = fingerprint; }
+  // That of the last entry.
+  void set_fingerprint(const Fingerprint& fingerprint) {
+    fingerprint_ = fingerprint;
+  }
 
   bool empty() const { return count_ == 0; }
   bool full() const { return entries_.size() >= kSegmentBytes; }
@@ -72,9 +78,10 @@ class SegmentBuilder {
 
  private:
   uint32_t previous_;
-  uint64_t fingerprint_ = 0;
+  Fingerprint fingerprint_;
   uint64_t count_ = 0;
   std::string entries_;
+  std::string uncertainties_;
   std::vector<HashCheckpoint> hashes_;
   // Of the last entry, whose data ends entries_.
   Position last_;

@@ -8,15 +8,11 @@
 #include "archive/format/cursor.h"
 #include "archive/format/holes.h"
 #include "archive/restore/doubts.h"
-#include "base/text.h"
 
 namespace strata::archive {
 namespace {
 
 constexpr int64_t kRevisionMargin = 1'000'000'000;
-// A timeline has replaced another that ended within this time of its beginning,
-// once it has outlived it by as long.
-constexpr int64_t kOutlivedNanos = int64_t{60} * 1'000'000'000;
 
 // A target within the entries from `first` to before `limit`, whose times do
 // not go back. Earlier entries come before it, and later ones are beyond it.
@@ -31,162 +27,27 @@ struct Search {
   }
 };
 
-// One search for each stretch of the timeline that has the target. Never empty.
-std::vector<Search> SearchesFor(const TimelineInfo& timeline,
-                                const Target& target) {
-  std::vector<Search> searches = {{.target = target}};
-  if (!target.time) return searches;
-  for (const JumpName& jump : timeline.jumps) {
-    if (!jump.backward()) continue;
-    if (Search& last = searches.back(); last.limit > jump.index) {
-      last.limit = jump.index;
-      if (jump.from <= *target.time) searches.pop_back();
-    }
-    if (jump.to <= *target.time) searches.push_back({target, jump.index});
-  }
-  return searches;
-}
-
-bool AreRelated(const Catalog& catalog, const TimelineInfo& a,
-                const TimelineInfo& b) {
-  return catalog.Lineage(a.id()).back() == catalog.Lineage(b.id()).back();
-}
-
-bool HadBase(const TimelineInfo& timeline) {
-  return !timeline.bases.empty() ||
-         (timeline.expired_before != kWholeTimeline && timeline.head.ok() &&
-          timeline.head->base);
-}
-
-bool MayHave(const TimelineInfo& timeline, const Target& target) {
-  if (!HadBase(timeline)) return false;
-  if (target.time) return timeline.record.created <= *target.time;
-  if (!target.revision) return true;
-  return *target.revision <= timeline.HighestRevision() &&
-         (timeline.bases.empty() ||
-          timeline.bases.front().position.revision <= *target.revision);
-}
-
-StatusOr<const TimelineInfo*> NamedTimeline(const Archive& archive,
-                                            const Catalog& catalog,
-                                            const std::string& digits) {
-  const TimelineInfo* named = nullptr;
-  for (const TimelineInfo& timeline : catalog.timelines) {
-    if (!TimelineText(timeline.id()).starts_with(digits)) continue;
-    if (named != nullptr) {
-      return InvalidArgumentError("several timelines begin with " +
-                                  Quoted(digits) + "; give more digits");
-    }
-    named = &timeline;
-  }
-  if (named != nullptr) return named;
-  return NotFoundError(archive.UrlOf("") + " has no timeline " +
-                       Quoted(digits) +
-                       "; `stratautl archive list` shows them");
-}
-
-// The error for a timeline that may be the newest, but cannot be placed.
-Status UnreadableRecord(const TimelineInfo& timeline) {
-  const Status& status = timeline.record_status;
-  if (status.code() == Code::kFailedPrecondition) {
-    return Status(status.code(),
-                  status.message() + "; until then nothing can be restored");
-  }
-  return DataLossError(
-      status.message() +
-      ", so the timelines cannot be ordered; with --timeline " +
-      TimelineText(timeline.id()) +
-      ", the last point that can be restored is " +
-      PositionText(timeline.End()));
-}
-
-// The first point of `timeline`, or of the oldest ancestor after `older` that
-// it continues without a restore.
-Position Beginning(const Catalog& catalog, const TimelineInfo& timeline,
-                   const TimelineInfo& older) {
-  Position first;
-  for (const TimelineId id : catalog.Lineage(timeline.id())) {
-    const TimelineInfo* const each = catalog.Find(id);
-    if (each == nullptr || each < &older) break;
-    if (!each->bases.empty()) first = each->bases.front().position;
-    if (each->record.parent.position.revision != Revision()) break;
-  }
-  return first;
-}
-
-// Empty if `newer` may have begun with the data of `older`, as after a restore
-// of its last snapshot, or a rejoin.
-std::string WhyNotContinued(const Catalog& catalog, const TimelineInfo& older,
-                            const TimelineInfo& newer) {
-  if (AreRelated(catalog, older, newer)) return "";
-  const Position first = Beginning(catalog, newer, older);
-  if (first.revision >= older.HighestRevision()) return "";
-  return "; the second began at " + PositionText(first) +
-         ", without the latest data of the first. Probably a member lost its "
-         "data and restarted empty, an older snapshot was restored, or another "
-         "cluster uses this URL";
-}
-
-Status CheckUnambiguous(const Catalog& catalog, const TimelineInfo& chosen,
-                        const Target& target) {
-  if (!chosen.record_status.ok()) return UnreadableRecord(chosen);
-  const int64_t limit = target.time.value_or(INT64_MAX);
-  for (const TimelineInfo& other : catalog.timelines) {
-    if (&other == &chosen || !HadBase(other)) continue;
-    const int64_t other_end = std::min(other.End().time, limit);
-    const bool overlaps = other_end > chosen.record.created;
-    if (overlaps && !other.record_status.ok()) return UnreadableRecord(other);
-    const bool competes = other.record_status.ok() && MayHave(other, target);
-    const bool replaced =
-        other_end - kOutlivedNanos <= chosen.record.created &&
-        other_end <= std::min(chosen.End().time, limit) - kOutlivedNanos;
-    std::string why;
-    if (competes && overlaps && !replaced) {
-      why = "; both were written at the same time";
-    } else if (competes && other.record.cluster != chosen.record.cluster &&
-               !AreRelated(catalog, chosen, other)) {
-      why = "; they belong to different clusters";
-    } else if (competes) {
-      why = WhyNotContinued(catalog, other, chosen);
-    }
-    if (why.empty() && !target.index) continue;
-    return FailedPreconditionError(
-        "timeline " + TimelineText(other.id()) + " ends at " +
-        PositionText(other.End()) + ", and timeline " +
-        TimelineText(chosen.id()) + " at " + PositionText(chosen.End()) + why +
-        ", so choose one with --timeline");
-  }
-  return Status::Ok();
-}
-
-std::vector<std::string> WarningsAbout(const Catalog& catalog,
+std::vector<std::string> WarningsAbout(const Archive& archive,
+                                       const Catalog& catalog,
                                        const TimelineInfo& chosen,
                                        const Target& target) {
   std::vector<std::string> warnings;
-  if (target.time) warnings = DoubtsAboutTime(catalog, chosen, *target.time);
   for (const Status& status : {chosen.record_status, chosen.head.status()}) {
     if (!status.ok()) warnings.push_back(status.message());
   }
   if (!target.timeline.empty()) return warnings;
   for (const TimelineInfo& other : catalog.timelines) {
-    const std::string name = "timeline " + TimelineText(other.id());
     if (&other > &chosen && other.bases.empty() &&
         other.expired_before != kWholeTimeline) {
-      warnings.push_back(name + " is newer, but has no base to restore from");
+      warnings.push_back("timeline " + TimelineText(other.id()) +
+                         " is newer, but has no base to restore from");
     }
-    if (&other == &chosen || !MayHave(other, target)) continue;
-    if (target.revision) {
-      warnings.push_back(name + " has that revision too (see --timeline)");
-    } else if (!AreRelated(catalog, chosen, other)) {
-      warnings.push_back(name + " ends at " + PositionText(other.End()) +
-                         ", and is not known to be related to the chosen one; "
-                         "either may be another cluster's (see --timeline)");
-    } else if (other.End().time > chosen.record.created) {
-      warnings.push_back(name +
-                         " was still written after the chosen one had "
-                         "begun, up to " +
-                         PositionText(other.End()) + " (see --timeline)");
-    }
+  }
+  if (!target.revision && !target.time &&
+      std::ranges::count(catalog.promotions, chosen.id()) > 0) {
+    warnings.push_back(archive.UrlOf(PromotionName(chosen.id())) +
+                       " records that a standby was promoted, and this archive "
+                       "has none of its writes");
   }
   return warnings;
 }
@@ -284,6 +145,17 @@ StatusOr<bool> SkipEntries(const Archive& archive, const TimelineInfo& timeline,
   return false;
 }
 
+Status WithNextBase(const Status& error, const TimelineInfo& timeline,
+                    LogIndex after) {
+  for (const BaseName& base : timeline.bases) {
+    if (base.position.index <= after) continue;
+    return Status(error.code(), error.message() +
+                                    ", and the first after it is " +
+                                    PositionText(base.position));
+  }
+  return error;
+}
+
 Status FindEnd(const Archive& archive, const TimelineInfo& timeline,
                const Search& search, RestorePlan* plan) {
   const Target& target = search.target;
@@ -300,7 +172,10 @@ Status FindEnd(const Archive& archive, const TimelineInfo& timeline,
     }
     return Status::Ok();
   }
-  if (!found.ok()) return WithLastPoint(found.status(), plan->end);
+  if (!found.ok()) {
+    return WithNextBase(WithLastPoint(found.status(), plan->end), timeline,
+                        plan->end.index);
+  }
   if (!target.revision && !target.index) return Status::Ok();
   return OutOfRangeError(
       archive.UrlOf(TimelineFolder(plan->timeline)) +
@@ -308,18 +183,51 @@ Status FindEnd(const Archive& archive, const TimelineInfo& timeline,
       PositionText(plan->end));
 }
 
-// Where times repeat, takes the point that is closest to the target.
 Status FindPoint(const Archive& archive, const TimelineInfo& timeline,
-                 RestorePlan* plan) {
-  const RestorePlan empty = *plan;
-  for (const Search& search : SearchesFor(timeline, empty.target)) {
-    RestorePlan found = empty;
-    ASSIGN_OR_RETURN(found.bases, BasesUpTo(archive, timeline, search));
-    if (found.bases.empty()) continue;
-    RETURN_IF_ERROR(FindEnd(archive, timeline, search, &found));
-    if (found.end.time >= plan->end.time) *plan = std::move(found);
+                 const Search& search, RestorePlan* plan) {
+  ASSIGN_OR_RETURN(plan->bases, BasesUpTo(archive, timeline, search));
+  if (plan->bases.empty()) return NoBase(archive, timeline);
+  return FindEnd(archive, timeline, search, plan);
+}
+
+// The bounds are the points for `time` by the clock before and after the fault.
+Status RefuseClockFault(const Archive& archive, const TimelineInfo& timeline,
+                        const ClockFault& fault, int64_t time) {
+  const auto point = [&](const Search& search, const Position& otherwise) {
+    RestorePlan plan{.timeline = timeline.id()};
+    return FindPoint(archive, timeline, search, &plan).ok() ? plan.end
+                                                            : otherwise;
+  };
+  const int64_t later = time + std::min(fault.skipped, INT64_MAX - time);
+  return UnknownTimeError(
+      time, fault.text,
+      point({.target = {.time = time - fault.skipped}, .limit = fault.first},
+            timeline.bases.front().position),
+      point({.target = {.time = later}, .first = fault.last}, timeline.End()));
+}
+
+Status FindTime(const Archive& archive, const Catalog& catalog,
+                const TimelineInfo& timeline, int64_t time, RestorePlan* plan) {
+  if (timeline.bases.empty()) return NoBase(archive, timeline);
+  Search search{.target = plan->target};
+  std::string unexplained;
+  for (const ClockFault& fault : ClockFaults(timeline.jumps)) {
+    if (fault.from <= time && time < fault.to) {
+      return RefuseClockFault(archive, timeline, fault, time);
+    }
+    if (time < fault.from) search.limit = std::min(search.limit, fault.first);
+    if (fault.last < search.limit) search.first = fault.last;
+    if (!fault.corrected()) unexplained = fault.text;
   }
-  return plan->bases.empty() ? NoBase(archive, timeline) : Status::Ok();
+  if (!unexplained.empty()) {
+    plan->warnings.push_back(
+        unexplained +
+        ", so the times before or after that may be wrong by as much");
+  }
+  RETURN_IF_ERROR(FindPoint(archive, timeline, search, plan));
+  RETURN_IF_ERROR(
+      CheckCommitTimes(archive, timeline, time, search.limit, plan));
+  return CheckTimeAfterEnd(catalog, timeline, time, plan);
 }
 
 }  // namespace
@@ -329,43 +237,21 @@ bool Target::IsBeyond(const Position& position) const {
          (time && position.time > *time) || (index && position.index > *index);
 }
 
-StatusOr<const TimelineInfo*> ChooseTimeline(const Archive& archive,
-                                             const Catalog& catalog,
-                                             const Target& target) {
-  if (!target.timeline.empty()) {
-    return NamedTimeline(archive, catalog, target.timeline);
-  }
-  const TimelineInfo* chosen = nullptr;
-  const TimelineInfo* nearest = nullptr;  // explains why there is none
-  for (const TimelineInfo& timeline : catalog.timelines) {
-    if (MayHave(timeline, target)) chosen = &timeline;
-    const bool begins_later =
-        !timeline.bases.empty() && target.IsBeyond(timeline.bases[0].position);
-    if (HadBase(timeline) && (nearest == nullptr || !begins_later)) {
-      nearest = &timeline;
-    }
-  }
-  if (chosen == nullptr) chosen = nearest;
-  if (chosen == nullptr) {
-    return NotFoundError(archive.UrlOf("") +
-                         " has no base yet; check the URL, and that stratad "
-                         "runs with --archive-url");
-  }
-  RETURN_IF_ERROR(CheckUnambiguous(catalog, *chosen, target));
-  return chosen;
-}
-
 StatusOr<RestorePlan> PlanRestore(const Archive& archive,
                                   const Catalog& catalog,
                                   const Target& target) {
   ASSIGN_OR_RETURN(const TimelineInfo* const timeline,
                    ChooseTimeline(archive, catalog, target));
-  RestorePlan plan{.timeline = timeline->id(),
-                   .cluster = timeline->record.cluster,
-                   .target = target,
-                   .warnings = WarningsAbout(catalog, *timeline, target)};
-  Status found = FindPoint(archive, *timeline, &plan);
+  RestorePlan plan{
+      .timeline = timeline->id(),
+      .cluster = timeline->record.cluster,
+      .target = target,
+      .warnings = WarningsAbout(archive, catalog, *timeline, target)};
+  Status found =
+      target.time ? FindTime(archive, catalog, *timeline, *target.time, &plan)
+                  : FindPoint(archive, *timeline, {.target = target}, &plan);
   if (!timeline->bases.empty() && timeline->head.ok() && timeline->head->base &&
+      timeline->head->base->position.index >= timeline->expired_before &&
       std::ranges::count(timeline->bases, *timeline->head->base) == 0) {
     plan.warnings.push_back(archive.UrlOf(timeline->head->base->ToString()) +
                             " is missing");

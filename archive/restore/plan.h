@@ -19,15 +19,17 @@ struct Target {
   std::optional<Revision> revision = std::nullopt;
   std::optional<int64_t> time = std::nullopt;
   std::optional<LogIndex> index = std::nullopt;
-  // A timeline's id, or its first digits. Empty: the newest that has the point.
+  // A timeline's id, or its first digits. Empty: the only one that fits.
   std::string timeline = {};
 
   bool IsBeyond(const Position& position) const;
 };
 
-// The timeline that `target` means. FailedPrecondition if none is named, and
-// two were written concurrently or by unrelated clusters; NotFound if the
-// archive has no base.
+// The timeline that `target` means. Errors:
+//   FailedPrecondition  several histories fit; the message lists them
+//   OutOfRange          the one that fits has no base yet
+//   NotFound            the archive has no base at all
+//   InvalidArgument     the URL is above or below an archive
 StatusOr<const TimelineInfo*> ChooseTimeline(const Archive& archive,
                                              const Catalog& catalog,
                                              const Target& target);
@@ -45,10 +47,14 @@ struct RestorePlan {
   uint64_t segments = 0;  // after the first of `bases`
   uint64_t segment_bytes = 0;
   std::vector<std::string> warnings = {};
+  // The target is a time after the timeline's last change, so changes up to it
+  // may not have been archived. A warning says so.
+  bool after_end = false;
 };
 
 // Errors name the missing object, and the last point that can be restored.
 // OutOfRange if the archive never had the target, or it has expired.
+// FailedPrecondition for a time at which the state is unknown.
 StatusOr<RestorePlan> PlanRestore(const Archive& archive,
                                   const Catalog& catalog, const Target& target);
 

@@ -264,109 +264,102 @@ TEST_F(RestoreTest, TheLastPointThatAnErrorNamesCanBeRestored) {
   EXPECT_THAT(warnings_, HasSubstr(damaged));
 }
 
-TEST_F(RestoreTest, ChoosesTheTimelineThatHasThePoint) {
+TEST_F(RestoreTest, ARestoreSucceedsItsParentUntilThatIsWrittenAgain) {
+  const Position fork = source_.position();
   PutAndCut("a");
-  PutAndCut("b");
+  const Position end = PutAndCut("b").last;
   const int64_t later = TestSource::kCreated + 100 * kSecond;
-  TestSource next(&archive_, {.id = TimelineId(0xb2),
-                              .number = 2,
-                              .created = later,
-                              .parent = {.timeline = source_.timeline().id}});
+  const TimelineId old = source_.timeline().id;
+  Timeline record = {.id = TimelineId(0xb2),
+                     .number = 2,
+                     .created = later,
+                     .parent = {old, fork}};
+  TestSource next(&archive_, record);
   EXPECT_THAT(Plan({})->warnings, ElementsAre(HasSubstr("has no base")));
   next.Base();
   next.Put("c", "v");
   next.Cut();
-  const TimelineId old = source_.timeline().id;
-  EXPECT_EQ(Plan({})->timeline, TimelineId(0xb2));
+  EXPECT_EQ(Plan({})->timeline, record.id);
   EXPECT_EQ(Plan({.time = later - 1})->timeline, old);
+  EXPECT_EQ(Plan({.revision = Revision(1)})->timeline, old);
   EXPECT_EQ(Plan({.revision = Revision(3)})->timeline, old);
-  EXPECT_THAT(Plan({.revision = Revision(2)})->warnings,
-              ElementsAre(HasSubstr("has that revision too")));
-  EXPECT_FALSE(Plan({.index = LogIndex(2)}).ok());
-  // The old cluster still runs, as after a rehearsal.
-  source_.Put("d", "v");
-  source_.entry(source_.position().index).time = later + 50 * kSecond;
+  const auto refusal = AllOf(HasSubstr("restored or promoted from " +
+                                       TimelineText(old) + " after revision 1"),
+                             HasSubstr(PositionText(next.position())),
+                             HasSubstr("choose one with --timeline"));
+  EXPECT_THAT(Plan({.revision = Revision(2)}).ToString(), refusal);
+  EXPECT_THAT(Plan({.index = LogIndex(2)}).ToString(), refusal);
+  // Only the records of earlier releases need the clocks to show that.
+  record.parent_end = end.index;
+  ASSERT_TRUE(archive_.PutTimeline(record).ok());
+  PutAndCut("d");
+  EXPECT_THAT(Plan({}).ToString(), refusal);
+  record.parent_end = {};
+  ASSERT_TRUE(archive_.PutTimeline(record).ok());
+  source_.Put("e", "v");
+  source_.entry(source_.position().index).time = later + 1;
   source_.Cut();
-  EXPECT_THAT(Plan({}).ToString(), HasSubstr("choose one with --timeline"));
+  EXPECT_THAT(Plan({}).ToString(), refusal);
   EXPECT_EQ(StateAt({.timeline = TimelineText(old)}), Latest());
 }
 
-TEST_F(RestoreTest, ATimelineThatWasWrittenAlongsideIsNeverChosenSilently) {
-  const int64_t later = TestSource::kCreated + 100 * kSecond;
-  TestSource copy(&archive_, {.id = TimelineId(0xb2),
-                              .number = 2,
-                              .created = later,
-                              .parent = {.timeline = source_.timeline().id}});
-  copy.Base();
-  const auto write = [&](TestSource* source, int64_t seconds) {
-    source->Put("k", "v");
-    source->entry(source->position().index).time = later + seconds * kSecond;
-    source->Cut();
+TEST_F(RestoreTest, AnotherTimelineSucceedsOnlyAParentOfWhichItHasAll) {
+  const Position end = PutAndCut("a").last;
+  const TimelineId old = source_.timeline().id;
+  Timeline record = {TimelineId(0xb2), 2, TestSource::kCreated * 2};
+  TestSource next(&archive_, record);
+  next.Put("a", "v");
+  next.Put("b", "v");
+  next.Cut();
+  const auto with_parent = [&](const Origin& parent) {
+    record.parent = parent;
+    EXPECT_TRUE(archive_.PutTimeline(record).ok());
+    return Plan({});
   };
-  write(&copy, 9000);
-  EXPECT_THAT(Plan({})->warnings, IsEmpty());
-  write(&source_, 5);
-  EXPECT_THAT(Plan({})->warnings, ElementsAre(HasSubstr("still written")));
-  write(&source_, 3600);
-  EXPECT_THAT(Plan({}).ToString(), HasSubstr("choose one with --timeline"));
-}
-
-TEST_F(RestoreTest, AnUnrelatedTimelineIsNeverChosenSilently) {
-  Timeline record = {TimelineId(0xb2), 2, TestSource::kCreated * 2};
-  TestSource(&archive_, record).Base();
-  EXPECT_THAT(Plan({})->warnings, ElementsAre(HasSubstr("another cluster")));
-  record.cluster = ClusterId(9);
-  ASSERT_TRUE(archive_.PutTimeline(record).ok());
-  EXPECT_THAT(Plan({}).ToString(), HasSubstr("choose one with --timeline"));
-  // Two restores of the first timeline, each with its own cluster id.
-  record.parent.timeline = source_.timeline().id;
-  ASSERT_TRUE(archive_.PutTimeline(record).ok());
-  TestSource(&archive_, {TimelineId(0xc3), 3, TestSource::kCreated * 3,
-                         ClusterId(10), record.parent})
-      .Base();
-  EXPECT_THAT(Plan({})->warnings, IsEmpty());
-}
-
-TEST_F(RestoreTest, ATimelineThatBeganWithoutTheOlderDataMustBeNamed) {
-  const Position end = PutAndCut("a").last;
-  Timeline record = {TimelineId(0xb2), 2, TestSource::kCreated * 2};
-  TestSource empty(&archive_, record);
-  empty.Base();
-  const auto refusal =
-      AllOf(HasSubstr(PositionText(end)), HasSubstr("restarted empty"),
-            HasSubstr("choose one with --timeline"));
-  EXPECT_THAT(Plan({}).ToString(), refusal);
-  EXPECT_TRUE(Plan({.time = end.time}).ok());
-  // It does not help to outgrow the old one, or to fork afterwards.
-  empty.Put("b", "v");
-  empty.Put("c", "v");
-  empty.Cut();
-  EXPECT_THAT(Plan({.revision = end.revision}).ToString(), refusal);
-  TestSource fork(&archive_, {.id = TimelineId(0xc3),
-                              .number = 3,
-                              .created = TestSource::kCreated * 3,
-                              .parent = {.timeline = record.id}});
-  fork.Put("d", "v");
-  fork.Base();
-  EXPECT_THAT(Plan({}).ToString(), refusal);
-  EXPECT_EQ(StateAt({.timeline = TimelineText(source_.timeline().id)}),
-            Latest());
-}
-
-TEST_F(RestoreTest, ATimeBetweenTimelinesIsExactOnlyBeforeARestore) {
-  const Position end = PutAndCut("a").last;
-  Timeline record = {.id = TimelineId(0xb2),
-                     .number = 2,
-                     .created = end.time + 9000 * kSecond,
-                     .parent = {source_.timeline().id, {.index = end.index}}};
-  TestSource(&archive_, record).Base();
+  EXPECT_THAT(with_parent({old, {end.index}}).ToString(),
+              HasSubstr("b2 has no base yet"));
+  next.Base();
+  EXPECT_THAT(with_parent({}).ToString(), HasSubstr("2 histories"));
+  EXPECT_THAT(with_parent({old, {end.index - 1}}).ToString(),
+              HasSubstr("2 histories"));
+  EXPECT_EQ(with_parent({old, {end.index}})->timeline, record.id);
   EXPECT_THAT(Plan({.time = end.time})->warnings, IsEmpty());
-  const Target between = {.time = end.time + 3600 * kSecond};
-  EXPECT_THAT(Plan(between)->warnings,
-              ElementsAre(HasSubstr("nothing was archived")));
-  record.parent.position = end;
-  ASSERT_TRUE(archive_.PutTimeline(record).ok());
-  EXPECT_THAT(Plan(between)->warnings, IsEmpty());
+  EXPECT_THAT(
+      Plan({.time = end.time + 1}).ToString(),
+      AllOf(HasSubstr("between revision 2 "), HasSubstr("and revision 3 ")));
+}
+
+TEST_F(RestoreTest, ARecoveryRecordOfAnEarlierReleaseIsAnUnknownInterval) {
+  const Position before = PutAndCut("a").last;
+  const Position late = PutAndCut("b").last;
+  PutAndCut("c");
+  ASSERT_TRUE(
+      archive_
+          .PutJump({source_.timeline().id, late.index, before.time, late.time})
+          .ok());
+  EXPECT_THAT(
+      Plan({.time = late.time - 1}).ToString(),
+      AllOf(HasSubstr("between revision 2 "), HasSubstr("and revision 3 ")));
+  EXPECT_EQ(Plan({.time = late.time})->end, late);
+}
+
+TEST_F(RestoreTest, ClearsAndNamesTheOldAlarms) {
+  for (const auto type : {etcdserverpb::NOSPACE, etcdserverpb::CORRUPT}) {
+    etcdserverpb::InternalRaftRequest request;
+    request.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
+    request.mutable_alarm()->set_alarm(type);
+    request.mutable_alarm()->set_memberid(7);
+    source_.Propose(request);
+  }
+  source_.Cut();
+  EXPECT_THAT(RestoreSnapshotFile(archive_, *Plan({}), {}, "file", options_)
+                  ->cleared_alarms,
+              ElementsAre("NOSPACE of member 7", "CORRUPT of member 7"));
+  server::RestoreOptions member = member_;
+  member.snapshot = "file";
+  EXPECT_THAT(
+      server::RestoreSnapshot(&env_, member, Logger::Null())->cleared_alarms,
+      IsEmpty());
 }
 
 TEST_F(RestoreTest, ABaseWithAWrongTimeGivesNoLaterState) {

@@ -12,8 +12,14 @@ namespace {
 
 constexpr Duration kSecond = std::chrono::seconds(1);
 constexpr Duration kMaxBaseBackoff = std::chrono::minutes(1);
+// The database cannot reuse the pages of a pinned image.
+constexpr Duration kMaxStartImageAge = std::chrono::minutes(1);
 // Fewer changes than this are replayed quickly, however small the database is.
 constexpr uint64_t kMinBytesPerBase = 64 << 20;
+
+Duration SurveyPeriod(Duration interval) {
+  return std::clamp(60 * interval, kSecond, 600 * kSecond);
+}
 
 Duration TakeoverDelay(Duration interval, uint64_t seed) {
   const auto second = static_cast<uint64_t>(kSecond.count());
@@ -28,7 +34,8 @@ Archiver::Archiver(const ArchiveOptions& options, Deps deps)
       takeover_delay_(TakeoverDelay(options.interval, deps_.random_seed)),
       retention_(deps_.worker_archive, options.retention,
                  options.base_interval),
-      history_(deps_.backlog, deps_.env, deps_.wal_dir, deps_.logger),
+      history_(deps_.backlog, deps_.source, deps_.env, deps_.wal_dir,
+               deps_.logger),
       locator_({.archive = deps_.archive,
                 .history = &history_,
                 .source = deps_.source,
@@ -41,7 +48,8 @@ Archiver::Archiver(const ArchiveOptions& options, Deps deps)
                 .on_caught_up = [this] { Wake(); },
                 .on_leave =
                     [this] {
-                      bases_.Cancel();
+                      if (!start_image_until_) bases_.Cancel();
+                      next_check_ = {};
                       other_settings_.reset();
                       current_.restorable = {};
                       current_.stats.revision = {};
@@ -52,11 +60,19 @@ Archiver::Archiver(const ArchiveOptions& options, Deps deps)
               .backlog = deps_.backlog,
               .loop = deps_.loop,
               .worker = deps_.worker,
+              .interval = options.interval,
               .on_pinned = [this] { Wake(); },
               .on_done = [this](const auto& base) { OnBaseDone(base); }}),
+      chain_(deps_.archive),
       current_{.stats = {.url = options.url}},
       published_(current_),
       exposed_since_(deps_.loop->Now()) {
+  // A new cluster has no version yet, which a standby takes from the base.
+  if (locator_.has_archived() ||
+      deps_.backlog->opened().position.revision > Revision(1)) {
+    bases_.PinNow();
+    start_image_until_ = deps_.loop->Now() + kMaxStartImageAge;
+  }
   Wake();
 }
 
@@ -80,6 +96,44 @@ uint64_t Archiver::Hurry() {
   return number;
 }
 
+StatusOr<BaseCall> Archiver::RequestBase(uint64_t ticket) {
+  MutexLock lock(&mutex_);
+  if (ticket == 0 || ticket > base_tickets_) {  // new, or from before a restart
+    ticket = ++base_tickets_;
+    lock.Unlock();
+    Wake();
+    return BaseCall{.ticket = ticket};
+  }
+  if (ticket > published_.base_ticket) return BaseCall{.ticket = ticket};
+  const StatusOr<BaseName>& base = published_.base;
+  if (!base.ok()) {
+    return FailedPreconditionError("cannot take a base: " +
+                                   base.status().message());
+  }
+  return BaseCall{ticket, TimelineText(base->timeline),
+                  base->position.revision.value()};
+}
+
+void Archiver::EndBaseRequests(uint64_t ticket,
+                               const StatusOr<BaseName>& result) {
+  if (ticket <= current_.base_ticket) return;
+  current_.base_ticket = ticket;
+  current_.base = result;
+}
+
+// The image is needed only as the first base of a timeline that this member
+// begins.
+void Archiver::ReleaseStartImage() {
+  if (!start_image_until_) return;
+  const TimelineWriter* const timeline = locator_.timeline();
+  const bool continues = timeline != nullptr && !locator_.tentative() &&
+                         locator_.timelines_begun() == 0 &&
+                         timeline->proven() >= timeline->end().position().index;
+  if (!continues && deps_.loop->Now() < *start_image_until_) return;
+  start_image_until_.reset();
+  bases_.Cancel();
+}
+
 void Archiver::Wake() {
   MutexLock lock(&mutex_);
   if (std::exchange(tick_posted_, true)) return;
@@ -93,24 +147,29 @@ void Archiver::Tick() {
   MutexLock lock(&mutex_);
   tick_posted_ = false;
   const uint64_t hurried = hurried_;
+  base_wanted_ = base_tickets_;
   lock.Unlock();
   const Time began = deps_.loop->Now();
   locator_.SaveBookmark(/*now=*/false);
-  const Status status = Step(hurried > current_.served);
+  const Status status = Step(hurried > current_.served || IsBaseRequested());
   if (!status.ok()) {
     // An image must not stay pinned during an outage. Afterwards the leader
     // goes first.
-    if (!bases_.uploading()) bases_.Cancel();
+    if (!bases_.uploading() && !start_image_until_) bases_.Cancel();
+    EndBaseRequests(base_wanted_, status);
     locator_.RestartWaiting();
     hole_since_.reset();
     no_takeover_until_ = deps_.loop->Now() + takeover_delay_;
   }
+  if (status.ok() && !step_error_.ok()) next_retention_ = {};
   Report(status, &step_error_, "archive changes");
   locator_.SaveBookmark(/*now=*/false);
   current_.served = hurried;
   Publish();
   const bool steady = status.ok() && locator_.timeline() != nullptr &&
-                      locator_.timeline()->end().restorable() && !bases_.busy();
+                      locator_.timeline()->end().restorable() &&
+                      !bases_.busy() && !locator_.tentative() &&
+                      !current_.stats.broken && !IsBaseRequested();
   const Duration period =
       steady ? options_.interval : std::min(options_.interval, kSecond);
   const Duration took = status.ok() ? deps_.loop->Now() - began : Duration();
@@ -121,23 +180,35 @@ void Archiver::Tick() {
 }
 
 Status Archiver::Step(bool hurry) {
-  RETURN_IF_ERROR(Locate(hurry));
+  const Status located = Locate(hurry);
+  ReleaseStartImage();
+  RETURN_IF_ERROR(located);
   TimelineWriter* const timeline = locator_.timeline();
-  if (timeline == nullptr) return Status::Ok();
-  if (current_.stats.uploading || hurry) RETURN_IF_ERROR(UploadSegments());
+  if (timeline == nullptr || locator_.tentative()) return Status::Ok();
+  if (current_.stats.uploading || hurry) {
+    const Status uploaded = UploadSegments();
+    // The destination may be full.
+    if (!uploaded.ok() && current_.stats.uploading && !detached_) {
+      ApplyRetention();
+    }
+    RETURN_IF_ERROR(uploaded);
+  }
   RETURN_IF_ERROR(CompareSettings());
   // Another member may have uploaded the base that this one could not.
   if (!base_error_.ok() && !detached_ && !IsBaseDue()) base_error_ = {};
-  if (current_.stats.uploading && !detached_) {
+  if ((current_.stats.uploading || IsBaseRequested()) && !detached_) {
     TakeBase();
-    ApplyRetention();
-  } else if (!bases_.uploading()) {
+    if (current_.stats.uploading && (!bases_.busy() || !base_error_.ok())) {
+      ApplyRetention();
+    }
+  } else if (!bases_.uploading() && !start_image_until_) {
     bases_.Cancel();
   }
   if (deps_.loop->Now() < next_head_) return Status::Ok();
-  RETURN_IF_ERROR(timeline->AdvanceHead());
-  next_head_ =
-      deps_.loop->Now() + std::min(10 * options_.interval, 10 * kSecond);
+  ASSIGN_OR_RETURN(const bool replaced, timeline->AdvanceHead());
+  next_head_ = deps_.loop->Now() +
+               (replaced ? std::min(10 * options_.interval, 10 * kSecond)
+                         : 3600 * kSecond);
   return Status::Ok();
 }
 
@@ -145,7 +216,8 @@ Status Archiver::Step(bool hurry) {
 Status Archiver::Locate(bool hurry) {
   bool* const uploading = &current_.stats.uploading;
   const bool looks = *uploading || hurry || IsOverdue();
-  const bool survey_due = deps_.loop->Now() >= next_survey_;
+  const bool survey_due =
+      deps_.loop->Now() >= next_survey_ || locator_.tentative();
   refreshed_to_ = history_.last();
   if (locator_.timeline() != nullptr && looks && !survey_due &&
       locator_.timeline()->archived() < refreshed_to_) {
@@ -157,7 +229,8 @@ Status Archiver::Locate(bool hurry) {
     if (ShouldTakeOver()) *uploading = true;
   }
   if (locator_.timeline() != nullptr && !*uploading &&
-      !locator_.timeline()->end().restorable()) {
+      (!locator_.timeline()->end().restorable() ||
+       !chain_.Problem(locator_.timeline()->end()).ok())) {
     next_survey_ = std::min(next_survey_, deps_.loop->Now() + kSecond);
   }
   return Status::Ok();
@@ -165,14 +238,38 @@ Status Archiver::Locate(bool hurry) {
 
 Status Archiver::Survey() {
   const uint64_t begun = locator_.timelines_begun();
-  RETURN_IF_ERROR(locator_.Survey(/*may_begin=*/!detached_));
+  Status status = locator_.Survey();
   if (locator_.timelines_begun() > begun) current_.stats.uploading = true;
-  if (locator_.timeline() == nullptr) return Status::Ok();
-  const StatusOr<Verified> verified = deps_.archive->GetVerified();
-  if (!IsBadObject(verified.status())) RETURN_IF_ERROR(verified.status());
-  current_.stats.last_verified_time = verified.ok() ? verified->time : 0;
-  next_survey_ = deps_.loop->Now() +
-                 std::clamp(60 * options_.interval, kSecond, 600 * kSecond);
+  if (locator_.timeline() == nullptr) return status;
+  if (status.ok()) status = CheckChain();
+  // An object that another user has written must not stop the uploads.
+  RETURN_IF_ERROR(status.code() == Code::kPermissionDenied
+                      ? locator_.Refresh(/*thorough=*/true)
+                      : status);
+  Report(status, &survey_error_, "check the archive");
+  next_survey_ = deps_.loop->Now() + SurveyPeriod(options_.interval);
+  return Status::Ok();
+}
+
+Status Archiver::CheckChain() {
+  if (detached_ || locator_.tentative() || deps_.loop->Now() < next_check_) {
+    return Status::Ok();
+  }
+  const TimelineEnd& end = locator_.timeline()->end();
+  const bool was_whole = chain_.Problem(end).ok();
+  const bool had_failed = chain_.verify_failed();
+  RETURN_IF_ERROR(chain_.Step(end));
+  if (!had_failed && chain_.verify_failed()) {
+    deps_.logger->Warn("the last `stratautl archive verify` has failed",
+                       {{"url", options_.url}});
+  }
+  next_check_ = deps_.loop->Now() + SurveyPeriod(options_.interval) / 2;
+  if (const Status problem = chain_.Problem(end); was_whole && !problem.ok()) {
+    ++current_.stats.breaks;
+    ++current_.stats.errors;
+    deps_.logger->Error("the archive is broken; a new base will be taken",
+                        {{"url", options_.url}, {"error", problem}});
+  }
   return Status::Ok();
 }
 
@@ -236,7 +333,8 @@ Status Archiver::UploadSegments() {
   return Status::Ok();
 }
 
-// A restore applies entries with the settings of its base.
+// A restore applies entries with the settings of its base, and a promotion
+// waits for its interval.
 Status Archiver::CompareSettings() {
   const std::optional<BaseName>& base = locator_.timeline()->end().base;
   if (!current_.stats.uploading) other_settings_.reset();
@@ -247,7 +345,8 @@ Status Archiver::CompareSettings() {
   const StatusOr<Manifest> manifest = deps_.archive->GetManifest(*base);
   if (!IsBadObject(manifest.status())) RETURN_IF_ERROR(manifest.status());
   other_settings_ =
-      !manifest.ok() || manifest->settings != deps_.source->settings();
+      !manifest.ok() || manifest->settings != deps_.source->settings() ||
+      options_.interval > std::max(Duration(manifest->interval), kSecond);
   return Status::Ok();
 }
 
@@ -255,7 +354,7 @@ Status Archiver::CompareSettings() {
 // size bounds that to a third of the total.
 bool Archiver::IsBaseDue() const {
   const TimelineEnd& end = locator_.timeline()->end();
-  if (!end.restorable() || locator_.edited() ||
+  if (!end.restorable() || !chain_.Problem(end).ok() || locator_.edited() ||
       other_settings_.value_or(false)) {
     return true;
   }
@@ -268,8 +367,12 @@ bool Archiver::IsBaseDue() const {
 }
 
 void Archiver::TakeBase() {
+  if (start_image_until_ && locator_.timelines_begun() == 0) return;
   if (bases_.Launch(locator_.timeline())) locator_.SaveBookmark(/*now=*/true);
-  if (!bases_.busy() && deps_.loop->Now() >= next_base_ && IsBaseDue()) {
+  if (!bases_.needed_from()) start_image_until_.reset();
+  if (bases_.busy()) return;
+  if (IsBaseRequested() || (deps_.loop->Now() >= next_base_ && IsBaseDue())) {
+    base_serving_ = base_wanted_;
     bases_.Prepare();
   }
 }
@@ -279,6 +382,7 @@ void Archiver::OnBaseDone(const StatusOr<Manifest>& base) {
   if (base.ok()) {
     locator_.timeline()->AddBase(base->name);
     locator_.BaseTaken();
+    EndBaseRequests(base_serving_, base->name);
     other_settings_ = false;
     next_retention_ = {};  // the base ages from when the retention sees it
     base_backoff_ = {};
@@ -290,6 +394,7 @@ void Archiver::OnBaseDone(const StatusOr<Manifest>& base) {
                         {"bytes", base->bytes},
                         {"stored-bytes", base->stored_bytes}});
   } else {
+    EndBaseRequests(base_serving_, base.status());
     base_backoff_ = std::clamp(2 * base_backoff_, kSecond, kMaxBaseBackoff);
     next_base_ = deps_.loop->Now() + base_backoff_;
   }
@@ -297,13 +402,24 @@ void Archiver::OnBaseDone(const StatusOr<Manifest>& base) {
 }
 
 void Archiver::ApplyRetention() {
-  if (options_.retention == Duration::zero() || bases_.busy() || expiring_ ||
-      deps_.loop->Now() < next_retention_) {
+  if (options_.retention == Duration::zero() || bases_.uploading() ||
+      expiring_ || deps_.loop->Now() < next_retention_) {
     return;
   }
   expiring_ = true;
-  deps_.worker->Post([this, record = locator_.timeline()->record()] {
-    const StatusOr<bool> done = retention_.Apply(record, deps_.worker->Now());
+  const Retention::Caution caution = {
+      .damaged = current_.stats.broken || chain_.verify_failed(),
+      .replaced = !locator_.replaced().ok()};
+  deps_.worker->Post([this, caution, record = locator_.timeline()->record()] {
+    StatusOr<bool> done =
+        retention_.Apply(record, deps_.worker->Now(), caution);
+    if (done.status().code() == Code::kPermissionDenied) {
+      done = Status(
+          Code::kPermissionDenied,
+          done.status().message() +
+              "; if the bucket forbids deleting, set --archive-retention to 0, "
+              "or above the bucket's own retention");
+    }
     deps_.loop->Post([this, done] {
       if (detached_) return;
       expiring_ = false;
@@ -338,9 +454,35 @@ Revision Archiver::RevisionAt(LogIndex archived) const {
   return point ? point->position.revision : Revision();
 }
 
-void Archiver::Publish() {
+void Archiver::PublishErrors() {
   const TimelineWriter* const timeline = locator_.timeline();
-  const bool restorable = timeline != nullptr && timeline->end().restorable();
+  const Status broken =
+      timeline == nullptr ? Status::Ok() : chain_.Problem(timeline->end());
+  server::ArchiveStats& stats = current_.stats;
+  stats.broken = !broken.ok();
+  stats.last_verified_time = chain_.last_verified_time();
+  stats.verify_failed = chain_.verify_failed();
+  stats.replaced = locator_.replaced();
+  current_.uploads_fail = !step_error_.ok() || !base_error_.ok();
+  stats.failing =
+      current_.uploads_fail || !retention_error_.ok() || !survey_error_.ok();
+  stats.error = {};
+  for (const Status& error : {step_error_, base_error_, broken, survey_error_,
+                              retention_error_, stats.replaced}) {
+    if (stats.error.ok()) stats.error = error;
+  }
+}
+
+void Archiver::Publish() {
+  PublishErrors();
+  const TimelineWriter* const timeline =
+      locator_.tentative() ? nullptr : locator_.timeline();
+  const bool restorable = timeline != nullptr && timeline->end().restorable() &&
+                          !current_.stats.broken;
+  if (current_.stats.broken) {
+    current_.restorable = {};
+    current_.stats.revision = {};
+  }
   server::ArchiveStats& stats = current_.stats;
   const Time since = deps_.backlog->waiting_since().value_or(deps_.loop->Now());
   stats.timeline.clear();
@@ -359,13 +501,12 @@ void Archiver::Publish() {
     if (archived > deps_.backlog->opened().position.index) history_.ForgetLog();
   }
   stats.timelines = locator_.timelines_begun();
-  stats.error = !step_error_.ok()   ? step_error_
-                : !base_error_.ok() ? base_error_
-                                    : retention_error_;
-  current_.settled = !step_error_.ok() || !base_error_.ok() ||
-                     (timeline == nullptr
-                          ? !locator_.about_to_begin()
-                          : !bases_.busy() && (restorable || !stats.uploading));
+  current_.settled =
+      current_.uploads_fail ||
+      (timeline == nullptr
+           ? !locator_.about_to_begin()
+           : (!bases_.busy() || (start_image_until_ && restorable)) &&
+                 (restorable || !stats.uploading));
   {
     const MutexLock lock(&mutex_);
     published_ = current_;
@@ -377,6 +518,7 @@ void Archiver::Publish() {
 
 void Archiver::Detach() {
   detached_ = true;
+  locator_.Detach();
   bases_.Cancel();
 }
 

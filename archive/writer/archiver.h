@@ -8,7 +8,9 @@
 
 #include "archive/format/archive.h"
 #include "archive/writer/backlog.h"
+#include "archive/writer/base_call.h"
 #include "archive/writer/base_taker.h"
+#include "archive/writer/chain_check.h"
 #include "archive/writer/history.h"
 #include "archive/writer/locator.h"
 #include "archive/writer/retention.h"
@@ -50,9 +52,14 @@ class Archiver {
     uint64_t served = 0;       // the last Hurry whose step has ended
     // No base and no new timeline is about to be written by this member.
     bool settled = false;
+    bool uploads_fail = false;
+    // The last ticket of RequestBase that has ended, and its result.
+    uint64_t base_ticket = 0;
+    StatusOr<BaseName> base = BaseName();
   };
 
-  // Posts the first step.
+  // Posts the first step. If a timeline begins now, its first base is what the
+  // store has flushed at this call.
   Archiver(const ArchiveOptions& options, Deps deps);
 
   // Any thread.
@@ -60,6 +67,8 @@ class Archiver {
   // Uploads now, even if that is another member's job. Returns a number for
   // Progress::served. Any thread.
   uint64_t Hurry();
+  // Serves kTakeBaseMethod without blocking. Any thread.
+  StatusOr<BaseCall> RequestBase(uint64_t ticket);
 
   // These two are bound to `loop`. After Detach, the source is asked for no
   // flush and no catch-up. Close runs a last step if `upload` is set.
@@ -72,6 +81,11 @@ class Archiver {
   Status Step(bool hurry);
   Status Locate(bool hurry);
   Status Survey();
+  Status CheckChain();
+  void ReleaseStartImage();
+  void EndBaseRequests(uint64_t ticket, const StatusOr<BaseName>& result);
+  bool IsBaseRequested() const { return base_wanted_ > current_.base_ticket; }
+  void PublishErrors();
   bool IsOverdue() const;
   bool ShouldTakeOver();
   bool WaitsForOthers();
@@ -95,12 +109,18 @@ class Archiver {
   History history_;
   Locator locator_;
   BaseTaker bases_;
+  ChainCheck chain_;
+  // While bases_ holds the image from the start: when to release it.
+  std::optional<Time> start_image_until_;
+  uint64_t base_wanted_ = 0;   // base_tickets_ when this step began
+  uint64_t base_serving_ = 0;  // and when the base in progress did
   std::optional<Loop::TimerId> timer_;
   bool detached_ = false;
   bool closed_ = false;
   LogIndex refreshed_to_;  // the last entry when this step read the end
   Time next_survey_ = {};
   Time next_head_ = {};
+  Time next_check_ = {};
   Time next_base_ = {};
   Time next_retention_ = {};
   Time no_takeover_until_ = {};
@@ -113,6 +133,7 @@ class Archiver {
   uint64_t bytes_since_base_ = 0;  // that this member has uploaded
   Revision hashed_;                // of the last hash in a segment
   Status step_error_;
+  Status survey_error_;
   Status base_error_;
   Status retention_error_;
   Progress current_;
@@ -122,6 +143,7 @@ class Archiver {
   // Since when the archive lacks a timeline or a base for the newest entries.
   std::optional<Time> exposed_since_ GUARDED_BY(mutex_);
   uint64_t hurried_ GUARDED_BY(mutex_) = 0;
+  uint64_t base_tickets_ GUARDED_BY(mutex_) = 0;
   bool tick_posted_ GUARDED_BY(mutex_) = false;
 };
 

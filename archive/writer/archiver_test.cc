@@ -49,7 +49,7 @@ TEST_F(ArchiverTest, AnIdleClusterWritesNothingAndHasNoLag) {
   const uint64_t calls = bucket.calls();
   Pass(10min);
   EXPECT_EQ(bucket.calls(StoreCall::kPut), puts);
-  EXPECT_LT(bucket.calls() - calls, 300U);
+  EXPECT_LT(bucket.calls() - calls, 3U * 10 * 16);
   for (const SimMember& member : members) {
     EXPECT_EQ(member.progress().stats.lag, 0s);
     EXPECT_EQ(member.progress().stats.backlog_bytes, 0U);

@@ -23,6 +23,7 @@ void ClearBuffer(std::string* buffer) {
 struct Backlog::Header {
   Point point = {};
   Time applied_at = {};
+  CommitTime commit = {};
   uint32_t type = 0;
   uint32_t data_bytes = 0;
 };
@@ -48,8 +49,11 @@ Backlog::Backlog(uint64_t max_bytes, const Loop* clock)
 void Backlog::OnReset(const server::AppliedPoint& point) {
   OnBatchEnd();
   const MutexLock lock(&mutex_);
-  last_ = {{point.index, point.revision, clock_->WallNow()}, point.term};
+  last_ = {{point.index, point.revision, clock_->WallNow()},
+           point.term,
+           {point.checksum, point.epoch}};
   reset_ = last_;
+  if (!opened_) commit_clock_.Start(clock_->Now(), last_.position.time);
   if (!opened_) opened_ = last_;
   if (!waiting_since_) waiting_since_ = clock_->Now();
 }
@@ -64,17 +68,23 @@ void Backlog::OnApplied(const server::AppliedPoint& point, raft::EntryType type,
     staged_at_ = clock_->Now();
     staged_last_.position.time = clock_->WallNow();
     staged_.first = point.index;
+    staged_commit_ = commit_clock_.Stamp(point.index, staged_at_,
+                                         staged_last_.position.time);
   }
   staged_last_.position.index = staged_.last = point.index;
   staged_last_.position.revision = point.revision;
   staged_last_.term = point.term;
+  staged_last_.fingerprint = {point.checksum, point.epoch};
+  if (type != raft::EntryType::kNormal) commit_clock_.OnMembershipChange();
   if (!fits) return OnBatchEnd();
   const Header header = {.point = staged_last_,
                          .applied_at = staged_at_,
+                         .commit = staged_commit_,
                          .type = static_cast<uint32_t>(type),
                          .data_bytes = static_cast<uint32_t>(data.size())};
   staged_.bytes.append(reinterpret_cast<const char*>(&header), sizeof header);
   staged_.bytes.append(data);
+  staged_commit_.clock_step = 0;
 }
 
 void Backlog::OnBatchEnd() {
@@ -145,7 +155,9 @@ Backlog::Point Backlog::last() const {
 std::optional<Backlog::Point> Backlog::PointAt(LogIndex index) const {
   std::optional<Point> point;
   Read(index, [&](const LocalEntry& entry) {
-    if (entry.position.index == index) point = {entry.position, entry.term};
+    if (entry.position.index == index) {
+      point = {entry.position, entry.term, entry.fingerprint};
+    }
     return false;
   });
   const MutexLock lock(&mutex_);
@@ -187,7 +199,9 @@ void Backlog::Read(LogIndex from, const EntryVisitor& visit) const {
            visit({.position = header.point.position,
                   .term = header.point.term,
                   .type = static_cast<raft::EntryType>(header.type),
-                  .data = data});
+                  .data = data,
+                  .fingerprint = header.point.fingerprint,
+                  .commit = header.commit});
   };
   for (const auto& chunk : chunks) {
     if (!ForEach(*chunk, each)) return;

@@ -10,6 +10,8 @@
 #include <string_view>
 
 #include "archive/format/names.h"
+#include "archive/format/records.h"
+#include "archive/writer/commit_clock.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/types.h"
@@ -24,6 +26,8 @@ struct LocalEntry {
   Term term = {};
   raft::EntryType type = raft::EntryType::kNormal;
   std::string_view data = {};
+  Fingerprint fingerprint = {};
+  CommitTime commit = {.uncertainty = CommitTime::kUnbounded};
 };
 
 // Returns whether to continue.
@@ -44,6 +48,7 @@ class Backlog final : public server::EntryObserver {
   struct Point {
     Position position = {};
     Term term = {};
+    Fingerprint fingerprint = {};
   };
 
   // `clock` must outlive this object.
@@ -53,6 +58,8 @@ class Backlog final : public server::EntryObserver {
   void OnApplied(const server::AppliedPoint& point, raft::EntryType type,
                  std::string_view data) override;
   void OnBatchEnd() override;
+
+  CommitClock* commit_clock() { return &commit_clock_; }
 
   Point opened() const;  // at the first reset
   Point last() const;
@@ -92,11 +99,13 @@ class Backlog final : public server::EntryObserver {
   const uint64_t max_bytes_;
   const uint64_t chunk_bytes_;
   const Loop* const clock_;
+  CommitClock commit_clock_;
 
   // The current batch. Used only by EntryObserver's calls.
   Chunk staged_;
   Point staged_last_;
   Time staged_at_ = {};
+  CommitTime staged_commit_;
   bool in_batch_ = false;
 
   mutable Mutex mutex_;

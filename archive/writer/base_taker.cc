@@ -27,6 +27,15 @@ void BaseTaker::Prepare() {
   });
 }
 
+void BaseTaker::PinNow() {
+  auto image = deps_.source->Image();
+  if (!image.ok()) return;  // Prepare will report it
+  canceled_ = false;
+  image_ = *std::move(image);
+  needed_from_ = image_->applied();
+  state_ = State::kPinned;
+}
+
 void BaseTaker::Pin(const Status& flushed) {
   if (canceled_) return Finish(Status(Code::kCanceled, "canceled"));
   if (!flushed.ok()) return Finish(flushed);
@@ -42,7 +51,7 @@ bool BaseTaker::Launch(TimelineWriter* timeline) {
   const LogIndex index = image_->applied();
   if (index > timeline->accounted()) return false;
   const std::optional<Backlog::Point> point = deps_.backlog->PointAt(index);
-  if (!point || index < timeline->end().gap) {
+  if (!point || index < std::max(timeline->end().gap, timeline->floor())) {
     Cancel();  // entries were dropped meanwhile, so a later base is needed
     return false;
   }
@@ -52,8 +61,10 @@ bool BaseTaker::Launch(TimelineWriter* timeline) {
   position.time = timeline->BaseTime(position);
   const BaseDescription description = {.position = position,
                                        .term = point->term,
+                                       .fingerprint = point->fingerprint,
                                        .settings = deps_.source->settings(),
-                                       .part_bytes = kUploadPartBytes};
+                                       .part_bytes = kUploadPartBytes,
+                                       .interval = deps_.interval.count()};
   deps_.worker->Post([this, record = timeline->record(), description,
                       image = std::move(image_)]() mutable {
     const StatusOr<Manifest> result = Upload(record, description, *image);

@@ -30,6 +30,7 @@ class BaseTaker {
     const Backlog* backlog = nullptr;
     Loop* loop = nullptr;
     Loop* worker = nullptr;
+    Duration interval = {};                     // for the manifest
     std::function<void()> on_pinned = nullptr;  // Launch may succeed now
     // Not called for a base that was canceled.
     std::function<void(const StatusOr<Manifest>&)> on_done = nullptr;
@@ -44,6 +45,8 @@ class BaseTaker {
 
   // REQUIRES: !busy()
   void Prepare();
+  // Pins what the store has flushed, at once. REQUIRES: !busy()
+  void PinNow();
   // Starts the upload if an image is pinned and `timeline` has reached it.
   // Returns whether it did.
   bool Launch(TimelineWriter* timeline);

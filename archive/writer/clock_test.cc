@@ -13,7 +13,6 @@ namespace strata::archive {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
@@ -40,6 +39,16 @@ class ClockTest : public testing::TestWithParam<int>, protected ArchiveSim {
   RestorePlan PlanFor(const Moment& moment) const {
     return PlanRestore(reader, *ReadCatalog(reader), {.time = moment.time})
         .value();
+  }
+  std::string RefusalOf(const Moment& moment) const {
+    return PlanRestore(reader, *ReadCatalog(reader), {.time = moment.time})
+        .status()
+        .message();
+  }
+  static auto Between(LogIndex first, LogIndex last) {
+    return testing::ContainsRegex(
+        "between revision " + std::to_string(first.value()) +
+        " .* and revision " + std::to_string(last.value()) + " ");
   }
   void SetClockWrong() {
     member_.clock_error = std::chrono::seconds(GetParam());
@@ -78,24 +87,27 @@ TEST_P(ClockTest, StartsWithAWrongClockDeleteNothingEarly) {
   ExpectRetention(/*restarts=*/28);
 }
 
-TEST_P(ClockTest, TimesBeforeAndAfterAWrongClockAreFoundWithAWarning) {
+TEST_P(ClockTest, TimesBeforeAndAfterAWrongClockAreFound) {
   Load(15);
   const Moment before = Now();
   Load(3);
   EXPECT_THAT(PlanFor(before).warnings, IsEmpty());
+  const LogIndex last_right = Now().index;
   SetClockWrong();
   Load(3);
   const Moment during = Now();
   Load(2);
   Write(&log);
   Pass(100ms);  // both clocks within one interval
+  const LogIndex last_wrong = Now().index;
+  EXPECT_THAT(RefusalOf(during), HasSubstr("clock jumped"));
   member_.clock_error = {};
   Load(14);
   const Moment after = Now();
   Load(3);
   EXPECT_EQ(PlanFor(before).end.index, before.index);
   EXPECT_EQ(PlanFor(after).end.index, after.index);
-  EXPECT_THAT(PlanFor(during).warnings, ElementsAre(HasSubstr("go back")));
+  EXPECT_THAT(RefusalOf(during), Between(last_right, last_wrong));
 }
 
 TEST_P(ClockTest, ChangesThatWereRecoveredFromTheLogHaveNoExactTime) {
@@ -112,11 +124,32 @@ TEST_P(ClockTest, ChangesThatWereRecoveredFromTheLogHaveNoExactTime) {
     member_.SetCutOff(false);
     member_.Start();
     Load(2);
-    EXPECT_THAT(PlanFor(outage).warnings,
-                ElementsAre(HasSubstr("times are unknown")));
+    EXPECT_THAT(RefusalOf(outage),
+                Between(outage.index - writes, outage.index));
     EXPECT_THAT(PlanFor(archived).warnings, IsEmpty());
-    EXPECT_THAT(PlanFor(Now()).warnings, IsEmpty());
+    EXPECT_TRUE(PlanFor(Now()).after_end);
   }
+}
+
+TEST_P(ClockTest, APartitionedMemberKnowsThatItsTimesAreLate) {
+  member_.alone = member_.leads = false;
+  Load(3);
+  const Moment before = Now();
+  Load(1);
+  const LogIndex last_timely = Now().index;
+  member_.partitioned = true;
+  Load(5);
+  const Moment during = Now();
+  Load(5);
+  const LogIndex last_late = Now().index;
+  member_.partitioned = false;
+  Pass(1s);
+  Load(1);
+  const Moment after = Now();
+  Load(2);
+  EXPECT_EQ(PlanFor(before).end.index, before.index);
+  EXPECT_THAT(RefusalOf(during), Between(last_timely, last_late));
+  EXPECT_EQ(PlanFor(after).end.index, after.index);
 }
 
 }  // namespace

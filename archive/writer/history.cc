@@ -5,6 +5,7 @@
 
 #include "archive/format/segment.h"
 #include "archive/writer/log_range.h"
+#include "server/history/history.h"
 #include "server/state/command.h"
 
 namespace strata::archive {
@@ -13,7 +14,10 @@ namespace {
 constexpr uint64_t kWindowBytes = 32 << 20;
 
 // An id consists of its member's id, that member's start time and a counter.
-bool HasRequestId(const LocalEntry& entry) {
+bool IsUnique(const LocalEntry& entry) {
+  if (entry.type == raft::EntryType::kNormal && server::IsMark(entry.data)) {
+    return true;
+  }
   const StatusOr<server::Command> command =
       server::DecodeCommand({.term = entry.term,
                              .index = entry.position.index,
@@ -76,10 +80,16 @@ std::optional<EntryDigest> History::Digest(LogIndex index) {
     digest = {
         .checksum = EntryChecksum(index, entry.term, entry.type, entry.data),
         .revision = entry.position.revision,
-        .unique = HasRequestId(entry)};
+        .unique = IsUnique(entry)};
     return false;
   });
   return digest;
+}
+
+Fingerprint History::FingerprintAt(LogIndex index) const {
+  if (index == opened()) return backlog_->opened().fingerprint;
+  if (const auto point = backlog_->PointAt(index)) return point->fingerprint;
+  return {.epoch = source_->EpochAt(index)};
 }
 
 std::optional<LogIndex> History::NewestUnique() {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "archive/writer/backlog.h"
+#include "archive/writer/source.h"
 #include "base/env.h"
 #include "base/logger.h"
 #include "raft/types.h"
@@ -21,7 +22,8 @@ inline constexpr uint64_t kMaxProofEntries = 256;
 struct EntryDigest {
   uint32_t checksum = 0;   // EntryChecksum
   Revision revision = {};  // 0: unknown
-  // The entry has a request id, so no other history has the same one.
+  // The entry has a request id or a nonce, so no other history has the same
+  // one.
   bool unique = false;
 };
 
@@ -32,8 +34,10 @@ struct EntryDigest {
 class History {
  public:
   // The pointers must outlive this object.
-  History(const Backlog* backlog, Env* env, std::string wal_dir, Logger* logger)
+  History(const Backlog* backlog, const Source* source, Env* env,
+          std::string wal_dir, Logger* logger)
       : backlog_(backlog),
+        source_(source),
         env_(env),
         wal_dir_(std::move(wal_dir)),
         logger_(logger) {}
@@ -45,6 +49,8 @@ class History {
   // As Backlog::Read.
   void Read(LogIndex from, const EntryVisitor& visit);
   std::optional<EntryDigest> Digest(LogIndex index);
+  // As much of it as is known, also if the entry itself is gone.
+  Fingerprint FingerprintAt(LogIndex index) const;
   // The newest entry that has a request id, if a proof would reach it.
   std::optional<LogIndex> NewestUnique();
   // The write-ahead log is not needed again.
@@ -55,6 +61,7 @@ class History {
   bool LoadWindow(LogIndex from);
 
   const Backlog* const backlog_;
+  const Source* const source_;
   Env* const env_;
   const std::string wal_dir_;
   Logger* const logger_;

@@ -44,31 +44,83 @@ void Locator::Join(std::unique_ptr<TimelineWriter> timeline,
   deps_.logger->Info(message, {{"url", deps_.archive->UrlOf("")},
                                {"timeline", TimelineText(record.id)},
                                {"index", timeline_->archived().value()}});
+  tentative_ = timeline_->accounted() > deps_.history->last();
+  CheckNotAhead();
 }
 
 void Locator::Leave() {
   if (timeline_ == nullptr) return;
   last_ = {.id = last_.id, .proven = timeline_->proven()};
   timeline_.reset();
+  tentative_ = false;
   deps_.on_leave();
 }
 
+void Locator::Disown() {
+  deps_.logger->Warn(
+      "the archive's timeline has entries that this store never had, as after "
+      "a rollback or a copy of its data directory; leaving it",
+      {{"timeline", TimelineText(last_.id)}});
+  finder_.MarkForeign(last_.id);
+  Leave();
+}
+
+// Only committed entries are archived. So after a read barrier, the store has
+// all that its own cluster had archived before.
+void Locator::CheckNotAhead() {
+  const LogIndex end = timeline_->accounted();
+  if (end <= deps_.history->last()) {
+    tentative_ = false;
+    return;
+  }
+  if (detached_ || std::exchange(checking_end_, true)) return;
+  deps_.source->CatchUp([this, end, id = last_.id](const Status& status) {
+    const bool ok = status.ok();
+    const bool reached = ok && deps_.source->applied() >= end;
+    deps_.loop->Post([this, id, ok, reached] {
+      checking_end_ = false;
+      if (!ok || detached_ || timeline_ == nullptr || last_.id != id) return;
+      if (reached && !std::exchange(tentative_, false)) return;
+      if (!reached) Disown();
+      deps_.on_caught_up();
+    });
+  });
+}
+
 Status Locator::Refresh(bool thorough) {
+  if (timeline_ != nullptr && finder_.HasBranchedFrom(timeline_->record())) {
+    Leave();
+  }
   if (timeline_ == nullptr) return Status::Ok();
   ASSIGN_OR_RETURN(const Verdict verdict, timeline_->Refresh(thorough));
-  if (verdict == Verdict::kOwn) return Status::Ok();
-  if (verdict == Verdict::kForeign) {
-    deps_.logger->Warn(
-        "the archive's timeline has entries of another history, such as a copy "
-        "of this data directory; leaving it",
-        {{"timeline", TimelineText(last_.id)}});
-    finder_.MarkForeign(last_.id);
-  }
-  Leave();
+  if (verdict == Verdict::kOwn) CheckNotAhead();
+  if (verdict == Verdict::kForeign) Disown();
+  if (verdict == Verdict::kUnknown) Leave();
   return Status::Ok();
 }
 
-Status Locator::Survey(bool may_begin) {
+Status Locator::Survey() {
+  RETURN_IF_ERROR(FindOrBegin());
+  return timeline_ == nullptr ? Status::Ok() : CheckNotReplaced();
+}
+
+Status Locator::CheckNotReplaced() {
+  ASSIGN_OR_RETURN(const std::string by,
+                   finder_.ReplacementOf(timeline_->record()));
+  const Status before = std::exchange(replaced_, Status::Ok());
+  if (by.empty()) return Status::Ok();
+  replaced_ = FailedPreconditionError(
+      "this cluster has been replaced, as the archive records in " + by +
+      ". Its writes do not reach the new cluster, so stop it. If that was only "
+      "a rehearsal, delete that record, or archive to a new URL");
+  if (replaced_ != before) {
+    deps_.logger->Error("this cluster has been replaced",
+                        {{"error", replaced_}});
+  }
+  return Status::Ok();
+}
+
+Status Locator::FindOrBegin() {
   RETURN_IF_ERROR(finder_.List());
   TimelineFinder::Found found;
   if (!forced_) {
@@ -81,7 +133,7 @@ Status Locator::Survey(bool may_begin) {
   }
   Leave();
   RETURN_IF_ERROR(finder_.CheckKeys());
-  return may_begin ? BeginIfDue(found.undecided) : Status::Ok();
+  return detached_ ? Status::Ok() : BeginIfDue(found.undecided);
 }
 
 void Locator::CatchUp() {
@@ -103,11 +155,11 @@ void Locator::CatchUp() {
 Status Locator::BeginIfDue(bool undecided) {
   ASSIGN_OR_RETURN(const std::optional<Origin> origin,
                    ReadOrigin(deps_.env, deps_.data_dir));
-  const bool restored =
-      origin && last_.id == TimelineId() && !finder_.HasChildOf(*origin);
+  const bool restored = origin && !has_archived();
+  const bool first = restored && !finder_.HasChildOf(*origin);
   Duration patience = {};
   if (!deps_.source->IsLeader()) patience += deps_.takeover_delay;
-  if (undecided && !restored && !deps_.source->IsOnlyMember()) {
+  if (undecided && !first && !deps_.source->IsOnlyMember()) {
     patience += 3 * deps_.takeover_delay;
   }
   about_to_begin_ = patience == Duration::zero();
@@ -122,14 +174,17 @@ Status Locator::BeginIfDue(bool undecided) {
   if (restored) {
     parent = *origin;
     reason = "restore or promotion";
-  } else if (finder_.Has(last_.id)) {
-    parent.timeline = last_.id;
-    parent.position.index = last_.proven.value_or(LogIndex());
+  } else if (has_archived()) {
+    ASSIGN_OR_RETURN(parent, finder_.ForkFrom(last_));
     reason = "the store's history may differ from its last timeline";
   }
-  if (forced_) reason = "forced new cluster";
-  ASSIGN_OR_RETURN(std::unique_ptr<TimelineWriter> begun,
-                   finder_.Begin(parent, reason, deps_.loop->WallNow()));
+  const bool forced =
+      forced_ || (deps_.source->identity().forced && finder_.Has(last_.id) &&
+                  finder_.HasBranchedFrom(finder_.Get(last_.id)));
+  if (forced) reason = "forced new cluster";
+  ASSIGN_OR_RETURN(
+      std::unique_ptr<TimelineWriter> begun,
+      finder_.Begin(parent, reason, forced, deps_.loop->WallNow()));
   ++timelines_begun_;
   if (begun->record().number > 1 && !finder_.Has(parent.timeline)) {
     deps_.logger->Warn(

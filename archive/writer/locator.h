@@ -45,6 +45,12 @@ class Locator {
   Locator(Deps deps, LogIndex opened);
 
   TimelineWriter* timeline() const { return timeline_.get(); }  // null: none
+  // The timeline was ahead of the store when it was joined, and it is not yet
+  // known whether the store is behind its cluster, or was rolled back.
+  bool tentative() const { return tentative_; }
+  bool has_archived() const { return last_.id != TimelineId(); }
+  // Not OK if a restore or a promotion has replaced this cluster.
+  const Status& replaced() const { return replaced_; }
   // The store may have been compacted offline, which only a base records.
   bool edited() const { return edited_; }
   void BaseTaken() { edited_ = false; }
@@ -54,8 +60,10 @@ class Locator {
 
   // TimelineWriter::Refresh, if there is a timeline.
   Status Refresh(bool thorough);
-  // Looks at all timelines. May begin one, if `may_begin`.
-  Status Survey(bool may_begin);
+  // Looks at all timelines. May begin one.
+  Status Survey();
+  // From now on, it begins no timeline and runs no read barrier.
+  void Detach() { detached_ = true; }
   // The archive has failed, so the others have had no chance to write it.
   void RestartWaiting() { first_caught_up_.reset(); }
   // Progress alone is saved only now and then, unless `now` is set.
@@ -66,6 +74,10 @@ class Locator {
             const std::string& message);
   void Leave();
   void CatchUp();
+  void Disown();
+  void CheckNotAhead();
+  Status FindOrBegin();
+  Status CheckNotReplaced();
   Status BeginIfDue(bool undecided);
   Bookmark CurrentBookmark() const;
 
@@ -77,6 +89,10 @@ class Locator {
       last_;  // its `proven` is stale while there is a timeline
   bool forced_ = false;
   bool edited_ = false;
+  bool detached_ = false;
+  bool tentative_ = false;
+  bool checking_end_ = false;
+  Status replaced_;
   uint64_t timelines_begun_ = 0;
 
   bool about_to_begin_ = false;

@@ -58,6 +58,38 @@ TEST_F(LocatorTest, WithoutAnyProofATimelineBegins) {
   EXPECT_EQ(Ranges(), "1-5 | 5-5");
 }
 
+TEST_F(LocatorTest, TheRunningChecksumProvesOrDisprovesWithoutALog) {
+  SimLog other = log;
+  SimMember& member = AddAlone();
+  member.has_checksums = true;
+  member.Start();
+  Pass(0s);
+  Load(2);
+  member.Stop();
+  member.TrimLog();
+  CHECK_OK(member.env.Remove("data/member/archive-bookmark"));
+  member.Start();
+  Pass(1s);
+  EXPECT_EQ(Ranges(), "1-5");
+  member.Stop();
+  for (int i = 0; i < 4; ++i) Write(&other);
+  member.SetLog(&other, 5);  // with a bookmark that claims these entries
+  member.Start();
+  Pass(1s);
+  EXPECT_EQ(Ranges(), "1-5 | 5-5");
+}
+
+TEST_F(LocatorTest, ACloneDoesNotContinueTheOriginalsTimeline) {
+  SimMember& member = StartAlone();
+  member.history = {.id = 9, .copied = true};
+  for (int i = 0; i < 2; ++i) {
+    member.Stop();
+    member.Start();
+    Load(1);
+  }
+  EXPECT_EQ(Ranges(), "1-5 | 5-9");
+}
+
 TEST_F(LocatorTest, WritesWithoutTheArchiveLeaveAGap) {
   SimMember& member = StartAlone();
   member.Stop();
@@ -96,7 +128,7 @@ TEST_F(LocatorTest, AnOlderCopyDoesNotTakeTheArchivesRevisionsForItsOwn) {
   EXPECT_LE(member.progress().stats.revision, Revision(3));
   Write(&copy);
   Pass(2s);
-  EXPECT_EQ(Ranges(), "1-5 | 4-4");
+  EXPECT_EQ(Ranges(), "1-5 | 3-4");
   EXPECT_EQ(Timelines()[1].record.parent.timeline, Timelines()[0].id());
 }
 

@@ -17,6 +17,16 @@ class NodeSource final : public Source {
   ClusterId cluster() const override { return node_->cluster_id(); }
   MemberId member() const override { return node_->member_id(); }
   ApplySettings settings() const override { return settings_; }
+  HistoryIdentity identity() const override {
+    const server::Lineage lineage = node_->history().lineage;
+    return {.id = lineage.id,
+            .forced = lineage.origin == server::Origin::kForced,
+            .copied = lineage.origin == server::Origin::kRestored ||
+                      lineage.origin == server::Origin::kCloned};
+  }
+  uint64_t EpochAt(LogIndex index) const override {
+    return node_->history().EpochAt(index);
+  }
   bool IsLeader() const override {
     return node_->replication().leader == member();
   }

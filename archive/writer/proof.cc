@@ -52,6 +52,43 @@ class ArchivedDigests {
   std::vector<ArchivedEntry> entries_;
 };
 
+template <typename Object>
+StatusOr<Fingerprint> FingerprintOf(const StatusOr<Object>& object) {
+  if (IsBadObject(object.status())) return Fingerprint();
+  RETURN_IF_ERROR(object.status());
+  return object->fingerprint;
+}
+
+StatusOr<Verdict> CompareFingerprints(const Archive& archive,
+                                      const TimelineEnd& end,
+                                      const History& history) {
+  const LogIndex index = end.position().index;
+  const Fingerprint local = history.FingerprintAt(index);
+  Fingerprint stored;
+  if (end.segment && end.segment->last.index == index) {
+    ASSIGN_OR_RETURN(stored, FingerprintOf(archive.GetSegment(*end.segment)));
+  } else if (end.base) {
+    ASSIGN_OR_RETURN(stored, FingerprintOf(archive.GetManifest(*end.base)));
+  }
+  for (const auto field : {&Fingerprint::checksum, &Fingerprint::epoch}) {
+    if (local.*field == 0 || stored.*field == 0) continue;
+    return local.*field == stored.*field ? Verdict::kOwn : Verdict::kForeign;
+  }
+  return Verdict::kUnknown;
+}
+
+// Whether the head record names a segment after `index`, and that is missing.
+StatusOr<bool> HasLostEnd(const Archive& archive, TimelineId id,
+                          LogIndex index) {
+  const StatusOr<Head> head = archive.GetHead(id);
+  if (IsBadObject(head.status())) return false;
+  RETURN_IF_ERROR(head.status());
+  if (!head->segment || head->segment->last.index <= index) return false;
+  ASSIGN_OR_RETURN(const auto found,
+                   archive.LastSegment(id, head->segment->last.index - 1));
+  return !found.has_value();
+}
+
 Status CheckSameRevision(TimelineId timeline, LogIndex index, Revision local,
                          Revision archived) {
   if (local == archived || local == Revision() || archived == Revision()) {
@@ -113,6 +150,36 @@ StatusOr<Verdict> Prove(const Archive& archive, const TimelineEnd& end,
     return Verdict::kOwn;
   }
   return Verdict::kUnknown;
+}
+
+StatusOr<Verdict> ProveToJoin(const Archive& archive, TimelineId id,
+                              const TimelineEnd& end, LogIndex top,
+                              std::optional<LogIndex> proven,
+                              History* history) {
+  ASSIGN_OR_RETURN(Verdict verdict, Prove(archive, end, top, proven, history));
+  const LogIndex last = end.position().index;
+  if (verdict != Verdict::kForeign && top == last) {
+    ASSIGN_OR_RETURN(const Verdict at_end,
+                     CompareFingerprints(archive, end, *history));
+    if (at_end != Verdict::kUnknown) verdict = at_end;
+  }
+  if (verdict != Verdict::kOwn) return verdict;
+  ASSIGN_OR_RETURN(
+      const bool lost,
+      HasLostEnd(archive, id, std::max(last, proven.value_or(last))));
+  return lost ? Verdict::kUnknown : Verdict::kOwn;
+}
+
+StatusOr<Revision> ArchivedRevision(const Archive& archive,
+                                    const TimelineEnd& end, LogIndex index) {
+  if (end.base && end.base->position.index == index) {
+    return end.base->position.revision;
+  }
+  if (!end.segment || index == LogIndex()) return Revision();
+  const auto entry = ArchivedDigests(&archive, *end.segment).At(index);
+  if (IsBadObject(entry.status())) return Revision();
+  RETURN_IF_ERROR(entry.status());
+  return entry->value_or(EntryDigest()).revision;
 }
 
 }  // namespace strata::archive

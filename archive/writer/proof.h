@@ -44,6 +44,18 @@ StatusOr<Verdict> Prove(const Archive& archive, const TimelineEnd& end,
                         LogIndex top, std::optional<LogIndex> proven,
                         History* history);
 
+// As Prove, for a timeline that the member is not on, up to the last entry that
+// both have. It also compares the fingerprint at the end, which needs no
+// overlap, and proves no timeline that has lost an end which it cannot vouch
+// for.
+StatusOr<Verdict> ProveToJoin(const Archive& archive, TimelineId id,
+                              const TimelineEnd& end, LogIndex top,
+                              std::optional<LogIndex> proven, History* history);
+
+// The revision after an entry of the timeline; 0 if it is unknown.
+StatusOr<Revision> ArchivedRevision(const Archive& archive,
+                                    const TimelineEnd& end, LogIndex index);
+
 }  // namespace strata::archive
 
 #endif  // STRATA_ARCHIVE_WRITER_PROOF_H_

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "archive/format/base.h"
 #include "archive/format/catalog.h"
 #include "archive/format/expire.h"
 
@@ -37,20 +38,6 @@ StatusOr<std::vector<StoredPart>> ListParts(const Archive& archive,
 
 bool IsSameUpload(const BaseName& a, const BaseName& b) {
   return a.position.index == b.position.index && a.upload == b.upload;
-}
-
-// Whether the manifest is intact, and the parts have the sizes that it states.
-StatusOr<bool> IsComplete(const Archive& archive, const BaseName& base,
-                          const std::vector<StoredPart>& parts) {
-  const StatusOr<Manifest> manifest = archive.GetManifest(base);
-  const Code code = manifest.status().code();
-  if (code == Code::kDataLoss || code == Code::kNotFound) return false;
-  RETURN_IF_ERROR(manifest.status());
-  uint64_t bytes = 0;
-  for (const StoredPart& part : parts) {
-    if (IsSameUpload(part.base, base)) bytes += part.object.bytes;
-  }
-  return bytes == manifest->stored_bytes;
 }
 
 // `old` is the newest base that is older than kAbandonedAge.
@@ -89,9 +76,33 @@ void Retention::Observe(TimelineId id, const std::vector<BaseName>& bases,
     taken[base->upload] = known != taken_.end() ? known->second : now - age;
   }
   taken_ = std::move(taken);
+  std::erase_if(intact_, [this](const auto& each) {
+    return !taken_.contains(each.first);
+  });
 }
 
-StatusOr<bool> Retention::Apply(const Timeline& own, Time now) {
+// With `read`, it also downloads the base, but only once.
+StatusOr<bool> Retention::IsUsable(const BaseName& base, bool read) {
+  const auto known = intact_.find(base.upload);
+  if (known != intact_.end() && !known->second) return false;
+  Status status = CheckBaseComplete(*archive_, base);
+  if (status.ok() && read && known == intact_.end()) {
+    ASSIGN_OR_RETURN(const Manifest manifest, archive_->GetManifest(base));
+    status = ReadBase(*archive_, manifest,
+                      [](std::string_view) { return Status::Ok(); });
+    if (status.ok() || status.code() == Code::kDataLoss) {
+      intact_[base.upload] = status.ok();
+    }
+  }
+  if (status.code() == Code::kDataLoss || status.code() == Code::kNotFound) {
+    return false;
+  }
+  RETURN_IF_ERROR(status);
+  return true;
+}
+
+StatusOr<bool> Retention::Apply(const Timeline& own, Time now,
+                                Caution caution) {
   ASSIGN_OR_RETURN(const auto parts, ListParts(*archive_, own.id));
   ASSIGN_OR_RETURN(const auto bases, archive_->ListBases(own.id));
   Observe(own.id, bases, now);
@@ -106,8 +117,9 @@ StatusOr<bool> Retention::Apply(const Timeline& own, Time now) {
   }
   for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
     if (age(*base) < period_) continue;
-    ASSIGN_OR_RETURN(const bool complete, IsComplete(*archive_, *base, parts));
-    if (!complete) continue;
+    const bool may_be_last = caution.damaged || base == bases.rbegin();
+    ASSIGN_OR_RETURN(const bool usable, IsUsable(*base, /*read=*/may_be_last));
+    if (!usable) continue;
     const std::pair expiry(own.id, base->position.index);
     if (expiry != finished_) {
       ASSIGN_OR_RETURN(
@@ -116,6 +128,7 @@ StatusOr<bool> Retention::Apply(const Timeline& own, Time now) {
       if (done) finished_ = expiry;
       return false;
     }
+    if (caution.replaced) return true;
     return ExpireRelative(own,
                           base->position.time + (age(*base) - period_).count());
   }

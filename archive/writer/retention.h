@@ -18,6 +18,12 @@ namespace strata::archive {
 // reads no wall clock, so a wrong one deletes nothing. Used by one thread.
 class Retention {
  public:
+  struct Caution {
+    bool damaged = false;  // the archive is known to have a bad object
+    bool replaced =
+        false;  // a relative is the cluster that counts, so all stay
+  };
+
   // `archive` must outlive this object. REQUIRES: `period` is positive
   Retention(const Archive* archive, Duration period, Duration base_interval)
       : archive_(archive),
@@ -32,9 +38,10 @@ class Retention {
   //
   // Deletes a few hundred objects at most, and returns whether it is done.
   // `now` is monotonic. Blocks; may be repeated after an error.
-  StatusOr<bool> Apply(const Timeline& own, Time now);
+  StatusOr<bool> Apply(const Timeline& own, Time now, Caution caution);
 
  private:
+  StatusOr<bool> IsUsable(const BaseName& base, bool read);
   void Observe(TimelineId id, const std::vector<BaseName>& bases, Time now);
   StatusOr<bool> ExpireRelative(const Timeline& own, int64_t cutoff) const;
 
@@ -45,6 +52,7 @@ class Retention {
   // By BaseName::upload: when each base of observed_ was taken at the latest.
   std::map<uint64_t, Time> taken_;
   std::pair<TimelineId, LogIndex> finished_;  // the last expiry
+  std::map<uint64_t, bool> intact_;  // by upload: the bases that were read
 };
 
 }  // namespace strata::archive

@@ -105,12 +105,23 @@ Status Service::Connect(const Keys& keys, Connection* connection) const {
 
 // The threads end first, because what is left on them uses the members.
 Service::~Service() {
+  barrier_loop_.reset();
   worker_.reset();
   loop_.reset();
 }
 
 void Service::Start(server::Node* node) {
   source_ = NewNodeSource(node, node_);
+  barriers_.emplace(source_.get(), backlog_.commit_clock(),
+                    barrier_loop_.get());
+  // The first base of a new timeline must precede all new writes. If this flush
+  // fails, so does that of the next base, which reports it.
+  if (source_->flushed() < source_->applied()) {
+    const auto flushed = std::make_shared<std::promise<void>>();
+    const std::future<void> done = flushed->get_future();
+    source_->Flush([flushed](const Status&) { flushed->set_value(); });
+    done.wait();
+  }
   archiver_ = std::make_unique<Archiver>(
       options_,
       Archiver::Deps{.backlog = &backlog_,
@@ -189,11 +200,12 @@ void Service::Drain() {
   RunAndWait(loop_.get(), &segments_, [this] { archiver_->Detach(); });
   bases_.store->Cancel();
   RunAndWait(worker_.get(), &bases_, [] {});
+  RunAndWait(barrier_loop_.get(), &bases_, [this] { barriers_->Stop(); });
 }
 
 void Service::Stop() {
   deadline_ = std::max(deadline_, loop_->Now()) + kLastStepTime;
-  const bool upload = Stats().error.ok();
+  const bool upload = !archiver_->progress().uploads_fail;
   RunAndWait(loop_.get(), &segments_, [&] { archiver_->Close(upload); });
   const server::ArchiveStats stats = Stats();
   if (stats.lag == Duration::zero()) return;

@@ -10,6 +10,7 @@
 #include "archive/store/object_store.h"
 #include "archive/writer/archiver.h"
 #include "archive/writer/backlog.h"
+#include "archive/writer/barrier_timer.h"
 #include "archive/writer/source.h"
 #include "base/env.h"
 #include "base/logger.h"
@@ -35,7 +36,7 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenStoreByDriver(const std::string& url,
 //
 //   New, Node::Open with observer(), Start, ..., Drain, Node::Stop, Stop
 //
-// Stats and Wait are thread-safe, and may be called from Start on.
+// Stats, RequestBase and Wait are thread-safe, and may be called from Start on.
 class Service {
  public:
   // Returns null without a URL. Checks the options, reads the key file, and
@@ -55,6 +56,9 @@ class Service {
   void Stop();
 
   server::ArchiveStats Stats() const { return archiver_->progress().stats; }
+  StatusOr<BaseCall> RequestBase(uint64_t ticket) {
+    return archiver_->RequestBase(ticket);
+  }
   // Db::WaitArchived. Returns Canceled soon after `give_up` returns true.
   Status Wait(Revision revision, Duration timeout,
               const std::function<bool()>& give_up);
@@ -88,10 +92,12 @@ class Service {
   std::unique_ptr<Loop> loop_ = NewThreadedLoop("archive");
   std::unique_ptr<Loop> worker_ =
       NewThreadedLoop("archive-base", ThreadPriority::kLow);
+  std::unique_ptr<Loop> barrier_loop_ = NewThreadedLoop("archive-clock");
   Backlog backlog_{options_.max_backlog_bytes, loop_.get()};
   Connection segments_;
   Connection bases_;
   std::unique_ptr<Source> source_;
+  std::optional<BarrierTimer> barriers_;
   std::unique_ptr<Archiver> archiver_;
 };
 

@@ -14,6 +14,13 @@
 
 namespace strata::archive {
 
+// The identity of a member's history (server/history).
+struct HistoryIdentity {
+  uint64_t id = 0;  // 0: unknown
+  bool forced = false;
+  bool copied = false;  // by a restore, a promotion or cloning
+};
+
 // What the archiver needs from a member, apart from its entries. Thread-safe.
 // Callbacks may come on any thread, also before the call returns.
 class Source {
@@ -25,6 +32,9 @@ class Source {
   virtual ClusterId cluster() const = 0;
   virtual MemberId member() const = 0;
   virtual ApplySettings settings() const = 0;
+  virtual HistoryIdentity identity() const = 0;
+  // Fingerprint::epoch of an applied entry.
+  virtual uint64_t EpochAt(LogIndex index) const = 0;
   virtual bool IsLeader() const = 0;
   virtual bool IsOnlyMember() const = 0;
   // An error if the store is known to be damaged, or to differ from the others.

@@ -55,8 +55,9 @@ StatusOr<TimelineFinder::Found> TimelineFinder::Find(const Last& last) {
   const std::vector<const Timeline*> timelines = NewestFirst();
   for (const Timeline* record : timelines) {
     const bool is_last = record->id == last.id;
+    if (record->id == beginning_) continue;
     ASSIGN_OR_RETURN(const LogIndex expired,
-                     foreign_.contains(record->id)
+                     foreign_.contains(record->id) || HasBranchedFrom(*record)
                          ? kWholeTimeline
                          : archive_->ExpiredBefore(record->id));
     if (expired != kWholeTimeline) {
@@ -64,9 +65,10 @@ StatusOr<TimelineFinder::Found> TimelineFinder::Find(const Last& last) {
       ASSIGN_OR_RETURN(const TimelineEnd end,
                        ReadEnd(*archive_, record->id, std::nullopt));
       const LogIndex top = std::min(end.position().index, history_->last());
-      ASSIGN_OR_RETURN(const Verdict verdict,
-                       Prove(*archive_, end, top,
-                             is_last ? last.proven : std::nullopt, history_));
+      ASSIGN_OR_RETURN(
+          const Verdict verdict,
+          ProveToJoin(*archive_, record->id, end, top,
+                      is_last ? last.proven : std::nullopt, history_));
       if (verdict == Verdict::kOwn) {
         return Found{.timeline = std::make_unique<TimelineWriter>(
                          archive_, history_, *record, end, top, Floor())};
@@ -81,9 +83,63 @@ StatusOr<TimelineFinder::Found> TimelineFinder::Find(const Last& last) {
   return found;
 }
 
+bool TimelineFinder::HasBranchedFrom(const Timeline& timeline) const {
+  const HistoryIdentity identity = source_->identity();
+  return (identity.forced || identity.copied) &&
+         identity.id != timeline.history;
+}
+
+StatusOr<Origin> TimelineFinder::ForkFrom(const Last& last) const {
+  ASSIGN_OR_RETURN(const TimelineEnd end,
+                   ReadEnd(*archive_, last.id, std::nullopt));
+  // The bookmark may be a few seconds old. The node may have opened with the
+  // first entry of a new term.
+  LogIndex index = last.proven.value_or(LogIndex());
+  const LogIndex top = std::min(end.position().index, history_->opened());
+  for (const LogIndex candidate :
+       {top, top - std::min<uint64_t>(top.value(), 1)}) {
+    const auto verdict = Prove(*archive_, end, candidate, index, history_);
+    if (IsBadObject(verdict.status())) break;
+    RETURN_IF_ERROR(verdict.status());
+    if (*verdict == Verdict::kOwn) index = std::max(index, candidate);
+  }
+  ASSIGN_OR_RETURN(const Revision revision,
+                   ArchivedRevision(*archive_, end, index));
+  return Origin{.timeline = last.id, .position = {index, revision}};
+}
+
+std::set<TimelineId> TimelineFinder::SameCluster(const Timeline& own) const {
+  std::set<TimelineId> ids = {own.id};
+  for (const Timeline* at = &own; !at->restored() && !at->forced;) {
+    const TimelineId parent = at->parent.timeline;
+    if (parent == TimelineId() || !ids.insert(parent).second || !Has(parent)) {
+      break;
+    }
+    at = &records_.at(parent);
+  }
+  return ids;
+}
+
+StatusOr<std::string> TimelineFinder::ReplacementOf(const Timeline& own) const {
+  const std::set<TimelineId> same = SameCluster(own);
+  for (const auto& [id, other] : records_) {
+    if (!other.restored() && !other.forced) continue;
+    if (!same.contains(other.parent.timeline)) continue;
+    return archive_->UrlOf(TimelineFolder(id)) + " (" + other.reason + ", " +
+           TimeText(other.created) + ")";
+  }
+  ASSIGN_OR_RETURN(const auto promoted, archive_->ListPromotions());
+  for (const TimelineId id : promoted) {
+    if (!same.contains(id)) continue;
+    return archive_->UrlOf(PromotionName(id)) + " (promotion of a standby)";
+  }
+  return std::string();
+}
+
 bool TimelineFinder::HasChildOf(const Origin& origin) const {
-  return std::ranges::any_of(
-      records_, [&](const auto& each) { return each.second.parent == origin; });
+  return std::ranges::any_of(records_, [&](const auto& each) {
+    return each.first != beginning_ && each.second.parent == origin;
+  });
 }
 
 Status TimelineFinder::CheckKeys() const {
@@ -99,14 +155,25 @@ Status TimelineFinder::CheckKeys() const {
 }
 
 StatusOr<std::unique_ptr<TimelineWriter>> TimelineFinder::Begin(
-    const Origin& parent, const std::string& reason, int64_t wall_now) {
-  const Timeline record = {.id = TimelineId(archive_->RandomId()),
+    const Origin& parent, const std::string& reason, bool forced,
+    int64_t wall_now) {
+  TimelineEnd parent_end;
+  if (parent.timeline != TimelineId()) {
+    ASSIGN_OR_RETURN(parent_end,
+                     ReadEnd(*archive_, parent.timeline, std::nullopt));
+  }
+  if (beginning_ == TimelineId()) beginning_ = TimelineId(archive_->RandomId());
+  const Timeline record = {.id = beginning_,
                            .number = highest_number_ + 1,
                            .created = wall_now,
                            .cluster = cluster_,
                            .parent = parent,
-                           .reason = reason};
+                           .reason = reason,
+                           .history = source_->identity().id,
+                           .parent_end = parent_end.position().index,
+                           .forced = forced};
   RETURN_IF_ERROR(archive_->PutTimeline(record));
+  beginning_ = {};
   highest_number_ = record.number;
   records_[record.id] = record;
   return std::make_unique<TimelineWriter>(archive_, history_, record,

@@ -49,19 +49,30 @@ class TimelineFinder {
   // Considers no timeline that is older than `last`.
   StatusOr<Found> Find(const Last& last);
   void MarkForeign(TimelineId id) { foreign_.insert(id); }
+  // Whether the store has been forced or copied since `timeline` began.
+  bool HasBranchedFrom(const Timeline& timeline) const;
+  // The last point of `last` that is known to be the store's own history.
+  StatusOr<Origin> ForkFrom(const Last& last) const;
+  // What has replaced the cluster that writes `own`, for people; empty:
+  // nothing.
+  StatusOr<std::string> ReplacementOf(const Timeline& own) const;
   bool HasChildOf(const Origin& origin) const;
   bool Has(TimelineId id) const { return records_.contains(id); }
+  const Timeline& Get(TimelineId id) const { return records_.at(id); }
   // Fails if the keys cannot read a timeline that may be the newest: it may be
   // the store's own, and a new one could not be ordered after it.
   Status CheckKeys() const;
   // REQUIRES: CheckKeys() has succeeded
   StatusOr<std::unique_ptr<TimelineWriter>> Begin(const Origin& parent,
                                                   const std::string& reason,
+                                                  bool forced,
                                                   int64_t wall_now);
 
  private:
   std::vector<const Timeline*> NewestFirst() const;
   LogIndex Floor() const;
+  // `own` and its ancestors, back to the last restore, promotion or forcing.
+  std::set<TimelineId> SameCluster(const Timeline& own) const;
 
   const Archive* const archive_;
   History* const history_;
@@ -71,6 +82,7 @@ class TimelineFinder {
   std::map<TimelineId, Status> unreadable_;
   std::set<TimelineId> foreign_;
   uint64_t highest_number_ = 0;  // ever seen
+  TimelineId beginning_;  // its record may exist, although Begin has failed
 };
 
 }  // namespace strata::archive

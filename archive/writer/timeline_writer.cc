@@ -5,7 +5,8 @@
 namespace strata::archive {
 namespace {
 
-// A time that goes back by no more than this is raised instead.
+// A time that goes back by no more than this is raised instead. That happens
+// between the clocks of two members, or two runs.
 constexpr int64_t kMaxRaisedNanos = int64_t{10} * 1'000'000'000;
 
 LogIndex EndOf(const std::optional<SegmentName>& segment) {
@@ -74,12 +75,16 @@ StatusOr<Verdict> TimelineWriter::Refresh(bool thorough) {
   return verdict;
 }
 
-std::optional<JumpName> TimelineWriter::JumpTo(const Position& next) const {
-  const JumpName jump = {record_.id, next.index, end_.position().time,
-                         std::max<int64_t>(next.time, 0)};
-  const bool recovered =
-      next.index <= history_->opened() && jump.from != 0 && jump.from < jump.to;
-  if (recovered || jump.from - jump.to > kMaxRaisedNanos) return jump;
+std::optional<JumpName> TimelineWriter::JumpTo(const LocalEntry& next) const {
+  const Position& at = next.position;
+  JumpName jump = {record_.id, at.index, end_.position().time,
+                   std::max<int64_t>(at.time, 0)};
+  if (next.commit.clock_step != 0) {
+    jump.from = std::max<int64_t>(at.time - next.commit.clock_step, 0);
+    jump.step = !jump.backward();
+    return jump;
+  }
+  if (jump.from - jump.to > kMaxRaisedNanos) return jump;
   return std::nullopt;
 }
 
@@ -96,15 +101,16 @@ Status TimelineWriter::Append(const std::vector<HashCheckpoint>& hashes,
     if (!segment) {
       first = at.index;
       const bool follows = end_.segment && EndOf(end_.segment) + 1 == first;
-      jump = JumpTo(at);
+      jump = JumpTo(entry);
       latest = jump ? jump->to : end_.position().time;
       segment.emplace(follows ? end_.segment->checksum : 0, latest);
-    } else if (latest - std::max<int64_t>(at.time, 0) > kMaxRaisedNanos) {
+    } else if (entry.commit.clock_step != 0 ||
+               latest - std::max<int64_t>(at.time, 0) > kMaxRaisedNanos) {
       return false;  // the next segment begins with a jump
     }
     latest = std::max(latest, at.time);
     segment->Add(at.index, entry.term, entry.type, entry.data, at.revision,
-                 at.time);
+                 at.time, entry.commit.uncertainty);
     return !segment->full();
   });
   if (first > accounted() + 1) {
@@ -117,7 +123,9 @@ Status TimelineWriter::Append(const std::vector<HashCheckpoint>& hashes,
   }
   if (!segment) return Status::Ok();
   if (jump) RETURN_IF_ERROR(archive_->PutJump(*jump));
-  if (segment->Name(record_.id).last.index >= hashes_at) {
+  const LogIndex last = segment->Name(record_.id).last.index;
+  segment->set_fingerprint(history_->FingerprintAt(last));
+  if (last >= hashes_at) {
     for (const HashCheckpoint& hash : hashes) segment->AddHash(hash);
   }
   ASSIGN_OR_RETURN(end_.segment, archive_->PutSegment(record_.id, *segment));
@@ -150,11 +158,13 @@ void TimelineWriter::AddBase(const BaseName& base) {
   }
 }
 
-Status TimelineWriter::AdvanceHead() {
-  if (!head_is_behind_) return Status::Ok();
-  RETURN_IF_ERROR(archive_->AdvanceHead(record_.id, {.segment = end_.segment}));
+StatusOr<bool> TimelineWriter::AdvanceHead() {
+  if (!head_is_behind_) return true;
+  ASSIGN_OR_RETURN(
+      const bool replaced,
+      archive_->AdvanceHead(record_.id, {.segment = end_.segment}));
   head_is_behind_ = false;
-  return Status::Ok();
+  return replaced;
 }
 
 }  // namespace strata::archive

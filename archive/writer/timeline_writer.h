@@ -33,6 +33,7 @@ class TimelineWriter {
   const Timeline& record() const { return record_; }
   const TimelineEnd& end() const { return end_; }
   LogIndex proven() const { return proven_; }
+  LogIndex floor() const { return floor_; }
   // The last local entry that the timeline has, or does not need.
   LogIndex archived() const;
   // The last entry that is in a segment, in a base or in a recorded gap.
@@ -62,12 +63,13 @@ class TimelineWriter {
   void BeginBase(LogIndex index);
   void AddBase(const BaseName& base);
   // Updates the head record, if Append has uploaded a segment since.
-  Status AdvanceHead();
+  // Returns false if the store forbids that.
+  StatusOr<bool> AdvanceHead();
 
  private:
   LogIndex EndIndex() const;
   LogIndex NextAvailable() const;
-  std::optional<JumpName> JumpTo(const Position& next) const;
+  std::optional<JumpName> JumpTo(const LocalEntry& next) const;
 
   const Archive* const archive_;
   History* const history_;

@@ -63,28 +63,6 @@ std::vector<Json> RangeRow(const Context& context,
   return row;
 }
 
-// Suggests another URL if this one is above or below an archive.
-std::string NoTimelineWarning(const archive::Archive& archive) {
-  std::string url = archive.UrlOf("");
-  std::string warning = url + " has no timeline";
-  if (url.ends_with('/')) url.pop_back();
-  const size_t slash = url.rfind('/');
-  if (archive::TimelineOf(url.substr(slash + 1) + "/timeline")) {
-    return warning + ", but is the folder of one; try " + url.substr(0, slash);
-  }
-  const auto objects = archive.store()->List("", "", archive::kListPage);
-  if (!objects.ok()) return warning;
-  for (const archive::ObjectInfo& object : *objects) {
-    const size_t at = object.name.find("/timeline-");
-    if (at != std::string::npos &&
-        archive::TimelineOf(object.name.substr(at + 1))) {
-      return warning + ", but a folder below it has; try " +
-             archive.UrlOf(object.name.substr(0, at));
-    }
-  }
-  return warning;
-}
-
 line::Outcome ListArchive(const Context& context, ArchiveSession* session) {
   const archive::Archive& archive = session->archive();
   std::vector<Status> problems;
@@ -112,7 +90,7 @@ line::Outcome ListArchive(const Context& context, ArchiveSession* session) {
       rows.push_back(RangeRow(context, timeline.record, nullptr, verified));
     }
   }
-  if (rows.empty()) session->Warn(NoTimelineWarning(archive));
+  if (rows.empty()) return archive::NoArchiveError(archive);
   PrintAligned(context,
                {"timeline", "first_revision", "last_revision", "from", "to",
                 "bases", "segments", "size", "verified", "parent"},

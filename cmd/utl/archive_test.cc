@@ -169,7 +169,9 @@ TEST_P(ArchiveCommandTest, VerifyReportsEachDamagedOrDeletedObject) {
     }
     ASSERT_TRUE(store->Put(name, bytes).ok());
   }
-  EXPECT_EQ(Objects(), objects);  // no failed verification was recorded
+  EXPECT_THAT(opened_->archive.GetVerifyFailure()->bases, HasSubstr(".base"));
+  ASSERT_TRUE(store->Delete(archive::kVerifyFailedName).ok());
+  EXPECT_EQ(Objects(), objects);  // no failure was recorded as a success
   ASSERT_TRUE(store->Put(newest_ + ".copy", "x").ok());
   EXPECT_THAT(Run("verify").err, HasSubstr(".copy is foreign"));
 }
@@ -209,6 +211,8 @@ TEST_P(ArchiveCommandTest, AWrongKeyIsNamed) {
     EXPECT_THAT(result.err, AllOf(HasSubstr("a1/timeline is "),
                                   HasSubstr("key file other")));
   }
+  EXPECT_EQ(opened_->archive.GetVerifyFailure().status().code(),
+            Code::kNotFound);
 }
 
 TEST_P(ArchiveCommandTest, ADryRunWritesNothing) {

@@ -80,6 +80,26 @@ Status RecordVerification(const ArchiveSession& session,
       "--read-only to skip that)");
 }
 
+// A missing key is this command's problem, not the archive's.
+void AddFailure(const archive::TimelineInfo& timeline,
+                const archive::Verification& result,
+                archive::VerifyFailure* failure) {
+  if (result.problems.empty() || timeline.bases.empty()) return;
+  const Status& problem = result.problems.front();
+  if (problem.code() == Code::kFailedPrecondition) return;
+  failure->problem = problem.message();
+  failure->bases += timeline.bases.back().ToString() + "\n";
+}
+
+void RecordFailure(archive::VerifyFailure failure, ArchiveSession* session) {
+  if (failure.bases.empty()) return;
+  failure.time = session->WallNow();
+  const Status put = session->archive().PutVerifyFailure(failure);
+  if (put.ok()) return;
+  session->Warn("the server will not learn of this failure: " + put.message() +
+                "; run `stratactl archive base`");
+}
+
 line::Outcome VerifyArchive(const Context& context,
                             const ArchiveVerifyOptions& options,
                             ArchiveSession* session) {
@@ -89,6 +109,7 @@ line::Outcome VerifyArchive(const Context& context,
   std::vector<Status> problems;
   std::vector<std::vector<Json>> rows;
   archive::Verification result;
+  archive::VerifyFailure failure;
   const archive::TimelineInfo& newest = session->catalog().timelines.back();
   for (const archive::TimelineInfo* const timeline : timelines) {
     ASSIGN_OR_RETURN(result,
@@ -102,12 +123,14 @@ line::Outcome VerifyArchive(const Context& context,
     problems.insert(problems.end(), result.problems.begin(),
                     result.problems.end());
     rows.push_back(VerificationRow(result));
+    AddFailure(*timeline, result, &failure);
   }
   session->HideProgress();
   PrintAligned(context,
                {"timeline", "bases", "segments", "entries_replayed",
                 "hashes_compared", "revision", "hash", "result"},
                std::move(rows));
+  if (!options.read_only) RecordFailure(failure, session);
   const Status old_record = archive.GetVerified().status();
   if (problems.empty() && !options.read_only && timelines.back() == &newest) {
     RETURN_IF_ERROR(RecordVerification(*session, result));
@@ -133,10 +156,9 @@ void AddArchiveVerify(Command* archive) {
   command->notes =
       "Replays each timeline from its first base, and compares the result "
       "with\n"
-      "each later base and with the hashes of the cluster's compactions. If\n"
-      "nothing is wrong, it records the time in the archive, from where "
-      "stratad\n"
-      "exports it as a metric. Example:\n\n"
+      "each later base and with the hashes of the cluster's compactions. It\n"
+      "records the result in the archive. stratad reports it, and takes a new\n"
+      "base after a failure. Example:\n\n"
       "  stratautl archive verify s3://backups/prod --archive-key-file key";
   command->run = [options](const Context& context) {
     return ArchiveSession::Run(

@@ -28,7 +28,16 @@ struct ArchiveStats {
   uint64_t timelines = 0;  // begun by this member
   uint64_t errors = 0;
   uint64_t uploaded_bytes = 0;
-  Status error = {};  // why archiving fails now; OK if it does not
+  uint64_t breaks = 0;  // times that `broken` was set
+
+  // The chain from the newest base is incomplete, or has failed a verification.
+  bool broken = false;
+  bool verify_failed = false;  // and none has passed since
+  bool failing = false;        // an upload or a deletion fails
+  // Not OK if a restore or a promotion has replaced this cluster.
+  Status replaced = {};
+  // Why it is failing, broken or replaced; OK if it is none of these.
+  Status error = {};
 };
 
 }  // namespace strata::server

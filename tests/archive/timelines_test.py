@@ -1,9 +1,12 @@
 """Which events begin a timeline, and how stratad starts with an archive: timelines_test.py STRATAD STRATAUTL"""
+import datetime
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import sys
+import time
 import unittest
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
@@ -66,6 +69,9 @@ class TimelinesTest(unittest.TestCase):
         with self.single("copy") as member:
             self.write(member, "d")
         self.check("abc", "ad")
+        self.assertRaisesRegex(server.ServerError, "2 histories", self.tool.state, "--to-revision=3")
+        self.assertEqual(set(self.tool.state("--to-revision=2").keys), {encoded("a")})
+        self.assertEqual(self.tool.archive("list")[1]["first_revision"], 2)
 
     def test_restores_begin_timelines(self):
         with self.single() as member:
@@ -97,7 +103,7 @@ class TimelinesTest(unittest.TestCase):
             self.assertRegex(member.log(), f'"level":"warn".*{warning}')
         done = run(STRATAUTL, "archive", "restore", self.destination.url, f"--data-dir={self.root}/restored")
         self.assertEqual(done.returncode, 1)
-        self.assertRegex(done.stdout, "revision 2 .*revision 1 .*restarted empty.*--timeline")
+        self.assertRegex(done.stdout, "(?s)revision 2 .*revision 1 .*restarted empty.*--timeline")
         self.assertEqual(set(self.tool.state(f"--timeline={self.tool.timelines()[0]}").keys), {encoded("a")})
         done = run(STRATAUTL, "snapshot", "restore", self.root / "snapshot", f"--data-dir={self.root}/old",
                    f"--initial-cluster=default={server.ADVERTISED_PEER}",
@@ -105,7 +111,7 @@ class TimelinesTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout)
         with self.single("old") as member:
             self.write(member, "b")
-        self.assertEqual(set(self.tool.state().keys), set(map(encoded, "ab")))
+        self.assertRaisesRegex(server.ServerError, "3 histories", self.tool.state)
 
     def test_a_restore_of_one_member_says_so(self):
         with self.single() as member:
@@ -116,12 +122,35 @@ class TimelinesTest(unittest.TestCase):
         with self.single("alone", f"--initial-cluster=default={server.ADVERTISED_PEER},b=http://127.0.0.1:1") as member:
             self.assertIn("restored as a cluster of one member", member.log())
 
-    def test_list_suggests_the_url_above_or_below(self):
+    def test_a_wrong_url_is_an_error_that_suggests_the_right_one(self):
         with self.single() as member:
             self.write(member, "a")
-        for wrong in (self.root, next(self.destination.directory.glob("timeline-*"))):
-            done = run(STRATAUTL, "archive", "list", f"file://{wrong}")
-            self.assertIn(f"; try {self.destination.url}\n", done.stdout)
+        timeline = next(self.destination.directory.glob("timeline-*"))
+        (self.root / "typo").mkdir()
+        for wrong in (self.root, timeline, timeline / "bases", self.root / "typo"):
+            for command in (["list"], ["verify"], ["restore", "--dry-run"]):
+                done = run(STRATAUTL, "archive", *command, f"file://{wrong}")
+                self.assertEqual(done.returncode, 1)
+                self.assertIn("spelling" if wrong.name == "typo" else f"; try {self.destination.url}\n", done.stdout)
+
+    def test_a_time_at_which_the_archiving_learner_was_frozen_is_refused(self) -> None:
+        with cluster.Cluster([STRATAD], level="3.5") as members:
+            leader = members.leader()
+            members.flags = self.destination.flags()
+            learner = members.add(STRATAD)
+            leader.put("a", "value")
+            harness.wait_archived(learner, 2)
+            learner.process.send_signal(signal.SIGSTOP)
+            try:
+                leader.put("b", "value")
+                frozen = datetime.datetime.now(datetime.timezone.utc).isoformat()
+                time.sleep(1.1)  # the tolerance
+                leader.put("c", "value")
+            finally:
+                learner.process.send_signal(signal.SIGCONT)
+            harness.wait_archived(learner, 4)
+        self.assertRaisesRegex(server.ServerError, "between revision 2 .* and revision 4 ", self.tool.state,
+                               f"--to-time={frozen}")
 
     def test_a_forced_new_cluster_begins_a_timeline(self):
         with self.single() as member:
@@ -131,6 +160,7 @@ class TimelinesTest(unittest.TestCase):
         with self.single() as member:
             self.write(member, "c")
         self.check("a", "abc")
+        self.assertEqual(len(self.tool.state().keys), 3)
 
     def test_two_clusters_with_the_same_id_keep_apart(self):
         with self.single("one") as one, self.single("two") as two:

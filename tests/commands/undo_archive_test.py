@@ -137,8 +137,8 @@ class FromArchive(UndoCase):
         self.lose_history()
         self.store.member.stop()
         self.serve(f"--data-dir={self.store.member.data_dir}").delete("/app/a")
-        report = self.undo_json("--prefix=/app/", "--archive", self.url, "--to-time=now", "--dry-run")
-        self.assertRegex(report["warnings"][0], f"the archive ends at revision {target + 1} .* before that time")
+        self.fails(f"between revision {target + 1} .* and the cluster's revision {target + 2}", "--prefix=/app/",
+                   "--archive", self.url, "--to-time=now", "--yes")
         for segment in self.folder.glob("**/log/**/*"):
             if segment.is_file():
                 segment.write_bytes(segment.read_bytes()[:-1])

@@ -18,6 +18,8 @@ class MemoryBucket::Store : public ObjectStore {
   Status Put(const std::string& name, std::string_view bytes) override {
     RETURN_IF_ERROR(CheckObject(name, bytes.size()));
     return Run(StoreCall::kPut, name, [&](Objects& objects) {
+      if (bucket_->write_once_ && objects.contains(name)) return Retained();
+      if (!Fits(objects, bytes.size())) return ResourceExhaustedError("full");
       objects[name] = bytes;
       return Status::Ok();
     });
@@ -54,6 +56,7 @@ class MemoryBucket::Store : public ObjectStore {
   Status Delete(const std::string& name) override {
     RETURN_IF_ERROR(CheckObject(name));
     return Run(StoreCall::kDelete, name, [&](Objects& objects) {
+      if (bucket_->write_once_) return Retained();
       objects.erase(name);
       return Status::Ok();
     });
@@ -70,6 +73,16 @@ class MemoryBucket::Store : public ObjectStore {
   }
 
  private:
+  static Status Retained() {
+    return Status(Code::kPermissionDenied, "the object is retained");
+  }
+
+  bool Fits(const Objects& objects, uint64_t bytes) const {
+    if (bucket_->capacity_ == UINT64_MAX) return true;
+    for (const auto& object : objects) bytes += object.second.size();
+    return bytes <= bucket_->capacity_;
+  }
+
   template <typename Effect>
   Status Run(StoreCall call, const std::string& name, const Effect& effect) {
     const MutexLock lock(&bucket_->mutex_);

@@ -1,6 +1,7 @@
 #ifndef STRATA_ARCHIVE_STORE_TESTING_MEMORY_STORE_H_
 #define STRATA_ARCHIVE_STORE_TESTING_MEMORY_STORE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -40,6 +41,10 @@ class MemoryBucket {
   void Inject(const StoreFault& fault);
   // Also ends the delays in progress; those calls then succeed.
   void ClearFaults();
+  // From now on, refuses to overwrite and to delete.
+  void MakeWriteOnce() { write_once_ = true; }
+  // Refuses a Put that would take the objects beyond this size.
+  void SetCapacity(uint64_t bytes) { capacity_ = bytes; }
 
   // Calls so far, including those that failed or are still delayed.
   uint64_t calls(StoreCall call = StoreCall::kAny) const;
@@ -49,6 +54,8 @@ class MemoryBucket {
  private:
   class Store;
 
+  std::atomic<bool> write_once_ = false;
+  std::atomic<uint64_t> capacity_ = UINT64_MAX;
   mutable Mutex mutex_;
   CondVar wake_;
   std::map<std::string, std::string> objects_ GUARDED_BY(mutex_);

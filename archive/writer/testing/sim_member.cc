@@ -51,7 +51,8 @@ class Link final : public ObjectStore {
 
 class SimImage final : public engine::StoreImage {
  public:
-  explicit SimImage(LogIndex applied) : applied_(applied) {}
+  SimImage(LogIndex applied, uint64_t state)
+      : applied_(applied), state_(state) {}
 
   LogIndex applied() const override { return applied_; }
   StatusOr<std::vector<std::pair<std::string, std::string>>> List(
@@ -59,14 +60,25 @@ class SimImage final : public engine::StoreImage {
     return UnimplementedError("a simulated image has no tables");
   }
   Status Write(const engine::Backend::Sink& sink) const override {
-    return sink("database");
+    return sink(std::to_string(state_));
   }
 
  private:
   const LogIndex applied_;
+  const uint64_t state_;
 };
 
 }  // namespace
+
+uint64_t StateAfter(uint64_t state, const raft::Entry& entry) {
+  return state * 0x9e3779b97f4a7c15 + EntryChecksum(entry);
+}
+
+uint64_t StateOf(const SimLog& log, uint64_t entries) {
+  uint64_t state = 0;
+  for (uint64_t i = 0; i < entries; ++i) state = StateAfter(state, log[i]);
+  return state;
+}
 
 class SimMember::SkewedLoop final : public Loop {
  public:
@@ -103,14 +115,17 @@ SimMember::SimMember(SimWorld* world, MemoryBucket* bucket, const SimLog* log,
 SimMember::~SimMember() { Kill(); }
 
 server::AppliedPoint SimMember::Point() const {
-  return {applied(), log_->at(applied_ - 1).term,
-          Revision(static_cast<int64_t>(applied_) + revision_offset)};
+  return {
+      .index = applied(),
+      .term = log_->at(applied_ - 1).term,
+      .revision = Revision(static_cast<int64_t>(applied_) + revision_offset),
+      .checksum = has_checksums ? StateOf(*log_, applied_) : 0};
 }
 
 void SimMember::Start() {
   if (env.Exists("wal")) CHECK_OK(env.RemoveAll("wal"));
   const auto wal =
-      Wal::Create(&env, "wal", "", {.segment_bytes = 1 << 20}, Logger::Null());
+      Wal::Create(&env, "wal", "", {.segment_bytes = 64 << 10}, Logger::Null());
   CHECK_OK(wal);
   if (log_after_ > 0) {
     (*wal)->AppendSnapshot({LogIndex(log_after_), Term(1)});
@@ -128,6 +143,7 @@ void SimMember::Start() {
   });
   backlog_.emplace(options.max_backlog_bytes, loop_.get());
   backlog_->OnReset(Point());
+  barriers_.emplace(this, backlog_->commit_clock(), loop_.get());
   archiver_ = std::make_unique<Archiver>(
       options, Archiver::Deps{.backlog = &*backlog_,
                               .source = this,
@@ -159,7 +175,7 @@ void SimMember::Stop() {
 }
 
 void SimMember::Apply() {
-  if (!running()) return;
+  if (!running() || partitioned) return;
   while (applied_ < log_->size()) {
     const raft::Entry& entry = (*log_)[applied_++];
     backlog_->OnApplied(Point(), entry.type, entry.data);
@@ -179,13 +195,14 @@ void SimMember::SetLog(const SimLog* log, uint64_t applied) {
 }
 
 void SimMember::CatchUp(Done done) {
+  if (partitioned) return done(UnavailableError("no leader"));
   Apply();
   done(Status::Ok());
 }
 
 StatusOr<std::shared_ptr<const engine::StoreImage>> SimMember::Image() const {
   return std::shared_ptr<const engine::StoreImage>(
-      std::make_shared<SimImage>(applied()));
+      std::make_shared<SimImage>(applied(), StateOf(*log_, applied_)));
 }
 
 }  // namespace strata::archive

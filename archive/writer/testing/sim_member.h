@@ -10,6 +10,7 @@
 #include "archive/format/archive.h"
 #include "archive/store/testing/memory_store.h"
 #include "archive/writer/archiver.h"
+#include "archive/writer/barrier_timer.h"
 #include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
@@ -18,6 +19,10 @@ namespace strata::archive {
 
 // A committed log. The revision after an entry equals its index.
 using SimLog = std::vector<raft::Entry>;
+
+// A simulated store's state is a hash of its entries. A base has it in decimal.
+uint64_t StateAfter(uint64_t state, const raft::Entry& entry);
+uint64_t StateOf(const SimLog& log, uint64_t entries);
 
 // A member that applies `log` when told to, and runs a real Archiver on
 // simulated loops, a fake disk and a bucket in memory.
@@ -50,6 +55,9 @@ class SimMember final : public Source {
   bool leads = false;
   bool alone = false;
   bool forced = false;
+  bool partitioned = false;    // from its cluster
+  bool has_checksums = false;  // false: as among etcd members
+  HistoryIdentity history;
   Status damage;
   int64_t revision_offset = 0;
   Duration clock_error = {};  // of its wall clock
@@ -60,6 +68,8 @@ class SimMember final : public Source {
   ClusterId cluster() const override { return ClusterId(7); }
   MemberId member() const override { return MemberId(1); }
   ApplySettings settings() const override { return apply_settings; }
+  HistoryIdentity identity() const override { return history; }
+  uint64_t EpochAt(LogIndex /*index*/) const override { return 0; }
   bool IsLeader() const override { return leads; }
   bool IsOnlyMember() const override { return alone; }
   Status CheckIntact() const override { return damage; }
@@ -90,6 +100,7 @@ class SimMember final : public Source {
   std::unique_ptr<ObjectStore> store_;
   std::optional<Archive> archive_;
   std::optional<Backlog> backlog_;
+  std::optional<BarrierTimer> barriers_;
   std::unique_ptr<Archiver> archiver_;
 };
 

@@ -47,13 +47,6 @@ class ReplayedArchive : public ArchiveSource {
 
   StatusOr<int64_t> SeekTime(std::optional<int64_t> time) override {
     RETURN_IF_ERROR(Replay({.time = time}));
-    const archive::Position end = catalog_.Find(timeline_)->End();
-    if (time && *time > end.time &&
-        store().revision().value() < options_.cluster_revision) {
-      warnings_.push_back("the archive ends at " + archive::PositionText(end) +
-                          ", before that time; the cluster's later revisions "
-                          "are undone too, whenever they were written");
-    }
     return store().revision().value();
   }
 
@@ -146,6 +139,26 @@ class ReplayedArchive : public ArchiveSource {
     return false;
   }
 
+  // The cluster shows whether there are changes after the archive's end.
+  Status CheckReachesTime(const archive::RestorePlan& plan) const {
+    if (!plan.after_end || options_.cluster_id == 0) return Status::Ok();
+    const Revision live(options_.cluster_revision);
+    const auto continues = [&plan](const archive::TimelineInfo& other) {
+      return other.record.parent.timeline == plan.timeline &&
+             other.record.created > plan.target.time;
+    };
+    if (live <= plan.end.revision ||
+        std::ranges::any_of(catalog_.timelines, continues)) {
+      return Status::Ok();
+    }
+    return FailedPreconditionError(
+        "the state at that time is unknown, because the archive ends before "
+        "it. It is between " +
+        archive::PositionText(plan.end) + " and the cluster's revision " +
+        std::to_string(live.value()) +
+        "; wait until that is archived, or choose a point with --to-revision");
+  }
+
   Status Replay(archive::Target target) {
     target.timeline = options_.timeline;
     ASSIGN_OR_RETURN(const archive::RestorePlan plan,
@@ -157,6 +170,7 @@ class ReplayedArchive : public ArchiveSource {
           HexId(plan.cluster.value()) + ", but this is cluster " +
           HexId(options_.cluster_id) + kForeignAdvice);
     }
+    RETURN_IF_ERROR(CheckReachesTime(plan));
     scratch_.reset();
     timeline_ = plan.timeline;
     warnings_ = plan.warnings;

@@ -18,7 +18,7 @@ namespace strata::ctl::undo {
 
 struct ArchiveSourceOptions {
   ArchiveOptions archive = {};
-  std::string timeline = {};  // empty: the newest that has the point
+  std::string timeline = {};  // empty: the only one that fits
   std::string temp_dir = {};  // for the scratch store
   // Points of other clusters are refused, unless this one was restored from
   // them. 0 accepts all.
