@@ -42,6 +42,7 @@ struct StandbyOptions {
   std::string url = {};       // of the archive; empty: not a standby
   std::string timeline = {};  // empty: the archive's current one
   Duration max_lag = std::chrono::seconds(30);  // for /readyz
+  Duration max_poll_interval = std::chrono::seconds(15);
 };
 
 // The configuration of a Server, from stratad's flags or from MemberOptions.

@@ -1,5 +1,6 @@
 #include "archive/standby/archive_source.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -18,6 +19,8 @@ namespace {
 
 constexpr Duration kEndCheckInterval = std::chrono::seconds(5);
 constexpr size_t kPrefetchedSegments = 4;
+// A check of the end costs a dozen requests, and a poll one.
+constexpr int kPollsPerEndCheck = 20;
 
 Status ReplacedError(const Timeline& followed, const Timeline& newer) {
   return FailedPreconditionError(
@@ -54,7 +57,22 @@ StatusOr<TimelineId> ParseHistory(const std::string& history) {
 
 ArchiveSource::ArchiveSource(std::unique_ptr<ObjectStore> store,
                              Options options)
-    : store_(std::move(store)), options_(std::move(options)) {}
+    : store_(std::move(store)),
+      options_(std::move(options)),
+      active_(options_.clock->Now()) {}
+
+// The pause is a quarter of the time for which nothing has arrived.
+bool ArchiveSource::IsReadDue() const {
+  const Time last = last_read_;
+  const Duration pause =
+      std::min((last - active_.load()) / 4, options_.max_poll_interval);
+  return options_.clock->Now() >= last + pause;
+}
+
+void ArchiveSource::Hurry() {
+  check_end_ = true;
+  active_ = options_.clock->Now();
+}
 
 StatusOr<std::unique_ptr<ArchiveSource>> ArchiveSource::New(
     std::unique_ptr<ObjectStore> store, Options options) {
@@ -75,6 +93,9 @@ Status ArchiveSource::Choose() {
       ChooseTimeline(*archive_, catalog, {.timeline = options_.timeline});
   if (chosen.ok()) timeline_ = (*chosen)->id();
   const Status& status = chosen.status();
+  if (status.code() == Code::kOutOfRange) {
+    return NotFoundError(status.message());
+  }
   if (!status.message().ends_with("--timeline")) return status;
   return Status(status.code(),
                 status.message() + ", which stratad calls --standby-timeline");
@@ -92,7 +113,9 @@ Status ArchiveSource::Resume(const std::string& history) {
 }
 
 StatusOr<server::EntrySource::Batch> ArchiveSource::Read(LogIndex after) {
+  last_read_ = options_.clock->Now();
   StatusOr<Batch> batch = ReadSegment(after);
+  if (batch.ok() && !batch->entries.empty()) active_ = options_.clock->Now();
   if (batch.status().code() != Code::kFailedPrecondition) return batch;
   // The key file may have gained the key since it was read.
   if (auto reopened = OpenArchive();
@@ -106,7 +129,7 @@ StatusOr<server::EntrySource::Batch> ArchiveSource::Read(LogIndex after) {
 StatusOr<server::EntrySource::Batch> ArchiveSource::ReadSegment(
     LogIndex after) {
   if (returned_.index != after) cursor_.reset();
-  RETURN_IF_ERROR(RefreshSettings(after));
+  if (!cursor_.has_value()) RETURN_IF_ERROR(RefreshSettings(after));
   Segment segment;
   if (!cursor_.has_value()) {
     StatusOr<Segment> rest = OpenCursor(after);
@@ -116,7 +139,12 @@ StatusOr<server::EntrySource::Batch> ArchiveSource::ReadSegment(
   if (segment.entries.empty()) {
     ASSIGN_OR_RETURN(segment, cursor_->Next());
   }
-  if (segment.entries.empty()) RETURN_IF_ERROR(CheckEnd());
+  if (segment.entries.empty()) {
+    RETURN_IF_ERROR(CheckEnd());
+  } else if (Status read = RefreshSettings(after); !read.ok()) {
+    cursor_.reset();  // it is beyond the entries that were returned
+    return read;
+  }
   Batch batch = {.revision_before = returned_.revision,
                  .min_lease_ttl_seconds = settings_.min_lease_ttl_seconds,
                  .stores_lease_checkpoints = StoresLeaseCheckpoints(settings_)};
@@ -184,7 +212,12 @@ Status ArchiveSource::RefreshSettings(LogIndex after) {
 
 Status ArchiveSource::CheckEnd() {
   const Time now = options_.clock->Now();
-  if (!check_end_.exchange(false) && now - end_checked_ < kEndCheckInterval) {
+  const Duration pause =
+      kPollsPerEndCheck *
+      std::min((now - active_.load()) / (2 * kPollsPerEndCheck),
+               options_.max_poll_interval);
+  if (!check_end_.exchange(false) &&
+      now - end_checked_ < std::max(pause, kEndCheckInterval)) {
     return Status::Ok();
   }
   end_checked_ = now;
@@ -223,10 +256,12 @@ Status ArchiveSource::CheckNotReplaced() {
 
 Status ArchiveSource::FetchDatabase(LogIndex after, const std::string& path) {
   ASSIGN_OR_RETURN(const TimelineInfo info, ReadTimeline(*archive_, timeline_));
+  last_read_ = options_.clock->Now();
   Status newest_error;
   for (auto base = info.bases.rbegin();
        base != info.bases.rend() && base->position.index > after; ++base) {
     Status fetched = Download(*base, path);
+    if (fetched.ok()) Hurry();
     if (fetched.code() == Code::kNotFound) {
       fetched = DataLossError(fetched.message());
     }
@@ -261,6 +296,21 @@ StatusOr<Revision> ArchiveSource::HighestRevision() const {
   ASSIGN_OR_RETURN(const auto archive, OpenArchive());
   ASSIGN_OR_RETURN(const Catalog catalog, ReadCatalog(*archive));
   return catalog.HighestRevision();
+}
+
+StatusOr<Duration> ArchiveSource::PrimaryInterval() const {
+  ASSIGN_OR_RETURN(const auto archive, OpenArchive());
+  ASSIGN_OR_RETURN(const auto bases, archive->ListBases(timeline_));
+  if (!bases.empty()) {
+    ASSIGN_OR_RETURN(const auto manifest, archive->GetManifest(bases.back()));
+    if (manifest.interval > 0) return Duration(manifest.interval);
+  }
+  return NotFoundError("no base records the primary's --archive-interval");
+}
+
+Status ArchiveSource::RecordPromotion() const {
+  ASSIGN_OR_RETURN(const auto archive, OpenArchive());
+  return archive->PutPromotion(timeline_);
 }
 
 Status ArchiveSource::Reserve(Revision revision) const {

@@ -2,6 +2,7 @@
 #define STRATA_ARCHIVE_STANDBY_ARCHIVE_SOURCE_H_
 
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <set>
@@ -19,9 +20,9 @@
 
 namespace strata::archive {
 
-// One timeline of an archive, as the source of a standby. Only Reserve writes
-// to the archive. At the timeline's end, Read fails with FailedPrecondition if
-// a newer timeline has replaced it.
+// One timeline of an archive, as the source of a standby. Only a promotion
+// writes to the archive. At the timeline's end, Read fails with
+// FailedPrecondition if a newer timeline has replaced it.
 class ArchiveSource final : public server::EntrySource {
  public:
   // The pointees outlive the source.
@@ -32,6 +33,8 @@ class ArchiveSource final : public server::EntrySource {
     std::string key_file = {};  // reread when a key is missing
     // A timeline's id, or its first digits. If set, others are ignored.
     std::string timeline = {};
+    // The longest pause between two reads that find nothing new.
+    Duration max_poll_interval = std::chrono::seconds(15);
   };
 
   // Does not contact the archive.
@@ -46,17 +49,22 @@ class ArchiveSource final : public server::EntrySource {
 
   // EntrySource.
   std::string history() const override { return TimelineText(timeline_); }
+  bool IsReadDue() const override;
   StatusOr<Batch> Read(LogIndex after) override;
   Status FetchDatabase(LogIndex after, const std::string& path) override;
   void Cancel() override { store_->Cancel(); }
 
-  // Lost objects and newer timelines are looked for only every few seconds.
-  // This makes the next Read that reaches the end do so. Any thread.
-  void CheckEndSoon() { check_end_ = true; }
+  // Ends the back-off. The next Read that reaches the end also looks for lost
+  // objects and newer timelines, which it otherwise does seldom. Any thread.
+  void Hurry();
+  // How often the primary uploads, as its newest base says. Blocks. Any thread.
+  StatusOr<Duration> PrimaryInterval() const;
   // The highest revision of any timeline. Blocks. Any thread.
   StatusOr<Revision> HighestRevision() const;
   // Keeps later restores from moving to `revision` too. Needs write access.
   Status Reserve(Revision revision) const;
+  // Lets the primary know that it has been replaced. Needs write access.
+  Status RecordPromotion() const;
 
  private:
   ArchiveSource(std::unique_ptr<ObjectStore> store, Options options);
@@ -73,6 +81,8 @@ class ArchiveSource final : public server::EntrySource {
   const Options options_;
   TimelineId timeline_ = {};
   std::atomic<bool> check_end_ = true;
+  std::atomic<Time> active_;  // the last progress, or Hurry
+  std::atomic<Time> last_read_ = Time();
 
   // Used by the thread that reads.
   std::unique_ptr<Archive> archive_;

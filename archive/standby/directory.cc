@@ -275,6 +275,10 @@ Status StandbyDirectory::Restore() {
       const server::DatabaseSummary database,
       server::SummarizeDatabase(env_, JoinPath(snap_, "db"), logger_));
   ASSIGN_OR_RETURN(const TimelineId timeline, ParseHistory(state_.timeline));
+  alarms_ = restored.cleared_alarms;
+  for (const std::string& alarm : alarms_) {
+    logger_->Warn("cleared an alarm of the old cluster", {{"alarm", alarm}});
+  }
   // The promoted member names this as the parent of its timeline.
   RETURN_IF_ERROR(WriteOrigin(env_, staging_,
                               {.timeline = timeline,

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/env.h"
 #include "base/logger.h"
@@ -46,6 +47,8 @@ class StandbyDirectory {
   // NodeOptions::data_dir for the node that follows.
   const std::string& node_dir() const { return home_; }
   bool HasDatabase() const;
+  // By FinishPromotion in this process: see server::ClearAlarms.
+  const std::vector<std::string>& cleared_alarms() const { return alarms_; }
 
   // Fetches the first database, and binds the directory to source->history().
   // REQUIRES: !HasDatabase()
@@ -76,6 +79,7 @@ class StandbyDirectory {
   const std::string staging_;  // the data directory that a promotion restores
   std::unique_ptr<File> lock_;
   StandbyState state_;
+  std::vector<std::string> alarms_;
 };
 
 // Fails unless `member` describes a cluster of one that a standby can become.

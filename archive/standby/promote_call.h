@@ -48,12 +48,16 @@ struct PromoteResponse {
   // and the revision at which it continued.
   int64_t last_revision = 0;
   int64_t first_revision = 0;
+  // Lines for the operator: about the primary, and the alarms that were
+  // cleared.
+  std::string remarks = {};
 
   std::string Encode() const {
     std::string bytes;
     wire::AppendUint(&bytes, 1, promoted ? 1 : 0);
     wire::AppendInt(&bytes, 2, last_revision);
     wire::AppendInt(&bytes, 3, first_revision);
+    wire::AppendBytes(&bytes, 4, remarks);
     return bytes;
   }
 
@@ -65,6 +69,7 @@ struct PromoteResponse {
       if (field.number == 1) response.promoted = number != 0;
       if (field.number == 2) response.last_revision = number;
       if (field.number == 3) response.first_revision = number;
+      if (field.number == 4) response.remarks = field.bytes;
     }
     if (reader.ok()) return response;
     return DataLossError("cannot decode the response of the standby");

@@ -22,6 +22,7 @@
 #include "member/peer_port.h"
 #include "member/standby/standby_service.h"
 #include "member/tls.h"
+#include "server/directory/restore.h"
 #include "server/errors.h"
 
 namespace strata::member {
@@ -33,6 +34,11 @@ constexpr Duration kSeedRetryPause = std::chrono::milliseconds(500);
 constexpr Duration kStartLookInterval = std::chrono::milliseconds(20);
 // A start waits this long for the standby to catch up before it serves.
 constexpr Duration kStartCatchUp = std::chrono::seconds(5);
+
+// An idle standby must stay ready.
+Duration MaxPollInterval(const StandbyOptions& options) {
+  return std::min(options.max_poll_interval, options.max_lag / 2);
+}
 
 Status StartCanceled() {
   return Status(Code::kCanceled, "stopped before the standby had started");
@@ -74,6 +80,7 @@ class StandbyServer final : public Server {
   // These run on the supervisor.
   void Promote(const archive::PromoteRequest& request, const rpc::Reply& reply);
   Status Commit(const archive::PromoteRequest& request);
+  void Announce(std::optional<Duration> interval, const Status& safe);
   bool Pause(Duration duration);
 
   const ServerOptions options_;
@@ -94,6 +101,7 @@ class StandbyServer final : public Server {
   StandbyService service_;
   server::Node* node_ = nullptr;  // while it follows
   Time started_ = {};
+  std::string remarks_;  // of the promotion
   std::unique_ptr<Server> server_;
   std::unique_ptr<Loop> supervisor_ = NewThreadedLoop("supervisor");
 };
@@ -156,11 +164,13 @@ Status StandbyServer::OpenSource() {
                                 .variables = EnvironmentVariables("AWS_")}));
   ASSIGN_OR_RETURN(
       source_, archive::ArchiveSource::New(
-                   std::move(store), {.env = options_.env,
-                                      .clock = reader_.get(),
-                                      .logger = logger_,
-                                      .key_file = options_.archive.key_file,
-                                      .timeline = options_.standby.timeline}));
+                   std::move(store),
+                   {.env = options_.env,
+                    .clock = reader_.get(),
+                    .logger = logger_,
+                    .key_file = options_.archive.key_file,
+                    .timeline = options_.standby.timeline,
+                    .max_poll_interval = MaxPollInterval(options_.standby)}));
   return Status::Ok();
 }
 
@@ -172,14 +182,20 @@ Status StandbyServer::Seed() {
 }
 
 Status StandbyServer::AwaitArchive(const std::function<Status()>& step) {
+  const Time began = reader_->Now();
   for (Status last;;) {
     Status status = RunOnReader(step);
     const Code code = status.code();
     if (code != Code::kNotFound && code != Code::kUnavailable) return status;
     if (std::exchange(last, status).code() != code) {
-      logger_->Warn("waiting for a base in the archive", {{"error", status}});
+      logger_->Warn(code == Code::kNotFound
+                        ? "waiting for a base in the archive"
+                        : "the standby cannot reach its archive; retrying",
+                    {{"error", status}});
     }
-    if (hooks_.pause(kSeedRetryPause)) return StartCanceled();
+    const Duration pause = std::min((reader_->Now() - began) / 4,
+                                    MaxPollInterval(options_.standby));
+    if (hooks_.pause(std::max(pause, kSeedRetryPause))) return StartCanceled();
   }
 }
 
@@ -240,8 +256,11 @@ Status StandbyServer::StartPromoted(
       {{"last-revision-of-primary", last}, {"first-revision", first}});
   {
     const MutexLock lock(&mutex_);
-    outcome_ = {
-        .promoted = true, .last_revision = last, .first_revision = first};
+    outcome_ = {.promoted = true,
+                .last_revision = last,
+                .first_revision = first,
+                .remarks = remarks_ + server::ClearedAlarmsNote(
+                                          directory_->cleared_alarms())};
   }
   ServerHooks hooks = hooks_;
   hooks.pause = pause;
@@ -291,7 +310,7 @@ void StandbyServer::Promote(const archive::PromoteRequest& request,
     return reply(committed);
   }
   logger_->Info("promoting the standby", {{"force", request.force}});
-  reply(archive::PromoteResponse().Encode());
+  reply(archive::PromoteResponse{.remarks = remarks_}.Encode());
   Status status = server_->Stop();
   server_ = nullptr;
   if (status.ok() && !Pause(Duration::zero())) {
@@ -311,9 +330,16 @@ Status StandbyServer::Commit(const archive::PromoteRequest& request) {
                                        return Pause(duration) ||
                                               request.abandoned();
                                      }};
-  source_->CheckEndSoon();
   Status safe = catch_up.AwaitEnd();
-  if (safe.ok() && !request.force) safe = catch_up.AwaitQuiet(started_);
+  std::optional<Duration> interval;
+  if (safe.ok()) {
+    if (const auto read = source_->PrimaryInterval(); read.ok()) {
+      interval = *read;
+    }
+    if (!request.force) {
+      safe = catch_up.AwaitQuiet(started_, archive::QuietTime(interval));
+    }
+  }
   Revision highest = node_->store()->revision();
   if (safe.code() != Code::kUnavailable) {
     const StatusOr<Revision> archived = source_->HighestRevision();
@@ -343,9 +369,26 @@ Status StandbyServer::Commit(const archive::PromoteRequest& request) {
   }
   if (request.abandoned()) return PromotionAbandoned();
   const int64_t entry_time = source_->progress().entry_wall_nanos;
-  return directory_->BeginPromotion(
+  RETURN_IF_ERROR(directory_->BeginPromotion(
       request.keep_revision ? Revision() : new_revision,
-      entry_time != 0 ? entry_time : reader_->WallNow());
+      entry_time != 0 ? entry_time : reader_->WallNow()));
+  Announce(interval, safe);
+  return Status::Ok();
+}
+
+// Informs the primary, through the archive, and the operator.
+void StandbyServer::Announce(std::optional<Duration> interval,
+                             const Status& safe) {
+  const Duration quiet =
+      reader_->Now() - source_->progress().advanced.value_or(started_);
+  std::string warning = archive::PrimaryWarning(interval, quiet, safe);
+  if (safe.code() == Code::kUnavailable || !source_->RecordPromotion().ok()) {
+    warning +=
+        ". The promotion could not be recorded in the archive, so the primary "
+        "may not notice it";
+  }
+  logger_->Warn(warning);
+  remarks_ = "warning: " + warning + ".\n";
 }
 
 bool StandbyServer::Pause(Duration duration) {
@@ -367,6 +410,10 @@ Status StandbyServer::Stop() {
 }  // namespace
 
 Status CheckStandby(const ServerOptions& options) {
+  if (options.standby.max_poll_interval < Duration::zero()) {
+    return InvalidArgumentError(
+        "--standby-max-poll-interval must not be negative");
+  }
   if (const auto url = archive::ParseArchiveUrl(options.standby.url);
       !url.ok()) {
     return url.status().WithContext("--standby-of");

@@ -24,7 +24,9 @@ std::string LagText(const StandbyService& standby) {
 
 std::string StatusLine(const StandbyService& standby) {
   const Status error = standby.source->progress().error;
+  const bool away = error.code() == Code::kUnavailable;
   return "read-only standby: " + LagText(standby) +
+         (away ? "; cannot reach its archive" : "") +
          (error.ok() ? "" : "; " + ToUtf8(error.message()));
 }
 

@@ -57,6 +57,8 @@ class EntrySource {
 
   // Identifies the history that the entries belong to. Constant.
   virtual std::string history() const = 0;
+  // False while the source backs off; the node then asks again shortly.
+  virtual bool IsReadDue() const { return true; }
   // Returns a bounded number of the entries that follow `after`, or none if
   // there are no more yet. OutOfRange if the next one is missing, and DataLoss
   // if it is damaged or does not continue the entries up to `after`: the node

@@ -58,6 +58,7 @@ line::Outcome PromoteStandby(Context& context,
         endpoint + " is not a standby: it runs without --standby-of");
   }
   RETURN_IF_ERROR(response.status());
+  const std::string first_remarks = response->remarks;
   while (!response.ok() || !response->promoted) {
     if (!patience.Pause()) {
       return UnavailableError(
@@ -73,6 +74,10 @@ line::Outcome PromoteStandby(Context& context,
                << "revision " << response->last_revision
                << ", and continued at revision " << response->first_revision
                << ".\n";
+  context.out->flush();
+  // A restart of the member loses them.
+  *context.err << (response->remarks.empty() ? first_remarks
+                                             : response->remarks);
   return {};
 }
 

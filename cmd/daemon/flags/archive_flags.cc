@@ -36,6 +36,9 @@ void AddStandbyFlags(member::StandbyOptions* standby, line::Flags* flags) {
              "Follow this timeline even if the archive has a newer one.");
   flags->Add("standby-max-lag", &standby->max_lag,
              "Fail /readyz while the standby is further behind the archive.");
+  flags->Add("standby-max-poll-interval", &standby->max_poll_interval,
+             "While nothing is archived, poll less and less often, down to "
+             "this interval or half of --standby-max-lag.");
 }
 
 }  // namespace strata::daemon

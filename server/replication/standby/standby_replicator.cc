@@ -91,6 +91,9 @@ void StandbyReplicator::CallSource(Work work, Done done) {
 }
 
 void StandbyReplicator::Read() {
+  if (!source_->IsReadDue()) {
+    return Schedule(&StandbyReplicator::Read, kPollInterval);
+  }
   read_began_ = loop_->Now();
   if (deps_.machine->IsHalted()) {
     return Retry(DataLossError("the standby's own database is damaged; empty "
@@ -230,7 +233,11 @@ void StandbyReplicator::Retry(const Status& error, Duration pause) {
                            : last == error;
   if (!repeats) {
     deps_.world->logger->Error(
-        "the standby cannot follow; it keeps serving its data, and retries",
+        error.code() == Code::kUnavailable
+            ? "the standby cannot reach its archive; it keeps serving its "
+              "data, and retries"
+            : "the standby cannot follow; it keeps serving its data, and "
+              "retries",
         {{"error", error}, {"applied-index", deps_.store->applied().value()}});
   }
   progress_.attempted = read_began_;
