@@ -32,7 +32,10 @@ Json DescribeArchive(const server::ArchiveStats& stats, int64_t wall_now) {
     return time == 0 ? Json() : Json(Seconds(Duration(wall_now - time)));
   };
   return {{"uploading", stats.uploading},
-          {"failing", !stats.error.ok()},
+          {"failing", stats.failing},
+          {"broken", stats.broken},
+          {"verify_failed", stats.verify_failed},
+          {"replaced", !stats.replaced.ok()},
           {"revision", stats.revision.value()},
           {"lag", Seconds(stats.lag)},
           {"gaps", stats.gaps},

@@ -12,13 +12,14 @@
 #include <string_view>
 #include <utility>
 
-#include "archive/standby/status_field.h"
+#include "archive/writer/service.h"
 #include "base/env.h"
 #include "base/limits.h"
 #include "base/posix/cpu_quota.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "console/console.h"
+#include "member/archive_methods.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/http/access.h"
 #include "rpc/monitor/archive_metrics.h"
@@ -28,30 +29,6 @@
 
 namespace strata::member {
 namespace {
-
-void AddArchiveError(const std::function<server::ArchiveStats()>& stats,
-                     rpc::UnaryMethod* status) {
-  status->call = [stats, call = std::move(status->call)](
-                     const server::Credentials& credentials,
-                     std::string_view request, google::protobuf::Arena* arena,
-                     rpc::Reply reply) {
-    const server::ArchiveStats now = stats();
-    if (now.error.ok()) {
-      return call(credentials, request, arena, std::move(reply));
-    }
-    const std::string text =
-        "archiving fails: lag " +
-        DurationText(std::chrono::round<std::chrono::milliseconds>(now.lag)) +
-        "; " + ToUtf8(now.error.message());
-    call(credentials, request, arena,
-         [text, reply = std::move(reply)](StatusOr<std::string> response) {
-           if (response.ok()) {
-             wire::AppendBytes(&*response, archive::kArchiveErrorField, text);
-           }
-           reply(std::move(response));
-         });
-  };
-}
 
 uint64_t FileLimit() {
   rlimit limit = {};
@@ -144,10 +121,8 @@ StatusOr<std::unique_ptr<ClientPorts>> ClientPorts::Open(
 std::vector<rpc::UnaryMethod> ClientPorts::Methods() {
   std::vector<rpc::UnaryMethod> methods =
       calls_.Observe(parts_.services->Methods());
-  for (rpc::UnaryMethod& method : methods) {
-    if (parts_.archive && method.path == "/etcdserverpb.Maintenance/Status") {
-      AddArchiveError(parts_.archive, &method);
-    }
+  if (parts_.archive != nullptr) {
+    AddArchiveMethods(parts_.archive, parts_.node, &methods);
   }
   if (parts_.extension != nullptr) {
     parts_.extension->Extend(parts_.node, &methods);
@@ -289,8 +264,9 @@ std::string ClientPorts::MetricsPage() const {
                            .handling_times = handling_times_}) +
          rpc::RejoinMetricsText(parts_.rejoin) +
          (parts_.extension == nullptr ? "" : parts_.extension->MetricsText()) +
-         rpc::ArchiveMetricsText(parts_.archive ? parts_.archive()
-                                                : server::ArchiveStats());
+         rpc::ArchiveMetricsText(parts_.archive != nullptr
+                                     ? parts_.archive->Stats()
+                                     : server::ArchiveStats());
 }
 
 void ClientPorts::Shutdown(Duration grace) {

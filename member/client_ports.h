@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "archive/writer/service.h"
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
@@ -30,7 +31,6 @@
 #include "rpc/services.h"
 #include "server/node/node.h"
 #include "server/rejoin/progress.h"
-#include "server/stats/archive_stats.h"
 
 namespace strata::member {
 
@@ -53,8 +53,8 @@ class ClientPorts {
     const rpc::CertificateMonitor* certificates = nullptr;
     Logger* logger = Logger::Null();
     const server::rejoin::Progress* rejoin = nullptr;  // with --auto-rejoin
-    std::function<server::ArchiveStats()> archive = nullptr;  // null: none
-    const ServerExtension* extension = nullptr;               // may be null
+    archive::Service* archive = nullptr;               // null: none
+    const ServerExtension* extension = nullptr;        // may be null
   };
 
   // Binds the ports. Clients that connect wait until Open serves them.

@@ -297,7 +297,7 @@ Status RunningServer::ServeClients(rpc::Listeners listeners) {
       .certificates = &*certificates_,
       .logger = logger_};
   if (link_ != nullptr) parts.rejoin = link_->progress;
-  parts.archive = ArchiveStats();
+  parts.archive = archive_.get();
   parts.extension = hooks_.extension;
   if (peers != nullptr) parts.peers = [peers] { return peers->Stats(); };
   ASSIGN_OR_RETURN(ports_,

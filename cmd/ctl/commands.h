@@ -32,6 +32,7 @@ void AddMemberDrain(Command* member);
 void AddMemberFixRollout(Command* member);
 void AddMemberPrune(Command* member);
 void AddMoveLeader(Command* root);
+void AddArchive(Command* root);
 void AddStandby(Command* root);
 
 // access/

@@ -34,6 +34,7 @@ void AddCommands(Command* root) {
   AddMember(root);
   AddEndpoint(root);
   AddMoveLeader(root);
+  AddArchive(root);
   AddStandby(root);
   AddAlarm(root);
   AddDefrag(root);

@@ -43,6 +43,19 @@ function archiveProblems(view) {
     found.push({text: `${failing.join(', ')} cannot use the archive.`,
                 todo: 'The log says why. Writes are not affected.'});
   }
+  const reported = (field) => view.members.some(({status}) => status?.archive?.[field]);
+  if (reported('replaced')) {
+    found.push({text: 'A restore or a promotion has replaced this cluster.',
+                todo: 'Its writes do not reach the new cluster. For details: stratactl endpoint status'});
+  }
+  if (reported('broken')) {
+    found.push({text: 'The archive is broken, so the latest changes may not be restorable.',
+                todo: 'A new base is being taken. The log names the bad object.'});
+  }
+  if (reported('verify_failed')) {
+    found.push({text: 'The last verification of the archive has failed.',
+                todo: 'To see which points are lost: stratautl archive verify'});
+  }
   const archive = archiveOf(view);
   if (archive?.lag > MAX_LAG_S) {
     found.push({text: `The changes of the last ${span(archive.lag)} are not archived.`,

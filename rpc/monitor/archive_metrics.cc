@@ -36,6 +36,19 @@ std::string ArchiveMetricsText(const server::ArchiveStats& stats) {
             "When stratautl archive verify last succeeded, in Unix time; 0 if "
             "it never has.",
             seconds(stats.last_verified_time));
+  out.Gauge("strata_archive_broken",
+            "Whether the chain from the newest base is incomplete or has "
+            "failed a verification.",
+            stats.broken);
+  out.Gauge("strata_archive_verify_failed",
+            "Whether the last stratautl archive verify found a problem.",
+            stats.verify_failed);
+  out.Gauge("strata_archive_replaced",
+            "Whether a restore or a promotion has replaced this cluster.",
+            !stats.replaced.ok());
+  out.Counter("strata_archive_breaks_total",
+              "Number of times that this member has found the archive broken.",
+              stats.breaks);
   out.Counter("strata_archive_gaps_total",
               "Number of gaps that this member has recorded in the archive.",
               stats.gaps);

@@ -187,11 +187,13 @@ class StandbyTest(unittest.TestCase):
         self.fails(standby, "authentication failed", "--user=root:wrong", "get", "key")
         self.fails(standby, "permission denied", "--user=guest:word", "get", "key")
         self.fails(standby, "permission denied", "--user=guest:word", "standby", "promote")
+        self.fails(primary, "permission denied", "--user=guest:word", "archive", "base")
         self.must(primary, ROOT, "put", "last", "value")
         self.assertEqual(primary.stop(), 0)
 
         said = self.must(standby, ROOT, "standby", "promote")
         self.assertIn(f"up to revision {last + 1},", said)
+        self.assertIn("so it is stopped, idle, or cut off", said)
         self.assertGreater(revision(standby), last + 10**9)
         self.assertTrue(list(self.archive.directory.glob(f"reserved-{revision(standby):020}-*")))
         self.fails(standby, "compacted", ROOT, "get", "key", f"--rev={last}")
@@ -211,12 +213,26 @@ class StandbyTest(unittest.TestCase):
 
         standby.kill()
         standby.start()
-        self.assertEqual(self.must(standby, ROOT, "standby", "promote"), said)
+        self.assertIn(self.must(standby, ROOT, "standby", "promote"), said)
         second = self.member("second")
         second.initial, second.state = f"{standby.initial},{second.initial}", "existing"
         self.must(standby, ROOT, "member", "add", "second", f"--peer-urls={second.peer_url}")
         second.start()
         self.must(second, ROOT, "put", "grown", "value")
+
+    def test_a_forced_promotion_warns_clears_alarms_and_is_noticed_by_the_primary(self) -> None:
+        primary = self.primary("--archive-interval=20ms")
+        primary.ask("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": str(primary.id())})
+        self.assertIn("Uploaded a base at revision 1 ", self.must(primary, "archive", "base"))
+        standby = self.standby()
+        self.fails(standby, "cannot take a base", "archive", "base")
+        said = self.must(standby, "standby", "promote", "--force")
+        self.assertIn("warning: the standby cannot know whether the primary has stopped", said)
+        self.assertIn(f"alarms: NOSPACE of member {primary.id():x}", said)
+        self.must(standby, "put", "key", "value")
+        primary.wait("the metric", lambda: metric(primary, "strata_archive_replaced") == 1)
+        for text in (primary.log(), self.must(primary, "endpoint", "status")):
+            self.assertIn("this cluster has been replaced", text)
 
     def test_an_interrupted_command_does_not_promote(self):
         primary = self.primary()

@@ -60,6 +60,12 @@ class Backup(unittest.TestCase):
         self.wait_tiles("revision 3 Archive lag none")
         self.page.wait("document.querySelector('.problems').innerText === ''")
 
+        next(archive.glob("timeline-*/parts/*")).unlink()
+        (archive / next(archive.glob("timeline-*")).name.replace("timeline", "promoted")).touch()
+        subprocess.run([STRATAUTL, "archive", "verify", f"file://{archive}", f"--scratch-dir={folder}"], check=False)
+        self.page.wait_text(".problems", "verification of the archive has failed")
+        self.page.wait_text(".problems", "has replaced this cluster")
+
     def test_a_member_without_an_archive_shows_no_backup(self):
         self.open(self.enterContext(Server(STRATAD)))
         self.page.wait_text(".tiles", "Revision")

@@ -283,6 +283,31 @@ tests:
             exp_annotations: {summary: 'The archive of strata has a new gap, within which no point can be restored.'}
       - {eval_time: 90m, alertname: StrataArchiveGap, exp_alerts: []}
 
+  - name: an archive breaks briefly and later fails a verification, and its cluster is replaced
+    interval: 1m
+    input_series:
+      - {series: 'strata_archive_breaks_total{job="strata", instance="a"}', values: '0x10 1x99'}
+      - {series: 'strata_archive_verify_failed{job="strata", instance="a"}', values: '0x90 1x19'}
+      - {series: 'strata_archive_replaced{job="strata", instance="a"}', values: '0x90 1x19'}
+    alert_rule_test:
+      - {eval_time: 80m, alertname: StrataArchiveBroken, exp_alerts: []}
+      - {eval_time: 80m, alertname: StrataClusterReplaced, exp_alerts: []}
+      - eval_time: 15m
+        alertname: StrataArchiveBroken
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata}
+            exp_annotations: {summary: 'The archive of strata has a missing or damaged object.'}
+      - eval_time: 95m
+        alertname: StrataArchiveBroken
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata}
+            exp_annotations: {summary: 'The archive of strata has a missing or damaged object.'}
+      - eval_time: 95m
+        alertname: StrataClusterReplaced
+        exp_alerts:
+          - exp_labels: {severity: critical, job: strata}
+            exp_annotations: {summary: 'A promotion or a restore has replaced strata, which still runs.'}
+
   - name: a member records a gap before its first scrape
     interval: 1m
     input_series:

@@ -168,6 +168,22 @@ groups:
         annotations:
           summary: 'No restore from the archive of {{ $labels.job }} has been verified for more than a day.'
 
+      # The counter finds a break that was repaired between two scrapes.
+      - alert: StrataArchiveBroken
+        expr: |
+          count by (job) (strata_archive_broken == 1 or strata_archive_verify_failed == 1
+            or increase(strata_archive_breaks_total[1h]) > 0
+            or (strata_archive_breaks_total > 0 and time() - process_start_time_seconds < 3600))
+        labels: {severity: warning}
+        annotations:
+          summary: 'The archive of {{ $labels.job }} has a missing or damaged object.'
+
+      - alert: StrataClusterReplaced
+        expr: max by (job) (strata_archive_replaced) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: 'A promotion or a restore has replaced {{ $labels.job }}, which still runs.'
+
       - alert: StrataStandbyBehind
         expr: strata_standby_lag_seconds > 60
         for: 10m

@@ -1,0 +1,62 @@
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "archive/writer/base_call.h"
+#include "cmd/ctl/command.h"
+#include "cmd/ctl/commands.h"
+#include "cmd/ctl/live/patience.h"
+
+namespace strata::ctl {
+namespace {
+
+line::Outcome TakeArchiveBase(Context& context, Duration wait) {
+  if (!context.arguments.empty() || context.client.endpoints.size() != 1) {
+    return line::Outcome::BadArguments(
+        "archive base takes no arguments, and one member as --endpoints");
+  }
+  const std::string endpoint = context.client.endpoints.front();
+  const Patience patience(wait);
+  archive::BaseCall call;
+  do {
+    const StatusOr<std::string> bytes = context.CallBytes(
+        archive::kTakeBaseMethod, call.Encode(), {.is_read = true});
+    if (bytes.status().code() == Code::kUnimplemented) {
+      return FailedPreconditionError(
+          endpoint +
+          " cannot take a base: it runs without --archive-url, or is a "
+          "standby, etcd or an older Strata");
+    }
+    RETURN_IF_ERROR(bytes.status());
+    ASSIGN_OR_RETURN(call, archive::BaseCall::Decode(*bytes));
+  } while (call.timeline.empty() && patience.Pause());
+  if (call.timeline.empty()) {
+    return UnavailableError(endpoint +
+                            " has not uploaded the base within --wait; it "
+                            "continues, and logs the result");
+  }
+  *context.out << "Uploaded a base at revision " << call.revision
+               << " to timeline " << call.timeline << ".\n";
+  return {};
+}
+
+}  // namespace
+
+void AddArchive(Command* root) {
+  Command* const group =
+      root->Add("archive <command>", "Manages a member's continuous backup",
+                Group::kCluster);
+  const auto wait = std::make_shared<Duration>(std::chrono::hours(1));
+  Command* const base =
+      group->Add("base", "Uploads a full snapshot to the archive now");
+  base->flags.Add("wait", wait.get(), "How long to wait for the upload");
+  base->notes =
+      "Later points can then be restored without any older object. To list,\n"
+      "verify or restore an archive, use stratautl. Example\n"
+      "  archive base --endpoints m1:2379";
+  base->run = [wait](Context& context) {
+    return SuggestUser(TakeArchiveBase(context, *wait));
+  };
+}
+
+}  // namespace strata::ctl

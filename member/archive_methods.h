@@ -1,0 +1,19 @@
+#ifndef STRATA_MEMBER_ARCHIVE_METHODS_H_
+#define STRATA_MEMBER_ARCHIVE_METHODS_H_
+
+#include <vector>
+
+#include "archive/writer/service.h"
+#include "rpc/api/unary.h"
+#include "server/node/node.h"
+
+namespace strata::member {
+
+// Adds the archive's problems to the Status method, and the method that takes a
+// base. The pointers must outlive the methods.
+void AddArchiveMethods(archive::Service* service, server::Node* node,
+                       std::vector<rpc::UnaryMethod>* methods);
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_ARCHIVE_METHODS_H_
