@@ -195,7 +195,22 @@ void Admissions::Decide(const CasePtr& pending) {
 bool Admissions::HasBeenSilent(MemberId id) {
   const Time now = context_->deps.loop->Now();
   const Time since = silent_since_.try_emplace(id, now).first->second;
+  if (!watching_) WatchSilentMembers();
   return now >= since + context_->Timeouts(kSilentTimeouts);
+}
+
+// A member may return between two applications, which ends its silence.
+void Admissions::WatchSilentMembers() {
+  watching_ = !silent_since_.empty();
+  if (!watching_) return;
+  strand_.After(context_->options.heartbeat_interval, [this] {
+    const snapshot::Membership membership = open_.node->membership();
+    std::erase_if(silent_since_, [&](const auto& silent) {
+      return !membership.members.contains(silent.first) ||
+             open_.transport->Active(silent.first);
+    });
+    WatchSilentMembers();
+  });
 }
 
 Status Admissions::CheckOldIsGone(const Case& pending) {
@@ -271,9 +286,6 @@ Status Admissions::CheckTurn(const Case& pending) {
   if (pending.old && admitted_.contains(name)) {
     return UnavailableError(name + " has just been replaced");
   }
-  std::erase_if(silent_since_, [&](const auto& silent) {
-    return !pending.membership.members.contains(silent.first);
-  });
   // Replacing a learner does not change who is missing from the voters.
   if (pending.old && pending.old->is_learner) return Status::Ok();
   for (const auto& [id, answer] : pending.answers) {

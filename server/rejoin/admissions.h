@@ -47,6 +47,7 @@ class Admissions {
   void Decide(const CasePtr& pending);
   Status CheckOldIsGone(const Case& pending);
   bool HasBeenSilent(MemberId id);
+  void WatchSilentMembers();
   Status CheckQuorum(const Case& pending) const;
   Status CheckTurn(const Case& pending);
   void RemoveOld(const CasePtr& pending);
@@ -61,8 +62,10 @@ class Admissions {
   std::string turn_;
   Time turn_end_ = {};
   bool changing_ = false;
-  std::map<std::string, Time> admitted_;   // recently, by name
-  std::map<MemberId, Time> silent_since_;  // as far as applications show
+  std::map<std::string, Time> admitted_;  // recently, by name
+  // Since an application first found them silent, without interruption.
+  std::map<MemberId, Time> silent_since_;
+  bool watching_ = false;
   Status last_refusal_;
   Strand strand_;
 };

@@ -122,25 +122,58 @@ void Applicant::Wait(const std::string& reason) {
   strand_.After(quarter + quarter * jitter / 100, [this] { Poll(); });
 }
 
-void Applicant::Evaluate(const std::vector<Urls>& asked, Answers answers) {
-  const std::vector<Urls>& peers = context_->record.get().peers;
-  bool any_runs = false;
-  for (size_t i = 0; i < answers.size(); ++i) {
-    const bool runs = Is(answers[i], Condition::kRunning);
-    // A caller counts only if its cluster expects this member.
-    if (i >= listed_.size() && std::ranges::count(peers, asked[i]) == 0 &&
-        (Is(answers[i], Condition::kEmpty) ||
-         (runs && !answers[i]->members.empty() &&
-          std::ranges::none_of(answers[i]->members, [&](auto& one) {
-            return IsThisMember(one);
-          })))) {
+// Whether the cluster of a running member that is not listed is not this
+// member's. It may dial only because an address was reused, so it must also
+// have one of the listed peers.
+bool Applicant::IsStranger(const PeerState& caller) const {
+  if (caller.members.empty()) return false;
+  if (MayFound() && !listed_.empty() && !HasListed(caller.members)) return true;
+  return std::ranges::none_of(
+      caller.members, [&](const auto& one) { return IsThisMember(one); });
+}
+
+bool Applicant::HasListed(
+    const std::vector<snapshot::MemberRecord>& members) const {
+  const auto same = [](const auto& member, const auto& listed) {
+    return ShareUrl(member.peer_urls, listed.peer_urls) &&
+           (member.name.empty() || member.name == listed.name);
+  };
+  return std::ranges::find_first_of(members, listed_, same) != members.end();
+}
+
+// Makes callers that are irrelevant to this member count as empty.
+void Applicant::DismissCallers(const std::vector<Urls>& asked,
+                               Answers* answers) {
+  for (size_t i = listed_.size(); i < asked.size(); ++i) {
+    if (std::ranges::count(context_->record.get().peers, asked[i]) > 0)
+      continue;
+    StatusOr<PeerState>& answer = (*answers)[i];
+    const bool known = std::ranges::count(strangers_, asked[i]) > 0;
+    const bool stranger =
+        Is(answer, Condition::kRunning) ? IsStranger(*answer) : known;
+    if (!stranger) std::erase(strangers_, asked[i]);
+    if (stranger && !known && !listed_.empty() &&
+        strangers_.size() < kMaxCallers) {
+      strangers_.push_back(asked[i]);
+      context_->deps.logger->Warn(
+          "auto-rejoin: ignoring a caller whose cluster is not the one in "
+          "--initial-cluster; if this member belongs to it, correct that flag",
+          {{"caller", JoinCommas(asked[i])}});
+    }
+    if (stranger || Is(answer, Condition::kEmpty)) {
       std::erase(callers_, asked[i]);
-      answers[i] = PeerState{.condition = Condition::kEmpty};
-    } else if (runs) {
-      any_runs = true;
+      answer = PeerState{.condition = Condition::kEmpty};
     }
   }
-  if (!any_runs) return TryToFound(asked, answers);
+}
+
+void Applicant::Evaluate(const std::vector<Urls>& asked, Answers answers) {
+  DismissCallers(asked, &answers);
+  if (std::ranges::none_of(answers, [](const StatusOr<PeerState>& answer) {
+        return Is(answer, Condition::kRunning);
+      })) {
+    return TryToFound(asked, answers);
+  }
   last_nonces_.clear();
   if (const PeerState* const fellow = FindFellowFounder(answers)) {
     return Found(fellow->founders, fellow->level);
@@ -211,8 +244,9 @@ void Applicant::TryToFound(const std::vector<Urls>& asked,
   }
   const bool stable = std::exchange(last_nonces_, nonces) == nonces;
   const bool called = std::ranges::any_of(callers_, [&](const Urls& caller) {
-    return std::ranges::none_of(
-        asked, [&](const Urls& urls) { return ShareUrl(urls, caller); });
+    return std::ranges::count(strangers_, caller) == 0 &&
+           std::ranges::none_of(
+               asked, [&](const Urls& urls) { return ShareUrl(urls, caller); });
   });
   if (listening && dialed_by_unknown_) {
     return Wait(
@@ -250,8 +284,29 @@ void Applicant::Found(const std::vector<uint64_t>& founders,
 }
 
 void Applicant::ApplyTo(const Leader& leader) {
-  // After the old id is removed nobody dials this member, so remember where the
-  // cluster is, and the member's role in it.
+  const Record& record = context_->record.get();
+  const bool empty = record.phase == Record::Phase::kEmpty;
+  if (!empty || !record.peers.empty()) {
+    if (Status saved = Remember(leader); !saved.ok()) return done_(saved);
+    return Send(leader, /*binding=*/empty || record.agreed);
+  }
+  for (const snapshot::MemberRecord& member : leader.members) {
+    if (MayFound() && !HasListed(leader.members) &&
+        ShareUrl(member.peer_urls, own_urls_) && !member.name.empty() &&
+        member.name != context_->options.name) {
+      return Wait("the cluster at " + JoinCommas(leader.urls) +
+                  " knows this peer URL as member " + Printable(member.name) +
+                  "; to take its place, set --initial-cluster-state=existing; "
+                  "otherwise remove it from that cluster, or use another URL");
+    }
+  }
+  // Stored peers rule out a founding, so first ask if the leader would agree.
+  Send(leader, /*binding=*/false);
+}
+
+// After the old id is removed no member dials this one, so it stores where the
+// cluster is, and its role there.
+Status Applicant::Remember(const Leader& leader) {
   const Record& saved = context_->record.get();
   Record record = saved;
   record.peers.clear();
@@ -263,11 +318,14 @@ void Applicant::ApplyTo(const Leader& leader) {
     }
   }
   AddUnlessKnown(leader.urls, &record.peers);
-  if (record.peers != saved.peers || record.learner != saved.learner) {
-    const Status written = context_->record.Save(record);
-    if (!written.ok()) return done_(written);
+  if (record.peers == saved.peers && record.learner == saved.learner) {
+    return Status::Ok();
   }
-  const bool binding = record.phase == Record::Phase::kEmpty || record.agreed;
+  return context_->record.Save(record);
+}
+
+void Applicant::Send(const Leader& leader, bool binding) {
+  const Record& record = context_->record.get();
   context_->deps.network->Apply(
       leader.urls,
       {.name = context_->options.name,
@@ -276,15 +334,22 @@ void Applicant::ApplyTo(const Leader& leader) {
        .nonce = record.nonce,
        .learner = record.learner,
        .binding = binding},
-      strand_.Bind([this, binding](const StatusOr<Admission>& reply) {
-        Answered(binding, reply);
+      strand_.Bind([this, leader, binding](const StatusOr<Admission>& reply) {
+        Answered(leader, binding, reply);
       }));
 }
 
-void Applicant::Answered(bool binding, const StatusOr<Admission>& reply) {
+void Applicant::Answered(const Leader& leader, bool binding,
+                         const StatusOr<Admission>& reply) {
   if (reply.ok() && binding) return done_(Accept(*reply));
-  if (IsMemberRemoved(reply.status())) return done_(reply.status());
   Record record = context_->record.get();
+  if (!binding && record.phase == Record::Phase::kEmpty &&
+      (reply.ok() || IsMemberRemoved(reply.status()))) {
+    // "Removed" means that there is no old id to replace.
+    const Status saved = reply.ok() ? Remember(leader) : Status::Ok();
+    return saved.ok() ? Send(leader, /*binding=*/true) : done_(saved);
+  }
+  if (IsMemberRemoved(reply.status())) return done_(reply.status());
   if (reply.ok()) {
     context_->deps.logger->Info(
         "auto-rejoin: the leader agrees to replace this member");

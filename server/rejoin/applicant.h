@@ -45,11 +45,17 @@ class Applicant {
   void Wait(const std::string& reason);
   void Evaluate(const std::vector<Urls>& asked, Answers answers);
   bool IsThisMember(const snapshot::MemberRecord& member) const;
+  bool IsStranger(const PeerState& caller) const;
+  bool HasListed(const std::vector<snapshot::MemberRecord>& members) const;
+  void DismissCallers(const std::vector<Urls>& asked, Answers* answers);
   const PeerState* FindFellowFounder(const Answers& answers) const;
   void TryToFound(const std::vector<Urls>& asked, const Answers& answers);
   void Found(const std::vector<uint64_t>& founders, std::optional<Level> level);
   void ApplyTo(const Leader& leader);
-  void Answered(bool binding, const StatusOr<Admission>& reply);
+  Status Remember(const Leader& leader);
+  void Send(const Leader& leader, bool binding);
+  void Answered(const Leader& leader, bool binding,
+                const StatusOr<Admission>& reply);
   Status Accept(const Admission& admission);
 
   Context* const context_;
@@ -61,6 +67,7 @@ class Applicant {
   MemberId first_id_;
   ClusterId first_cluster_;
   std::vector<Urls> callers_;
+  std::vector<Urls> strangers_;  // callers that belong to another cluster
   bool dialed_by_unknown_ = false;
   Time listen_until_ = {};
   std::vector<uint64_t> last_nonces_;  // of the last poll, if all were empty

@@ -291,6 +291,43 @@ TEST_F(RejoinTest, TheLeaderRefusesWhileTheOldIdAnswers) {
   EXPECT_TRUE(WasRefused(old, "still answers"));
 }
 
+TEST_F(RejoinTest, ASilenceEndsWhenTheMemberReturns) {
+  for (const bool inject : {false, true}) {
+    std::optional<planted::Scope> bug;
+    if (inject) bug.emplace("rejoin/silence_never_ends");
+    Found(3);
+    Member& leader = *cluster_->Leader();
+    Member& old = Follower();
+    Member* const twin = cluster_->AddEmpty();
+    twin->options().name = old.options().name;
+    twin->options().initial_cluster =
+        old.options().name + "=" + Cluster::UrlsOf(3)[0] +
+        ",leader=" + leader.options().initial_advertise_peer_urls[0];
+    for (const int healthy_seconds : {65, 0}) {
+      old.Kill();
+      Empty(*twin);
+      Pass(3);
+      twin->Kill();
+      ASSERT_TRUE(old.Start().ok());
+      Pass(healthy_seconds);
+    }
+    EXPECT_EQ(leader->membership().removed.empty(), !inject);
+  }
+}
+
+TEST_F(RejoinTest, ARefusedMemberCanStillFoundACluster) {
+  Found(3);
+  At(2).options().initial_cluster_token = "another";
+  Empty(At(2));
+  ASSERT_TRUE(Await([&] { return WasRefused(At(2), "token"); }));
+  for (size_t i = 0; i < 2; ++i) {
+    At(i).options().initial_cluster_token = "another";
+    Empty(At(i));
+  }
+  EXPECT_TRUE(
+      Await([&] { return At(2).progress().Count(Step::kFounded) > 0; }));
+}
+
 TEST_F(RejoinTest, TheLeaderLimitsTheRateForOneName) {
   Found(3);
   Member& member = Follower();
