@@ -105,6 +105,9 @@ struct NodeOptions {
   // With force_new_cluster: the directory is a copy, and the members of the
   // original cluster must not take it for their successor.
   bool clone = false;
+  // With force_new_cluster: keeps the whole log, whose end may have been
+  // acknowledged, and moves the member to initial_advertise_peer_urls.
+  bool recovering = false;
   std::vector<std::string> advertise_client_urls;
 
   BackendKind backend = BackendKind::kBtree;

@@ -68,6 +68,46 @@ bool IsStored(const raft::Entry& entry, const Command& command,
   return entry.index <= applied && (request == nullptr || !request->has_v2());
 }
 
+// The last entry that stays in the log whatever other members have. A recovery
+// keeps all entries but an uncommitted removal of the member itself.
+StatusOr<LogIndex> LastDecided(const NodeOptions& options,
+                               const WalContent& log, const DataDir& dir) {
+  LogIndex decided = std::max(log.hard_state.commit, dir.applied);
+  if (!options.recovering) return decided;
+  Command command;
+  for (const raft::Entry& entry : log.entries) {
+    if (entry.index <= decided) continue;
+    RETURN_IF_ERROR(DecodeCommand(entry, &command));
+    const auto* const change = std::get_if<raft::ConfChange>(&command);
+    if (change != nullptr && change->node == dir.member &&
+        change->type == raft::ConfChangeType::kRemoveNode) {
+      break;
+    }
+    decided = entry.index;
+  }
+  return decided;
+}
+
+StatusOr<Departure> PlanDeparture(const NodeOptions& options,
+                                  const Cluster& cluster, LogIndex last,
+                                  Term term, DataDir* dir) {
+  const snapshot::Membership membership = cluster.membership();
+  Departure departure{.last = last};
+  ASSIGN_OR_RETURN(
+      departure.entries,
+      RemoveOthers(membership, cluster.conf_state(), dir->member, last, term));
+  std::vector<std::string> urls = options.initial_advertise_peer_urls;
+  std::ranges::sort(urls);
+  dir->moved = options.recovering &&
+               urls != membership.members.at(dir->member).peer_urls;
+  if (dir->moved) {
+    departure.entries.push_back(MoveVoter(
+        dir->member, urls, last + departure.entries.size() + 1, term));
+  }
+  dir->alone = true;
+  return departure;
+}
+
 // Does all of CheckLog but for the level. Returns the cluster version at the
 // end of the log.
 StatusOr<std::string> CheckEntries(const NodeOptions& options,
@@ -77,7 +117,7 @@ StatusOr<std::string> CheckEntries(const NodeOptions& options,
   ASSIGN_OR_RETURN(const LogOwner owner, DecodeLogOwner(log.metadata));
   dir->member = owner.member;
   dir->cluster = owner.cluster;
-  const LogIndex decided = std::max(log.hard_state.commit, dir->applied);
+  ASSIGN_OR_RETURN(const LogIndex decided, LastDecided(options, log, *dir));
   Cluster cluster(dir->snapshot_membership, dir->snapshot_conf_state,
                   options.max_learners);
   cluster.SetStored(dir->stored_conf_state);
@@ -100,16 +140,13 @@ StatusOr<std::string> CheckEntries(const NodeOptions& options,
   }
   const snapshot::Membership members = cluster.membership();
   const bool one = cluster.IsAlone(dir->member);
-  if (options.force_new_cluster && !members.members.empty()) {
+  if (options.force_new_cluster &&
+      (options.recovering || !members.members.empty())) {
     // A sole member has committed everything in its log.
-    departure->emplace();
-    (*departure)->last = decided + (one ? undecided.size() : 0);
     ASSIGN_OR_RETURN(
-        (*departure)->entries,
-        RemoveOthers(members, cluster.conf_state(), dir->member,
-                     (*departure)->last,
-                     std::max(log.hard_state.term, dir->snapshot_term)));
-    dir->alone = true;
+        *departure,
+        PlanDeparture(options, cluster, decided + (one ? undecided.size() : 0),
+                      std::max(log.hard_state.term, dir->snapshot_term), dir));
   } else {
     RETURN_IF_ERROR(CheckMembers(world, cluster, undecided_change, dir));
   }

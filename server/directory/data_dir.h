@@ -48,6 +48,7 @@ struct DataDir {
   raft::ConfState snapshot_conf_state;
   // A cluster of one: every entry in its log is committed.
   bool alone = true;
+  bool moved = false;  // NodeOptions::recovering has changed its peer URLs
   std::unique_ptr<File> shared_lock;  // of DataPaths::shared, if that exists
 };
 

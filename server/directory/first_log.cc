@@ -95,4 +95,13 @@ StatusOr<std::vector<raft::Entry>> RemoveOthers(
   return entries;
 }
 
+raft::Entry MoveVoter(MemberId member, const std::vector<std::string>& urls,
+                      LogIndex index, Term term) {
+  return MakeEntry({.type = raft::ConfChangeType::kUpdateNode,
+                    .node = member,
+                    .context = snapshot::EncodeMemberJson(
+                        {.id = member, .peer_urls = urls})},
+                   index, term);
+}
+
 }  // namespace strata::server

@@ -39,6 +39,10 @@ StatusOr<std::vector<raft::Entry>> RemoveOthers(
     const snapshot::Membership& membership, const raft::ConfState& counted,
     MemberId self, LogIndex last, Term term);
 
+// Returns the entry that gives the voter `member` other peer URLs.
+raft::Entry MoveVoter(MemberId member, const std::vector<std::string>& urls,
+                      LogIndex index, Term term);
+
 }  // namespace strata::server
 
 #endif  // STRATA_SERVER_DIRECTORY_FIRST_LOG_H_

@@ -363,6 +363,10 @@ void RaftShell::ReleaseLog() {
 }
 
 void RaftShell::Publish() {
+  if (raft_.leader() == MemberId()) {
+    seen_.last_term.store(raft_.log().LastTerm().value(),
+                          std::memory_order_release);
+  }
   seen_.term.store(raft_.term().value(), std::memory_order_release);
   seen_.leader.store(raft_.leader().value(), std::memory_order_release);
   seen_.last.store(raft_.log().last_index().value(), std::memory_order_release);
@@ -376,7 +380,8 @@ ReplicatorStatus RaftShell::status() const {
       .leader = MemberId(seen_.leader.load(std::memory_order_acquire)),
       .last_index = LogIndex(seen_.last.load(std::memory_order_acquire)),
       .committed = LogIndex(seen_.committed.load(std::memory_order_acquire)),
-      .pending = inbox_->proposals_in_flight()};
+      .pending = inbox_->proposals_in_flight(),
+      .last_term = Term(seen_.last_term.load(std::memory_order_acquire))};
 }
 
 void RaftShell::Fail(const Status& status) {

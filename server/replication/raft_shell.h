@@ -122,6 +122,7 @@ class RaftShell {
     std::atomic<uint64_t> term{0};
     std::atomic<uint64_t> leader{0};
     std::atomic<uint64_t> last{0};
+    std::atomic<uint64_t> last_term = 0;
     std::atomic<uint64_t> committed{0};
   };
 

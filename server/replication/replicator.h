@@ -82,6 +82,7 @@ struct ReplicatorStatus {
   LogIndex last_index;  // in the log
   LogIndex committed;
   uint64_t pending = 0;  // proposals taken on and not answered
+  Term last_term = {};   // of the last entry; set only while there is no leader
 };
 
 // The properties of a replicator that the rest of the node may depend on.
