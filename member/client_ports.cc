@@ -124,6 +124,8 @@ std::vector<rpc::UnaryMethod> ClientPorts::Methods() {
   if (parts_.archive != nullptr) {
     AddArchiveMethods(parts_.archive, parts_.node, &methods);
   }
+  methods.insert(methods.end(), parts_.more_methods.begin(),
+                 parts_.more_methods.end());
   if (parts_.extension != nullptr) {
     parts_.extension->Extend(parts_.node, &methods);
   }

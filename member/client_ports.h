@@ -55,6 +55,7 @@ class ClientPorts {
     const server::rejoin::Progress* rejoin = nullptr;  // with --auto-rejoin
     archive::Service* archive = nullptr;               // null: none
     const ServerExtension* extension = nullptr;        // may be null
+    std::vector<rpc::UnaryMethod> more_methods = {};
   };
 
   // Binds the ports. Clients that connect wait until Open serves them.

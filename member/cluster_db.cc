@@ -51,7 +51,8 @@ Status ClusterDb::NoLeaderError() const {
   return UnavailableError(
       "there is no leader" + unreachable +
       "; check that a majority of the members run, can reach each other, and "
-      "agree on peers, cluster_token and the CA of peer_tls");
+      "agree on peers, cluster_token and the CA of peer_tls; if a majority is "
+      "permanently lost, see MemberOptions::recover_from");
 }
 
 Leadership ClusterDb::leadership() const {
@@ -135,6 +136,28 @@ Status ClusterDb::RemoveMember(MemberId id) {
 Status ClusterDb::MoveLeader(MemberId to) {
   return ChangeMembers<Status>(
       [&](auto reply) { node()->MoveLeader(to, reply); });
+}
+
+Status ClusterDb::UpdateMember(MemberId id, const std::string& peer_url) {
+  ASSIGN_OR_RETURN(const std::string url, ParseMemberUrl(peer_url));
+  return ChangeMembers<MembersResult>(
+             [&](auto reply) { node()->UpdateMember(id, {url}, reply); })
+      .status();
+}
+
+std::string ClusterDb::DescribeMove(const std::string& peer_url) const {
+  const Call call(calls());
+  if (call.refused()) return "";
+  const snapshot::Membership membership = node()->membership();
+  const auto self = membership.members.find(id_);
+  if (self == membership.members.end() ||
+      std::ranges::count(self->second.peer_urls, peer_url) > 0) {
+    return "";
+  }
+  return "MemberOptions::peers has this member at " + peer_url +
+         ", but its cluster dials " + JoinCommas(self->second.peer_urls) +
+         "; to move it, call UpdateMember on another member; to start a copy "
+         "as a cluster of its own, set recover_from";
 }
 
 Status ClusterDb::AdoptSingleNode(const std::string& peer_url, size_t peers) {

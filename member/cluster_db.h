@@ -45,6 +45,11 @@ class ClusterDb final : public embed::NodeDb {
   Status PromoteLearner(MemberId id);
   Status RemoveMember(MemberId id);
   Status MoveLeader(MemberId to);
+  Status UpdateMember(MemberId id, const std::string& peer_url);
+
+  // Says what to do if the cluster does not know this member at `peer_url`;
+  // otherwise empty.
+  std::string DescribeMove(const std::string& peer_url) const;
 
   // If the store has never had another member, checks that `peers` lists none.
   // If it has none now, makes `peer_url` its own, replacing the placeholder

@@ -1,6 +1,7 @@
 #include "strata/member.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <future>
@@ -20,6 +21,7 @@
 #include "embed/callbacks.h"
 #include "embed/db_options.h"
 #include "member/member_options.h"
+#include "member/orders.h"
 #include "member/server.h"
 #include "member/slot_member.h"
 #include "server/directory/data_dir.h"
@@ -112,6 +114,9 @@ class RunningMember final : public SlotMember {
   Status RemoveMember(MemberId id) override {
     return Change([&](ClusterDb& db) { return db.RemoveMember(id); });
   }
+  Status UpdateMember(MemberId id, const std::string& peer_url) override {
+    return Change([&](ClusterDb& db) { return db.UpdateMember(id, peer_url); });
+  }
   Status Close() override {
     if (CallbackScope::Inside(this) || events_->InLoop()) {
       return embed::WouldDeadlock("Close");
@@ -133,6 +138,8 @@ class RunningMember final : public SlotMember {
   void OnFatal(const Status& error);
 
   void SetLaunched();
+  // Returns ClusterDb::DescribeMove, and logs it once. Any thread.
+  std::string ReportMove();
   Status Shutdown();
   StatusOr<MemberId> Add(const std::string& peer_url, bool is_learner) {
     MemberId added;
@@ -148,6 +155,7 @@ class RunningMember final : public SlotMember {
   const ServerOptions server_options_;
   CallbackLogger logger_{this, options_.db.logger};
   CallbackLogger archive_logger_{this, OrStderr(options_.db.logger)};
+  std::atomic<bool> move_reported_ = false;
 
   Mutex mutex_;
   CondVar changed_;
@@ -198,11 +206,22 @@ void RunningMember::StartServer() {
   if (server.ok()) {
     server_ = *std::move(server);
     CheckAlarm();
+    // By then, the member has learned of an update that it had missed.
+    control_->After(kRequestTimeout, [this] { ReportMove(); });
   } else {
     OnFatal(embed::HintIfClusterDirectory(server.status(),
                                           "set MemberOptions::peers"));
   }
   SetLaunched();
+}
+
+std::string RunningMember::ReportMove() {
+  const auto db = slot()->Get();
+  if (!db.ok() || options_.peers.empty()) return "";
+  std::string text = (*db)->DescribeMove(
+      server_options_.node.initial_advertise_peer_urls.front());
+  if (!text.empty() && !move_reported_.exchange(true)) logger_.Warn(text);
+  return text;
 }
 
 void RunningMember::StopServer() {
@@ -260,8 +279,9 @@ Status RunningMember::OnOpen(const OpenNode& open) {
   RETURN_IF_ERROR(slot()->Set(db));
   if (options_.peers.empty()) return Status::Ok();
   return db
-      ->AdoptSingleNode(node.initial_advertise_peer_urls.front(),
-                        options_.peers.size())
+      ->AdoptSingleNode(
+          node.initial_advertise_peer_urls.front(),
+          AwaitsPeers(server_options_) ? 1 : options_.peers.size())
       .WithContext(node.data_dir);
 }
 
@@ -298,14 +318,17 @@ Status RunningMember::WaitReady(Duration timeout) {
     });
     RETURN_IF_ERROR(slot()->stopped());
     if (status.ok() || status.code() == Code::kFailedPrecondition) {
+      if (status.ok()) ReportMove();
       return status;
     }
     if (control_->Now() >= deadline) {
       const std::string reason = logger_.wait_reason();
+      const std::string moved = ReportMove();
       return Status(Code::kDeadlineExceeded,
                     "member " + Quoted(options_.name) + " is not ready: " +
                         (reason.empty() || slot()->Get().ok() ? status.message()
-                                                              : reason));
+                                                              : reason) +
+                        (moved.empty() ? "" : "; " + moved));
     }
     slot()->Sleep(kRetryPause);
   }

@@ -238,6 +238,16 @@ StatusOr<ServerOptions> ToServerOptions(const std::string& directory,
   SetRaft(options, &server.node);
   SetLimits(db, &server);
   server.archive = db.archive;
+  server.recover_from = options.recover_from;
+  server.recovery_id = options.recovery_id;
+  if (options.restore_from_archive) {
+    RETURN_IF_ERROR(Require(!options.ignore_archived_data,
+                            "ignore_archived_data",
+                            "false if `restore_from_archive` is set"));
+    server.archive_bootstrap = ArchiveBootstrap::kRestore;
+  } else if (options.ignore_archived_data) {
+    server.archive_bootstrap = ArchiveBootstrap::kIgnore;
+  }
   return server;
 }
 

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,28 @@ struct StandbyOptions {
   Duration max_poll_interval = std::chrono::seconds(15);
 };
 
+// What a new cluster does if its own archive already has data.
+enum class ArchiveBootstrap { kRefuse, kRestore, kIgnore };
+
+// The first data of a new cluster: the --restore-* flags.
+struct RestoreSource {
+  std::string snapshot = {};
+  bool skip_hash_check = false;
+  std::string archive = {};  // a URL; accessed like ServerOptions::archive
+  std::string timeline = {};
+  std::optional<int64_t> to_revision = {};
+  std::optional<int64_t> to_time =
+      {};  // nanoseconds since 1970; if not positive, relative to the restore
+  std::optional<int64_t> to_index = {};
+  std::optional<int64_t> new_revision = {};
+  bool keep_revision = false;
+
+  bool any() const { return !snapshot.empty() || !archive.empty(); }
+  bool has_point() const {
+    return to_revision || to_time || to_index || !timeline.empty();
+  }
+};
+
 // The configuration of a Server, from stratad's flags or from MemberOptions.
 struct ServerOptions {
   server::NodeOptions node;
@@ -74,6 +97,11 @@ struct ServerOptions {
   BootstrapOptions bootstrap = {};
   ArchiveOptions archive = {};
   StandbyOptions standby = {};
+  ArchiveBootstrap archive_bootstrap = ArchiveBootstrap::kRefuse;
+  RestoreSource restore = {};
+  // The member that becomes a cluster of one, once for each id.
+  std::string recover_from = {};
+  std::string recovery_id = {};
 };
 
 // Sets the thread counts and memory limits for this machine or container.

@@ -1,6 +1,7 @@
 #include "member/peer_port.h"
 
 #include <algorithm>
+#include <future>
 #include <iterator>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "rpc/members/member_routes.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/identity.h"
+#include "server/rejoin/recovery.h"
 #include "wal/reader.h"
 #include "wal/wal.h"
 
@@ -159,6 +161,21 @@ void PeerPort::AddTo(server::NodeWorld* world) {
   world->leader_client = leader_client_.get();
   world->log = &log_;
   world->heartbeats = heartbeats_.get();
+}
+
+bool PeerPort::ListedPeerRuns(const server::NodeOptions& node) {
+  const auto peers = server::rejoin::ListedPeers(node);
+  return peers.ok() && std::ranges::any_of(*peers, [&](const auto& peer) {
+           const auto runs = std::make_shared<std::promise<bool>>();
+           std::future<bool> result = runs->get_future();
+           rpc::FetchFromAny(
+               transport_->client(), peer.peer_urls,
+               {.path = "/version", .idle_timeout = kWriteTimeout},
+               [runs](const StatusOr<rpc::HttpResponse>& response) {
+                 runs->set_value(response.ok() && response->status == 200);
+               });
+           return result.get();
+         });
 }
 
 Status PeerPort::CheckHashes(server::Node* node) {

@@ -39,6 +39,9 @@ class PeerPort {
   // Adds the parts of the port that the node needs to `world`.
   void AddTo(server::NodeWorld* world);
 
+  // Whether another member of node.initial_cluster responds. Blocks.
+  bool ListedPeerRuns(const server::NodeOptions& node);
+
   // Compares the node's hash with its peers'. Optional; call before Serve.
   Status CheckHashes(server::Node* node);
   // Sets the transport's identity and listens. Slow requests run on `worker`.

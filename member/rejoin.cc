@@ -1,5 +1,6 @@
 #include "member/rejoin.h"
 
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -10,13 +11,24 @@
 namespace strata::member {
 namespace {
 
+// For a member without the option: names it in the hint of an error that it
+// would heal.
+Status SuggestRejoin(const Status& failure) {
+  if (!server::rejoin::IsDamage(failure)) return failure;
+  const std::string& hint = failure.hint();
+  return failure.WithHint(
+      hint + (hint.empty() ? "" : "; ") +
+      "with --auto-rejoin, a cluster of three or more replaces a damaged "
+      "member by itself");
+}
+
 class RejoiningServer final : public Server {
  public:
   RejoiningServer(ServerOptions options, ServerHooks hooks,
                   StartOnce start_once)
-      : options_(std::move(options)),
-        hooks_(std::move(hooks)),
-        start_once_(std::move(start_once)) {}
+      : hooks_(std::move(hooks)),
+        start_once_(std::move(start_once)),
+        options_(std::move(options)) {}
   ~RejoiningServer() override { Stop().IgnoreError(); }
 
   Status Open();
@@ -29,10 +41,11 @@ class RejoiningServer final : public Server {
   void OnFatal(const Status& failure);
   // Restarts the node after each failure, until Stop.
   void Supervise();
-  Status AwaitFailure();  // OK: stopping
+  void Restart(ServerOptions options);
+  // Returns the node's failure, OK after Restart, or nothing when stopping.
+  std::optional<Status> AwaitRestart();
   bool Pause(Duration duration);
 
-  const ServerOptions options_;
   const ServerHooks hooks_;
   const StartOnce start_once_;
   server::rejoin::Progress progress_;
@@ -41,8 +54,10 @@ class RejoiningServer final : public Server {
   CondVar changed_;
   bool stopping_ GUARDED_BY(mutex_) = false;
   Status failure_ GUARDED_BY(mutex_);  // the current node's first
+  std::optional<ServerOptions> next_options_ GUARDED_BY(mutex_);
 
   // Owned by the supervisor while that exists.
+  ServerOptions options_;
   RejoinLink link_;
   std::unique_ptr<Server> server_;
   std::unique_ptr<Loop> supervisor_;
@@ -59,19 +74,26 @@ Status RejoiningServer::Run(server::rejoin::Start start,
                             const std::function<bool(Duration)>& pause) {
   ServerHooks hooks = hooks_;
   hooks.pause = pause;
-  hooks.on_fatal = [this](const Status& failure) { OnFatal(failure); };
+  const bool heals = options_.node.auto_rejoin;
+  hooks.on_fatal = [this, heals](const Status& failure) {
+    heals ? OnFatal(failure) : hooks_.on_fatal(SuggestRejoin(failure));
+  };
   for (;;) {
     {
       const MutexLock lock(&mutex_);
       failure_ = Status::Ok();
+      next_options_.reset();
     }
     start.may_found = !options_.join_existing;
-    link_ = {.start = start, .progress = &progress_};
+    link_ = {.start = start,
+             .progress = &progress_,
+             .restart = std::bind_front(&RejoiningServer::Restart, this)};
     auto started = start_once_(options_, hooks, &link_);
     if (started.ok()) {
       server_ = *std::move(started);
       return Status::Ok();
     }
+    if (!heals) return SuggestRejoin(started.status());
     if (!link_.prepared || !server::rejoin::MayHeal(started.status())) {
       return started.status();
     }
@@ -91,10 +113,18 @@ void RejoiningServer::OnFatal(const Status& failure) {
   changed_.NotifyAll();
 }
 
-Status RejoiningServer::AwaitFailure() {
+void RejoiningServer::Restart(ServerOptions options) {
   const MutexLock lock(&mutex_);
-  while (!stopping_ && failure_.ok()) changed_.Wait(&mutex_);
-  return stopping_ ? Status::Ok() : failure_;
+  next_options_ = std::move(options);
+  changed_.NotifyAll();
+}
+
+std::optional<Status> RejoiningServer::AwaitRestart() {
+  const MutexLock lock(&mutex_);
+  while (!stopping_ && failure_.ok() && !next_options_) changed_.Wait(&mutex_);
+  if (stopping_) return std::nullopt;
+  if (next_options_) options_ = *next_options_;
+  return failure_;
 }
 
 bool RejoiningServer::Pause(Duration duration) {
@@ -104,12 +134,12 @@ bool RejoiningServer::Pause(Duration duration) {
 }
 
 void RejoiningServer::Supervise() {
-  for (Status failure; !(failure = AwaitFailure()).ok();) {
+  while (const std::optional<Status> failure = AwaitRestart()) {
     // A damaged node may fail to flush; its files are about to be replaced.
     server_->Stop().IgnoreError();
     server_ = nullptr;
     const Status started =
-        Run({.failure = failure, .was_running = true},
+        Run({.failure = *failure, .was_running = true, .former = link_.stopped},
             [this](Duration duration) { return Pause(duration); });
     if (started.ok()) continue;
     if (!Pause(Duration::zero())) hooks_.on_fatal(started);
@@ -132,7 +162,7 @@ Status RejoiningServer::Stop() {
 StatusOr<std::unique_ptr<Server>> StartWithRejoin(ServerOptions options,
                                                   ServerHooks hooks,
                                                   StartOnce start_once) {
-  if (options.bootstrap.by_discovery()) {
+  if (options.node.auto_rejoin && options.bootstrap.by_discovery()) {
     return InvalidArgumentError(
         "--auto-rejoin cannot find the cluster again through "
         "--discovery-endpoints; use --initial-cluster or --discovery-srv");
@@ -141,15 +171,6 @@ StatusOr<std::unique_ptr<Server>> StartWithRejoin(ServerOptions options,
       std::move(options), std::move(hooks), std::move(start_once));
   RETURN_IF_ERROR(server->Open());
   return server;
-}
-
-Status SuggestRejoin(const Status& failure) {
-  if (!server::rejoin::IsDamage(failure)) return failure;
-  const std::string& hint = failure.hint();
-  return failure.WithHint(
-      hint + (hint.empty() ? "" : "; ") +
-      "with --auto-rejoin, a cluster of three or more replaces a damaged "
-      "member by itself");
 }
 
 }  // namespace strata::member

@@ -12,12 +12,15 @@
 
 namespace strata::member {
 
-// Connects one start of a member with --auto-rejoin to those before and after.
+// Connects one start of a cluster member to those before and after.
 struct RejoinLink {
   server::rejoin::Start start = {};
   server::rejoin::Progress* progress = nullptr;
   // Set once the node is about to be opened. Earlier errors are final.
   bool prepared = false;
+  server::rejoin::PeerState stopped = {};  // the node, when it was stopped
+  // Starts the next node, with other options. Any thread; does not block.
+  std::function<void(ServerOptions)> restart = nullptr;
 };
 
 // Starts one node. It reports through hooks.on_fatal that it must be replaced.
@@ -25,15 +28,12 @@ using StartOnce = std::function<StatusOr<std::unique_ptr<Server>>(
     const ServerOptions&, ServerHooks, RejoinLink*)>;
 
 // Returns a Server that stops its node and starts another, on a thread of its
-// own, whenever a rejoin may heal it. hooks.on_fatal gets the other failures.
-// Only the first start uses hooks.pause.
+// own, whenever --auto-rejoin may heal it or an operator recovers the cluster.
+// hooks.on_fatal gets the other failures. Only the first start uses
+// hooks.pause.
 StatusOr<std::unique_ptr<Server>> StartWithRejoin(ServerOptions options,
                                                   ServerHooks hooks,
                                                   StartOnce start_once);
-
-// For a member without the option: names it in the hint of an error that it
-// would heal.
-Status SuggestRejoin(const Status& failure);
 
 }  // namespace strata::member
 

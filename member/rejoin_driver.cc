@@ -8,12 +8,14 @@
 #include <vector>
 
 #include "base/random.h"
+#include "member/first_data.h"
 #include "rpc/front.h"
 #include "rpc/http/access.h"
 #include "rpc/http/server.h"
 #include "rpc/members/rejoin_routes.h"
 #include "rpc/monitor/rejoin_metrics.h"
 #include "rpc/net/io_thread.h"
+#include "server/directory/data_dir.h"
 
 namespace strata::member {
 namespace {
@@ -102,6 +104,15 @@ void RejoinDriver::RunOnLoop(const std::function<void()>& function) {
 Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
                              server::NodeOptions* node) {
   network_ = rpc::peer::NewRejoinNetwork(port->transport()->client());
+  server::rejoin::Start start = link_->start;
+  std::unique_ptr<FirstData> first_data;
+  if (!Wal::Exists(options_->env, server::DataPaths(*node).wal)) {
+    ASSIGN_OR_RETURN(first_data,
+                     FirstData::New(*options_, *node, hooks_->logger));
+  }
+  if (first_data != nullptr) {
+    start.check_founding = std::bind_front(&FirstData::Check, first_data.get());
+  }
   using Result = StatusOr<server::NodeOptions>;
   const auto promise = std::make_shared<std::promise<Result>>();
   std::future<Result> result = promise->get_future();
@@ -116,7 +127,7 @@ Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
                                     .logger = hooks_->logger,
                                     .progress = link_->progress,
                                     .random_seed = Random::SeedFromSystem()});
-    rejoin_->Prepare(link_->start, [promise](Result prepared) {
+    rejoin_->Prepare(start, [promise](Result prepared) {
       promise->set_value(std::move(prepared));
     });
   });
@@ -139,7 +150,8 @@ Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
     }
   }
   ASSIGN_OR_RETURN(*node, result.get());
-  link_->prepared = true;
+  // No other member can heal the one that the cluster is recovered from.
+  link_->prepared = !node->recovering;
   return Status::Ok();
 }
 

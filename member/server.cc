@@ -15,10 +15,14 @@
 #include "console/recorder.h"
 #include "console/report_routes.h"
 #include "member/client_ports.h"
+#include "member/first_data.h"
+#include "member/lost_quorum.h"
+#include "member/orders.h"
 #include "member/peer_port.h"
 #include "member/readiness.h"
 #include "member/rejoin.h"
 #include "member/rejoin_driver.h"
+#include "member/staged_restore.h"
 #include "rpc/members/rejoin_routes.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
@@ -46,10 +50,11 @@ StatusOr<std::unique_ptr<rpc::TlsContext>> OpenClientTls(
 }
 
 StatusOr<std::unique_ptr<archive::Service>> NewArchiveService(
-    const ServerOptions& options, Logger* logger) {
+    const ServerOptions& options, const server::NodeOptions& node,
+    Logger* logger) {
   ArchiveOptions archive = options.archive;
   archive.s3.driver = GetS3Driver();
-  return archive::Service::New(archive, options.node, options.env, logger);
+  return archive::Service::New(archive, node, options.env, logger);
 }
 
 // Implements --bootstrap-defrag-threshold-megabytes, in the background.
@@ -76,7 +81,7 @@ void WarnIfRestoredAlone(const ServerOptions& options, const server::Node& node,
   const auto listed = server::ParseInitialCluster(
       options.node.initial_cluster, options.node.initial_cluster_token);
   if (!listed.ok() || listed->size() < 2) return;
-  if (node.membership().members.size() != 1) return;
+  if (node.membership().members.size() != 1 || AwaitsPeers(options)) return;
   const auto origin = archive::ReadOrigin(options.env, options.node.data_dir);
   if (!origin.ok() || !origin->has_value()) return;
   logger->Warn(
@@ -115,7 +120,7 @@ std::vector<std::unique_ptr<Loop>> AddWorkerThreads(rpc::ServiceLoops* loops) {
 
 class RunningServer final : public Server {
  public:
-  // `link` is null without --auto-rejoin.
+  // `link` is null without a peer port.
   RunningServer(ServerOptions options, ServerHooks hooks, RejoinLink* link)
       : options_(std::move(options)), hooks_(std::move(hooks)), link_(link) {}
   ~RunningServer() override { Stop().IgnoreError(); }
@@ -124,12 +129,15 @@ class RunningServer final : public Server {
   Status Stop() override;
 
  private:
+  StatusOr<server::NodeOptions> Prepare(rpc::Listeners* listeners);
+  Status PrepareFirstData(const server::NodeOptions& node);
   Status PreparePeers(server::NodeOptions* node, rpc::Listeners* listeners);
   Status OpenDirectory(server::NodeOptions node);
   void StartRecorder();
   Status ServePeers();
   Status ServeClients(rpc::Listeners listeners);
   std::function<server::ArchiveStats()> ArchiveStats() const;  // null: none
+  QuorumDeps Quorum() const;
   void ReportReady() const;
   void StopClients();
 
@@ -163,19 +171,23 @@ class RunningServer final : public Server {
   std::optional<rpc::CertificateMonitor> certificates_;
   std::unique_ptr<ClientPorts> ports_;
   std::optional<Readiness> readiness_;
+  bool announced_ = false;  // on_open has been called
 };
 
 Status RunningServer::Open() {
-  ASSIGN_OR_RETURN(archive_, NewArchiveService(options_, archive_logger_));
+  RETURN_IF_ERROR(CheckArchive(options_, logger_));
   // Bind the ports first, so that a failure here leaves nothing behind.
   ASSIGN_OR_RETURN(rpc::Listeners listeners,
                    ClientPorts::Listen(options_, logger_));
   if (options_.serve_peers) RETURN_IF_ERROR(PeerPort::CheckFree(options_));
   ASSIGN_OR_RETURN(tls_, OpenClientTls(options_, loop_.WallNow(), logger_));
-  server::NodeOptions node = options_.node;
-  if (options_.serve_peers) RETURN_IF_ERROR(PreparePeers(&node, &listeners));
+  ASSIGN_OR_RETURN(const server::NodeOptions node, Prepare(&listeners));
+  ASSIGN_OR_RETURN(archive_,
+                   NewArchiveService(options_, node, archive_logger_));
   RETURN_IF_ERROR(OpenDirectory(node));
+  RETURN_IF_ERROR(NoteOrders(options_, node));
   if (hooks_.on_open != nullptr) {
+    announced_ = true;
     RETURN_IF_ERROR(hooks_.on_open(
         {.node = node_.get(),
          .loop = &loop_,
@@ -196,10 +208,52 @@ Status RunningServer::Open() {
   return Status::Ok();
 }
 
+// Returns the options with which the directory may be opened.
+StatusOr<server::NodeOptions> RunningServer::Prepare(
+    rpc::Listeners* listeners) {
+  server::NodeOptions node = options_.node;
+  RETURN_IF_ERROR(FinishRestore(options_.env, node));
+  ASSIGN_OR_RETURN(const NewOrders orders, FindNewOrders(options_, logger_));
+  node.force_new_cluster = orders.force;
+  if (options_.serve_peers) {
+    if (orders.recover) {
+      link_->start.recover_from = options_.recover_from;
+      link_->start.recovery_id = options_.recovery_id;
+    }
+    RETURN_IF_ERROR(PreparePeers(&node, listeners));
+  }
+  if (!rejoin_) RETURN_IF_ERROR(PrepareFirstData(node));
+  return node;
+}
+
+Status RunningServer::PrepareFirstData(const server::NodeOptions& node) {
+  const server::DataPaths paths(node);
+  if (node.join || !options_.standby.url.empty() ||
+      Wal::Exists(options_.env, paths.wal) ||
+      options_.env->Exists(paths.database)) {
+    return Status::Ok();
+  }
+  ASSIGN_OR_RETURN(const auto first, FirstData::New(options_, node, logger_));
+  if (first == nullptr) return Status::Ok();
+  Status status = first->Prepare(hooks_.pause);
+  if (status.code() != Code::kAlreadyExists) return status;
+  // A founder that starts late finds what the others have archived.
+  if (peers_ != nullptr && peers_->ListedPeerRuns(node)) return Status::Ok();
+  return FailedPreconditionError(status.message());
+}
+
+QuorumDeps RunningServer::Quorum() const {
+  return {.options = &options_,
+          .node = node_.get(),
+          .transport = peers_->transport(),
+          .logger = logger_,
+          .restart = link_->restart};
+}
+
 Status RunningServer::PreparePeers(server::NodeOptions* node,
                                    rpc::Listeners* listeners) {
   std::function<Status(PeerPort*)> rejoin;
-  if (link_ != nullptr) {
+  if (node->auto_rejoin) {
     rejoin_.emplace(&options_, &hooks_, link_);
     // The wait may be long, and a refused connection makes clients fail over.
     rejoin = [&](PeerPort* port) -> Status {
@@ -244,7 +298,7 @@ void RunningServer::StartRecorder() {
   console::RecorderOptions options = {.node = node_.get(),
                                       .loop = worker_.get()};
   if (peers_ != nullptr) options.peers = [this] { return peers_->Stats(); };
-  if (link_ != nullptr) options.rejoin = link_->progress;
+  if (rejoin_) options.rejoin = link_->progress;
   options.archive = ArchiveStats();
   recorder_.emplace(std::move(options));
 }
@@ -259,6 +313,7 @@ Status RunningServer::ServePeers() {
   routes.push_back(
       rejoin_ ? rejoin_->Attach(peers_.get(), node_.get(), hasher_.get())
               : rpc::peer::RejoinDisabledRoute(node_.get()));
+  WatchQuorum(Quorum(), claims_.get());
   return peers_->Serve(options_.peer_urls, node_.get(), hasher_.get(),
                        std::move(routes));
 }
@@ -296,10 +351,13 @@ Status RunningServer::ServeClients(rpc::Listeners listeners) {
       .tls = tls_.get(),
       .certificates = &*certificates_,
       .logger = logger_};
-  if (link_ != nullptr) parts.rejoin = link_->progress;
+  if (rejoin_) parts.rejoin = link_->progress;
   parts.archive = archive_.get();
   parts.extension = hooks_.extension;
-  if (peers != nullptr) parts.peers = [peers] { return peers->Stats(); };
+  if (peers != nullptr) {
+    parts.peers = [peers] { return peers->Stats(); };
+    parts.more_methods.push_back(RecoverMethod(Quorum()));
+  }
   ASSIGN_OR_RETURN(ports_,
                    ClientPorts::Open(options_, parts, std::move(listeners)));
   return Status::Ok();
@@ -333,8 +391,9 @@ void RunningServer::StopClients() {
 Status RunningServer::Stop() {
   if (node_ == nullptr) return Status::Ok();
   if (rejoin_) rejoin_->Detach();
+  if (link_ != nullptr) link_->stopped = server::rejoin::DescribeNode(*node_);
   StopClients();
-  if (hooks_.on_close != nullptr) hooks_.on_close();
+  if (announced_ && hooks_.on_close != nullptr) hooks_.on_close();
   if (archive_ != nullptr) archive_->Drain();
   Status stopped = node_->Stop();
   if (peers_ != nullptr) peers_->Shutdown();
@@ -363,7 +422,8 @@ StatusOr<std::unique_ptr<Server>> StartNode(const ServerOptions& options,
 }  // namespace
 
 Status CheckArchive(const ServerOptions& options, Logger* logger) {
-  return NewArchiveService(options, logger).status();
+  RETURN_IF_ERROR(CheckRecoveryOptions(options));
+  return NewArchiveService(options, options.node, logger).status();
 }
 
 StatusOr<std::unique_ptr<Server>> Server::Start(ServerOptions options,
@@ -373,15 +433,7 @@ StatusOr<std::unique_ptr<Server>> Server::Start(ServerOptions options,
   }
   if (!options.serve_peers)
     return StartNode(options, std::move(hooks), nullptr);
-  if (options.node.auto_rejoin) {
-    return StartWithRejoin(std::move(options), std::move(hooks), StartNode);
-  }
-  hooks.on_fatal = [on_fatal = hooks.on_fatal](const Status& failure) {
-    on_fatal(SuggestRejoin(failure));
-  };
-  auto server = StartNode(options, std::move(hooks), nullptr);
-  if (!server.ok()) return SuggestRejoin(server.status());
-  return server;
+  return StartWithRejoin(std::move(options), std::move(hooks), StartNode);
 }
 
 }  // namespace strata::member

@@ -66,7 +66,8 @@ struct ServerHooks {
   Logger* archive_logger = nullptr;  // null: `logger`
 };
 
-// Returns the error, if any, with which Start would refuse `options.archive`.
+// Returns the error, if any, with which Start would refuse the options for the
+// archive, a restore or a recovery.
 Status CheckArchive(const ServerOptions& options, Logger* logger);
 
 // One running member: its node, threads, peer port and client ports. Both

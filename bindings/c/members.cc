@@ -191,6 +191,15 @@ const strata_error* strata_member_remove(strata_db* db, uint64_t id) {
                      }));
 }
 
+const strata_error* strata_member_update(strata_db* db, uint64_t id,
+                                         const char* peer_url) {
+  const auto update = [&](const MemberStore& store) -> Status {
+    if (peer_url == nullptr) return NullError("peer_url");
+    return store.member()->UpdateMember(MemberId(id), peer_url);
+  };
+  return With<Store>(db, OfMember(update));
+}
+
 const strata_error* strata_member_move_leader(strata_db* db, uint64_t to) {
   return With<Store>(db, OfMember([&](const MemberStore& store) {
                        return store.member()->MoveLeader(MemberId(to));

@@ -257,6 +257,7 @@ StatusOr<MemberOptions> ParseMemberOptions(const char* const* settings) {
       {"election_timeout", &member.election_timeout},
       {"force_new_cluster", &member.force_new_cluster},
       {"heartbeat_interval", &member.heartbeat_interval},
+      {"ignore_archived_data", &member.ignore_archived_data},
       {"join", &member.join},
       {"listen_client_url", &member.listen_client_url},
       {"listen_peer_url", &member.listen_peer_url},
@@ -267,6 +268,9 @@ StatusOr<MemberOptions> ParseMemberOptions(const char* const* settings) {
       {"peer_cert_file", &member.peer_tls.cert_file},
       {"peer_key_file", &member.peer_tls.key_file},
       {"peers", &member.peers},
+      {"recover_from", &member.recover_from},
+      {"recovery_id", &member.recovery_id},
+      {"restore_from_archive", &member.restore_from_archive},
       {"snapshot_count", &member.snapshot_count},
   });
   RETURN_IF_ERROR(Apply(settings, setters));

@@ -458,6 +458,9 @@ const strata_error* strata_member_add(strata_db* db, const char* peer_url,
                                       unsigned flags, uint64_t* id);
 const strata_error* strata_member_promote(strata_db* db, uint64_t id);
 const strata_error* strata_member_remove(strata_db* db, uint64_t id);
+// Changes the URL at which the others reach that member.
+const strata_error* strata_member_update(strata_db* db, uint64_t id,
+                                         const char* peer_url);
 // `db` must be the leader.
 const strata_error* strata_member_move_leader(strata_db* db, uint64_t to);
 

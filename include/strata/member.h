@@ -51,8 +51,9 @@ struct Leadership {
 struct MemberOptions {
   std::string name = "default";
   // The name and peer URL of every member, including this one. Once the
-  // directory belongs to a cluster, the stored list is used instead. If empty,
-  // the member is single-node and opens no peer port.
+  // directory belongs to a cluster, the stored list is used instead; see
+  // Member::UpdateMember. If empty, the member is single-node and opens no peer
+  // port.
   std::map<std::string, std::string> peers = {};
   // If false, a member with an empty directory creates the cluster of `peers`
   // together with the others. If true, it joins that cluster, which must be
@@ -85,6 +86,7 @@ struct MemberOptions {
   bool auto_rejoin = false;
   // Removes all other members at the start. For a cluster that has permanently
   // lost its majority; writes that this member had not received are lost.
+  // Ignored if the previous start had it too.
   bool force_new_cluster = false;
 
   // Called after leadership() has changed; changes in quick succession may be
@@ -97,6 +99,18 @@ struct MemberOptions {
   // and URLs in it are ignored. A member needs the btree backend and the
   // default durability, and cannot be read_only, in_memory or use replication.
   DbOptions db = {};
+
+  // After a permanent loss of the majority, or on copied directories: the
+  // member with this name becomes a cluster of one, at its URL in `peers`, and
+  // the others rejoin it. Acts once for each `recovery_id`, such as the date.
+  // Set both, and auto_rejoin, on all members.
+  std::string recover_from = {};
+  std::string recovery_id = {};
+  // Members do not create an empty cluster if db.archive has data. With the
+  // first option they restore it, for which several members need auto_rejoin;
+  // with the second they start empty anyway.
+  bool restore_from_archive = false;
+  bool ignore_archived_data = false;
 };
 
 // Thread-safe. The contract of Db applies, and in addition:
@@ -167,6 +181,9 @@ class Member : public Db {
   virtual Status RemoveMember(MemberId id) = 0;
   // Returns FailedPrecondition unless this member leads and `to` votes.
   virtual Status MoveLeader(MemberId to) = 0;
+  // Changes the URL at which the others reach a member. To move a member, close
+  // it, call this on another one, and start it with the new URL in `peers`.
+  virtual Status UpdateMember(MemberId id, const std::string& peer_url) = 0;
 };
 
 }  // namespace strata

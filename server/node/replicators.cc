@@ -47,9 +47,9 @@ Status CheckBackend(const NodeOptions& options) {
       " is for a single node only");
 }
 
-std::optional<Origin> ForkOf(const NodeOptions& options) {
+std::optional<Origin> ForkOf(const NodeOptions& options, const DataDir& dir) {
   if (!options.force_new_cluster) return std::nullopt;
-  return options.clone ? Origin::kCloned : Origin::kForced;
+  return options.clone || dir.moved ? Origin::kCloned : Origin::kForced;
 }
 
 }  // namespace
@@ -114,7 +114,7 @@ Status Replicators::StartAlone(DataDir* dir) {
   Opening opening(member_->options, *dir, member_->cluster.membership(),
                   parts_.proposals->ids());
   opening.SetMark(member_->history.NewMark(opening.term(), dir->last_index + 1,
-                                           ForkOf(member_->options)));
+                                           ForkOf(member_->options, *dir)));
   if (MayDeferOpening(*dir)) opening.Defer();
   RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
   if (member_->options.force_new_cluster && opening.entries().empty()) {

@@ -99,7 +99,14 @@ Status Admissions::CheckRequest(const Case& pending) const {
                                             : application.binding)) {
     return InvalidArgumentError("the rejoin request is invalid");
   }
-  if (node->auth()->store().enabled() && !pending.certified) {
+  const bool invited = std::ranges::any_of(
+      context_->orders.invited, [&](const snapshot::MemberRecord& peer) {
+        return peer.name == application.name &&
+               std::is_permutation(peer.peer_urls.begin(), peer.peer_urls.end(),
+                                   application.peer_urls.begin(),
+                                   application.peer_urls.end());
+      });
+  if (node->auth()->store().enabled() && !pending.certified && !invited) {
     return Status(Code::kPermissionDenied,
                   "authentication is enabled, so a member needs a verified "
                   "peer certificate to rejoin; set --peer-client-cert-auth and "

@@ -254,7 +254,26 @@ void Applicant::TryToFound(const std::vector<Urls>& asked,
         "other members to --initial-cluster");
   }
   if (!stable || listening || called) return Wait("");
-  Found(nonces, std::nullopt);
+  if (options_.check_founding == nullptr) return Found(nonces, std::nullopt);
+  options_.check_founding(
+      strand_.Bind([this, nonces](const StatusOr<Founding>& founding) {
+        Checked(nonces, founding);
+      }));
+}
+
+void Applicant::Checked(const std::vector<uint64_t>& founders,
+                        const StatusOr<Founding>& founding) {
+  if (!founding.ok()) return done_(founding.status());
+  switch (founding->action) {
+    case Founding::Action::kFound:
+      return Found(founders, std::nullopt);
+    case Founding::Action::kWait:
+      return Wait(founding->reason);
+    case Founding::Action::kRestored:
+      return done_(
+          context_->record.Save({.phase = Record::Phase::kStarted,
+                                 .wal_dir = context_->options.wal_dir}));
+  }
 }
 
 void Applicant::Found(const std::vector<uint64_t>& founders,

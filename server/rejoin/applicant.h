@@ -9,6 +9,7 @@
 
 #include "base/status.h"
 #include "server/rejoin/context.h"
+#include "server/rejoin/founding.h"
 #include "server/rejoin/protocol.h"
 #include "server/rejoin/strand.h"
 #include "server/rejoin/survey.h"
@@ -24,8 +25,10 @@ class Applicant {
     bool may_found = false;
     // When to give up, so that the old files can serve again; unset: never.
     std::optional<Time> deadline = {};
+    FoundingCheck check_founding = nullptr;  // null: always kFound
   };
-  // OK: the record is kChosen, or the deadline has passed.
+  // OK: the record is kChosen, the deadline has passed, or the directory has
+  // been restored.
   using Done = std::function<void(const Status&)>;
 
   Applicant(Context* context, const Options& options)
@@ -50,6 +53,8 @@ class Applicant {
   void DismissCallers(const std::vector<Urls>& asked, Answers* answers);
   const PeerState* FindFellowFounder(const Answers& answers) const;
   void TryToFound(const std::vector<Urls>& asked, const Answers& answers);
+  void Checked(const std::vector<uint64_t>& founders,
+               const StatusOr<Founding>& founding);
   void Found(const std::vector<uint64_t>& founders, std::optional<Level> level);
   void ApplyTo(const Leader& leader);
   Status Remember(const Leader& leader);

@@ -56,6 +56,7 @@ struct Context {
   const Deps deps;
   RecordFile record;
   Random random;
+  Orders orders;  // read when the node has opened
 
  private:
   std::string last_reason_;

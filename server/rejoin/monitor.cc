@@ -30,6 +30,7 @@ void Monitor::CheckAfter(int timeouts) {
 
 void Monitor::Check() {
   NoteProgress();
+  EndUsedInvitations();
   const Record& record = context_->record.get();
   if (CorruptMembers(*open_.node).empty()) minority_votes_ = 0;
   const Status damage =
@@ -67,6 +68,23 @@ void Monitor::NoteProgress() {
   context_->deps.logger->Info("auto-rejoin: this member has caught up",
                               {{"member-id", HexId(self->first.value())},
                                {"voter", !self->second.is_learner}});
+}
+
+void Monitor::EndUsedInvitations() {
+  if (context_->orders.invited.empty()) return;
+  Orders orders = context_->orders;
+  const snapshot::Membership membership = open_.node->membership();
+  for (const auto& member : membership.members) {
+    std::erase_if(orders.invited, [&](const snapshot::MemberRecord& peer) {
+      return member.first != open_.node->member_id() &&
+             peer.name == member.second.name;
+    });
+  }
+  if (orders != context_->orders &&
+      WriteOrders(context_->deps.env, context_->options.data_dir, orders)
+          .ok()) {
+    context_->orders = std::move(orders);
+  }
 }
 
 // An alarm does not prove who is wrong: the periodic check blames a follower

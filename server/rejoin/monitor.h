@@ -26,6 +26,7 @@ class Monitor {
   void Check();
   void CheckAfter(int timeouts);
   void NoteProgress();
+  void EndUsedInvitations();
   void Compared(const HashVote& vote);
   void EndAlarm(MemberId member);
   void AskForReplacement(const Status& damage);

@@ -16,6 +16,7 @@ void StateFields(Visitor& field, T* state) {
   field("members", &state->members);
   field("founders", &state->founders);
   field("level", &state->level);
+  field("recoveryIDs", &state->recovery_ids);
 }
 
 template <typename Visitor, typename T>

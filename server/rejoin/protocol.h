@@ -38,6 +38,7 @@ struct PeerState {
   std::vector<snapshot::MemberRecord> members = {};
   std::vector<uint64_t> founders = {};  // see Record::founders
   std::optional<Level> level = {};
+  std::vector<std::string> recovery_ids = {};  // see Orders
 };
 
 // A request to the leader for a new id. Repeating it is harmless.

@@ -8,6 +8,7 @@ namespace strata::server::rejoin {
 namespace {
 
 constexpr uint64_t kMaxRecordBytes = 1 << 20;
+constexpr char kOrdersFile[] = "member/recovery";
 
 template <typename Visitor, typename T>
 void RecordFields(Visitor& field, T* record) {
@@ -20,10 +21,18 @@ void RecordFields(Visitor& field, T* record) {
   field("damage", &record->damage);
   field("agreed", &record->agreed);
   field("forgetful", &record->forgetful);
+  field("superseded", &record->superseded);
   field("diverged", &record->diverged);
   AdmissionFields(field, &record->admission);
   field("setAside", &record->set_aside);
   field("walDir", &record->wal_dir);
+}
+
+template <typename Visitor, typename T>
+void OrdersFields(Visitor& field, T* orders) {
+  field("forceFlagUsed", &orders->force_flag_used);
+  field("recoveryIDs", &orders->recovery_ids);
+  field("invited", &orders->invited);
 }
 
 std::string WithChecksum(const std::string& json) {
@@ -67,6 +76,31 @@ Status RecordFile::Save(const Record& record) {
       WriteFileAtomically(env_, path_, WithChecksum(writer.Text())));
   record_ = record;
   return Status::Ok();
+}
+
+StatusOr<Orders> ReadOrders(Env* env, const std::string& data_dir) {
+  const std::string path = JoinPath(data_dir, kOrdersFile);
+  const StatusOr<std::string> text = ReadFile(env, path, kMaxRecordBytes);
+  if (text.status().code() == Code::kNotFound) return Orders();
+  RETURN_IF_ERROR(text.status());
+  const std::string json = text->substr(0, text->find('\n'));
+  FieldReader reader(json);
+  Orders orders;
+  OrdersFields(reader, &orders);
+  if (*text == WithChecksum(json) && reader.ok()) return orders;
+  return FailedPreconditionError(
+      path +
+      " is damaged, so it is unknown whether --force-new-cluster or "
+      "--recover-from has acted before; "
+      "start without them, or delete the file to let them act again");
+}
+
+Status WriteOrders(Env* env, const std::string& data_dir,
+                   const Orders& orders) {
+  FieldWriter writer;
+  OrdersFields(writer, &orders);
+  return WriteFileAtomically(env, JoinPath(data_dir, kOrdersFile),
+                             WithChecksum(writer.Text()));
 }
 
 }  // namespace strata::server::rejoin

@@ -42,6 +42,8 @@ struct Record {
   bool agreed = false;
   // The log lacks entries that the member acknowledged: it must not vote again.
   bool forgetful = false;
+  // The files are intact, but the cluster was recovered without this member.
+  bool superseded = false;
   // Its hash differed from the majority's, and the alarm may still be raised.
   bool diverged = false;
   // From kChosen until the member has caught up. A founder's has no members.
@@ -71,6 +73,23 @@ class RecordFile {
   const std::string path_;
   Record record_;
 };
+
+// What operators have ordered for this directory, so that each order acts once.
+// Unlike the Record, it outlasts a rejoin and needs no --auto-rejoin.
+struct Orders {
+  bool force_flag_used = false;  // the last start had --force-new-cluster
+  std::vector<std::string> recovery_ids = {};  // used ones, the oldest first
+  // The peers that were listed when this member was recovered or restored as a
+  // cluster of one. Each may join it once without a peer certificate.
+  std::vector<snapshot::MemberRecord> invited = {};
+
+  bool operator==(const Orders&) const = default;
+};
+
+// DATA_DIR/member/recovery, in the format of a RecordFile. A missing file means
+// no orders, and a damaged one is FailedPrecondition.
+StatusOr<Orders> ReadOrders(Env* env, const std::string& data_dir);
+Status WriteOrders(Env* env, const std::string& data_dir, const Orders& orders);
 
 }  // namespace strata::server::rejoin
 

@@ -28,12 +28,62 @@ Rejoin::Rejoin(const NodeOptions& options, const Deps& deps)
 Rejoin::~Rejoin() = default;
 
 void Rejoin::Prepare(const Start& start, const Prepared& done) {
+  if (Status loaded = LoadRecord(); !loaded.ok()) return done(loaded);
+  if (start.recovery_id.empty() || !start.failure.ok() ||
+      context_.record.get().phase == Phase::kChosen ||
+      !Wal::Exists(context_.deps.env, DataPaths(context_.options).wal)) {
+    return FindId(start, done);
+  }
+  context_.deps.progress->set_rejoining(true);
+  recovery_ = std::make_unique<Recovery>(&context_, start.recover_from,
+                                         start.recovery_id);
+  const Status started =
+      recovery_->Start([this, start, done](Recovery::Verdict verdict) {
+        Recover(start, verdict, done);
+      });
+  if (!started.ok()) done(started);
+}
+
+void Rejoin::Recover(const Start& start, Recovery::Verdict verdict,
+                     const Prepared& done) {
+  if (verdict == Recovery::Verdict::kStart) {
+    context_.deps.logger->Warn(
+        "--recover-from has no effect, because the cluster needs no recovery",
+        {{"recovery-id", start.recovery_id}});
+    return FindId(start, done);
+  }
+  if (verdict == Recovery::Verdict::kReplace) {
+    const Status marked = MarkSuperseded(start.former);
+    return marked.ok() ? FindId(start, done) : done(marked);
+  }
+  if (const Record& record = context_.record.get();
+      record.phase == Phase::kDamaged && !record.superseded) {
+    return done(FailedPreconditionError(
+        "--recover-from names a damaged member (" + record.damage +
+        "); name another, or delete " + context_.record.path() +
+        " to use its data anyway"));
+  }
+  NodeOptions options = context_.options;
+  const Status saved = context_.record.Save(
+      {.phase = Phase::kStarted, .wal_dir = options.wal_dir});
+  if (!saved.ok()) return done(saved);
+  options.force_new_cluster = options.recovering = true;
+  done(options);
+}
+
+void Rejoin::FindId(const Start& start, const Prepared& done) {
   const StatusOr<bool> needs_id = Assess(start);
   if (!needs_id.ok()) return done(needs_id.status());
   if (!*needs_id) return done(Finish());
   context_.deps.progress->set_rejoining(true);
   const Record& record = context_.record.get();
-  Applicant::Options options{.may_found = start.may_found};
+  if (start.recover_from == context_.options.name) {
+    context_.deps.logger->Warn(
+        "--recover-from names this member, which has no usable data; unless "
+        "the cluster is already recovered, name another");
+  }
+  Applicant::Options options{.may_found = start.may_found,
+                             .check_founding = start.check_founding};
   const auto contents =
       Inspect(context_.deps.env, context_.options, record.wal_dir);
   if (contents.ok() && *contents == Contents::kLog && !record.forgetful &&
@@ -63,12 +113,17 @@ Status Rejoin::LockRecord() {
   return lock_->Lock();
 }
 
-StatusOr<bool> Rejoin::Assess(const Start& start) {
+Status Rejoin::LoadRecord() {
   // On a full disk no process can have created the lock, or save a record.
   if (Status locked = LockRecord(); locked.code() != Code::kResourceExhausted) {
     RETURN_IF_ERROR(locked);
   }
-  RETURN_IF_ERROR(context_.record.Load(context_.deps.logger));
+  return context_.record.Load(context_.deps.logger);
+}
+
+StatusOr<bool> Rejoin::Assess(const Start& start) {
+  if (IsSuperseded(start.failure))
+    RETURN_IF_ERROR(MarkSuperseded(start.former));
   const Record& record = context_.record.get();
   if (IsMemberRemoved(start.failure) && !record.agreed) return start.failure;
   if (record.phase == Phase::kChosen) return false;
@@ -102,7 +157,33 @@ StatusOr<bool> Rejoin::Assess(const Start& start) {
   return true;
 }
 
+// The old id is already removed, and must not vote with the other old members.
+Status Rejoin::MarkSuperseded(const PeerState& former) {
+  if (context_.record.get().superseded) return Status::Ok();
+  Record record{.phase = Phase::kDamaged,
+                .nonce = context_.NewNonce(),
+                .damage = "the cluster was recovered without this member",
+                .agreed = true,
+                .forgetful = true,
+                .superseded = true,
+                .wal_dir = context_.options.wal_dir};
+  for (const snapshot::MemberRecord& member : former.members) {
+    if (member.id == former.id) {
+      record.learner = member.is_learner && !member.becomes_voter;
+    } else {
+      record.peers.push_back(member.peer_urls);
+    }
+  }
+  return context_.record.Save(record);
+}
+
 Status Rejoin::MarkDamaged(const Status& damage) {
+  if (context_.record.get().superseded) {
+    context_.deps.logger->Warn(
+        "auto-rejoin: the cluster was recovered from another member; this one "
+        "rejoins it, and sets its files aside");
+    return Status::Ok();
+  }
   const Record record = context_.Damaged(damage);
   if (!record.agreed) context_.Count(Step::kDamageFound, record.damage);
   context_.deps.logger->Error(
@@ -180,6 +261,8 @@ void Rejoin::Attach(const OpenNode& open,
                     std::function<void(const Status&)> replace) {
   node_ = open.node;
   applicant_ = nullptr;
+  auto orders = ReadOrders(context_.deps.env, context_.options.data_dir);
+  if (orders.ok()) context_.orders = *std::move(orders);
   admissions_ = std::make_unique<Admissions>(&context_, open);
   monitor_ = std::make_unique<Monitor>(&context_, open, std::move(replace));
 }
@@ -200,6 +283,7 @@ void Rejoin::Describe(std::function<void(const PeerState&)> reply) {
     PeerState state = DescribeNode(*node_);
     state.nonce = context_.record.get().nonce;
     state.founders = context_.record.get().founders;
+    state.recovery_ids = context_.orders.recovery_ids;
     reply(state);
   });
 }

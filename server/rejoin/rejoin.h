@@ -3,12 +3,15 @@
 
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "base/status.h"
 #include "server/node/node.h"
 #include "server/options.h"
 #include "server/rejoin/context.h"
+#include "server/rejoin/founding.h"
 #include "server/rejoin/protocol.h"
+#include "server/rejoin/recovery.h"
 #include "server/rejoin/strand.h"
 
 namespace strata::server::rejoin {
@@ -23,6 +26,11 @@ struct Start {
   Status failure = {};
   bool was_running = false;  // that node had opened its files
   bool may_found = true;     // --initial-cluster-state is "new"
+  PeerState former = {};     // that node, when it stopped
+  // --recover-from and --recovery-id; empty if this directory has used the id.
+  std::string recover_from = {};
+  std::string recovery_id = {};
+  FoundingCheck check_founding = nullptr;
 };
 
 // NodeOptions::auto_rejoin, for one start of a node:
@@ -56,9 +64,14 @@ class Rejoin {
   void Dialed(const Urls& urls);
 
  private:
+  void Recover(const Start& start, Recovery::Verdict verdict,
+               const Prepared& done);
+  void FindId(const Start& start, const Prepared& done);
   // Updates the record. Returns whether the member needs a new id.
   StatusOr<bool> Assess(const Start& start);
   Status LockRecord();
+  Status LoadRecord();
+  Status MarkSuperseded(const PeerState& former);
   Status MarkDamaged(const Status& damage);
   Status KeepData();
   Status CreateLog();
@@ -67,6 +80,7 @@ class Rejoin {
   Context context_;
   std::unique_ptr<File> lock_;
   Node* node_ = nullptr;
+  std::unique_ptr<Recovery> recovery_;
   std::unique_ptr<Applicant> applicant_;
   std::unique_ptr<Admissions> admissions_;
   std::unique_ptr<Monitor> monitor_;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "server/rejoin/recovery_call.h"
 
 namespace strata::server::rejoin {
 namespace {
@@ -106,8 +107,10 @@ bool ShareUrl(const Urls& a, const Urls& b) {
 }
 
 StatusOr<Leader> FindLeader(const Answers& answers) {
-  StatusOr<Leader> leader = UnavailableError(
-      "no reachable member knows a leader; the other members need a quorum");
+  StatusOr<Leader> leader =
+      UnavailableError(std::string("no reachable member knows a leader; the "
+                                   "other members need a quorum. ") +
+                       kLostQuorumAdvice);
   ClusterId cluster;
   for (const StatusOr<PeerState>& answer : answers) {
     if (!Is(answer, PeerState::Condition::kRunning)) continue;

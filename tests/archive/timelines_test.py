@@ -98,7 +98,7 @@ class TimelinesTest(unittest.TestCase):
             self.write(member, "a")
             member.must("snapshot", "save", str(self.root / "snapshot"))
             self.assertNotIn(warning, member.log())
-        with self.single("empty") as member:
+        with self.single("empty", "--archive-bootstrap=ignore") as member:
             harness.wait_archived(member)
             self.assertRegex(member.log(), f'"level":"warn".*{warning}')
         done = run(STRATAUTL, "archive", "restore", self.destination.url, f"--data-dir={self.root}/restored")
@@ -163,7 +163,7 @@ class TimelinesTest(unittest.TestCase):
         self.assertEqual(len(self.tool.state().keys), 3)
 
     def test_two_clusters_with_the_same_id_keep_apart(self):
-        with self.single("one") as one, self.single("two") as two:
+        with self.single("one") as one, self.single("two", "--archive-bootstrap=ignore") as two:
             for first, second in ("ab", "cd"):
                 self.write(one, first)
                 self.write(two, second)

@@ -15,6 +15,7 @@ static void member_calls_fail(int code, strata_db* db) {
   FAILS(code, strata_member_add(db, "http://127.0.0.1:1", 0, &id));
   FAILS(code, strata_member_promote(db, 1));
   FAILS(code, strata_member_remove(db, 1));
+  FAILS(code, strata_member_update(db, 1, "http://127.0.0.1:1"));
   FAILS(code, strata_member_move_leader(db, 1));
 }
 

@@ -160,6 +160,60 @@ TEST_F(ClusterTest, AWatchContinuesWhileItsMemberRejoins) {
   members_[2].reset();
 }
 
+TEST_F(ClusterTest, TwoMembersMoveAndContinueWithoutTheThird) {
+  StartAll();
+  for (size_t i = 1; i < 3; ++i) {
+    const MemberId id = at(i)->id();
+    const std::string url = options_[i].peers[options_[i].name] = NewUrl();
+    members_[i].reset();
+    Start(i);
+    EXPECT_TRUE(Eventually([&] {
+      return testing::Value(
+          at(i)->WaitReady({}),
+          IsError(Code::kDeadlineExceeded, "dials " + urls_[i]));
+    }));
+    ASSERT_TRUE(Eventually([&] { return at(0)->UpdateMember(id, url).ok(); }));
+    Ready(i);
+  }
+  members_[0].reset();
+  MustPut(at(1), "k", "v");
+}
+
+TEST_F(ClusterTest, AllMembersContinueAtNewUrlsWithRecoverFrom) {
+  StartAll();
+  MustPut(at(1), "k", "v");
+  members_ = {};
+  options_[0].peers = {{"a", NewUrl()}, {"b", NewUrl()}, {"c", NewUrl()}};
+  for (MemberOptions& options : options_) {
+    options.peers = options_[0].peers;
+    options.auto_rejoin = true;
+    options.recover_from = "b";
+    options.recovery_id = "moved";
+  }
+  StartAll();
+  EXPECT_EQ(Text(at(2)->Get("k")), "v");
+}
+
+TEST_F(ClusterTest, EmptyMembersRefuseRestoreOrIgnoreTheirArchive) {
+  const std::string archive = NewDirectory();
+  ASSERT_EQ(Shell("mkdir " + archive), "");
+  MemberOptions single;
+  single.db.archive.url = "file://" + archive;
+  MustPut(Member::Start(NewDirectory(), single).value().get(), "k", "v");
+  EXPECT_THAT(Member::Start(NewDirectory(), single).status(),
+              IsError(Code::kFailedPrecondition, "restore_from_archive"));
+  for (MemberOptions& options : options_) {
+    options.db.archive = single.db.archive;
+    options.auto_rejoin = options.restore_from_archive = true;
+  }
+  StartAll();
+  EXPECT_EQ(Text(at(2)->Get("k")), "v");
+  members_ = {};
+  single.ignore_archived_data = true;
+  EXPECT_EQ(Text(Member::Start(NewDirectory(), single).value()->Get("k")),
+            "(none)");
+}
+
 TEST_F(ClusterTest, TheLastMemberContinuesWithForceNewCluster) {
   StartAll();
   MustPut(at(0), "k", "v");

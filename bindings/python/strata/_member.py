@@ -91,6 +91,11 @@ class Member(Db):
     def remove_member(self, id: int) -> None:
         self._run(lambda: check(lib.strata_member_remove(self._handle, _member_id(id))))
 
+    def update_member(self, id: int, peer_url: str) -> None:
+        """Changes the URL at which the others reach that member. Then start it with the new URL in `peers`."""
+        url = c_string(peer_url, "peer_url")
+        self._run(lambda: check(lib.strata_member_update(self._handle, _member_id(id), url)))
+
     def move_leader(self, id: int) -> None:
         """Transfers leadership to that member. Raises FailedPreconditionError unless this member leads."""
         self._run(lambda: check(lib.strata_member_move_leader(self._handle, _member_id(id))))

@@ -114,6 +114,7 @@ Flags::Flags(StratadOptions* options) {
   AddSnapshotSendFlags(&options->node, &set);
   AddArchiveFlags(&options->archive, &set);
   AddStandbyFlags(&options->standby, &set);
+  AddRecoveryFlags(options, &set);
   AddLoggingFlags(&options->log, &log_rotation, &set);
   AddIgnoredFlags(&options->warnings, &set);
   set.Group("Configuration file");
@@ -130,7 +131,8 @@ Flags::Flags(StratadOptions* options) {
   set.Add("force-new-cluster", &options->node.force_new_cluster,
           "Form a one-member cluster from this member's data when the other "
           "members are permanently lost. Removes them, and drops log entries "
-          "not known to be committed.");
+          "not known to be committed. Ignored if the previous start had it "
+          "too. Prefer `stratactl cluster recover`.");
   set.Add("unsafe-no-fsync", &no_fsync,
           "Disable fsync; a power loss can lose data.");
 }

@@ -15,6 +15,9 @@ void AddMemberFlags(StratadOptions* options, line::Flags* flags);
 void AddArchiveFlags(ArchiveOptions* archive, line::Flags* flags);
 void AddStandbyFlags(member::StandbyOptions* standby, line::Flags* flags);
 
+// recovery_flags.cc
+void AddRecoveryFlags(member::ServerOptions* options, line::Flags* flags);
+
 // backend_flags.cc
 void AddBackendFlags(StratadOptions* options, line::Flags* flags);
 

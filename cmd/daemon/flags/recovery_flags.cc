@@ -1,0 +1,92 @@
+#include <charconv>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <system_error>
+
+#include "cmd/daemon/flags/flag_groups.h"
+#include "cmd/text/point_in_time.h"
+
+namespace strata::daemon {
+namespace {
+
+using OptionalNumber = std::optional<int64_t>;
+
+StatusOr<member::ArchiveBootstrap> ParseArchiveBootstrap(
+    const std::string& word) {
+  if (word.empty() || word == "refuse")
+    return member::ArchiveBootstrap::kRefuse;
+  if (word == "restore") return member::ArchiveBootstrap::kRestore;
+  if (word == "ignore") return member::ArchiveBootstrap::kIgnore;
+  return InvalidArgumentError("expected refuse, restore or ignore");
+}
+
+// 0, as from a failed script, must not mean "the latest".
+StatusOr<OptionalNumber> ParseRestorePoint(const std::string& word) {
+  if (word.empty()) return OptionalNumber();
+  int64_t number = 0;
+  const char* const end = word.data() + word.size();
+  const auto [parsed, error] = std::from_chars(word.data(), end, number);
+  if (error == std::errc() && parsed == end && number > 0)
+    return OptionalNumber(number);
+  return InvalidArgumentError("expected a number of at least 1");
+}
+
+StatusOr<OptionalNumber> ParseRestoreTime(const std::string& word) {
+  if (word.empty()) return OptionalNumber();
+  constexpr int64_t kAnyNow = int64_t{1} << 61;
+  ASSIGN_OR_RETURN(const auto time, text::ParsePointInTime(word, kAnyNow));
+  if (time.nanos <= 0)
+    return InvalidArgumentError("expected a time after 1970");
+  return OptionalNumber(time.relative ? time.nanos - kAnyNow : time.nanos);
+}
+
+}  // namespace
+
+void AddRecoveryFlags(member::ServerOptions* options, line::Flags* flags) {
+  flags->Group("Recovery (Strata only)");
+  flags->Add(
+      "recover-from", &options->recover_from,
+      "After a permanent loss of quorum, or on copied volumes: the member with "
+      "this name becomes a cluster of one, and the others rejoin it. Give it "
+      "to all members, with --auto-rejoin and --recovery-id.");
+  flags->Add("recovery-id", &options->recovery_id,
+             "A new word for each recovery, such as the date. --recover-from "
+             "acts once for each.");
+  flags->AddCustom(
+      "archive-bootstrap", "refuse",
+      "What a new cluster does if --archive-url already has data: refuse to "
+      "start, restore its latest state, or ignore it.",
+      line::Store(&options->archive_bootstrap, ParseArchiveBootstrap));
+  member::RestoreSource* const source = &options->restore;
+  flags->Add("restore-snapshot", &source->snapshot,
+             "Start a new cluster from this snapshot file instead of empty. "
+             "Only the member whose name sorts first reads it. Several members "
+             "need --auto-rejoin.");
+  flags->Add("restore-skip-hash-check", &source->skip_hash_check,
+             "Accept a --restore-snapshot that is a copy of a db file.");
+  flags->Add("restore-archive", &source->archive,
+             "Like --restore-snapshot, but from the archive at this URL. Uses "
+             "--archive-key-file and the S3 flags.");
+  flags->Add("restore-timeline", &source->timeline,
+             "Restore this timeline of --restore-archive.");
+  flags->AddCustom("restore-to-revision", "",
+                   "Restore this revision instead of the latest.",
+                   line::Store(&source->to_revision, ParseRestorePoint));
+  flags->AddCustom(
+      "restore-to-time", "",
+      "Restore the state at this time: RFC 3339, or \"10 minutes ago\".",
+      line::Store(&source->to_time, ParseRestoreTime));
+  flags->AddCustom("restore-to-index", "",
+                   "Restore the state after this log entry.",
+                   line::Store(&source->to_index, ParseRestorePoint));
+  flags->AddCustom(
+      "restore-new-revision", "",
+      "Continue at this revision, instead of a billion beyond the backup's.",
+      line::Store(&source->new_revision, ParseRestorePoint));
+  flags->Add("restore-keep-revision", &source->keep_revision,
+             "Keep the backup's revision and history; only safe if no client "
+             "has seen a later revision.");
+}
+
+}  // namespace strata::daemon

@@ -1,0 +1,146 @@
+#include "member/lost_quorum.h"
+
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/strings.h"
+#include "member/orders.h"
+#include "member/readiness.h"
+#include "server/errors.h"
+
+namespace strata::member {
+namespace {
+
+using server::rejoin::RecoverRequest;
+using server::rejoin::Survivor;
+
+// In election timeouts: an ordinary election or start is shorter.
+constexpr int kLostQuorumTimeouts = 4;
+constexpr Duration kLostQuorumRepeat = std::chrono::seconds(30);
+
+// Empty unless the member has had a cluster, and reaches no majority of it.
+std::string LostQuorumText(const QuorumDeps& deps) {
+  const server::Node& node = *deps.node;
+  if (node.replication().leader != MemberId() || !HasCopy(node)) return "";
+  size_t voters = 0;
+  std::vector<std::string> missing;
+  const snapshot::Membership membership = node.membership();
+  for (const auto& [id, member] : membership.members) {
+    if (member.is_learner) continue;
+    ++voters;
+    if (id == node.member_id() || deps.transport->Active(id)) continue;
+    missing.push_back(member.name.empty() ? HexId(id.value()) : member.name);
+  }
+  const size_t reached = voters - missing.size();
+  if (reached > voters / 2) return "";
+  return "the quorum is lost: " + deps.options->node.name + " reaches " +
+         std::to_string(reached) + " of " + std::to_string(voters) +
+         " voters, and not " + JoinCommas(missing) + ". " +
+         server::rejoin::kLostQuorumAdvice;
+}
+
+void CheckQuorumLater(const QuorumDeps& deps, Loop* loop, Time warn_at) {
+  loop->After(deps.options->node.election_timeout, [deps, loop, warn_at] {
+    const std::string text = LostQuorumText(deps);
+    if (text.empty()) return WatchQuorum(deps, loop);
+    if (loop->Now() < warn_at) return CheckQuorumLater(deps, loop, warn_at);
+    deps.logger->Warn(text);
+    CheckQuorumLater(deps, loop, loop->Now() + kLostQuorumRepeat);
+  });
+}
+
+Survivor DescribeSurvivor(const QuorumDeps& deps) {
+  server::Node& node = *deps.node;
+  const server::ReplicatorStatus status = node.replication();
+  Survivor survivor{
+      .name = deps.options->node.name,
+      .id = node.member_id(),
+      .cluster = node.cluster_id(),
+      .history = node.history().lineage.id,
+      .leader = status.leader,
+      .last_term = status.last_term.value(),
+      .last_index = status.last_index.value(),
+      .revision = static_cast<uint64_t>(node.store()->revision().value()),
+      .lost_quorum = LostQuorumText(deps),
+      .damage = node.CheckDamage().message(),
+      .auto_rejoin = deps.options->node.auto_rejoin};
+  const snapshot::Membership membership = node.membership();
+  for (const auto& [id, member] : membership.members) {
+    survivor.members.push_back(member);
+    if (id != survivor.id && deps.transport->Active(id))
+      survivor.connected.push_back(id);
+  }
+  return survivor;
+}
+
+StatusOr<std::string> ServeRecover(const QuorumDeps& deps,
+                                   const RecoverRequest& request,
+                                   const StatusOr<server::Access>& access) {
+  RETURN_IF_ERROR(access.status());
+  RETURN_IF_ERROR(request.id.empty() ? access->CheckUser()
+                                     : access->CheckRoot());
+  Survivor survivor = DescribeSurvivor(deps);
+  if (access->CheckRoot().ok())
+    survivor.token = deps.options->node.initial_cluster_token;
+  if (request.id.empty()) return Encode(survivor);
+  if (survivor.leader != MemberId() || survivor.id != request.member ||
+      survivor.last_index != request.last_index) {
+    return FailedPreconditionError(
+        "the member has a leader, or its log has changed");
+  }
+  ASSIGN_OR_RETURN(ServerOptions options, WithOrder(*deps.options, request));
+  deps.logger->Warn(
+      "an operator recovers the cluster; restarting this member",
+      {{"recover-from", request.from}, {"recovery-id", request.id}});
+  deps.restart(std::move(options));
+  return Encode(survivor);
+}
+
+void ServeWithPassword(const QuorumDeps& deps, const RecoverRequest& request,
+                       rpc::Reply reply) {
+  server::Auth* const auth = deps.node->auth();
+  const auto kept = auth->store().PasswordOf(request.user);
+  const server::Caller caller{.user = request.user,
+                              .revision = kept.ok() ? kept->revision : 0};
+  auth->logins()->Check(
+      request.user, request.password, kept.ok() ? kept->hash : "",
+      [deps, request, auth, caller,
+       reply = std::move(reply)](const StatusOr<bool>& right) {
+        if (!right.ok()) return reply(right.status());
+        if (*right)
+          return reply(
+              ServeRecover(deps, request, auth->store().AccessOf(caller)));
+        deps.logger->Warn("invalid user or password in a request to recover",
+                          {{"user", Printable(request.user)}});
+        reply(errors::AuthFailed());
+      });
+}
+
+}  // namespace
+
+void WatchQuorum(const QuorumDeps& deps, Loop* loop) {
+  CheckQuorumLater(
+      deps, loop,
+      loop->Now() + kLostQuorumTimeouts * deps.options->node.election_timeout);
+}
+
+rpc::UnaryMethod RecoverMethod(const QuorumDeps& deps) {
+  const auto call = [deps](const server::Credentials& credentials,
+                           std::string_view bytes, google::protobuf::Arena*,
+                           rpc::Reply reply) {
+    const auto request = server::rejoin::DecodeRecoverRequest(bytes);
+    if (!request.ok()) return reply(request.status());
+    const server::Auth* const auth = deps.node->auth();
+    if (auth->store().enabled() && !request->user.empty()) {
+      return ServeWithPassword(deps, *request, std::move(reply));
+    }
+    reply(ServeRecover(deps, *request, auth->AccessOf(credentials)));
+  };
+  return {.path = server::rejoin::kRecoverMethod, .call = call};
+}
+
+}  // namespace strata::member

@@ -1,0 +1,36 @@
+#ifndef STRATA_MEMBER_LOST_QUORUM_H_
+#define STRATA_MEMBER_LOST_QUORUM_H_
+
+#include <functional>
+
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/status.h"
+#include "member/options.h"
+#include "rpc/api/unary.h"
+#include "server/node/node.h"
+#include "server/rejoin/recovery_call.h"
+#include "server/replication/transport.h"
+
+// What a running member does about a lost quorum: it logs the way out, and
+// serves `stratactl cluster recover`.
+namespace strata::member {
+
+// The pointers outlive the calls, the login threads and the loop that use them.
+struct QuorumDeps {
+  const ServerOptions* options = nullptr;
+  server::Node* node = nullptr;
+  const server::Transport* transport = nullptr;
+  Logger* logger = nullptr;
+  // Restarts the member with other options. Must not block.
+  std::function<void(ServerOptions)> restart = nullptr;
+};
+
+// Warns twice a minute while the quorum is lost, until `loop` is destroyed.
+void WatchQuorum(const QuorumDeps& deps, Loop* loop);
+
+rpc::UnaryMethod RecoverMethod(const QuorumDeps& deps);
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_LOST_QUORUM_H_

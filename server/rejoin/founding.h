@@ -1,0 +1,29 @@
+#ifndef STRATA_SERVER_REJOIN_FOUNDING_H_
+#define STRATA_SERVER_REJOIN_FOUNDING_H_
+
+#include <functional>
+#include <string>
+
+#include "base/status.h"
+
+namespace strata::server::rejoin {
+
+// What a member does once it knows that all listed members are empty.
+struct Founding {
+  enum class Action {
+    kFound,     // founds an empty cluster
+    kWait,      // polls the peers, and then checks again
+    kRestored,  // its directory now holds a cluster of one
+  };
+
+  Action action = Action::kFound;
+  std::string reason = {};  // for kWait; empty: nothing to log
+};
+
+// Calls its argument once, on any thread. An error ends the start.
+using FoundingCheck =
+    std::function<void(std::function<void(StatusOr<Founding>)>)>;
+
+}  // namespace strata::server::rejoin
+
+#endif  // STRATA_SERVER_REJOIN_FOUNDING_H_

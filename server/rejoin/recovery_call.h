@@ -1,0 +1,63 @@
+#ifndef STRATA_SERVER_REJOIN_RECOVERY_CALL_H_
+#define STRATA_SERVER_REJOIN_RECOVERY_CALL_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "base/types.h"
+#include "snapshot/snap_file.h"
+
+// The gRPC method behind `stratactl cluster recover`. It needs no quorum, and
+// its messages are JSON.
+namespace strata::server::rejoin {
+
+inline constexpr char kRecoverMethod[] = "/strata.Cluster/Recover";
+
+inline constexpr char kLostQuorumAdvice[] =
+    "Start the missing members. If a majority is permanently lost, run "
+    "`stratactl cluster recover` (docs/operate.md#recovery)";
+
+struct RecoverRequest {
+  // A login needs a quorum, so the member checks these itself.
+  std::string user = {};
+  std::string password = {};
+  // If `id` is set, the member restarts as with --auto-rejoin, --recover-from,
+  // --recovery-id, --initial-cluster and --initial-cluster-token. It refuses if
+  // it has a leader, or is not `member` with its log ending at `last_index`.
+  std::string id = {};
+  std::string from = {};
+  std::string initial_cluster = {};
+  std::string token = {};
+  MemberId member = {};
+  uint64_t last_index = 0;
+};
+
+// The response: the member's state before the request took effect.
+struct Survivor {
+  std::string name = {};
+  MemberId id = {};
+  ClusterId cluster = {};
+  uint64_t history = 0;  // 0: not known
+  MemberId leader = {};
+  uint64_t last_term = 0;
+  uint64_t last_index = 0;
+  uint64_t revision = 0;
+  std::vector<snapshot::MemberRecord> members = {};
+  std::vector<MemberId> connected = {};
+  std::string lost_quorum = {};  // for people; empty if it may have one
+  std::string damage = {};
+  std::string token = {};  // only for root
+  bool auto_rejoin = false;
+};
+
+std::string Encode(const RecoverRequest& request);
+std::string Encode(const Survivor& survivor);
+StatusOr<RecoverRequest> DecodeRecoverRequest(std::string_view bytes);
+StatusOr<Survivor> DecodeSurvivor(const std::string& text);
+
+}  // namespace strata::server::rejoin
+
+#endif  // STRATA_SERVER_REJOIN_RECOVERY_CALL_H_
