@@ -86,6 +86,10 @@ rpc::HttpResponse Relayed(StatusOr<rpc::HttpResponse> response) {
 }
 
 rpc::HttpResponse StatusOfVersion(const StatusOr<rpc::HttpResponse>& response) {
+  // Only a member that runs no node has a peer port without a version.
+  if (response.ok() && response->status == 404) {
+    return rpc::TextError(409, "the member waits to rejoin");
+  }
   if (!response.ok() || response->status != 200) return NotResponding();
   const auto versions = rpc::peer::DecodeVersionsJson(response->body);
   if (!versions.ok()) return NotResponding();

@@ -24,6 +24,7 @@ void AddElect(Command* root);
 
 // cluster/
 void AddAlarm(Command* root);
+void AddCluster(Command* root);
 void AddDefrag(Command* root);
 void AddDowngrade(Command* root);
 void AddEndpoint(Command* root);

@@ -35,6 +35,7 @@ void AddCommands(Command* root) {
   AddEndpoint(root);
   AddMoveLeader(root);
   AddArchive(root);
+  AddCluster(root);
   AddStandby(root);
   AddAlarm(root);
   AddDefrag(root);

@@ -10,13 +10,14 @@ const followers = new Set();
 let run = null;  // identifies the polling loop
 
 // The response of /console/members. Each member also has `status`, or `silent`
-// if it does not respond; it has neither until its first response.
+// if it does not respond; it has neither until its first response. A silent one
+// is `waiting` if its process runs, and waits to rejoin.
 export let view = null;
 export let failure = null;  // why `view` is out of date
 // Member ID -> {count, run, events}. Outlasts the member.
 export const timelines = new Map();
 
-const reports = new Map();  // member ID -> {status, silent, asking}
+const reports = new Map();  // member ID -> {status, silent, waiting, asking}
 
 // `follower` is called after each change, until the returned function is.
 export function follow(follower) {
@@ -26,8 +27,8 @@ export function follow(follower) {
 
 function publish() {
   for (const member of view?.members || []) {
-    const {status, silent} = reports.get(member.id) || {};
-    Object.assign(member, {status, silent});
+    const {status, silent, waiting} = reports.get(member.id) || {};
+    Object.assign(member, {status, silent, waiting});
   }
   for (const follower of followers) follower();
 }
@@ -51,11 +52,12 @@ async function readStatus(id) {
   report.asking = true;
   try {
     report.status = await api.get(`status?member=${id}`);
-    report.silent = false;
+    report.silent = report.waiting = false;
     await readTimeline(id, report.status).catch(() => {});  // the next round tries again
   } catch (error) {
     // Other errors say nothing about that member.
-    if (error.status === 502) Object.assign(report, {status: undefined, silent: true});
+    const waiting = error.status === 409;
+    if (waiting || error.status === 502) Object.assign(report, {status: undefined, silent: true, waiting});
   }
   report.asking = false;
 }

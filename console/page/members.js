@@ -12,6 +12,7 @@ function roleOf(member, view) {
 // docs/console.md explains the names. Empty: not known yet.
 export function healthOf(member, view) {
   const {status} = member;
+  if (member.waiting) return 'waiting';
   if (member.silent) return member.name ? 'unreachable' : 'not started';
   if (!status) return '';
   if (status.damaged) return 'damaged';

@@ -15,6 +15,7 @@ const ALARMS = {
 // A member's health -> [what follows its name, the remedy]
 const HEALTH = {
   'unreachable': ['is unreachable.', 'Check that it is running, and read its log.'],
+  'waiting': ['runs, but waits to rejoin.', 'It needs a leader to admit it. Its log says more.'],
   'not started': ['was added, but has not started.', 'Start it, or remove it with: stratactl member remove'],
   'damaged': ['has found damage in its database.', 'Its log has the location. Replace the member, on another disk.'],
   'disk full': ['rejects puts because a disk is full.', 'Free some space; its log names the disk.'],
@@ -68,6 +69,14 @@ function archiveProblems(view) {
   return found;
 }
 
+function quorumProblems(view) {
+  const voters = view.members.filter(({learner}) => !learner);
+  const running = voters.filter(({silent}) => !silent).length;
+  if (view.leader || 2 * running > voters.length) return [];
+  return [{text: `The quorum is lost: only ${running} of ${voters.length} voters can vote.`,
+           todo: 'Start the missing members. If a majority is permanently lost: stratactl cluster recover'}];
+}
+
 export function problems(view) {
   const found = view.alarms.map(({type, member}) => {
     const [text, todo] = ALARMS[type] || [`Alarm ${type}.`, ''];
@@ -82,5 +91,5 @@ export function problems(view) {
     found.push({text: `${percent(used)} of the quota is used.`,
                 todo: 'Puts are rejected at 100%. Compact, delete keys, or raise the quota.'});
   }
-  return [...found, ...archiveProblems(view)];
+  return [...quorumProblems(view), ...found, ...archiveProblems(view)];
 }

@@ -130,6 +130,15 @@ class Clustered(unittest.TestCase):
         wait_event(page, " was added as a learner$")
         wait_row(page, ".members", " learner not started ")
 
+        for member in members.members:
+            if member is not leader:
+                member.kill()
+        shutil.rmtree(lost.data_dir)
+        lost.launch()
+        page.wait_text(".problems", f"{lost.name} runs, but waits to rejoin.")
+        page.wait_text(".problems", "The quorum is lost: only 1 of 3")
+        page.wait_text(".problems", "stratactl cluster recover")
+
     def test_with_an_etcd_member(self) -> None:
         members = self.enterContext(Cluster([STRATAD, STRATAD, ETCD]))
         ours, other, etcd = members.members

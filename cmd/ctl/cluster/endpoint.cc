@@ -5,6 +5,7 @@
 #include "base/wire.h"
 #include "cmd/ctl/cluster/endpoints.h"
 #include "cmd/ctl/cluster/health.h"
+#include "cmd/ctl/cluster/survivors.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 
@@ -42,8 +43,24 @@ StatusOr<etcdserverpb::StatusResponse> StatusWithArchiveError(
   return status;
 }
 
+// Without a quorum, a login and the list of members fail too.
+void ExplainStatuses(Context& context,
+                     const std::vector<EndpointStatus>& statuses,
+                     bool needed_quorum) {
+  if (context.program == "etcdctl") return;
+  std::vector<std::string> suspects;
+  for (const auto& [endpoint, status] : statuses) {
+    if (status.leader() != 0) return;
+    suspects.push_back(endpoint);
+  }
+  if (statuses.empty() && needed_quorum) suspects = context.client.endpoints;
+  ReportLostQuorum(context, suspects);
+}
+
 line::Outcome Statuses(Context& context, bool cluster) {
-  ASSIGN_OR_RETURN(const auto endpoints, Endpoints(context, cluster));
+  auto listed = Endpoints(context, cluster);
+  if (!listed.ok()) ExplainStatuses(context, {}, /*needed_quorum=*/true);
+  ASSIGN_OR_RETURN(const auto endpoints, std::move(listed));
   std::vector<EndpointStatus> statuses;
   for (const std::string& endpoint : endpoints) {
     const auto answer = StatusWithArchiveError(context, endpoint);
@@ -55,6 +72,7 @@ line::Outcome Statuses(Context& context, bool cluster) {
     }
   }
   RETURN_IF_ERROR(context.output->Statuses(statuses));
+  ExplainStatuses(context, statuses, !context.client.user.empty());
   const bool all = statuses.size() == endpoints.size();
   return line::Outcome::Silently(
       static_cast<int>(all ? line::Exit::kOk : line::Exit::kError));

@@ -1,0 +1,283 @@
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <map>
+#include <memory>
+#include <ostream>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/random.h"
+#include "base/strings.h"
+#include "cmd/ctl/cluster/survivors.h"
+#include "cmd/ctl/command.h"
+#include "cmd/ctl/commands.h"
+#include "cmd/ctl/live/patience.h"
+#include "cmd/ctl/output/table.h"
+
+namespace strata::ctl {
+namespace {
+
+struct RecoverOptions {
+  std::string member = {};
+  bool dry_run = false;
+  bool yes = false;
+  Duration wait = std::chrono::minutes(5);
+};
+
+using Survivors = std::vector<Survivor>;
+
+const Survivor* FindSurvivor(const Survivors& survivors, MemberId id) {
+  const auto found = std::ranges::find(survivors, id, &Survivor::id);
+  return found == survivors.end() ? nullptr : &*found;
+}
+
+// Why the cluster cannot continue from `survivor`; empty if it can.
+std::string WhyUnfit(const Survivor& survivor) {
+  if (!survivor.damage.empty()) return "damaged";
+  const bool joined = std::ranges::count(survivor.members, survivor.id,
+                                         &snapshot::MemberRecord::id) > 0;
+  return joined ? "" : "still joining";
+}
+
+// The voters of `chosen`, and how many of them are fit survivors.
+struct VoterCount {
+  size_t all = 0;
+  size_t fit = 0;
+};
+
+VoterCount CountVoters(const Survivors& survivors, const Survivor& chosen) {
+  VoterCount count;
+  for (const snapshot::MemberRecord& member : chosen.members) {
+    if (member.is_learner) continue;
+    ++count.all;
+    const Survivor* const survivor = FindSurvivor(survivors, member.id);
+    if (survivor != nullptr && WhyUnfit(*survivor).empty()) ++count.fit;
+  }
+  return count;
+}
+
+Status CheckQuorumIsLost(const Survivors& survivors) {
+  for (const Survivor& survivor : survivors) {
+    if (survivor.leader == MemberId()) continue;
+    return FailedPreconditionError(
+        survivor.name +
+        " has a leader, so the cluster has a quorum and needs no recovery. If "
+        "members have only just failed, try again in a few seconds");
+  }
+  const VoterCount voters = CountVoters(survivors, survivors.front());
+  if (voters.fit <= voters.all / 2) return Status::Ok();
+  return FailedPreconditionError(
+      std::to_string(voters.fit) + " of " + std::to_string(voters.all) +
+      " voters run, which is a quorum. If they elect no leader, check their "
+      "logs and the network between them, or stop those that you give up");
+}
+
+// The best survivor, or the one that the user has named.
+StatusOr<const Survivor*> ChooseSurvivor(const Survivors& survivors,
+                                         const std::string& name) {
+  for (const Survivor& survivor : survivors) {
+    if (WhyUnfit(survivor).empty() && (name.empty() || name == survivor.name ||
+                                       name == HexId(survivor.id.value()))) {
+      return &survivor;
+    }
+  }
+  return FailedPreconditionError(
+      name.empty()
+          ? "every survivor is damaged or has no data yet; restore a backup "
+            "(docs/operate.md#recovery)"
+          : "--member " + name + " is not a survivor with intact data");
+}
+
+void PrintSurvivors(const Survivors& survivors, std::ostream& out) {
+  std::vector<Row> rows;
+  bool has_best = false;
+  for (const Survivor& one : survivors) {
+    std::string state = WhyUnfit(one);
+    if (state.empty())
+      state = std::exchange(has_best, true) ? "intact" : "best";
+    rows.push_back(
+        {one.name, HexId(one.id.value()), std::to_string(one.last_term),
+         std::to_string(one.last_index), std::to_string(one.revision), state});
+  }
+  const Survivor& first = survivors.front();
+  for (const snapshot::MemberRecord& member : first.members) {
+    if (FindSurvivor(survivors, member.id) != nullptr) continue;
+    const bool runs = std::ranges::count(first.connected, member.id) > 0;
+    rows.push_back({member.name, HexId(member.id.value()), "?", "?", "?",
+                    runs ? "runs; add it to --endpoints" : "missing"});
+  }
+  out << DrawTable({"name", "id", "log term", "log index", "revision", "state"},
+                   rows, TableStyle::kUnwrapped);
+}
+
+void PrintConsequences(const Survivors& survivors, const Survivor& chosen,
+                       std::ostream& out) {
+  out << chosen.name << " becomes a cluster of one, with its log up to entry "
+      << chosen.last_index << ".\n"
+      << "Writes after revision " << chosen.revision
+      << " may be lost, even if they were acknowledged.\n";
+  const Survivor& first = survivors.front();
+  if (first.last_term != chosen.last_term ||
+      first.last_index != chosen.last_index) {
+    out << first.name << " has later log entries, up to " << first.last_index
+        << ", which WILL be lost.\n";
+  }
+  out << "Their revisions are then used again, so restart clients that watch "
+         "or cache.\n"
+         "Make sure that the missing members are down, and not merely cut "
+         "off.\n"
+         "The other survivors set their files aside and rejoin.\n"
+      << std::flush;
+}
+
+Status ConfirmRecovery(Context& context, const Survivor& chosen) {
+  *context.err << "Recover the cluster from " << chosen.name << "? [y/N] "
+               << std::flush;
+  std::string answer;
+  if (!std::getline(*context.in, answer)) *context.err << "\n";
+  answer = Lower(Trimmed(answer));
+  if (answer == "y" || answer == "yes") return Status::Ok();
+  return FailedPreconditionError(
+      "not confirmed, so nothing was changed; --yes skips the question");
+}
+
+// The members that any survivor knows, as for --initial-cluster.
+StatusOr<std::string> ListOfMembers(const Survivors& survivors) {
+  std::map<std::string, MemberId> named;
+  std::set<std::string> urls;
+  std::vector<std::string> pairs;
+  for (const Survivor& survivor : survivors) {
+    if (named.emplace(survivor.name, survivor.id).second) continue;
+    return FailedPreconditionError("two survivors are named " + survivor.name +
+                                   "; restart one with another --name");
+  }
+  for (const Survivor& survivor : survivors) {
+    for (const snapshot::MemberRecord& member : survivor.members) {
+      const Survivor* const running = FindSurvivor(survivors, member.id);
+      const std::string& name =
+          running != nullptr ? running->name : member.name;
+      if (name.empty() ||
+          named.emplace(name, member.id).first->second != member.id)
+        continue;
+      named[name] = MemberId();  // the most recent log has the current URLs
+      for (const std::string& url : member.peer_urls) {
+        if (urls.insert(url).second) pairs.push_back(name + "=" + url);
+      }
+    }
+  }
+  return JoinCommas(pairs);
+}
+
+// The chosen member is last: by then the others have left the old cluster.
+Status OrderRecovery(Context& context, const Survivors& survivors,
+                     const Survivor& chosen) {
+  std::array<char, 8> random = {};
+  Random::FillFromSystem(random);
+  server::rejoin::RecoverRequest order{.id = HexId(LoadBig64(random.data())),
+                                       .from = chosen.name,
+                                       .token = chosen.token};
+  ASSIGN_OR_RETURN(order.initial_cluster, ListOfMembers(survivors));
+  std::vector<std::string> waiting;
+  const auto send = [&](const Survivor& survivor) {
+    order.member = survivor.id;
+    order.last_index = survivor.last_index;
+    const Status sent = CallRecover(context, survivor.endpoint, order).status();
+    if (sent.ok()) return Status::Ok();
+    return Status(
+        sent.code(),
+        survivor.name + " did not confirm the recovery: " + sent.message() +
+            (waiting.empty()
+                 ? ""
+                 : ". Restart " + JoinCommas(waiting) +
+                       ", whose data is unchanged, before you try again"));
+  };
+  for (const Survivor& survivor : survivors) {
+    if (survivor.id == chosen.id) continue;
+    RETURN_IF_ERROR(send(survivor));
+    waiting.push_back(survivor.name);
+  }
+  return send(chosen);
+}
+
+// Waits until `chosen` leads, and all survivors are its members.
+Status AwaitRecovery(Context& context, const Survivors& survivors,
+                     const Survivor& chosen, Duration wait) {
+  std::string late = chosen.name;
+  for (const Patience patience(wait); patience.Pause();) {
+    const StatusOr<Survivor> now = CallRecover(context, chosen.endpoint);
+    if (!now.ok() || now->leader == MemberId()) continue;
+    if (now->history == chosen.history) {
+      return FailedPreconditionError("nothing was changed, because " +
+                                     chosen.name +
+                                     " found a leader when it restarted");
+    }
+    const auto missing =
+        std::ranges::find_if(survivors, [&](const Survivor& survivor) {
+          return std::ranges::none_of(now->members, [&](const auto& member) {
+            return member.name == survivor.name && !member.becomes_voter;
+          });
+        });
+    if (missing == survivors.end()) return Status::Ok();
+    late = missing->name;
+  }
+  return UnavailableError("the recovery continues, but " + late +
+                          " is not back within --wait; see its log");
+}
+
+Status RecoverCluster(Context& context, const RecoverOptions& options) {
+  ASSIGN_OR_RETURN(const Survivors survivors, FindSurvivors(context));
+  RETURN_IF_ERROR(CheckQuorumIsLost(survivors));
+  PrintSurvivors(survivors, *context.out);
+  ASSIGN_OR_RETURN(const Survivor* const chosen,
+                   ChooseSurvivor(survivors, options.member));
+  PrintConsequences(survivors, *chosen, *context.out);
+  if (options.dry_run) return Status::Ok();
+  if (!options.yes) RETURN_IF_ERROR(ConfirmRecovery(context, *chosen));
+  RETURN_IF_ERROR(OrderRecovery(context, survivors, *chosen));
+  RETURN_IF_ERROR(AwaitRecovery(context, survivors, *chosen, options.wait));
+  *context.out
+      << "The cluster is recovered from " << chosen->name
+      << ". Missing members rejoin when they run with --auto-rejoin.\n";
+  if (!chosen->auto_rejoin) {
+    *context.out
+        << "The survivors act as if they had that flag until they exit.\n";
+  }
+  return Status::Ok();
+}
+
+}  // namespace
+
+void AddCluster(Command* root) {
+  const auto options = std::make_shared<RecoverOptions>();
+  Command* const recover =
+      root->Add("cluster <command>", "Recovers from a lost quorum",
+                Group::kCluster)
+          ->Add("recover", "Continues from the best survivor of a lost quorum");
+  recover->flags.Add("member", &options->member,
+                     "Continue from this member instead of the best");
+  recover->flags.Add("dry-run", &options->dry_run,
+                     "Show the survivors, and change nothing");
+  recover->flags.Add("yes,y", &options->yes, "Do not ask for confirmation");
+  recover->flags.Add("wait", &options->wait,
+                     "How long to wait for the survivors to rejoin");
+  recover->notes =
+      "Use it only if a majority is permanently lost. It shows each "
+      "survivor's\n"
+      "log position and what may be lost, and asks before it makes one member "
+      "a\n"
+      "cluster of one, which the others rejoin. Example\n"
+      "  cluster recover --endpoints a:2379,b:2379";
+  recover->run = [options](Context& context) -> line::Outcome {
+    if (!context.arguments.empty()) {
+      return line::Outcome::BadArguments(
+          "cluster recover takes no arguments; name a member with --member");
+    }
+    return SuggestUser(RecoverCluster(context, *options));
+  };
+}
+
+}  // namespace strata::ctl

@@ -1,0 +1,285 @@
+"""What operators do after a disaster, with real processes: recovery_test.py STRATAD STRATACTL [TEST...]"""
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import unittest
+
+HERE = pathlib.Path(os.path.abspath(__file__)).parent
+sys.path[:0] = [str(HERE.parent / "harness")]
+
+import cluster
+import server
+from cluster import Cluster, Member
+
+STRATAD, STRATACTL = map(os.path.abspath, sys.argv[1:3])
+PATIENCE_S = 90
+QUICK = ["--heartbeat-interval=30", "--election-timeout=300"]
+REJOIN = "--auto-rejoin"
+ROOT = "--user=root:secret"
+
+
+def run(*command: str, answer: str = "") -> subprocess.CompletedProcess[str]:
+    return subprocess.run(command, input=answer, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          env=server.clean_environment(), check=False, timeout=2 * PATIENCE_S)
+
+
+def ctl(member: Member, *arguments: str, answer: str = "") -> subprocess.CompletedProcess[str]:
+    return run(STRATACTL, f"--endpoints={member.endpoint}", *arguments, answer=answer)
+
+
+def must(member: Member, *arguments: str) -> str:
+    """Retries until the command succeeds."""
+    def attempt() -> subprocess.CompletedProcess[str] | None:
+        done = ctl(member, *arguments)
+        return None if done.returncode else done
+    return str(cluster.wait(" ".join(arguments), attempt, PATIENCE_S, member.log_tail).stdout).strip()
+
+
+def value(member: Member, key: str, *flags: str) -> str:
+    return must(member, "get", key, "--print-value-only", *flags)
+
+
+def logs(member: Member, text: str) -> None:
+    member.wait(f"logs {text!r}", lambda: text in member.log(), PATIENCE_S)
+
+
+def launch(members: list[Member], *flags: str) -> None:
+    for member in filter(Member.running, members):
+        member.kill()
+    for member in members:
+        member.flags = [*member.flags, *flags]
+        member.log_path.write_text("")
+        member.launch()
+
+
+def wipe(*members: Member) -> None:
+    for member in members:
+        member.kill()
+        shutil.rmtree(member.data_dir, ignore_errors=True)
+
+
+def enable_auth(member: Member) -> None:
+    must(member, "user", "add", "root:secret")
+    must(member, "user", "grant-role", "root", "root")
+    must(member, "auth", "enable")
+
+
+class RecoveryTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = server.scratch("strata-recovery-")
+        self.addCleanup(shutil.rmtree, self.root)
+        (self.root / "archive").mkdir()
+        self.url = f"file://{self.root}/archive"
+        self.archiving = [f"--archive-url={self.url}", "--archive-interval=20ms"]
+
+    def unstarted(self, size: int, *flags: str) -> list[Member]:
+        some = Cluster([STRATAD] * size, [*QUICK, *flags], level=None)
+        self.addCleanup(some.close)
+        return list(some.members)
+
+    def started(self, size: int, *flags: str) -> list[Member]:
+        members = self.unstarted(size, *flags)
+        launch(members)
+        must(members[0], "put", "key", "first")
+        self.check_one_cluster(members, "first")
+        return members
+
+    def check_one_cluster(self, members: list[Member], expected: str, *flags: str) -> None:
+        self.assertEqual([value(member, "key", *flags) for member in members], [expected] * len(members))
+        for member in members:
+            listed = json.loads(must(member, "member", "list", "-w", "json", *flags))["members"]
+            self.assertCountEqual([one["peerURLs"][0] for one in listed], [one.peer_url for one in members])
+
+    def check_refuses(self, member: Member, reason: str, *flags: str) -> None:
+        launch([member], *flags)
+        self.assertEqual(member.process.wait(PATIENCE_S), 1)
+        self.assertIn(reason, member.log())
+        self.assertFalse((member.data_dir / "member/wal").exists())
+
+    def test_the_command_continues_from_the_best_survivor(self) -> None:
+        behind, best, emptied, old = members = self.started(4)
+        must(best, "user", "add", "reader:secret")
+        enable_auth(behind)
+        self.assertIn("quorum", ctl(best, "cluster", "recover", "--yes", ROOT).stdout)
+        behind.kill()
+        must(best, "put", "key", "last", ROOT)
+        wipe(emptied)
+        old.kill()
+        launch([behind, best])
+        for member in behind, best:
+            logs(member, "reaches 2 of 4 voters")
+        self.assertIn("stratactl cluster recover", best.log())
+        self.assertIn("the quorum is lost", ctl(best, "endpoint", "status", ROOT, "--command-timeout=1s").stdout)
+
+        for flags, answer, refusal in (([], "y", "pass --user"), (["--user=root:wrong"], "y", "authentication failed"),
+                                       (["--user=reader:secret"], "y", "permission denied"),
+                                       ([ROOT], "", "not confirmed"), ([ROOT, "--member=m0"], "n", "WILL be lost"),
+                                       ([ROOT, "--member=m3"], "y", "not a survivor")):
+            done = ctl(behind, "cluster", "recover", *flags, answer=answer)
+            self.assertIn(refusal, done.stdout)
+            self.assertNotEqual(done.returncode, 0)
+        self.assertRegex(must(behind, "cluster", "recover", "--dry-run", "--yes", ROOT),
+                         r"m1 .* best \|\n.* m0 .* intact \|\n.* missing ")
+        self.assertNotIn("restarting", behind.log() + best.log())
+
+        done = ctl(behind, "cluster", "recover", ROOT, f"--wait={PATIENCE_S}s", answer="y\n")
+        self.assertEqual(done.returncode, 0, done.stdout + behind.log_tail() + best.log_tail())
+        launch([emptied, old], REJOIN)
+        self.check_one_cluster(members, "last", ROOT)
+        for member in behind, old:
+            self.assertTrue((member.data_dir / "member/set-aside/1/wal").exists())
+        wipe(behind)
+        launch([behind], REJOIN)
+        logs(behind, "needs a verified peer certificate")
+
+    def test_a_recovery_keeps_entries_that_are_not_known_to_be_committed(self) -> None:
+        members = self.started(2, "--election-timeout=2000")
+        follower, leader = sorted(members, key=lambda member: member.status()["leader"] == member.id())
+        follower.kill()
+        self.assertNotEqual(ctl(leader, "put", "key", "last", "--command-timeout=1s").returncode, 0)
+        launch([leader], REJOIN, f"--recover-from={leader.name}", "--recovery-id=1")
+        self.check_one_cluster([leader], "last")
+
+    def test_force_new_cluster_acts_once(self) -> None:
+        forced, emptied, old = members = self.started(3)
+        forced.stop()
+        wipe(emptied)
+        old.kill()
+        launch([forced], REJOIN, "--force-new-cluster")
+        self.check_one_cluster([forced], "first")
+        launch([emptied], REJOIN, "--force-new-cluster")
+        launch([old], REJOIN)
+        self.check_one_cluster(members, "first")
+        launch(members)
+        self.check_one_cluster(members, "first")
+        self.assertIn("ignoring --force-new-cluster", forced.log())
+
+        forced.flags.remove("--force-new-cluster")
+        launch([forced])
+        logs(forced, "ready to serve")
+        wipe(emptied, old)
+        launch([forced], "--force-new-cluster")
+        self.check_one_cluster([forced], "first")
+        (forced.data_dir / "member/recovery").write_text("{}")
+        launch([forced])
+        logs(forced, "member/recovery is damaged")
+
+    def test_copied_volumes_become_a_cluster_once(self) -> None:
+        originals = self.started(3)
+        copies = self.unstarted(3, REJOIN, "--recover-from=m1", "--recovery-id=copy")
+        originals[2].kill()
+        for copy in copies:
+            shutil.copytree(originals[2].data_dir, copy.data_dir, dirs_exist_ok=True)
+        must(originals[0], "put", "key", "first")
+        launch([originals[2]], REJOIN, "--recover-from=m2", "--recovery-id=needless")
+        logs(originals[2], "needs no recovery")
+        launch(copies[::2])
+        logs(copies[0], "m1 has not recovered the cluster yet")
+        launch([copies[1]])
+        self.check_one_cluster(copies, "first")
+        must(copies[0], "put", "key", "staged")
+        self.check_one_cluster(originals, "first")
+        wipe(*originals)
+
+        for copy in copies[::2]:
+            logs(copy, "has caught up")
+        wipe(copies[1])
+        launch([copies[1]])
+        logs(copies[1], "has caught up")
+        launch(copies)
+        self.check_one_cluster(copies, "staged")
+        self.assertNotIn("forcing", copies[1].log())
+
+    def test_empty_members_wait_beside_their_archive_or_restore_it(self) -> None:
+        members = self.unstarted(3, *self.archiving)
+        launch(members[:2])
+        cluster.wait("a base", lambda: any(self.root.rglob("*.base")), PATIENCE_S)
+        launch(members[2:])  # a late founder is not refused
+        enable_auth(members[2])
+        must(members[2], "put", "key", "first", ROOT)
+        for member in members:
+            member.stop()
+        wipe(*members)
+        self.check_refuses(members[0], f"stratautl archive restore {self.url}")
+
+        (self.root / "archive").rename(self.root / "away")
+        launch(members, REJOIN)
+        logs(members[0], "cannot tell whether the archive has data")
+        (self.root / "away").rename(self.root / "archive")
+        logs(members[0], f"stratautl archive restore {self.url}")
+        launch(members, "--archive-bootstrap=restore")
+        self.check_one_cluster(members, "first", ROOT)
+        self.assertIn("user name is empty", ctl(members[1], "put", "key", "anyone").stdout)
+
+    def test_a_point_that_stays_in_the_flags_is_not_restored_again(self) -> None:
+        member, = members = self.started(1, *self.archiving)
+        must(member, "put", "key", "mistake")
+        member.stop()
+        wipe(member)
+        launch(members, f"--restore-archive={self.url}", "--restore-to-revision=2")
+        self.check_one_cluster(members, "first")
+        must(member, "put", "key", "last")
+        member.stop()
+        wipe(member)
+        self.check_refuses(member, "may be outdated", "--archive-bootstrap=restore")
+        launch(members, "--restore-archive=", "--restore-to-revision=")
+        self.check_one_cluster(members, "last")
+
+    def test_a_cluster_starts_from_a_snapshot_of_etcd(self) -> None:
+        snapshot = self.root / "snapshot"
+        with server.Server(server.ETCD) as etcd:
+            etcd.must("put", "key", "first")
+            etcd.must("snapshot", "save", str(snapshot))
+        (self.root / "cut").write_bytes(snapshot.read_bytes()[:5000])
+        single, = self.unstarted(1)
+        self.check_refuses(single, "cannot restore", f"--restore-snapshot={self.root}/cut")
+
+        members = self.unstarted(2, REJOIN, f"--restore-snapshot={snapshot}")
+        members[0].flags.append(f"--wal-dir={self.root}/wal")
+        launch(members)
+        self.check_one_cluster(members, "first")
+        self.assertIn("compacted", ctl(members[0], "get", "key", "--rev=2").stdout)
+        must(members[0], "put", "key", "last")
+
+        # As after a crash between the commit of a restore and its last rename.
+        members[0].kill()
+        (members[0].data_dir / "member/restored/member").mkdir(parents=True)
+        (members[0].data_dir / "member/snap").rename(members[0].data_dir / "member/restored/member/snap")
+        (self.root / "wal").rename(self.root / "wal.restored")
+        launch(members)
+        self.check_one_cluster(members, "last")
+
+    def test_a_new_cluster_at_a_reused_address_is_not_absorbed(self) -> None:
+        old = self.started(3, REJOIN)
+        wipe(old[2])
+        single, = self.unstarted(1, REJOIN)
+        new = self.unstarted(3, REJOIN)
+        new[2].peer_port = single.peer_port = old[2].peer_port
+        single.initial = Cluster.initial_cluster([single])
+        launch([single])
+        logs(single, "knows this peer URL as member m2")
+        single.kill()
+        for member in new:
+            member.initial = Cluster.initial_cluster(new)
+        launch(new)
+        self.check_one_cluster(new, "")
+
+    def test_wrong_flags_are_refused(self) -> None:
+        for flags, reason in (("--recover-from=a", "require each other"),
+                              ("--recover-from=a --recovery-id=1", "requires --auto-rejoin"),
+                              ("--archive-bootstrap=restore", "requires --archive-url"),
+                              ("--archive-bootstrap=yes", "refuse, restore or ignore"),
+                              ("--restore-to-revision=0", "at least 1"),
+                              ("--restore-to-revision=2", "require --restore-archive"),
+                              ("--restore-snapshot=a --restore-archive=file:///b", "only one of"),
+                              ("--restore-snapshot=a --initial-cluster=b=http://127.0.0.1:1", "with --auto-rejoin")):
+            done = run(STRATAD, "--check-config", f"--data-dir={self.root}/data", *flags.split())
+            self.assertIn(reason, done.stdout)
+            self.assertNotEqual(done.returncode, 0)
+
+
+if __name__ == "__main__":
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
