@@ -9,6 +9,7 @@ happens there:
     <!-- test: full -->      puts until the quota is used
     <!-- test: serve -->     a single member named "default" starts, as by `make run`
     <!-- test: failover -->  the leader is killed and restarted; strata.log is its successor's log
+    <!-- test: archived -->  the members restart with the archive /backup/archive, and fill it
     <!-- test: s3 -->        s3.example serves my-bucket; without MinIO the block is skipped
 """
 import os
@@ -24,6 +25,7 @@ import time
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE.parent / "harness"), str(HERE.parent / "checks")]
 
+import cluster
 import console
 import docs_check
 import private_network
@@ -127,12 +129,21 @@ class World:
             self.variables["ETCDCTL_ENDPOINTS"] = self.here(LOCAL)
         elif what == "failover":
             self.fail_over()
+        elif what == "archived":
+            self.archive()
         elif what == "s3":
             self.serve_s3()
         for name in names:
             self.end(name, signal.SIGKILL if what == "lost" else signal.SIGTERM)
             if what == "lost":
                 shutil.rmtree(self.root / "data" / name)
+
+    def archive(self) -> None:
+        (self.root / "backup/archive").mkdir()
+        for process in list(self.running.values()):
+            assert isinstance(process.args, list)
+            self.launch([*process.args, self.here("--archive-url=file:///backup/archive")])
+        cluster.wait("a base", lambda: any(self.root.glob("backup/archive/**/*.base")), 60)
 
     def serve_s3(self) -> None:
         self.s3 = s3_server.S3Server()
