@@ -4,6 +4,7 @@
 #include <chrono>
 #include <future>
 #include <utility>
+#include <vector>
 
 #include "archive/restore/restore.h"
 #include "base/posix/environment.h"
@@ -62,6 +63,11 @@ StatusOr<bool> WasRestoredBefore(const archive::Archive& archive,
         return parent.cluster != ClusterId() && !timeline.bases.empty() &&
                (relative || parent.position.revision == plan->end.revision);
       });
+}
+
+void LogClearedAlarms(const std::vector<std::string>& alarms, Logger* logger) {
+  if (alarms.empty()) return;
+  logger->Warn(std::string(Trimmed(server::ClearedAlarmsNote(alarms))));
 }
 
 Status ArchiveHasDataError(const std::string& url) {
@@ -247,12 +253,17 @@ Status FirstData::RestoreSnapshot(server::RestoreOptions member) const {
   }
   ASSIGN_OR_RETURN(const server::RestoredMember made,
                    server::RestoreSnapshot(options_.env, member, logger_));
+  LogClearedAlarms(made.cleared_alarms, logger_);
   logger_->Info("restored the snapshot", {{"revision", made.revision.value()}});
   return Status::Ok();
 }
 
 Status FirstData::RestoreArchive(const RestoreSource& source,
                                  const server::RestoreOptions& member) const {
+  if (source.to_time.value_or(0) > loop_->WallNow()) {
+    return InvalidArgumentError(
+        "--restore-to-time is in the future; check the time zone");
+  }
   const archive::Archive& from =
       (source.archive == options_.archive.url ? own_ : given_)->archive;
   ASSIGN_OR_RETURN(const archive::Catalog catalog, archive::ReadCatalog(from));
@@ -280,6 +291,7 @@ Status FirstData::RestoreArchive(const RestoreSource& source,
   ASSIGN_OR_RETURN(
       const archive::Restored restored,
       archive::RestoreDataDir(from, plan, revision, member, replay));
+  LogClearedAlarms(restored.cleared_alarms, logger_);
   logger_->Info("restored the archive",
                 {{"timeline", archive::TimelineText(plan.timeline)},
                  {"point", archive::PositionText(restored.position)},
