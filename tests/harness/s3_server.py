@@ -33,13 +33,14 @@ DOMAIN = "s3.test"
 class S3Server:
     """Serves TLS with a certificate from its own authority. Its objects survive kill() and start()."""
 
-    def __init__(self, port=None, region=REGION):
+    def __init__(self, port=None, region=REGION, settings=None):
         if [name for _, name in socket.if_nameindex()] != ["lo"]:
             raise server.ServerError("MinIO runs only in a network with nothing but loopback: see private_network.py")
         self.directory = server.scratch("s3-")
         self.port = port or server.free_port()
         self.endpoint = f"https://127.0.0.1:{self.port}"
         self.region = region
+        self.settings = settings or {}  # more of MinIO's variables
         self.process = None
         self.authority = certificates.Authority(self.directory / "ca")
         pair = self.authority.issue("s3", hosts=["127.0.0.1", DOMAIN, "*." + DOMAIN])
@@ -71,7 +72,7 @@ class S3Server:
     def start(self, timeout_s=120):
         environment = {"HOME": str(self.directory), "MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY,
                        "MINIO_SITE_REGION": self.region, "MINIO_DOMAIN": DOMAIN, "MINIO_BROWSER": "off",
-                       "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off"}
+                       "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off", **self.settings}
         with open(self.directory / "log", "ab") as log:
             self.process = subprocess.Popen(
                 [MINIO, "server", "--address", f"127.0.0.1:{self.port}", "--certs-dir", self.directory / "certs",
