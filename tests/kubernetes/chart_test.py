@@ -1,4 +1,5 @@
 """What Helm makes of the chart, without a cluster."""
+import base64
 import json
 import os
 import pathlib
@@ -20,6 +21,9 @@ EVERYTHING = {"tls": {"source": "certManager"}, "auth": {"enabled": True, "passw
               "monitoring": {"serviceMonitor": True, "alerts": True}}
 ARCHIVE = {"archive": {"url": "s3://b/$(POD_NAME)", "keySecret": "k", "restore": {"url": "s3://old"},
                        "s3": {"credentialsSecret": "c", "caSecret": "a", "endpoint": "https://[::1]:9000"}}}
+RELEASED = HERE / "testdata/released-chart.tgz"  # `helm package` of d6c9c407
+SNAPSHOT = {"snapshot": {"volumeClaim": "old", "path": "a b/etcd.db"}}
+RECOVERY = {"recovery": {"member": "strata-1", "id": 20260301}, "repair": "always"}
 NO_TLS = {"tls": {"source": "none"}}
 
 
@@ -31,13 +35,14 @@ def helm(*arguments: str | pathlib.Path, values: dict) -> "subprocess.CompletedP
 @conda.needed
 class ChartTest(unittest.TestCase):
 
-    def render(self, values: dict, release: str = "strata", namespace: str = "default") -> dict[str, dict]:
-        done = helm("template", release, CHART, "--namespace", namespace, values=values)
+    def render(self, values: dict, release: str = "strata", namespace: str = "default",
+               chart: pathlib.Path = CHART) -> dict[str, dict]:
+        done = helm("template", release, chart, "--namespace", namespace, values=values)
         self.assertEqual(0, done.returncode, done.stderr)
         return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(done.stdout) if one}
 
     def test_lint(self) -> None:
-        for values in ({}, NO_TLS, EVERYTHING, ARCHIVE):
+        for values in ({}, NO_TLS, EVERYTHING, ARCHIVE, {**NO_TLS, **SNAPSHOT, "repair": "always"}):
             done = helm("lint", "--strict", CHART, values=values)
             self.assertEqual(0, done.returncode, done.stdout + done.stderr)
 
@@ -51,9 +56,17 @@ class ChartTest(unittest.TestCase):
                                 ({"archive": {"url": "s3://b"}}, "needs archive.s3.credentialsSecret"),
                                 ({"archive": {"url": "file:///a"}}, "needs archive.volumeClaim"),
                                 ({"archive": {"restore": {"extraArgs": ["--x"]}}}, "needs archive.restore.url"),
+                                ({"archive": {"url": "file:///a", "volumeClaim": "data-strata-0"}}, "member's volume"),
+                                ({"recovery": {"member": "strata-3", "id": "a"}}, "must be one of strata-0,"),
+                                ({"recovery": {"member": "strata-0"}}, "needs recovery.id"),
+                                ({"snapshot": {"path": "a"}}, "set both"), ({**SNAPSHOT, **ARCHIVE}, "not both"),
+                                ({**SNAPSHOT, **RECOVERY}, "unset it to restore"),
+                                *(({"extraArgs": [flag]}, "extraArgs cannot have " + flag) for flag in (
+                                    "--force-new-cluster", "--force-new-cluster=1", "--auto-rejoin=false", "--name=a",
+                                    "--initial-cluster=a", "--recover-from=a", "--restore-snapshot=a")),
                                 ({**EVERYTHING, **NO_TLS}, "auth.enabled needs TLS")):
             with self.subTest(values):
-                done = helm("template", "strata", CHART, values=values)
+                done = helm("template", "strata", CHART, values={**NO_TLS, **values})
                 self.assertNotEqual(0, done.returncode)
                 self.assertIn(message, done.stderr)
         self.assertIn("choose another release name", helm("template", "a.b", CHART, values=NO_TLS).stderr)
@@ -98,14 +111,13 @@ class ChartTest(unittest.TestCase):
                          [one["spec"]["issuerRef"] for one in own.values() if "cert-manager" in one["apiVersion"]])
 
     def archive_pods(self, values: dict) -> list[dict]:
-        """The pods of the members, of the verification and of the restore."""
+        """The pods of the members and of the verification."""
         objects = self.render({**NO_TLS, **values})
         return [one["spec"]["template"]["spec"] for one in (
-            objects["StatefulSet/strata"], objects["CronJob/strata-verify"]["spec"]["jobTemplate"],
-            objects["Job/strata-restore"])]
+            objects["StatefulSet/strata"], objects["CronJob/strata-verify"]["spec"]["jobTemplate"])]
 
     def test_every_pod_of_an_archive_mounts_its_secrets(self) -> None:
-        urls = ("--archive-url=s3://b/$$(POD_NAME)", "s3://b/$$(POD_NAME)", "s3://old")
+        urls = ("--archive-url=s3://b/$$(POD_NAME)", "s3://b/$$(POD_NAME)")
         for pod, url in zip(self.archive_pods(ARCHIVE), urls):
             container, = pod["containers"]
             self.assertLessEqual({url, "--archive-s3-endpoint=https://[::1]:9000"}, set(container["args"]))
@@ -128,11 +140,68 @@ class ChartTest(unittest.TestCase):
         settings = {"s3": {"credentialsSecret": "c"}, "verify": {"enabled": False}}
         self.assertEqual(plain.keys(), self.render({**NO_TLS, "archive": {**settings, "url": "s3://b"}}).keys())
         rehearsal = self.render({**NO_TLS, "archive": {**settings, "restore": {"url": "s3://b"}}})
-        self.assertEqual(plain["StatefulSet/strata"], rehearsal["StatefulSet/strata"])
-        self.assertEqual({"Job/strata-restore", "PersistentVolumeClaim/data-strata-0"}, rehearsal.keys() - plain.keys())
-        upgrade = helm("template", "strata", CHART, "--is-upgrade", values={**NO_TLS, **ARCHIVE})
-        self.assertEqual((0, False), (upgrade.returncode, "strata-restore" in upgrade.stdout))
+        self.assertEqual(plain.keys(), rehearsal.keys())
         self.assertIn(f"CronJob/etcd{'a' * 41}-verify", self.render({**NO_TLS, **ARCHIVE}, release="etcd" + "a" * 46))
+
+    def member_flags(self, values: dict) -> list[str]:
+        pod = self.render({**NO_TLS, **values})["StatefulSet/strata"]["spec"]["template"]["spec"]
+        return pod["containers"][0]["args"]
+
+    def test_sources_become_flags(self) -> None:
+        restore = {"url": "file:///a", "extraArgs": ["--to-time=1h ago", "--keep-revision", "--write-out=json"]}
+        for values, flags in (
+                ({"archive": {"volumeClaim": "a", "restore": restore}},
+                 ["--restore-archive=file:///a", "--restore-to-time=1h ago", "--restore-keep-revision"]),
+                ({"snapshot": {**SNAPSHOT["snapshot"], "skipHashCheck": True}},
+                 ["--restore-snapshot=/mnt/snapshot/a b/etcd.db", "--restore-skip-hash-check"]),
+                (RECOVERY, ["--recover-from=strata-1", "--recovery-id=20260301"])):
+            self.assertEqual(flags, self.member_flags(values)[-len(flags):])
+
+    def test_only_members_can_touch_their_volumes(self) -> None:
+        for values in (ARCHIVE, SNAPSHOT, RECOVERY):
+            for name, one in self.render({**EVERYTHING, **values}).items():
+                if one["kind"] != "StatefulSet":
+                    self.assertNotIn("persistentvolumeclaim", json.dumps(one).lower(), name)
+
+    def test_released_values_give_the_released_objects(self) -> None:
+        flags = ["--initial-cluster-state=existing", "--force-new-cluster=false", "--auto-rejoin"]
+        values = {**EVERYTHING, "monitoring": {}, "extraArgs": flags, "archive": {**ARCHIVE["archive"], "restore": {}}}
+        objects = self.render(values)
+        del objects["ConfigMap/strata"]["data"]["used-source"]
+        del objects["StatefulSet/strata"]["spec"]["updateStrategy"]["rollingUpdate"]
+        self.assertEqual(self.render(values, chart=RELEASED), objects)
+
+    def test_a_role_and_a_kms_key(self) -> None:
+        account = {"create": True, "annotations": {"eks.amazonaws.com/role-arn": "arn"}}
+        values = {**NO_TLS, "serviceAccount": account, "archive": {"url": "s3://b", "s3": {"kmsKeyId": "alias/k"}}}
+        self.assertEqual(account["annotations"],
+                         self.render(values)["ServiceAccount/strata"]["metadata"]["annotations"])
+        for pod in self.archive_pods(values):
+            self.assertEqual("strata", pod["serviceAccountName"])
+            self.assertIn("--archive-s3-sse-kms-key-id=alias/k", pod["containers"][0]["args"])
+            self.assertNotIn("credentials", json.dumps(pod))
+
+    def test_addresses_in_the_certificate(self) -> None:
+        hosts = ["db.test", "127.0.0.9", "::1"]
+        issued = self.render({"tls": {"source": "certManager", "extraHosts": hosts}})["Certificate/strata-member"]
+        self.assertEqual(hosts, issued["spec"]["dnsNames"][-1:] + issued["spec"]["ipAddresses"][1:])
+        certificate = self.render({"tls": {"extraHosts": hosts}})["Secret/strata-member"]["data"]["tls.crt"]
+        names = containers.run("openssl", "x509", "-noout", "-ext", "subjectAltName",
+                               input=base64.b64decode(certificate).decode())
+        self.assertIn("DNS:db.test, IP Address:127.0.0.1, IP Address:127.0.0.9, IP Address:0:0:0:0:0:0:0:1", names)
+
+    def test_network_policy(self) -> None:
+        def open_ports(**settings: list) -> list[set[int]]:
+            """For a member, a hook, and another pod of the namespace."""
+            objects = self.render({**NO_TLS, "networkPolicy": {"enabled": True, **settings}})
+            pods = [objects[name]["spec"]["template"]["metadata"]["labels"]
+                    for name in ("StatefulSet/strata", "Job/strata-prune")]
+            return [{port["port"] for rule in objects["NetworkPolicy/strata"]["spec"]["ingress"]
+                     for port in rule["ports"] for peer in rule["from"] or [{"podSelector": {}}]
+                     if peer["podSelector"].get("matchLabels", {}).items() <= labels.items()} for labels in (*pods, {})]
+
+        self.assertEqual([{2379, 2380, 2381}, {2379, 2381}, {2379, 2381}], open_ports())
+        self.assertEqual([{2379, 2380}, {2379}, set()], open_ports(clients=[], metrics=[]))
 
     def test_only_clusters_that_survive_an_eviction_have_a_budget(self) -> None:
         self.assertNotIn("PodDisruptionBudget/strata", self.render({**NO_TLS, "replicas": 2}))

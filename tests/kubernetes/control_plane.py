@@ -17,6 +17,7 @@ from containers import run, wait_until
 
 Json = dict[str, Any]
 
+HOST = "kubernetes.test"  # for pods
 PORT = 6443
 IDLE_SECONDS_MAX = 30  # the API server closes an idle connection after 90
 TOKEN = "administrator"
@@ -32,7 +33,8 @@ class ControlPlane:
                  stratad_flags: Sequence[str] = ()) -> None:
         self.folder = folder
         authority = certificates.Authority(folder / "authority")
-        pair = authority.issue("server", hosts=["127.0.0.1"])
+        pair = authority.issue("server", hosts=["127.0.0.1", HOST])
+        self.ca_file = authority.cert
         self.tls = ssl.create_default_context(cafile=authority.cert)
         self.connections = threading.local()
         (folder / "tokens.csv").write_text(f"{TOKEN},admin,admin,system:masters\n")
@@ -52,6 +54,7 @@ class ControlPlane:
                    "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
                    f"--tls-cert-file={pair.cert}", f"--tls-private-key-file={pair.key}",
                    f"--token-auth-file={folder}/tokens.csv", "--service-cluster-ip-range=10.93.0.0/24",
+                   "--authorization-mode=RBAC",
                    "--service-account-issuer=test", f"--service-account-key-file={pair.cert}",
                    f"--service-account-signing-key-file={pair.key}")
         self.wait_for("/readyz")

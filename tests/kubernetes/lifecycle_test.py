@@ -1,37 +1,25 @@
 """The commands of docs/kubernetes.md, on a real API server with real controllers, under a writer.
 
 lifecycle_test.py packaging/image STATIC_PROGRAM...
-
-There is no kubelet: node.py runs the pods, and this test carries out `kubectl exec`.
 """
-import json
 import os
 import pathlib
-import re
 import shlex
 import shutil
-import subprocess
 import sys
 import threading
-import time
 import unittest
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "harness"), str(HERE.parent / "checks")]
 
 import conda
-import console
 import containers
-import docs_check
-import relay
+import manual
 import s3_server
-from control_plane import CORE, ControlPlane
+from control_plane import CORE
+from manual import CHART
 from node import Node
-
-TOOL, *PROGRAMS = (pathlib.Path(name).absolute() for name in sys.argv[1:])
-TOP = HERE.parents[1]
-PAGE = (TOP / "docs/kubernetes.md").read_text()
-CHART = "packaging/helm/strata"
 
 
 class Writer(threading.Thread):
@@ -66,49 +54,8 @@ class Writer(threading.Thread):
 
 @conda.needed
 @s3_server.needed
-class LifecycleTest(unittest.TestCase):
-
-    def setUp(self) -> None:
-        image = containers.Image(SCRATCH / "image", TOOL, PROGRAMS)
-        self.api = ControlPlane(SCRATCH / "control", image.root / "usr/local/bin/stratad")
-        self.addCleanup(self.api.close)
-        self.node = Node(SCRATCH / "node", self.api, image)
-        self.node.start()
-        self.addCleanup(self.node.close)
-        self.folder = SCRATCH / "user"
-        containers.run("mkdir", "-p", self.folder / "packaging/helm")
-        containers.run("cp", "--recursive", "--dereference", TOP / CHART, self.folder / CHART)
-        self.unread = set(re.findall(r"^#+ (.*)\n(?:(?!#).*\n)*?```console", PAGE, re.MULTILINE))
-
-    def shell(self, command: str) -> tuple[int, str]:
-        if match := re.fullmatch(r"kubectl exec (\S+) -- (.*)", command):
-            return self.node.pod(match[1]).container.execute(*shlex.split(match[2]))
-        done = subprocess.run(["bash", "-c", command], cwd=self.folder, env=self.api.environment, text=True,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        return done.returncode, done.stdout
-
-    def succeed(self, command: str) -> str:
-        start = time.monotonic()
-        status, output = self.shell(command)
-        print(f"{time.monotonic() - start:5.1f} s  {command[:120]}", flush=True)
-        self.assertEqual([], self.node.problems)
-        self.assertEqual(0, status, f"{command}: {output}")
-        self.assertNotIn("would violate PodSecurity", output)
-        return output
-
-    def follow(self, heading: str) -> None:
-        """Runs the commands of a section of the manual."""
-        self.unread.remove(heading)
-        section = re.search(rf"^#+ {heading}\n(.*?)(?=^#|\Z)", PAGE, re.MULTILINE | re.DOTALL)[1]
-        for language, _, block in docs_check.blocks(section.replace("\\\n", "")):
-            for command, expected in console.steps(block) if language == "console" else []:
-                output = self.succeed(command)
-                self.assertTrue(console.matches(expected, output.splitlines()), f"{command}: {output}")
-
-    def control(self, arguments: str) -> dict:
-        status, output = self.shell(f"kubectl exec strata-0 -- stratactl {arguments} -w json")
-        self.assertEqual(0, status, output)
-        return json.loads(output)
+class LifecycleTest(manual.ManualTest):
+    unread = manual.SECTIONS - manual.RECOVERY_SECTIONS
 
     def check_members(self, count: int) -> dict[str, int]:
         """Exactly the first `count` pods are voters, and each has every acknowledged write. Returns their ids."""
@@ -143,8 +90,8 @@ class LifecycleTest(unittest.TestCase):
             self.check_upgrade(self.check_lost_volume(ids))
             self.writer.close()
             print(f"{len(self.writer.acknowledged)} writes acknowledged; errors: {self.writer.errors}")
-            self.check_backup()
             self.check_other_values()
+            self.check_backup()
             self.assertEqual(set(), self.unread)
         except Exception:
             self.node.print_logs()
@@ -201,9 +148,7 @@ class LifecycleTest(unittest.TestCase):
     def check_backup(self) -> None:
         s3 = self.enterContext(s3_server.S3Server(region="us-east-1"))
         s3.client.create_bucket(Bucket="backup")
-        host = self.node.network.add_host()
-        relay.start(host, 443, s3.port)
-        self.node.other_names.append((host.address, s3_server.DOMAIN))
+        self.node.expose(s3_server.DOMAIN, s3.port)
         shutil.copy(s3.credentials_file, self.folder / "credentials")
         shutil.copy(s3.authority.cert, self.folder / "s3-ca.crt")
         self.follow("Backup")
@@ -226,32 +171,15 @@ class LifecycleTest(unittest.TestCase):
         containers.wait_until("the new cluster archives", lambda: self.metric("strata_archive_revision") >
                               after["header"]["revision"])
 
-        # Neither a second attempt nor an upgrade turns a failed restore into an empty cluster.
-        values = f"{CHART} --values backup.yaml --set archive.restore.url=s3://backup/nothing"
-        self.assertIn("strata-b-restore", self.fail_with(f"helm install strata-b {values}"))
-        self.assertIn("the restore has not succeeded", self.fail_with(f"helm upgrade --install strata-b {values}"))
-        self.succeed("helm uninstall strata-b")
-        self.assertIn("--namespace default data-strata-b-0", self.fail_with(f"helm install strata-b {values}"))
-
-    def fail_with(self, command: str) -> str:
-        status, output = self.shell(command)
-        self.assertNotEqual(0, status, output)
-        return output
-
-    def metric(self, name: str) -> float:
-        """Its value on the first member."""
-        host = self.node.pod("strata-0").host
-        with host.entered():
-            text = containers.run("curl", "--silent", "--noproxy", "*", f"http://{host.address}:2381/metrics")
-        return float(re.search(rf"^{name} (.*)", text, re.MULTILINE)[1])
-
     def check_other_values(self) -> None:
         for group, kind in (("cert-manager.io", "Issuer"), ("cert-manager.io", "Certificate"),
                             ("monitoring.coreos.com", "ServiceMonitor"), ("monitoring.coreos.com", "PrometheusRule")):
             self.api.define(group, kind)
         self.follow("Monitoring")
+        self.follow("Network policy")
         self.follow("Your own certificates")
-        for values in ("tls.source=certManager,antiAffinity=required,persistence.storageClass=fast",
+        for values in ("tls.source=certManager,antiAffinity=required,persistence.storageClass=fast,"
+                       "serviceAccount.create=true",
                        "tls.source=none,antiAffinity=none,service.type=NodePort,image.pullSecrets={registry}"):
             self.succeed(f"set -o pipefail; helm template x {CHART} --set {shlex.quote(values)}"
                          " | kubectl apply --dry-run=server --validate=strict --filename -")
@@ -263,5 +191,5 @@ class LifecycleTest(unittest.TestCase):
 
 if __name__ == "__main__":
     if conda.INSTALLED:
-        SCRATCH = containers.enter_namespaces()
+        containers.enter_namespaces()
     unittest.main(argv=sys.argv[:1], verbosity=2, warnings="ignore")

@@ -11,7 +11,8 @@ import time
 import traceback
 
 import containers
-from control_plane import CORE, NAMESPACE, ControlPlane, Json
+import relay
+from control_plane import CORE, HOST, NAMESPACE, PORT, ControlPlane, Json
 
 POLL_SECONDS = 0.25
 RESTART_SECONDS = 1
@@ -62,7 +63,7 @@ class Pod(threading.Thread):
         assert status in (200, 404), text
 
     def variables(self) -> dict[str, str]:
-        found: dict[str, str] = {}
+        found = {"KUBERNETES_SERVICE_HOST": HOST, "KUBERNETES_SERVICE_PORT": "443"}
         for variable in self.wanted.get("env", []):
             match variable.get("valueFrom"):
                 case None:
@@ -80,6 +81,8 @@ class Pod(threading.Thread):
 
     def volume(self, name: str) -> pathlib.Path:
         volume, = (volume for volume in self.spec["volumes"] if volume["name"] == name)
+        if name.startswith("kube-api-access-"):
+            return self.service_account()
         if "secret" not in volume:
             folder = self.node.folder / (f"{self.metadata['uid']}.{name}" if "emptyDir" in volume else
                                          self.claims[volume["persistentVolumeClaim"]["claimName"]])
@@ -90,6 +93,15 @@ class Pod(threading.Thread):
         for key, value in self.api.get(f"{CORE}/secrets/{volume['secret']['secretName']}")["data"].items():
             (folder / key).write_bytes(base64.b64decode(value))
             (folder / key).chmod(volume["secret"]["defaultMode"])
+        return folder
+
+    def service_account(self) -> pathlib.Path:
+        folder = self.node.folder / f"{self.metadata['uid']}.account"
+        folder.mkdir(exist_ok=True)
+        issued = self.api.call("POST", f"{CORE}/serviceaccounts/{self.spec['serviceAccountName']}/token", {"spec": {}})
+        (folder / "token").write_text(issued["status"]["token"])
+        (folder / "namespace").write_text(NAMESPACE)
+        (folder / "ca.crt").write_text(self.api.ca_file.read_text())
         return folder
 
     def run_container(self) -> int:
@@ -129,7 +141,7 @@ class Pod(threading.Thread):
 
     def stop(self, process) -> None:
         end = time.monotonic() + self.spec["terminationGracePeriodSeconds"]
-        if "lifecycle" in self.wanted:
+        if "lifecycle" in self.wanted and self.node.runs_pre_stop:
             result = self.container.execute(*self.wanted["lifecycle"]["preStop"]["exec"]["command"])
             self.node.pre_stops.append((self.metadata["name"], *result))
         assert containers.stop(process, end - time.monotonic()), f"{self.metadata['name']} ignored SIGTERM"
@@ -143,10 +155,18 @@ class Node(threading.Thread):
         self.folder, self.api, self.image = folder, api, image
         self.network = containers.Network()
         self.pods: dict[str, Pod] = {}  # by uid, in the order of their creation
+        self.runs_pre_stop = True
         self.pre_stops: list[tuple[str, int, str]] = []  # pod, exit status, output
         self.other_names: list[tuple[str, str]] = []  # address and name of hosts that are no pods
         self.problems: list[str] = []
         self.closed = threading.Event()
+        self.expose(HOST, PORT)
+
+    def expose(self, name: str, port: int) -> None:
+        """Lets pods reach a server of the test at port 443 of this name."""
+        host = self.network.add_host()
+        relay.start(host, 443, port)
+        self.other_names.append((host.address, name))
 
     def run(self) -> None:
         try:

@@ -13,7 +13,8 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
-# More flags for stratad, such as --auto-compaction-retention=1h or --etcd-level=3.6.
+# More flags for stratad, such as --auto-compaction-retention=1h or --etcd-level=3.6. Flags that
+# could split the cluster, such as --force-new-cluster, are refused.
 extraArgs: []
 
 tls:
@@ -28,7 +29,7 @@ tls:
   clientSecret: ""
   # Only certificates with this common name may use the peer port.
   memberCommonName: strata-member
-  # More DNS names for the members' certificate (helm and certManager).
+  # More DNS names and IP addresses for the members' certificate (helm and certManager).
   extraHosts: []
   # A cert-manager issuer that fills in ca.crt. Empty: the chart creates a CA issuer.
   issuerRef: {}
@@ -53,12 +54,18 @@ persistence:
 archive:
   # s3://BUCKET/PREFIX, or file:///PATH with volumeClaim. Empty: nothing is archived.
   url: ""
+  # What pods do if all volumes are empty, and the archive has data.
+  #   refuse   wait, and log how to restore
+  #   restore  restore its latest state
+  #   ignore   start as if it were empty
+  bootstrap: refuse
   # An existing ReadWriteMany claim, which is mounted at PATH.
   volumeClaim: ""
   # A Secret with the encryption keys in `key`. Empty: no encryption.
   keySecret: ""
   s3:
     # A Secret with a file like ~/.aws/credentials in `credentials`. Changes need no restart.
+    # Empty: the role of `serviceAccount`.
     credentialsSecret: ""
     # Empty: AWS, and us-east-1.
     endpoint: ""
@@ -67,17 +74,62 @@ archive:
     addressing: auto
     # A Secret with the endpoint's CA in `ca.crt`. Empty: the public CAs.
     caSecret: ""
+    # Server-side encryption: AES256, aws:kms or aws:kms:dsse. Empty: aws:kms with a key, else the
+    # bucket's default.
+    sse: ""
+    # The ID, ARN or alias of a KMS key.
+    kmsKeyId: ""
   # A CronJob that runs `stratautl archive verify`. It needs a member's resources, and space for
   # two copies of the database on its node.
   verify:
     enabled: true
     schedule: "17 3 * * *"
-  # Only for `helm install`: the new cluster starts with the data of this archive.
+  # A new cluster starts with the data of this archive. One that has run ignores it.
   restore:
     # It is opened with the settings above. Empty: the cluster starts empty.
     url: ""
     # Flags of `stratautl archive restore`, such as --to-revision=N. Empty: the latest point.
     extraArgs: []
+
+# A new cluster starts with the data of this snapshot, from `etcdctl snapshot save`.
+snapshot:
+  # An existing claim, which all members mount until the next upgrade, and the file's path in it.
+  volumeClaim: ""
+  path: ""
+  # For a copy of etcd's db file, which has no checksum.
+  skipHashCheck: false
+  # By default the revision jumps ahead, so that clients that watch read everything again.
+  keepRevision: false
+
+# Rebuilds the cluster from one volume, after a loss of quorum or from a copy. Writes that the
+# volume lacks are lost.
+recovery:
+  # Its pod, such as strata-1.
+  member: ""
+  # Any word, such as today's date. Each takes effect once.
+  id: ""
+
+# Whether to run the Job that replaces outdated pods while there is no quorum. It needs a Role.
+#   auto    in an upgrade that finds no majority of the pods ready
+#   always  at every change, for tools that cannot read the cluster, such as Argo CD
+#   never
+repair: auto
+
+# For the members and the verification. With IRSA or EKS Pod Identity, its role gives access to S3.
+serviceAccount:
+  create: false
+  # Empty: the StatefulSet's name if it is created, else the namespace's default account.
+  name: ""
+  annotations: {}
+
+# Admits only members to the peer port. The lists have the form of a NetworkPolicy's `from`. By
+# default they admit the pods of this namespace; an empty list admits no other pod.
+networkPolicy:
+  enabled: false
+  clients:
+    - podSelector: {}
+  metrics:
+    - podSelector: {}
 
 # Runs the hook that removes surplus members when `replicas` shrinks.
 pruneMembers: true

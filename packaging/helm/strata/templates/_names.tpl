@@ -51,12 +51,23 @@ labels:
 {{- range until (int .Values.replicas) }}{{ if . }},{{ end }}{{ include "strata.name" $ }}-{{ . }}{{ end -}}
 {{- end }}
 
-{{/* The DNS names in the members' certificate, as a JSON list. */}}
-{{- define "strata.hosts" -}}
+{{/* The members' certificate, as JSON: its common name `cn`, DNS names `hosts` and addresses `ips`. */}}
+{{- define "strata.memberSubject" -}}
 {{- $name := include "strata.name" . -}}
 {{- $service := printf "%s.%s" $name .Release.Namespace -}}
-{{- concat (list (print "*." (include "strata.domain" .)) $name $service (print $service ".svc")
-      (print $service ".svc." .Values.clusterDomain) "localhost") .Values.tls.extraHosts | toJson -}}
+{{- $hosts := list (print "*." (include "strata.domain" .)) $name $service (print $service ".svc")
+      (print $service ".svc." .Values.clusterDomain) "localhost" -}}
+{{- $ips := list "127.0.0.1" -}}
+{{- range .Values.tls.extraHosts -}}
+  {{- if regexMatch "^[0-9]+(\\.[0-9]+){3}$|:" . }}{{ $ips = append $ips . }}{{ else }}{{ $hosts = append $hosts . }}{{ end -}}
+{{- end -}}
+{{- dict "cn" .Values.tls.memberCommonName "hosts" $hosts "ips" $ips | toJson -}}
+{{- end }}
+
+{{/* The service account of the pods that use the archive; empty for the namespace's default. */}}
+{{- define "strata.serviceAccount" -}}
+{{- $account := .Values.serviceAccount | default dict -}}
+{{- if $account.name }}{{ $account.name }}{{ else if $account.create }}{{ include "strata.name" . }}{{ end -}}
 {{- end }}
 
 {{/* The Secret with a certificate: (list . "member") or (list . "client"). */}}
@@ -74,4 +85,9 @@ labels:
 {{- define "strata.installedReplicas" -}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "strata.name" .) -}}
 {{- dig "data" "initial-cluster" "" $installed | splitList "," | compact | len -}}
+{{- end }}
+
+{{/* How many members' pods are ready; 0 under `helm template`. */}}
+{{- define "strata.readyReplicas" -}}
+{{- lookup "apps/v1" "StatefulSet" .Release.Namespace (include "strata.name" .) | dig "status" "readyReplicas" 0 -}}
 {{- end }}

@@ -17,6 +17,21 @@ imagePullSecrets:
 {{- end }}
 {{- end }}
 
+{{/* The metadata of a Job's pod: (list . COMPONENT). */}}
+{{- define "strata.jobPodMetadata" -}}
+{{- $ := first . -}}
+{{- $labels := merge (dict "app.kubernetes.io/component" (last .)) (include "strata.labels" $ | fromYaml) -}}
+labels: {{ merge $labels $.Values.podLabels | toJson }}
+annotations: {{ toJson $.Values.podAnnotations }}
+{{- end }}
+
+{{- define "strata.jobPod" -}}
+{{ include "strata.pod" . }}
+restartPolicy: Never
+affinity:
+  nodeAffinity: {{ toJson .Values.nodeAffinity }}
+{{- end }}
+
 {{- define "strata.container" -}}
 image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -73,14 +88,9 @@ spec:
   backoffLimit: 2
   template:
     metadata:
-      {{- $labels := merge (dict "app.kubernetes.io/component" "hook") (include "strata.labels" $ | fromYaml) }}
-      labels: {{ merge $labels $.Values.podLabels | toJson }}
-      annotations: {{ toJson $.Values.podAnnotations }}
+      {{- include "strata.jobPodMetadata" (list $ "hook") | nindent 6 }}
     spec:
-      {{- include "strata.pod" $ | nindent 6 }}
-      restartPolicy: Never
-      affinity:
-        nodeAffinity: {{ toJson $.Values.nodeAffinity }}
+      {{- include "strata.jobPod" $ | nindent 6 }}
       containers:
         - name: {{ .name }}
           {{- include "strata.container" $ | nindent 10 }}

@@ -13,6 +13,21 @@ spec:
     spec:
       backoffLimit: 1
       template:
-        {{- $args := list "--scratch-dir=/var/lib/strata" }}
-        {{- include "strata.archivePod" (dict "root" . "verb" "verify" "url" $archive.url "args" $args "volume" (dict "emptyDir" dict)) | nindent 8 }}
+        {{- $access := include "strata.archiveAccess" (list . $archive.url) | fromJson }}
+        metadata:
+          {{- include "strata.jobPodMetadata" (list . "verify") | nindent 10 }}
+        spec:
+          {{- include "strata.jobPod" . | nindent 10 }}
+          {{- with include "strata.serviceAccount" . }}
+          serviceAccountName: {{ quote . }}
+          {{- end }}
+          containers:
+            - name: verify
+              {{- include "strata.container" . | nindent 14 }}
+              command: [stratautl]
+              {{- $args := concat (list "archive" "verify" $archive.url) $access.args (list "--scratch-dir=/var/lib/strata") }}
+              args: {{ toJson $args | replace "$" "$$" }}
+              resources: {{ toJson .Values.resources }}
+              volumeMounts: {{ append $access.mounts (dict "name" "data" "mountPath" "/var/lib/strata") | toJson }}
+          volumes: {{ append $access.volumes (dict "name" "data" "emptyDir" dict) | toJson }}
 {{- end }}

@@ -14,3 +14,4 @@ metadata:
   {{- include "strata.metadata" (list . "") | nindent 2 }}
 data:
   initial-cluster: {{ join "," $peers | quote }}
+  used-source: {{ include "strata.usedSource" . | quote }}

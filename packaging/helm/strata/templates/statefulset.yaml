@@ -3,8 +3,11 @@
 {{- $tls := ne .Values.tls.source "none" }}
 {{- $selector := include "strata.selector" . | fromYaml }}
 {{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $selector) }}
-{{- $archiveUrl := (include "strata.archiveValues" . | fromJson).url }}
-{{- $archive := include "strata.archiveAccess" (list . $archiveUrl) | fromJson }}
+{{- $archive := include "strata.archiveValues" . | fromJson }}
+{{- $start := include "strata.start" . | fromJson }}
+{{- $access := include "strata.archiveAccess" (list . $archive.url $start.url) | fromJson }}
+{{- $volumes := concat $access.volumes $start.volumes }}
+{{- include "strata.checkExtraArgs" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -16,6 +19,8 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
+    # Without this, a deleted pod may come back with the old template.
+    rollingUpdate: {partition: 0}
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
     whenScaled: {{ .Values.persistence.whenScaled }}
@@ -27,6 +32,9 @@ spec:
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
       {{- include "strata.pod" . | nindent 6 }}
+      {{- with include "strata.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints: {{ toJson .Values.topologySpreadConstraints }}
       affinity:
@@ -64,10 +72,13 @@ spec:
             - {{ print "--peer-cert-allowed-cn=" .Values.tls.memberCommonName | quote }}
             {{- end }}
             {{- /* The kubelet expands $(NAME), and turns $$ into $. */}}
-            {{- with $archiveUrl }}
+            {{- with $archive.url }}
             - {{ print "--archive-url=" . | replace "$" "$$" | toJson }}
+            {{- if ne $archive.bootstrap "refuse" }}
+            - --archive-bootstrap={{ $archive.bootstrap }}
             {{- end }}
-            {{- range concat $archive.args .Values.extraArgs }}
+            {{- end }}
+            {{- range concat $access.args $start.args .Values.extraArgs }}
             - {{ replace "$" "$$" . | toJson }}
             {{- end }}
           env:
@@ -113,16 +124,16 @@ spec:
             - {name: member, mountPath: /etc/strata/member, readOnly: true}
             - {name: client, mountPath: /etc/strata/client, readOnly: true}
             {{- end }}
-            {{- range $archive.mounts }}
+            {{- range concat $access.mounts $start.mounts }}
             - {{ toJson . }}
             {{- end }}
-      {{- if or $tls $archive.volumes }}
+      {{- if or $tls $volumes }}
       volumes:
         {{- if $tls }}
         {{- include "strata.certificateVolume" (list . "member") | nindent 8 }}
         {{- include "strata.certificateVolume" (list . "client") | nindent 8 }}
         {{- end }}
-        {{- range $archive.volumes }}
+        {{- range $volumes }}
         - {{ toJson . }}
         {{- end }}
       {{- end }}

@@ -36,9 +36,10 @@ kind: Certificate
 metadata:
   {{- include "strata.metadata" (list . "-member") | nindent 2 }}
 spec:
-  commonName: {{ quote .Values.tls.memberCommonName }}
-  dnsNames: {{ include "strata.hosts" . }}
-  ipAddresses: [127.0.0.1]
+  {{- $subject := include "strata.memberSubject" . | fromJson }}
+  commonName: {{ quote $subject.cn }}
+  dnsNames: {{ toJson $subject.hosts }}
+  ipAddresses: {{ toJson $subject.ips }}
   usages: [digital signature, server auth, client auth]
   secretName: {{ include "strata.secret" (list . "member") }}
   privateKey: {algorithm: ECDSA}

@@ -19,7 +19,7 @@ type: kubernetes.io/tls
 data:
   tls.crt: {{ b64enc $ca.Cert }}
   tls.key: {{ b64enc $ca.Key }}
-{{- $member := dict "cn" .Values.tls.memberCommonName "ips" (list "127.0.0.1") "hosts" (include "strata.hosts" . | fromJsonArray) }}
+{{- $member := include "strata.memberSubject" . | fromJson }}
 {{- range $role, $subject := dict "member" $member "client" (dict "cn" "root" "ips" list "hosts" list) }}
 {{- /* A certificate is issued again only if its CA or its names change. */}}
 {{- $checksum := print $ca.Cert (toJson $subject) | sha256sum }}
