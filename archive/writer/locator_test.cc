@@ -77,6 +77,7 @@ TEST_F(LocatorTest, TheRunningChecksumProvesOrDisprovesWithoutALog) {
   member.Start();
   Pass(1s);
   EXPECT_EQ(Ranges(), "1-5 | 5-5");
+  EXPECT_EQ(Timelines()[1].record.parent.position.index, LogIndex());
 }
 
 TEST_F(LocatorTest, ACloneDoesNotContinueTheOriginalsTimeline) {

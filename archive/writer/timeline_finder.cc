@@ -92,16 +92,20 @@ bool TimelineFinder::HasBranchedFrom(const Timeline& timeline) const {
 StatusOr<Origin> TimelineFinder::ForkFrom(const Last& last) const {
   ASSIGN_OR_RETURN(const TimelineEnd end,
                    ReadEnd(*archive_, last.id, std::nullopt));
-  // The bookmark may be a few seconds old. The node may have opened with the
-  // first entry of a new term.
   LogIndex index = last.proven.value_or(LogIndex());
-  const LogIndex top = std::min(end.position().index, history_->opened());
-  for (const LogIndex candidate :
-       {top, top - std::min<uint64_t>(top.value(), 1)}) {
-    const auto verdict = Prove(*archive_, end, candidate, index, history_);
+  // A checksum may have refuted the bookmark.
+  if (foreign_.contains(last.id) && index >= end.position().index) index = {};
+  // The bookmark may be a few seconds old, so bisect the entries after it.
+  LogIndex top = std::min(end.position().index, history_->opened());
+  for (LogIndex probe = top; index < top; probe = top - (top - index) / 2) {
+    const auto verdict = Prove(*archive_, end, probe, index, history_);
     if (IsBadObject(verdict.status())) break;
     RETURN_IF_ERROR(verdict.status());
-    if (*verdict == Verdict::kOwn) index = std::max(index, candidate);
+    if (*verdict == Verdict::kOwn) {
+      index = probe;
+    } else {
+      top = probe - 1;
+    }
   }
   ASSIGN_OR_RETURN(const Revision revision,
                    ArchivedRevision(*archive_, end, index));
