@@ -1,7 +1,21 @@
 #include "base/check.h"
 
+#include <atomic>
 #include <cstdio>
 #include <cstdlib>
+
+#include "base/shortage.h"
+
+namespace strata {
+namespace {
+
+std::atomic<void (*)()> check_failure_hook = nullptr;
+
+}  // namespace
+
+void SetCheckFailureHook(void (*hook)()) { check_failure_hook = hook; }
+
+}  // namespace strata
 
 namespace strata::internal {
 
@@ -11,6 +25,7 @@ CheckFailure::CheckFailure(const char* file, int line, const char* condition)
 }
 
 CheckFailure::~CheckFailure() {
+  if (const auto hook = check_failure_hook.load()) hook();
   const std::string text = stream_->str();
   std::fprintf(stderr, "%s\n", text.c_str());
   std::fflush(stderr);

@@ -3,6 +3,9 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <system_error>
+
+#include "base/shortage.h"
 
 namespace strata {
 
@@ -29,30 +32,53 @@ std::string_view CodeName(Code code) {
   return i < kNames.size() ? kNames[i] : "Code(?)";
 }
 
+namespace {
+
+// Short enough for a std::string to hold without an allocation.
+constexpr char kOutOfMemory[] = "out of memory";
+constexpr char kShortageHint[] =
+    "the process is short of descriptors, threads or memory; try again, or "
+    "raise its limits (ulimit -n, -u, -v)";
+
+// An object that is neither allocated nor destroyed.
+template <typename T>
+union Immortal {
+  ~Immortal() {}
+  T value;
+};
+
+const std::string& Empty() {
+  static const Immortal<std::string> kEmpty = {.value = {}};
+  return kEmpty.value;
+}
+
+}  // namespace
+
 struct Status::Text {
+  // Shared by all errors with that message and no hint.
+  static const Text* OutOfMemory() {
+    static const Immortal<Text> kText = {.value = {kOutOfMemory, {}}};
+    return &kText.value;
+  }
+
   std::string message;
   std::string hint;
   bool embedded = false;
 };
 
-namespace {
-
-const std::string& Empty() {
-  static const auto* const kEmpty = new std::string;
-  return *kEmpty;
-}
-
-}  // namespace
-
 Status::Status(Code code, std::string message) : code_(code) {
   if (message.empty()) return;
   CHECK(code != Code::kOk) << "OK has no message";
-  message_.reset(new Text{std::move(message), {}});
+  message_.reset(message == kOutOfMemory ? Text::OutOfMemory()
+                                         : new Text{std::move(message), {}});
 }
 
-void Status::DeleteMessage::operator()(const Text* text) const { delete text; }
+void Status::DeleteMessage::operator()(const Text* text) const {
+  if (text != Text::OutOfMemory()) delete text;
+}
 
 Status::Message Status::CopyMessage() const {
+  if (message_.get() == Text::OutOfMemory()) return Message(message_.get());
   return Message(new Text(*message_));
 }
 
@@ -172,8 +198,37 @@ Status ErrnoError(std::string_view what, int error_number) {
   char buffer[128];
   // GNU's strerror_r: the text may or may not be in the buffer.
   const char* text = strerror_r(error_number, buffer, sizeof buffer);
-  return Status(CodeOfErrno(error_number),
-                std::string(what) + ": " + std::string(text));
+  std::string message = std::string(what) + ": " + std::string(text);
+  if (error_number == EMFILE || error_number == ENFILE ||
+      error_number == ENOMEM) {
+    return ShortageError(std::move(message));
+  }
+  return Status(CodeOfErrno(error_number), std::move(message));
+}
+
+Status OutOfMemoryError(Code code) { return Status(code, kOutOfMemory); }
+
+bool IsOutOfMemory(const Status& status) {
+  return status.message() == kOutOfMemory;
+}
+
+Status ShortageError(std::string message) {
+  return ResourceExhaustedError(std::move(message)).WithHint(kShortageHint);
+}
+
+bool IsShortage(const Status& status) {
+  return IsOutOfMemory(status) || status.hint().starts_with(kShortageHint);
+}
+
+Status ExceptionError(const std::exception& exception) noexcept {
+  if (dynamic_cast<const std::bad_alloc*>(&exception) != nullptr) {
+    return OutOfMemoryError();
+  }
+  return Contain([&] {
+    return dynamic_cast<const std::system_error*>(&exception) != nullptr
+               ? ShortageError(exception.what())
+               : InternalError(exception.what());
+  });
 }
 
 }  // namespace strata

@@ -1,9 +1,11 @@
 #include "base/loop/combining_loop.h"
 
 #include <algorithm>
+#include <new>
 #include <utility>
 
 #include "base/check.h"
+#include "base/host/threads.h"
 
 namespace strata {
 
@@ -22,9 +24,14 @@ CombiningLoop::~CombiningLoop() {
   owned_helper_.reset();
 }
 
-void CombiningLoop::Post(Function function) {
+void CombiningLoop::Post(Function function) NO_THREAD_SAFETY_ANALYSIS {
   mutex_.Lock();
-  posted_.push_back(std::move(function));
+  try {
+    posted_.push_back(std::move(function));
+  } catch (const std::bad_alloc&) {
+    mutex_.Unlock();
+    throw;
+  }
   if (std::ranges::count(own_callers_, std::this_thread::get_id()) > 0) {
     return mutex_.Unlock();
   }
@@ -79,19 +86,30 @@ void CombiningLoop::RunUntilDone(const bool* done,
     MutexLock lock(&mutex_);
     ++callers_;
   }
-  start();
-  Sleepers finished;
+  try {
+    FaultDomain::Critical([&] {
+      start();
+      RunOrSleep(done);
+    });
+  } catch (const std::exception&) {
+    // A function that is running may still use the caller's stack.
+    while (enrollment_.broken() && !HaltIfIdle()) SleepFor(FaultDomain::kPoll);
+    throw;
+  }
+}
+
+void CombiningLoop::RunOrSleep(const bool* done) {
+  Finished finished;
   mutex_.Lock();
   // `done` is read only while no batch runs, so it needs no lock of its own.
   while (!Nobody() || !*done) {
     if (Nobody() && !posted_.empty()) {
-      Wake(&finished);
+      finished.Wake();
       RunBatch(&finished);
       continue;
     }
-    Wake(&finished);
-    const auto self = std::make_shared<Sleeper>(done);
-    sleepers_.push_back(self);
+    finished.Wake();
+    const auto self = AddSleeper(done);
     --callers_;
     mutex_.Unlock();
     self->woken.acquire();
@@ -101,12 +119,50 @@ void CombiningLoop::RunUntilDone(const bool* done,
   --callers_;
   // Wake the next runner first: it has disk I/O to start.
   FindRunner();
-  Wake(&finished);
 }
 
-void CombiningLoop::Wake(Sleepers* sleepers) {
-  for (const auto& sleeper : *sleepers) sleeper->woken.release();
-  sleepers->clear();
+std::shared_ptr<CombiningLoop::Sleeper> CombiningLoop::AddSleeper(
+    const bool* done) NO_THREAD_SAFETY_ANALYSIS {
+  try {
+    if (halted_ || enrollment_.broken()) throw std::bad_alloc();
+    return sleepers_.emplace_back(std::make_shared<Sleeper>(done));
+  } catch (const std::bad_alloc&) {
+    mutex_.Unlock();
+    throw;
+  }
+}
+
+void CombiningLoop::Finished::Add(const std::shared_ptr<Sleeper>& sleeper) {
+  *end_ = sleeper;
+  end_ = &sleeper->next;
+}
+
+void CombiningLoop::Finished::Wake() {
+  while (const std::shared_ptr<Sleeper> sleeper = std::move(first_)) {
+    first_ = std::move(sleeper->next);
+    sleeper->woken.release();
+  }
+  end_ = &first_;
+}
+
+void CombiningLoop::AbortRun() {
+  const MutexLock lock(&mutex_);
+  Halt();
+}
+
+bool CombiningLoop::HaltIfIdle() {
+  if (!mutex_.TryLock()) return false;
+  if (Nobody()) Halt();
+  const bool halted = halted_;
+  mutex_.Unlock();
+  return halted;
+}
+
+void CombiningLoop::Halt() {
+  halted_ = true;
+  runner_ = std::thread::id();
+  for (const auto& sleeper : sleepers_) sleeper->woken.release();
+  sleepers_.clear();
 }
 
 bool CombiningLoop::RunAfter(const std::function<void()>& start) {
@@ -146,19 +202,17 @@ bool CombiningLoop::RunOwnAfter(const std::function<void()>& start) {
 
 bool CombiningLoop::RunPosted() {
   const bool runs = Nobody() && !posted_.empty();
-  Sleepers finished;
+  Finished finished;
   if (runs) RunBatch(&finished);
   --callers_;
   FindRunner();
-  Wake(&finished);
   return runs;
 }
 
 // Sleeps until the helper's batch ends, which wakes every sleeper that is done.
 void CombiningLoop::AwaitHelper() {
   static constexpr bool kDone = true;
-  const auto self = std::make_shared<Sleeper>(&kDone);
-  sleepers_.push_back(self);
+  const auto self = AddSleeper(&kDone);
   taken_over_ = true;
   mutex_.Unlock();
   self->woken.acquire();
@@ -173,14 +227,16 @@ bool RunAfter(Loop* loop, const std::function<void()>& start) {
   return false;
 }
 
-void CombiningLoop::RunBatch(Sleepers* finished) {
+void CombiningLoop::RunBatch(Finished* finished) {
   runner_ = std::this_thread::get_id();
   batch_.swap(posted_);
   mutex_.Unlock();
+  HaltUnlessFinished run{this};
   for (Function& function : batch_) {
     function();
     function = nullptr;  // destroys its captures here, on the loop
   }
+  run.loop = nullptr;
   batch_.clear();
   mutex_.Lock();
   EndRun(finished);
@@ -194,32 +250,33 @@ bool CombiningLoop::EnterIfIdle() {
 }
 
 void CombiningLoop::Leave() {
-  Sleepers finished;
+  Finished finished;
   mutex_.Lock();
   EndRun(&finished);
   FindRunner();
-  Wake(&finished);
 }
 
-void CombiningLoop::EndRun(Sleepers* finished) {
+void CombiningLoop::EndRun(Finished* finished) {
   runner_ = std::thread::id();
   std::erase_if(sleepers_, [&](const std::shared_ptr<Sleeper>& sleeper) {
     if (!*sleeper->done) return false;
     sleeper->finished = true;
-    finished->push_back(sleeper);
+    finished->Add(sleeper);
     return true;
   });
+  if (enrollment_.broken()) Halt();
 }
 
 void CombiningLoop::RunRest() {
-  Sleepers finished;
-  MutexLock lock(&mutex_);
+  Finished finished;
+  mutex_.Lock();
   while (Nobody() && !posted_.empty() && callers_ == 0) {
     helper_runs_ = true;
     RunBatch(&finished);
     helper_runs_ = false;
-    Wake(&finished);
+    finished.Wake();
   }
+  mutex_.Unlock();
 }
 
 }  // namespace strata

@@ -10,6 +10,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/host/fault_domain.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 
@@ -27,6 +28,10 @@ namespace strata {
 //
 // As on every loop, functions run one at a time and in the order of their
 // posts. The destructor returns after all that was posted has run.
+//
+// If a function throws, the loop runs nothing more: later work must not build
+// on a half-finished change. Once its FaultDomain is broken and no function is
+// running, RunUntilDone throws.
 class CombiningLoop : public Loop {
  public:
   explicit CombiningLoop(const std::string& name);
@@ -64,13 +69,15 @@ class CombiningLoop : public Loop {
 
   // If the loop has nothing else to do, runs `function` on it, on the caller's
   // thread, and returns true. Never waits. Returns false on the loop.
-  // If `function` throws, the loop runs nothing more, as with a posted
-  // function: later work must not build on a half-finished change.
   template <typename Work>
   bool RunIfIdle(const Work& function) {
     if (!EnterIfIdle()) return false;
-    function();
-    Leave();
+    FaultDomain::Critical([&] {
+      HaltUnlessFinished run{this};
+      function();
+      run.loop = nullptr;
+      Leave();
+    });
     return true;
   }
 
@@ -80,22 +87,48 @@ class CombiningLoop : public Loop {
     explicit Sleeper(const bool* awaited) : done(awaited) {}
 
     const bool* const done;
-    bool finished = false;  // *done was seen true; read after `woken`
+    bool finished = false;          // *done was seen true; read after `woken`
+    std::shared_ptr<Sleeper> next;  // in a list of finished ones
     std::binary_semaphore woken{0};
   };
   // Shared, because a woken caller may return while its waker still uses the
   // Sleeper.
   using Sleepers = std::vector<std::shared_ptr<Sleeper>>;
 
+  // Sleepers to wake, at the latest in the destructor. Allocates nothing.
+  class Finished {
+   public:
+    ~Finished() { Wake(); }
+    void Add(const std::shared_ptr<Sleeper>& sleeper);
+    void Wake();
+
+   private:
+    std::shared_ptr<Sleeper> first_;
+    std::shared_ptr<Sleeper>* end_ = &first_;
+  };
+
+  // Halts the loop if an exception ends a run.
+  struct HaltUnlessFinished {
+    ~HaltUnlessFinished() {
+      if (loop != nullptr) loop->AbortRun();
+    }
+    CombiningLoop* loop;
+  };
+  void AbortRun();
+  bool HaltIfIdle();  // returns whether the loop is halted
+  void Halt() REQUIRES(mutex_);
+  // Adds a sleeper. Releases the lock if it throws, as RunBatch does.
+  std::shared_ptr<Sleeper> AddSleeper(const bool* done) REQUIRES(mutex_);
+
   // Runs all posted functions without the lock. Moves the sleepers that are
-  // then done to `finished`; the caller must wake them.
+  // then done to `finished`.
   // REQUIRES: nobody runs.
-  void RunBatch(Sleepers* finished) REQUIRES(mutex_);
-  void EndRun(Sleepers* finished) REQUIRES(mutex_);
+  void RunBatch(Finished* finished) REQUIRES(mutex_);
+  void EndRun(Finished* finished) REQUIRES(mutex_);
   bool EnterIfIdle();
   void Leave();
-  static void Wake(Sleepers* sleepers);  // and clears them
-  void RunRest();                        // on helper_
+  void RunOrSleep(const bool* done);
+  void RunRest();  // on helper_
   bool RunAfter(const std::function<void()>& start, bool take_over);
   void AwaitHelper() REQUIRES(mutex_);
   // Runs at most one batch and decrements callers_. Returns whether it ran one.
@@ -105,7 +138,9 @@ class CombiningLoop : public Loop {
   // Returns the helper's id for a timer that has neither run nor been
   // cancelled.
   std::optional<TimerId> TakeTimer(TimerId timer) EXCLUDES(timers_mutex_);
-  bool Nobody() const REQUIRES(mutex_) { return runner_ == std::thread::id(); }
+  bool Nobody() const REQUIRES(mutex_) {
+    return runner_ == std::thread::id() && !halted_;
+  }
 
   mutable Mutex mutex_;
   std::vector<Function> posted_ GUARDED_BY(mutex_);
@@ -114,6 +149,7 @@ class CombiningLoop : public Loop {
   // Callers that will check posted_: those awake in RunUntilDone or RunAfter,
   // and the one in AwaitHelper.
   int callers_ GUARDED_BY(mutex_) = 0;
+  bool halted_ GUARDED_BY(mutex_) = false;
   bool helper_runs_ GUARDED_BY(mutex_) = false;
   bool taken_over_ GUARDED_BY(mutex_) = false;  // somebody is in AwaitHelper
   Sleepers sleepers_ GUARDED_BY(mutex_);
@@ -123,6 +159,8 @@ class CombiningLoop : public Loop {
   Mutex timers_mutex_;
   TimerId last_timer_ GUARDED_BY(timers_mutex_) = 0;
   std::map<TimerId, TimerId> timers_ GUARDED_BY(timers_mutex_);
+
+  const FaultDomain::Enrollment enrollment_{[this] { HaltIfIdle(); }};
 
   // Constructed last and destroyed first, because it uses all of the above.
   std::unique_ptr<Loop> owned_helper_;

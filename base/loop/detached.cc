@@ -1,12 +1,23 @@
 #include "base/loop/detached.h"
 
-#include <thread>
+#include <system_error>
 #include <utility>
+
+#include "base/host/threads.h"
 
 namespace strata {
 
 void RunDetached(std::function<void()> function) {
-  std::thread(std::move(function)).detach();
+  StartThread(FaultDomain::Current(), std::move(function)).detach();
+}
+
+Status TryRunDetached(std::function<void()> function) {
+  try {
+    RunDetached(std::move(function));
+    return Status::Ok();
+  } catch (const std::system_error& error) {
+    return ExceptionError(error);
+  }
 }
 
 }  // namespace strata

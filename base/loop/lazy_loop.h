@@ -9,7 +9,7 @@
 namespace strata {
 
 // Like NewThreadedLoop, but the thread starts with the first Post or After. It
-// inherits the priority and the signal mask of that caller.
+// inherits the priority of that caller.
 std::unique_ptr<Loop> NewLazyLoop(const std::string& name);
 
 }  // namespace strata

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/host/threads.h"
 #include "base/loop.h"
 #include "base/loop/lazy_loop.h"
 #include "base/loop/timer_queue.h"
@@ -31,7 +32,7 @@ class ThreadedLoop : public Loop {
   // Starts the thread now rather than with the first Post or After.
   void Start() {
     const MutexLock lock(&mutex_);
-    StartThread();
+    Spawn();
   }
 
   Time Now() const override {
@@ -50,12 +51,14 @@ class ThreadedLoop : public Loop {
   }
 
  private:
-  void StartThread() REQUIRES(mutex_);  // unless it runs
+  void Spawn() REQUIRES(mutex_);
+  // Starts the thread, unless it runs. In a FaultDomain the work stays queued
+  // if that fails, and the domain calls Retry.
+  void StartOnDemand() REQUIRES(mutex_);
+  bool Retry();
   void Run();
   // Sleeps until something is posted, a timer is due or the loop is to stop.
   void AwaitWork() REQUIRES(mutex_);
-  void RunDueTimers() REQUIRES(mutex_);
-  void WakeAndUnlock() RELEASE(mutex_);
 
   const std::string name_;
   const ThreadPriority priority_;
@@ -68,47 +71,75 @@ class ThreadedLoop : public Loop {
   bool sleeping_ GUARDED_BY(mutex_) = false;
   bool stopping_ GUARDED_BY(mutex_) = false;
   bool started_ GUARDED_BY(mutex_) = false;
-  std::thread thread_;  // set with mutex_ held
+  std::atomic<bool> missing_ = false;  // the thread could not be started
+  std::thread thread_;                 // set with mutex_ held
+  // The thread's. If it halts, the functions that are left are not destroyed.
+  std::vector<Function> batch_;
+  const FaultDomain::Enrollment enrollment_{[this] { wake_.Notify(); },
+                                            [this] { return Retry(); }};
 };
 
 ThreadedLoop::~ThreadedLoop() {
   CHECK(!InLoop()) << "a loop cannot wait for its own end";
-  mutex_.Lock();
-  stopping_ = true;
-  WakeAndUnlock();
+  {
+    const MutexLock lock(&mutex_);
+    if (missing_) StartOnDemand();
+    stopping_ = true;
+  }
+  wake_.Notify();
   if (thread_.joinable()) thread_.join();
 }
 
-void ThreadedLoop::StartThread() {
-  if (std::exchange(started_, true)) return;
-  thread_ = std::thread([this] {
+void ThreadedLoop::Spawn() {
+  thread_ = StartThread(enrollment_.domain(), [this] {
     thread_id_.store(std::this_thread::get_id(), std::memory_order_relaxed);
     // On Linux this affects only the calling thread. A failure is harmless.
     if (priority_ == ThreadPriority::kLow) setpriority(PRIO_PROCESS, 0, kNice);
     Run();
   });
+  started_ = true;
+  missing_ = false;
   pthread_setname_np(thread_.native_handle(), name_.c_str());
 }
 
+void ThreadedLoop::StartOnDemand() {
+  if (started_ || stopping_) return;
+  if (enrollment_.domain() == nullptr) return Spawn();
+  try {
+    Spawn();
+  } catch (const std::exception&) {
+    missing_ = true;
+    enrollment_.domain()->NoteMissingThread();
+  }
+}
+
+bool ThreadedLoop::Retry() {
+  if (missing_ && mutex_.TryLock()) {
+    StartOnDemand();
+    mutex_.Unlock();
+  }
+  return !missing_;
+}
+
 void ThreadedLoop::Post(Function function) {
-  mutex_.Lock();
-  StartThread();
+  MutexLock lock(&mutex_);
+  StartOnDemand();
   posted_.push_back(std::move(function));
-  WakeAndUnlock();
+  const bool wake = std::exchange(sleeping_, false);
+  lock.Unlock();
+  if (wake) wake_.Notify();
 }
 
 Loop::TimerId ThreadedLoop::After(Duration delay, Function function) {
   const Time due = Now() + BoundedDelay(delay);
-  mutex_.Lock();
-  StartThread();
+  MutexLock lock(&mutex_);
+  StartOnDemand();
   const TimerId timer = timers_.Add(due, std::move(function));
   // If an earlier timer exists, the thread sees this one when it wakes for
   // that.
-  if (timers_.NextDue() == due) {
-    WakeAndUnlock();
-  } else {
-    mutex_.Unlock();
-  }
+  const bool wake = timers_.NextDue() == due && std::exchange(sleeping_, false);
+  lock.Unlock();
+  if (wake) wake_.Notify();
   return timer;
 }
 
@@ -118,14 +149,8 @@ void ThreadedLoop::Cancel(TimerId timer) {
   dropped = timers_.Cancel(timer);
 }
 
-void ThreadedLoop::WakeAndUnlock() {
-  const bool wake = std::exchange(sleeping_, false);
-  mutex_.Unlock();
-  if (wake) wake_.Notify();
-}
-
 void ThreadedLoop::AwaitWork() {
-  while (posted_.empty() && !stopping_) {
+  while (posted_.empty() && !stopping_ && !enrollment_.broken()) {
     const std::optional<Time> due = timers_.NextDue();
     if (due && *due <= Now()) return;
     sleeping_ = true;
@@ -138,33 +163,32 @@ void ThreadedLoop::AwaitWork() {
   }
 }
 
-void ThreadedLoop::RunDueTimers() {
-  // Timers added meanwhile wait for the next turn, so posts are not starved.
-  const Time now = Now();
-  while (Function function = timers_.PopDue(now)) {
-    mutex_.Unlock();
-    function();
-    function = nullptr;
-    mutex_.Lock();
-  }
-}
-
 void ThreadedLoop::Run() {
-  std::vector<Function> batch;
   MutexLock lock(&mutex_);
-  for (;;) {
+  while (!enrollment_.broken()) {
     AwaitWork();
     if (stopping_ && posted_.empty()) return;
-    batch.swap(posted_);
+    batch_.swap(posted_);
     lock.Unlock();
-    for (Function& function : batch) {
+    for (Function& function : batch_) {
+      if (enrollment_.broken()) return;
       function();
       // Destroy its captures now, not after the whole batch.
       function = nullptr;
     }
-    batch.clear();
+    batch_.clear();
     lock.Lock();
-    if (!stopping_) RunDueTimers();
+    if (stopping_) continue;
+    // Timers added from now on wait for the next turn, so posts are not
+    // starved.
+    const Time now = Now();
+    while (Function function = timers_.PopDue(now)) {
+      lock.Unlock();
+      if (enrollment_.broken()) return;
+      function();
+      function = nullptr;
+      lock.Lock();
+    }
   }
 }
 

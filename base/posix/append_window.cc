@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/host/descriptors.h"
 #include "base/posix/posix_file.h"
 
 namespace strata {
@@ -58,8 +59,9 @@ bool AppendWindow::Advance(uint64_t offset, uint64_t bytes,
 
 bool AppendWindow::Map(uint64_t begin) {
   Unmap();
-  void* const memory = mmap(nullptr, kWindowBytes, PROT_READ | PROT_WRITE,
-                            MAP_SHARED, descriptor_, static_cast<off_t>(begin));
+  void* const memory =
+      MapFile(descriptor_, kWindowBytes, PROT_READ | PROT_WRITE,
+              static_cast<off_t>(begin));
   if (memory == MAP_FAILED) return false;
   data_ = static_cast<char*>(memory);
   begin_ = begin;

@@ -11,6 +11,8 @@
 #include <sstream>
 #include <string>
 
+#include "base/host/descriptors.h"
+
 namespace strata {
 namespace {
 
@@ -142,6 +144,7 @@ LargeBuffer NewLargeBuffer(size_t size) {
 }
 
 uint64_t AvailableMemoryBytes(const std::string& root) {
+  const StandardDescriptorGuard guard;
   const uint64_t total =
       MeminfoBytes(TextOf(root + "/proc/meminfo"), "MemTotal:");
   const uint64_t limit = ReadGroups(root).limit;
@@ -151,6 +154,7 @@ uint64_t AvailableMemoryBytes(const std::string& root) {
 }
 
 uint64_t FreeMemoryBytes(const std::string& root) {
+  const StandardDescriptorGuard guard;
   return std::min(ParseAvailableMemory(TextOf(root + "/proc/meminfo")),
                   ReadGroups(root).free);
 }

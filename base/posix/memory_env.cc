@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/host/descriptors.h"
 #include "base/mutex.h"
 #include "base/posix/posix_file.h"
 
@@ -87,7 +88,8 @@ StatusOr<std::unique_ptr<File>> MemoryEnv::Open(const std::string& path,
     if (mode == OpenMode::kReadOnly || mode == OpenMode::kReadWrite) {
       return ErrnoError("open " + path, ENOENT);
     }
-    const int descriptor = memfd_create("strata", MFD_CLOEXEC);
+    const int descriptor =
+        NewDescriptor([] { return memfd_create("strata", MFD_CLOEXEC); });
     if (descriptor < 0) return ErrnoError("memfd_create " + path, errno);
     entry = entries_.emplace(path, NewPosixFile(path, descriptor)).first;
   } else if (mode == OpenMode::kCreateNew) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "base/posix/posix_env.h"
 
 namespace strata {
 namespace {
@@ -29,7 +30,7 @@ StatusOr<std::string> ReadPipe(const std::string& path, uint64_t max_bytes) {
 StatusOr<std::string> ReadFileOrPipe(Env* env, const std::string& path,
                                      uint64_t max_bytes) {
   struct stat file = {};
-  if (env != Env::Posix() || stat(path.c_str(), &file) != 0 ||
+  if (!IsPosixEnv(env) || stat(path.c_str(), &file) != 0 ||
       !S_ISFIFO(file.st_mode)) {
     return ReadFile(env, path, max_bytes);
   }

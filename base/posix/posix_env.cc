@@ -1,3 +1,5 @@
+#include "base/posix/posix_env.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -5,22 +7,22 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
+#include <cstring>
+#include <optional>
 #include <string_view>
+#include <utility>
 
-#include "base/env.h"
+#include "base/host/descriptors.h"
+#include "base/host/fault_domain.h"
 #include "base/posix/posix_file.h"
 
 namespace strata {
 
 namespace {
-
-// Only the owner may read what a store holds.
-constexpr mode_t kFileMode = 0600;
-constexpr mode_t kDirMode = 0700;
 
 int OpenFlags(OpenMode mode) {
   switch (mode) {
@@ -36,21 +38,29 @@ int OpenFlags(OpenMode mode) {
   return O_RDONLY;
 }
 
-int OpenRetrying(const std::string& path, int flags) {
-  int descriptor = -1;
-  do {
-    descriptor = open(path.c_str(), flags | O_CLOEXEC, kFileMode);
-  } while (descriptor < 0 && errno == EINTR);
-  return descriptor;
-}
+// A path as the *at system calls take it.
+struct Location {
+  int directory;
+  const char* name;
+};
 
-bool IsDirectory(const std::string& path) {
+bool IsDirectory(Location at) {
   struct stat info;
-  return stat(path.c_str(), &info) == 0 && S_ISDIR(info.st_mode);
+  return fstatat(at.directory, at.name, &info, 0) == 0 && S_ISDIR(info.st_mode);
 }
 
-class PosixEnv : public Env {
+class PosixEnv final : public DirectoryEnv {
  public:
+  // `root` has no final slash.
+  explicit PosixEnv(FileModes modes = {},
+                    std::optional<std::string> root = std::nullopt)
+      : modes_(modes), root_(std::move(root)) {}
+  ~PosixEnv() override { CloseDescriptor(descriptor_); }
+
+  int descriptor() const override { return descriptor_; }
+  void Unpin() override { CloseDescriptor(descriptor_.exchange(kUnpinned)); }
+  Status PinIfExists();
+
   StatusOr<std::unique_ptr<File>> Open(const std::string& path,
                                        OpenMode mode) override;
   bool Exists(const std::string& path) override;
@@ -61,31 +71,105 @@ class PosixEnv : public Env {
   Status RemoveAll(const std::string& path) override;
   Status SyncDir(const std::string& path) override;
   StatusOr<uint64_t> FreeBytes(const std::string& path) override;
+
+ private:
+  static constexpr int kMissing = -1;
+  static constexpr int kUnpinned = -2;
+
+  // The result points into `path`.
+  StatusOr<Location> Locate(const std::string& path);
+  int OpenAt(Location at, int flags, InChild in_child = InChild::kUsable) const;
+  int OpenFile(Location at, int flags) const;
+  bool IsOnRootDevice(Location at) const;
+
+  const FileModes modes_;
+  const std::optional<std::string> root_;
+  std::atomic<int> descriptor_ = kMissing;  // of root_
 };
+
+Status PosixEnv::PinIfExists() {
+  if (descriptor_ != kMissing) return Status::Ok();
+  const std::string path = *root_ + "/";
+  const Location at = {AT_FDCWD, path.c_str()};
+  if (!IsDirectory(at)) return Status::Ok();
+  int opened = OpenAt(at, O_RDONLY);
+  if (opened < 0 && errno == EACCES) opened = OpenAt(at, O_PATH);
+  if (opened < 0) return ErrnoError("open " + *root_, errno);
+  int missing = kMissing;
+  if (!descriptor_.compare_exchange_strong(missing, opened)) close(opened);
+  return Status::Ok();
+}
+
+StatusOr<Location> PosixEnv::Locate(const std::string& path) {
+  const Location plain = {AT_FDCWD, path.c_str()};
+  if (!root_.has_value() || !path.starts_with(*root_)) return plain;
+  const char* below = path.c_str() + root_->size();
+  if (*below != '/' && *below != '\0') return plain;
+  RETURN_IF_ERROR(PinIfExists());
+  if (descriptor_ == kMissing) return plain;
+  while (*below == '/') ++below;
+  return Location{descriptor_, *below == '\0' ? "." : below};
+}
+
+int PosixEnv::OpenAt(Location at, int flags, InChild in_child) const {
+  const auto create = [&] {
+    return openat(at.directory, at.name, flags | O_CLOEXEC, modes_.file);
+  };
+  return NewDescriptor(std::cref(create), in_child);
+}
+
+int PosixEnv::OpenFile(Location at, int flags) const {
+  // A file that the program opens through Env::Posix() is its own.
+  const InChild in_child =
+      root_.has_value() || FaultDomain::Current() != nullptr
+          ? InChild::kPlaceholder
+          : InChild::kUsable;
+  if ((flags & O_CREAT) != 0 && modes_.file != FileModes().file) {
+    const int created = OpenAt(at, flags | O_EXCL, in_child);
+    // This fails only on a file system without modes.
+    if (created >= 0) fchmod(created, modes_.file);
+    if (created >= 0 || errno != EEXIST) return created;
+  }
+  return OpenAt(at, flags, in_child);
+}
 
 StatusOr<std::unique_ptr<File>> PosixEnv::Open(const std::string& path,
                                                OpenMode mode) {
-  const int descriptor = OpenRetrying(path, OpenFlags(mode));
-  if (descriptor < 0) return ErrnoError("open " + path, errno);
-  auto file = NewPosixFile(path, descriptor);
-  if (mode == OpenMode::kReadOnly && IsDirectory(path)) {
+  ASSIGN_OR_RETURN(const Location at, Locate(path));
+  if (mode == OpenMode::kReadOnly && IsDirectory(at)) {
     return ErrnoError("open " + path, EISDIR);
   }
-  return file;
+  const int descriptor = OpenFile(at, OpenFlags(mode));
+  if (descriptor < 0) return ErrnoError("open " + path, errno);
+  try {
+    return NewPosixFile(path, descriptor);
+  } catch (const std::bad_alloc&) {
+    CloseDescriptor(descriptor);
+    throw;
+  }
 }
 
 bool PosixEnv::Exists(const std::string& path) {
-  return access(path.c_str(), F_OK) == 0;
+  const StatusOr<Location> at = Locate(path);
+  if (!at.ok()) return access(path.c_str(), F_OK) == 0;
+  return faccessat(at->directory, at->name, F_OK, 0) == 0;
 }
 
 StatusOr<std::vector<std::string>> PosixEnv::List(const std::string& path) {
-  std::unique_ptr<DIR, int (*)(DIR*)> dir(opendir(path.c_str()), closedir);
-  if (dir == nullptr) return ErrnoError("list " + path, errno);
+  ASSIGN_OR_RETURN(const Location at, Locate(path));
+  const int descriptor = OpenAt(at, O_RDONLY | O_DIRECTORY);
+  if (descriptor < 0) return ErrnoError("list " + path, errno);
+  std::unique_ptr<DIR, int (*)(DIR*)> dir(fdopendir(descriptor), closedir);
+  if (dir == nullptr) {
+    close(descriptor);
+    return ErrnoError("list " + path, ENOMEM);
+  }
   std::vector<std::string> names;
   errno = 0;
   while (const dirent* entry = readdir(dir.get())) {
     const std::string_view name = entry->d_name;
     if (name != "." && name != "..") names.emplace_back(name);
+    errno = 0;
   }
   if (errno != 0) return ErrnoError("list " + path, errno);
   std::sort(names.begin(), names.end());
@@ -93,37 +177,86 @@ StatusOr<std::vector<std::string>> PosixEnv::List(const std::string& path) {
 }
 
 Status PosixEnv::MakeDirs(const std::string& path) {
-  if (IsDirectory(path)) return Status::Ok();
+  ASSIGN_OR_RETURN(Location at, Locate(path));
+  if (IsDirectory(at)) return Status::Ok();
   const std::string parent = DirName(path);
   if (parent != path) RETURN_IF_ERROR(MakeDirs(parent));
-  if (mkdir(path.c_str(), kDirMode) != 0) {
+  ASSIGN_OR_RETURN(at, Locate(path));  // the parent may be the root
+  const FaultDomain::Effect effect;
+  if (effect.refused()) return AbandonedError();
+  struct stat info;
+  if (mkdirat(at.directory, at.name, modes_.directory) != 0) {
     // Another process may have been faster; its directory will do.
     const int error = errno;
-    if (!IsDirectory(path)) return ErrnoError("mkdir " + path, error);
+    if (!IsDirectory(at)) return ErrnoError("mkdir " + path, error);
+  } else if (modes_.directory != FileModes().directory &&
+             fstatat(at.directory, at.name, &info, 0) == 0) {
+    fchmodat(at.directory, at.name, modes_.directory | (info.st_mode & S_ISGID),
+             0);
   }
-  return SyncDir(parent);
+  Status synced = SyncDir(parent);
+  // The next attempt would take an existing directory to be durable.
+  if (IsShortage(synced)) unlinkat(at.directory, at.name, AT_REMOVEDIR);
+  return synced;
 }
 
 Status PosixEnv::Rename(const std::string& from, const std::string& to) {
-  if (rename(from.c_str(), to.c_str()) == 0) return Status::Ok();
+  ASSIGN_OR_RETURN(const Location source, Locate(from));
+  ASSIGN_OR_RETURN(const Location target, Locate(to));
+  const FaultDomain::Effect effect;
+  if (effect.refused()) return AbandonedError();
+  if (renameat(source.directory, source.name, target.directory, target.name) ==
+      0) {
+    return Status::Ok();
+  }
   return ErrnoError("rename " + from + " to " + to, errno);
 }
 
 Status PosixEnv::Remove(const std::string& path) {
-  if (remove(path.c_str()) == 0) return Status::Ok();
+  ASSIGN_OR_RETURN(const Location at, Locate(path));
+  const FaultDomain::Effect effect;
+  if (effect.refused()) return AbandonedError();
+  if (unlinkat(at.directory, at.name, 0) == 0 ||
+      (errno == EISDIR && unlinkat(at.directory, at.name, AT_REMOVEDIR) == 0)) {
+    return Status::Ok();
+  }
   return ErrnoError("remove " + path, errno);
 }
 
 Status PosixEnv::RemoveAll(const std::string& path) {
-  std::error_code error;
-  std::filesystem::remove_all(path, error);
-  return error ? ErrnoError("remove " + path, error.value()) : Status::Ok();
+  ASSIGN_OR_RETURN(const Location at, Locate(path));
+  struct stat info;
+  if (fstatat(at.directory, at.name, &info, AT_SYMLINK_NOFOLLOW) != 0) {
+    return errno == ENOENT ? Status::Ok() : ErrnoError("remove " + path, errno);
+  }
+  if (S_ISDIR(info.st_mode)) {
+    ASSIGN_OR_RETURN(const std::vector<std::string> names, List(path));
+    for (const std::string& name : names) {
+      RETURN_IF_ERROR(RemoveAll(JoinPath(path, name)));
+    }
+  }
+  const Status removed = Remove(path);
+  return removed.code() == Code::kNotFound ? Status::Ok() : removed;
+}
+
+bool PosixEnv::IsOnRootDevice(Location at) const {
+  struct stat root;
+  struct stat directory;
+  return fstat(descriptor_, &root) == 0 &&
+         fstatat(at.directory, at.name, &directory, 0) == 0 &&
+         root.st_dev == directory.st_dev;
 }
 
 Status PosixEnv::SyncDir(const std::string& path) {
-  const int descriptor = OpenRetrying(path, O_RDONLY | O_DIRECTORY);
-  if (descriptor < 0) return ErrnoError("open " + path, errno);
-  int error = 0;
+  ASSIGN_OR_RETURN(const Location at, Locate(path));
+  const int descriptor = OpenAt(at, O_RDONLY | O_DIRECTORY);
+  int error = errno;
+  if (descriptor < 0) {
+    // syncfs is slow, but a failed SyncDir would stop the store.
+    const bool synced = (error == EMFILE || error == ENFILE) &&
+                        IsOnRootDevice(at) && syncfs(descriptor_) == 0;
+    return synced ? Status::Ok() : ErrnoError("open " + path, error);
+  }
   do {
     error = fsync(descriptor) == 0 ? 0 : errno;
   } while (error == EINTR);
@@ -132,8 +265,12 @@ Status PosixEnv::SyncDir(const std::string& path) {
 }
 
 StatusOr<uint64_t> PosixEnv::FreeBytes(const std::string& path) {
+  ASSIGN_OR_RETURN(const Location at, Locate(path));
   struct statvfs info;
-  if (statvfs(path.c_str(), &info) != 0) {
+  // There is no statvfsat. Only a link or a mount leads to another file system.
+  const bool at_root = at.directory != AT_FDCWD && IsOnRootDevice(at);
+  if ((at_root ? fstatvfs(descriptor_, &info) : statvfs(path.c_str(), &info)) !=
+      0) {
     return ErrnoError("statvfs " + path, errno);
   }
   // A file system without a size, such as ramfs, reports no blocks at all.
@@ -144,7 +281,7 @@ StatusOr<uint64_t> PosixEnv::FreeBytes(const std::string& path) {
 }  // namespace
 
 StatusOr<std::string> AbsolutePath(const Env* env, const std::string& path) {
-  if (env != Env::Posix() || path.empty() || path.front() == '/') return path;
+  if (!IsPosixEnv(env) || path.empty() || path.front() == '/') return path;
   const std::unique_ptr<char, void (*)(void*)> current(getcwd(nullptr, 0),
                                                        std::free);
   if (current == nullptr) {
@@ -154,8 +291,31 @@ StatusOr<std::string> AbsolutePath(const Env* env, const std::string& path) {
 }
 
 Env* Env::Posix() {
-  static PosixEnv env;
-  return &env;
+  // Never destroyed: threads may still use it when the program exits.
+  alignas(PosixEnv) static char storage[sizeof(PosixEnv)];
+  static Env* const env = new (storage) PosixEnv;
+  return env;
+}
+
+std::unique_ptr<Env> NewPosixEnv(FileModes modes) {
+  return std::make_unique<PosixEnv>(modes);
+}
+
+StatusOr<std::unique_ptr<DirectoryEnv>> PinDirectory(const std::string& path,
+                                                     FileModes modes,
+                                                     bool create) {
+  auto env = std::make_unique<PosixEnv>(
+      modes, path.substr(0, path.find_last_not_of('/') + 1));
+  if (create) RETURN_IF_ERROR(env->MakeDirs(path));
+  RETURN_IF_ERROR(env->PinIfExists());
+  return env;
+}
+
+// By its table of virtual functions, as in PosixDescriptor.
+bool IsPosixEnv(const Env* env) {
+  const void* const given = env;
+  const void* const known = Env::Posix();
+  return env != nullptr && std::memcmp(given, known, sizeof(void*)) == 0;
 }
 
 }  // namespace strata

@@ -1,7 +1,6 @@
 #include "base/posix/posix_file.h"
 
 #include <fcntl.h>
-#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,6 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/host/descriptors.h"
+#include "base/host/fault_domain.h"
 #include "base/posix/mapping_faults.h"
 #include "base/posix/posix_lock.h"
 
@@ -76,12 +77,9 @@ class PosixFile : public File {
     // A forked child shares the lock. It must neither keep it after the owner
     // has closed the file, nor release it for the owner.
     if (lock_owner_ != 0 && lock_owner_ == getpid()) {
-      struct flock whole_file = {};
-      whole_file.l_type = F_UNLCK;
-      fcntl(descriptor_, F_OFD_SETLK, &whole_file);
-      flock(descriptor_, LOCK_UN);
+      UnlockDescriptor(descriptor_);
     }
-    if (descriptor_ >= 0) close(descriptor_);
+    CloseDescriptor(descriptor_);
   }
 
   Status ReadAt(uint64_t offset, size_t size, char* out) const override;
@@ -151,6 +149,8 @@ Status PosixFile::ReadAt(uint64_t offset, size_t size, char* out) const {
 }
 
 Status PosixFile::WriteAt(uint64_t offset, std::string_view data) {
+  const FaultDomain::Effect effect;
+  if (effect.refused()) return AbandonedError();
   size_t done = 0;
   while (done < data.size()) {
     const ssize_t n =
@@ -166,6 +166,8 @@ Status PosixFile::WriteAt(uint64_t offset, std::string_view data) {
 }
 
 Status PosixFile::Resize(uint64_t size) {
+  const FaultDomain::Effect effect;
+  if (effect.refused()) return AbandonedError();
   while (ftruncate(descriptor_, static_cast<off_t>(size)) != 0) {
     if (errno != EINTR) return ErrnoError(What("resize", size), errno);
   }
@@ -173,6 +175,8 @@ Status PosixFile::Resize(uint64_t size) {
 }
 
 Status PosixFile::Allocate(uint64_t size) {
+  const FaultDomain::Effect effect;
+  if (effect.refused()) return AbandonedError();
   if (size == 0) return Status::Ok();
   while (fallocate(descriptor_, 0, 0, static_cast<off_t>(size)) != 0) {
     if (errno == EOPNOTSUPP) return AppendZeros(size);
@@ -194,6 +198,8 @@ Status PosixFile::AppendZeros(uint64_t size) {
 }
 
 Status PosixFile::Sync() {
+  const FaultDomain::Effect effect;
+  if (effect.refused()) return AbandonedError();
   while (fdatasync(descriptor_) != 0) {
     if (errno != EINTR) return ErrnoError(What("sync"), errno);
   }
@@ -220,7 +226,7 @@ StatusOr<std::unique_ptr<Mapping>> PosixFile::Map(size_t size,
                                                   const MapOptions& options) {
   if (size == 0)
     return InvalidArgumentError(What("map") + ": the size is zero");
-  void* memory = mmap(nullptr, size, PROT_READ, MAP_SHARED, descriptor_, 0);
+  void* memory = MapFile(descriptor_, size, PROT_READ, 0);
   if (memory == MAP_FAILED) return ErrnoError(What("map", size), errno);
   auto* data = static_cast<char*>(memory);
   auto mapping =

@@ -17,6 +17,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/host/descriptors.h"
+
 namespace strata {
 
 namespace {
@@ -74,6 +76,7 @@ std::optional<std::string> FindHolder(const std::string& inode) {
 }
 
 Status HeldError(int descriptor, const std::string& path) {
+  const StandardDescriptorGuard guard;
   struct stat file;
   std::optional<std::string> holder;
   if (fstat(descriptor, &file) == 0) {

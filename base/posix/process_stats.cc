@@ -8,6 +8,8 @@
 #include <sstream>
 #include <string>
 
+#include "base/host/descriptors.h"
+
 namespace strata {
 namespace {
 
@@ -63,6 +65,7 @@ void ReadTraffic(ProcessStats* stats) {
 }  // namespace
 
 ProcessStats ReadProcessStats() {
+  const StandardDescriptorGuard guard;
   ProcessStats stats;
   ReadTraffic(&stats);
   stats.max_virtual_bytes = Limit(RLIMIT_AS);

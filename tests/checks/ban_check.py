@@ -63,7 +63,9 @@ BANS = [
     Ban(call("exit|_exit|quick_exit|abort"), MAINS,
         "a Status, or CHECK for our own mistakes (base/check.h)"),
     Ban(call("assert"), (), "CHECK, which stays on in release (base/check.h)"),
-    Ban(r"\bthrow\b", (), "a Status (base/status.h)"),
+    # These pass on a failed allocation or thread start (base/host/README.md).
+    Ban(r"\bthrow\b", ("base/host/", "base/loop/combining_loop.cc", "base/posix/posix_env.cc", "tests/host/"),
+        "a Status (base/status.h)"),
     Ban(call("strcpy|strcat|sprintf|vsprintf|gets|strtok|atoi|atol|atoll"), (),
         "std::string, or std::from_chars"),
     Ban(r"\busing\s+namespace\s+(?!std::(chrono_|string_view_)?literals)", (),

@@ -37,14 +37,14 @@ MAY_INCLUDE = {
 # The folders inside a module, the lowest first: each may include those before
 # it, so there is no cycle. Tests and folders named testing/ may include all.
 FOLDERS = {
-    "base": ["base", "base/cpu", "base/loop", "base/posix"],
+    "base": ["base", "base/cpu", "base/host", "base/loop", "base/posix"],
     "engine": ["engine", "engine/btree/page", "engine/btree/free", "engine/btree", "engine/btree/zstd",
                "engine/btree/reader", "engine/backends", "engine/index", "engine/keyspace", "engine/work",
                "engine/store", "engine/watch"],
     "raft": ["raft"],
     "wal": ["wal"],
     "snapshot": ["snapshot"],
-    "api": ["api"],
+    "api": ["api", "api/guard"],
     "recipes": ["recipes"],
     "server": ["server", "server/stats", "server/auth", "server/load",
                "server/history", "server/state", "server/space",

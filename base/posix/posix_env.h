@@ -1,0 +1,45 @@
+#ifndef STRATA_BASE_POSIX_POSIX_ENV_H_
+#define STRATA_BASE_POSIX_POSIX_ENV_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "base/env.h"
+
+namespace strata {
+
+// The permissions of new files and directories. The umask does not apply.
+struct FileModes {
+  uint32_t file = 0600;
+  uint32_t directory = 0700;
+};
+
+// Like Env::Posix(), with other modes.
+std::unique_ptr<Env> NewPosixEnv(FileModes modes);
+
+// Like Env::Posix(), but paths at or below one directory are resolved from a
+// descriptor of it. So they keep their meaning if the directory is renamed, or
+// a link to it changes. A forked child inherits none of its files, but may open
+// its own.
+class DirectoryEnv : public Env {
+ public:
+  // Negative while the directory does not exist.
+  virtual int descriptor() const = 0;
+  // Closes the descriptor; later calls for the directory fail.
+  // REQUIRES: no call is in progress
+  virtual void Unpin() = 0;
+};
+
+// Without `create`, a missing directory is pinned as soon as it exists.
+// REQUIRES: `path` is absolute
+StatusOr<std::unique_ptr<DirectoryEnv>> PinDirectory(const std::string& path,
+                                                     FileModes modes,
+                                                     bool create);
+
+// Whether `env` is Env::Posix(), or comes from this file.
+bool IsPosixEnv(const Env* env);
+
+}  // namespace strata
+
+#endif  // STRATA_BASE_POSIX_POSIX_ENV_H_
