@@ -5,9 +5,11 @@
 #include <future>
 #include <utility>
 
+#include "base/host/reply.h"
 #include "embed/callbacks.h"
 #include "engine/errors.h"
 #include "server/errors.h"
+#include "server/node/quota_room.h"
 
 namespace strata::embed {
 namespace {
@@ -19,6 +21,7 @@ constexpr int kTicksPerAge = 10;
 constexpr uint64_t kKeysPerDiscardedRevision = 10;
 constexpr Duration kLongestDelay = std::chrono::minutes(5);
 constexpr Duration kCloseWait = std::chrono::seconds(5);
+constexpr uint64_t kLeastGrowthBytes = 1 << 20;
 constexpr uint64_t kTimesFileBytesMax = 1 << 20;
 
 }  // namespace
@@ -28,6 +31,7 @@ AutoCompaction::AutoCompaction(const AutoCompactionOptions& keep, Deps deps)
       deps_(std::move(deps)),
       times_(keep.keep_age),
       last_compaction_(deps_.node_loop->Now()),
+      least_bytes_(LiveBytes()),
       loop_(NewThreadedLoop("strata-history")) {
   if (by_age()) Load();
   Schedule(loop_.get());
@@ -106,7 +110,38 @@ Revision AutoCompaction::OldestToKeep() {
   return std::min(by_count, times_.Expired(deps_.node_loop->WallNow()));
 }
 
+uint64_t AutoCompaction::LiveBytes() const {
+  const engine::Store* const store = deps_.node->store();
+  return INT64_MAX -
+         server::QuotaRoom(INT64_MAX, store).Left(store->memtable_bytes());
+}
+
+// By half, or by half of what the quota had left.
+bool AutoCompaction::HasGrown() {
+  const engine::Store* const store = deps_.node->store();
+  const uint64_t live = LiveBytes();
+  least_bytes_ = std::min(least_bytes_, live);
+  const uint64_t left =
+      server::QuotaRoom(deps_.quota_bytes, store).Left(store->memtable_bytes());
+  return live - least_bytes_ >=
+         std::min(left, std::max(least_bytes_ / 2, kLeastGrowthBytes));
+}
+
+// Also on a follower: its quota refuses the write, and not the leader's.
+void AutoCompaction::CompactNow() {
+  const auto done = std::make_shared<Reply<bool>>();
+  loop_->Post([this, done] {
+    const CallbackScope scope(deps_.db);
+    const Revision keep = OldestToKeep();
+    if (keep > std::max(deps_.node->store()->compact_revision(), Revision(1)))
+      CompactTo(keep);
+    done->Set(true);
+  });
+  done->Take();
+}
+
 void AutoCompaction::CompactIfDue() {
+  const bool grown = HasGrown();
   // In a replicated store, the leader compacts for all.
   if (deps_.node->replication().leader != deps_.node->member_id()) return;
   const engine::Store* const store = deps_.node->store();
@@ -114,14 +149,20 @@ void AutoCompaction::CompactIfDue() {
   const Revision oldest = std::max(store->compact_revision(), Revision(1));
   if (keep <= oldest) return;
   const Time now = deps_.node_loop->Now();
-  if (static_cast<uint64_t>(keep - oldest) <
+  if (!grown &&
+      static_cast<uint64_t>(keep - oldest) <
           store->stats().keys / kKeysPerDiscardedRevision &&
       now - last_compaction_ < kLongestDelay) {
     return;
   }
+  CompactTo(keep);
+}
+
+void AutoCompaction::CompactTo(Revision keep) {
   const Status status = Compact(keep);
   if (status.ok()) {
-    last_compaction_ = now;
+    last_compaction_ = deps_.node_loop->Now();
+    least_bytes_ = LiveBytes();
     compacted_ = keep;
     *deps_.compacting = keep.value();
   } else if (status != errors::Compacted() && status != errors::Stopped()) {

@@ -23,7 +23,7 @@ namespace strata::embed {
 // AutoCompactor follows etcd's schedule, which needs a process that runs for
 // minutes or hours and forgets all ages at a restart.
 //
-// The methods are called by the thread that closes the store.
+// Finish and SaveIfFlushed are called by the thread that closes the store.
 class AutoCompaction {
  public:
   // All outlive this object.
@@ -35,12 +35,17 @@ class AutoCompaction {
     Env* env = nullptr;
     std::string path = {};  // of the file with the RevisionTimes
     Logger* logger = nullptr;
+    int64_t quota_bytes = 0;  // as in DbOptions
     // Set for a replicated store: proposes, and waits only until Close.
     std::function<Status(const etcdserverpb::InternalRaftRequest&)>
         propose_replicated = nullptr;
   };
 
   AutoCompaction(const AutoCompactionOptions& keep, Deps deps);
+
+  // Discards the history that need not be kept, however little that is. Does
+  // not wait for the space. Any thread but the store's own, before Finish.
+  void CompactNow();
 
   // Stops the thread, compacts if that is due and needs no other instance, and
   // waits for the space to be freed. Call once, before the node is stopped.
@@ -57,7 +62,10 @@ class AutoCompaction {
   void Sample();
   // The oldest revision to keep; 0 or less: all.
   Revision OldestToKeep();
+  uint64_t LiveBytes() const;
+  bool HasGrown();
   void CompactIfDue();
+  void CompactTo(Revision keep);
   Status Compact(Revision revision);
 
   const AutoCompactionOptions keep_;
@@ -67,6 +75,7 @@ class AutoCompaction {
   RevisionTimes times_;
   std::optional<LogIndex> unsaved_;    // the entry of the last unsaved sample
   Time last_compaction_;               // or the start
+  uint64_t least_bytes_;               // of live data, since then
   std::optional<Revision> compacted_;  // by this object
 
   std::unique_ptr<Loop> loop_;  // destroyed first; null after Finish
