@@ -1,5 +1,6 @@
 #include "strata/bulk_loader.h"
 
+#include "base/shortage.h"
 #include "base/status.h"
 
 namespace strata {
@@ -11,7 +12,7 @@ BulkLoader::BulkLoader(Db* db, const BulkLoadOptions& options)
 
 // A full batch is written only when the next put comes, so that Finish has a
 // write to sync with.
-Status BulkLoader::Put(std::string_view key, std::string_view value) {
+Status BulkLoader::Put(std::string_view key, std::string_view value) try {
   RETURN_IF_ERROR(status_);
   const uint64_t bytes = key.size() + value.size();
   if (!pending_.empty() && (pending_.size() >= options_.batch_puts ||
@@ -20,13 +21,17 @@ Status BulkLoader::Put(std::string_view key, std::string_view value) {
   }
   pending_.Put(key, value);
   return Status::Ok();
+} catch (const std::bad_alloc&) {
+  return status_ = OutOfMemoryError();
 }
 
-StatusOr<Revision> BulkLoader::Finish() {
+StatusOr<Revision> BulkLoader::Finish() try {
   RETURN_IF_ERROR(status_);
   ASSIGN_OR_RETURN(const Revision revision, WritePending(/*sync=*/true));
   status_ = FailedPreconditionError("the bulk load is finished");
   return revision;
+} catch (const std::bad_alloc&) {
+  return status_ = OutOfMemoryError(Code::kUnavailable);
 }
 
 StatusOr<Revision> BulkLoader::WritePending(bool sync) {

@@ -11,6 +11,7 @@
 
 #include "api/key_bounds.h"
 #include "api/reads.h"
+#include "base/shortage.h"
 #include "engine/errors.h"
 #include "strata/db.h"
 #include "strata/sources.h"
@@ -177,7 +178,7 @@ const WatchedChange& ChangeIterator::operator*() const {
   return Valid() ? page_[at_] : none;
 }
 
-void ChangeIterator::Load() {
+void ChangeIterator::Load() try {
   page_.clear();
   at_ = 0;
   if (source_ == nullptr) return;
@@ -185,6 +186,9 @@ void ChangeIterator::Load() {
   status_ = next.status();
   if (next.ok()) page_ = *std::move(next);
   if (page_.empty()) source_ = nullptr;
+} catch (const std::bad_alloc&) {
+  status_ = OutOfMemoryError();
+  source_ = nullptr;
 }
 
 }  // namespace strata

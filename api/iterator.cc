@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/key_bounds.h"
+#include "base/shortage.h"
 #include "strata/sources.h"
 
 namespace strata {
@@ -58,16 +59,20 @@ void Iterator::Seek(std::string_view key) {
   Load(key, /*reverse=*/false, /*continues=*/false);
 }
 
-void Iterator::SeekForPrev(std::string_view key) {
+void Iterator::SeekForPrev(std::string_view key) try {
   Load(api::KeyAfter(key), /*reverse=*/true, /*continues=*/false);
+} catch (const std::bad_alloc&) {
+  *this = Iterator(OutOfMemoryError());
 }
 
-void Iterator::NextPage() {
+void Iterator::NextPage() try {
   if (Valid() && (state_->reverse || state_->page.more)) {
     state_->from.assign(key()) += '\0';
     return Load(state_->from, /*reverse=*/false, !state_->reverse);
   }
   at_ = first_ = last_ = nullptr;
+} catch (const std::bad_alloc&) {
+  *this = Iterator(OutOfMemoryError());
 }
 
 void Iterator::PreviousPage() {
@@ -77,7 +82,7 @@ void Iterator::PreviousPage() {
   at_ = first_ = last_ = nullptr;
 }
 
-void Iterator::Load(std::string_view from, bool reverse, bool continues) {
+void Iterator::Load(std::string_view from, bool reverse, bool continues) try {
   at_ = first_ = last_ = nullptr;
   positioned_ = true;
   if (state_ == nullptr) {
@@ -110,6 +115,8 @@ void Iterator::Load(std::string_view from, bool reverse, bool continues) {
   first_ = &page.kvs.front();
   last_ = &page.kvs.back();
   at_ = reverse ? last_ : first_;
+} catch (const std::bad_alloc&) {
+  *this = Iterator(OutOfMemoryError());
 }
 
 }  // namespace strata

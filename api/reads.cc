@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "api/key_bounds.h"
+#include "base/shortage.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
 #include "strata/sources.h"
@@ -89,9 +90,11 @@ StatusOr<ReadView> Db::NewView(Revision revision) const {
       api::WeakDb{this, lifetime_.token}, revision));
 }
 
-Iterator Db::NewIterator(const IteratorOptions& options) const {
+Iterator Db::NewIterator(const IteratorOptions& options) const try {
   const StatusOr<ReadView> view = NewView(options.revision);
   return view.ok() ? view->NewIterator(options) : Iterator(view.status());
+} catch (const std::bad_alloc&) {
+  return Iterator(OutOfMemoryError());
 }
 
 StatusOr<ArchiveStatus> Db::GetArchiveStatus() const {
@@ -144,23 +147,29 @@ Status ReadView::CheckRevision(Revision requested) const {
       " cannot read revision " + std::to_string(requested.value()));
 }
 
-StatusOr<std::optional<Record>> ReadView::Get(std::string_view key) const {
+StatusOr<std::optional<Record>> ReadView::Get(std::string_view key) const try {
   ASSIGN_OR_RETURN(RangeResult result, Range({.range = {.key = key}}));
   return api::FirstRecord(std::move(result));
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
 }
 
-StatusOr<RangeResult> ReadView::Range(const RangeRequest& request) const {
+StatusOr<RangeResult> ReadView::Range(const RangeRequest& request) const try {
   RETURN_IF_ERROR(CheckRevision(request.revision));
   RangeRequest fixed = request;
   fixed.revision = revision();
   StatusOr<RangeResult> result = source_->Range(fixed);
   if (result.ok()) result->revision = fixed.revision;
   return result;
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
 }
 
-Iterator ReadView::NewIterator(const IteratorOptions& options) const {
+Iterator ReadView::NewIterator(const IteratorOptions& options) const try {
   Status status = CheckRevision(options.revision);
   return status.ok() ? Iterator(source_, options) : Iterator(std::move(status));
+} catch (const std::bad_alloc&) {
+  return Iterator(OutOfMemoryError());
 }
 
 }  // namespace strata

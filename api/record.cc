@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/shortage.h"
 #include "base/status.h"
 #include "engine/key_value.h"
 
@@ -29,7 +30,7 @@ KeyValue RangeResult::operator[](size_t index) const {
   return kv.ok() ? *kv : KeyValue();
 }
 
-StatusOr<std::vector<Record>> Decode(const RangeResult& result) {
+StatusOr<std::vector<Record>> Decode(const RangeResult& result) try {
   std::vector<Record> records;
   records.reserve(result.kvs.size());
   for (const std::string_view encoded : result.kvs) {
@@ -37,6 +38,8 @@ StatusOr<std::vector<Record>> Decode(const RangeResult& result) {
     records.push_back(Record::Copy(kv));
   }
   return records;
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
 }
 
 }  // namespace strata

@@ -5,6 +5,7 @@
 
 #include "api/batch_txn.h"
 #include "api/reads.h"
+#include "base/shortage.h"
 #include "base/status.h"
 #include "strata/db.h"
 
@@ -12,11 +13,13 @@
 namespace strata {
 
 StatusOr<PutResult> Db::Put(std::string_view key, std::string_view value,
-                            const WriteOptions& options) {
+                            const WriteOptions& options) try {
   if (!options.sync.has_value()) return Put(key, value);
   ASSIGN_OR_RETURN(const WriteResult written,
                    Write(WriteBatch().Put(key, value), options));
   return PutResult{.revision = written.revision, .prev = {}};
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError(Code::kUnavailable);
 }
 
 // NOLINTNEXTLINE(google-default-arguments): see db.h
@@ -33,7 +36,7 @@ StatusOr<WriteResult> Db::Write(const WriteBatch& batch, const WriteOptions&) {
 }
 
 StatusOr<Revision> Db::Update(std::string_view key, const Edit& edit,
-                              int attempts_max) {
+                              int attempts_max) try {
   if (edit == nullptr) {
     return InvalidArgumentError("Update needs an edit function");
   }
@@ -64,6 +67,8 @@ StatusOr<Revision> Db::Update(std::string_view key, const Edit& edit,
   }
   return Status(Code::kAborted, "another writer changed the key in each of " +
                                     std::to_string(attempts_max) + " attempts");
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError(Code::kUnavailable);
 }
 
 }  // namespace strata

@@ -1,6 +1,7 @@
 #include "client/channel.h"
 
 #include <atomic>
+#include <tuple>
 #include <utility>
 
 #include "base/loop/detached.h"
@@ -58,7 +59,11 @@ class ThreadSafeStream : public Stream {
     if (runtime_->thread.InThread()) {
       state_->stream = nullptr;
     } else {
-      runtime_->thread.Run([this] { state_->stream = nullptr; });
+      FaultDomain::Cleanup([this] {
+        runtime_->thread.Run([this] { state_->stream = nullptr; });
+      });
+      // The stream must not be destroyed on this thread.
+      std::ignore = state_->stream.release();
     }
   }
 
@@ -113,7 +118,10 @@ class ThreadedChannel : public Channel {
     if (runtime_ == nullptr || !runtime_->thread.InThread()) return;
     Shutdown();
     // A thread cannot wait for its own end.
-    RunDetached([runtime = std::shared_ptr<Runtime>(std::move(runtime_))] {});
+    // Without another thread, it is left idle.
+    TryRunDetached([runtime = runtime_.release()] {
+      delete runtime;
+    }).IgnoreError();
   }
 
   void Shutdown() override {

@@ -2,9 +2,10 @@
 #define STRATA_CLIENT_WAITER_H_
 
 #include <functional>
-#include <optional>
+#include <memory>
 #include <utility>
 
+#include "base/host/reply.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
@@ -21,24 +22,15 @@ class Waiter {
  public:
   // To be called once, on any thread.
   std::function<void(StatusOr<T>)> taker() {
-    return [this](StatusOr<T> result) {
-      // Notified under the lock: whoever waits may be gone right after it.
-      const MutexLock lock(&mutex_);
-      result_.emplace(std::move(result));
-      ended_.Notify();
-    };
+    return
+        [reply = reply_](StatusOr<T> result) { reply->Set(std::move(result)); };
   }
 
-  StatusOr<T> Wait() {
-    const MutexLock lock(&mutex_);
-    while (!result_.has_value()) ended_.Wait(&mutex_);
-    return std::move(*result_);
-  }
+  StatusOr<T> Wait() { return reply_->Take(); }
 
  private:
-  Mutex mutex_;
-  CondVar ended_;
-  std::optional<StatusOr<T>> result_ GUARDED_BY(mutex_);
+  const std::shared_ptr<Reply<StatusOr<T>>> reply_ =
+      std::make_shared<Reply<StatusOr<T>>>();
 };
 
 // Runs `function` on the loop and waits for it. Any thread.
@@ -49,7 +41,7 @@ inline void RunOnLoop(Loop* loop, const std::function<void()>& function) {
     function();
     taker(true);
   });
-  waiter.Wait().status().IgnoreError();
+  FaultDomain::AwaitBorrower([&] { waiter.Wait().status().IgnoreError(); });
 }
 
 }  // namespace strata::client

@@ -48,6 +48,7 @@ class CallGate {
     }
   }
   bool closed() const { return closed_; }
+  bool has_calls() const { return (shards_.Sum() & ~kClosed) != 0; }
 
   // Waits until no call is in progress. REQUIRES: closed()
   void Drain() {

@@ -2,11 +2,11 @@
 #define STRATA_EMBED_CALLBACKS_H_
 
 #include <functional>
-#include <future>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "base/host/reply.h"
 #include "server/errors.h"
 #include "strata/db.h"
 
@@ -40,25 +40,26 @@ inline Status WouldDeadlock(const std::string& call) {
 template <typename T>
 class LateReply {
  public:
-  LateReply() = default;
-  ~LateReply() { Set(errors::Stopped()); }
+  using Result = std::shared_ptr<Reply<StatusOr<T>>>;
+
+  explicit LateReply(Result result) : result_(std::move(result)) {}
+  ~LateReply() { Set(Contain(errors::Stopped)); }
   LateReply(const LateReply&) = delete;
   LateReply& operator=(const LateReply&) = delete;
 
-  // Returns the callback that sets `*future`.
-  static std::function<void(StatusOr<T>)> To(std::future<StatusOr<T>>* future) {
-    auto reply = std::make_shared<LateReply>();
-    *future = reply->promise_.get_future();
-    return [reply](StatusOr<T> result) { reply->Set(std::move(result)); };
+  // Returns the callback that sets `result`.
+  static std::function<void(StatusOr<T>)> To(Result result) {
+    auto reply = std::make_shared<LateReply>(std::move(result));
+    return [reply](StatusOr<T> value) { reply->Set(std::move(value)); };
   }
 
  private:
-  void Set(StatusOr<T> result) {
-    if (!std::exchange(set_, true)) promise_.set_value(std::move(result));
+  void Set(StatusOr<T> value) {
+    if (result_ != nullptr)
+      std::exchange(result_, nullptr)->Set(std::move(value));
   }
 
-  std::promise<StatusOr<T>> promise_;
-  bool set_ = false;
+  Result result_;  // null once it is set
 };
 
 }  // namespace strata::embed

@@ -70,7 +70,20 @@ Status CheckArchiveUse(const DbOptions& options) {
                  "database, or use Db::Snapshot");
 }
 
+Status CheckDirectoryOptions(const DbOptions& options) {
+  RETURN_IF_ERROR(Require(options.lock_timeout >= Duration::zero(),
+                          "lock_timeout", "zero or positive"));
+  RETURN_IF_ERROR(Require(
+      (options.file_mode & ~0177U) == 0600, "file_mode",
+      "an octal mode that lets the owner read and write, such as 0640"));
+  return Require(
+      options.directory_mode == 0 || (options.directory_mode & ~03077U) == 0700,
+      "directory_mode",
+      "0, or an octal mode that gives the owner full access, such as 0750");
+}
+
 Status CheckDbOptions(const DbOptions& options) {
+  RETURN_IF_ERROR(CheckDirectoryOptions(options));
   RETURN_IF_ERROR(CheckArchiveUse(options));
   if (options.replication != nullptr) {
     RETURN_IF_ERROR(CheckReplicationOptions(options));

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/host/fault_domain.h"
 #include "base/loop/timer_queue.h"
 #include "engine/errors.h"
 #include "server/errors.h"
@@ -107,7 +108,8 @@ class WatchReaders::Link {
         return Status(Code::kCanceled, "the store is closed");
       }
       signal_->Clear();
-      std::optional<engine::WatchResponse> response = stream_->Next();
+      std::optional<engine::WatchResponse> response = FaultDomain::Critical(
+          [stream = stream_.get()] { return stream->Next(); });
       if (response.has_value()) return response;
       const Time now = clock_->Now();
       if (!deadline.has_value()) deadline = now + BoundedDelay(timeout);

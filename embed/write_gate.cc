@@ -1,6 +1,7 @@
 #include "embed/write_gate.h"
 
 #include "base/check.h"
+#include "base/host/fault_domain.h"
 #include "base/limits.h"
 #include "embed/call_gate.h"
 
@@ -38,7 +39,12 @@ Status WriteGate::Enter(uint64_t bytes, bool may_wait) {
   if (!failure_.ok() && !MayPass(failure_)) return failure_;
   if (may_wait && IsFull()) {
     ++waiting_;
-    Status waited = Wait();
+    Status waited;
+    try {
+      waited = Wait();
+    } catch (const std::exception& exception) {
+      waited = ExceptionError(exception);
+    }
     --waiting_;
     // Close waits for this thread to be done with the gate.
     if (store_ == nullptr) changed_.NotifyAll();
@@ -61,16 +67,17 @@ Status WriteGate::Wait() {
     if (!asked_) {
       // It would write by itself, but maybe much later.
       asked_ = true;
-      store_->Flush([this](const Status& status) {
+      const auto tried = [this](const Status& status) {
         {
           MutexLock flushed(&mutex_);
           asked_ = false;
         }
         // Unavailable: a snapshot has replaced the store, and its memtable.
         Tried(status.code() == Code::kUnavailable ? Status::Ok() : status);
-      });
+      };
+      FaultDomain::Critical([&, store = store_] { store->Flush(tried); });
     }
-    changed_.Wait(&mutex_);
+    FaultDomain::Wait(&changed_, &mutex_);
     if (store_ == nullptr) return StoreClosedError();
     if (failures_ != failures) return failure_;
   } while (IsFull());

@@ -26,6 +26,12 @@ class WriteGate {
   // full, or the gate has been closed.
   Status Enter(uint64_t bytes, bool may_wait);
   void Leave(uint64_t bytes);
+  // Calls Leave at the end of its scope.
+  struct Entered {
+    ~Entered() { gate->Leave(bytes); }
+    WriteGate* gate;
+    uint64_t bytes;
+  };
   // Whether no caller is inside, and Enter would succeed without waiting, given
   // the store's memtable_bytes(). A write that is not queued need not enter.
   bool IsClear(uint64_t memtable_bytes);

@@ -4,14 +4,15 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
-#include <future>
 #include <initializer_list>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 #include <variant>
 
+#include "base/host/reply.h"
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/loop/timer_queue.h"
@@ -19,7 +20,7 @@
 #include "base/posix/stderr_logger.h"
 #include "base/text.h"
 #include "embed/callbacks.h"
-#include "embed/db_options.h"
+#include "member/guarded_member.h"
 #include "member/member_options.h"
 #include "member/orders.h"
 #include "member/server.h"
@@ -79,13 +80,12 @@ class CallbackLogger final : public Logger {
 };
 
 void RunAndWait(Loop* loop, const std::function<void()>& function) {
-  const auto done = std::make_shared<std::promise<void>>();
-  const std::future<void> finished = done->get_future();
-  loop->Post([&function, done] {
+  const auto done = std::make_shared<Reply<bool>>();
+  loop->Post([function, done] {
     function();
-    done->set_value();
+    done->Set(true);
   });
-  finished.wait();
+  done->Take();
 }
 
 // A Member that runs a Server. `control_` starts and stops the server, and
@@ -174,7 +174,7 @@ class RunningMember final : public SlotMember {
 Status RunningMember::Launch() {
   control_->Post([this] { StartServer(); });
   const MutexLock lock(&mutex_);
-  while (!launched_) changed_.Wait(&mutex_);
+  while (!launched_) FaultDomain::Wait(&changed_, &mutex_);
   RETURN_IF_ERROR(slot()->stopped());
   returned_ = true;
   if (options_.on_leadership != nullptr) {
@@ -201,8 +201,12 @@ void RunningMember::StartServer() {
             if (const auto db = slot()->Get(); db.ok()) (*db)->OnFlush(status);
           },
       .archive_logger = &archive_logger_};
-  StatusOr<std::unique_ptr<Server>> server =
-      Server::Start(server_options_, std::move(hooks));
+  StatusOr<std::unique_ptr<Server>> server = std::unique_ptr<Server>();
+  try {
+    server = Server::Start(server_options_, std::move(hooks));
+  } catch (const std::system_error& no_thread) {
+    server = ExceptionError(no_thread);
+  }
   if (server.ok()) {
     server_ = *std::move(server);
     CheckAlarm();
@@ -331,6 +335,7 @@ Status RunningMember::WaitReady(Duration timeout) {
                         (moved.empty() ? "" : "; " + moved));
     }
     slot()->Sleep(kRetryPause);
+    FaultDomain::CheckProgress();
   }
 }
 
@@ -353,6 +358,14 @@ Status RunningMember::Change(const std::function<Status(ClusterDb&)>& change) {
   }
 }
 
+StatusOr<std::unique_ptr<Db>> Launch(MemberOptions options,
+                                     ServerOptions server) {
+  auto started =
+      std::make_unique<RunningMember>(std::move(options), std::move(server));
+  RETURN_IF_ERROR(started->Launch());
+  return started;
+}
+
 }  // namespace
 }  // namespace strata::member
 
@@ -360,13 +373,11 @@ namespace strata {
 
 StatusOr<std::unique_ptr<Member>> Member::Start(const std::string& directory,
                                                 MemberOptions options) {
-  ASSIGN_OR_RETURN(member::ServerOptions server,
-                   member::ToServerOptions(directory, options));
-  RETURN_IF_ERROR(embed::CheckExistence(server.env, server.node, options.db));
-  auto started = std::make_unique<member::RunningMember>(std::move(options),
-                                                         std::move(server));
-  RETURN_IF_ERROR(started->Launch());
-  return started;
+  try {
+    return member::StartGuarded(directory, std::move(options), member::Launch);
+  } catch (const std::exception& exception) {
+    return ExceptionError(exception);
+  }
 }
 
 }  // namespace strata

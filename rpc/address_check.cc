@@ -120,7 +120,7 @@ void AddressCheck::Check(const x509::Identity& identity,
   }
   waiting_[query].push_back(std::move(done));
   if (!is_new) return;
-  RunDetached([this, owner = owner_, query] {
+  const Status started = TryRunDetached([this, owner = owner_, query] {
     const Status status = CheckInDns(query.first, query.second);
     const MutexLock lock(&owner->mutex);
     if (owner->thread == nullptr) return;
@@ -128,6 +128,7 @@ void AddressCheck::Check(const x509::Identity& identity,
       if (owner->alive()) Finish(query, status);
     });
   });
+  if (!started.ok()) Finish(query, started);
 }
 
 void AddressCheck::Finish(const Query& query, const Status& status) {

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/shortage.h"
 #include "base/wire.h"
 
 namespace strata::snapshot {
@@ -156,6 +157,7 @@ StatusOr<std::optional<RaftSnapshot>> LoadNewestSnapFile(
         snapshot->term == parsed->term) {
       return std::optional<RaftSnapshot>(*std::move(snapshot));
     }
+    if (IsShortage(snapshot.status())) return snapshot.status();
     damaged->push_back(
         {.path = path,
          .error = snapshot.ok()

@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "base/shortage.h"
 
 namespace strata::wal {
 namespace {
@@ -128,8 +129,7 @@ Status WalReader::LoadSegment() {
     }
   }
   content_ = NewLargeBuffer(content_bytes_);
-  if (content_ == nullptr)
-    return Fault("not enough memory to read the segment");
+  if (content_ == nullptr) return OutOfMemoryError();
   return segment.file->ReadAt(0, content_bytes_, content_.get());
 }
 

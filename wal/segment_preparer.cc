@@ -101,13 +101,14 @@ Status SegmentPreparer::TryReach(uint64_t sequence, const Goal& goal,
   return Status::Ok();
 }
 
-void SegmentPreparer::Prepare(uint64_t sequence, const Goal& goal) {
+Status SegmentPreparer::Prepare(uint64_t sequence, const Goal& goal) {
   const MutexLock lock(&mutex_);
-  const Status status = Reach(sequence, goal, &ready_);
+  Status status = Reach(sequence, goal, &ready_);
   ready_bytes_ = ready_.bytes;
-  if (status.ok()) return;
+  if (status.ok()) return status;
   logger_->Warn("cannot preallocate the next log segment yet",
                 {{"directory", directory_}, {"error", status}});
+  return status;
 }
 
 StatusOr<PreparedSegment> SegmentPreparer::Take(uint64_t sequence) {

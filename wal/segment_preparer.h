@@ -60,7 +60,7 @@ class SegmentPreparer {
 
   // Prepares the segment `sequence`, or prepares it further. After an error
   // there is none, and Take() makes one.
-  void Prepare(uint64_t sequence, const Goal& goal);
+  Status Prepare(uint64_t sequence, const Goal& goal);
 
   // A segment of full size: the one prepared, or one made now.
   // ResourceExhausted leaves nothing behind and may be tried again.

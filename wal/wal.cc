@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/shortage.h"
 #include "wal/format.h"
 #include "wal/reader.h"
 #include "wal/recovery.h"
@@ -179,6 +180,8 @@ StatusOr<std::unique_ptr<Wal>> Wal::Open(Env* env, const std::string& directory,
 
 bool Wal::Exists(Env* env, const std::string& directory) {
   const StatusOr<std::vector<std::string>> files = env->List(directory);
+  // When in doubt, the caller must not create a new log.
+  if (IsShortage(files.status())) return env->Exists(directory);
   return files.ok() &&
          std::any_of(files->begin(), files->end(), [](const std::string& file) {
            return file.ends_with(".wal");

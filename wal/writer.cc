@@ -4,6 +4,8 @@
 #include <bit>
 #include <utility>
 
+#include "base/host/fault_domain.h"
+
 namespace strata::wal {
 namespace {
 
@@ -77,8 +79,9 @@ void Writer::PrepareNext() {
   if (goal.bytes == 0) return preparer_.Drop();
   const uint64_t more = goal.bytes - std::min(goal.bytes, preparer_.bytes());
   if (space_ != nullptr && more > 0 && !space_->MayPreallocate(more)) return;
-  preparer_.Prepare(segments_.back().name.sequence + 1, goal);
-  if (space_ == nullptr) return;
+  const Status prepared =
+      preparer_.Prepare(segments_.back().name.sequence + 1, goal);
+  if (space_ == nullptr || IsShortage(prepared)) return;
   if (preparer_.bytes() == 0) space_->FreeForLog(goal.bytes);
   if (IsLow()) preparer_.Drop();
 }
@@ -196,8 +199,9 @@ void Writer::ClearBuffers() {
   }
 }
 
-// Before anything is written, there is room for all of it. A full disk before
-// that leaves the log as it was; anything else is the end of this Writer.
+// Before anything is written, there is room for all of it. A full disk or a
+// shortage before that leaves the log as it was; anything else is the end of
+// this Writer.
 Status Writer::Flush(bool sync) {
   Status status = MakeRoom();
   if (status.code() == Code::kResourceExhausted) return status;
@@ -209,7 +213,8 @@ Status Writer::MakeRoom() {
   for (;;) {
     if (!short_ && IsLow()) Shorten();
     Status status = TryMakeRoom();
-    if (status.code() != Code::kResourceExhausted || space_ == nullptr) {
+    if (status.code() != Code::kResourceExhausted || space_ == nullptr ||
+        IsShortage(status)) {
       return status;
     }
     // A short segment may grow longer if there is no space for the next one.
@@ -276,7 +281,7 @@ Status Writer::AllocateTail(uint64_t bytes) {
 // A disk found full only now may not be tried again either.
 Status Writer::Die(const Status& status) {
   dead_ = status.code() == Code::kResourceExhausted
-              ? Status(Code::kUnknown, status.message())
+              ? Status(Code::kUnknown, status.message()).WithHint(status.hint())
               : status;
   return dead_;
 }
@@ -328,7 +333,7 @@ Status Writer::WritePart(std::string_view part, bool sync) {
 // overwrites what was stored, or returns the reason.
 bool Writer::TryStore(std::string_view part) {
   if (window_ == nullptr || unsynced_writes_ < kWritesBeforeMapping ||
-      part.size() > AppendWindow::kMaxBytes ||
+      part.size() > AppendWindow::kMaxBytes || FaultDomain::CurrentIsBroken() ||
       !CanStoreRecords(end_, part.size(), allocated_)) {
     return false;
   }
@@ -464,7 +469,9 @@ Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
       auto opened = env_->Open(oldest.path, OpenMode::kReadWrite);
       if (opened.ok()) oldest.file = *std::move(opened);
     }
-    RETURN_IF_ERROR(env_->Remove(oldest.path));
+    // An earlier call may have removed it, and lacked a descriptor for the
+    // sync.
+    if (env_->Exists(oldest.path)) RETURN_IF_ERROR(env_->Remove(oldest.path));
     if (options_.fsync) RETURN_IF_ERROR(env_->SyncDir(directory_));
     // The reclaimer is slow on purpose.
     if (oldest.file != nullptr && !low) reclaimer_.Add(std::move(oldest.file));

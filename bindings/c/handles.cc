@@ -10,6 +10,7 @@
 #include <unordered_map>
 
 #include "base/mutex.h"
+#include "base/shortage.h"
 #include "engine/errors.h"
 #include "strata/version.h"
 
@@ -207,6 +208,7 @@ Status BadHandle(const void* handle, std::string_view type) {
 
 const strata_error* ToError(const Status& status) noexcept {
   if (status.ok()) return nullptr;
+  if (IsOutOfMemory(status)) return &kOutOfMemory;
   try {
     const bool compacted =
         status.code() == Code::kOutOfRange &&

@@ -6,6 +6,7 @@
 #include "api/txn_shape.h"
 #include "base/wire.h"
 #include "client/channel.h"
+#include "client/library/guarded_client.h"
 #include "client/refusals.h"
 #include "client/store/codec.h"
 #include "client/store/download.h"
@@ -137,7 +138,13 @@ class RemoteWatchReader : public WatchReader {
       : core_(std::move(core)), watcher_(std::move(watcher)) {}
   ~RemoteWatchReader() override {
     watcher_->Stop();
-    Post([watcher = watcher_](Watches* watches) { watcher->Detach(watches); });
+    // If this fails, the stopped watcher drops its events until Close.
+    Contain([this] {
+      const FaultDomain::Scope no_waiting(nullptr, FaultDomain::Role::kCall);
+      Post(
+          [watcher = watcher_](Watches* watches) { watcher->Detach(watches); });
+      return Status::Ok();
+    }).IgnoreError();
   }
 
   StatusOr<std::optional<WatchedChanges>> Next(Duration timeout) override {
@@ -244,7 +251,9 @@ class RemoteDb : public Base {
     client::Waiter<int64_t> waiter;
     const Duration timeout = core_->Terms(options_, true).timeout;
     channel->loop()->Post(
-        [&, taker = waiter.taker()] { core_->Renew(id, timeout, taker); });
+        [core = core_.get(), id, timeout, taker = waiter.taker()] {
+          core->Renew(id, timeout, taker);
+        });
     return waiter.Wait();
   }
   Status RevokeLease(LeaseId id) override {
@@ -537,11 +546,7 @@ Status ClientImpl::SyncEndpoints() {
   return core_->channel->SetEndpoints(endpoints);
 }
 
-}  // namespace
-
-StatusOr<std::unique_ptr<Client>> Client::Connect(
-    const ClientOptions& options) {
-  RETURN_IF_ERROR(CheckClientOptions(options));
+StatusOr<std::unique_ptr<Db>> NewClient(const ClientOptions& options) {
   auto core = std::make_shared<Core>(options);
   ASSIGN_OR_RETURN(core->channel, Channel::New(options));
   client::RunOnLoop(core->channel->loop(), [&] {
@@ -551,10 +556,22 @@ StatusOr<std::unique_ptr<Client>> Client::Connect(
   return std::make_unique<ClientImpl>(std::move(core));
 }
 
+}  // namespace
+
+StatusOr<std::unique_ptr<Client>> Client::Connect(
+    const ClientOptions& options) {
+  return Contain([&]() -> StatusOr<std::unique_ptr<Client>> {
+    RETURN_IF_ERROR(CheckClientOptions(options));
+    return client::NewGuardedClient(options, NewClient);
+  });
+}
+
 StatusOr<std::unique_ptr<Client>> Client::Connect(const std::string& endpoint) {
-  ClientOptions options;
-  options.endpoints = {endpoint};
-  return Connect(options);
+  return Contain([&] {
+    ClientOptions options;
+    options.endpoints = {endpoint};
+    return Connect(options);
+  });
 }
 
 }  // namespace strata

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/host/fault_domain.h"
 #include "base/mutex.h"
 #include "client/store/codec.h"
 #include "snapshot/db_snapshot.h"
@@ -37,7 +38,8 @@ class Queue : public StreamReader {
   // The next message, or how it ended. `*more`: the stream is to go on.
   StatusOr<std::optional<std::string>> Next(bool* more) {
     const MutexLock lock(&mutex_);
-    while (messages_.empty() && !end_.has_value()) changed_.Wait(&mutex_);
+    while (messages_.empty() && !end_.has_value())
+      FaultDomain::Wait(&changed_, &mutex_);
     *more = false;
     if (messages_.empty()) {
       if (!end_->ok()) return *end_;

@@ -62,7 +62,7 @@ void CheckedOutput::Fail() {
   if (action.sa_handler == SIG_DFL || action.sa_handler == SIG_IGN) {
     std::_Exit(EXIT_FAILURE);
   }
-  std::raise(SIGTERM);
+  kill(getpid(), SIGTERM);  // this thread may block it
 }
 
 }  // namespace strata::line

@@ -7,7 +7,6 @@
 #include "base/posix/stderr_logger.h"
 #include "base/random.h"
 #include "embed/db_options.h"
-#include "embed/read_only_db.h"
 #include "server/directory/data_dir.h"
 
 namespace strata::embed {
@@ -90,15 +89,3 @@ Status LocalDb::Stop() {
 }
 
 }  // namespace strata::embed
-
-namespace strata {
-
-StatusOr<std::unique_ptr<Db>> Db::Open(const std::string& directory,
-                                       DbOptions options) {
-  if (options.read_only) return embed::OpenReadOnly(directory, options);
-  auto db = std::make_unique<embed::LocalDb>(std::move(options));
-  RETURN_IF_ERROR(db->Start(directory));
-  return db;
-}
-
-}  // namespace strata

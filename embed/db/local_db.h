@@ -16,7 +16,7 @@
 
 namespace strata::embed {
 
-// The Db that Db::Open returns: it owns its node and the node's threads.
+// The Db behind Db::Open: it owns its node and the node's threads.
 class LocalDb final : public NodeDb {
  public:
   explicit LocalDb(DbOptions options) : NodeDb(std::move(options)) {}

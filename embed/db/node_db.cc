@@ -1,7 +1,6 @@
 #include "embed/db/node_db.h"
 
 #include <chrono>
-#include <future>
 #include <utility>
 
 #include "archive/writer/service.h"
@@ -25,7 +24,8 @@ void NodeDb::Attach(const Deps& deps) {
                                 .compacting = &compacting_,
                                 .env = deps.env,
                                 .path = JoinPath(deps.member_dir, "retention"),
-                                .logger = options_.logger};
+                                .logger = options_.logger,
+                                .quota_bytes = options_.quota_bytes};
   if (deps.replicated) {
     parts.propose_replicated = [this](const auto& request) {
       return ProposeReplicated(request, std::nullopt).status();
@@ -75,10 +75,12 @@ Status NodeDb::Snapshot(const std::string& path) {
   } else {
     snapshot_mutex_.Lock();
   }
-  Status written = snapshot::WriteDbSnapshotFile(
-      options_.env, path, [this](const snapshot::ByteSink& sink) {
-        return node_->store()->WriteSnapshot(sink);
-      });
+  Status written = Contain([&] {
+    return snapshot::WriteDbSnapshotFile(
+        options_.env, path, [this](const snapshot::ByteSink& sink) {
+          return node_->store()->WriteSnapshot(sink);
+        });
+  });
   snapshot_mutex_.Unlock();
   return written;
 }
@@ -104,9 +106,18 @@ Status NodeDb::WaitArchived(Revision revision, Duration timeout) {
     return InvalidArgumentError("WaitArchived: the revision is negative");
   }
   if (revision == Revision()) RETURN_IF_ERROR(BeforeRead());
-  Status status =
-      archive_->Wait(revision, timeout, [this] { return calls_->closed(); });
+  Status status = archive_->Wait(revision, timeout, [this] {
+    FaultDomain::CheckProgress();
+    return calls_->closed();
+  });
   return status.code() == Code::kCanceled ? StoreClosedError() : status;
+}
+
+std::shared_ptr<Reply<bool>> NodeDb::WhenCompacted(Revision revision) {
+  auto done = std::make_shared<Reply<bool>>();
+  FaultDomain::Critical(
+      [&] { node_->WaitCompacted(revision, [done] { done->Set(true); }); });
+  return done;
 }
 
 void NodeDb::AwaitCompaction() {
@@ -114,12 +125,10 @@ void NodeDb::AwaitCompaction() {
   constexpr auto kPatience = std::chrono::seconds(30);
   const Revision at(compacting_.load());
   if (at == Revision()) return;
-  const auto done = std::make_shared<std::promise<void>>();
-  const std::future<void> freed = done->get_future();
-  node_->WaitCompacted(at, [done] { done->set_value(); });
+  const auto freed = WhenCompacted(at);
   for (auto polls = kPatience / kPoll; polls > 0; --polls) {
     if (calls_->closed() || !pins_->empty()) return;
-    if (freed.wait_for(kPoll) == std::future_status::ready) return;
+    if (freed->WaitFor(kPoll)) return;
   }
 }
 
@@ -128,21 +137,24 @@ void NodeDb::AwaitCompaction() {
 StatusOr<ShrinkProgress> NodeDb::Shrink(
     std::function<bool(const ShrinkProgress&)> progress) {
   const std::shared_ptr<CallGate> calls = calls_;
-  std::future<StatusOr<ShrinkProgress>> reached;
+  const auto reached = std::make_shared<Reply<StatusOr<ShrinkProgress>>>();
   {
     const Call call(calls.get());
     if (call.refused()) return StoreClosedError();
     if (InCallback()) return WouldDeadlock("Shrink");
     AwaitCompaction();
-    node_->store()->Shrink(
-        [calls, progress = std::move(progress)](const ShrinkProgress& step) {
-          const Call reporting(calls.get());
-          return !reporting.refused() &&
-                 (progress == nullptr || progress(step));
-        },
-        LateReply<ShrinkProgress>::To(&reached));
+    FaultDomain::Critical([&] {
+      node_->store()->Shrink(
+          [calls, progress = std::move(progress)](const ShrinkProgress& step) {
+            const Call reporting(calls.get());
+            return !reporting.refused() && !FaultDomain::CurrentIsBroken() &&
+                   (progress == nullptr || progress(step));
+          },
+          LateReply<ShrinkProgress>::To(reached));
+    });
   }
-  StatusOr<ShrinkProgress> result = reached.get();
+  StatusOr<ShrinkProgress> result = ShrinkProgress();
+  FaultDomain::AwaitBorrower([&] { result = reached->Take(); });
   if (!result.ok() && calls->closed()) return StoreClosedError();
   return result;
 }

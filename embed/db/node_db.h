@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/host/reply.h"
 #include "base/loop/combining_loop.h"
 #include "base/mutex.h"
 #include "embed/auto_compaction.h"
@@ -61,6 +62,10 @@ class NodeDb : public Db {
   // Writes, and calls that wait for other instances, return `error` from now
   // on. Any thread.
   void Fail(const Status& error);
+  // Returns whether a call is in progress. May outlive the Db.
+  std::function<bool()> CallProbe() const {
+    return [calls = calls_] { return calls->has_calls(); };
+  }
 
   using Db::Put;
   StatusOr<PutResult> Put(const PutRequest& request) override;
@@ -138,6 +143,8 @@ class NodeDb : public Db {
       etcdserverpb::InternalRaftRequest* request,
       std::optional<bool> sync = std::nullopt);
   Status CheckQuota(const etcdserverpb::InternalRaftRequest& request);
+  // The reply is set when that compaction has freed its space.
+  std::shared_ptr<Reply<bool>> WhenCompacted(Revision revision);
   // Applies backpressure, proposes and waits.
   StatusOr<server::ApplyResult> Propose(
       etcdserverpb::InternalRaftRequest* request,

@@ -1,12 +1,13 @@
 #ifndef STRATA_EMBED_DB_PENDING_CALLS_H_
 #define STRATA_EMBED_DB_PENDING_CALLS_H_
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <unordered_set>
 #include <utility>
 
-#include "base/loop/timer_queue.h"
+#include "base/host/fault_domain.h"
 #include "base/mutex.h"
 #include "base/status.h"
 
@@ -23,11 +24,11 @@ class PendingCalls {
   Result Await(const Start& start, Duration timeout = Duration::max()) {
     const auto call = std::make_shared<TypedCall<Result>>();
     RETURN_IF_ERROR(Add(call.get()));
-    start([call](Result result) { call->Set(std::move(result)); });
-    Result result = call->Wait(timeout);
-    const MutexLock lock(&mutex_);
-    calls_.erase(call.get());
-    return result;
+    const Registration registration{this, call.get()};
+    FaultDomain::Critical([&] {
+      start([call](Result result) { call->Set(std::move(result)); });
+    });
+    return call->Wait(timeout);
   }
 
   // Makes every Await, now and later, return the first `error` given here.
@@ -42,6 +43,15 @@ class PendingCalls {
    public:
     virtual ~Call() = default;
     virtual void Fail(const Status& error) = 0;
+  };
+
+  struct Registration {
+    ~Registration() {
+      const MutexLock lock(&calls->mutex_);
+      calls->calls_.erase(call);
+    }
+    PendingCalls* calls;
+    Call* call;
   };
 
   // The first result counts.
@@ -60,11 +70,12 @@ class PendingCalls {
     Result Wait(Duration timeout) {
       const MutexLock lock(&mutex_);
       while (!done_) {
-        if (timeout == Duration::max()) {
-          changed_.Wait(&mutex_);
-        } else if (!changed_.WaitFor(&mutex_, BoundedDelay(timeout))) {
-          done_ = true;
-        }
+        const Duration slice =
+            std::clamp(timeout, Duration::zero(), FaultDomain::kPoll);
+        if (changed_.WaitFor(&mutex_, slice)) continue;
+        FaultDomain::CheckProgress();
+        timeout -= slice;
+        if (timeout <= Duration::zero()) done_ = true;
       }
       if (!result_.has_value()) return Status(Code::kDeadlineExceeded, "");
       return *std::move(result_);

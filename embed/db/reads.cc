@@ -95,7 +95,8 @@ StatusOr<std::unique_ptr<WatchReader>> NodeDb::Watch(
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
   if (request.start <= Revision()) RETURN_IF_ERROR(BeforeRead());
-  return readers_.New(node_->watch_hub(), watch_feeder_, request);
+  return FaultDomain::Critical(
+      [&] { return readers_.New(node_->watch_hub(), watch_feeder_, request); });
 }
 
 Revision NodeDb::revision() const {

@@ -1,13 +1,13 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <future>
 #include <memory>
 #include <optional>
 #include <variant>
 
 #include "api/batch_txn.h"
 #include "api/txn_shape.h"
+#include "base/host/memory_reserve.h"
 #include "embed/db/node_db.h"
 #include "embed/write_limits.h"
 #include "engine/errors.h"
@@ -24,6 +24,10 @@ namespace {
 
 // How long a write that exceeds the quota waits for a compaction in progress.
 constexpr Duration kCompactionWait = std::chrono::seconds(5);
+constexpr int kCompactionRounds = 8;
+
+// The log, the memtable and the flush each copy a request.
+constexpr uint64_t kCopiesOfRequest = 4;
 
 constexpr int kAuthAttempts = 10;
 
@@ -89,13 +93,16 @@ Status NodeDb::CheckQuota(const InternalRaftRequest& request) {
   if (request.ByteSizeLong() > options_.max_request_bytes) {
     return errors::RequestTooLarge();
   }
-  int64_t revision = compacting_.load();
-  if (revision > 0 && !InCallback()) {
-    const auto done = std::make_shared<std::promise<void>>();
-    const std::future<void> finished = done->get_future();
-    node_->WaitCompacted(Revision(revision), [done] { done->set_value(); });
-    finished.wait_for(kCompactionWait);
+  if (InCallback()) return errors::NoSpace();
+  // Other writers may take the space that a compaction has freed.
+  for (int round = 0; round < kCompactionRounds && !fits(); ++round) {
+    if (auto_compaction_ != nullptr) auto_compaction_->CompactNow();
+    int64_t revision = compacting_.load();
+    if (revision == 0) break;
+    const bool freed =
+        WhenCompacted(Revision(revision))->WaitFor(kCompactionWait);
     compacting_.compare_exchange_strong(revision, 0);
+    if (!freed) break;
   }
   return fits() ? Status::Ok() : errors::NoSpace();
 }
@@ -105,10 +112,17 @@ StatusOr<server::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
   // Whoever has the directory may do everything.
   node_->auth()->NameRoot(request);
   const uint64_t bytes = request->ByteSizeLong();
+  // A write that outgrows the reserve could be neither finished nor undone.
+  if (const uint64_t needed = kCopiesOfRequest * bytes;
+      needed > kMemoryReserveBytes && bytes <= options_.max_request_bytes &&
+      !HasMemoryFor(needed)) {
+    return OutOfMemoryError();
+  }
   // The flusher cannot wait for itself, nor the log for the flusher.
   const bool on_loop = loop_->InLoop();
   RETURN_IF_ERROR(
       gate_.Enter(bytes, /*may_wait=*/!on_loop && !flusher_->InLoop()));
+  const WriteGate::Entered entered{&gate_, bytes};
   bool done = false;
   StatusOr<server::ApplyResult> result = server::ApplyResult();
   if (on_loop) {
@@ -125,7 +139,6 @@ StatusOr<server::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
                              });
     });
   }
-  gate_.Leave(bytes);
   return result;
 }
 

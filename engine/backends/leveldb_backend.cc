@@ -16,6 +16,7 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
+#include "base/shortage.h"
 #include "engine/backends/leveldb_env.h"
 #include "engine/btree/image.h"
 
@@ -372,6 +373,9 @@ Status LeveldbBackend::Apply(leveldb::WriteBatch* rows, bool sync) {
 Status LeveldbBackend::Broken(const leveldb::Status& status) {
   broken_ = database_->env.failure();
   if (broken_.ok()) broken_ = FromLeveldb(status);
+  // LevelDB keeps its error, so only a reopen helps.
+  if (IsShortage(broken_))
+    broken_ = UnavailableError(broken_.message()).WithHint(broken_.hint());
   return broken_;
 }
 
@@ -560,7 +564,7 @@ StatusOr<std::unique_ptr<Backend>> OpenLeveldbBackend(
 
 bool LeveldbExists(Env* env, const std::string& directory) {
   const auto names = env->List(directory);
-  if (!names.ok()) return false;
+  if (!names.ok()) return IsShortage(names.status()) && env->Exists(directory);
   return std::any_of(names->begin(), names->end(),
                      [](const std::string& name) { return name != "LOCK"; });
 }

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/shortage.h"
 
 namespace strata::engine {
 namespace {
@@ -47,6 +48,9 @@ leveldb::Status ToLeveldb(const Status& status) {
   if (status.code() == Code::kDataLoss) {
     return leveldb::Status::Corruption(status.message());
   }
+  // LevelDB has no code for a shortage, and passes this unused one through.
+  if (IsShortage(status))
+    return leveldb::Status::NotSupported(status.message());
   return leveldb::Status::IOError(status.message());
 }
 
@@ -54,6 +58,10 @@ Status FromLeveldb(const leveldb::Status& status) {
   if (status.ok()) return Status::Ok();
   if (status.IsCorruption()) return DataLossError(status.ToString());
   if (status.IsNotFound()) return NotFoundError(status.ToString());
+  if (status.IsNotSupportedError()) {
+    const std::string text = status.ToString();
+    return ShortageError(text.substr(text.find(": ") + 2));
+  }
   return Status(Code::kUnknown, status.ToString());
 }
 
@@ -342,8 +350,10 @@ strata::Status LeveldbEnv::Fail(const strata::Status& status) {
   if (!failure_.ok()) return failure_;
   failure_ = status;
   if (status.code() == Code::kResourceExhausted) {
-    failure_ = UnavailableError(
-        status.message() + ": LevelDB accepts no more writes until a restart");
+    failure_ =
+        UnavailableError(status.message() +
+                         ": LevelDB accepts no more writes until a restart")
+            .WithHint(status.hint());
   }
   return failure_;
 }

@@ -6,7 +6,9 @@
 #include <bit>
 #include <utility>
 
+#include "base/host/memory_reserve.h"
 #include "base/memory.h"
+#include "base/shortage.h"
 #include "engine/btree/image.h"
 
 namespace strata::engine::btree {
@@ -22,6 +24,8 @@ constexpr size_t kCopiedBytes = 64 << 10;
 // Once so much is written without a sync, the disk begins with it beside the
 // work that follows, instead of getting all of it at once much later.
 constexpr uint64_t kWritebackBytes = 4 << 20;
+// Under `ulimit -v`, most of the address space is left to the program.
+constexpr uint64_t kAddressSpaceShare = 64;
 
 uint64_t GrownSize(uint64_t bytes) {
   const uint64_t step =
@@ -151,14 +155,20 @@ Status PageFile::Grow(uint64_t bytes) {
 Status PageFile::Map(uint64_t bytes) {
   // Read-ahead stays on: a cold start walks the whole file. Twice as much as
   // is needed, so that mapping anew stays rare.
-  uint64_t size = std::max(options_.initial_mmap_bytes, GrownSize(bytes));
+  const uint64_t least = GrownSize(bytes);
+  uint64_t size =
+      std::max(least, std::min(options_.initial_mmap_bytes,
+                               AddressSpaceLimit() / kAddressSpaceShare));
   if (mapping_ != nullptr) size = std::max<uint64_t>(size, 2 * bytes);
   const bool populate = options_.mmap_populate == MmapPopulate::kOn ||
                         (options_.mmap_populate == MmapPopulate::kAuto &&
                          file_bytes_ <= FreeMemoryBytes() / 2);
-  ASSIGN_OR_RETURN(mapping_, file_->Map(size, {.populate = populate,
-                                               .lock = options_.mlock,
-                                               .random = false}));
+  const MapOptions options = {
+      .populate = populate, .lock = options_.mlock, .random = false};
+  auto mapped = file_->Map(size, options);
+  if (IsShortage(mapped.status()) && !options_.mlock)
+    mapped = file_->Map(least, options);
+  ASSIGN_OR_RETURN(mapping_, std::move(mapped));
   return Status::Ok();
 }
 

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/host/fault_domain.h"
 #include "base/limits.h"
 #include "engine/errors.h"
 #include "engine/watch/hub_impl.h"
@@ -30,8 +31,10 @@ class WatchHubImpl::Handle final : public WatchStream {
   Handle(WatchHubImpl* hub, std::shared_ptr<Stream> stream)
       : hub_(hub), stream_(std::move(stream)) {}
   ~Handle() override {
-    const MutexLock lock(&hub_->mutex_);
-    hub_->Close(stream_.get());
+    FaultDomain::Cleanup([this] {
+      const MutexLock lock(&hub_->mutex_);
+      hub_->Close(stream_.get());
+    });
   }
 
   void Watch(const WatchRequest& request) override {

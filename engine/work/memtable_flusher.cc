@@ -274,7 +274,7 @@ Status MemtableFlusher::FlushAll() {
   uint64_t memtables;  // excludes memtables frozen later
   {
     const MutexLock lock(&mutex_);
-    while (entry_open_) entry_ended_.Wait(&mutex_);
+    while (entry_open_) FaultDomain::Wait(&entry_ended_, &mutex_);
     if (active_->dirty()) Freeze();
     memtables = frozen_.size();
   }
@@ -284,7 +284,9 @@ Status MemtableFlusher::FlushAll() {
 
 StatusOr<std::shared_ptr<const View>> MemtableFlusher::FlushedView() {
   const WorkScope work(worker_);
-  RETURN_IF_ERROR(FlushAll());
+  if (FaultDomain::CurrentIsBroken()) return AbandonedError();
+  RETURN_IF_ERROR(
+      FaultDomain::Critical([this]() REQUIRES(kWork) { return FlushAll(); }));
   return keyspace_->CurrentState()->view;
 }
 

@@ -43,7 +43,10 @@ WorkScope::~WorkScope() NO_THREAD_SAFETY_ANALYSIS {
   shared_->mutex.Unlock();
   if (callbacks.empty()) return;
   const bool nested = std::exchange(in_worker_callback, true);
-  for (const Worker::Callback& callback : callbacks) callback();
+  FaultDomain::Cleanup([&] {
+    if (FaultDomain::CurrentIsBroken()) return;
+    for (const Worker::Callback& callback : callbacks) callback();
+  });
   callbacks.clear();
   in_worker_callback = nested;
   const MutexLock lock(&shared_->mutex);
@@ -53,7 +56,7 @@ WorkScope::~WorkScope() NO_THREAD_SAFETY_ANALYSIS {
 
 bool WorkScope::stopped() const {
   shared_->mutex.AssertHeld();
-  return shared_->stopped;
+  return shared_->stopped || FaultDomain::CurrentIsBroken();
 }
 
 }  // namespace strata::engine

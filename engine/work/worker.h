@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/host/fault_domain.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/thread_annotations.h"
@@ -96,7 +97,7 @@ template <typename Object>
 void Worker::Post(Object* object, void (Object::*step)(), Duration delay) {
   auto function = [shared = shared_, object, step] {
     const WorkScope work(shared);
-    if (!work.stopped()) (object->*step)();
+    if (!work.stopped()) FaultDomain::Critical([&] { (object->*step)(); });
   };
   if (delay > Duration::zero()) {
     loop_->After(delay, std::move(function));

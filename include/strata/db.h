@@ -111,6 +111,9 @@ inline constexpr int kUpdateAttemptsMax = 1000;
 // A call from a callback (on_fatal, Shrink's progress) that would wait for that
 // callback, such as Close or Shrink, returns FailedPrecondition.
 //
+// A shortage of memory, descriptors or threads is an error for that call. In a
+// forked child, an inherited Db returns FailedPrecondition. See docs/host.md.
+//
 // A subclass must implement only the pure virtual methods. The others have
 // defaults that are built on those.
 class Db {

@@ -102,9 +102,9 @@ Status InternalError(std::string message);
 Status UnavailableError(std::string message);
 Status DataLossError(std::string message);
 
-// "open /data/x: No space left on device"; ENOSPC and EDQUOT give
-// kResourceExhausted, ENOENT kNotFound, EEXIST kAlreadyExists, EACCES and EPERM
-// kPermissionDenied, EIO kDataLoss, others kUnknown.
+// "open /data/x: No space left on device"; ENOSPC, EDQUOT, EMFILE, ENFILE and
+// ENOMEM give kResourceExhausted, ENOENT kNotFound, EEXIST kAlreadyExists,
+// EACCES and EPERM kPermissionDenied, EIO kDataLoss, others kUnknown.
 Status ErrnoError(std::string_view what, int error_number);
 
 namespace internal {

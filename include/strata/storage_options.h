@@ -39,7 +39,7 @@ struct BtreeOptions {
   // 16 MiB, and in the background otherwise.
   bool freelist_sync = false;
   // Address space reserved at open, so that the file can grow without
-  // remapping. Uses no memory.
+  // remapping. Uses no memory. Less is taken under `ulimit -v`.
   uint64_t initial_mmap_bytes = uint64_t{10} << 30;
   MmapPopulate mmap_populate = MmapPopulate::kOff;
   // Locks the file's pages in memory. Opening fails above RLIMIT_MEMLOCK.

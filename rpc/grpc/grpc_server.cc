@@ -24,9 +24,14 @@ class GrpcServerImpl : public GrpcServer {
       workers_.push_back(std::make_unique<GrpcWorker>(&shared_));
       RETURN_IF_ERROR(workers_.back()->Open());
     }
-    for (const auto& worker : workers_) {
-      worker->Run(NewThread(),
-                  shared_.loops.node == nullptr ? nullptr : NewThread());
+    // All threads first: a running poller could not be joined after a failure.
+    std::vector<std::pair<Loop*, Loop*>> threads(workers_.size());
+    for (auto& [poller, standby] : threads) {
+      poller = NewThread();
+      if (shared_.loops.node != nullptr) standby = NewThread();
+    }
+    for (size_t i = 0; i < workers_.size(); ++i) {
+      workers_[i]->Run(threads[i].first, threads[i].second);
     }
     return Status::Ok();
   }

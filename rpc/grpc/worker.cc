@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/host/descriptors.h"
 #include "base/limits.h"
 #include "server/errors.h"
 
@@ -42,6 +43,7 @@ GrpcWorker::~GrpcWorker() {
 }
 
 Status GrpcWorker::Open() {
+  const StandardDescriptorGuard guard;
   epoll_ = epoll_create1(EPOLL_CLOEXEC);
   if (epoll_ < 0) return ErrnoError("epoll_create1", errno);
   wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

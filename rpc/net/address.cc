@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "base/env.h"
+#include "base/host/descriptors.h"
 #include "base/strings.h"
 
 namespace strata::rpc {
@@ -104,6 +105,7 @@ StatusOr<std::vector<SocketAddress>> Resolve(const std::string& host,
   // A URL has the zone of an IPv6 address escaped: "fe80::1%25eth0".
   const size_t zone = name.find("%25");
   if (zone != name.npos && !name.ends_with("%25")) name.erase(zone + 1, 2);
+  const StandardDescriptorGuard guard;
   addrinfo* found = nullptr;
   if (const int error = getaddrinfo(
           name.c_str(), port.empty() ? "0" : port.c_str(), &hints, &found)) {

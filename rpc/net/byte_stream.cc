@@ -11,6 +11,8 @@
 #include <system_error>
 #include <utility>
 
+#include "base/host/descriptors.h"
+
 namespace strata::rpc {
 namespace {
 
@@ -36,7 +38,7 @@ class SocketStream : public PlainStream {
   SocketStream(IoThread* thread, int fd) : descriptor_(*thread->context(), fd) {
     fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK);
   }
-  ~SocketStream() override { *open_ = false; }
+  ~SocketStream() override { SocketStream::Close(); }
 
   Result Read(char* into, size_t size) override {
     const Result got = Note(ReadSocket(fd(), into, size));
@@ -71,8 +73,7 @@ class SocketStream : public PlainStream {
 
   void Close() override {
     *open_ = false;
-    boost::system::error_code ignored;  // there is nothing to be done about it
-    descriptor_.close(ignored);
+    if (descriptor_.is_open()) CloseDescriptor(descriptor_.release());
   }
 
   int Release() override {

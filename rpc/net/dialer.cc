@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/host/descriptors.h"
 #include "base/loop/detached.h"
 #include "base/mutex.h"
 #include "rpc/net/address.h"
@@ -54,15 +55,20 @@ class Lookups : public boost::asio::execution_context::service {
     std::vector<Resolved>& waiting = waiting_[name];
     waiting.push_back(std::move(done));
     if (waiting.size() > 1) return;
-    RunDetached([this, life = life_, thread, host, port, name] {
-      auto found = Resolve(host, port);
-      const MutexLock lock(&life->mutex);
-      if (life->ended) return;
-      thread->Post([this, name, found = std::move(found)] {
+    const auto finish = [this, thread, name](
+                            const StatusOr<std::vector<SocketAddress>>& found) {
+      thread->Post([this, name, found] {
         const auto finished = waiting_.extract(name);
         for (const Resolved& each : finished.mapped()) each(found);
       });
+    };
+    const Status started = TryRunDetached([life = life_, host, port, finish] {
+      const auto found = Resolve(host, port);
+      const MutexLock lock(&life->mutex);
+      if (!life->ended) finish(found);
     });
+    if (!started.ok())
+      finish(UnavailableError("lookup " + host + ": " + started.message()));
   }
 
  private:
@@ -150,8 +156,10 @@ class SocketDialer : public Dialer {
   }
 
   void Connect(const SocketAddress& address) {
-    const int fd =
-        socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const int fd = NewDescriptor([&] {
+      return socket(address.family(),
+                    SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    });
     if (fd < 0) return Failed(fd, errno);
     SetConnectionOptions(fd);
     SetSocketOption(fd, IPPROTO_TCP, TCP_USER_TIMEOUT,

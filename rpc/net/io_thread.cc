@@ -1,16 +1,15 @@
 #include "rpc/net/io_thread.h"
 
-#include <pthread.h>
-
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <csignal>
-#include <future>
 #include <utility>
 
 #include "base/check.h"
+#include "base/host/descriptors.h"
+#include "base/host/reply.h"
+#include "base/host/threads.h"
 #include "base/loop/timer_queue.h"
 
 namespace strata::rpc {
@@ -18,13 +17,14 @@ namespace {
 
 namespace asio = boost::asio;
 
-// A write to a closed peer must fail, not raise a signal. OpenSSL writes
-// without MSG_NOSIGNAL.
-void BlockPipeSignal() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGPIPE);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+// Asio would create its descriptors on first use, and throw there.
+void CreateReactor(asio::io_context* context) {
+  const StandardDescriptorGuard guard;
+  try {
+    const asio::steady_timer timer(*context);
+  } catch (const boost::system::system_error& error) {
+    ThrowSystemError(error.code().value(), "cannot create an event loop");
+  }
 }
 
 }  // namespace
@@ -36,16 +36,15 @@ struct IoThread::Impl {
   asio::io_context context{/*concurrency_hint=*/1};
   asio::executor_work_guard<asio::io_context::executor_type> work =
       asio::make_work_guard(context);
+  const FaultDomain::Enrollment enrollment{[this] { context.stop(); }};
   std::unique_ptr<Loop> loop;  // the thread: joined first
 };
 
 IoThread::IoThread(const std::string& name, ThreadPriority priority)
     : scratch_(std::make_unique_for_overwrite<char[]>(kScratchBytes)),
       impl_(std::make_unique<Impl>(name, priority)) {
-  impl_->loop->Post([this] {
-    BlockPipeSignal();
-    impl_->context.run();
-  });
+  CreateReactor(&impl_->context);
+  impl_->loop->Post([this] { impl_->context.run(); });
 }
 
 IoThread::~IoThread() { impl_->work.reset(); }
@@ -56,12 +55,12 @@ void IoThread::Post(std::function<void()> function) {
 
 void IoThread::Run(const std::function<void()>& function) {
   CHECK(!InThread()) << "the thread would wait for itself";
-  std::promise<void> done;
-  Post([&] {
+  const auto done = std::make_shared<Reply<bool>>();
+  Post([&function, done] {
     function();
-    done.set_value();
+    done->Set(true);
   });
-  done.get_future().wait();
+  FaultDomain::AwaitBorrower([&] { done->Take(); });
 }
 
 bool IoThread::InThread() const { return impl_->loop->InLoop(); }

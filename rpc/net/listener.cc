@@ -14,6 +14,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/host/descriptors.h"
 #include "rpc/net/address.h"
 #include "rpc/net/rare_log.h"
 
@@ -33,9 +34,7 @@ class OwnedFd {
   explicit OwnedFd(int fd) : fd_(fd) {}
   OwnedFd(const OwnedFd&) = delete;
   OwnedFd& operator=(const OwnedFd&) = delete;
-  ~OwnedFd() {
-    if (fd_ >= 0) close(fd_);
-  }
+  ~OwnedFd() { CloseDescriptor(fd_); }
   int get() const { return fd_; }
   int Release() { return std::exchange(fd_, -1); }
 
@@ -54,7 +53,10 @@ StatusOr<SocketAddress> TcpAddress(const std::string& address, bool only_ipv4) {
   // As in Go, either wildcard stands for both IP versions.
   const std::string first = PreferIpv4(found).Host();
   if (first == "::" || (first == "0.0.0.0" && !only_ipv4)) {
-    const OwnedFd ipv6(socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    const OwnedFd ipv6(NewDescriptor(
+        [&] { return socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0); }));
+    if (ipv6.get() < 0 && (errno == EMFILE || errno == ENFILE))
+      return ErrnoError("socket", errno);
     ASSIGN_OR_RETURN(
         found, Resolve(ipv6.get() >= 0 ? "::" : "0.0.0.0", std::string(port)));
   }
@@ -68,7 +70,8 @@ StatusOr<SocketAddress> UnixAddress(const std::string& path, Env* env) {
   if (lstat(path.c_str(), &found) != 0 || !S_ISSOCK(found.st_mode)) {
     return address;
   }
-  const OwnedFd probe(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const OwnedFd probe(NewDescriptor(
+      [&] { return socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0); }));
   if (connect(probe.get(), address.get(), address.size) != 0 &&
       errno == ECONNREFUSED) {
     RETURN_IF_ERROR(env->Remove(path));
@@ -77,8 +80,10 @@ StatusOr<SocketAddress> UnixAddress(const std::string& path, Env* env) {
 }
 
 StatusOr<int> Bind(const SocketAddress& address, bool reuse_port) {
-  OwnedFd fd(
-      socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  OwnedFd fd(NewDescriptor([&] {
+    return socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC,
+                  0);
+  }));
   if (fd.get() < 0) return UnavailableError(strerror(errno));
   SetSocketOption(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, 0);
   SetSocketOption(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
@@ -112,6 +117,8 @@ class SocketListener : public Listener {
       *open_ = false;
       accepting_->release();
     }
+    // Frees the port even if a new child process has not closed its copy yet.
+    shutdown(fd_.get(), SHUT_RDWR);
     if (!unix_path_.empty()) {
       // If it is gone already, all the better.
       options_.env->Remove(unix_path_).IgnoreError();
@@ -152,8 +159,10 @@ class SocketListener : public Listener {
   void AcceptSome() {
     for (int i = 0; i < kAcceptedAtOnce && !paused_; ++i) {
       SocketAddress address;
-      const int fd = accept4(fd_.get(), address.get(), &address.size,
-                             SOCK_NONBLOCK | SOCK_CLOEXEC);
+      const int fd = NewDescriptor([&] {
+        return accept4(fd_.get(), address.get(), &address.size,
+                       SOCK_NONBLOCK | SOCK_CLOEXEC);
+      });
       if (fd < 0) {
         if (errno == EAGAIN) break;
         // A client that gave up before being accepted is no reason to pause.
@@ -161,7 +170,7 @@ class SocketListener : public Listener {
         return PauseAfter(errno);
       }
       if (fd >= max_descriptor_) {
-        close(fd);
+        CloseDescriptor(fd);
         LogRefused();
         continue;
       }

@@ -6,6 +6,8 @@
 #include <array>
 #include <utility>
 
+#include "base/host/descriptors.h"
+
 namespace strata::rpc {
 
 Socket::Socket(int fd, std::unique_ptr<TlsSession> tls, std::string first_bytes)
@@ -45,7 +47,7 @@ void Socket::Close() {
   for (int i = 0; i < 16; ++i) {
     if (ReadSocket(fd_, unread.data(), unread.size()).bytes == 0) break;
   }
-  close(std::exchange(fd_, -1));
+  CloseDescriptor(std::exchange(fd_, -1));
 }
 
 Socket::Parts Socket::Release() {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <future>
+#include <system_error>
 #include <utility>
 
 #include "base/bytes.h"
@@ -89,8 +90,12 @@ Status WriteCompressed(const server::OutgoingSnapshot& snapshot,
 void SnapshotSender::Send(server::OutgoingSnapshot snapshot, bool ours) {
   const MutexLock lock(&mutex_);
   if (stopped_) return snapshot.done(false);
-  if (thread_ == nullptr)
-    thread_ = NewThreadedLoop("snapshot-out", ThreadPriority::kLow);
+  try {
+    if (thread_ == nullptr)
+      thread_ = NewThreadedLoop("snapshot-out", ThreadPriority::kLow);
+  } catch (const std::system_error&) {
+    return snapshot.done(false);  // raft sends it again
+  }
   auto shared = std::make_shared<server::OutgoingSnapshot>(std::move(snapshot));
   thread_->Post([this, shared, ours] {
     const std::string to = HexId(shared->message.to.value());

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/host/reply.h"
 #include "base/limits.h"
 #include "base/wire.h"
 #include "proto/raft_internal.pb.h"
@@ -177,6 +178,7 @@ Status LocalReplicator::WriteAppended(size_t requests, bool sync) {
     return synced;
   }
   if (synced.code() == Code::kResourceExhausted) {
+    if (IsShortage(synced)) return synced;
     logger_->Warn("rejected writes: the WAL disk is full",
                   {{"error", synced}, {"requests", requests}});
     return ResourceExhaustedError("etcdserver: no space left for the log: " +
@@ -215,9 +217,9 @@ Status LocalReplicator::SyncNow() {
 Status LocalReplicator::SyncLog() {
   if (Replicator* const next = successor()) return next->SyncLog();
   if (!unsynced_.load(std::memory_order_acquire)) return Status::Ok();
-  const auto done = std::make_shared<std::promise<Status>>();
-  loop_->Post([this, done] { done->set_value(SyncNow()); });
-  return done->get_future().get();
+  const auto done = std::make_shared<strata::Reply<Status>>();
+  loop_->Post([this, done] { done->Set(SyncNow()); });
+  return done->Take();
 }
 
 void LocalReplicator::AppendToLog(const Proposal& proposal, LogIndex index) {
@@ -319,7 +321,7 @@ void LocalReplicator::Stop() {
     return next->Stop();
   }
   stopped_ = true;
-  while (scheduled_) idle_.Wait(&mutex_);
+  while (scheduled_) FaultDomain::Wait(&idle_, &mutex_);
   if (durability_.mode != DurabilityMode::kInterval) return;
   lock.Unlock();
   // Nothing sets the timer again, so cancelling it on the loop is final.

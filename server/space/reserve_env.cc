@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/shortage.h"
+
 namespace strata::server {
 namespace {
 
@@ -15,7 +17,7 @@ Status WithReserve(DiskReserve* reserve, uint64_t bytes,
                    const Attempt& attempt) {
   for (;;) {
     Status status = attempt();
-    if (status.code() != Code::kResourceExhausted ||
+    if (status.code() != Code::kResourceExhausted || IsShortage(status) ||
         !reserve->FreeForData(bytes)) {
       return status;
     }

@@ -1,0 +1,17 @@
+#ifndef STRATA_CLIENT_LIBRARY_GUARDED_CLIENT_H_
+#define STRATA_CLIENT_LIBRARY_GUARDED_CLIENT_H_
+
+#include <memory>
+
+#include "strata/client.h"
+
+namespace strata::client {
+
+// Puts the Client that `connect` returns behind an api::Guard.
+StatusOr<std::unique_ptr<Client>> NewGuardedClient(
+    const ClientOptions& options,
+    StatusOr<std::unique_ptr<Db>> (*connect)(const ClientOptions&));
+
+}  // namespace strata::client
+
+#endif  // STRATA_CLIENT_LIBRARY_GUARDED_CLIENT_H_
