@@ -1,0 +1,31 @@
+#ifndef STRATA_TESTS_HOST_FAULTS_H_
+#define STRATA_TESTS_HOST_FAULTS_H_
+
+#include <cstdint>
+
+// Makes the nth request for a resource fail, on whichever thread it happens. A
+// program that links this has its own operator new, openat, pthread_create and
+// so on.
+namespace strata::host_test {
+
+enum class Resource {
+  kMemory,  // operator new calls the new-handler, as the standard one does
+  kMemoryThrowing,  // operator new throws immediately
+  kDescriptor,
+  kThread,
+  kMapping,
+};
+
+struct Fault {
+  Resource resource = Resource::kMemory;
+  bool persistent = false;  // all later requests fail too
+  int64_t nth = INT64_MAX;
+};
+
+void BeginShortage(const Fault& fault);
+// Returns the number of requests since BeginShortage.
+int64_t EndShortage();
+
+}  // namespace strata::host_test
+
+#endif  // STRATA_TESTS_HOST_FAULTS_H_
