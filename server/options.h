@@ -27,6 +27,7 @@ class Replication;  // strata/replication.h
 
 namespace strata::server {
 
+class ApplyHook;      // server/state/apply_hook.h
 class EntryObserver;  // server/state/entry_observer.h
 class EntrySource;    // server/replication/entry_source.h
 class LeaderClient;   // server/members/leader_client.h
@@ -230,6 +231,7 @@ struct NodeWorld {
   EntryObserver* observer = nullptr;
   // If set, the node is read-only, and applies the entries of this source.
   EntrySource* source = nullptr;
+  ApplyHook* apply_hook = nullptr;
 };
 
 }  // namespace strata::server

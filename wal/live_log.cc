@@ -45,9 +45,9 @@ class LiveCollector {
     return std::move(log_);
   }
 
- private:
   LogIndex end() const { return applied_ + log_.entries.size(); }
 
+ private:
   Status AddEntry(std::string_view data) {
     ASSIGN_OR_RETURN(raft::Entry entry, raft::DecodeEntry(data));
     last_ = entry.index;
@@ -94,7 +94,8 @@ class LiveCollector {
 }  // namespace
 
 StatusOr<LiveLog> ReadLiveLog(Env* env, const std::string& directory,
-                              LogIndex applied) {
+                              LogIndex applied, std::optional<LogIndex> last) {
+  if (last && *last <= applied) return LiveLog();
   ASSIGN_OR_RETURN(std::vector<SegmentName> names,
                    ListSegments(env, directory));
   ASSIGN_OR_RETURN(names, SelectSegments(names, directory, applied + 1));
@@ -112,6 +113,13 @@ StatusOr<LiveLog> ReadLiveLog(Env* env, const std::string& directory,
       return added.WithContext(reader.path() + " offset " +
                                std::to_string(reader.offset()));
     }
+    if (collector.end() == last) return collector.Finish();
+  }
+  if (last) {
+    RETURN_IF_ERROR(reader.status());
+    return DataLossError(directory + ": the log ends before entry " +
+                         std::to_string(last->value()) +
+                         ", which is committed");
   }
   if (reader.offset() == 0) records_in_segment = 0;
   RETURN_IF_ERROR(

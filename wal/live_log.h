@@ -2,6 +2,7 @@
 #define STRATA_WAL_LIVE_LOG_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,8 +38,12 @@ struct LiveLog {
 //
 // A writer can also cause an error, by removing a segment or by being in the
 // middle of a write. So only an error that persists means damage.
+//
+// With `last`, an entry that is known to be committed, reading stops there, and
+// LiveLog::end is not set.
 StatusOr<LiveLog> ReadLiveLog(Env* env, const std::string& directory,
-                              LogIndex applied);
+                              LogIndex applied,
+                              std::optional<LogIndex> last = std::nullopt);
 
 // Whether ReadLiveLog would find the same end again. Reads only a few bytes.
 StatusOr<bool> StillEndsAt(Env* env, const std::string& directory,

@@ -168,36 +168,52 @@ StatusOr<std::string> KeepCommitted(const Members& members, wal::LiveLog* log) {
   return cluster.membership().cluster_version;
 }
 
+}  // namespace
+
 // Applies entries as a member does. Alarms and permissions decide whether a
 // request takes effect, so they are followed too.
-Status ApplyEntries(const std::vector<raft::Entry>& entries,
-                    const Members& members, Level level, Loop* loop,
-                    engine::Store* store) {
-  if (entries.empty()) return Status::Ok();
-  Cluster cluster(members.membership, members.conf_state);
+struct ReadOnlyStore::Machine {
+  Machine(const Members& members, Level level, Loop* loop, engine::Store* store)
+      : cluster(members.membership, members.conf_state),
+        lessor(loop, /*revoke=*/nullptr, /*checkpoint=*/nullptr,
+               limits::kMinLeaseTtlSeconds),
+        tokens(level, Duration::zero(), loop, /*secrets=*/nullptr),
+        auth(level, kMinBcryptCost, &tokens, Logger::Null()),
+        applier({.store = store,
+                 .cluster = &cluster,
+                 .alarms = &alarms,
+                 .lessor = &lessor,
+                 .auth = &auth,
+                 .counters = &counters},
+                /*compacted=*/nullptr) {}  // an inert loop finishes none
+
+  Cluster cluster;
   Alarms alarms;
-  Lessor lessor(loop, /*revoke=*/nullptr, /*checkpoint=*/nullptr,
-                limits::kMinLeaseTtlSeconds);
-  SimpleTokens tokens(level, Duration::zero(), loop, /*secrets=*/nullptr);
-  AuthStore auth(level, kMinBcryptCost, &tokens, Logger::Null());
+  Lessor lessor;
+  SimpleTokens tokens;
+  AuthStore auth;
   NodeCounters counters;
-  RETURN_IF_ERROR(cluster.Restore(*store));
-  RETURN_IF_ERROR(alarms.Restore(*store));
-  RETURN_IF_ERROR(auth.Restore(*store));
-  Applier applier({.store = store,
-                   .cluster = &cluster,
-                   .alarms = &alarms,
-                   .lessor = &lessor,
-                   .auth = &auth,
-                   .counters = &counters},
-                  /*compacted=*/nullptr);  // an inert loop finishes none
-  for (const raft::Entry& entry : entries) {
-    RETURN_IF_ERROR(applier.Replay(entry));
+  Applier applier;
+  bool restored = false;
+};
+
+ReadOnlyStore::ReadOnlyStore() = default;
+ReadOnlyStore::~ReadOnlyStore() = default;
+
+Status ReadOnlyStore::Apply(const raft::Entry& entry) {
+  if (entry.index <= store_->applied()) return Status::Ok();
+  if (!std::exchange(machine_->restored, true)) {
+    RETURN_IF_ERROR(machine_->cluster.Restore(*store_));
+    RETURN_IF_ERROR(machine_->alarms.Restore(*store_));
+    RETURN_IF_ERROR(machine_->auth.Restore(*store_));
   }
-  return Status::Ok();
+  return machine_->applier.Replay(entry);
 }
 
-}  // namespace
+bool ReadOnlyStore::PinsNewestState() const {
+  const StatusOr<bool> newest = backend_->IsNewestStateOf(backend_->file());
+  return newest.ok() && *newest;
+}
 
 struct ReadOnlyStore::Files {
   std::unique_ptr<engine::btree::PinnedBackend> backend = nullptr;
@@ -208,7 +224,8 @@ struct ReadOnlyStore::Files {
 
 // The database comes first: the log is never behind it.
 StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
-    const ReadOnlyOptions& options, bool needs_index) {
+    const ReadOnlyOptions& options, bool needs_index,
+    std::optional<LogIndex> last) {
   const DataPaths paths = PathsOf(options);
   Files files;
   ASSIGN_OR_RETURN(files.backend, engine::btree::PinnedBackend::Open(
@@ -223,7 +240,7 @@ StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
                    MembersAt(options.env, paths, *view, applied));
   if (HasOnlyDatabase(options.env, paths)) return files;
   ASSIGN_OR_RETURN(files.log,
-                   wal::ReadLiveLog(options.env, paths.wal, applied));
+                   wal::ReadLiveLog(options.env, paths.wal, applied, last));
   // etcd locks the log as Strata does, but the database only with flock.
   ASSIGN_OR_RETURN(const bool knows_readers, files.backend->file().HasWriter());
   if (files.log.end.has_writer && !knows_readers) {
@@ -254,8 +271,12 @@ Status ReadOnlyStore::Load(const ReadOnlyOptions& options, Files files) {
   level_ = store.level;
   ASSIGN_OR_RETURN(store_, engine::Store::Open(std::move(files.backend), store,
                                                options.logger));
-  RETURN_IF_ERROR(ApplyEntries(files.log.entries, files.members, store.level,
-                               flusher_.get(), store_.get()));
+  stored_compaction_ = store_->compact_revision();
+  machine_ = std::make_unique<Machine>(files.members, store.level,
+                                       flusher_.get(), store_.get());
+  for (const raft::Entry& entry : files.log.entries) {
+    RETURN_IF_ERROR(Apply(entry));
+  }
   return CheckIntact();
 }
 
@@ -288,9 +309,20 @@ StatusOr<std::shared_ptr<const ReadOnlyStore>> ReadOnlyStore::Open(
     const StatusOr<bool> current = previous->IsCurrent(options);
     if (current.ok() && *current) return previous;
   }
+  ASSIGN_OR_RETURN(auto opened, OpenFiles(options, std::nullopt));
+  return opened;
+}
+
+StatusOr<std::shared_ptr<ReadOnlyStore>> ReadOnlyStore::OpenAt(
+    const ReadOnlyOptions& options, LogIndex last) {
+  return OpenFiles(options, last);
+}
+
+StatusOr<std::shared_ptr<ReadOnlyStore>> ReadOnlyStore::OpenFiles(
+    const ReadOnlyOptions& options, std::optional<LogIndex> last) {
   RETURN_IF_ERROR(CheckLayout(options));
   for (size_t attempt = 0;; ++attempt) {
-    StatusOr<Files> files = ReadFiles(options, attempt < kIndexAttempts);
+    StatusOr<Files> files = ReadFiles(options, attempt < kIndexAttempts, last);
     if (!files.ok()) {
       if (attempt == kPausesMs.size()) return files.status();
       Pause(std::chrono::milliseconds(kPausesMs[attempt]));
@@ -298,7 +330,7 @@ StatusOr<std::shared_ptr<const ReadOnlyStore>> ReadOnlyStore::Open(
     }
     std::shared_ptr<ReadOnlyStore> opened(new ReadOnlyStore());
     RETURN_IF_ERROR(opened->Load(options, *std::move(files)));
-    return std::shared_ptr<const ReadOnlyStore>(std::move(opened));
+    return opened;
   }
 }
 

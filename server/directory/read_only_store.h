@@ -28,7 +28,7 @@ struct ReadOnlyOptions {
 
 // The state of a data directory at one moment, read without changing a file and
 // without blocking a writer: one pinned state of the database, with the
-// committed log entries after it applied in memory. Immutable and thread-safe.
+// committed log entries after it applied in memory. Thread-safe.
 // The writer cannot reuse that state's space while this object lives.
 class ReadOnlyStore {
  public:
@@ -39,6 +39,19 @@ class ReadOnlyStore {
   static StatusOr<std::shared_ptr<const ReadOnlyStore>> Open(
       const ReadOnlyOptions& options,
       std::shared_ptr<const ReadOnlyStore> previous = nullptr);
+  // Like Open, for a single member whose log is known to have committed `last`.
+  // The store has later entries only if the database has them.
+  static StatusOr<std::shared_ptr<ReadOnlyStore>> OpenAt(
+      const ReadOnlyOptions& options, LogIndex last);
+  ~ReadOnlyStore();
+
+  // Applies the next entry with a request, unless the store has it. One thread
+  // at a time, concurrently with reads; none after an error.
+  Status Apply(const raft::Entry& entry);
+  // Whether the writer has not committed to the database since.
+  bool PinsNewestState() const;
+  // The database's compact revision. Later compactions remove nothing here.
+  Revision stored_compaction() const { return stored_compaction_; }
 
   // Results that point into the store must not outlive this object.
   const engine::Store& store() const { return *store_; }
@@ -50,16 +63,22 @@ class ReadOnlyStore {
 
  private:
   struct Files;
+  struct Machine;
 
-  ReadOnlyStore() = default;
+  ReadOnlyStore();
+  static StatusOr<std::shared_ptr<ReadOnlyStore>> OpenFiles(
+      const ReadOnlyOptions& options, std::optional<LogIndex> last);
   static StatusOr<Files> ReadFiles(const ReadOnlyOptions& options,
-                                   bool needs_index);
+                                   bool needs_index,
+                                   std::optional<LogIndex> last);
   Status Load(const ReadOnlyOptions& options, Files files);
   StatusOr<bool> IsCurrent(const ReadOnlyOptions& options) const;
 
   std::unique_ptr<Loop> flusher_;  // runs nothing
   std::unique_ptr<engine::Store> store_;
   const engine::btree::PinnedBackend* backend_ = nullptr;  // owned by store_
+  std::unique_ptr<Machine> machine_;
+  Revision stored_compaction_;
   wal::LogEnd log_end_;
   Level level_ = engine::StoreOptions().level;
 };

@@ -68,7 +68,8 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
                          .auth = parts.auth,
                          .counters = &member->counters,
                          .persist_lease_checkpoints =
-                             member->options.persist_lease_checkpoints},
+                             member->options.persist_lease_checkpoints,
+                         .hook = member->world.apply_hook},
                [compactions = parts.compactions,
                 logger = member->world.logger](Revision revision) {
                  logger->Info("finished scheduled compaction",

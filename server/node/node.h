@@ -96,6 +96,8 @@ class Node {
   // The lease's remaining time; NotFound if it has ended, even if its keys
   // still exist. FailedPrecondition "not leader" unless this member leads.
   virtual StatusOr<Duration> LeaseTimeLeft(LeaseId id) const = 0;
+  // Lets the lease end after `left` at the latest. For a single member.
+  virtual void ShortenLease(LeaseId id, Duration left) = 0;
   // Asks the leader to describe the lease, retrying as RenewLease does.
   virtual void DescribeLease(
       LeaseId id, bool with_keys,

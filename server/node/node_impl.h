@@ -86,6 +86,9 @@ class NodeImpl final : public Node {
   StatusOr<Duration> LeaseTimeLeft(LeaseId id) const override {
     return lease_requests_.LeaseTimeLeft(id);
   }
+  void ShortenLease(LeaseId id, Duration left) override {
+    lessor_.Shorten(id, left);
+  }
   void DescribeLease(
       LeaseId id, bool with_keys,
       std::function<void(StatusOr<LeaseDescription>)> reply) override {

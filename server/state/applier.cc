@@ -47,6 +47,9 @@ StatusOr<ApplyResult> Applier::Apply(
     const etcdserverpb::InternalRaftRequest& request, LogIndex index, Term term,
     Waiter waiter) {
   StatusOr<ApplyResult> result = Admit(request, index, waiter);
+  if (hook_ != nullptr && damage_.ok()) {
+    hook_->OnApplied(request, index, term, &result);
+  }
   store_->EndEntry(index, term);
   return result;
 }
@@ -112,7 +115,8 @@ StatusOr<ApplyResult> Applier::Dispatch(
 }
 
 StatusOr<ApplyResult> Applier::Txn(TxnRequest request, Waiter waiter) {
-  if (!RemoveReads(waiter, &request)) {
+  const bool reads_now = hook_ != nullptr && waiter == Waiter::kClient;
+  if (reads_now || !RemoveReads(waiter, &request)) {
     return AsApplyResult(store_->Txn(request));
   }
   DeferredResult deferred = {.result = {}, .reader = store_->Pin()};
@@ -123,7 +127,7 @@ StatusOr<ApplyResult> Applier::Txn(TxnRequest request, Waiter waiter) {
 StatusOr<ApplyResult> Applier::DeleteRange(DeleteRangeRequest request,
                                            Waiter waiter) {
   request.prev_kv = request.prev_kv && waiter == Waiter::kClient;
-  if (!request.prev_kv || !IsDeferred(request.range)) {
+  if (!request.prev_kv || !IsDeferred(request.range) || hook_ != nullptr) {
     return AsApplyResult(store_->DeleteRange(request));
   }
   request.prev_kv = false;
@@ -174,8 +178,13 @@ Status Applier::Replay(const raft::Entry& entry) {
   if (const auto* request =
           std::get_if<etcdserverpb::InternalRaftRequest>(&command)) {
     // A request refused the first time is refused again; only damage is fatal.
-    Admit(*request, entry.index, Waiter::kNone).status().IgnoreError();
+    const bool wanted = hook_ != nullptr && hook_->WantsResult(*request);
+    StatusOr<ApplyResult> result =
+        Admit(*request, entry.index, wanted ? Waiter::kClient : Waiter::kNone);
     RETURN_IF_ERROR(damage_);
+    if (hook_ != nullptr) {
+      hook_->OnApplied(*request, entry.index, entry.term, &result);
+    }
   } else {
     RETURN_IF_ERROR(cluster_->Apply(command, store_));
   }

@@ -9,6 +9,7 @@
 #include "raft/types.h"
 #include "server/auth/auth_store.h"
 #include "server/state/alarms.h"
+#include "server/state/apply_hook.h"
 #include "server/state/apply_result.h"
 #include "server/state/cluster.h"
 #include "server/state/lessor.h"
@@ -28,6 +29,7 @@ struct AppliedTo {
   // Stores a lease's checkpointed remaining time in the lease table, even at
   // levels that otherwise do not.
   bool persist_lease_checkpoints = false;
+  ApplyHook* hook = nullptr;  // may be null
 };
 
 // Turns log entries into changes of the store and the cluster: one switch, the
@@ -45,6 +47,7 @@ class Applier {
         auth_(to.auth),
         counters_(to.counters),
         persist_lease_checkpoints_(to.persist_lease_checkpoints),
+        hook_(to.hook),
         compacted_(std::move(compacted)) {}
 
   // The request's answer, or the refusal that is the outcome of applying it.
@@ -100,6 +103,7 @@ class Applier {
   AuthStore* const auth_;
   NodeCounters* const counters_;
   const bool persist_lease_checkpoints_;
+  ApplyHook* const hook_;
   const std::function<void(Revision)> compacted_;
   Status damage_;
 };

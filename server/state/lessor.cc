@@ -141,6 +141,16 @@ void Lessor::Renew(LeaseId id, bool cleared,
   reply(ttl);
 }
 
+void Lessor::Shorten(LeaseId id, Duration left) {
+  const MutexLock lock(&mutex_);
+  const auto at = leases_.find(id);
+  if (at == leases_.end()) return;
+  left = std::max(left, Duration::zero());
+  if (at->second.due - loop_->Now() <= left) return;
+  SetDue(&at->second, left);
+  ScheduleWork();
+}
+
 Lessor::Counts Lessor::counts() const {
   const MutexLock lock(&mutex_);
   return counts_;

@@ -83,6 +83,8 @@ class Lessor {
   // passed it waits for the revocation, so that whoever is told NotFound finds
   // the keys gone.
   void Renew(LeaseId id, std::function<void(StatusOr<int64_t>)> reply);
+  // Lets the lease end after `left` at the latest, unless it is renewed.
+  void Shorten(LeaseId id, Duration left);
 
   // Not below zero. Nothing for a lease that is not there or has ended.
   std::optional<Duration> Remaining(LeaseId id) const;

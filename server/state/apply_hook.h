@@ -1,0 +1,31 @@
+#ifndef STRATA_SERVER_STATE_APPLY_HOOK_H_
+#define STRATA_SERVER_STATE_APPLY_HOOK_H_
+
+#include "base/status.h"
+#include "base/types.h"
+#include "proto/raft_internal.pb.h"
+#include "server/state/apply_result.h"
+
+namespace strata::server {
+
+// Receives each request of a single member's log with its result, before the
+// backend can have that entry. So if the process dies first, the replay of the
+// next start reports the request, with the same result. Node::WriteNow bypasses
+// it. Calls come one at a time, and must not call the node.
+class ApplyHook {
+ public:
+  virtual ~ApplyHook() = default;
+
+  // Whether the result of a replayed request needs its key-values.
+  virtual bool WantsResult(
+      const etcdserverpb::InternalRaftRequest& request) const = 0;
+  // The result is never a DeferredResult, and may be moved from. A request that
+  // has met damage is not reported.
+  virtual void OnApplied(const etcdserverpb::InternalRaftRequest& request,
+                         LogIndex index, Term term,
+                         StatusOr<ApplyResult>* result) = 0;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_STATE_APPLY_HOOK_H_
