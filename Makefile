@@ -32,7 +32,7 @@ QUICK := attr(size, small, tests(//...)) - attr(tags, "manual|tidy", //...) \
   + //engine:store_model_test + //engine/btree:btree_test + //wal:wal_test
 
 .PHONY: help setup server programs build install uninstall deb wheel dist image run cluster
-.PHONY: check test test-arm64 bench bench-python stratabench install-stratabench deb-stratabench
+.PHONY: check test test-arm64 bench bench-processes bench-python stratabench install-stratabench deb-stratabench
 .PHONY: asan ubsan tsan coverage compdb format
 
 help: ## This list.
@@ -112,6 +112,11 @@ test-arm64: setup ## The engine, the log and the programs for arm64, under qemu-
 bench: setup ## The benchmarks, next to etcd and the bare disk: ARGS='--rounds 5'
 	@$(BAZEL) build $(CALM) $(FLAGS) //cmd:stratad //cmd:stratautl //bench/...
 	@tools/bench $(ARGS)
+
+bench-processes: setup ## Four processes on one store, next to SQLite and LMDB: ARGS=--processes=8
+	@$(BAZEL) build $(CALM) $(FLAGS) //bench:processes
+	@mkdir -p .cache/bench
+	@bazel-bin/bench/processes --dir=.cache/bench $(ARGS)
 
 bench-python: ## The Python module, next to py-lmdb and plyvel: ARGS='--keys 1000000'
 	@tools/setup programs library pybench

@@ -70,11 +70,11 @@ void AutoCompaction::Tick() {
   CompactIfDue();
 }
 
-void AutoCompaction::Finish() {
+void AutoCompaction::Finish(bool waits) {
   loop_.reset();
   Sample();
   if (deps_.propose_replicated == nullptr) CompactIfDue();
-  if (!compacted_) return;
+  if (!compacted_ || !waits) return;
   const auto done = std::make_shared<std::promise<void>>();
   const std::future<void> freed = done->get_future();
   deps_.node->WaitCompacted(*compacted_, [done] { done->set_value(); });

@@ -48,8 +48,8 @@ class AutoCompaction {
   void CompactNow();
 
   // Stops the thread, compacts if that is due and needs no other instance, and
-  // waits for the space to be freed. Call once, before the node is stopped.
-  void Finish();
+  // may wait for the space to be freed. Call once, before the node is stopped.
+  void Finish(bool waits);
   // Writes new samples to the file, unless a power loss could still undo the
   // revisions that they name. Call after the node is stopped.
   void SaveIfFlushed();

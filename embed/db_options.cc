@@ -82,7 +82,22 @@ Status CheckDirectoryOptions(const DbOptions& options) {
       "0, or an octal mode that gives the owner full access, such as 0750");
 }
 
+Status CheckSharedUse(const DbOptions& options) {
+  if (!options.shared) return Status::Ok();
+  RETURN_IF_ERROR(Require(
+      !options.read_only, "shared",
+      "false with read_only, which also opens a store that others share"));
+  RETURN_IF_ERROR(Require(
+      !options.in_memory && options.replication == nullptr &&
+          options.backend == BackendKind::kBtree,
+      "shared",
+      "false with in_memory, replication, or a backend other than btree"));
+  return Require(options.shared_timeout >= std::chrono::milliseconds(500),
+                 "shared_timeout", "at least half a second");
+}
+
 Status CheckDbOptions(const DbOptions& options) {
+  RETURN_IF_ERROR(CheckSharedUse(options));
   RETURN_IF_ERROR(CheckDirectoryOptions(options));
   RETURN_IF_ERROR(CheckArchiveUse(options));
   if (options.replication != nullptr) {

@@ -100,26 +100,21 @@ class IntactChanges final : public ChangeSource {
   const WeakStore store_;
 };
 
-bool HasWrite(const TxnRequest& request) {
-  const auto writes = [](const Op& op) {
-    const auto* nested = std::get_if<std::unique_ptr<TxnRequest>>(&op);
-    return nested != nullptr ? HasWrite(**nested)
-                             : !std::holds_alternative<RangeRequest>(op);
-  };
-  return std::ranges::any_of(request.success, writes) ||
-         std::ranges::any_of(request.failure, writes);
-}
-
 // Each Refresh opens a new ReadOnlyStore. Views keep the one they were made of.
 class ReadOnlyDb final : public Db {
  public:
-  ReadOnlyDb(server::ReadOnlyOptions options, uint64_t max_txn_ops)
+  ReadOnlyDb(server::ReadOnlyOptions options, uint64_t max_txn_ops,
+             std::shared_ptr<CurrentStore> current)
       : options_(std::move(options)),
         max_txn_ops_(
-            static_cast<int64_t>(std::min<uint64_t>(max_txn_ops, INT64_MAX))) {}
+            static_cast<int64_t>(std::min<uint64_t>(max_txn_ops, INT64_MAX))),
+        current_(std::move(current)) {}
   ~ReadOnlyDb() override { Close().IgnoreError(); }
 
   Status Refresh() override;
+  StatusOr<std::optional<Record>> Get(std::string_view key,
+                                      Revision revision) override;
+  StatusOr<Revision> CurrentRevision() const override;
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   StatusOr<ReadView> NewView(Revision revision) const override;
   StatusOr<std::vector<WatchedChange>> History(
@@ -173,8 +168,8 @@ class ReadOnlyDb final : public Db {
   // Keeps `state` alive until it is destroyed or the Db is closed.
   // REQUIRES: a Call
   std::unique_ptr<ViewSource> Hold(const CurrentStore::Pointer& state,
+                                   std::shared_ptr<engine::PinnedReader> reader,
                                    Revision revision) const {
-    std::shared_ptr<engine::PinnedReader> reader = state->store().Pin();
     reader->KeepAlive(state);
     return std::make_unique<LocalView>(calls_, pins_, std::move(reader),
                                        revision);
@@ -185,7 +180,7 @@ class ReadOnlyDb final : public Db {
   StatusOr<Result> Read(const Reader& read) const {
     const CallGate::Call call(calls_.get());
     if (call.refused()) return StoreClosedError();
-    const CurrentStore::Pointer state = current_->Get();
+    ASSIGN_OR_RETURN(const CurrentStore::Pointer state, current_->Latest());
     StatusOr<Result> result = read(state);
     RETURN_IF_ERROR(state->CheckIntact());
     return result;
@@ -193,12 +188,10 @@ class ReadOnlyDb final : public Db {
 
   const server::ReadOnlyOptions options_;
   const int64_t max_txn_ops_;
-  // Shared with views and watches, which may outlive the Db. Inside a Call the
-  // current store is not null.
+  // Shared with views and watches, which may outlive the Db.
   const std::shared_ptr<CallGate> calls_ = std::make_shared<CallGate>();
   const std::shared_ptr<ViewPins> pins_ = std::make_shared<ViewPins>();
-  const std::shared_ptr<CurrentStore> current_ =
-      std::make_shared<CurrentStore>();
+  const std::shared_ptr<CurrentStore> current_;
 
   Mutex refresh_mutex_;   // keeps a slow Refresh from undoing a later one
   Mutex snapshot_mutex_;  // snapshots to one path share a temporary file
@@ -215,6 +208,26 @@ Status ReadOnlyDb::Refresh() {
   return Status::Ok();
 }
 
+StatusOr<std::optional<Record>> ReadOnlyDb::Get(std::string_view key,
+                                                Revision revision) {
+  using Found = std::optional<Record>;
+  if (key.empty()) return errors::EmptyKey();
+  return Read<Found>(
+      [&](const CurrentStore::Pointer& state) -> StatusOr<Found> {
+        Found found;
+        RETURN_IF_ERROR(state->store().Visit(
+            key, revision,
+            [&](const KeyValue& kv) { found = Record::Copy(kv); }));
+        return found;
+      });
+}
+
+StatusOr<Revision> ReadOnlyDb::CurrentRevision() const {
+  return Read<Revision>([](const CurrentStore::Pointer& state) {
+    return state->store().revision();
+  });
+}
+
 StatusOr<RangeResult> ReadOnlyDb::Range(const RangeRequest& request) const {
   RETURN_IF_ERROR(CheckRangeRequest(request));
   return Read<RangeResult>([&](const CurrentStore::Pointer& state) {
@@ -227,12 +240,12 @@ StatusOr<RangeResult> ReadOnlyDb::Range(const RangeRequest& request) const {
 StatusOr<ReadView> ReadOnlyDb::NewView(Revision revision) const {
   return Read<ReadView>(
       [&](const CurrentStore::Pointer& state) -> StatusOr<ReadView> {
-        const engine::Store& store = state->store();
-        if (revision <= Revision()) revision = store.revision();
-        if (revision > store.revision()) return errors::FutureRevision();
-        if (revision < store.compact_revision()) return errors::Compacted();
+        const auto reader = state->store().Pin();
+        if (revision <= Revision()) revision = reader->revision();
+        if (revision > reader->revision()) return errors::FutureRevision();
+        if (revision < reader->compacted()) return errors::Compacted();
         return ReadView(
-            std::make_shared<IntactView>(Hold(state, revision), state));
+            std::make_shared<IntactView>(Hold(state, reader, revision), state));
       });
 }
 
@@ -241,18 +254,21 @@ StatusOr<std::vector<WatchedChange>> ReadOnlyDb::History(
   if (key.empty()) return errors::EmptyKey();
   return Read<std::vector<WatchedChange>>(
       [&](const CurrentStore::Pointer& state) {
-        return ReadHistory(state->store(), key, options);
+        return api::RetryIfOvertaken(
+            [&] { return ReadHistory(state->store(), key, options); });
       });
 }
 
 ChangeIterator ReadOnlyDb::Changes(const ChangesOptions& options) {
   const CallGate::Call call(calls_.get());
   if (call.refused()) return ChangeIterator(StoreClosedError());
-  const CurrentStore::Pointer state = current_->Get();
+  const StatusOr<CurrentStore::Pointer> latest = current_->Latest();
+  if (!latest.ok()) return ChangeIterator(latest.status());
+  const CurrentStore::Pointer& state = *latest;
   const auto span = ReadableSpan(state->store(), options);
   if (!span.ok()) return ChangeIterator(span.status());
   return {std::make_unique<IntactChanges>(
-              Hold(state, state->store().revision()),
+              Hold(state, state->store().Pin(), span->until),
               NewStoredChanges(calls_, &state->store(), *span, options), state),
           span->until};
 }
@@ -282,7 +298,8 @@ StatusOr<TxnResult> ReadOnlyDb::Txn(const TxnRequest& request) {
 
 StatusOr<std::unique_ptr<WatchReader>> ReadOnlyDb::Watch(
     const WatchRequest& request) {
-  if (closed()) return StoreClosedError();
+  const CallGate::Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
   return WatchCurrentStore(current_, calls_, options_.clock, request);
 }
 
@@ -338,6 +355,23 @@ Status ReadOnlyDb::Close() {
 
 }  // namespace
 
+bool HasWrite(const TxnRequest& request) {
+  const auto writes = [](const Op& op) {
+    const auto* nested = std::get_if<std::unique_ptr<TxnRequest>>(&op);
+    return nested != nullptr ? HasWrite(**nested)
+                             : !std::holds_alternative<RangeRequest>(op);
+  };
+  return std::ranges::any_of(request.success, writes) ||
+         std::ranges::any_of(request.failure, writes);
+}
+
+std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
+                                  uint64_t max_txn_ops,
+                                  std::shared_ptr<CurrentStore> current) {
+  return std::make_unique<ReadOnlyDb>(std::move(options), max_txn_ops,
+                                      std::move(current));
+}
+
 StatusOr<std::unique_ptr<Db>> OpenReadOnly(const std::string& directory,
                                            const DbOptions& options) {
   ASSIGN_OR_RETURN(const auto node, ToNodeOptions(directory, options));
@@ -347,7 +381,7 @@ StatusOr<std::unique_ptr<Db>> OpenReadOnly(const std::string& directory,
                               .env = options.env,
                               .logger = options.logger,
                               .clock = NewLazyLoop("strata-clock")},
-      options.max_txn_ops);
+      options.max_txn_ops, std::make_shared<CurrentStore>());
   RETURN_IF_ERROR(db->Refresh());
   return db;
 }

@@ -21,6 +21,17 @@ class CurrentStore {
  public:
   using Pointer = std::shared_ptr<const server::ReadOnlyStore>;
 
+  // `latest`, if given, brings the store up to date and calls Set. It may also
+  // set none for a while.
+  explicit CurrentStore(std::function<StatusOr<Pointer>()> latest = nullptr)
+      : latest_(std::move(latest)) {}
+
+  // The store for a read. REQUIRES: the Db is not closed
+  StatusOr<Pointer> Latest() const { return is_live() ? latest_() : Get(); }
+  bool is_live() const { return latest_ != nullptr; }
+  void CountWatches(int change) { watches_ += change; }
+  bool has_watches() const { return watches_ > 0; }
+
   // Null once the Db is closed.
   Pointer Get() const;
   void Set(Pointer store);
@@ -38,6 +49,9 @@ class CurrentStore {
               const std::function<void()>& on_ready);
 
  private:
+  const std::function<StatusOr<Pointer>()> latest_;
+  std::atomic<int> watches_ = 0;
+
   mutable Mutex mutex_;
   CondVar changed_;
   Pointer store_ GUARDED_BY(mutex_);
@@ -47,7 +61,7 @@ class CurrentStore {
 };
 
 // A watch that reads the changes of whichever store is current. The arguments
-// are shared with the Db, which the reader may outlive.
+// are shared with the Db, which the reader may outlive. REQUIRES: a Call
 StatusOr<std::unique_ptr<WatchReader>> WatchCurrentStore(
     std::shared_ptr<CurrentStore> current, std::shared_ptr<CallGate> calls,
     std::shared_ptr<const Loop> clock, const WatchRequest& request);

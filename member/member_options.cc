@@ -34,6 +34,8 @@ Status CheckStorage(const DbOptions& db) {
       Require(db.backend == BackendKind::kBtree, "db.backend", "kBtree"));
   RETURN_IF_ERROR(Require(db.durability.mode == DurabilityMode::kEachWrite,
                           "db.durability.mode", "kEachWrite"));
+  RETURN_IF_ERROR(Require(!db.shared, "db.shared",
+                          "false; other processes can connect to client_url"));
   RETURN_IF_ERROR(Require(!db.read_only, "db.read_only",
                           "false; use Db::Open to read the directory"));
   RETURN_IF_ERROR(Require(!db.in_memory, "db.in_memory", "false"));

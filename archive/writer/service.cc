@@ -19,6 +19,7 @@ namespace {
 
 constexpr Duration kDrainTime = std::chrono::seconds(9);
 constexpr Duration kLastStepTime = std::chrono::seconds(1);
+constexpr Duration kBriefTime = std::chrono::milliseconds(250);
 constexpr Duration kWaitPoll = std::chrono::milliseconds(5);
 constexpr Duration kHurryPeriod = std::chrono::milliseconds(500);
 constexpr Duration kCentury = std::chrono::hours(24 * 365 * 100);
@@ -189,8 +190,9 @@ void Service::RunAndWait(Loop* loop, Connection* connection,
   finished.wait();
 }
 
-void Service::Drain() {
-  deadline_ = loop_->Now() + kDrainTime;
+void Service::Drain(bool briefly) {
+  briefly_ = briefly;
+  deadline_ = loop_->Now() + (briefly ? kBriefTime : kDrainTime);
   const uint64_t hurried = archiver_->Hurry();
   while (loop_->Now() < deadline_) {
     const Archiver::Progress progress = archiver_->progress();
@@ -204,7 +206,8 @@ void Service::Drain() {
 }
 
 void Service::Stop() {
-  deadline_ = std::max(deadline_, loop_->Now()) + kLastStepTime;
+  deadline_ = std::max(deadline_, loop_->Now()) +
+              (briefly_ ? kBriefTime : kLastStepTime);
   const bool upload = !archiver_->progress().uploads_fail;
   RunAndWait(loop_.get(), &segments_, [&] { archiver_->Close(upload); });
   const server::ArchiveStats stats = Stats();

@@ -51,7 +51,8 @@ class Service {
   void Start(server::Node* node);
   // Uploads the backlog, and a base that is needed or in progress. Together
   // with Stop it takes about ten seconds at most, and ends at the first error.
-  void Drain();
+  // With `briefly`, this and Stop each wait only a fraction of a second.
+  void Drain(bool briefly = false);
   // Uploads the entries that were applied since Drain.
   void Stop();
 
@@ -87,6 +88,7 @@ class Service {
 
   Mutex mutex_;  // only for waiting
   CondVar progressed_;
+  bool briefly_ = false;
   Time deadline_ = {};  // of Drain and Stop
 
   std::unique_ptr<Loop> loop_ = NewThreadedLoop("archive");

@@ -59,6 +59,7 @@ class PosixEnv final : public DirectoryEnv {
 
   int descriptor() const override { return descriptor_; }
   void Unpin() override { CloseDescriptor(descriptor_.exchange(kUnpinned)); }
+  void ShareWholeFileLocks() override { shares_whole_ = true; }
   Status PinIfExists();
 
   StatusOr<std::unique_ptr<File>> Open(const std::string& path,
@@ -85,6 +86,7 @@ class PosixEnv final : public DirectoryEnv {
   const FileModes modes_;
   const std::optional<std::string> root_;
   std::atomic<int> descriptor_ = kMissing;  // of root_
+  bool shares_whole_ = false;
 };
 
 Status PosixEnv::PinIfExists() {
@@ -142,7 +144,7 @@ StatusOr<std::unique_ptr<File>> PosixEnv::Open(const std::string& path,
   const int descriptor = OpenFile(at, OpenFlags(mode));
   if (descriptor < 0) return ErrnoError("open " + path, errno);
   try {
-    return NewPosixFile(path, descriptor);
+    return NewPosixFile(path, descriptor, shares_whole_);
   } catch (const std::bad_alloc&) {
     CloseDescriptor(descriptor);
     throw;

@@ -29,6 +29,9 @@ class DirectoryEnv : public Env {
   // Closes the descriptor; later calls for the directory fail.
   // REQUIRES: no call is in progress
   virtual void Unpin() = 0;
+  // From now on File::LockAllowingReaders takes its flock(2) shared. It still
+  // excludes all other writers. REQUIRES: no call is in progress
+  virtual void ShareWholeFileLocks() = 0;
 };
 
 // Without `create`, a missing directory is pinned as soon as it exists.

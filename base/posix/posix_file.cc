@@ -70,8 +70,10 @@ Status Populate(const std::string& path, char* data, size_t size) {
 
 class PosixFile : public File {
  public:
-  PosixFile(std::string path, int descriptor)
-      : path_(std::move(path)), descriptor_(descriptor) {}
+  PosixFile(std::string path, int descriptor, bool shares_whole = false)
+      : path_(std::move(path)),
+        descriptor_(descriptor),
+        shares_whole_(shares_whole) {}
   // Errors of close are ignored: nothing is promised about unsynced data.
   ~PosixFile() override {
     // A forked child shares the lock. It must neither keep it after the owner
@@ -99,7 +101,8 @@ class PosixFile : public File {
                                          const MapOptions& options) override;
   Status Lock() override { return OwnLock(LockDescriptor(descriptor_, path_)); }
   Status LockAllowingReaders() override {
-    return OwnLock(LockDescriptorAllowingReaders(descriptor_, path_));
+    return OwnLock(
+        LockDescriptorAllowingReaders(descriptor_, path_, shares_whole_));
   }
   Status AddReadMark(uint64_t mark) override {
     return AddDescriptorMark(descriptor_, path_, mark);
@@ -130,6 +133,7 @@ class PosixFile : public File {
 
   const std::string path_;
   const int descriptor_;
+  const bool shares_whole_;
   std::atomic<pid_t> lock_owner_ = 0;  // 0: not locked
 };
 
@@ -247,8 +251,9 @@ StatusOr<std::unique_ptr<Mapping>> PosixFile::Map(size_t size,
 
 }  // namespace
 
-std::unique_ptr<File> NewPosixFile(std::string path, int descriptor) {
-  return std::make_unique<PosixFile>(std::move(path), descriptor);
+std::unique_ptr<File> NewPosixFile(std::string path, int descriptor,
+                                   bool shares_whole) {
+  return std::make_unique<PosixFile>(std::move(path), descriptor, shares_whole);
 }
 
 // A program's own File may have been compiled without type information, so it

@@ -126,9 +126,10 @@ Status LockResult(int error, int descriptor, const std::string& path) {
   return ErrnoError("lock " + path, error);
 }
 
-Status LockFirstBytes(int descriptor, const std::string& path, off_t length) {
+Status LockFirstBytes(int descriptor, const std::string& path, off_t length,
+                      bool shares_whole = false) {
   const bool writable = (fcntl(descriptor, F_GETFL) & O_ACCMODE) != O_RDONLY;
-  int error = LockWhole(descriptor, writable);
+  int error = LockWhole(descriptor, writable && !shares_whole);
   if (error == 0) {
     error = LockRange(descriptor, ByteRange(writable, 0, length));
     // Half a lock would keep others out for nothing.
@@ -143,8 +144,14 @@ Status LockDescriptor(int descriptor, const std::string& path) {
   return LockFirstBytes(descriptor, path, /*length=*/0);
 }
 
-Status LockDescriptorAllowingReaders(int descriptor, const std::string& path) {
-  return LockFirstBytes(descriptor, path, kFirstMarkByte);
+Status LockWholeDescriptor(int descriptor, const std::string& path,
+                           bool exclusive) {
+  return LockResult(LockWhole(descriptor, exclusive), descriptor, path);
+}
+
+Status LockDescriptorAllowingReaders(int descriptor, const std::string& path,
+                                     bool shares_whole) {
+  return LockFirstBytes(descriptor, path, kFirstMarkByte, shares_whole);
 }
 
 Status AddDescriptorMark(int descriptor, const std::string& path,

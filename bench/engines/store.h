@@ -33,6 +33,8 @@ struct StoreOptions {
   uint64_t row_bytes = 0;
   // Strata compresses values.
   bool zstd = false;
+  // Strata lets other processes open the store too, as SQLite and LMDB do.
+  bool shared = false;
 };
 
 // A summary of values that costs about a nanosecond for each. Their order does

@@ -132,6 +132,7 @@ StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
   db_options.durability.mode =
       options.sync ? DurabilityMode::kEachWrite : DurabilityMode::kNone;
   if (options.zstd) db_options.compression = Compression::kZstd;
+  db_options.shared = options.shared;
   db_options.quota_bytes = -1;
   db_options.max_request_bytes = 512 << 20;
   db_options.max_txn_ops = 1'000'000;

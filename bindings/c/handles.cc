@@ -27,16 +27,21 @@ class Registry {
   // exits.
   static Registry* Get() {
     static Registry* const registry = [] {
-      pthread_atfork(nullptr, nullptr, [] { Get()->ForgetParent(); });
+      pthread_atfork(
+          []() NO_THREAD_SAFETY_ANALYSIS { Get()->survivors_.mutex.Lock(); },
+          []() NO_THREAD_SAFETY_ANALYSIS { Get()->survivors_.mutex.Unlock(); },
+          [] { Get()->ForgetParent(); });
       return new Registry;
     }();
     return registry;
   }
 
   // Handles are odd, so they differ from the address of any struct.
-  uintptr_t NextHandle() { return next_handle_.fetch_add(2); }
+  uintptr_t NextHandle(bool survives_fork) {
+    return next_handle_.fetch_add(4) | (survives_fork ? kSurvivor : 0);
+  }
   bool IsInherited(uintptr_t key) const {
-    return key % 2 == 1 && key >= kFirstHandle && key < first_own_handle_;
+    return key % 4 == 1 && key >= kFirstHandle && key < first_own_handle_;
   }
 
   void Add(uintptr_t key, std::shared_ptr<Object> object) {
@@ -70,6 +75,8 @@ class Registry {
 
  private:
   static constexpr uintptr_t kFirstHandle = 0x10001;
+  // The low bits of a handle that survives a fork.
+  static constexpr uintptr_t kSurvivor = 3;
   static constexpr size_t kCaches = 64;
   static constexpr size_t kCacheLineBytes = 64;
 
@@ -90,7 +97,9 @@ class Registry {
     std::shared_ptr<Object> object;
   };
 
-  Shard& ShardOf(uintptr_t key) { return shards_[key % shards_.size()]; }
+  Shard& ShardOf(uintptr_t key) {
+    return key % 4 == kSurvivor ? survivors_ : shards_[key % shards_.size()];
+  }
 
   std::shared_ptr<Object> FindAndCache(uintptr_t key, size_t index) {
     Shard& shard = ShardOf(key);
@@ -113,13 +122,15 @@ class Registry {
 
   // Runs in the child, which has one thread. A thread of the parent may have
   // held a mutex, so the tables are overwritten without being destroyed.
-  void ForgetParent() {
+  void ForgetParent() NO_THREAD_SAFETY_ANALYSIS {
+    survivors_.mutex.Unlock();
     for (Shard& shard : shards_) new (&shard) Shard;
     for (Cache& cache : caches_) new (&cache) Cache;
     first_own_handle_ = next_handle_;
   }
 
   std::array<Shard, 31> shards_;  // a prime, so aligned addresses spread out
+  Shard survivors_;               // locked during fork()
   std::array<Cache, kCaches> caches_;
   std::atomic<size_t> next_cache_ = 0;
   std::atomic<uintptr_t> next_handle_ = kFirstHandle;
@@ -181,7 +192,7 @@ std::string WithOptionNames(std::string message) {
 }  // namespace
 
 void* RegisterHandle(std::shared_ptr<Object> object) {
-  const uintptr_t handle = Registry::Get()->NextHandle();
+  const uintptr_t handle = Registry::Get()->NextHandle(object->SurvivesFork());
   Registry::Get()->Add(handle, std::move(object));
   return reinterpret_cast<void*>(handle);
 }

@@ -17,7 +17,7 @@
 // A call shares ownership of the objects that it uses, so another thread may
 // free them concurrently. All functions are thread-safe.
 //
-// A forked child starts with an empty registry. The inherited objects are never
+// A forked child keeps only shared stores. The inherited objects are never
 // destroyed there: their threads do not exist, and their files are the
 // parent's.
 namespace strata::c {
@@ -27,6 +27,8 @@ class Object {
   virtual ~Object() = default;
   // Called by strata_free, possibly while other threads use the object.
   virtual void OnFree() {}
+  // Whether its handle stays registered in a forked child.
+  virtual bool SurvivesFork() const { return false; }
 };
 
 // Returns a new opaque handle. Handles are never reused.

@@ -237,6 +237,8 @@ StatusOr<DbOptions> ParseDbOptions(const char* const* settings) {
       {"durability", &db.durability.mode},
       {"in_memory", &db.in_memory},
       {"read_only", &db.read_only},
+      {"shared", &db.shared},
+      {"shared_timeout", &db.shared_timeout},
       {"sync_interval", &db.durability.interval},
   });
   RETURN_IF_ERROR(Apply(settings, setters));

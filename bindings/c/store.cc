@@ -36,8 +36,8 @@ const strata_error* strata_open(const char* directory,
     ASSIGN_OR_RETURN(DbOptions parsed, ParseDbOptions(options));
     // Without a callback the store would abort. Later writes return the error.
     parsed.on_fatal = [](const Status&) {};
-    ASSIGN_OR_RETURN(auto opened, Db::Open(directory, std::move(parsed)));
-    return NewHandle<Store>(std::move(opened));
+    ASSIGN_OR_RETURN(auto opened, Db::Open(directory, parsed));
+    return NewHandle<Store>(std::move(opened), parsed.shared);
   });
 }
 

@@ -20,7 +20,8 @@ class Store : public Object {
   using Handle = strata_db;
   static constexpr std::string_view kType = "strata_db";
 
-  explicit Store(std::unique_ptr<Db> db) : db_(std::move(db)) {}
+  explicit Store(std::unique_ptr<Db> db, bool shared = false)
+      : db_(std::move(db)), shared_(shared) {}
 
   Db* db() const { return db_.get(); }
   Status Close() {
@@ -30,6 +31,7 @@ class Store : public Object {
     return status;
   }
   void OnFree() override { Close().IgnoreError(); }
+  bool SurvivesFork() const override { return shared_; }
 
   // Runs `call` unless the store is closed. The embedded store, the client and
   // their watches each report Close differently; this returns STRATA_CLOSED.
@@ -44,6 +46,7 @@ class Store : public Object {
 
  private:
   const std::unique_ptr<Db> db_;
+  const bool shared_;
   std::atomic<bool> closed_ = false;
 };
 

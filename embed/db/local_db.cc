@@ -11,7 +11,7 @@
 
 namespace strata::embed {
 
-Status LocalDb::Start(const std::string& directory) {
+Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
   ASSIGN_OR_RETURN(server::NodeOptions node,
                    ToNodeOptions(directory, options()));
   if (options().replication == nullptr) KeepLogShort(&node);
@@ -34,7 +34,8 @@ Status LocalDb::Start(const std::string& directory) {
       .after_flush = [this](const Status& status) { OnFlush(status); },
       .on_fatal = [this](const Status& status) { OnFatal(status); },
       .replication = options().replication.get(),
-      .observer = own_archive_ == nullptr ? nullptr : own_archive_->observer()};
+      .observer = own_archive_ == nullptr ? nullptr : own_archive_->observer(),
+      .apply_hook = hook};
   StatusOr<std::unique_ptr<server::Node>> opened =
       server::Node::Open(node, world);
   if (!opened.ok()) {
@@ -75,11 +76,13 @@ Status LocalDb::Close() {
   return Stop();
 }
 
-Status LocalDb::Stop() {
-  const MutexLock closing(&close_mutex_);
+Status LocalDb::Stop(Closing closing) {
+  const MutexLock lock(&close_mutex_);
   if (own_node_ == nullptr) return close_status_;
-  Detach();
-  if (own_archive_ != nullptr) own_archive_->Drain();
+  Detach(closing);
+  if (own_archive_ != nullptr) {
+    own_archive_->Drain(/*briefly=*/closing == Closing::kQuickly);
+  }
   close_status_ = own_node_->Stop();
   if (own_archive_ != nullptr) own_archive_->Stop();
   Release();

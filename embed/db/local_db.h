@@ -22,12 +22,16 @@ class LocalDb final : public NodeDb {
   explicit LocalDb(DbOptions options) : NodeDb(std::move(options)) {}
   ~LocalDb() override { Stop().IgnoreError(); }
 
-  Status Start(const std::string& directory);
+  // With a hook, only WriteGroup may write.
+  Status Start(const std::string& directory, server::ApplyHook* hook = nullptr);
   Status Close() override;
+  // Close, for a caller that is not a callback.
+  Status Stop(Closing closing = Closing::kThoroughly);
+
+  using NodeDb::node;
 
  private:
   void OnFatal(const Status& status);
-  Status Stop();
 
   std::unique_ptr<Env> memory_env_;   // the files of an in-memory store
   std::atomic<bool> failed_ = false;  // on_fatal has been called

@@ -39,14 +39,16 @@ void NodeDb::Fail(const Status& error) {
   if (replicated_) pending_.Abort(error);
 }
 
-void NodeDb::Detach() {
+void NodeDb::Detach(Closing closing) {
   calls_->Close();
   pending_.Abort(StoreClosedError());
   gate_.Close();
   calls_->Drain();
   readers_.Close();
   pins_->Close();
-  if (auto_compaction_ != nullptr) auto_compaction_->Finish();
+  if (auto_compaction_ != nullptr) {
+    auto_compaction_->Finish(closing == Closing::kThoroughly);
+  }
 }
 
 void NodeDb::Release() {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,6 +33,9 @@ class Service;  // archive/writer/service.h
 }
 
 namespace strata::embed {
+
+// kQuickly leaves compaction and uploads to a process that waits for the store.
+enum class Closing { kThoroughly, kQuickly };
 
 // Db's calls on a node that a subclass or a server owns: a single node, a raft
 // member, or a node on a replication plug-in. It must outlive the node's
@@ -101,12 +105,21 @@ class NodeDb : public Db {
   StatusOr<ArchiveStatus> GetArchiveStatus() const override;
   Status WaitArchived(Revision revision, Duration timeout) override;
 
+  struct GroupedWrite {
+    etcdserverpb::InternalRaftRequest* request = nullptr;  // validated
+    bool sync = true;
+    Status status = {};  // the outcome
+  };
+  // Makes independent writes with one sync. Their results go to the node's
+  // ApplyHook. REQUIRES: not replicated, and not called from a callback
+  void WriteGroup(std::span<GroupedWrite> writes);
+
  protected:
   using Call = CallGate::Call;
 
   // Refuses new calls and waits for the others. Call once, before the node is
   // stopped.
-  void Detach();
+  void Detach(Closing closing = Closing::kThoroughly);
   // Call once, after Detach and before the node is destroyed.
   void Release();
 

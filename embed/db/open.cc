@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "embed/db/local_db.h"
 #include "embed/directory.h"
+#include "embed/open_shared.h"
 #include "embed/read_only_db.h"
 
 namespace strata::embed {
@@ -75,6 +76,11 @@ namespace strata {
 
 StatusOr<std::unique_ptr<Db>> Db::Open(const std::string& directory,
                                        DbOptions options) {
+  if (options.shared) {
+    return Contain([&] {
+      return embed::shared::OpenShared(directory, std::move(options));
+    });
+  }
   const auto make = options.read_only ? embed::OpenReadOnly : embed::OpenLocal;
   return Contain(
       [&] { return embed::OpenGuarded(directory, std::move(options), make); });

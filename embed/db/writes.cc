@@ -64,7 +64,46 @@ StatusOr<server::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
   return Propose(request, sync);
 }
 
+void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
+  const Call call(calls_.get());
+  // The quota is checked here, so an alarm is outdated.
+  Status admitted = call.refused() ? StoreClosedError() : ClearSpaceAlarms();
+  uint64_t bytes = 0;
+  for (GroupedWrite& write : writes) {
+    write.status = admitted.ok() ? CheckQuota(*write.request) : admitted;
+    if (!write.status.ok()) continue;
+    node_->auth()->NameRoot(write.request);
+    bytes += write.request->ByteSizeLong();
+  }
+  admitted = gate_.Enter(bytes, /*may_wait=*/true);
+  size_t pending = 0;
+  for (GroupedWrite& write : writes) {
+    if (write.status.ok()) write.status = admitted;
+    if (write.status.ok()) ++pending;
+  }
+  if (!admitted.ok()) return;
+  const WriteGate::Entered entered{&gate_, bytes};
+  bool done = pending == 0;
+  const auto propose = [&] {
+    for (GroupedWrite& write : writes) {
+      if (!write.status.ok()) continue;
+      node_->ProposeWithSync(
+          write.request, write.sync,
+          [&](const StatusOr<server::ApplyResult>& result) {
+            write.status = result.status();
+            if (result.ok() && write.request->has_compaction()) {
+              compacting_ = write.request->compaction().revision();
+            }
+            done = --pending == 0;
+          });
+    }
+  };
+  // On the loop, so that the replies come one at a time.
+  if (!done) loop_->RunUntilDone(&done, [&] { loop_->Post(propose); });
+}
+
 Status NodeDb::ClearSpaceAlarms() {
+  if (node_->alarms().empty()) return Status::Ok();
   const snapshot::Membership membership = node_->membership();
   for (const server::AlarmRecord& alarm : node_->alarms()) {
     if (alarm.type != etcdserverpb::NOSPACE) continue;

@@ -20,7 +20,8 @@
 //
 // fork(). In the child, every call on an inherited handle returns
 // STRATA_FORKED, and strata_free ignores it. The parent is not affected. The
-// child may open other stores and connections.
+// child may open other stores and connections. The exception is a strata_db
+// that was opened with shared=true: it works in the child too.
 //
 // Compatibility. Zero-initialize input structs: later versions will give the
 // `reserved` fields a meaning, and until then they must be 0.

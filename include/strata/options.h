@@ -163,6 +163,16 @@ struct DbOptions {
   // those who may read. A custom `env` ignores both.
   uint32_t file_mode = 0600;
   uint32_t directory_mode = 0;
+
+  // Lets any number of processes on this machine use the directory together.
+  // All must set it, and have the same quota_bytes, max_request_bytes,
+  // auto_compaction and archive. The Db also works in a forked child. Requires
+  // the btree backend and the default `env`, and cannot be combined with
+  // in_memory, read_only or replication. See docs/processes.md.
+  bool shared = false;
+  // How long a call waits for a process that is stopped, before it returns
+  // DeadlineExceeded and names it. At least half a second.
+  Duration shared_timeout = std::chrono::seconds(5);
 };
 
 }  // namespace strata

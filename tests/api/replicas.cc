@@ -40,6 +40,9 @@ Replicas::Replicas() {
 }
 
 std::unique_ptr<Db> Replicas::Open(size_t number) const {
+  if (TestedKind() == DbKind::kShared) {
+    return Db::Open(testing::TempDir() + "/shared", {.shared = true}).value();
+  }
   const std::string name = "m" + std::to_string(number);
   const std::string directory = testing::TempDir() + "/" + name;
   if (peer_urls_.empty()) {

@@ -1,4 +1,4 @@
-"""Runs the API's tests on a replicated Db (stores.h): replicated_test.py PROGRAM member|plugin [GTEST_FLAG...]"""
+"""Runs the API's tests on a replicated Db (stores.h): replicated_test.py PROGRAM member|plugin|shared [FLAG...]"""
 import contextlib
 import os
 import pathlib
@@ -15,6 +15,8 @@ def main(program, kind, *flags):
     with contextlib.ExitStack() as stack:
         if kind == "member":
             chosen = {"STRATA_PEER_URLS": ",".join(f"http://127.0.0.1:{server.free_port()}" for _ in range(3))}
+        elif kind == "shared":
+            chosen = {"STRATA_SHARED": "1"}
         else:
             chosen = {"STRATA_POSTGRES": stack.enter_context(postgres.Postgres()).conninfo()}
         return subprocess.run([program, *flags], env=os.environ | chosen, check=False).returncode

@@ -21,6 +21,7 @@ DbKind TestedKind() {
   if (Endpoint() != nullptr) return DbKind::kClient;
   if (std::getenv("STRATA_PEER_URLS") != nullptr) return DbKind::kMember;
   if (std::getenv("STRATA_POSTGRES") != nullptr) return DbKind::kPlugin;
+  if (std::getenv("STRATA_SHARED") != nullptr) return DbKind::kShared;
   return DbKind::kLocal;
 }
 

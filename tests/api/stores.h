@@ -25,6 +25,7 @@ enum class DbKind {
   kLocal,   // the default
   kMember,  // STRATA_PEER_URLS: a follower among three members with these URLs
   kPlugin,  // STRATA_POSTGRES: one of two instances on this database
+  kShared,  // STRATA_SHARED: one of two Dbs that share a directory
   kClient,  // STRATA_ENDPOINT: a client of this server
 };
 DbKind TestedKind();

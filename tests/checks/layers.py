@@ -53,7 +53,7 @@ FOLDERS = {
                "server/members", "server/node", "server/rejoin"],
     "archive": ["archive/store/s3", "archive/store", "archive/format", "archive/restore", "archive/writer",
                 "archive/standby", "archive"],
-    "embed": ["embed", "embed/db"],
+    "embed": ["embed", "embed/db", "embed/shared"],
     "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
             "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc", "rpc/client"],
     "client": ["client", "client/store", "client/library"],

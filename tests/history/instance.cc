@@ -3,6 +3,7 @@
 //
 //   instance DIRECTORY HISTORY RUN SEED BUG raft NAME URL_A URL_B URL_C
 //   instance DIRECTORY HISTORY RUN SEED BUG postgres CONNINFO
+//   instance DIRECTORY HISTORY RUN SEED none shared COMMON_DIRECTORY
 //
 // RUN is unique among all starts. BUG is "none", or "stale-reads" to omit the
 // read barrier. Each line of standard input is a command (Instance::Run), whose
@@ -123,6 +124,12 @@ StatusOr<OpenedStore> OpenStore(const std::string& directory, DbOptions options,
                        .db = std::move(options)}));
     const auto leads = [m = member.get()] { return m->leadership().is_self; };
     return OpenedStore{std::move(member), leads};
+  }
+  if (how.size() == 2 && how[0] == "shared") {
+    options.shared = true;
+    options.shared_timeout = seconds(60);
+    ASSIGN_OR_RETURN(std::unique_ptr<Db> db, Db::Open(how[1], options));
+    return OpenedStore{std::move(db), [] { return false; }};
   }
   if (how.size() != 2 || how[0] != "postgres") {
     return InvalidArgumentError("see instance.cc for the arguments");

@@ -250,6 +250,49 @@ class Postgres(Group):
                 self.restart_database, self.kill_database, self.lose_directory]
 
 
+class Shared(Group):
+    """Processes on one directory. The leader is the writer, and no call may fail."""
+
+    def command(self, _):
+        return [], ["shared", self.folder / "store"]
+
+    def leader(self, without=None):
+        def writes(instance):
+            with contextlib.suppress(FileNotFoundError):
+                return any(os.readlink(link).endswith("/processes/leases")
+                           for link in pathlib.Path(f"/proc/{instance.process.pid}/fd").iterdir())
+
+        return cluster.wait("a writer", lambda: next(filter(writes, self.others(without)), None), PATIENCE)
+
+    def close_leader(self):
+        victim = self.leader()
+        victim.check_exit(0)
+        self.check_writable(without=victim)
+        victim.start()
+
+    def pause_leader(self):
+        victim = self.leader()
+        victim.process.send_signal(signal.SIGSTOP)
+        time.sleep(FAULT_SECONDS)
+        victim.process.send_signal(signal.SIGCONT)
+
+    def pause_and_kill_follower(self):
+        victim = self.follower()
+        victim.process.send_signal(signal.SIGSTOP)
+        self.check_writable(without=victim)
+        victim.kill()
+        victim.start()
+
+    def faults(self):
+        return [self.kill_leader] * 3 + [self.kill_all, self.close_leader, self.pause_leader,
+                                         self.pause_and_kill_follower]
+
+    def finish(self):
+        history = super().finish()
+        check("\nlost " not in history.read_text(), f"a call in {history} has failed")
+        return history
+
+
 def run_checker(options, history):
     done = subprocess.run([options.recorder, "check", history], capture_output=True, text=True, check=False)
     print(done.stdout[:500] + done.stderr, end="")
@@ -301,12 +344,16 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     for program in ("instance", "recorder", "netns"):
         parser.add_argument(program, type=os.path.abspath)
-    parser.add_argument("kind", choices=["raft", "postgres"])
+    parser.add_argument("kind", choices=["raft", "postgres", "shared"])
     parser.add_argument("--seconds", type=float, default=15, help="after each fault has run once, draw more until then")
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
     if options.kind == "raft":
         enter_namespaces()
+    if options.kind == "shared":
+        with Shared(options, "none") as group:
+            test_faults(group)
+        return
     for test, bug in [(test_faults, "none"), (test_stale_reads_are_found, "stale-reads")]:
         print(f"--- {test.__name__}, seed {options.seed}", flush=True)
         with (Raft if options.kind == "raft" else Postgres)(options, bug) as group:

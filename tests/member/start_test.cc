@@ -45,6 +45,7 @@ TEST(StartTest, AnInvalidOptionIsNamedAndCreatesNothing) {
       {"election_timeout", {.election_timeout = milliseconds(499)}},
       {"db.backend", {.db = {.backend = BackendKind::kLevelDb}}},
       {"db.durability", {.db = {.durability = {DurabilityMode::kNone}}}},
+      {"db.shared", {.db = {.shared = true}}},
       {"db.read_only", {.db = {.read_only = true}}},
       {"db.in_memory", {.db = {.in_memory = true}}},
       {"db.replication",

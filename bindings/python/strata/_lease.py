@@ -1,5 +1,6 @@
 """Leases."""
 import contextlib
+import os
 import threading
 import time
 from collections.abc import Callable
@@ -28,6 +29,7 @@ class Lease:
         self._ended = False
         self._safe_until = safe_until  # monotonic; the lease cannot expire before this
         self._in_block = False
+        self._renewer = 0  # the process that has entered the block
         self._stop_renewing = threading.Event()
 
     def __index__(self) -> int:
@@ -69,12 +71,14 @@ class Lease:
         ttl = self.keep_alive()
         start_thread("strata-lease", lambda: self._renew(ttl))
         self._in_block = True
+        self._renewer = os.getpid()
         return self
 
     def __exit__(self, kind: type[BaseException] | None, exception: BaseException | None,
                  traceback: TracebackType | None) -> None:
         self._in_block = False
-        self._revoke_after(exception)
+        if self._renewer == os.getpid():
+            self._revoke_after(exception)
 
     def _revoke_after(self, exception: BaseException | None) -> None:
         try:
