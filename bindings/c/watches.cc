@@ -59,6 +59,7 @@ class Watch : public StoreUser {
   }
 
   ResultOr Read(Duration timeout) {
+    if (lost_changes_) return Status(Code{STRATA_NO_MEMORY}, "out of memory");
     const StatusOr<std::optional<WatchedChanges>> next = reader_->Next(timeout);
     drained_ = next.ok() && !next->has_value();
     if (next.status().code() == Code::kOutOfRange) {
@@ -71,15 +72,20 @@ class Watch : public StoreUser {
       if (stopped_) return Status(Code::kCanceled, "the watch is stopped");
       return ResultOr(static_cast<const strata_result*>(nullptr));
     }
+    lost_changes_ = true;  // remains set if an allocation throws
     const auto result = std::make_shared<Result>();
     result->set_revision((*next)->revision);
     for (const WatchedChange& change : (*next)->changes) result->Add(change);
-    return Publish(result);
+    const strata_result* const published = Publish(result);
+    lost_changes_ = false;
+    return published;
   }
 
   const std::unique_ptr<WatchReader> reader_;
   std::atomic<bool> reading_ = false;
-  bool drained_ = false;  // the last read found nothing; guarded by reading_
+  // These two belong to the thread that has set reading_.
+  bool drained_ = false;  // the last read found nothing
+  bool lost_changes_ = false;
   std::atomic<bool> stopped_ = false;
 };
 

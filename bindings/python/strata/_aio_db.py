@@ -65,7 +65,7 @@ def _frozen(value: object) -> object:
 
 
 def _bind(function: Callable[..., T], /, *arguments: object, **keywords: object) -> Callable[[], T]:
-    """Like partial(). The program may then reuse its buffers and clear its batches, although the call runs later."""
+    """Like partial(). After a cancellation the program may reuse its buffers and clear its batches."""
     return functools.partial(function, *map(_frozen, arguments), **{k: _frozen(v) for k, v in keywords.items()})
 
 
@@ -176,6 +176,11 @@ class Lease:
     async def __aexit__(self, kind: type[BaseException] | None, exception: BaseException | None,
                         traceback: TracebackType | None) -> None:
         self._renewal.cancel()
+        try:
+            await self._threads.await_turn()
+        except asyncio.CancelledError:
+            self._threads.writes.submit(self._blocking.revoke)
+            raise
         await self._threads.writes.complete(lambda: self._blocking._revoke_after(exception))
 
     async def _renew(self, ttl: int) -> None:

@@ -23,8 +23,9 @@ Item = TypeVar("Item", bound=Record | Change)
 _PAGE_BYTES = 1 << 20
 
 
-def _page(items: Iterable[Item], limit: int) -> list[Item]:
-    page: list[Item] = []
+def _page(items: Iterable[Item], limit: int) -> list[Item | Exception]:
+    """An error follows the items that were read before it."""
+    page: list[Item | Exception] = []
     size = 0
     try:
         for item in itertools.islice(items, limit):
@@ -34,9 +35,8 @@ def _page(items: Iterable[Item], limit: int) -> list[Item]:
                 size += len(item.previous.value)
             if size >= _PAGE_BYTES:
                 break
-    except (errors.Error, MemoryError):
-        if not page:  # otherwise the next read meets the error again
-            raise
+    except (errors.Error, MemoryError) as error:
+        page.append(error)
     return page
 
 
@@ -46,8 +46,8 @@ class _Stream(Generic[Source, Item]):
     def __init__(self, threads: Threads, workers: Workers, create: Callable[[], Source]) -> None:
         self._threads = threads
         self._workers = workers
-        self._items: collections.deque[Item] = collections.deque()
-        self._reading: Job[list[Item]] | None = None
+        self._items: collections.deque[Item | Exception] = collections.deque()
+        self._reading: Job[list[Item | Exception]] | None = None
         self._limit = _core.FIRST_PAGE
         self._closed = False
         self._creation = threads.reads.submit(create)
@@ -78,25 +78,36 @@ class _Stream(Generic[Source, Item]):
         while not self._items:
             if not await self._fill():
                 raise StopAsyncIteration
-        return self._items.popleft()
+        return self._take()
 
     async def close(self) -> None:
         """Releases the object. May be called again."""
         self._closed = True
         self._items.clear()
-        if not self._creation.done:
-            await self._creation.wait()
-        if not self._creation.failed:
-            await self._threads.closing.complete(self._source.close)
+        if self._creation.done:
+            await self._threads.closing.complete(self._release)
+        else:
+            self._threads.reads.submit(self._release)  # the start may be waiting for a cluster
 
     async def aclose(self) -> None:
         """The same, for contextlib.aclosing."""
         await self.close()
 
-    def _reader(self) -> Callable[[], list[Item]]:
+    def _reader(self) -> Callable[[], list[Item | Exception]]:
         """Returns the call with which a worker reads the next page."""
         source, limit = cast(Iterable[Item], self._source), self._limit
         return lambda: _page(source, limit)
+
+    def _take(self) -> Item:
+        item = self._items.popleft()
+        if isinstance(item, Exception):
+            raise item
+        return item
+
+    def _release(self) -> None:
+        self._creation.join()
+        if not self._creation.failed:
+            self._source.close()
 
     def _check_open(self) -> None:
         if self._closed:
@@ -224,17 +235,17 @@ class Watch(_Stream[_iterators.Watch, Change]):
             finally:
                 if timer:
                     timer.cancel()
-        return self._items.popleft()
+        return self._take()
 
     async def close(self) -> None:
         self._ready.set()
         await super().close()
 
-    def _reader(self) -> Callable[[], list[Change]]:
+    def _reader(self) -> Callable[[], list[Change | Exception]]:
         source, poller, tag = self._source, self._poller.handle, self._tag
         self._ready.clear()
 
-        def read() -> list[Change]:
+        def read() -> list[Change | Exception]:
             page = _page(iter(lambda: source.poll(0), None), _core.LARGEST_PAGE)
             if not page:
                 check(lib.strata_poller_arm(poller, source._handle, tag))

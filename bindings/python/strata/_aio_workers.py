@@ -127,7 +127,11 @@ class Workers:
             job.join()
             undo(job.result())
 
-        return await self.run(call, lambda job: self.submit(lambda: clean_up(job)))
+        def abandon(job: Job[T]) -> None:
+            with contextlib.suppress(errors.ResourceExhaustedError):  # the collector then closes the result
+                self.submit(lambda: clean_up(job))
+
+        return await self.run(call, abandon)
 
     async def complete(self, call: Callable[[], T]) -> T:
         """For cleanup: the call runs even if the task is canceled, or no thread can be started."""
@@ -187,11 +191,14 @@ class Threads:
         if job.done:
             job.on_done(job)
 
-    async def write(self, call: Callable[[], T]) -> T:
-        """A write that was canceled, but continues, must not overwrite a later one."""
+    async def await_turn(self) -> None:
+        """Call before a write. Waits for canceled writes that continue, and for watches that are starting."""
         for job, pid in self._before_writes.copy().items():
             if not job.done and pid == os.getpid():
                 await job.wait()
+
+    async def write(self, call: Callable[[], T]) -> T:
+        await self.await_turn()
         return await self.writes.run(call, self.order_before_writes)
 
     def retire(self) -> None:
