@@ -112,8 +112,7 @@ TEST_P(CloseTest, EveryCallAfterItIsAnError) {
   EXPECT_FALSE(db_->closed());
   ASSERT_TRUE(db_->Close().ok());
   for (const auto& call : AllCalls(db_.get(), directory_ + ".snapshot")) {
-    EXPECT_EQ(call().ToString(),
-              "Unavailable: etcdserver: server stopped: the store is closed");
+    EXPECT_EQ(call().ToString(), "Unavailable: the store is closed");
   }
   EXPECT_TRUE(db_->closed());
   EXPECT_TRUE(db_->Leases().empty());

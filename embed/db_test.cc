@@ -49,7 +49,7 @@ TEST_F(StrataTest, KeepsThePastUntilItIsCompacted) {
   EXPECT_EQ(Get("k", first->revision), "one");
   ASSERT_TRUE(db_->Compact(Revision(3)).ok());
   EXPECT_EQ(Get("k", first->revision),
-            "OutOfRange: etcdserver: mvcc: required revision has been "
+            "OutOfRange: mvcc: required revision has been "
             "compacted");
   EXPECT_EQ(Get("k"), "two");
 }
@@ -292,7 +292,7 @@ TEST_F(StrataTest, Leases) {
   ASSERT_TRUE(lease.ok()) << lease.status();
   EXPECT_EQ(*lease, LeaseId(7));
   EXPECT_EQ(db_->GrantLease(100, LeaseId(7)).status().ToString(),
-            "FailedPrecondition: etcdserver: lease already exists");
+            "FailedPrecondition: lease already exists");
   ASSERT_TRUE(db_->Put({.key = "a", .value = "1", .lease = *lease}).ok());
   const auto status = db_->GetLease(*lease);
   ASSERT_TRUE(status.ok());

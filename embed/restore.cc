@@ -5,14 +5,17 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "archive/restore/plan.h"
 #include "archive/restore/restore.h"
 #include "archive/restore/scratch_dir.h"
 #include "archive/writer/service.h"
+#include "base/host/threads.h"
 #include "base/loop/lazy_loop.h"
 #include "base/posix/stderr_logger.h"
 #include "embed/db_options.h"
+#include "embed/directory.h"
 #include "engine/btree/pinned_backend.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
@@ -69,10 +72,11 @@ StatusOr<Revision> RevisionOfSnapshot(Env* env, const std::string& path) {
 // One call of RestoreBackup.
 class BackupRestore {
  public:
-  BackupRestore(const server::NodeOptions& node,
-                const RestoreBackupOptions* options, Env* env)
-      : options_(*options),
-        env_(env),
+  BackupRestore(const server::NodeOptions& node, RestoreBackupOptions options,
+                FileModes modes)
+      : options_(std::move(options)),
+        posix_env_(NewPosixEnv(modes)),
+        env_(options_.env == Env::Posix() ? posix_env_.get() : options_.env),
         member_{
             .name = node.name,
             .data_dir = node.data_dir,
@@ -80,7 +84,7 @@ class BackupRestore {
                 node.name + "=" + node.initial_advertise_peer_urls.front(),
             .initial_advertise_peer_urls = node.initial_advertise_peer_urls} {}
 
-  StatusOr<Revision> Run(const std::string& source) const {
+  Status Run(const std::string& source) {
     if (!server::CheckRestoreOptions(env_, member_).ok()) {
       RETURN_IF_ERROR(env_->List(member_.data_dir).status());
       return Status(
@@ -88,11 +92,15 @@ class BackupRestore {
           member_.data_dir +
               " is not empty; move it away, or restore to another directory");
     }
-    return IsArchiveUrl(source) ? FromArchive(source) : FromSnapshot(source);
+    ASSIGN_OR_RETURN(revision_, IsArchiveUrl(source) ? FromArchive(source)
+                                                     : FromSnapshot(source));
+    return Status::Ok();
   }
+  Revision revision() const { return revision_; }
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
-  StatusOr<Revision> FromSnapshot(const std::string& path) const {
+  StatusOr<Revision> FromSnapshot(const std::string& path) {
     if (env_->List(path).ok()) {
       return InvalidArgumentError(
           path +
@@ -111,20 +119,21 @@ class BackupRestore {
     if (!options_.keep_revision.value_or(true)) {
       member.new_revision = archive::RevisionBeyond(revision);
     }
-    RETURN_IF_ERROR(
-        server::RestoreSnapshot(env_, member, options_.logger).status());
+    ASSIGN_OR_RETURN(const server::RestoredMember made,
+                     server::RestoreSnapshot(env_, member, Logger::Null()));
+    WarnOfAlarms(made.cleared_alarms);
     RETURN_IF_ERROR(env_->Rename(JoinPath(member.data_dir, "member"),
                                  JoinPath(member_.data_dir, "member")));
     RETURN_IF_ERROR(env_->SyncDir(member_.data_dir));
     return revision;
   }
 
-  StatusOr<Revision> FromArchive(const std::string& url) const {
+  StatusOr<Revision> FromArchive(const std::string& url) {
     ASSIGN_OR_RETURN(archive::Keys keys,
                      archive::Keys::Load(env_, options_.archive_key_file));
     ASSIGN_OR_RETURN(const auto store,
                      archive::OpenStoreByDriver(url, options_.s3, env_,
-                                                clock_.get(), options_.logger));
+                                                clock_.get(), Logger::Null()));
     const archive::Archive source(store.get(), std::move(keys));
     ASSIGN_OR_RETURN(const archive::Catalog catalog,
                      archive::ReadCatalog(source));
@@ -141,6 +150,7 @@ class BackupRestore {
     ASSIGN_OR_RETURN(
         const archive::Restored restored,
         archive::RestoreDataDir(source, plan, next, member_, replay));
+    WarnOfAlarms(restored.cleared_alarms);
     // Read access must be enough for a restore.
     const Status reserved =
         keep ? Status::Ok() : source.PutReservation({.revision = next});
@@ -170,15 +180,46 @@ class BackupRestore {
     return target;
   }
 
-  void Warn(const std::string& warning) const {
-    OrStderr(options_.logger)->Warn(warning, {{"restoring", member_.data_dir}});
+  void Warn(const std::string& warning) { warnings_.push_back(warning); }
+  void WarnOfAlarms(const std::vector<std::string>& cleared) {
+    for (const std::string& alarm : cleared) Warn("cleared the alarm " + alarm);
   }
 
-  const RestoreBackupOptions& options_;
+  const RestoreBackupOptions options_;
+  const std::unique_ptr<Env> posix_env_;
   Env* const env_;
   const server::RestoreOptions member_;
   const std::unique_ptr<Loop> clock_ = NewLazyLoop("strata-clock");
+  Revision revision_;
+  std::vector<std::string> warnings_;
 };
+
+// A shortage may leave the restore's thread behind, so that thread shares the
+// object, and does not use the program's logger.
+StatusOr<Revision> RestoreInDomain(const std::string& source,
+                                   const std::string& directory,
+                                   const RestoreBackupOptions& options) {
+  RETURN_IF_ERROR(CheckRestorePoint(source, options));
+  const DbOptions db = {.env = options.env,
+                        .logger = options.logger,
+                        .file_mode = options.file_mode,
+                        .directory_mode = options.directory_mode};
+  ASSIGN_OR_RETURN(const auto node, ToNodeOptions(directory, db));
+  const auto restore =
+      std::make_shared<BackupRestore>(node, options, ModesOf(db));
+  const auto domain = std::make_shared<FaultDomain>();
+  Status status = RunInDomain(
+      domain.get(), [restore, source] { return restore->Run(source); });
+  if (domain->broken()) {
+    domain->Abandon();
+    return domain->error();
+  }
+  for (const std::string& warning : restore->warnings()) {
+    OrStderr(options.logger)->Warn(warning, {{"restoring", node.data_dir}});
+  }
+  if (!status.ok()) return status;
+  return restore->revision();
+}
 
 }  // namespace
 }  // namespace strata::embed
@@ -188,13 +229,8 @@ namespace strata {
 StatusOr<Revision> RestoreBackup(const std::string& source,
                                  const std::string& directory,
                                  const RestoreBackupOptions& options) {
-  RETURN_IF_ERROR(embed::CheckRestorePoint(source, options));
-  const DbOptions db = {.env = options.env,
-                        .logger = options.logger,
-                        .file_mode = options.file_mode,
-                        .directory_mode = options.directory_mode};
-  ASSIGN_OR_RETURN(const auto node, embed::ToNodeOptions(directory, db));
-  return embed::BackupRestore(node, &options, options.env).Run(source);
+  return Contain(
+      [&] { return embed::RestoreInDomain(source, directory, options); });
 }
 
 }  // namespace strata

@@ -68,7 +68,7 @@ TEST(WriteLimitsTest, TheDefaultsAreEtcdsAndSoAreTheOlderCallsErrors) {
                "DbOptions::max_request_bytes is 1572864");
   EXPECT_EQ(db->Write(BatchOfPuts(128)).status(), Status::Ok());
   EXPECT_PRED2(Mentions, db->Write(BatchOfPuts(129)).status(),
-               "etcdserver: too many operations in txn request: "
+               "too many operations in txn request: "
                "DbOptions::max_txn_ops is 128");
 }
 
@@ -92,7 +92,7 @@ TEST(WriteLimitsTest, EveryCallNamesALimitThatWasChanged) {
                       .value();
   for (const size_t bytes : {2000, 2'000'000}) {  // within the quota, and not
     const Status status = db->Put("k", std::string(bytes, 'v')).status();
-    EXPECT_PRED2(Mentions, status, "etcdserver: request is too large: it has");
+    EXPECT_PRED2(Mentions, status, "request is too large: it has");
     EXPECT_PRED2(Mentions, status, "DbOptions::max_request_bytes is 2000");
   }
   EXPECT_PRED2(Mentions, db->Delete(std::string(2000, 'k')).status(), "2000");

@@ -31,6 +31,12 @@ inline Status AdmitCall(FaultDomain* domain, CallKind kind) {
   return !writes || HoldMemoryReserve() ? Status::Ok() : OutOfMemoryError();
 }
 
+inline const Status& StatusOfCall(const Status& status) { return status; }
+template <typename T>
+const Status& StatusOfCall(const StatusOr<T>& result) {
+  return result.status();
+}
+
 // Runs the body of a public call, which returns a Status or a StatusOr. Does
 // not throw. Unless there is a shortage, it adds no lock, allocation or system
 // call.
@@ -47,6 +53,9 @@ auto RunCall(FaultDomain* domain, CallKind kind, const Body& body)
     if (domain->failed() && (kind != CallKind::kWrite || !result.ok()))
         [[unlikely]] {
       result = domain->error();
+    }
+    if (!result.ok() && !domain->remote()) [[unlikely]] {
+      result = StatusOfCall(result).AsEmbedded();
     }
     return result;
   };

@@ -84,12 +84,30 @@ class GuardedChanges final : public ChangeSource {
   bool started_ = false;
 };
 
+// Calls a function once, for the first of several causes. Thread-safe.
+class ReadyCall {
+ public:
+  void Set(std::function<void()> function) {
+    const MutexLock lock(&mutex_);
+    function_.swap(function);
+  }
+  void Run() {
+    const MutexLock lock(&mutex_);
+    if (function_ != nullptr) std::exchange(function_, nullptr)();
+  }
+
+ private:
+  Mutex mutex_;
+  std::function<void()> function_ GUARDED_BY(mutex_);
+};
+
 class GuardedWatch final : public WatchReader {
  public:
   explicit GuardedWatch(std::unique_ptr<WatchReader> reader)
       : reader_(std::move(reader)) {}
   ~GuardedWatch() override {
     const MutexLock lock(&stop_mutex_);
+    if (domain_->inherited()) Leak(std::move(enrollment_));
     Dispose(domain_.get(), std::move(reader_));
   }
 
@@ -116,10 +134,25 @@ class GuardedWatch final : public WatchReader {
     stopped_ = true;
     if (!domain_->inherited() && !domain_->broken()) reader_->Stop();
   }
+  // The threads of a broken domain notify no reader, so the domain does.
+  bool NotifyWhenReady(const std::function<void()>& on_ready) override {
+    const auto armed = RunCall(domain_.get(), CallKind::kRead, [&] {
+      const auto run = [ready = ready_] { ready->Run(); };
+      if (enrollment_ == nullptr) {
+        enrollment_ = std::make_unique<FaultDomain::Enrollment>(run);
+      }
+      ready_->Set(on_ready);
+      return StatusOr<bool>(reader_->NotifyWhenReady(run));
+    });
+    return armed.ok() && *armed;
+  }
 
  private:
   const std::shared_ptr<FaultDomain> domain_ = ShareCurrentDomain();
   std::unique_ptr<WatchReader> reader_;
+  // Shared with the store's threads.
+  const std::shared_ptr<ReadyCall> ready_ = std::make_shared<ReadyCall>();
+  std::unique_ptr<FaultDomain::Enrollment> enrollment_;
   bool ended_by_shortage_ = false;
   std::atomic<bool> stopped_ = false;
   Mutex stop_mutex_;
@@ -133,6 +166,9 @@ StatusOr<ReadView> GuardView(const StatusOr<ReadView>& view) {
 }
 
 ChangeIterator GuardChanges(ChangeIterator changes) {
+  if (!changes.status().ok() && !FaultDomain::Current()->remote()) {
+    return ChangeIterator(changes.status().AsEmbedded());
+  }
   if (!changes.Valid()) return changes;
   const Revision until = changes.until();
   return {std::make_unique<GuardedChanges>(std::move(changes)), until};

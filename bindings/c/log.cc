@@ -15,6 +15,7 @@
 #include <string>
 #include <utility>
 
+#include "base/host/fault_domain.h"
 #include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
 #include "base/posix/stderr_logger.h"
@@ -148,6 +149,8 @@ struct QueuingLogger final : Logger {
   }
   void Log(LogLevel level, std::string_view message,
            std::initializer_list<LogField> fields) override {
+    // The queue's thread must not stop with the store that happens to start it.
+    const FaultDomain::Scope no_store(nullptr, FaultDomain::Role::kCall);
     try {
       queue.Add(static_cast<int>(level), FormatLogLine(message, fields));
     } catch (const std::exception&) {

@@ -200,6 +200,7 @@ StatusOr<std::unique_ptr<Client>> NewGuardedClient(
   const auto pending = std::make_shared<PendingCallbacks>();
   const auto start = [options, connect,
                       pending](const api::Guard::Opening& opening) {
+    FaultDomain::Current()->set_remote();
     FaultDomain::Current()->OnThreadStopped(
         [pending] { pending->FailAll(*FaultDomain::Current()); });
     ClientOptions own = options;

@@ -190,12 +190,12 @@ TEST_F(StoreTest, Transactions) {
 }
 
 TEST_F(StoreTest, RefusesInEtcdsWords) {
-  EXPECT_EQ(db_->Put("", "x").status().ToString(),
-            "InvalidArgument: etcdserver: key is not provided");
+  EXPECT_EQ(db_->Put("", "x").status(),
+            InvalidArgumentError("etcdserver: key is not provided"));
   const Revision now = MustPut("k", "1");
-  EXPECT_EQ(db_->Get(Key("k"), now + 1000000).status().ToString(),
-            "OutOfRange: etcdserver: mvcc: required revision is a future "
-            "revision");
+  EXPECT_EQ(db_->Get(Key("k"), now + 1000000).status(),
+            OutOfRangeError("etcdserver: mvcc: required revision is a future "
+                            "revision"));
   const std::string missing = Key("missing");
   EXPECT_EQ(db_->Put({.key = missing, .ignore_value = true}).status().message(),
             "etcdserver: key not found");
@@ -228,9 +228,9 @@ TEST_F(StoreTest, AWatchHearsOfACompaction) {
   const Revision first = MustPut("a", "1");
   const Revision second = MustPut("a", "2");
   ASSERT_EQ(db_->Compact(second), Status::Ok());
-  EXPECT_EQ(Get("a", first),
-            "OutOfRange: etcdserver: mvcc: required revision has been "
-            "compacted");
+  EXPECT_EQ(db_->Get(Key("a"), first).status(),
+            OutOfRangeError("etcdserver: mvcc: required revision has been "
+                            "compacted"));
   const std::string a = Key("a");
   const auto late =
       db_->Watch({.range = {.key = a, .end = {}}, .start = first});
@@ -282,8 +282,8 @@ TEST_F(StoreTest, Leases) {
   EXPECT_GT(status->left, seconds(90));
   EXPECT_EQ(status->keys, std::vector<std::string>{a});
   EXPECT_EQ(*db_->KeepLeaseAlive(*lease), 100);
-  EXPECT_EQ(db_->GrantLease(100, *lease).status().ToString(),
-            "FailedPrecondition: etcdserver: lease already exists");
+  EXPECT_EQ(db_->GrantLease(100, *lease).status(),
+            FailedPreconditionError("etcdserver: lease already exists"));
   const std::vector<LeaseId> leases = db_->Leases();
   EXPECT_EQ(std::count(leases.begin(), leases.end(), *lease), 1);
 
