@@ -18,11 +18,12 @@ auto FieldsOf(Position* r, auto visit) {
   return visit(&r->index, &r->revision, &r->time);
 }
 auto FieldsOf(Origin* r, auto visit) {
-  return visit(&r->timeline, &r->position, &r->new_revision, &r->cluster);
+  return visit(&r->timeline, &r->position, &r->new_revision, &r->cluster,
+               &r->end);
 }
 auto FieldsOf(Timeline* r, auto visit) {
   return visit(&r->id, &r->number, &r->created, &r->cluster, &r->parent,
-               &r->reason, &r->history, &r->parent_end, &r->forced);
+               &r->reason, &r->history, &r->forced);
 }
 auto FieldsOf(ApplySettings* r, auto visit) {
   return visit(&r->level, &r->min_lease_ttl_seconds,

@@ -23,6 +23,8 @@ struct Origin {
   Revision new_revision = {};
   // The cluster that a restore made; 0 if it was no restore.
   ClusterId cluster = {};
+  // The timeline's last entry that the restore knew of; 0: unknown.
+  LogIndex end = {};
 
   friend bool operator==(const Origin&, const Origin&) = default;
 };
@@ -39,8 +41,7 @@ struct Timeline {
   Origin parent = {};
   std::string reason = {};  // for people, such as "restore"
   uint64_t history = 0;     // the identity of the cluster's history; 0: unknown
-  LogIndex parent_end = {};  // when this one began; 0: unknown
-  bool forced = false;       // a member was forced to be a new cluster
+  bool forced = false;      // a member was forced to be a new cluster
 
   // Only a restore or a promotion records its parent's time.
   bool restored() const { return parent.position.time != 0; }

@@ -34,10 +34,10 @@ bool Succeeds(const TimelineInfo& child, const TimelineInfo& parent) {
   if (record.parent.timeline != parent.id()) return false;
   if (record.parent.position.index >= parent.End().index) return true;
   if (!record.restored()) return false;
-  if (record.parent_end == LogIndex()) {
+  if (record.parent.end == LogIndex()) {
     return parent.End().time <= record.created;
   }
-  return parent.End().index <= record.parent_end;
+  return parent.End().index <= record.parent.end;
 }
 
 // The timeline's history gave out the revisions above this one.

@@ -246,7 +246,8 @@ StatusOr<RestorePlan> PlanRestore(const Archive& archive,
       .timeline = timeline->id(),
       .cluster = timeline->record.cluster,
       .target = target,
-      .warnings = WarningsAbout(archive, catalog, *timeline, target)};
+      .warnings = WarningsAbout(archive, catalog, *timeline, target),
+      .timeline_end = timeline->End().index};
   Status found =
       target.time ? FindTime(archive, catalog, *timeline, *target.time, &plan)
                   : FindPoint(archive, *timeline, {.target = target}, &plan);

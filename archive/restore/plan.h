@@ -50,6 +50,7 @@ struct RestorePlan {
   // The target is a time after the timeline's last change, so changes up to it
   // may not have been archived. A warning says so.
   bool after_end = false;
+  LogIndex timeline_end = {};  // for Origin::end
 };
 
 // Errors name the missing object, and the last point that can be restored.

@@ -147,6 +147,7 @@ StatusOr<Restored> RestoreDataDir(const Archive& archive,
   Origin origin{plan.timeline, restored.position, new_revision};
   const uint64_t salt = ClusterSalt(members.size(), origin);
   origin.cluster = server::RestoredClusterId(members, salt);
+  origin.end = plan.timeline_end;
   ASSIGN_OR_RETURN(
       restored.member,
       Install(

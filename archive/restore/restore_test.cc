@@ -290,11 +290,11 @@ TEST_F(RestoreTest, ARestoreSucceedsItsParentUntilThatIsWrittenAgain) {
   EXPECT_THAT(Plan({.revision = Revision(2)}).ToString(), refusal);
   EXPECT_THAT(Plan({.index = LogIndex(2)}).ToString(), refusal);
   // Only the records of earlier releases need the clocks to show that.
-  record.parent_end = end.index;
+  record.parent.end = end.index;
   ASSERT_TRUE(archive_.PutTimeline(record).ok());
   PutAndCut("d");
   EXPECT_THAT(Plan({}).ToString(), refusal);
-  record.parent_end = {};
+  record.parent.end = {};
   ASSERT_TRUE(archive_.PutTimeline(record).ok());
   source_.Put("e", "v");
   source_.entry(source_.position().index).time = later + 1;

@@ -286,7 +286,8 @@ Status StandbyDirectory::Restore() {
                                             .revision = database.revision,
                                             .time = state_.entry_time},
                                .new_revision = state_.new_revision,
-                               .cluster = restored.cluster}));
+                               .cluster = restored.cluster,
+                               .end = database.applied}));
   StandbyState next = state_;
   next.phase = Phase::kRestored;
   next.last_revision = database.revision;

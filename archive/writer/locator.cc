@@ -155,7 +155,9 @@ void Locator::CatchUp() {
 Status Locator::BeginIfDue(bool undecided) {
   ASSIGN_OR_RETURN(const std::optional<Origin> origin,
                    ReadOrigin(deps_.env, deps_.data_dir));
-  const bool restored = origin && !has_archived();
+  // A clone is forced too, but neither replaces nor continues its original.
+  const bool cloned = forced_ && deps_.source->identity().copied;
+  const bool restored = origin && !has_archived() && !cloned;
   const bool first = restored && !finder_.HasChildOf(*origin);
   Duration patience = {};
   if (!deps_.source->IsLeader()) patience += deps_.takeover_delay;
@@ -174,13 +176,14 @@ Status Locator::BeginIfDue(bool undecided) {
   if (restored) {
     parent = *origin;
     reason = "restore or promotion";
-  } else if (has_archived()) {
+  } else if (has_archived() && !cloned) {
     ASSIGN_OR_RETURN(parent, finder_.ForkFrom(last_));
     reason = "the store's history may differ from its last timeline";
   }
   const bool forced =
-      forced_ || (deps_.source->identity().forced && finder_.Has(last_.id) &&
-                  finder_.HasBranchedFrom(finder_.Get(last_.id)));
+      (forced_ && !cloned) ||
+      (deps_.source->identity().forced && finder_.Has(last_.id) &&
+       finder_.HasBranchedFrom(finder_.Get(last_.id)));
   if (forced) reason = "forced new cluster";
   ASSIGN_OR_RETURN(
       std::unique_ptr<TimelineWriter> begun,

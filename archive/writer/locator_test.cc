@@ -85,10 +85,13 @@ TEST_F(LocatorTest, ACloneDoesNotContinueTheOriginalsTimeline) {
   member.history = {.id = 9, .copied = true};
   for (int i = 0; i < 2; ++i) {
     member.Stop();
+    member.forced = i == 0;
     member.Start();
     Load(1);
   }
   EXPECT_EQ(Ranges(), "1-5 | 5-9");
+  EXPECT_FALSE(Timelines()[1].record.forced);
+  EXPECT_EQ(Timelines()[1].record.parent, Origin());
 }
 
 TEST_F(LocatorTest, WritesWithoutTheArchiveLeaveAGap) {

@@ -8,6 +8,10 @@
 namespace strata::archive {
 namespace {
 
+constexpr char kDivergedAdvice[] =
+    ", so this member archives nothing; compare the members with `stratactl "
+    "endpoint hashkv`, and replace the one that has diverged";
+
 // Looks up the entries of a timeline, from the newest backwards.
 class ArchivedDigests {
  public:
@@ -70,6 +74,13 @@ StatusOr<Verdict> CompareFingerprints(const Archive& archive,
   } else if (end.base) {
     ASSIGN_OR_RETURN(stored, FingerprintOf(archive.GetManifest(*end.base)));
   }
+  if (local.epoch != 0 && local.epoch == stored.epoch && local.checksum != 0 &&
+      stored.checksum != 0 && local.checksum != stored.checksum) {
+    return DataLossError(
+        "at entry " + std::to_string(index.value()) +
+        " this member has another running checksum than the archive" +
+        kDivergedAdvice);
+  }
   for (const auto field : {&Fingerprint::checksum, &Fingerprint::epoch}) {
     if (local.*field == 0 || stored.*field == 0) continue;
     return local.*field == stored.*field ? Verdict::kOwn : Verdict::kForeign;
@@ -94,13 +105,11 @@ Status CheckSameRevision(TimelineId timeline, LogIndex index, Revision local,
   if (local == archived || local == Revision() || archived == Revision()) {
     return Status::Ok();
   }
-  return DataLossError(
-      "entry " + std::to_string(index.value()) + " led to revision " +
-      std::to_string(local.value()) + " on this member, but to " +
-      std::to_string(archived.value()) + " in timeline " +
-      TimelineText(timeline) +
-      ", so this member archives nothing; compare the members with `stratactl "
-      "endpoint hashkv`, and replace the one that has diverged");
+  return DataLossError("entry " + std::to_string(index.value()) +
+                       " led to revision " + std::to_string(local.value()) +
+                       " on this member, but to " +
+                       std::to_string(archived.value()) + " in timeline " +
+                       TimelineText(timeline) + kDivergedAdvice);
 }
 
 }  // namespace

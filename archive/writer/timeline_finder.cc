@@ -85,8 +85,8 @@ StatusOr<TimelineFinder::Found> TimelineFinder::Find(const Last& last) {
 
 bool TimelineFinder::HasBranchedFrom(const Timeline& timeline) const {
   const HistoryIdentity identity = source_->identity();
-  return (identity.forced || identity.copied) &&
-         identity.id != timeline.history;
+  return (identity.forced || identity.copied) && identity.id != 0 &&
+         timeline.history != 0 && identity.id != timeline.history;
 }
 
 StatusOr<Origin> TimelineFinder::ForkFrom(const Last& last) const {
@@ -161,11 +161,6 @@ Status TimelineFinder::CheckKeys() const {
 StatusOr<std::unique_ptr<TimelineWriter>> TimelineFinder::Begin(
     const Origin& parent, const std::string& reason, bool forced,
     int64_t wall_now) {
-  TimelineEnd parent_end;
-  if (parent.timeline != TimelineId()) {
-    ASSIGN_OR_RETURN(parent_end,
-                     ReadEnd(*archive_, parent.timeline, std::nullopt));
-  }
   if (beginning_ == TimelineId()) beginning_ = TimelineId(archive_->RandomId());
   const Timeline record = {.id = beginning_,
                            .number = highest_number_ + 1,
@@ -174,7 +169,7 @@ StatusOr<std::unique_ptr<TimelineWriter>> TimelineFinder::Begin(
                            .parent = parent,
                            .reason = reason,
                            .history = source_->identity().id,
-                           .parent_end = parent_end.position().index,
+
                            .forced = forced};
   RETURN_IF_ERROR(archive_->PutTimeline(record));
   beginning_ = {};

@@ -34,7 +34,7 @@ struct Life {
   int64_t offset = 0;           // a revision is an index plus this
   uint64_t began = 0;           // later entries are its own
   bool writes = true;
-  HistoryIdentity identity = {};
+  HistoryIdentity identity = {.id = 1};
 
   Revision RevisionOf(uint64_t index) const {
     return Revision(static_cast<int64_t>(index) + offset);
@@ -189,8 +189,9 @@ class Model {
     if (!plan.ok()) return;
     Life next = *primary_;
     next.log.resize(index);
-    next.identity = {.id = lives_.size(), .copied = true};
+    next.identity = {.id = lives_.size() + 1, .copied = true};
     Origin origin = {plan->timeline, plan->end};
+    origin.end = plan->timeline_end;
     if (!random_.OneIn(4)) {
       next.offset = 1000 * static_cast<int64_t>(lives_.size());
       origin.new_revision = next.RevisionOf(index);
