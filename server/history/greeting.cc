@@ -102,6 +102,7 @@ Relation Relate(const Greeting& a, const Greeting& b) {
 }
 
 bool Overwrites(const History& leader, const History& follower) {
+  if (follower.term == Term()) return false;
   for (const Epoch& epoch : leader.epochs) {
     if (epoch.term > follower.term && epoch.first <= follower.applied)
       return true;

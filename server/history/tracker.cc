@@ -23,6 +23,13 @@ StatusOr<uint64_t> HashCurrentKeys(const engine::Store& store) {
   const std::string_view zero("\0", 1);
   uint64_t hash =
       ExtendChecksum(0, static_cast<uint64_t>(store.revision().value()));
+  for (const auto table :
+       {engine::Table::kLease, engine::Table::kAlarm, engine::Table::kAuthUsers,
+        engine::Table::kAuthRoles}) {
+    ASSIGN_OR_RETURN(const auto records, store.List(table));
+    for (const auto& record : records)
+      hash = ExtendChecksum(hash, crc32c::Value(record.first));
+  }
   if (store.revision() <= Revision(1)) return hash;
   for (std::string from(zero);;) {
     ASSIGN_OR_RETURN(const RangeResult page,
@@ -89,6 +96,10 @@ void HistoryTracker::Logged(std::span<const raft::Entry> entries) {
       unapplied_[entry.index] = {entry.term, *mark};
   }
   last_term_ = entries.back().term;
+  if (applied_.lineage.id == 0 && unapplied_.empty() &&
+      last_term_ > kFoundingTerm) {
+    applied_.lineage.origin = Origin::kAdopted;  // its leader wrote no mark
+  }
 }
 
 void HistoryTracker::LogReplaced(Term term) {

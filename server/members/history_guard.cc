@@ -75,8 +75,17 @@ bool HistoryGuard::TakeGreeting(const raft::Message& message) {
   const std::optional<Greeting> greeting = DecodeGreeting(message.greeting);
   if (!greeting || !gate_.Heard(message.from, *greeting).ok()) return false;
   const History& theirs = greeting->history;
-  if (IsFromLeader(message))
-    return !Overwrites(theirs, member_->history.history());
+  if (IsFromLeader(message) && Overwrites(theirs, member_->history.history())) {
+    if (std::exchange(ignored_term_, message.term) == message.term)
+      return false;
+    member_->world.logger->Warn(
+        "ignoring a leader that lacks entries that this member has applied",
+        {{"leader", DescribeHistory(theirs)},
+         {"local", DescribeHistory(member_->history.history())},
+         {"advice",
+          "if this persists, disks were rolled back; see docs/identity.md"}});
+    return false;
+  }
   if (message.type == raft::MessageType::kHeartbeatResponse) {
     divergence_.Report(message.from, theirs);
     // The follower was upgraded after it had applied the last mark.

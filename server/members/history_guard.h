@@ -53,6 +53,7 @@ class HistoryGuard final : public RaftGuard {
   bool mark_wanted_ = false;
 
   Time next_report_ = {};
+  Term ignored_term_;  // has been logged
   uint64_t logged_id_ = 0;
 };
 
