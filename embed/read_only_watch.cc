@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/loop/timer_queue.h"
-#include "base/shortage.h"
 #include "embed/watch_reader.h"
 #include "engine/errors.h"
 #include "engine/watch/event.h"
@@ -94,7 +93,6 @@ class CurrentStoreWatch final : public WatchReader {
     while (!stopped_) {
       WatchedChanges found;
       if (error_.ok()) error_ = Read(&found);
-      if (IsShortage(error_)) return std::exchange(error_, {});
       RETURN_IF_ERROR(error_);
       if (found.changes.empty() && next_ <= found.revision) continue;
       const Time now = clock_->Now();
