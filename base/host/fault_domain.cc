@@ -24,11 +24,15 @@ constexpr Duration kBlocked = std::chrono::seconds(1);
 std::atomic<std::new_handler> programs_new_handler = nullptr;
 std::atomic<std::terminate_handler> programs_terminate_handler = nullptr;
 
+// This thread's share of its domain's effects_.
+[[gnu::tls_model("initial-exec")]] thread_local int own_effects = 0;
+
 }  // namespace
 
 FaultDomain::Effect::Effect(FaultDomain* domain) : domain_(domain) {
   if (domain_ == nullptr) return;
   ++domain_->effects_;
+  if (domain_ == Current()) ++own_effects;
   // Destructors run before the exception is caught and breaks the domain.
   refused_ = domain_->broken() ||
              (scope_ != nullptr && scope_->role_ == Role::kThread &&
@@ -36,7 +40,9 @@ FaultDomain::Effect::Effect(FaultDomain* domain) : domain_(domain) {
 }
 
 FaultDomain::Effect::~Effect() {
-  if (domain_ != nullptr) --domain_->effects_;
+  if (domain_ == nullptr) return;
+  if (domain_ == Current()) --own_effects;
+  --domain_->effects_;
 }
 
 FaultDomain::Enrollment::Enrollment(std::function<void()> halt,
@@ -145,6 +151,7 @@ void FaultDomain::StopThreadAfterShortage() {
   if (!shortage) return;
   domain->Break(OutOfMemoryError());
   if (domain->stopped_ != nullptr) Cleanup(domain->stopped_);
+  domain->effects_ -= own_effects;
   --domain->threads_;
   for (;;) pause();
 }
@@ -272,10 +279,11 @@ void FaultDomain::AwaitStop(bool with_calls) {
 }
 
 void FaultDomain::Abandon() {
-  if (abandoned_.exchange(true)) return;
+  if (abandoned_) return;
   while (effects_ > 0) SleepFor(kRetryPause);
   AwaitStop(/*with_calls=*/true);
   RevokeDescriptors(this);
+  abandoned_ = true;
 }
 
 }  // namespace strata

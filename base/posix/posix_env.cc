@@ -14,6 +14,7 @@
 #include <cstring>
 #include <optional>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "base/host/descriptors.h"
@@ -193,8 +194,9 @@ Status PosixEnv::MakeDirs(const std::string& path) {
     if (!IsDirectory(at)) return ErrnoError("mkdir " + path, error);
   } else if (modes_.directory != FileModes().directory &&
              fstatat(at.directory, at.name, &info, 0) == 0) {
-    fchmodat(at.directory, at.name, modes_.directory | (info.st_mode & S_ISGID),
-             0);
+    // This fails only on a file system without modes.
+    std::ignore = fchmodat(at.directory, at.name,
+                           modes_.directory | (info.st_mode & S_ISGID), 0);
   }
   Status synced = SyncDir(parent);
   // The next attempt would take an existing directory to be durable.
