@@ -75,7 +75,10 @@ void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
     node_->auth()->NameRoot(write.request);
     bytes += write.request->ByteSizeLong();
   }
-  admitted = gate_.Enter(bytes, /*may_wait=*/true);
+  const uint64_t needed = kCopiesOfRequest * bytes;
+  admitted = needed > kMemoryReserveBytes && !HasMemoryFor(needed)
+                 ? OutOfMemoryError()
+                 : gate_.Enter(bytes, /*may_wait=*/true);
   size_t pending = 0;
   for (GroupedWrite& write : writes) {
     if (write.status.ok()) write.status = admitted;

@@ -15,6 +15,7 @@
 #include "base/env.h"
 #include "base/posix/futex.h"
 #include "base/status.h"
+#include "base/types.h"
 
 namespace strata::embed::shared {
 
@@ -47,6 +48,7 @@ class Mailbox {
     struct alignas(64) Slot {
       std::atomic<uint32_t> word;  // the caller and the state
       std::atomic<CallId> call;
+      std::atomic<int64_t> renews;
       Envelope request;
       Envelope reply;
     };
@@ -75,7 +77,8 @@ class Mailbox {
   // neither. The call must be released.
   std::optional<CallId> Claim(Caller self,
                               const std::function<bool(Caller)>& is_gone);
-  Status Post(CallId call, std::string_view request);
+  // `renews` is the lease that the request renews, if any.
+  Status Post(CallId call, std::string_view request, LeaseId renews = {});
   // Whether the call is answered. May return before `timeout`.
   bool AwaitReply(CallId call, Duration timeout) const;
   StatusOr<std::string> ReadReply(CallId call) const;
@@ -87,6 +90,8 @@ class Mailbox {
   // --- For the writer. Only one thread may take or requeue calls. ---
 
   size_t CountPosted() const;
+  // The leases whose renewals are posted.
+  std::vector<LeaseId> PostedRenewals() const;
   // Takes posted calls until they have `bytes_max`.
   std::vector<CallId> Take(uint64_t bytes_max);
   // REQUIRES: IsTaken(call)

@@ -40,7 +40,7 @@ struct SharedMemory {
   std::atomic<uint32_t> takeover_failed;
   EventCount writer_left;
   // Checksums of the options on which all processes must agree.
-  std::array<std::atomic<uint32_t>, 7> options;
+  std::array<std::atomic<uint32_t>, 8> options;
   // The last step of a Shrink.
   struct {
     std::atomic<CallId> call;

@@ -50,6 +50,7 @@ class Writer final : private server::ApplyHook {
   std::vector<CallId> Take();
   void Answer(CallId call, const std::string& reply);
   void RestoreLeases();
+  void ExtendWaitingLeases(Loop* loop);
   // Answers the call, or adds it to `writes`.
   Status Dispatch(CallId call, std::vector<Write>* writes);
   Status AddWrite(CallId call, const Request& request,
@@ -70,6 +71,7 @@ class Writer final : private server::ApplyHook {
   // The calls that were posted when the first of a group was answered.
   std::optional<size_t> waiting_after_sync_;
   LocalDb db_;
+  std::unique_ptr<Loop> lease_loop_;  // null until there is a lease
   const std::unique_ptr<Loop> shrink_loop_ = NewLazyLoop("strata-shrink");
 };
 
