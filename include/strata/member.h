@@ -183,7 +183,10 @@ class Member : public Db {
   virtual Status MoveLeader(MemberId to) = 0;
   // Changes the URL at which the others reach a member. To move a member, close
   // it, call this on another one, and start it with the new URL in `peers`.
-  virtual Status UpdateMember(MemberId id, const std::string& peer_url) = 0;
+  virtual Status UpdateMember(MemberId /*id*/,
+                              const std::string& /*peer_url*/) {
+    return UnimplementedError("this subclass of Member has no UpdateMember");
+  }
 };
 
 }  // namespace strata
