@@ -138,6 +138,14 @@ class EmbeddedTest(Case):
         await until(lambda: not own_threads())
 
 
+class SharedTest(EmbeddedTest):
+    """Another Db is the writer."""
+
+    def new_db(self) -> Any:
+        self.enterContext(strata.open(self.folder / "db", shared=True, durability="none"))
+        return aio.open(self.folder / "db", shared=True, durability="none")
+
+
 class MemberTest(EmbeddedTest):
 
     def new_db(self) -> Any:

@@ -83,6 +83,7 @@ class ReportTest(stores.Case):
     def test_only_a_clients_errors_name_etcd(self) -> None:
         url, text = stores.new_url(), "key is not provided"
         for db, prefix in ((strata.open(self.folder / "db"), ""),
+                           (strata.open(self.folder / "shared", shared=True), ""),
                            (strata.member(self.folder / "member", client_url=url), ""),
                            (strata.connect(url, call_timeout=stores.PATIENCE), "etcdserver: ")):
             for call in self.enterContext(db).get, db.delete, db.history, db.view().get, db.watch:

@@ -105,7 +105,7 @@ TEST_F(ClusterTest, WithoutAMajorityOnlyLocalReadsWork) {
             std::future_status::timeout);
   EXPECT_EQ(member->Close(), Status::Ok());
   for (auto& result : waiting) {
-    EXPECT_THAT(result.get(), IsError(Code::kUnavailable, "server stopped"));
+    EXPECT_EQ(result.get(), UnavailableError("etcdserver: server stopped"));
   }
 }
 
