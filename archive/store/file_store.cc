@@ -12,6 +12,7 @@
 #include "base/mutex.h"
 #include "base/posix/owner.h"
 #include "base/random.h"
+#include "base/shortage.h"
 #include "base/strings.h"
 
 namespace strata::archive {
@@ -146,12 +147,12 @@ Status FileStore::Explain(const std::string& verb, std::string_view name,
                           Status status) {
   if (status.ok()) return status;
   if (Status root = CheckRoot(); !root.ok()) status = std::move(root);
-  const bool keeps_code =
-      status.code() == Code::kCanceled ||
-      status.code() == Code::kFailedPrecondition ||
-      status.code() == Code::kPermissionDenied ||
-      status.code() == Code::kOutOfRange ||
-      (status.code() == Code::kResourceExhausted && verb == "write");
+  const bool keeps_code = status.code() == Code::kCanceled ||
+                          status.code() == Code::kFailedPrecondition ||
+                          status.code() == Code::kPermissionDenied ||
+                          status.code() == Code::kOutOfRange ||
+                          (status.code() == Code::kResourceExhausted &&
+                           verb == "write" && !IsShortage(status));
   return Status(keeps_code ? status.code() : Code::kUnavailable,
                 "cannot " + verb + " " + UrlOf(name) + ": " + status.message());
 }

@@ -1,8 +1,12 @@
 #include "engine/store/index_builder.h"
 
 #include <array>
-#include <future>
+#include <functional>
+#include <memory>
+#include <utility>
 
+#include "base/mutex.h"
+#include "base/shortage.h"
 #include "engine/index/layer_merge.h"
 
 namespace strata::engine {
@@ -11,6 +15,37 @@ namespace {
 constexpr Duration kProgressInterval = std::chrono::seconds(5);
 // Each row is looked up in all runs, but merges delay the start too.
 constexpr size_t kMaxUnmergedRuns = 16;
+
+// A task for the helper or its owner, whichever is first, so the owner needs no
+// thread. It never runs after the destructor, and may use the owner's stack.
+class SharedTask {
+ public:
+  SharedTask(Loop* helper, std::function<Status()> task) {
+    state_->task = std::move(task);
+    helper->Post([state = state_] { state->Run().IgnoreError(); });
+  }
+  ~SharedTask() {
+    const MutexLock lock(&state_->mutex);
+    state_->task = nullptr;
+  }
+
+  Status Finish() const { return state_->Run(); }
+
+ private:
+  struct State {
+    Status Run() {
+      const MutexLock lock(&mutex);
+      if (task != nullptr) result = std::exchange(task, nullptr)();
+      return result;
+    }
+
+    Mutex mutex;
+    std::function<Status()> task GUARDED_BY(mutex);
+    Status result GUARDED_BY(mutex) = OutOfMemoryError();  // if it throws
+  };
+
+  const std::shared_ptr<State> state_ = std::make_shared<State>();
+};
 
 // Does `work`, and reads the next batch: concurrently, if there is a helper.
 template <typename Work>
@@ -23,11 +58,9 @@ Status ReadDuring(const Work& work, Loop* helper, View::Iterator* iterator,
     RETURN_IF_ERROR(work());
     return read();
   }
-  const auto promise = std::make_shared<std::promise<Status>>();
-  std::future<Status> future = promise->get_future();
-  helper->Post([=] { promise->set_value(read()); });
+  const SharedTask reading(helper, read);
   Status worked = work();
-  RETURN_IF_ERROR(future.get());
+  RETURN_IF_ERROR(reading.Finish());
   return worked;
 }
 

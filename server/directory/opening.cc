@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/shortage.h"
 #include "proto/raft_internal.pb.h"
 
 namespace strata::server {
@@ -87,7 +88,8 @@ Status Opening::WriteTo(Wal* wal, Logger* logger) {
   if (entries_.empty()) return Status::Ok();
   wal->Append(entries_, hard_state_);
   Status status = wal->Sync();
-  if (status.code() != Code::kResourceExhausted || last_term_ == Term()) {
+  if (status.code() != Code::kResourceExhausted || IsShortage(status) ||
+      last_term_ == Term()) {
     return status;
   }
   logger->Warn(

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/shortage.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/first_log.h"
 #include "server/rejoin/admissions.h"
@@ -115,7 +116,8 @@ Status Rejoin::LockRecord() {
 
 Status Rejoin::LoadRecord() {
   // On a full disk no process can have created the lock, or save a record.
-  if (Status locked = LockRecord(); locked.code() != Code::kResourceExhausted) {
+  if (Status locked = LockRecord();
+      locked.code() != Code::kResourceExhausted || IsShortage(locked)) {
     RETURN_IF_ERROR(locked);
   }
   return context_.record.Load(context_.deps.logger);
@@ -210,7 +212,8 @@ Status Rejoin::KeepData() {
                             .admission = old.admission,
                             .wal_dir = wal_dir});
   // A member with a full disk can still serve reads.
-  const bool full = saved.code() == Code::kResourceExhausted;
+  const bool full =
+      saved.code() == Code::kResourceExhausted && !IsShortage(saved);
   return full && !has_nonce ? Status::Ok() : saved;
 }
 

@@ -4,6 +4,8 @@
 #include <future>
 #include <utility>
 
+#include "base/shortage.h"
+
 namespace strata::server {
 namespace {
 
@@ -156,7 +158,9 @@ void LogWriter::AppendState(LogIndex end) {
 // On a full disk the WAL drops the whole write, so all of it is retried.
 void LogWriter::TryAgain(const Status& status) {
   if (status.code() != Code::kResourceExhausted) return Fail(status);
-  options_.logger->Warn("the WAL disk is full; will try again",
+  options_.logger->Warn(IsShortage(status)
+                            ? "cannot write the WAL; will try again"
+                            : "the WAL disk is full; will try again",
                         {{"error", status}});
   SetBlocked(true);
   retrying_ = true;
