@@ -47,17 +47,6 @@ bool AreDistinct(const CERTIFICATEPOLICIES* policies) {
   return true;
 }
 
-bool MapsAnyPolicy(const POLICY_MAPPINGS* mappings) {
-  for (int i = 0; i < sk_POLICY_MAPPING_num(mappings); ++i) {
-    const POLICY_MAPPING* const mapping = sk_POLICY_MAPPING_value(mappings, i);
-    if (OBJ_obj2nid(mapping->issuerDomainPolicy) == NID_any_policy ||
-        OBJ_obj2nid(mapping->subjectDomainPolicy) == NID_any_policy) {
-      return true;
-    }
-  }
-  return false;
-}
-
 // An optional number that is missing fits.
 bool FitsInt64(const ASN1_INTEGER* number) {
   int64_t value = 0;
@@ -73,8 +62,6 @@ bool IsValidValue(int nid, const void* value) {
       return AreValidNames(static_cast<const GENERAL_NAMES*>(value));
     case NID_certificate_policies:
       return AreDistinct(static_cast<const CERTIFICATEPOLICIES*>(value));
-    case NID_policy_mappings:
-      return !MapsAnyPolicy(static_cast<const POLICY_MAPPINGS*>(value));
     case NID_basic_constraints:
       return FitsInt64(static_cast<const BASIC_CONSTRAINTS*>(value)->pathlen);
     case NID_inhibit_any_policy:
