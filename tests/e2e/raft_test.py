@@ -26,7 +26,8 @@ def status(member: Member) -> Any:
 class RaftTest(unittest.TestCase):
 
     def kv(self, member: Member) -> pb.KVStub:
-        return pb.KVStub(self.enterContext(grpc.insecure_channel(member.endpoint, [("grpc.enable_http_proxy", 0)])))
+        options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
+        return pb.KVStub(self.enterContext(grpc.insecure_channel(member.endpoint, options)))
 
     def test_a_slow_request_causes_no_election(self) -> None:
         """The leader applies it first, and then the follower that it needs for a quorum."""
@@ -90,7 +91,7 @@ class RaftTest(unittest.TestCase):
             for _ in range(2):
                 kv = self.kv(first)
                 for _ in range(100):
-                    kv.Txn(megabyte, wait_for_ready=True, timeout=60)
+                    kv.Txn(megabyte, timeout=60)
                 first.put("key", "v")
                 first.become(STRATAD)
                 process = pathlib.Path(f"/proc/{first.process.pid}")
