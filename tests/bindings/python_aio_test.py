@@ -44,7 +44,7 @@ class Case(unittest.IsolatedAsyncioTestCase):
 
     async def asyncSetUp(self) -> None:
         asyncio.get_running_loop().set_debug(False)  # it records a stack for each future
-        self.enterContext(self.assertNoLogs("asyncio"))
+        self.enterContext(self.assertNoLogs("asyncio", "ERROR"))
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.db = await self.enterAsyncContext(self.new_db())
 

@@ -36,6 +36,24 @@ class ProcessTest(stores.Case):
                               cwd=self.folder, capture_output=True, text=True, timeout=stores.PATIENCE)
         self.assertEqual((0, ""), (done.returncode, done.stderr))
 
+    def test_a_failing_archive_is_printed_without_logging_also_after_fork(self) -> None:
+        self.run_script("""
+            import io, strata, time
+
+            def await_report(name):
+                sys.stderr = io.StringIO()
+                db = strata.open(name, archive_url=f"file://{os.getcwd()}/missing-{name}")
+                while f"missing-{name}" not in sys.stderr.getvalue():
+                    time.sleep(0.01)
+                return db
+
+            still_open = await_report("parent")
+            if os.fork() == 0:
+                await_report("child")
+            else:
+                assert os.wait()[1] == 0
+            """)
+
     def test_ctrl_c_interrupts_a_watch_which_stays_usable(self):
         self.run_script("""
             import strata

@@ -343,6 +343,7 @@ class Member(Db):
     members = _coroutine(_member.Member.members, _READ)
     add_member = _coroutine(_member.Member.add_member, _WRITE)
     promote_learner = _coroutine(_member.Member.promote_learner, _WRITE)
+    update_member = _coroutine(_member.Member.update_member, _WRITE)
     remove_member = _coroutine(_member.Member.remove_member, _WRITE)
     move_leader = _coroutine(_member.Member.move_leader, _WRITE)
 

@@ -29,7 +29,7 @@ def _settings(options: dict[str, object]) -> list[Any]:
 
 def _new_handle(function: Any, target: bytes, options: dict[str, object]) -> Any:
     settings = _settings(options)
-    _log.follow_level()
+    _log.enable(uses_archive=bool(options.get("archive_url")))
     return interruptibly(lambda: owned("strata_db", function, target, settings))
 
 
@@ -178,5 +178,5 @@ def restore(source: Path, path: Path, *,
             raise errors.InvalidArgumentError("to_time has no time zone; for local time, pass to_time.astimezone()")
         options["to_time"] = to_time.timestamp()
     arguments = c_string(source, "source"), c_string(path, "path"), _settings(options)
-    _log.follow_level()
+    _log.enable(uses_archive=True)
     return interruptibly(functools.partial(integer, lib.strata_restore, *arguments))
