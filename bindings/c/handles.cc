@@ -176,6 +176,8 @@ std::string WithOptionNames(std::string message) {
       {"MemberOptions::peer_tls", "peer_cert_file, _key_file and _ca_file"},
       {"MemberOptions::client_tls", "client_cert_file, _key_file and _ca_file"},
       {"MemberOptions::", ""},
+      {"DbOptions::archive.", "archive_"},
+      {"DbOptions::archive", "archive_url"},
       {"DbOptions::auto_compaction.", ""},
       {"DbOptions::", ""},
       {"ClientOptions::", ""},
