@@ -84,6 +84,7 @@ class RecoveryTest(manual.ManualTest):
             etcd.must("--user=root:secret", "snapshot", "save", str(self.volume("snapshots") / "etcd.db"))
         self.follow("Start from a snapshot")
         self.check_one_cluster("snapshot")
+        self.succeed("kubectl exec strata-0 -- stratactl auth setup")  # as the hook would
 
     def check_repair(self) -> None:
         pods = [self.node.pod(member) for member in MEMBERS[:2]]

@@ -38,11 +38,13 @@ restore`, as a JSON list. */}}
 {{- end }}
 
 {{/* That digest if the source is used up, because the cluster has run since it was set. The ConfigMap
-remembers this. Without its key, a chart was installed that restored before it created the ConfigMap. */}}
+remembers this. Earlier charts lack that key, but leave a Job if they have restored. */}}
 {{- define "strata.usedSource" -}}
 {{- $source := include "strata.source" . -}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "strata.name" .) -}}
-{{- if and $installed (or (include "strata.readyReplicas" . | int) (eq (dig "data" "used-source" $source $installed) $source)) -}}
+{{- $job := lookup "batch/v1" "Job" .Release.Namespace (print (include "strata.name" .) "-restore") -}}
+{{- $used := dig "data" "used-source" (ternary "" $source (empty $job)) $installed -}}
+{{- if and $installed (or (include "strata.readyReplicas" . | int) (eq $used $source)) -}}
   {{- $source -}}
 {{- end -}}
 {{- end }}
