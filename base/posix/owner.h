@@ -9,7 +9,7 @@ namespace strata {
 
 // If the process runs as root, gives `path` the owner and group of `model`, so
 // that this user can open it. Returns whether the owner changed. Follows no
-// symbolic link at the end of `path`. Only Env::Posix() has owners.
+// symbolic link at the end of `path`. Only a POSIX Env has owners.
 bool CopyOwner(const Env* env, const std::string& model,
                const std::string& path);
 
