@@ -1,8 +1,10 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/testing/fake_env.h"
 #include "strata/db.h"
@@ -23,7 +25,9 @@ std::string Describe(Db* db) {
   for (const auto& change : db->Changes({.after = stats.oldest_revision})) {
     add(*change.kv);
   }
-  for (const LeaseId id : db->Leases()) text += std::to_string(id.value());
+  std::vector<LeaseId> leases = db->Leases();
+  std::sort(leases.begin(), leases.end());
+  for (const LeaseId id : leases) text += std::to_string(id.value());
   return text;
 }
 

@@ -329,7 +329,7 @@ static void restore(strata_db* db) {
 
 static void count_reports(void* count, int level, const char* line) {
   EXPECT(level >= STRATA_LOG_WARNING);
-  if (strstr(line, "/missing") != NULL) ++*(int*)count;
+  if (strstr(line, "-missing") != NULL) ++*(int*)count;
 }
 
 static void failing_archive(strata_db* db) {
@@ -348,7 +348,7 @@ static void failing_archive(strata_db* db) {
     OK(strata_get_archive_status(db, &status));
   } while (status->error == NULL);
   strata_free(db);
-  EXPECT(status->revision == 0 && strstr(status->error->text, "/missing"));
+  EXPECT(status->revision == 0 && strstr(status->error->text, "-missing"));
   strata_free(status);
   OK(strata_set_logger(STRATA_LOG_WARNING, NULL, NULL));
   EXPECT(reports > 0);
