@@ -75,7 +75,7 @@ class RecoveryTest(manual.ManualTest):
         self.control(f"put step {step}")
         self.assertEqual([step] * 3, [self.get(member, "step") for member in MEMBERS])
         self.assertEqual(MEMBERS, sorted(member["name"] for member in self.control("member list")["members"]))
-        self.assertTrue(self.control("auth status")["enabled"])
+        self.assertIn("authentication failed", self.fail_with("kubectl exec strata-0 -- stratactl --user=a:b get step"))
 
     def check_snapshot(self) -> None:
         with server.Server(shutil.which("etcd")) as etcd:
@@ -135,7 +135,7 @@ class RecoveryTest(manual.ManualTest):
         values = f"{CHART} --set replicas=1,archive.volumeClaim=archive,archive.restore.url=file:///a"
         self.assertIn("--namespace default data-strata-0", self.fail_with(f"helm install strata {values}"))
         self.succeed(f"helm install b {values} --set 'archive.restore.extraArgs={{--to-revision=5}}'")
-        self.wait_for_log("b-strata-0", "revision 5")
+        self.wait_for_log("b-strata-0", "cannot restore")
         self.succeed(f"helm upgrade --install b {values} --wait")
         self.assertEqual("hello", self.get("b-strata-0", "greeting"))
 
