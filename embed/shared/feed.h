@@ -43,6 +43,10 @@ class Feed {
   bool Read(uint64_t* position, raft::Entry* entry) const;
   EventCount* published() { return &published_; }
 
+  // Counts the times that the writer has waited for readers of old states.
+  uint32_t reader_waits() const { return reader_waits_; }
+  void CountReaderWait() { ++reader_waits_; }
+
  private:
   using Word = std::atomic<uint64_t>;
 
@@ -57,6 +61,7 @@ class Feed {
   std::array<Word, 2> indexes_;
   Word reserved_;  // no word from here on has been written
   EventCount published_;
+  std::atomic<uint32_t> reader_waits_;
   alignas(64) std::array<Word, kWords> ring_;
 };
 

@@ -33,7 +33,8 @@ class Replica {
  private:
   struct Copy {
     std::shared_ptr<server::ReadOnlyStore> store = nullptr;
-    Feed::End end = {};  // of what it has
+    Feed::End end = {};         // of what it has
+    uint32_t reader_waits = 0;  // when it was opened
     uint64_t first_position = 0;
     Time opened = {};
     Duration lifetime = {};  // if the database changes
