@@ -94,25 +94,35 @@ void DivergenceCheck::CheckKeys() {
         kKeyCheckDelay * (1 << 2 * (kKeyCheckAttempts - key_checks_left_));
   }
   if (now < *check_keys_at_) return;
-  const std::vector<MemberId> peers = gate_->Admitted();
+  // Any process at a peer's URL returns a hash, even one of another history.
+  const auto unverified = [this](MemberId id) {
+    return !member_->world.transport->Active(id) || gate_->Refuses(id);
+  };
+  std::vector<MemberId> peers = gate_->Admitted();
+  std::erase_if(peers, unverified);
   if (peers.empty()) return;
   checking_keys_ = true;
-  CompareKeys(member_, store_, peers, Revision(),
-              [this](const Agreement& agreement) {
-                checking_keys_ = false;
-                check_keys_at_.reset();
-                --key_checks_left_;
-                if (!agreement.different.empty()) {
-                  Blame(agreement,
-                        "key hash");  // and again, in case the proposal is lost
-                } else if (!agreement.equal.empty()) {
-                  key_checks_left_ = 0;
-                } else if (key_checks_left_ == 0) {
-                  member_->world.logger->Warn(
-                      "could not compare the key hash with any peer since the "
-                      "start; use `stratactl endpoint hashkv --cluster`");
-                }
-              });
+  CompareKeys(
+      member_, store_, peers, Revision(),
+      [this, unverified](Agreement agreement) {
+        std::erase_if(agreement.different, unverified);
+        checking_keys_ = false;
+        check_keys_at_.reset();
+        const bool first = key_checks_left_-- == kKeyCheckAttempts;
+        // The connection to a replaced peer may take seconds to time out.
+        if (first && !agreement.equal.empty() && !agreement.different.empty())
+          return;
+        if (!agreement.different.empty()) {
+          Blame(agreement,
+                "key hash");  // and again, in case the proposal is lost
+        } else if (!agreement.equal.empty()) {
+          key_checks_left_ = 0;
+        } else if (key_checks_left_ == 0) {
+          member_->world.logger->Warn(
+              "could not compare the key hash with any peer since the "
+              "start; use `stratactl endpoint hashkv --cluster`");
+        }
+      });
 }
 
 void DivergenceCheck::Blame(const Agreement& agreement, std::string_view what) {

@@ -19,6 +19,9 @@ class KeyComparison : public std::enable_shared_from_this<KeyComparison> {
 
   // On a background thread.
   void Run(const std::vector<MemberId>& peers, Revision revision) {
+    if (revision == store_->compact_revision() &&
+        revision == store_->revision())
+      revision = Revision();
     const Time began = member_->world.loop->Now();
     const StatusOr<engine::HashKvResult> own = store_->HashKv(revision);
     // A peer may be slower, and may have to hash for others first.
@@ -28,8 +31,12 @@ class KeyComparison : public std::enable_shared_from_this<KeyComparison> {
         return done_(agreement_);
       own_ = *own;
       waiting_ = peers.size();
-      for (const MemberId peer : peers)
-        Ask(peer, own_.hash_revision, &KeyComparison::Compare);
+      // Asking for the current revision avoids the recorded hash.
+      const bool recorded = own_.hash_revision == own_.compact_revision;
+      for (const MemberId peer : peers) {
+        Ask(peer, recorded ? Revision() : own_.hash_revision,
+            &KeyComparison::Compare);
+      }
     });
   }
 
@@ -42,7 +49,7 @@ class KeyComparison : public std::enable_shared_from_this<KeyComparison> {
   }
 
   void Ask(MemberId peer, Revision revision,
-           void (KeyComparison::*next)(MemberId, uint32_t)) {
+           void (KeyComparison::*next)(MemberId, const MemberHash&)) {
     member_->world.leader_client->SlowHashKv(
         peer, revision, extra_time_,
         [this, self = shared_from_this(), peer,
@@ -52,19 +59,23 @@ class KeyComparison : public std::enable_shared_from_this<KeyComparison> {
                 !hash.ok() && hash.status().code() != Code::kOutOfRange;
             if (!hash.ok() || hash->compact_revision != own_.compact_revision)
               return FinishOne();
-            (this->*next)(peer, hash->hash);
+            (this->*next)(peer, *hash);
           });
         });
   }
 
-  void Compare(MemberId peer, uint32_t hash) {
-    if (hash != own_.hash)
+  void Compare(MemberId peer, const MemberHash& theirs) {
+    if (own_.hash_revision == own_.compact_revision &&
+        theirs.current != own_.hash_revision) {
+      return FinishOne();
+    }
+    if (theirs.hash != own_.hash)
       return Ask(peer, Revision(), &KeyComparison::Confirm);
     agreement_.equal.push_back(peer);
     FinishOne();
   }
 
-  void Confirm(MemberId peer, uint32_t /*hash*/) {
+  void Confirm(MemberId peer, const MemberHash& /*theirs*/) {
     if (store_->compact_revision() == own_.compact_revision)
       agreement_.different.push_back(peer);
     FinishOne();

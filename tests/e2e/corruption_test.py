@@ -78,6 +78,7 @@ def found_at_the_start():
 def found_by_default() -> None:
     with cluster.Cluster([STRATAD] * 3, level="3.6") as some:
         fill(some)
+        some.leader().must("compact", "11", "--physical")  # the current revision, whose hash is a special case
         victim = some.follower()
         victim_id = victim.id()
         spoil(victim)

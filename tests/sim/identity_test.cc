@@ -19,7 +19,10 @@ namespace {
 using std::chrono::seconds;
 
 TEST(OperatorTest, HistoriesStayApart) {
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
+  // In these, the key hash of a foreign process once raised the alarm.
+  std::vector<uint64_t> seeds = {264, 315, 784, 1000};
+  for (uint64_t seed = 1; seed <= 20; ++seed) seeds.push_back(seed);
+  for (const uint64_t seed : seeds) {
     const bool auto_rejoin = seed % 2 == 0;
     const size_t members = seed % 5 == 0 ? 5 : 3;
     const Outcome outcome = SimulateOperator(
@@ -146,6 +149,13 @@ TEST_F(IdentityTest, AnOldDiskWithoutIdentityIsKnownByItsKeys) {
   hosts_[2]->ReplaceDisk(*old);
   EXPECT_TRUE(server::IsForeignHistory(AwaitStop(hosts_[2])));
   EXPECT_EQ(site_.Finish().violation, "");
+}
+
+TEST_F(IdentityTest, TheCheckerFindsALossThatNoCommandAllowed) {
+  for (Member* const host : hosts_) host->Wipe();
+  StartAndWrite();
+  site_.CheckWrites();
+  EXPECT_NE(site_.Finish().violation.find("has lost"), std::string::npos);
 }
 
 TEST_F(IdentityTest, ACopyStops) {
