@@ -72,7 +72,7 @@ and `volumes`, and the `url` of an archive that they read. */}}
   {{- if not (has $recovery.member (include "strata.members" . | splitList ",")) -}}
     {{- fail (printf "recovery.member must be one of %s, or empty once the cluster has recovered" (include "strata.members" .)) -}}
   {{- else if $restores -}}
-    {{- fail "recovery.member starts from a volume; unset it to restore, or set archive.restore=null,snapshot=null to recover" -}}
+    {{- fail "recovery.member starts from a volume; unset it to restore, or recover with --set snapshot.volumeClaim=,snapshot.path=,archive.restore.url= --set-json 'archive.restore.extraArgs=[]'" -}}
   {{- end -}}
   {{- $id := required "recovery.member needs recovery.id, a word that no earlier recovery of these volumes has used" $recovery.id -}}
   {{- if not (kindIs "string" $id) }}{{ $id = int64 $id }}{{ end -}}
