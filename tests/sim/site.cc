@@ -131,7 +131,8 @@ bool Site::IsWhole() const {
   return leader->Applied().conf_state.voters.size() == production_.size() &&
          std::ranges::all_of(production_, [&](Member* other) {
            return other->up() &&
-                  other->node()->history().epochs == leader->history().epochs &&
+                  other->node()->history().checksum ==
+                      leader->history().checksum &&
                   other->node()->replication().leader == leader->member_id() &&
                   other->node()->Applied().index ==
                       leader->replication().last_index;
