@@ -467,8 +467,9 @@ Shrinker::File Database::ShrinkFile() const {
   return {.high_water = meta.high_water,
           .live = Current().mark().used_pages,
           .pages = file_->file_bytes() / meta.page_size,
-          .has_old_view =
-              !old.empty() && old.begin()->value() + kOldCommits < meta.tx};
+          .tx = meta.tx,
+          .view_is_old_after =
+              old.empty() ? UINT64_MAX : old.begin()->value() + kOldCommits};
 }
 
 std::set<TxId> Database::OldStates() const {

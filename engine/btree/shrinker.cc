@@ -10,6 +10,9 @@ namespace {
 constexpr int kSettleCommits = 3;
 // Each round leaves less to the next; what is left after these is left.
 constexpr int kMaxRounds = 8;
+// A round that a view has held up proves nothing. But under constant writes,
+// readers that keep moving to newer states hold up every round.
+constexpr int kMaxRestarts = 4;
 constexpr uint64_t kSmallestStep = 8;
 
 // With so many pages the file is short enough.
@@ -39,15 +42,16 @@ Shrinker::Step Shrinker::Settle(const File& file) {
   Step step;
   if (settled_ < kSettleCommits) {
     ++settled_;
+    settled_tx_ = file.tx + 1;
     step.commit = true;
     return step;
   }
   const uint64_t pages = std::max(file.pages, file.high_water);
   if (pages <= Goal(file.live)) {
     step.done = true;
-  } else if (file.has_old_view) {
+  } else if (file.view_is_old_after < settled_tx_) {
     step.blocked = true;
-    rounds_ = 0;
+    if (rounds_ > 0 && restarts_++ < kMaxRestarts) rounds_ = 0;
   } else if (rounds_ == kMaxRounds || (rounds_ > 0 && pages >= before_)) {
     step.done = true;
   } else {

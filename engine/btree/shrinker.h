@@ -26,7 +26,9 @@ class Shrinker {
     uint64_t high_water = 0;
     uint64_t live = 0;   // used by the newest state
     uint64_t pages = 0;  // of the file
-    bool has_old_view = false;
+    uint64_t tx = 0;     // of the newest state
+    // The oldest view counts as old in the states after this one.
+    uint64_t view_is_old_after = UINT64_MAX;
   };
   struct Step {
     Touches touches;
@@ -46,9 +48,11 @@ class Shrinker {
 
   Phase phase_ = Phase::kPass;
   LeafPass pass_ = LeafPass::Pack();
-  int settled_ = 0;      // commits since the last pass
-  int rounds_ = 0;       // of moving
-  uint64_t before_ = 0;  // the file's pages before the last round
+  int settled_ = 0;          // commits since the last pass
+  int restarts_ = 0;         // of rounds_, after an old view
+  uint64_t settled_tx_ = 0;  // the last commit of "settle"
+  int rounds_ = 0;           // of moving
+  uint64_t before_ = 0;      // the file's pages before the last round
 };
 
 }  // namespace strata::engine::btree
