@@ -21,11 +21,12 @@
 #include "strata/member.h"
 #include "tests/host/faults.h"
 #include "tests/host/process.h"
+#include "tests/plants/planted.h"
 
 namespace strata::host_test {
 namespace {
 
-enum class Kind { kNewDb, kDb, kLevelDb, kReadOnly, kMember, kClient };
+enum class Kind { kNewDb, kDb, kLevelDb, kReadOnly, kShared, kMember, kClient };
 
 constexpr int kHangSeconds = 60;
 constexpr size_t kConcurrentRuns = 8;  // they mostly wait
@@ -36,6 +37,22 @@ int64_t Setting(const char* name, int64_t otherwise) {
   const char* const text = std::getenv(name);
   return text == nullptr ? otherwise : std::stoll(text);
 }
+
+// A shortage must not be treated as a full or damaged disk.
+class DiskAlarmLog final : public Logger {
+ public:
+  bool Enabled(LogLevel level) const override {
+    return level >= LogLevel::kWarn;
+  }
+  void Log(LogLevel, std::string_view message,
+           std::initializer_list<LogField>) override {
+    for (const char* alarm : {"space is low", "is full", "alarm", "damaged"}) {
+      if (message.find(alarm) == message.npos) continue;
+      EndShortage();
+      ADD_FAILURE() << message;
+    }
+  }
+};
 
 // The constructor prepares all arguments, so that only the library allocates
 // during the shortage.
@@ -88,9 +105,11 @@ class Scenario {
     kKeys
   };
 
-  MemberOptions Options() const {
+  MemberOptions Options() {
     MemberOptions options = MemberOf(getpid());
     options.db.read_only = kind_ == Kind::kReadOnly;
+    options.db.logger = &log_;
+    options.db.shared = kind_ == Kind::kShared;
     if (kind_ == Kind::kLevelDb) options.db.backend = BackendKind::kLevelDb;
     if (kind_ == Kind::kDb) options.db.auto_compaction.keep_revisions = 100;
     return options;
@@ -192,6 +211,7 @@ class Scenario {
   const std::string snapshot_ = directory_ + ".snapshot";
   std::array<std::string, kKeys> keys_;
   std::array<bool, kKeys> acknowledged_ = {};
+  DiskAlarmLog log_;
   WriteBatch batch_;
   int errors_ = 0;
   std::atomic<int> callbacks_due_ = 0;
@@ -253,10 +273,23 @@ TEST_P(ShortageTest, IsAnErrorThatPasses) {
   }
 }
 
+TEST(ShortageScenarioTest, FindsAnInjectedBug) {
+  // Close cannot start its thread, which is the last but one.
+  const auto run = [] {
+    close(STDOUT_FILENO);
+    Fault fault = {.resource = Resource::kThread, .persistent = true};
+    fault.nth = Scenario(Kind::kNewDb, 0).Run(fault, true) - 1;
+    Scenario(Kind::kNewDb, 0).Run(fault, /*close_in_shortage=*/true);
+  };
+  EXPECT_EQ(Join(Spawn(run)), 0);
+  const planted::Scope bug("host/keep_locks");
+  EXPECT_NE(Join(Spawn(run)), 0);
+}
+
 std::string NameOf(
     const testing::TestParamInfo<ShortageTest::ParamType>& info) {
-  constexpr std::array kKinds = {"NewDb",    "Db",     "LevelDb",
-                                 "ReadOnly", "Member", "Client"};
+  constexpr std::array kKinds = {"NewDb",  "Db",     "LevelDb", "ReadOnly",
+                                 "Shared", "Member", "Client"};
   constexpr std::array kResources = {"Memory", "Throwing", "Descriptor",
                                      "Thread", "Mapping"};
   const auto [kind, resource, persistent] = info.param;
@@ -268,8 +301,8 @@ std::string NameOf(
 INSTANTIATE_TEST_SUITE_P(
     All, ShortageTest,
     testing::Combine(testing::Values(Kind::kNewDb, Kind::kDb, Kind::kLevelDb,
-                                     Kind::kReadOnly, Kind::kMember,
-                                     Kind::kClient),
+                                     Kind::kReadOnly, Kind::kShared,
+                                     Kind::kMember, Kind::kClient),
                      testing::Values(Resource::kMemory,
                                      Resource::kMemoryThrowing,
                                      Resource::kDescriptor, Resource::kThread,
