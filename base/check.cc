@@ -11,6 +11,12 @@ namespace {
 
 std::atomic<void (*)()> check_failure_hook = nullptr;
 
+// The hook comes first, because there may be no memory for the message.
+std::unique_ptr<std::ostringstream> BeginFailure() {
+  if (const auto hook = check_failure_hook.load()) hook();
+  return std::make_unique<std::ostringstream>();
+}
+
 }  // namespace
 
 void SetCheckFailureHook(void (*hook)()) { check_failure_hook = hook; }
@@ -20,12 +26,11 @@ void SetCheckFailureHook(void (*hook)()) { check_failure_hook = hook; }
 namespace strata::internal {
 
 CheckFailure::CheckFailure(const char* file, int line, const char* condition)
-    : stream_(std::make_unique<std::ostringstream>()) {
+    : stream_(BeginFailure()) {
   *stream_ << file << ":" << line << ": CHECK failed: " << condition << " ";
 }
 
 CheckFailure::~CheckFailure() {
-  if (const auto hook = check_failure_hook.load()) hook();
   const std::string text = stream_->str();
   std::fprintf(stderr, "%s\n", text.c_str());
   std::fflush(stderr);

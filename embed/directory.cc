@@ -132,7 +132,8 @@ Status ExcludeOtherCreators(Env* env, const std::string& directory,
   ASSIGN_OR_RETURN(const auto lock, env->Open(path, OpenMode::kCreate));
   RETURN_IF_ERROR(lock->Lock());
   Status status = try_open();
-  env->Remove(path).IgnoreError();  // or else the next open does
+  // Any earlier, two creators could lock different files of that name.
+  if (env->Exists(PathsOf(directory).snap)) env->Remove(path).IgnoreError();
   return status;
 }
 

@@ -10,12 +10,14 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "archive/writer/service.h"
 #include "base/env.h"
 #include "base/limits.h"
 #include "base/posix/cpu_quota.h"
+#include "base/shortage.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "console/console.h"
@@ -110,7 +112,16 @@ StatusOr<std::unique_ptr<ClientPorts>> ClientPorts::Open(
     const ServerOptions& options, const Parts& parts,
     rpc::Listeners listeners) {
   std::unique_ptr<ClientPorts> ports(new ClientPorts(options, parts));
-  const Status started = ports->Start(options, std::move(listeners));
+  Status started;
+  try {
+    started = ports->Start(options, std::move(listeners));
+  } catch (const std::system_error& no_thread) {
+    started = ExceptionError(no_thread);
+  } catch (const std::bad_alloc&) {
+    // Threads use the ports and the node, and stopping them takes memory.
+    // In a FaultDomain, this stops only the thread.
+    CHECK(false) << "out of memory";
+  }
   if (!started.ok()) {
     ports->Shutdown(Duration::zero());
     return started;

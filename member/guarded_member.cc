@@ -11,6 +11,8 @@
 #include "embed/db_options.h"
 #include "embed/directory.h"
 #include "member/member_options.h"
+#include "proto/election.pb.h"
+#include "proto/lock.pb.h"
 
 namespace strata::member {
 namespace {
@@ -18,6 +20,11 @@ namespace {
 using api::CallKind;
 
 constexpr Duration kRestartPeriod = std::chrono::seconds(1);
+
+// At load time, as in embed/db/open.cc.
+[[maybe_unused]] const bool kServiceDescriptorsBuilt =
+    v3lockpb::LockRequest::descriptor() != nullptr &&
+    v3electionpb::CampaignRequest::descriptor() != nullptr;
 
 class GuardedMember final : public api::GuardedDb<Member> {
  public:

@@ -195,7 +195,10 @@ void RunningMember::StartServer() {
       .pause = [this](Duration duration) { return Pause(duration); },
       .on_fatal = [this](const Status& error) { OnFatal(error); },
       .on_open = [this](const OpenNode& open) { return OnOpen(open); },
-      .on_close = [this] { slot()->Last()->Close().IgnoreError(); },
+      .on_close =
+          [this] {
+            if (const auto db = slot()->Last()) db->Close().IgnoreError();
+          },
       .after_flush =
           [this](const Status& status) {
             if (const auto db = slot()->Get(); db.ok()) (*db)->OnFlush(status);

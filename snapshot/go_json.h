@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 #include <string>
+#include <string_view>
 #include <vector>
 
 // What the JSON of etcd's Go code needs beyond the library. Never throws.
@@ -10,6 +11,23 @@ namespace strata::snapshot {
 
 // Fields in the order they were added, as Go writes a struct.
 using OrderedJson = nlohmann::ordered_json;
+
+// A parsed document; null if the text is not JSON. The library's own values
+// allocate in their destructors, which would abort a program that is out of
+// memory. This does not.
+class ParsedJson {
+ public:
+  explicit ParsedJson(std::string_view text, bool skip_arrays = false);
+  ~ParsedJson();
+  ParsedJson(const ParsedJson&) = delete;
+  ParsedJson& operator=(const ParsedJson&) = delete;
+
+  const OrderedJson& operator*() const { return root_; }
+
+ private:
+  ParsedJson() = default;
+  OrderedJson root_;
+};
 
 // As Go's encoding/json prints it: compact, with < > & escaped.
 std::string DumpLikeGo(const OrderedJson& json);

@@ -79,7 +79,8 @@ std::string EncodeConfStateJson(const raft::ConfState& state) {
 }
 
 StatusOr<raft::ConfState> DecodeConfStateJson(std::string_view text) {
-  const OrderedJson json = OrderedJson::parse(text, nullptr, false);
+  const ParsedJson parsed(text);
+  const OrderedJson& json = *parsed;
   const OrderedJson* const auto_leave = FindField(json, "auto_leave");
   raft::ConfState state;
   const bool good = json.is_object() &&
@@ -95,8 +96,7 @@ StatusOr<raft::ConfState> DecodeConfStateJson(std::string_view text) {
 
 StatusOr<MemberRecord> DecodeMemberJson(std::string_view json) {
   MemberRecord member;
-  RETURN_IF_ERROR(
-      ReadMemberFields(OrderedJson::parse(json, nullptr, false), &member));
+  RETURN_IF_ERROR(ReadMemberFields(*ParsedJson(json), &member));
   return member;
 }
 

@@ -199,8 +199,8 @@ class TreeReader {
       return UnknownKey(path);
     }
     MemberRecord& member = membership_.members[id];
-    const OrderedJson json = OrderedJson::parse(value, nullptr, false);
-    if (Status status = ReadMemberFields(json, &member); !status.ok()) {
+    const ParsedJson json(value);
+    if (Status status = ReadMemberFields(*json, &member); !status.ok()) {
       return status.WithContext(path);
     }
     member.id = id;
@@ -214,11 +214,8 @@ class TreeReader {
 
 StatusOr<Membership> DecodeV2Store(std::string_view json) {
   // The one array is the history's, of a thousand events.
-  const auto keep = [](int, OrderedJson::parse_event_t event, OrderedJson&) {
-    return event != OrderedJson::parse_event_t::array_start;
-  };
-  const OrderedJson store = OrderedJson::parse(json, keep, false);
-  const OrderedJson* root = FindField(store, "Root");
+  const ParsedJson store(json, /*skip_arrays=*/true);
+  const OrderedJson* root = FindField(*store, "Root");
   if (root == nullptr) return DataLossError("invalid v2 store");
   TreeReader reader;
   RETURN_IF_ERROR(reader.Walk(*root, ""));

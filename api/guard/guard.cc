@@ -78,7 +78,10 @@ Status Guard::OpenInstance() {
     return Status::Ok();
   });
   if (!opened.ok()) {
-    if (next->domain->broken()) Abandon(next);
+    if (!next->domain->broken()) return opened;
+    next->domain->Abandon();
+    // Each thread and loop that is left shares the domain.
+    if (next->db != nullptr || next->domain.use_count() > 1) Leak(next);
     return opened;
   }
   instance_ = next;

@@ -108,6 +108,9 @@ void FaultDomain::OnAllocationFailure() {
     return handler();
   }
   if (scope_->role_ != Role::kCall) return domain->WaitForMemory(scope_->role_);
+  // A destructor cannot throw.
+  if (std::uncaught_exceptions() > 0)
+    return domain->WaitForMemory(Role::kCritical);
   if (std::exchange(scope_->retried_, true)) throw std::bad_alloc();
 }
 

@@ -12,6 +12,12 @@
 namespace strata::embed {
 namespace {
 
+// protobuf builds its process-wide descriptors on first use, and a failed
+// allocation would leave them damaged for good. So they are built at load time.
+[[maybe_unused]] const bool kDescriptorsBuilt =
+    etcdserverpb::InternalRaftRequest::descriptor() != nullptr &&
+    etcdserverpb::RangeRequest::descriptor() != nullptr;
+
 // The data, the revision that is shown, or the plug-in would be gone.
 bool MayReopen(const DbOptions& options) {
   return !options.in_memory && !options.read_only &&

@@ -11,10 +11,12 @@
 #include <cstdarg>
 #include <cstdio>
 #include <deque>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/host/fault_domain.h"
 #include "base/mutex.h"
 #include "base/shortage.h"
 #include "engine/backends/leveldb_env.h"
@@ -71,6 +73,9 @@ struct Database {
         info_log(logger),
         cache(leveldb::NewLRUCache(options.block_cache_bytes)) {}
   ~Database() {
+    // LevelDB is not exception-safe, and its destructors assert that nothing
+    // has leaked. In a broken domain, a CHECK stops only this thread.
+    CHECK(!FaultDomain::CurrentIsBroken());
     // Otherwise LevelDB's destructor would wait forever for scheduled work.
     env.RunDue();
   }
@@ -86,7 +91,10 @@ class Pinned {
  public:
   explicit Pinned(Database* database)
       : database_(database), snapshot_(database->db->GetSnapshot()) {}
-  ~Pinned() { database_->db->ReleaseSnapshot(snapshot_); }
+  ~Pinned() {
+    if (!FaultDomain::CurrentIsBroken())
+      database_->db->ReleaseSnapshot(snapshot_);
+  }
   Pinned(const Pinned&) = delete;
   Pinned& operator=(const Pinned&) = delete;
 
@@ -110,18 +118,23 @@ class LeveldbIterator : public View::Iterator {
       : pinned_(std::move(pinned)), prefix_(prefix) {
     leveldb::ReadOptions options = pinned_->read_options();
     options.fill_cache = false;
-    rows_.reset(pinned_->db()->NewIterator(options));
+    FaultDomain::Critical(
+        [&] { rows_.reset(pinned_->db()->NewIterator(options)); });
+  }
+
+  ~LeveldbIterator() override {
+    if (FaultDomain::CurrentIsBroken()) std::ignore = rows_.release();
   }
 
   void SeekToFirst() override { Seek({}); }
   void Seek(std::string_view key) override {
     target_.assign(1, prefix_).append(key);
-    rows_->Seek(SliceOf(target_));
+    FaultDomain::Critical([&] { rows_->Seek(SliceOf(target_)); });
     Settle();
   }
   bool Valid() const override { return valid_; }
   void Next() override {
-    rows_->Next();
+    FaultDomain::Critical([&] { rows_->Next(); });
     Settle();
   }
   std::string_view key() const override {
@@ -153,8 +166,10 @@ class LeveldbView : public View {
   StatusOr<std::optional<std::string_view>> Get(
       Table table, std::string_view key) const override {
     std::string value;
-    const leveldb::Status status = pinned_->db()->Get(
-        pinned_->read_options(), SliceOf(FullKey(table, key)), &value);
+    const leveldb::Status status = FaultDomain::Critical([&] {
+      return pinned_->db()->Get(pinned_->read_options(),
+                                SliceOf(FullKey(table, key)), &value);
+    });
     if (status.IsNotFound()) return std::optional<std::string_view>();
     if (!status.ok()) return FromLeveldb(status);
     const MutexLock lock(&mutex_);
@@ -278,8 +293,10 @@ Status LeveldbBackend::Start() {
 StatusOr<std::optional<std::string>> LeveldbBackend::Read(
     std::string_view full_key) {
   std::string value;
-  const leveldb::Status status =
-      database_->db->Get(leveldb::ReadOptions(), SliceOf(full_key), &value);
+  const leveldb::Status status = FaultDomain::Critical([&] {
+    return database_->db->Get(leveldb::ReadOptions(), SliceOf(full_key),
+                              &value);
+  });
   if (status.IsNotFound()) return std::optional<std::string>();
   if (!status.ok()) return FromLeveldb(status);
   return std::optional<std::string>(std::move(value));
@@ -362,7 +379,8 @@ Status LeveldbBackend::Apply(leveldb::WriteBatch* rows, bool sync) {
   if (!reserved.ok()) return broken_ = reserved;
   leveldb::WriteOptions options;
   options.sync = sync;
-  const leveldb::Status status = database_->db->Write(options, rows);
+  const leveldb::Status status = FaultDomain::Critical(
+      [&] { return database_->db->Write(options, rows); });
   database_->env.RunDue();
   Status refusal = database_->env.TakeRefusal();
   if (status.ok()) return Status::Ok();
@@ -536,8 +554,10 @@ StatusOr<std::unique_ptr<Backend>> Open(Env* env, const std::string& directory,
   auto database = std::make_unique<Database>(env, directory, options, logger);
   RETURN_IF_ERROR(database->env.Prepare());
   leveldb::DB* db = nullptr;
-  const leveldb::Status status =
-      leveldb::DB::Open(MakeOptions(options, database.get()), directory, &db);
+  const leveldb::Status status = FaultDomain::Critical([&] {
+    return leveldb::DB::Open(MakeOptions(options, database.get()), directory,
+                             &db);
+  });
   if (!status.ok()) {
     const Status failure = database->env.failure();
     return failure.ok() ? FromLeveldb(status) : failure;
@@ -548,7 +568,7 @@ StatusOr<std::unique_ptr<Backend>> Open(Env* env, const std::string& directory,
   // look like damage once the next has records.
   if (options.fsync) RETURN_IF_ERROR(env->SyncDir(directory));
   auto backend = std::make_unique<LeveldbBackend>(std::move(database));
-  RETURN_IF_ERROR(backend->Start());
+  RETURN_IF_ERROR(FaultDomain::Critical([&] { return backend->Start(); }));
   return backend;
 }
 

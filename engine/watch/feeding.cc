@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/host/fault_domain.h"
 #include "base/limits.h"
 #include "base/memory.h"
 #include "engine/watch/hub_impl.h"
@@ -101,7 +102,10 @@ bool WatchHubImpl::FeedNew() {
     } else if (!list.ok()) {
       RefuseDamaged(list.status(), Watchers(), &fed);
     } else {
-      for (const Change& change : list->changes) DeliverNew(change, &fed);
+      // Under the lock, so that no reader sees a half-added event.
+      FaultDomain::Critical([&]() REQUIRES(mutex_) {
+        for (const Change& change : list->changes) DeliverNew(change, &fed);
+      });
       window_.EndStep();
       fed_ = list->next - 1;
     }

@@ -33,7 +33,7 @@ class WatchHubImpl::Handle final : public WatchStream {
   ~Handle() override {
     FaultDomain::Cleanup([this] {
       const MutexLock lock(&hub_->mutex_);
-      hub_->Close(stream_.get());
+      if (!FaultDomain::CurrentIsBroken()) hub_->Close(stream_.get());
     });
   }
 
@@ -62,6 +62,7 @@ class WatchHubImpl::Handle final : public WatchStream {
     std::optional<WatchResponse> response;
     {
       const MutexLock lock(&hub_->mutex_);
+      if (FaultDomain::CurrentIsBroken()) return response;
       response = hub_->Next(stream_.get());
     }
     if (!response.has_value()) return response;

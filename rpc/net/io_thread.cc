@@ -55,7 +55,7 @@ void IoThread::Post(std::function<void()> function) {
 
 void IoThread::Run(const std::function<void()>& function) {
   CHECK(!InThread()) << "the thread would wait for itself";
-  const auto done = std::make_shared<Reply<bool>>();
+  const auto done = std::make_shared<strata::Reply<bool>>();
   Post([&function, done] {
     function();
     done->Set(true);

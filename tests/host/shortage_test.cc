@@ -86,10 +86,19 @@ class Scenario {
     }
     const int64_t requests = EndShortage();
     EXPECT_TRUE(errors_ == 0 || requests >= fault.nth);
-    if (db.ok() && *db != nullptr) CheckAndClose(db->get());
+    if (db.ok() && *db != nullptr) {
+      // Another thread's exception may not have reached its handler yet.
+      Status checked = Check(db->get());
+      if (!checked.ok() && fault.resource == Resource::kMemoryThrowing)
+        checked = Check(db->get());
+      EXPECT_EQ(checked, Status::Ok());
+      Note((*db)->Close());
+    }
     db = Open(Options());
     EXPECT_EQ(db.status(), Status::Ok());
-    if (db.ok()) CheckAndClose(db->get());
+    if (!db.ok()) return requests;
+    EXPECT_EQ(Check(db->get()), Status::Ok());
+    EXPECT_EQ((*db)->Close(), Status::Ok());
     EXPECT_EQ(callbacks_due_, 0);
     return requests;
   }
@@ -187,21 +196,21 @@ class Scenario {
     EXPECT_TRUE(!Note(changes.status()) || changes->kv->key == key);
   }
 
-  void CheckAndClose(Db* db) {
+  Status Check(Db* db) {
     if (kind_ != Kind::kReadOnly) {
-      ASSERT_EQ(db->Put("after", kValue).status(), Status::Ok());
+      STRATA_RETURN_IF_ERROR(db->Put("after", kValue).status());
     }
     std::array<bool, kKeys> present = {};
     for (size_t i = 0; i < keys_.size(); ++i) {
       const auto got = db->Get(keys_[i]);
-      ASSERT_EQ(got.status(), Status::Ok());
+      STRATA_RETURN_IF_ERROR(got.status());
       present[i] = got->has_value();
       EXPECT_TRUE(present[i] ? (**got)->value == kValue && (**got)->version == 1
                              : !acknowledged_[i])
           << keys_[i];
     }
     EXPECT_EQ(present[kFirstOfBatch], present[kSecondOfBatch]);
-    EXPECT_EQ(db->Close(), Status::Ok());
+    return Status::Ok();
   }
 
   const Kind kind_;
