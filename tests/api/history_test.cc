@@ -118,7 +118,9 @@ TEST_P(HistoryTest, ChangesAreReadInPiecesAndNeverSkipped) {
   ASSERT_EQ(db_->Compact(Put("last", "v")), Status::Ok());
   // etcd sends up to 1000 revisions in one response.
   const bool may_be_buffered = IsClient();
-  EXPECT_TRUE(!complete(&overtaken) || may_be_buffered);
+  // A shared store's iterator holds the state that it began with.
+  EXPECT_TRUE(!complete(&overtaken) || may_be_buffered ||
+              TestedKind() == DbKind::kShared);
   store_.Destroy();
   EXPECT_TRUE(!complete(&orphan) || may_be_buffered);
 }
