@@ -148,6 +148,7 @@ class ThreadedChannel : public Channel {
                                std::shared_ptr<StreamReader> reader) override {
     Runtime* const runtime = runtime_.get();
     auto state = std::make_shared<ThreadSafeStream::State>(std::move(reader));
+    auto stream = std::make_unique<ThreadSafeStream>(runtime, state);
     auto begin = [runtime, state, method = std::string(method), terms] {
       if (runtime->balancer == nullptr) return state->OnEnd(ClosedError());
       state->stream = runtime->balancer->Open(method, terms, state);
@@ -157,7 +158,7 @@ class ThreadedChannel : public Channel {
     } else {
       runtime->thread.Post(std::move(begin));
     }
-    return std::make_unique<ThreadSafeStream>(runtime, std::move(state));
+    return stream;
   }
 
   std::vector<std::string> endpoints() const override {

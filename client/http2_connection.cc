@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/host/fault_domain.h"
 #include "client/http2_stream.h"
 
 namespace strata::client {
@@ -289,6 +290,7 @@ void Http2Connection::Cancel(CallId id) {
 }
 
 void Http2Connection::Abandon(Http2Call* call) {
+  if (FaultDomain::CurrentIsBroken()) return;  // `call` may be gone
   // Its request may be gone after this.
   call->out.Clear();
   call->done = nullptr;
@@ -304,7 +306,9 @@ std::unique_ptr<Stream> Http2Connection::Open(
   auto call = std::make_unique<Http2Call>(options_.max_message_bytes);
   auto stream = std::make_unique<Http2Stream>(thread_, shared_from_this(),
                                               call.get(), std::move(reader));
-  if (!Submit(head, &call)) Refuse(std::move(call));
+  FaultDomain::Critical([&] {
+    if (!Submit(head, &call)) Refuse(std::move(call));
+  });
   return stream;
 }
 

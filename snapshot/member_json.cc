@@ -3,10 +3,37 @@
 namespace strata::snapshot {
 namespace {
 
-void AddIds(const char* name, const std::vector<MemberId>& ids,
-            OrderedJson* json) {
-  for (const MemberId id : ids) (*json)[name].push_back(id.value());
-}
+// Writes an object as text. A reader's Refresh encodes these, and must not
+// destroy one of the library's containers; see ParsedJson.
+class ObjectText {
+ public:
+  template <typename T>
+  void Add(const char* name, const T& value) {
+    text_.append(text_.empty() ? "\"" : ",\"").append(name).append("\":");
+    text_ += Encode(value);
+  }
+  template <typename T>
+  void AddUnlessEmpty(const char* name, const T& value) {
+    if (!value.empty()) Add(name, value);
+  }
+  std::string Finish() const { return "{" + text_ + "}"; }
+
+ private:
+  static std::string Encode(const OrderedJson& scalar) {
+    return DumpLikeGo(scalar);
+  }
+  static std::string Encode(MemberId id) { return std::to_string(id.value()); }
+  // A Go slice that was never set is null.
+  template <typename T>
+  static std::string Encode(const std::vector<T>& values) {
+    std::string text;
+    for (const T& value : values)
+      text.append(text.empty() ? "[" : ",").append(Encode(value));
+    return text.empty() ? "null" : text + "]";
+  }
+
+  std::string text_;
+};
 
 bool ReadIds(const OrderedJson& json, const char* name,
              std::vector<MemberId>* ids) {
@@ -54,28 +81,32 @@ Status ReadMemberFields(const OrderedJson& json, MemberRecord* member) {
 }
 
 std::string EncodeMemberJson(const MemberRecord& member) {
-  OrderedJson json;
-  json["id"] = member.id.value();
-  AddRaftAttributes(member, &json);
-  AddAttributes(member, &json);
-  return DumpLikeGo(json);
+  ObjectText json;
+  json.Add("id", member.id);
+  json.Add("peerURLs", member.peer_urls);
+  if (member.is_learner) json.Add("isLearner", true);
+  if (member.becomes_voter) json.Add("becomesVoter", true);
+  json.AddUnlessEmpty("name", member.name);
+  json.AddUnlessEmpty("clientURLs", member.client_urls);
+  return json.Finish();
 }
 
 std::string EncodeAttributesJson(const std::string& name,
                                  const std::vector<std::string>& client_urls) {
-  OrderedJson json = OrderedJson::object();
-  AddAttributes({.name = name, .client_urls = client_urls}, &json);
-  return DumpLikeGo(json);
+  ObjectText json;
+  json.AddUnlessEmpty("name", name);
+  json.AddUnlessEmpty("clientURLs", client_urls);
+  return json.Finish();
 }
 
 std::string EncodeConfStateJson(const raft::ConfState& state) {
-  OrderedJson json = OrderedJson::object();
-  AddIds("voters", state.voters, &json);
-  AddIds("learners", state.learners, &json);
-  AddIds("voters_outgoing", state.voters_outgoing, &json);
-  AddIds("learners_next", state.learners_next, &json);
-  json["auto_leave"] = state.auto_leave;
-  return DumpLikeGo(json);
+  ObjectText json;
+  json.AddUnlessEmpty("voters", state.voters);
+  json.AddUnlessEmpty("learners", state.learners);
+  json.AddUnlessEmpty("voters_outgoing", state.voters_outgoing);
+  json.AddUnlessEmpty("learners_next", state.learners_next);
+  json.Add("auto_leave", state.auto_leave);
+  return json.Finish();
 }
 
 StatusOr<raft::ConfState> DecodeConfStateJson(std::string_view text) {

@@ -38,7 +38,7 @@ class TreeWriter {
 
  private:
   OrderedJson NewNode(std::string path) const {
-    OrderedJson node;
+    OrderedJson node = OrderedJson::object();
     node["Path"] = std::move(path);
     node["CreatedIndex"] = clock_;
     node["ModifiedIndex"] = clock_;
@@ -69,10 +69,10 @@ class TreeWriter {
 
 void AddMember(const MemberRecord& member, TreeWriter* tree) {
   const std::string path = "/0/members/" + HexId(member.id.value());
-  OrderedJson raft_attributes;
+  OrderedJson raft_attributes = OrderedJson::object();
   AddRaftAttributes(member, &raft_attributes);
   if (!member.name.empty() || !member.client_urls.empty()) {
-    OrderedJson attributes;
+    OrderedJson attributes = OrderedJson::object();
     AddAttributes(member, &attributes);
     tree->AddValue(path + "/attributes", DumpLikeGo(attributes));
   }
@@ -90,7 +90,7 @@ std::string EmptyHistory() {
 }
 
 OrderedJson EmptyStats() {
-  OrderedJson stats;
+  OrderedJson stats = OrderedJson::object();
   for (const char* name :
        {"getsSuccess", "getsFail", "setsSuccess", "setsFail", "deleteSuccess",
         "deleteFail", "updateSuccess", "updateFail", "createSuccess",

@@ -55,6 +55,7 @@ void NodeDb::Release() {
   if (auto_compaction_ != nullptr) auto_compaction_->SaveIfFlushed();
   auto_compaction_.reset();
   const MutexLock lock(&node_mutex_);
+  if (node_ == nullptr) return;  // an exception has prevented Attach
   last_revision_ = node_->store()->revision();
   node_ = nullptr;
 }

@@ -14,8 +14,13 @@ namespace {
 
 // protobuf builds its process-wide descriptors on first use, and a failed
 // allocation would leave them damaged for good. So they are built at load time.
+bool BuildImports(const google::protobuf::FileDescriptor* file) {
+  for (int i = 0; i < file->dependency_count(); ++i)
+    BuildImports(file->dependency(i));
+  return true;
+}
 [[maybe_unused]] const bool kDescriptorsBuilt =
-    etcdserverpb::InternalRaftRequest::descriptor() != nullptr &&
+    BuildImports(etcdserverpb::InternalRaftRequest::descriptor()->file()) &&
     etcdserverpb::RangeRequest::descriptor() != nullptr;
 
 // The data, the revision that is shown, or the plug-in would be gone.

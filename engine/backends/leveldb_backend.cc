@@ -90,7 +90,9 @@ struct Database {
 class Pinned {
  public:
   explicit Pinned(Database* database)
-      : database_(database), snapshot_(database->db->GetSnapshot()) {}
+      : database_(database), snapshot_(FaultDomain::Critical([&] {
+          return database->db->GetSnapshot();
+        })) {}
   ~Pinned() {
     if (!FaultDomain::CurrentIsBroken())
       database_->db->ReleaseSnapshot(snapshot_);
@@ -516,7 +518,8 @@ StatusOr<ScrubProgress> LeveldbBackend::ScrubStep(
     uint64_t bytes = 0;
     const std::string path = env.PathOf(name);
     env.GetFileSize(path, &bytes);
-    const Status checked = CheckTable(path);
+    Status checked = CheckTable(path);
+    if (IsShortage(checked)) return checked;
     // LevelDB may have removed the table as obsolete meanwhile.
     if (!checked.ok() && checked.code() != Code::kNotFound) {
       report(checked.ToString());

@@ -31,7 +31,7 @@ StatusOr<snapshot::Membership> DecodeMembersJson(std::string_view json) {
 }
 
 std::string EncodeVersionsJson(const Versions& versions) {
-  snapshot::OrderedJson json;
+  snapshot::OrderedJson json = snapshot::OrderedJson::object();
   json["etcdserver"] = versions.server;
   json["etcdcluster"] =
       versions.cluster.empty() ? std::string(kNotDecided) : versions.cluster;

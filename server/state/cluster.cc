@@ -264,12 +264,11 @@ Status Cluster::Restore(const engine::Store& store) {
   downgrade_ = {};
   for (const auto& [key, value] : records) {
     if (key != kDowngradeKey) continue;
-    const snapshot::OrderedJson json = snapshot::OrderedJson::parse(
-        value, nullptr, /*allow_exceptions=*/false);
+    const snapshot::ParsedJson json(value);
     const snapshot::OrderedJson* const enabled =
-        snapshot::FindField(json, "enabled");
+        snapshot::FindField(*json, "enabled");
     const snapshot::OrderedJson* const target =
-        snapshot::FindField(json, "target-version");
+        snapshot::FindField(*json, "target-version");
     downgrade_.enabled =
         enabled != nullptr && enabled->is_boolean() && enabled->get<bool>();
     if (target != nullptr && target->is_string()) {
@@ -346,10 +345,9 @@ std::string EncodePromotion(MemberId id) {
 
 bool IsPromotion(const raft::ConfChange& change) {
   if (change.type != raft::ConfChangeType::kAddNode) return false;
-  const snapshot::OrderedJson json = snapshot::OrderedJson::parse(
-      change.context, nullptr, /*allow_exceptions=*/false);
+  const snapshot::ParsedJson json(change.context);
   const snapshot::OrderedJson* const mark =
-      snapshot::FindField(json, "isPromote");
+      snapshot::FindField(*json, "isPromote");
   return mark != nullptr && mark->is_boolean() && mark->get<bool>();
 }
 

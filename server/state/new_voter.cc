@@ -20,9 +20,8 @@ std::string EncodeNewMember(const snapshot::MemberRecord& member,
 
 bool IsAmongOurs(const raft::ConfChange& change) {
   if (change.type != raft::ConfChangeType::kAddLearnerNode) return false;
-  const snapshot::OrderedJson json = snapshot::OrderedJson::parse(
-      change.context, nullptr, /*allow_exceptions=*/false);
-  const snapshot::OrderedJson* const field = snapshot::FindField(json, kField);
+  const snapshot::ParsedJson json(change.context);
+  const snapshot::OrderedJson* const field = snapshot::FindField(*json, kField);
   return field != nullptr && field->is_boolean();
 }
 

@@ -66,10 +66,14 @@ class Scenario {
     if (kind == Kind::kNewDb || kind == Kind::kClient) return;
     MemberOptions options = Options();
     options.db.read_only = false;
-    acknowledged_[kOld] =
-        Open(std::move(options)).value()->Put(keys_[kOld], kValue).ok();
+    // Refresh must have the log of a live writer to replay.
+    options.db.batch_interval = std::chrono::hours(1);
+    writer_ = Open(std::move(options)).value();
+    acknowledged_[kOld] = writer_->Put(keys_[kOld], kValue).ok();
+    if (kind != Kind::kReadOnly) writer_.reset();
   }
   ~Scenario() {
+    writer_.reset();
     std::filesystem::remove_all(directory_);
     std::filesystem::remove(snapshot_);
   }
@@ -155,16 +159,20 @@ class Scenario {
 
   void Use(Db* db) {
     if (kind_ == Kind::kReadOnly) {
+      Note(writer_->Put(keys_[kPut], kValue));
       Note(db->Refresh());
       return Read(db);
     }
-    const auto watch = db->Watch({.range = {.key = keys_[kPut]}});
+    auto watch = db->Watch({.range = {.key = keys_[kPut]}});
     if (!Note(watch)) return;
     acknowledged_[kPut] = Note(db->Put(keys_[kPut], kValue));
     acknowledged_[kFirstOfBatch] = Note(db->Write(batch_));
     if (errors_ > 0) return;
     const auto seen = (*watch)->Next(Duration::max());
     EXPECT_TRUE(!Note(seen) || (*seen)->changes.size() == 1);
+    // docs/host.md states this limit: LevelDB keeps its mutex locked after an
+    // exception, so the watch's thread could block the reads below.
+    if (kind_ == Kind::kLevelDb) watch->reset();
     const auto lease = db->GrantLease(600);
     if (!Note(lease) || !Note(db->KeepLeaseAlive(*lease))) return;
     acknowledged_[kLeased] = Note(
@@ -221,6 +229,7 @@ class Scenario {
   std::array<std::string, kKeys> keys_;
   std::array<bool, kKeys> acknowledged_ = {};
   DiskAlarmLog log_;
+  std::unique_ptr<Db> writer_;
   WriteBatch batch_;
   int errors_ = 0;
   std::atomic<int> callbacks_due_ = 0;
