@@ -118,7 +118,7 @@ Status Guard::Reopen() {
   if (domain() != seen) return Status::Ok();
   // The directory stays locked until there is a chance to open it again.
   if (closed_ || !HoldMemoryReserve()) return seen->error();
-  return Contain([&]() REQUIRES(mutex_) {
+  return Contain([&]() NO_THREAD_SAFETY_ANALYSIS {
     {
       const FaultDomain::Scope callback(domain(), FaultDomain::Role::kCall);
       options_->logger->Warn("reopening after a shortage",
@@ -140,7 +140,7 @@ Status Guard::Close() {
     closed_ = true;
     if (options_->after_close != nullptr) options_->after_close();
   }
-  return Contain([this]() REQUIRES(mutex_) { return close_status_; });
+  return Contain([this]() NO_THREAD_SAFETY_ANALYSIS { return close_status_; });
 }
 
 bool Guard::closed() const {

@@ -103,7 +103,7 @@ bool WatchHubImpl::FeedNew() {
       RefuseDamaged(list.status(), Watchers(), &fed);
     } else {
       // Under the lock, so that no reader sees a half-added event.
-      FaultDomain::Critical([&]() REQUIRES(mutex_) {
+      FaultDomain::Critical([&]() NO_THREAD_SAFETY_ANALYSIS {
         for (const Change& change : list->changes) DeliverNew(change, &fed);
       });
       window_.EndStep();

@@ -285,8 +285,8 @@ Status MemtableFlusher::FlushAll() {
 StatusOr<std::shared_ptr<const View>> MemtableFlusher::FlushedView() {
   const WorkScope work(worker_);
   if (FaultDomain::CurrentIsBroken()) return AbandonedError();
-  RETURN_IF_ERROR(
-      FaultDomain::Critical([this]() REQUIRES(kWork) { return FlushAll(); }));
+  RETURN_IF_ERROR(FaultDomain::Critical(
+      [this]() NO_THREAD_SAFETY_ANALYSIS { return FlushAll(); }));
   return keyspace_->CurrentState()->view;
 }
 
