@@ -106,7 +106,8 @@ class FromArchive(UndoCase):
         self.wait_for_archive()
         arguments = "--prefix=/app/", "--archive", self.url, "--to-revision", 2, "--yes"
         timeline = self.undo_json(*arguments)["archive"].split()[1]
-        second = self.serve(*self.destination.flags("20ms"), "--initial-cluster-token=other")
+        second = self.serve(*self.destination.flags("20ms"), "--initial-cluster-token=other",
+                            "--archive-bootstrap=ignore")
         self.store, self.endpoint = first
 
         def is_ambiguous():
