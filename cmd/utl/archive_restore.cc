@@ -100,8 +100,7 @@ class ArchiveRestore {
   Status Run() {
     RETURN_IF_ERROR(CheckDestination());
     ASSIGN_OR_RETURN(const archive::Target target, ParseTarget());
-    ASSIGN_OR_RETURN(plan_, archive::PlanRestore(session_.archive(),
-                                                 session_.catalog(), target));
+    ASSIGN_OR_RETURN(plan_, Plan(target));
     origin_ = {.timeline = plan_.timeline, .position = plan_.end};
     RETURN_IF_ERROR(ChooseRevision());
     if (has_peers_) RETURN_IF_ERROR(CheckSameOnAllMembers());
@@ -184,6 +183,23 @@ class ArchiveRestore {
     target.time = time->nanos;
     is_relative_ = time->relative;
     return target;
+  }
+
+  // The old cluster may have archived after the first members were restored. A
+  // late member then needs their arguments, not just a timeline.
+  StatusOr<archive::RestorePlan> Plan(const archive::Target& target) const {
+    const archive::Catalog& catalog = session_.catalog();
+    auto plan = archive::PlanRestore(session_.archive(), catalog, target);
+    if (plan.status().code() != Code::kFailedPrecondition ||
+        catalog.timelines.empty() ||
+        !IsOfThisCluster(catalog.timelines.back())) {
+      return plan;
+    }
+    return FailedPreconditionError(
+        plan.status().message() +
+        ".\nA cluster with these members was restored before. To restore a "
+        "member that has not yet started in it, use:\n  " +
+        ExactArguments(catalog.timelines.back().record.parent));
   }
 
   // Whether a restore with the same cluster flags began `timeline`.
