@@ -89,8 +89,7 @@ class FromArchive(UndoCase):
         target = self.serve_archived().put_all({"/app/a": "archived", "/marker": "archived"})
         self.wait_for_archive()
         arguments = "--prefix=/app/", "--archive", self.url, "--to-revision", target, "--yes"
-        self.serve("--initial-cluster-token=other",
-                            "--archive-bootstrap=ignore").put("/app/a", "other")
+        self.serve("--initial-cluster-token=other").put("/app/a", "other")
         self.fails("belongs to cluster .*, but this is cluster .*--allow-foreign-archive", *arguments)
         # A cluster that is created again with the same flags has the same ID.
         store = self.serve()
