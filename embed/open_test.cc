@@ -225,11 +225,10 @@ INSTANTIATE_TEST_SUITE_P(Sizes, CheckpointTest, testing::Bool());
 TEST_P(CheckpointTest, APowerLossAtAnyPointOfACloseLosesNothing) {
   options_.batch_interval = std::chrono::hours(1);
   options_.scrub = {};
-  uint64_t losses = 0;
-  const std::thread::id closer = std::this_thread::get_id();
-  bool closing = false;
+  std::atomic<uint64_t> losses = 0;
+  std::atomic<bool> closing = false;
   env_.SetObserver([&](const DiskAccess&) {
-    if (std::this_thread::get_id() != closer || !closing) return;
+    if (!closing) return;
     const auto image = env_.AfterPowerLoss(PowerLoss::Random(losses++));
     DbOptions options = options_;
     options.env = image.get();

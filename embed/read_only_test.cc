@@ -1,4 +1,5 @@
 #include <gtest/gtest.h>
+#include <pthread.h>
 
 #include <atomic>
 #include <chrono>
@@ -46,13 +47,19 @@ std::string ValueOf(Readable&& readable, std::string_view key) {
   return *record ? std::string((**record)->value) : "(none)";
 }
 
+// Open and Close have threads too, which keep the name of the test.
+bool OnWritersThread() {
+  char name[16] = {};
+  pthread_getname_np(pthread_self(), name, sizeof name);
+  return std::string_view(name).starts_with("strata");
+}
+
 class ReadOnlyTest : public testing::Test {
  protected:
   ReadOnlyTest() {
-    env_.SetObserver(
-        [this, test = std::this_thread::get_id()](const DiskAccess& access) {
-          if (std::this_thread::get_id() == test && counted_) counted_(access);
-        });
+    env_.SetObserver([this](const DiskAccess& access) {
+      if (!OnWritersThread() && counted_) counted_(access);
+    });
     options_.env = &env_;
     options_.btree.initial_mmap_bytes = 0;
     // Writes stay in the log until Flush.

@@ -24,7 +24,7 @@ class Ban:
         self.instead = instead
 
     def covers(self, name):
-        if self.allowed and name.endswith("_test.cc"):
+        if "tests/" in self.allowed and name.endswith("_test.cc"):
             return False
         return not name.startswith(self.allowed)
 
