@@ -22,11 +22,12 @@ namespace strata::server {
 // the thread that applies entries.
 class HistoryTracker {
  public:
-  // One that is not `enabled` does nothing and knows nothing. No two processes
-  // may have the same seed.
-  HistoryTracker(bool enabled, uint64_t random_seed)
-      : enabled_(enabled), random_(random_seed), process_(random_.Next() | 1) {}
+  // No two processes may have the same seed.
+  explicit HistoryTracker(uint64_t random_seed)
+      : random_(random_seed), process_(random_.Next() | 1) {}
 
+  // Without this call, which precedes all others, the tracker does nothing.
+  void Enable() { enabled_ = true; }
   bool enabled() const { return enabled_; }
   uint64_t process() const { return process_; }  // see Greeting
 
@@ -75,7 +76,7 @@ class HistoryTracker {
   Lineage NextLineage(LogIndex index, std::optional<Origin> fork)
       REQUIRES(mutex_);
 
-  const bool enabled_;
+  bool enabled_ = false;
   mutable Mutex mutex_;
   Random random_ GUARDED_BY(mutex_);
   const uint64_t process_;

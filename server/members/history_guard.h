@@ -10,7 +10,7 @@
 #include "server/members/divergence_check.h"
 #include "server/members/member_context.h"
 #include "server/members/peer_gate.h"
-#include "server/replication/raft_guard.h"
+#include "server/replication/message_guard.h"
 
 namespace strata::server {
 
@@ -18,7 +18,7 @@ namespace strata::server {
 // Histories can fork while a connection is open, so greetings also travel with
 // the messages of an election, and with a leader's until the follower has its
 // first entry. A follower adds one to a heartbeat response every second.
-class HistoryGuard final : public RaftGuard {
+class HistoryGuard final : public MessageGuard {
  public:
   // The pointers outlive this object.
   HistoryGuard(MemberContext* member, const engine::Store* store,
@@ -31,7 +31,7 @@ class HistoryGuard final : public RaftGuard {
   // Call once, while the member opens and after its history is loaded.
   void Start(bool alone);
 
-  // RaftGuard.
+  // MessageGuard.
   std::string FirstEntry(Term term, LogIndex index) override;
   void Observe(const raft::Output& output) override;
   bool Send(raft::Message* message) override;

@@ -38,9 +38,8 @@ struct MemberContext {
                 options.max_learners),
         joins_as_learner(JoinsAsLearner(options, self)),
         damage(self, world.loop, world.logger),
-        history(TracksHistory(options, world),
-                Random(world.random_seed ^ self.value()).Next() ^
-                    static_cast<uint64_t>(world.loop->WallNow())),
+        history(Random(world.random_seed ^ self.value()).Next() ^
+                static_cast<uint64_t>(world.loop->WallNow())),
         timers(world.loop) {}
   MemberContext(const MemberContext&) = delete;
   MemberContext& operator=(const MemberContext&) = delete;
@@ -95,13 +94,6 @@ struct MemberContext {
   Timers timers;
 
  private:
-  // Only peers and archives ask for it. A plug-in's log has its own identity.
-  static bool TracksHistory(const NodeOptions& options,
-                            const NodeWorld& world) {
-    return world.replication == nullptr && world.source == nullptr &&
-           (world.transport != nullptr || world.observer != nullptr ||
-            options.force_new_cluster);
-  }
   static bool JoinsAsLearner(const NodeOptions& options, MemberId self) {
     if (!options.join.has_value()) return false;
     const auto& members = options.join->members;

@@ -74,6 +74,12 @@ Status Replicators::AwaitStart() {
 Status Replicators::Start(DataDir* dir) {
   if (member_->world.source != nullptr) return StartStandby(*dir);
   if (member_->world.replication != nullptr) return StartShared(dir);
+  // Only peers and archives ask for the history, but a forcing must be in it.
+  if (member_->world.transport != nullptr ||
+      member_->world.observer != nullptr ||
+      member_->options.force_new_cluster) {
+    member_->history.Enable();
+  }
   RETURN_IF_ERROR(parts_.machine->applied()->LoadHistory(*dir));
   parts_.workers->guard()->Start(dir->alone);
   return dir->alone ? StartAlone(dir) : StartMember(dir);

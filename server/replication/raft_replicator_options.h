@@ -18,8 +18,8 @@
 
 namespace strata::server {
 
-class DiskSpace;  // server/space/disk_space.h
-class RaftGuard;  // server/replication/raft_guard.h
+class DiskSpace;     // server/space/disk_space.h
+class MessageGuard;  // server/replication/message_guard.h
 
 // Options for constructing a RaftReplicator.
 struct RaftReplicatorOptions {
@@ -61,9 +61,9 @@ struct RaftReplicatorWorld {
   Transport* transport = nullptr;
   Logger* logger = nullptr;
   NodeCounters* counters = nullptr;
-  DiskSpace* space = nullptr;  // null: disk space is not watched
-  Loop* heartbeats = nullptr;  // see heartbeat_keeper.h
-  RaftGuard* guard = nullptr;  // null: histories are not compared
+  DiskSpace* space = nullptr;     // null: disk space is not watched
+  Loop* heartbeats = nullptr;     // see heartbeat_keeper.h
+  MessageGuard* guard = nullptr;  // null: histories are not compared
 };
 
 }  // namespace strata::server

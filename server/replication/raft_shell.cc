@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/loop/combining_loop.h"
-#include "server/replication/raft_guard.h"
+#include "server/replication/message_guard.h"
 #include "server/space/disk_space.h"
 
 namespace strata::server {
@@ -18,7 +18,7 @@ constexpr size_t kManyEntries = 8;
 constexpr uint64_t kReleasedEntries = 1024;
 
 raft::RaftOptions MakeRaftOptions(const RaftReplicatorOptions& options,
-                                  RaftGuard* guard) {
+                                  MessageGuard* guard) {
   return {.id = options.self,
           .election_ticks = options.election_ticks(),
           .heartbeat_ticks = 1,

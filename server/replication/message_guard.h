@@ -1,5 +1,5 @@
-#ifndef STRATA_SERVER_REPLICATION_RAFT_GUARD_H_
-#define STRATA_SERVER_REPLICATION_RAFT_GUARD_H_
+#ifndef STRATA_SERVER_REPLICATION_MESSAGE_GUARD_H_
+#define STRATA_SERVER_REPLICATION_MESSAGE_GUARD_H_
 
 #include <string>
 
@@ -10,9 +10,9 @@ namespace strata::server {
 
 // Stands between raft and the other members, to keep histories apart. Bound to
 // the node's loop.
-class RaftGuard {
+class MessageGuard {
  public:
-  virtual ~RaftGuard() = default;
+  virtual ~MessageGuard() = default;
 
   // See RaftOptions::first_entry.
   virtual std::string FirstEntry(Term term, LogIndex index) = 0;
@@ -27,4 +27,4 @@ class RaftGuard {
 
 }  // namespace strata::server
 
-#endif  // STRATA_SERVER_REPLICATION_RAFT_GUARD_H_
+#endif  // STRATA_SERVER_REPLICATION_MESSAGE_GUARD_H_
