@@ -12,7 +12,6 @@ from typing import Any
 sys.path[:0] = [str(pathlib.Path(os.path.abspath(__file__)).parent.parent / "harness")]
 
 import grpc
-import server
 from cluster import Cluster, Member
 from etcd3 import etcdrpc as pb
 
