@@ -104,7 +104,7 @@ class RecoveryTest(unittest.TestCase):
         must(best, "user", "add", "reader:secret")
         enable_auth(behind)
         self.assertIn("quorum", ctl(best, "cluster", "recover", "--yes", ROOT).stdout)
-        behind.kill()
+        behind.stop()  # after a crash, it might not know that auth is enabled
         must(best, "put", "key", "last", ROOT)
         wipe(emptied)
         old.kill()
@@ -134,6 +134,17 @@ class RecoveryTest(unittest.TestCase):
         wipe(behind)
         launch([behind], REJOIN)
         logs(behind, "needs a verified peer certificate")
+
+    def test_a_survivor_that_refuses_the_user_is_not_taken_for_lost(self) -> None:
+        behind, best, *lost = self.started(4)
+        behind.kill()
+        must(best, "put", "key", "last")
+        enable_auth(best)
+        best.stop()
+        wipe(*lost)
+        launch([behind, best])
+        logs(behind, "reaches 2 of 4 voters")
+        self.assertIn("pass --user", ctl(behind, "cluster", "recover", "--dry-run").stdout)
 
     def test_a_recovery_keeps_entries_that_are_not_known_to_be_committed(self) -> None:
         members = self.started(2, "--election-timeout=2000")

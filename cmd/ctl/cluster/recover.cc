@@ -209,6 +209,10 @@ Status AwaitRecovery(Context& context, const Survivors& survivors,
   std::string late = chosen.name;
   for (const Patience patience(wait); patience.Pause();) {
     const StatusOr<Survivor> now = CallRecover(context, chosen.endpoint);
+    if (IsRefusal(now.status())) {
+      return now.status().WithContext(
+          "the recovery continues, but cannot be followed");
+    }
     if (!now.ok() || now->leader == MemberId()) continue;
     if (now->history == chosen.history) {
       return FailedPreconditionError("nothing was changed, because " +

@@ -55,11 +55,11 @@ StatusOr<Survivor> CallRecover(Context& context, const std::string& endpoint,
 StatusOr<std::vector<Survivor>> FindSurvivors(Context& context) {
   RETURN_IF_ERROR(context.channel().status());
   std::vector<std::string> endpoints = context.client.endpoints;
-  const size_t given = endpoints.size();
   std::vector<Survivor> found;
   for (size_t i = 0; i < endpoints.size(); ++i) {
     StatusOr<Survivor> survivor = CallRecover(context, endpoints[i]);
-    if (i < given && IsRefusal(survivor.status())) return survivor.status();
+    // A member that refuses the user may have the best log.
+    if (IsRefusal(survivor.status())) return survivor.status();
     if (survivor.status().code() == Code::kUnimplemented) {
       return FailedPreconditionError(
           endpoints[i] +
