@@ -155,8 +155,8 @@ TEST(SortedRunTest, TheFilterStopsMostMissingKeys) {
 TEST(SortedRunTest, ALargeFileIsWalkedAndSearched) {
   constexpr int kFirst = 100'000;
   constexpr int kEnd = 700'000;
-  IndexModel model;
-  for (Env* const env : {Env::Posix(), static_cast<Env*>(&model.env)}) {
+  FakeEnv fake;
+  for (Env* const env : {Env::Posix(), static_cast<Env*>(&fake)}) {
     ASSERT_TRUE(env->MakeDirs(::testing::TempDir()).ok());
     const std::string path = JoinPath(::testing::TempDir(), "large.index");
     RunWriter writer({.file = env->Open(path, OpenMode::kCreateNew).value()},
