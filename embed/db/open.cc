@@ -13,7 +13,7 @@ namespace strata::embed {
 namespace {
 
 // protobuf builds its process-wide descriptors on first use, and a failed
-// allocation would leave them damaged for good. So they are built at load time.
+// allocation would damage them permanently. So they are built at load time.
 bool BuildImports(const google::protobuf::FileDescriptor* file) {
   for (int i = 0; i < file->dependency_count(); ++i)
     BuildImports(file->dependency(i));

@@ -126,7 +126,7 @@ std::optional<HttpResponse> RaftRoutes::CheckCaller(
   return Refusal(self, request, transient ? 503 : 412, verdict.message());
 }
 
-// The greeting lets the caller admit this process, or see who is wrong.
+// The greeting lets the caller admit this process, or explain a mismatch.
 HttpResponse RaftRoutes::Refusal(const PeerIdentity& self,
                                  const HttpRequest& request, int status,
                                  std::string_view text) const {

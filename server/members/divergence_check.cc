@@ -9,7 +9,7 @@
 namespace strata::server {
 namespace {
 
-// Followers report every second. Waiting for all shows who is in the minority.
+// Followers report every second. Waiting for all identifies the minority.
 constexpr Duration kBlameDelay = std::chrono::milliseconds(1500);
 constexpr Duration kReportLifetime = std::chrono::seconds(2);
 constexpr Duration kBlameInterval = std::chrono::seconds(5);
