@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/env.h"
-#include "discovery/srv_cluster.h"
+#include "client/discovery/srv_cluster.h"
 #include "server/directory/identity.h"
 
 namespace strata::member {

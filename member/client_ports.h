@@ -9,7 +9,7 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
-#include "console/console.h"
+#include "member/console/console.h"
 #include "member/options.h"
 #include "member/server.h"
 #include "rpc/front.h"

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "embed/db/node_db.h"
+#include "db/embed/node_db.h"
 #include "server/replication/transport.h"
 #include "strata/member.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "embed/call_gate.h"
+#include "db/embed/call_gate.h"
 
 namespace strata::member {
 

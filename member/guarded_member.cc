@@ -4,12 +4,12 @@
 #include <utility>
 #include <vector>
 
-#include "api/guard/guarded_db.h"
 #include "base/host/descriptors.h"
 #include "base/host/threads.h"
-#include "embed/db/open.h"
-#include "embed/db_options.h"
-#include "embed/directory.h"
+#include "db/embed/db_options.h"
+#include "db/embed/directory.h"
+#include "db/embed/open.h"
+#include "db/guard/guarded_db.h"
 #include "member/member_options.h"
 #include "proto/election.pb.h"
 #include "proto/lock.pb.h"
@@ -21,7 +21,7 @@ using api::CallKind;
 
 constexpr Duration kRestartPeriod = std::chrono::seconds(1);
 
-// At load time, as in embed/db/open.cc.
+// At load time, as in db/embed/open.cc.
 [[maybe_unused]] const bool kServiceDescriptorsBuilt =
     v3lockpb::LockRequest::descriptor() != nullptr &&
     v3electionpb::CampaignRequest::descriptor() != nullptr;

@@ -19,7 +19,7 @@
 #include "base/mutex.h"
 #include "base/posix/stderr_logger.h"
 #include "base/text.h"
-#include "embed/callbacks.h"
+#include "db/embed/callbacks.h"
 #include "member/guarded_member.h"
 #include "member/member_options.h"
 #include "member/orders.h"

@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "embed/db_options.h"
+#include "db/embed/db_options.h"
 
 namespace strata::member {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/env.h"
-#include "discovery/discovery.h"
+#include "client/discovery/discovery.h"
 #include "member/tls.h"
 #include "member/urls.h"
 #include "rpc/grpc/grpc_server.h"

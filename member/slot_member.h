@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "embed/callbacks.h"
+#include "db/embed/callbacks.h"
 #include "member/db_slot.h"
 #include "member/resuming_watch.h"
 #include "strata/member.h"

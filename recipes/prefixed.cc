@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
-#include "api/key_bounds.h"
 #include "base/status.h"
+#include "db/key_bounds.h"
 #include "recipes/at_once.h"
 #include "recipes/prefix_codec.h"
 #include "recipes/prefixed_reads.h"

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "api/key_bounds.h"
 #include "base/status.h"
+#include "db/key_bounds.h"
 #include "recipes/prefix_codec.h"
 #include "strata/sources.h"
 

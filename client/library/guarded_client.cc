@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "api/guard/guarded_db.h"
 #include "client/channel.h"
+#include "db/guard/guarded_db.h"
 
 namespace strata::client {
 namespace {

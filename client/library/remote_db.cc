@@ -3,7 +3,6 @@
 #include <chrono>
 #include <utility>
 
-#include "api/txn_shape.h"
 #include "base/wire.h"
 #include "client/channel.h"
 #include "client/library/guarded_client.h"
@@ -14,6 +13,7 @@
 #include "client/store/watcher.h"
 #include "client/store/watches.h"
 #include "client/waiter.h"
+#include "db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
 #include "snapshot/db_snapshot.h"

@@ -4,8 +4,8 @@
 
 #include "base/text.h"
 #include "client/login.h"
+#include "cmd/proxy/discovery.h"
 #include "cmd/text/strings.h"
-#include "proxy/discovery.h"
 
 namespace strata::ctl {
 namespace {

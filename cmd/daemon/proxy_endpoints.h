@@ -8,7 +8,7 @@
 #include "base/logger.h"
 #include "base/status.h"
 #include "cmd/daemon/proxy_commands.h"
-#include "proxy/discovery.h"
+#include "cmd/proxy/discovery.h"
 
 namespace strata::daemon {
 

@@ -17,7 +17,7 @@
 #include "cmd/daemon/notify.h"
 #include "cmd/daemon/proxy_commands.h"
 #include "cmd/daemon/proxy_endpoints.h"
-#include "proxy/grpc_proxy.h"
+#include "cmd/proxy/grpc_proxy.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
 

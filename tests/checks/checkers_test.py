@@ -258,7 +258,7 @@ class Layering(Planted):
                 ("engine/b_test.cc", '"gtest/gtest.h"'),
                 ("wal/a.cc", '"raft/types.h"'),
                 ("server/a.cc", '"engine/store/store.h"'),
-                ("embed/a.h", '"server/node/node.h"'),
+                ("db/embed/a.h", '"server/node/node.h"'),
                 ("rpc/a.cc", "<nghttp2/nghttp2.h>"),
                 ("bench/a.cc", "<grpcpp/grpcpp.h>"),
                 ("cmd/a.cc", '"rpc/server.h"'),

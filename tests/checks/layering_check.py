@@ -14,17 +14,17 @@ _INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|<([^>]+)>)', re.MULTILINE
 
 # What may never be in the closure of a module's library, by its label.
 LINKS_NOT = {
-    "base": r"//(engine|raft|wal|snapshot|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b",
-    "engine": r"//(raft|wal|snapshot|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b",
+    "base": r"//(engine|raft|wal|snapshot|server|rpc|client|member|proto|cmd|bench|tests)\b",
+    "engine": r"//(raft|wal|snapshot|server|rpc|client|member|proto|cmd|bench|tests)\b",
     # Of base the values alone, of the system's libraries none: nothing that
     # could do I/O, read a clock, start a thread or make chance.
-    "raft": r"//(engine|wal|snapshot|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b|"
+    "raft": r"//(engine|wal|snapshot|server|rpc|client|member|proto|cmd|bench|tests)\b|"
             r"//base:(core|base|.*(env|loop|timer|logger|seed).*)$|"
             r"//third_party/system:",
-    "wal": r"//(engine|snapshot|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b",
-    "snapshot": r"//(engine|wal|server|rpc|client|console|discovery|proxy|proto|cmd|bench|tests)\b",
-    "server": r"//(rpc|client|console|discovery|proxy|cmd|bench|tests)\b",
-    "strata": r"//(rpc|client|console|discovery|member|proxy|cmd|bench|tests)\b",
+    "wal": r"//(engine|snapshot|server|rpc|client|member|proto|cmd|bench|tests)\b",
+    "snapshot": r"//(engine|wal|server|rpc|client|member|proto|cmd|bench|tests)\b",
+    "server": r"//(rpc|client|member|cmd|bench|tests)\b",
+    "strata": r"//(rpc|client|member|cmd|bench|tests)\b",
 }
 # The four modules and base know neither of these libraries; what is above them
 # and below rpc/ knows the messages.
@@ -34,6 +34,9 @@ KNOW_MESSAGES = ("server", "strata")
 
 
 def folder_of(path):
+    nested = "/".join(path.split("/")[:2])
+    if nested in layers.MAY_INCLUDE and "/" in nested:
+        return nested
     return path.split("/")[0] if "/" in path else layers.ROOT
 
 
@@ -74,7 +77,7 @@ def include_problem(name, quoted, angled):
     """Why `name` may not include this, or None. One of the two is None."""
     folder = folder_of(name)
     if folder in layers.SEE_ALL:
-        own = quoted and folder in layers.FOLDERS and quoted.startswith(folder + "/")
+        own = quoted and folder in layers.FOLDERS and folder_of(quoted) == folder
         return order_problem(name, quoted) if own else None
     if quoted and layers.TEST_FOLDER in quoted and not is_test_code(name):
         return f"{quoted} is for tests only"
@@ -86,7 +89,8 @@ def include_problem(name, quoted, angled):
         return f"{folder}/ is not in tests/checks/layers.py"
     allowed = list(layers.MAY_INCLUDE[folder])
     allowed += [layers.PUBLIC] + ([folder + "/"] if folder else [])
-    if not quoted.startswith(tuple(allowed)) or \
+    module = folder_of(quoted)
+    if not quoted.startswith(tuple(allowed)) or ("/" in module and module + "/" not in allowed) or \
             (folder != "rpc" and quoted.endswith(layers.SERVICES)):
         return f"{folder}/ may include {' '.join(allowed)}, not {quoted}"
     if folder and quoted.startswith(folder + "/"):

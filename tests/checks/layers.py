@@ -8,7 +8,8 @@ SERVICES = ".grpc.pb.h"
 
 _STORAGE = ["base/", "engine/", "raft/", "wal/", "snapshot/"]
 _NODE = _STORAGE + ["server/", MESSAGES]
-# What the files of a folder may include, apart from its own and the public headers.
+# What the files of a folder may include, apart from its own and the public headers. A
+# subfolder that is listed here is a module of its own: "db/" does not allow "db/embed/".
 MAY_INCLUDE = {
     "include": [],
     "base": [],
@@ -16,22 +17,22 @@ MAY_INCLUDE = {
     "raft": ["base/"],
     "wal": ["base/", "raft/types.h"],
     "snapshot": ["base/", "raft/types.h"],
-    "api": ["base/", "engine/"],
-    "recipes": ["api/", "base/", "engine/", "strata.h", "strata_client.h"],
+    "db": ["base/", "engine/"],
+    "recipes": ["db/", "base/", "engine/", "strata.h", "strata_client.h"],
     # Commands in the log are messages of the API: messages, not services.
     "server": _NODE,
-    "embed": _NODE + ["api/", "archive/"],
+    "db/embed": _NODE + ["db/", "archive/"],
     "rpc": _NODE,
     "archive": _NODE + ["rpc/x509/", "rpc/net/", "rpc/http/"],
-    "client": _NODE + ["api/", "rpc/"],
+    "client": _NODE + ["db/", "rpc/"],
     "bindings": ["base/", "engine/errors.h"],
     # As someone else's plug-in would: only the public headers.
     "plugins": [],
     "kit": ["base/"],
-    "console": _NODE + ["rpc/"],
-    "discovery": _NODE + ["rpc/", "client/"],
-    "member": _NODE + ["api/", "archive/", "embed/", "rpc/", "console/", "discovery/"],
-    "proxy": _NODE + ["rpc/", "client/", "discovery/"],
+    "member/console": _NODE + ["rpc/"],
+    "client/discovery": _NODE + ["rpc/", "client/"],
+    "member": _NODE + ["db/", "db/embed/", "archive/", "rpc/", "member/console/", "client/discovery/"],
+    "cmd/proxy": _NODE + ["rpc/", "client/", "client/discovery/"],
     ROOT: ["base/", "engine/", "server/durability.h", "rpc/client/options.h", "strata.h", "strata_version.h"],
 }
 # The folders inside a module, the lowest first: each may include those before
@@ -44,7 +45,7 @@ FOLDERS = {
     "raft": ["raft"],
     "wal": ["wal"],
     "snapshot": ["snapshot"],
-    "api": ["api", "api/guard"],
+    "db": ["db", "db/guard"],
     "recipes": ["recipes"],
     "server": ["server", "server/stats", "server/auth", "server/load",
                "server/history", "server/state", "server/space",
@@ -53,17 +54,17 @@ FOLDERS = {
                "server/members", "server/node", "server/rejoin"],
     "archive": ["archive/store/s3", "archive/store", "archive/format", "archive/restore", "archive/writer",
                 "archive/standby", "archive"],
-    "embed": ["embed", "embed/db", "embed/shared"],
+    "db/embed": ["db/embed", "db/embed/shared"],
     "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
             "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc", "rpc/client"],
     "client": ["client", "client/store", "client/library"],
     "bindings": ["bindings/c", "bindings/python/core"],
     "plugins": ["plugins/postgres"],
     "kit": ["kit"],
-    "console": ["console"],
-    "discovery": ["discovery"],
+    "member/console": ["member/console"],
+    "client/discovery": ["client/discovery"],
     "member": ["member", "member/standby"],
-    "proxy": ["proxy/cluster", "proxy/watch", "proxy"],
+    "cmd/proxy": ["cmd/proxy/cluster", "cmd/proxy/watch", "cmd/proxy"],
     "cmd": ["cmd/text",
             "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live", "cmd/utl/reading",
             "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
@@ -81,21 +82,22 @@ SEE_ALL = ("cmd", "bench", "tests", "docs", "tools")
 LIBRARIES = {
     "grpc/": [],
     "grpcpp/": [],
-    "google/protobuf/": ["server", "rpc", "console", "proxy", "bindings"],
+    "google/protobuf/": ["server", "rpc", "member/console", "cmd/proxy", "bindings"],
     "absl/": ["rpc"],
     # Sockets and HTTP; HTTP/2; TLS.
-    "boost/": ["rpc", "client", "console", "discovery", "proxy"],
+    "boost/": ["rpc", "client", "member/console", "client/discovery", "cmd/proxy"],
     "nghttp2/": ["rpc", "client"],
     "zlib.h": ["rpc"],
     "openssl/ssl.h": ["rpc"],
     # DNS.
-    "ares.h": ["discovery"],
+    "ares.h": ["client/discovery"],
     "spdlog/": ["cmd"],
     "yaml-cpp/": ["cmd"],
     "leveldb/": ["engine"],
     "postgresql/": ["plugins"],
     "CLI/": [],
-    "nlohmann/": ["snapshot", "server", "rpc", "archive", "console", "discovery", "proxy", "cmd"],
+    "nlohmann/": ["snapshot", "server", "rpc", "archive", "member/console", "client/discovery",
+                  "cmd/proxy", "cmd"],
     "gtest/": [],
     "gmock/": [],
     "rapidcheck/": [],

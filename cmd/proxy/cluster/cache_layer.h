@@ -1,0 +1,36 @@
+#ifndef STRATA_CMD_PROXY_CLUSTER_CACHE_LAYER_H_
+#define STRATA_CMD_PROXY_CLUSTER_CACHE_LAYER_H_
+
+#include <memory>
+#include <string>
+
+#include "cmd/proxy/cluster/answer_cache.h"
+#include "cmd/proxy/cluster/channel_layer.h"
+#include "proto/rpc.pb.h"
+
+namespace strata::proxy {
+
+// Serves serializable reads from the same caller's recent responses. A write
+// through this layer invalidates the responses that it affects.
+class CacheLayer : public ChannelLayer {
+ public:
+  CacheLayer(client::Channel* below, AnswerCache* cache)
+      : ChannelLayer(below), cache_(cache) {}
+
+  void Call(std::string_view method, std::string request,
+            const client::CallTerms& terms, Done done) override;
+  // For locks and elections, which also write keys.
+  std::unique_ptr<client::Stream> Open(
+      std::string_view method, const client::CallTerms& terms,
+      std::shared_ptr<client::StreamReader> reader) override;
+
+ private:
+  void Read(const etcdserverpb::RangeRequest& request, std::string bytes,
+            const client::CallTerms& terms, const Done& done);
+
+  AnswerCache* const cache_;
+};
+
+}  // namespace strata::proxy
+
+#endif  // STRATA_CMD_PROXY_CLUSTER_CACHE_LAYER_H_

@@ -1,0 +1,31 @@
+#ifndef STRATA_CMD_PROXY_CLUSTER_PREFIX_LAYER_H_
+#define STRATA_CMD_PROXY_CLUSTER_PREFIX_LAYER_H_
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "cmd/proxy/cluster/channel_layer.h"
+#include "cmd/proxy/cluster/key_prefix.h"
+
+namespace strata::proxy {
+
+// Exposes only the keys that have a prefix, with that prefix stripped.
+class PrefixLayer : public ChannelLayer {
+ public:
+  PrefixLayer(client::Channel* below, std::string prefix)
+      : ChannelLayer(below), prefix_(std::move(prefix)) {}
+
+  void Call(std::string_view method, std::string request,
+            const client::CallTerms& terms, Done done) override;
+  std::unique_ptr<client::Stream> Open(
+      std::string_view method, const client::CallTerms& terms,
+      std::shared_ptr<client::StreamReader> reader) override;
+
+ private:
+  const KeyPrefix prefix_;
+};
+
+}  // namespace strata::proxy
+
+#endif  // STRATA_CMD_PROXY_CLUSTER_PREFIX_LAYER_H_

@@ -1,0 +1,45 @@
+#ifndef STRATA_CMD_PROXY_CLUSTER_TERMS_H_
+#define STRATA_CMD_PROXY_CLUSTER_TERMS_H_
+
+#include <string_view>
+
+#include "client/channel.h"
+#include "client/refusals.h"
+#include "rpc/api/stream.h"
+
+namespace strata::proxy {
+
+// Options for a call with `token`; anonymous if that is empty.
+inline client::CallTerms TermsFor(std::string_view token) {
+  using As = client::CallTerms::As;
+  return {.as = token.empty() ? As::kNobody : As::kToken,
+          .token = std::string(token)};
+}
+
+// Options that forward a client's call with its token and deadline.
+inline client::CallTerms TermsOf(const rpc::StreamSink& call) {
+  client::CallTerms terms = TermsFor(call.credentials().token);
+  const rpc::CallMetadata metadata = call.metadata();
+  terms.needs_leader = metadata.asks_for_leader;
+  terms.timeout = metadata.timeout.value_or(Duration::zero());
+  return terms;
+}
+
+// Whether the cluster's state, not the request, caused the error, so that a
+// retry may succeed.
+inline bool IsTransient(const Status& status) {
+  switch (status.code()) {
+    case Code::kUnavailable:
+    case Code::kDeadlineExceeded:
+    case Code::kCanceled:
+    case Code::kResourceExhausted:
+    case Code::kAborted:
+      return true;
+    default:
+      return client::IsLearnerRefusal(status);
+  }
+}
+
+}  // namespace strata::proxy
+
+#endif  // STRATA_CMD_PROXY_CLUSTER_TERMS_H_

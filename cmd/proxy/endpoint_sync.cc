@@ -1,0 +1,64 @@
+#include "cmd/proxy/endpoint_sync.h"
+
+#include <vector>
+
+#include "base/strings.h"
+#include "client/refusals.h"
+#include "proto/rpc.pb.h"
+
+namespace strata::proxy {
+
+EndpointSync::EndpointSync(client::Channel* channel, Duration interval,
+                           Logger* logger)
+    : channel_(channel), interval_(interval), logger_(logger) {
+  AskLater();
+}
+
+EndpointSync::~EndpointSync() {
+  *alive_ = false;
+  channel_->loop()->Cancel(timer_);
+}
+
+void EndpointSync::AskLater() {
+  timer_ = channel_->loop()->After(interval_, [this, alive = alive_] {
+    if (*alive) Ask();
+  });
+}
+
+void EndpointSync::Ask() {
+  channel_->Call("/etcdserverpb.Cluster/MemberList", "", {.is_read = true},
+                 [this, alive = alive_](const StatusOr<std::string>& answer) {
+                   if (!*alive) return;
+                   if (const Status taken = Take(answer); !taken.ok()) {
+                     logger_->Warn(
+                         "cannot sync the endpoints; keeping the current ones",
+                         {{"error", taken}});
+                   }
+                   AskLater();
+                 });
+}
+
+Status EndpointSync::Take(const StatusOr<std::string>& answer) {
+  if (client::IsTokenRefusal(answer.status())) {
+    return answer.status().WithContext(
+        "listing members requires authentication; set "
+        "--endpoints-auto-sync-user");
+  }
+  if (!answer.ok()) return answer.status();
+  etcdserverpb::MemberListResponse list;
+  if (!list.ParseFromString(*answer)) {
+    return InternalError("cannot decode the member's MemberListResponse");
+  }
+  std::vector<std::string> urls;
+  for (const etcdserverpb::Member& member : list.members()) {
+    if (member.islearner()) continue;
+    urls.insert(urls.end(), member.clienturls().begin(),
+                member.clienturls().end());
+  }
+  if (urls.empty()) return NotFoundError("no member has a client URL");
+  if (urls == channel_->endpoints()) return Status::Ok();
+  logger_->Info("synced the endpoints", {{"endpoints", JoinCommas(urls)}});
+  return channel_->SetEndpoints(urls);
+}
+
+}  // namespace strata::proxy

@@ -1,0 +1,36 @@
+#ifndef STRATA_CMD_PROXY_ENDPOINT_SYNC_H_
+#define STRATA_CMD_PROXY_ENDPOINT_SYNC_H_
+
+#include <memory>
+#include <string>
+
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/status.h"
+#include "client/channel.h"
+
+namespace strata::proxy {
+
+// Periodically sets a channel's endpoints to the client URLs of the voting
+// members. Lists them as the channel's user, if it has one. Bound to the
+// channel's thread.
+class EndpointSync {
+ public:
+  EndpointSync(client::Channel* channel, Duration interval, Logger* logger);
+  ~EndpointSync();
+
+ private:
+  void AskLater();
+  void Ask();
+  Status Take(const StatusOr<std::string>& answer);
+
+  client::Channel* const channel_;
+  const Duration interval_;
+  Logger* const logger_;
+  Loop::TimerId timer_ = 0;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace strata::proxy
+
+#endif  // STRATA_CMD_PROXY_ENDPOINT_SYNC_H_

@@ -1,0 +1,42 @@
+#ifndef STRATA_CMD_PROXY_HTTP_PATHS_H_
+#define STRATA_CMD_PROXY_HTTP_PATHS_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/channel.h"
+#include "rpc/http/client.h"
+#include "rpc/http/handler.h"
+#include "rpc/net/tls.h"
+
+namespace strata::proxy {
+
+// The plain HTTP paths of grpc-proxy. /health checks the cluster and /metrics
+// is fetched from a member; /proxy/health and /proxy/metrics describe the
+// proxy. Thread-safe; outlives its routes.
+class HttpPaths {
+ public:
+  // `metrics` renders the proxy's metrics. `tls` may be null if no member uses
+  // https. All pointers outlive this object.
+  HttpPaths(client::Channel* channel, rpc::TlsContext* tls,
+            std::function<std::string()> metrics)
+      : channel_(channel),
+        metrics_(std::move(metrics)),
+        http_(rpc::HttpClient::New("member-metrics", tls)) {}
+
+  std::vector<rpc::HttpRoute> Routes();
+
+ private:
+  void ServeHealth(const rpc::HttpReply& reply) const;
+  void ServeMemberMetrics(const rpc::HttpReply& reply) const;
+
+  client::Channel* const channel_;
+  const std::function<std::string()> metrics_;
+  const std::unique_ptr<rpc::HttpClient> http_;
+};
+
+}  // namespace strata::proxy
+
+#endif  // STRATA_CMD_PROXY_HTTP_PATHS_H_

@@ -1,0 +1,28 @@
+#ifndef STRATA_CMD_PROXY_PASSING_H_
+#define STRATA_CMD_PROXY_PASSING_H_
+
+#include <functional>
+#include <string_view>
+#include <vector>
+
+#include "client/channel.h"
+#include "rpc/api/stream.h"
+
+namespace strata::proxy {
+
+// Forwards API calls to members as opaque bytes, with the client's token and
+// deadline. A long call is forwarded as a stream, so that it is canceled when
+// its client disconnects.
+
+// Observes a response before it is sent to the client.
+using Witness =
+    std::function<void(std::string_view method, std::string_view request,
+                       const std::string& answer)>;
+
+// Returns all API methods. The channel outlives them and their calls.
+std::vector<rpc::StreamMethod> PassAllMethods(client::Channel* channel,
+                                              const Witness& witness);
+
+}  // namespace strata::proxy
+
+#endif  // STRATA_CMD_PROXY_PASSING_H_

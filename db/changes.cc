@@ -1,0 +1,194 @@
+#include "db/changes.h"
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/shortage.h"
+#include "db/key_bounds.h"
+#include "db/reads.h"
+#include "engine/errors.h"
+#include "strata/db.h"
+#include "strata/sources.h"
+
+// ChangeIterator, and Db's default Changes and History, which use a watch.
+namespace strata {
+namespace {
+
+// While its watch is silent, a replay checks the store at this interval, and
+// gives up after this many checks.
+constexpr Duration kReplayCheckInterval = std::chrono::seconds(1);
+constexpr int kReplayChecksMax = 60;
+
+// Replays a watch that is known to have an event at revision `span.until`.
+class WatchReplay : public ChangeSource {
+ public:
+  WatchReplay(api::WeakDb db, std::unique_ptr<WatchReader> reader,
+              api::RevisionSpan span, const ChangesOptions& options)
+      : db_(std::move(db)),
+        reader_(std::move(reader)),
+        keys_(api::KeyBounds::Of(options)),
+        left_(span) {}
+
+  StatusOr<std::vector<WatchedChange>> Read() override {
+    std::vector<WatchedChange> changes;
+    while (changes.empty() && !left_.empty()) {
+      ASSIGN_OR_RETURN(WatchedChanges next, Next());
+      for (WatchedChange& change : next.changes) {
+        left_.after = change.kv->mod_revision;
+        if (left_.after > left_.until) break;
+        if (keys_.Contains(change.kv->key))
+          changes.push_back(std::move(change));
+      }
+    }
+    return changes;
+  }
+
+ private:
+  StatusOr<WatchedChanges> Next() {
+    for (int check = 0; check < kReplayChecksMax; ++check) {
+      ASSIGN_OR_RETURN(std::optional<WatchedChanges> next,
+                       reader_->Next(kReplayCheckInterval));
+      // A watch that a compaction overtakes by exactly one revision reports no
+      // error, but lacks that revision's deletes and previous values.
+      ASSIGN_OR_RETURN(const Db* const db, db_.Get());
+      RETURN_IF_ERROR(api::CheckReadable(*db, keys_.begin, left_.after));
+      if (next.has_value()) return *std::move(next);
+    }
+    return UnavailableError("timed out waiting for past changes");
+  }
+
+  const api::WeakDb db_;
+  const std::unique_ptr<WatchReader> reader_;
+  const api::KeyBounds keys_;
+  api::RevisionSpan left_;
+};
+
+// A watch does not report that it has caught up, so a replay must know its last
+// event. For one key that exists, that is its mod_revision. Otherwise the
+// replay watches all keys, because every revision changes at least one.
+StatusOr<ChangeIterator> Replay(Db* db, api::WeakDb weak_db,
+                                const ChangesOptions& options) {
+  ASSIGN_OR_RETURN(const Revision current, db->CurrentRevision());
+  ASSIGN_OR_RETURN(const auto span, api::RevisionSpan::Of(options, current));
+  const api::KeyBounds keys = api::KeyBounds::Of(options);
+  RETURN_IF_ERROR(api::CheckReadable(*db, keys.begin, span.after));
+  if (span.empty() || keys.empty()) return ChangeIterator(nullptr, span.until);
+
+  KeyRange watched = {api::kZeroKey, api::kZeroKey};
+  Revision last = span.until;
+  if (keys.end == api::KeyAfter(keys.begin)) {
+    ASSIGN_OR_RETURN(const auto record, db->Get(keys.begin, span.until));
+    if (record.has_value()) {
+      watched = {.key = keys.begin};
+      last = (*record)->mod_revision;
+    }
+  }
+  if (last <= span.after) return ChangeIterator(nullptr, span.until);
+  ASSIGN_OR_RETURN(auto reader, db->Watch({.range = watched,
+                                           .start = span.after + 1,
+                                           .prev_kv = options.prev_kv}));
+  auto replay = std::make_unique<WatchReplay>(
+      std::move(weak_db), std::move(reader),
+      api::RevisionSpan{span.after, last}, options);
+  return ChangeIterator(std::move(replay), span.until);
+}
+
+StatusOr<std::vector<WatchedChange>> ReplayHistory(
+    Db* db, std::string_view key, const HistoryOptions& options) {
+  ASSIGN_OR_RETURN(const RangeResult now,
+                   db->Range({.range = {.key = key},
+                              .revision = options.revision,
+                              .count_only = true}));
+  const Revision until =
+      options.revision > Revision() ? options.revision : now.revision;
+  ASSIGN_OR_RETURN(const Revision oldest,
+                   api::FindOldestRevision(*db, key, until));
+  ASSIGN_OR_RETURN(std::optional<Record> first, db->Get(key, oldest));
+  std::deque<WatchedChange> history;
+  if (first.has_value()) history.push_front({false, *std::move(first), {}});
+  ChangeIterator changes = db->Changes({.begin = key,
+                                        .end = api::KeyAfter(key),
+                                        .after = oldest,
+                                        .until = until});
+  for (const WatchedChange& change : changes) {
+    // A copy, which does not keep the changes of other keys in memory.
+    history.push_front({change.is_delete, Record::Copy(*change.kv), {}});
+    if (options.limit > 0 && std::ssize(history) > options.limit) {
+      history.pop_back();
+    }
+  }
+  RETURN_IF_ERROR(changes.status());
+  return std::vector<WatchedChange>(history.begin(), history.end());
+}
+
+}  // namespace
+
+StatusOr<api::RevisionSpan> api::RevisionSpan::Of(const ChangesOptions& options,
+                                                  Revision current) {
+  const RevisionSpan span{
+      .after = std::max(options.after, Revision(1)),
+      .until = options.until > Revision() ? options.until : current};
+  if (std::max(span.after, span.until) > current) {
+    return errors::FutureRevision();
+  }
+  if (span.after > span.until) {
+    return InvalidArgumentError(
+        "ChangesOptions::after must not be greater than ChangesOptions::until");
+  }
+  return span;
+}
+
+// NOLINTNEXTLINE(google-default-arguments): see db.h
+ChangeIterator Db::Changes(const ChangesOptions& options) {
+  StatusOr<ChangeIterator> changes =
+      Replay(this, {this, lifetime_.token}, options);
+  return changes.ok() ? *std::move(changes) : ChangeIterator(changes.status());
+}
+
+// NOLINTNEXTLINE(google-default-arguments): see db.h
+StatusOr<std::vector<WatchedChange>> Db::History(
+    std::string_view key, const HistoryOptions& options) {
+  return api::RetryIfOvertaken(
+      [&] { return ReplayHistory(this, key, options); });
+}
+
+ChangeIterator::ChangeIterator(std::unique_ptr<ChangeSource> source,
+                               Revision until)
+    : source_(std::move(source)), until_(until) {
+  Load();
+}
+
+ChangeIterator::ChangeIterator(Status error) : status_(std::move(error)) {}
+ChangeIterator::ChangeIterator(ChangeIterator&&) noexcept = default;
+ChangeIterator& ChangeIterator::operator=(ChangeIterator&&) noexcept = default;
+ChangeIterator::~ChangeIterator() = default;
+
+void ChangeIterator::Next() {
+  if (Valid() && ++at_ == page_.size()) Load();
+}
+
+const WatchedChange& ChangeIterator::operator*() const {
+  static const WatchedChange none = {false, Record({}, nullptr), {}};
+  return Valid() ? page_[at_] : none;
+}
+
+void ChangeIterator::Load() try {
+  page_.clear();
+  at_ = 0;
+  if (source_ == nullptr) return;
+  StatusOr<std::vector<WatchedChange>> next = source_->Read();
+  status_ = next.status();
+  if (next.ok()) page_ = *std::move(next);
+  if (page_.empty()) source_ = nullptr;
+} catch (const std::bad_alloc&) {
+  status_ = OutOfMemoryError();
+  source_ = nullptr;
+}
+
+}  // namespace strata

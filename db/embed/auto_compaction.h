@@ -1,0 +1,86 @@
+#ifndef STRATA_DB_EMBED_AUTO_COMPACTION_H_
+#define STRATA_DB_EMBED_AUTO_COMPACTION_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/env.h"
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/loop/combining_loop.h"
+#include "db/embed/revision_times.h"
+#include "proto/raft_internal.pb.h"
+#include "server/node/node.h"
+#include "strata/db.h"
+
+namespace strata::embed {
+
+// Implements AutoCompactionOptions, on a thread of its own. The server's
+// AutoCompactor follows etcd's schedule, which needs a process that runs for
+// minutes or hours and forgets all ages at a restart.
+//
+// Finish and SaveIfFlushed are called by the thread that closes the store.
+class AutoCompaction {
+ public:
+  // All outlive this object.
+  struct Deps {
+    const Db* db = nullptr;
+    server::Node* node = nullptr;
+    CombiningLoop* node_loop = nullptr;
+    std::atomic<int64_t>* compacting = nullptr;  // gets each new compaction
+    Env* env = nullptr;
+    std::string path = {};  // of the file with the RevisionTimes
+    Logger* logger = nullptr;
+    int64_t quota_bytes = 0;  // as in DbOptions
+    // Set for a replicated store: proposes, and waits only until Close.
+    std::function<Status(const etcdserverpb::InternalRaftRequest&)>
+        propose_replicated = nullptr;
+  };
+
+  AutoCompaction(const AutoCompactionOptions& keep, Deps deps);
+
+  // Discards the history that need not be kept, however little that is. Does
+  // not wait for the space. Any thread but the store's own, before Finish.
+  void CompactNow();
+
+  // Stops the thread, compacts if that is due and needs no other instance, and
+  // may wait for the space to be freed. Call once, before the node is stopped.
+  void Finish(bool waits);
+  // Writes new samples to the file, unless a power loss could still undo the
+  // revisions that they name. Call after the node is stopped.
+  void SaveIfFlushed();
+
+ private:
+  bool by_age() const { return keep_.keep_age > Duration::zero(); }
+  void Load();
+  void Schedule(Loop* loop);
+  void Tick();
+  void Sample();
+  // The oldest revision to keep; 0 or less: all.
+  Revision OldestToKeep();
+  uint64_t LiveBytes() const;
+  bool HasGrown();
+  void CompactIfDue();
+  void CompactTo(Revision keep);
+  Status Compact(Revision revision);
+
+  const AutoCompactionOptions keep_;
+  const Deps deps_;
+
+  // Bound to loop_ until Finish.
+  RevisionTimes times_;
+  std::optional<LogIndex> unsaved_;    // the entry of the last unsaved sample
+  Time last_compaction_;               // or the start
+  uint64_t least_bytes_;               // of live data, since then
+  std::optional<Revision> compacted_;  // by this object
+
+  std::unique_ptr<Loop> loop_;  // destroyed first; null after Finish
+};
+
+}  // namespace strata::embed
+
+#endif  // STRATA_DB_EMBED_AUTO_COMPACTION_H_

@@ -1,0 +1,26 @@
+#ifndef STRATA_DB_EMBED_DB_OPTIONS_H_
+#define STRATA_DB_EMBED_DB_OPTIONS_H_
+
+#include <string>
+
+#include "server/options.h"
+#include "strata/db.h"
+
+namespace strata::embed {
+
+// The options of the node behind an embedded store. InvalidArgument, naming the
+// field, for a value with which the store could not work.
+StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
+                                            const DbOptions& options);
+
+// Keeps only as much of the log as the next open needs. For a node whose log no
+// other member catches up from.
+void KeepLogShort(server::NodeOptions* node);
+
+// Enforces DbOptions::create_if_missing and error_if_exists. Changes nothing.
+Status CheckExistence(Env* env, const server::NodeOptions& node,
+                      const DbOptions& options);
+
+}  // namespace strata::embed
+
+#endif  // STRATA_DB_EMBED_DB_OPTIONS_H_

@@ -1,0 +1,56 @@
+#ifndef STRATA_DB_EMBED_LOCAL_DB_H_
+#define STRATA_DB_EMBED_LOCAL_DB_H_
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "archive/writer/service.h"
+#include "base/loop/combining_loop.h"
+#include "base/loop/lazy_loop.h"
+#include "base/mutex.h"
+#include "db/embed/node_db.h"
+#include "server/node/node.h"
+#include "strata/db.h"
+
+namespace strata::embed {
+
+// The Db behind Db::Open: it owns its node and the node's threads.
+class LocalDb final : public NodeDb {
+ public:
+  explicit LocalDb(DbOptions options) : NodeDb(std::move(options)) {}
+  ~LocalDb() override { Stop().IgnoreError(); }
+
+  // With a hook, only WriteGroup may write.
+  Status Start(const std::string& directory, server::ApplyHook* hook = nullptr);
+  Status Close() override;
+  // Close, for a caller that is not a callback.
+  Status Stop(Closing closing = Closing::kThoroughly);
+
+  using NodeDb::node;
+
+ private:
+  void OnFatal(const Status& status);
+
+  std::unique_ptr<Env> memory_env_;   // the files of an in-memory store
+  std::atomic<bool> failed_ = false;  // on_fatal has been called
+
+  Mutex close_mutex_;  // held while the store is closing
+  Status close_status_ GUARDED_BY(close_mutex_);
+
+  CombiningLoop node_loop_{NewLazyLoop("strata")};
+  std::unique_ptr<Loop> flush_loop_ = NewLazyLoop("strata-flush");
+  std::unique_ptr<Loop> log_loop_ = NewLazyLoop("strata-log");
+  std::unique_ptr<Loop> compaction_loop_ =
+      options().backend == BackendKind::kLevelDb ? NewLazyLoop("strata-compact")
+                                                 : nullptr;
+  std::unique_ptr<Loop> watch_loop_ = NewLazyLoop("strata-watch");
+  std::unique_ptr<archive::Service> own_archive_;  // null: none
+  // Destroyed first, because it runs on the loops.
+  std::unique_ptr<server::Node> own_node_;
+};
+
+}  // namespace strata::embed
+
+#endif  // STRATA_DB_EMBED_LOCAL_DB_H_

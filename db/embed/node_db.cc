@@ -1,0 +1,172 @@
+#include "db/embed/node_db.h"
+
+#include <chrono>
+#include <utility>
+
+#include "archive/writer/service.h"
+#include "snapshot/db_snapshot.h"
+
+namespace strata::embed {
+
+void NodeDb::Attach(const Deps& deps) {
+  node_ = deps.node;
+  loop_ = deps.loop;
+  flusher_ = deps.flusher;
+  watch_feeder_ = deps.watch_feeder;
+  replicated_ = deps.replicated;
+  archive_ = deps.archive;
+  gate_.Open(node_->store());
+  const AutoCompactionOptions& keep = options_.auto_compaction;
+  if (keep.keep_age == Duration::zero() && keep.keep_revisions == 0) return;
+  AutoCompaction::Deps parts = {.db = this,
+                                .node = node_,
+                                .node_loop = loop_,
+                                .compacting = &compacting_,
+                                .env = deps.env,
+                                .path = JoinPath(deps.member_dir, "retention"),
+                                .logger = options_.logger,
+                                .quota_bytes = options_.quota_bytes};
+  if (deps.replicated) {
+    parts.propose_replicated = [this](const auto& request) {
+      return ProposeReplicated(request, std::nullopt).status();
+    };
+  }
+  auto_compaction_ = std::make_unique<AutoCompaction>(keep, std::move(parts));
+}
+
+void NodeDb::Fail(const Status& error) {
+  gate_.Tried(error);
+  if (replicated_) pending_.Abort(error);
+}
+
+void NodeDb::Detach(Closing closing) {
+  calls_->Close();
+  pending_.Abort(StoreClosedError());
+  gate_.Close();
+  calls_->Drain();
+  readers_.Close();
+  pins_->Close();
+  if (auto_compaction_ != nullptr) {
+    auto_compaction_->Finish(closing == Closing::kThoroughly);
+  }
+}
+
+void NodeDb::Release() {
+  if (auto_compaction_ != nullptr) auto_compaction_->SaveIfFlushed();
+  auto_compaction_.reset();
+  const MutexLock lock(&node_mutex_);
+  if (node_ == nullptr) return;  // an exception has prevented Attach
+  last_revision_ = node_->store()->revision();
+  node_ = nullptr;
+}
+
+Status NodeDb::CatchUp(Duration timeout) const {
+  return Await<Status>(
+      "a linearizable read", [this](auto reply) { node_->ReadIndex(reply); },
+      timeout);
+}
+
+Status NodeDb::Snapshot(const std::string& path) {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(BeforeRead());
+  // Another snapshot may hold the mutex while it waits for this thread.
+  if (InCallback()) {
+    if (loop_->InLoop() || !snapshot_mutex_.TryLock()) {
+      return WouldDeadlock("Snapshot");
+    }
+  } else {
+    snapshot_mutex_.Lock();
+  }
+  Status written = Contain([&] {
+    return snapshot::WriteDbSnapshotFile(
+        options_.env, path, [this](const snapshot::ByteSink& sink) {
+          return node_->store()->WriteSnapshot(sink);
+        });
+  });
+  snapshot_mutex_.Unlock();
+  return written;
+}
+
+StatusOr<ArchiveStatus> NodeDb::GetArchiveStatus() const {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  if (archive_ == nullptr) return Db::GetArchiveStatus();
+  const server::ArchiveStats stats = archive_->Stats();
+  return ArchiveStatus{.revision = stats.revision,
+                       .lag = stats.lag,
+                       .backlog_bytes = stats.backlog_bytes,
+                       .gaps = stats.gaps,
+                       .error = stats.error};
+}
+
+Status NodeDb::WaitArchived(Revision revision, Duration timeout) {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  if (archive_ == nullptr) return Db::WaitArchived(revision, timeout);
+  if (InCallback() || archive_->InLoop()) return WouldDeadlock("WaitArchived");
+  if (revision < Revision()) {
+    return InvalidArgumentError("WaitArchived: the revision is negative");
+  }
+  if (revision == Revision()) RETURN_IF_ERROR(BeforeRead());
+  Status status = archive_->Wait(revision, timeout, [this] {
+    FaultDomain::CheckProgress();
+    return calls_->closed();
+  });
+  return status.code() == Code::kCanceled ? StoreClosedError() : status;
+}
+
+std::shared_ptr<Reply<bool>> NodeDb::WhenCompacted(Revision revision) {
+  auto done = std::make_shared<Reply<bool>>();
+  FaultDomain::Critical(
+      [&] { node_->WaitCompacted(revision, [done] { done->Set(true); }); });
+  return done;
+}
+
+void NodeDb::AwaitCompaction() {
+  constexpr auto kPoll = std::chrono::milliseconds(10);
+  constexpr auto kPatience = std::chrono::seconds(30);
+  const Revision at(compacting_.load());
+  if (at == Revision()) return;
+  const auto freed = WhenCompacted(at);
+  for (auto polls = kPatience / kPoll; polls > 0; --polls) {
+    if (calls_->closed() || !pins_->empty()) return;
+    if (freed->WaitFor(kPoll)) return;
+  }
+}
+
+// Close does not wait for a shrink, which may be retrying on a full disk, but
+// ends it. It does wait for `progress`, which may use the caller's stack.
+StatusOr<ShrinkProgress> NodeDb::Shrink(
+    std::function<bool(const ShrinkProgress&)> progress) {
+  const std::shared_ptr<CallGate> calls = calls_;
+  const auto reached = std::make_shared<Reply<StatusOr<ShrinkProgress>>>();
+  {
+    const Call call(calls.get());
+    if (call.refused()) return StoreClosedError();
+    if (InCallback()) return WouldDeadlock("Shrink");
+    AwaitCompaction();
+    FaultDomain::Critical([&] {
+      node_->store()->Shrink(
+          [calls, progress = std::move(progress)](const ShrinkProgress& step) {
+            const Call reporting(calls.get());
+            return !reporting.refused() && !FaultDomain::CurrentIsBroken() &&
+                   (progress == nullptr || progress(step));
+          },
+          LateReply<ShrinkProgress>::To(reached));
+    });
+  }
+  StatusOr<ShrinkProgress> result = ShrinkProgress();
+  FaultDomain::AwaitBorrower([&] { result = reached->Take(); });
+  if (!result.ok() && calls->closed()) return StoreClosedError();
+  return result;
+}
+
+Status HintIfClusterDirectory(const Status& error, const std::string& hint) {
+  const bool is_cluster =
+      error.message().find("belongs to a multi-member cluster") !=
+      std::string::npos;
+  return is_cluster ? error.WithHint(hint) : error;
+}
+
+}  // namespace strata::embed

@@ -1,0 +1,218 @@
+#ifndef STRATA_DB_EMBED_NODE_DB_H_
+#define STRATA_DB_EMBED_NODE_DB_H_
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/host/reply.h"
+#include "base/loop/combining_loop.h"
+#include "base/mutex.h"
+#include "db/embed/auto_compaction.h"
+#include "db/embed/call_gate.h"
+#include "db/embed/callbacks.h"
+#include "db/embed/own_result.h"
+#include "db/embed/pending_calls.h"
+#include "db/embed/reused_request.h"
+#include "db/embed/views.h"
+#include "db/embed/watch_reader.h"
+#include "db/embed/write_gate.h"
+#include "proto/raft_internal.pb.h"
+#include "server/errors.h"
+#include "server/node/node.h"
+#include "strata/db.h"
+
+namespace strata::archive {
+class Service;  // archive/writer/service.h
+}
+
+namespace strata::embed {
+
+// kQuickly leaves compaction and uploads to a process that waits for the store.
+enum class Closing { kThoroughly, kQuickly };
+
+// Db's calls on a node that a subclass or a server owns: a single node, a raft
+// member, or a node on a replication plug-in. It must outlive the node's
+// flushes. node_db.cc attaches and detaches it; reads.cc, writes.cc and
+// leases.cc have most calls.
+class NodeDb : public Db {
+ public:
+  // All are used until Detach and Release have returned.
+  struct Deps {
+    server::Node* node = nullptr;
+    CombiningLoop* loop = nullptr;
+    Loop* flusher = nullptr;
+    Loop* watch_feeder = nullptr;
+    Env* env = nullptr;
+    std::string member_dir = {};
+    // Other instances write too, so the node may be behind, and its replies may
+    // take as long as the network does.
+    bool replicated = false;
+    archive::Service* archive = nullptr;  // null: none
+  };
+
+  explicit NodeDb(DbOptions options) : options_(std::move(options)) {}
+
+  // Call once, before any call of Db.
+  void Attach(const Deps& deps);
+  // For NodeWorld::after_flush. Any thread.
+  void OnFlush(const Status& status) { gate_.Tried(status); }
+  // Writes, and calls that wait for other instances, return `error` from now
+  // on. Any thread.
+  void Fail(const Status& error);
+  // Returns whether a call is in progress. May outlive the Db.
+  std::function<bool()> CallProbe() const {
+    return [calls = calls_] { return calls->has_calls(); };
+  }
+
+  using Db::Put;
+  StatusOr<PutResult> Put(const PutRequest& request) override;
+  StatusOr<std::optional<Record>> Get(std::string_view key,
+                                      Revision revision) override;
+  StatusOr<RangeResult> Range(const RangeRequest& request) const override;
+  StatusOr<ReadView> NewView(Revision revision) const override;
+  StatusOr<ReadView> NewLocalView() const override;
+  StatusOr<DeleteRangeResult> DeleteRange(
+      const DeleteRangeRequest& request) override;
+  StatusOr<WriteResult> Write(const WriteBatch& batch,
+                              const WriteOptions& options) override;
+  StatusOr<TxnResult> Txn(const TxnRequest& request) override;
+  StatusOr<LeaseId> GrantLease(int64_t ttl_seconds, LeaseId id) override;
+  StatusOr<int64_t> KeepLeaseAlive(LeaseId id) override;
+  Status RevokeLease(LeaseId id) override;
+  StatusOr<LeaseStatus> GetLease(LeaseId id) const override;
+  StatusOr<std::vector<LeaseId>> ListLeases() const override;
+  std::vector<LeaseId> Leases() const override;
+  StatusOr<std::unique_ptr<WatchReader>> Watch(
+      const WatchRequest& request) override;
+  StatusOr<std::vector<WatchedChange>> History(
+      std::string_view key, const HistoryOptions& options) override;
+  ChangeIterator Changes(const ChangesOptions& options) override;
+  StatusOr<DbStats> GetStats() const override;
+  StatusOr<Revision> CurrentRevision() const override;
+  Status Compact(Revision revision) override;
+  Status Snapshot(const std::string& path) override;
+  StatusOr<ShrinkProgress> Shrink(
+      std::function<bool(const ShrinkProgress&)> progress) override;
+  Revision revision() const override;
+  bool closed() const override { return calls_->closed(); }
+  StatusOr<ArchiveStatus> GetArchiveStatus() const override;
+  Status WaitArchived(Revision revision, Duration timeout) override;
+
+  struct GroupedWrite {
+    etcdserverpb::InternalRaftRequest* request = nullptr;  // validated
+    bool sync = true;
+    Status status = {};  // the outcome
+  };
+  // Makes independent writes with one sync. Their results go to the node's
+  // ApplyHook. REQUIRES: not replicated, and not called from a callback
+  void WriteGroup(std::span<GroupedWrite> writes);
+
+ protected:
+  using Call = CallGate::Call;
+
+  // Refuses new calls and waits for the others. Call once, before the node is
+  // stopped.
+  void Detach(Closing closing = Closing::kThoroughly);
+  // Call once, after Detach and before the node is destroyed.
+  void Release();
+
+  const DbOptions& options() const { return options_; }
+  CallGate* calls() const { return calls_.get(); }
+
+  // The rest REQUIRES a Call.
+  server::Node* node() const { return node_; }
+  // Returns the reply to `start`, a call of the node; see PendingCalls::Await.
+  template <typename Result, typename Start>
+  Result Await(const char* name, const Start& start,
+               Duration timeout = Duration::max()) const {
+    if (loop_->InLoop()) return WouldDeadlock(name);
+    return pending_.Await<Result>(start, timeout);
+  }
+  // Waits until the store has every write that was acknowledged anywhere.
+  Status CatchUp(Duration timeout = Duration::max()) const;
+  // Catches up, if reads need that.
+  Status BeforeRead() const {
+    if (!replicated_) return Status::Ok();
+    return options_.local_reads ? CheckLocalCopy() : CatchUp();
+  }
+  // OK if the store may be read without catching up.
+  virtual Status CheckLocalCopy() const { return Status::Ok(); }
+  // Clears the NOSPACE alarms that no other member would clear.
+  Status ClearSpaceAlarms();
+
+ private:
+  // Node::WriteNow, unless other writes are in flight or a limit is reached.
+  std::optional<StatusOr<server::PlainWrite::Result>> WriteNow(
+      const server::PlainWrite& write, std::optional<bool> sync = std::nullopt);
+  // Checks the quota and proposes.
+  StatusOr<server::ApplyResult> Write(
+      etcdserverpb::InternalRaftRequest* request,
+      std::optional<bool> sync = std::nullopt);
+  Status CheckQuota(const etcdserverpb::InternalRaftRequest& request);
+  // The reply is set when that compaction has freed its space.
+  std::shared_ptr<Reply<bool>> WhenCompacted(Revision revision);
+  // Applies backpressure, proposes and waits.
+  StatusOr<server::ApplyResult> Propose(
+      etcdserverpb::InternalRaftRequest* request,
+      std::optional<bool> sync = std::nullopt);
+  StatusOr<server::ApplyResult> ProposeReplicated(
+      const etcdserverpb::InternalRaftRequest& request,
+      std::optional<bool> sync);
+
+  // Writes, and returns the result of such a request.
+  template <typename Result>
+  StatusOr<Result> WriteFor(etcdserverpb::InternalRaftRequest* request);
+  // Overwrites `proposal` with `txn`, and checks it.
+  Status Encode(const TxnRequest& txn,
+                etcdserverpb::InternalRaftRequest* proposal) const;
+
+  // Lets the last Compact free its space, unless a view may hold it back.
+  void AwaitCompaction();
+
+  StatusOr<ReadView> PinView(Revision revision) const;
+  StatusOr<LeaseStatus> GetReplicatedLease(LeaseId id) const;
+
+  // Whether the caller is a callback, the logger or the Env, called by us.
+  bool InCallback() const {
+    return CallbackScope::Inside(this) || loop_->InLoop() || flusher_->InLoop();
+  }
+
+  const DbOptions options_;
+  std::atomic<bool> replicated_ = false;
+  // Shared with Shrink, which may still be returning when the Db is destroyed.
+  const std::shared_ptr<CallGate> calls_ = std::make_shared<CallGate>();
+  // Used only inside a Call; node_ also under node_mutex_.
+  server::Node* node_ = nullptr;
+  CombiningLoop* loop_ = nullptr;
+  Loop* flusher_ = nullptr;
+  Loop* watch_feeder_ = nullptr;
+  archive::Service* archive_ = nullptr;
+
+  WriteGate gate_{options_.max_tail_bytes};
+  mutable PendingCalls pending_;
+  ReusedRequest::Slot put_request_;
+  ReusedRequest::Slot txn_request_;
+  WatchReaders readers_;
+  const std::shared_ptr<ViewPins> pins_ = std::make_shared<ViewPins>();
+  // The newest compaction that may still be freeing space; 0: none.
+  std::atomic<int64_t> compacting_ = 0;
+  std::unique_ptr<AutoCompaction> auto_compaction_;  // null if off or closed
+
+  Mutex snapshot_mutex_;  // two snapshots to one path would share a temporary
+  mutable Mutex node_mutex_;
+  Revision last_revision_ GUARDED_BY(node_mutex_);  // once node_ is null
+};
+
+// If `error` says that the directory belongs to a cluster, adds `hint` to it.
+Status HintIfClusterDirectory(const Status& error, const std::string& hint);
+
+}  // namespace strata::embed
+
+#endif  // STRATA_DB_EMBED_NODE_DB_H_

@@ -1,0 +1,100 @@
+#include "db/embed/open.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "db/embed/directory.h"
+#include "db/embed/local_db.h"
+#include "db/embed/open_shared.h"
+#include "db/embed/read_only_db.h"
+#include "db/guard/guarded_db.h"
+
+namespace strata::embed {
+namespace {
+
+// protobuf builds its process-wide descriptors on first use, and a failed
+// allocation would damage them permanently. So they are built at load time.
+bool BuildImports(const google::protobuf::FileDescriptor* file) {
+  for (int i = 0; i < file->dependency_count(); ++i)
+    BuildImports(file->dependency(i));
+  return true;
+}
+[[maybe_unused]] const bool kDescriptorsBuilt =
+    BuildImports(etcdserverpb::InternalRaftRequest::descriptor()->file()) &&
+    etcdserverpb::RangeRequest::descriptor() != nullptr;
+
+// The data, the revision that is shown, or the plug-in would be gone.
+bool MayReopen(const DbOptions& options) {
+  return !options.in_memory && !options.read_only &&
+         options.replication == nullptr;
+}
+
+StatusOr<std::unique_ptr<Db>> OpenLocal(const std::string& directory,
+                                        const DbOptions& options) {
+  auto db = std::make_unique<LocalDb>(options);
+  RETURN_IF_ERROR(db->Start(directory));
+  FaultDomain::Current()->CountCallsWith(db->CallProbe());
+  return db;
+}
+
+}  // namespace
+
+DbOptions GuardedOptions(DbOptions options,
+                         const api::Guard::Opening& opening) {
+  options.logger = opening.logger;
+  if (opening.again)
+    options.create_if_missing = options.error_if_exists = false;
+  options.on_fatal = [domain = FaultDomain::Current(),
+                      on_fatal =
+                          std::move(options.on_fatal)](const Status& error) {
+    if (IsShortage(error)) return domain->Fail(error);
+    const FaultDomain::Effect effect(domain);
+    if (effect.refused()) return;
+    CHECK(on_fatal != nullptr) << error.ToString();
+    on_fatal(error);
+  };
+  return options;
+}
+
+StatusOr<std::unique_ptr<Db>> OpenGuarded(std::string directory,
+                                          DbOptions options, MakeDb make) {
+  ASSIGN_OR_RETURN(const auto pinned, PinStore(&directory, &options));
+  auto db = std::make_unique<api::GuardedDb<Db>>(api::Guard::Options{
+      .open =
+          [directory, options,
+           make = std::move(make)](const api::Guard::Opening& opening) {
+            return make(directory, GuardedOptions(options, opening));
+          },
+      .logger = options.logger,
+      .may_reopen = MayReopen(options),
+      .after_close =
+          [pinned] {
+            if (pinned != nullptr) pinned->Unpin();
+          }});
+  const auto try_open = [&] { return db->guard()->Open(); };
+  const bool may_create =
+      pinned != nullptr && options.create_if_missing && MayReopen(options);
+  RETURN_IF_ERROR(OpenWhenFree(directory, options, [&] {
+    return may_create ? ExcludeOtherCreators(options.env, directory, try_open)
+                      : try_open();
+  }));
+  return db;
+}
+
+}  // namespace strata::embed
+
+namespace strata {
+
+StatusOr<std::unique_ptr<Db>> Db::Open(const std::string& directory,
+                                       DbOptions options) {
+  if (options.shared) {
+    return Contain([&] {
+      return embed::shared::OpenShared(directory, std::move(options));
+    });
+  }
+  const auto make = options.read_only ? embed::OpenReadOnly : embed::OpenLocal;
+  return Contain(
+      [&] { return embed::OpenGuarded(directory, std::move(options), make); });
+}
+
+}  // namespace strata

@@ -1,0 +1,27 @@
+#ifndef STRATA_DB_EMBED_OPEN_H_
+#define STRATA_DB_EMBED_OPEN_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "db/guard/guard.h"
+#include "strata/db.h"
+
+namespace strata::embed {
+
+using MakeDb = std::function<StatusOr<std::unique_ptr<Db>>(
+    const std::string& directory, const DbOptions& options)>;
+
+// Db::Open, with the Db that `make` returns behind an api::Guard. `make` is
+// called again after a shortage, and must own what it uses.
+StatusOr<std::unique_ptr<Db>> OpenGuarded(std::string directory,
+                                          DbOptions options, MakeDb make);
+
+// The options of the Db that an api::Guard is opening. With them, a shortage is
+// a reason to reopen the store, and not a fatal error.
+DbOptions GuardedOptions(DbOptions options, const api::Guard::Opening& opening);
+
+}  // namespace strata::embed
+
+#endif  // STRATA_DB_EMBED_OPEN_H_

@@ -1,0 +1,18 @@
+#ifndef STRATA_DB_EMBED_OPEN_SHARED_H_
+#define STRATA_DB_EMBED_OPEN_SHARED_H_
+
+#include <memory>
+#include <string>
+
+#include "strata/db.h"
+
+namespace strata::embed::shared {
+
+// Db::Open with DbOptions::shared. The Db also works in a forked child. It is
+// defined in db/embed/shared/open.cc, which builds on the unshared Db.
+StatusOr<std::unique_ptr<Db>> OpenShared(std::string directory,
+                                         DbOptions options);
+
+}  // namespace strata::embed::shared
+
+#endif  // STRATA_DB_EMBED_OPEN_SHARED_H_

@@ -1,0 +1,112 @@
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "db/changes.h"
+#include "db/embed/node_db.h"
+#include "db/embed/store_reads.h"
+#include "db/embed/views.h"
+#include "engine/errors.h"
+
+namespace strata::embed {
+
+StatusOr<std::optional<Record>> NodeDb::Get(std::string_view key,
+                                            Revision revision) {
+  if (key.empty()) return errors::EmptyKey();
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(BeforeRead());
+  std::optional<Record> record;
+  RETURN_IF_ERROR(node_->store()->Visit(
+      key, revision, [&](const KeyValue& kv) { record = Record::Copy(kv); }));
+  return record;
+}
+
+StatusOr<RangeResult> NodeDb::Range(const RangeRequest& request) const {
+  RETURN_IF_ERROR(CheckRangeRequest(request));
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(BeforeRead());
+  StatusOr<RangeResult> result = node_->store()->Range(request);
+  if (result.ok()) OwnBytes(&*result);
+  return result;
+}
+
+StatusOr<ReadView> NodeDb::NewView(Revision revision) const {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(BeforeRead());
+  return PinView(revision);
+}
+
+StatusOr<ReadView> NodeDb::NewLocalView() const {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(CheckLocalCopy());
+  return PinView(Revision());
+}
+
+StatusOr<ReadView> NodeDb::PinView(Revision revision) const {
+  std::shared_ptr<engine::PinnedReader> reader = node_->store()->Pin();
+  if (revision <= Revision()) revision = reader->revision();
+  if (revision > reader->revision()) return errors::FutureRevision();
+  if (revision < reader->compacted()) return errors::Compacted();
+  return ReadView(
+      std::make_shared<LocalView>(calls_, pins_, std::move(reader), revision));
+}
+
+StatusOr<std::vector<WatchedChange>> NodeDb::History(
+    std::string_view key, const HistoryOptions& options) {
+  if (key.empty()) return errors::EmptyKey();
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(BeforeRead());
+  return api::RetryIfOvertaken(
+      [&] { return ReadHistory(*node_->store(), key, options); });
+}
+
+ChangeIterator NodeDb::Changes(const ChangesOptions& options) {
+  const Call call(calls_.get());
+  if (call.refused()) return ChangeIterator(StoreClosedError());
+  if (Status read = BeforeRead(); !read.ok()) return ChangeIterator(read);
+  const engine::Store* const store = node_->store();
+  const auto span = ReadableSpan(*store, options);
+  if (!span.ok()) return ChangeIterator(span.status());
+  return {NewStoredChanges(calls_, store, *span, options), span->until};
+}
+
+StatusOr<Revision> NodeDb::CurrentRevision() const {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(BeforeRead());
+  return node_->store()->revision();
+}
+
+StatusOr<DbStats> NodeDb::GetStats() const {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(BeforeRead());
+  return StatsOf(*node_->store());
+}
+
+StatusOr<std::unique_ptr<WatchReader>> NodeDb::Watch(
+    const WatchRequest& request) {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  if (request.start <= Revision()) RETURN_IF_ERROR(BeforeRead());
+  return FaultDomain::Critical(
+      [&] { return readers_.New(node_->watch_hub(), watch_feeder_, request); });
+}
+
+Revision NodeDb::revision() const {
+  const Call call(calls_.get());
+  if (!call.refused()) {
+    BeforeRead().IgnoreError();
+    return node_->store()->revision();
+  }
+  const MutexLock lock(&node_mutex_);
+  return node_ != nullptr ? node_->store()->revision() : last_revision_;
+}
+
+}  // namespace strata::embed

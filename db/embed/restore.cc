@@ -1,0 +1,236 @@
+#include "strata/restore.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "archive/restore/plan.h"
+#include "archive/restore/restore.h"
+#include "archive/restore/scratch_dir.h"
+#include "archive/writer/service.h"
+#include "base/host/threads.h"
+#include "base/loop/lazy_loop.h"
+#include "base/posix/stderr_logger.h"
+#include "db/embed/db_options.h"
+#include "db/embed/directory.h"
+#include "engine/btree/pinned_backend.h"
+#include "engine/key_value.h"
+#include "engine/meta.h"
+#include "server/directory/restore.h"
+#include "snapshot/db_snapshot.h"
+
+namespace strata::embed {
+namespace {
+
+constexpr Duration kRestoreClockSkew = std::chrono::minutes(1);
+
+bool IsArchiveUrl(const std::string& source) {
+  return source.find("://") != std::string::npos;
+}
+
+Status CheckRestorePoint(const std::string& source,
+                         const RestoreBackupOptions& options) {
+  if (source.empty() || source.find('\0') != std::string::npos) {
+    return InvalidArgumentError("the source is empty or has a NUL character");
+  }
+  if (options.to_revision && options.to_time) {
+    return InvalidArgumentError("set only one of to_revision and to_time");
+  }
+  if (options.to_revision && *options.to_revision <= Revision()) {
+    return InvalidArgumentError("to_revision must be at least 1");
+  }
+  if (!IsArchiveUrl(source) &&
+      (options.to_revision || options.to_time || !options.timeline.empty())) {
+    return InvalidArgumentError(
+        "to_revision, to_time and timeline need an archive's URL, such as "
+        "file:///directory, but " +
+        source + " is a path");
+  }
+  return Status::Ok();
+}
+
+// A compaction may have removed the last changes from the key table.
+StatusOr<Revision> RevisionOfSnapshot(Env* env, const std::string& path) {
+  RETURN_IF_ERROR(snapshot::VerifyDbSnapshotFile(env, path).status());
+  ASSIGN_OR_RETURN(const auto file,
+                   engine::btree::PinnedBackend::Open(env, path));
+  ASSIGN_OR_RETURN(const auto view, file->NewView());
+  ASSIGN_OR_RETURN(const Revision newest, server::NewestRevision(*view));
+  ASSIGN_OR_RETURN(const auto row, view->Get(engine::Table::kMeta,
+                                             engine::meta::kScheduledCompact));
+  engine::ChangeId compacted;
+  bool tombstone = false;
+  if (row && !engine::ParseRevisionKey(*row, &compacted, &tombstone)) {
+    return DataLossError(path + ": cannot decode the compacted revision");
+  }
+  return std::max({newest, compacted.main, Revision(1)});
+}
+
+// One call of RestoreBackup.
+class BackupRestore {
+ public:
+  BackupRestore(const server::NodeOptions& node, RestoreBackupOptions options,
+                FileModes modes)
+      : options_(std::move(options)),
+        posix_env_(NewPosixEnv(modes)),
+        env_(options_.env == Env::Posix() ? posix_env_.get() : options_.env),
+        member_{
+            .name = node.name,
+            .data_dir = node.data_dir,
+            .initial_cluster =
+                node.name + "=" + node.initial_advertise_peer_urls.front(),
+            .initial_advertise_peer_urls = node.initial_advertise_peer_urls} {}
+
+  Status Run(const std::string& source) {
+    if (!server::CheckRestoreOptions(env_, member_).ok()) {
+      RETURN_IF_ERROR(env_->List(member_.data_dir).status());
+      return Status(
+          Code::kAlreadyExists,
+          member_.data_dir +
+              " is not empty; move it away, or restore to another directory");
+    }
+    ASSIGN_OR_RETURN(revision_, IsArchiveUrl(source) ? FromArchive(source)
+                                                     : FromSnapshot(source));
+    return Status::Ok();
+  }
+  Revision revision() const { return revision_; }
+  const std::vector<std::string>& warnings() const { return warnings_; }
+
+ private:
+  StatusOr<Revision> FromSnapshot(const std::string& path) {
+    if (env_->List(path).ok()) {
+      return InvalidArgumentError(
+          path +
+          " is a directory, not a snapshot file; for an archive, pass its URL, "
+          "such as file:///directory");
+    }
+    ASSIGN_OR_RETURN(const Revision revision, RevisionOfSnapshot(env_, path));
+    // Inside the directory, which may be a mount point.
+    ASSIGN_OR_RETURN(
+        const auto scratch,
+        archive::ScratchDir::At(
+            env_, JoinPath(member_.data_dir, server::kRestoringName)));
+    server::RestoreOptions member = member_;
+    member.snapshot = path;
+    member.data_dir = scratch->Path("data");
+    if (!options_.keep_revision.value_or(true)) {
+      member.new_revision = archive::RevisionBeyond(revision);
+    }
+    ASSIGN_OR_RETURN(const server::RestoredMember made,
+                     server::RestoreSnapshot(env_, member, Logger::Null()));
+    WarnOfAlarms(made.cleared_alarms);
+    RETURN_IF_ERROR(env_->Rename(JoinPath(member.data_dir, "member"),
+                                 JoinPath(member_.data_dir, "member")));
+    RETURN_IF_ERROR(env_->SyncDir(member_.data_dir));
+    return revision;
+  }
+
+  StatusOr<Revision> FromArchive(const std::string& url) {
+    ASSIGN_OR_RETURN(archive::Keys keys,
+                     archive::Keys::Load(env_, options_.archive_key_file));
+    ASSIGN_OR_RETURN(const auto store,
+                     archive::OpenStoreByDriver(url, options_.s3, env_,
+                                                clock_.get(), Logger::Null()));
+    const archive::Archive source(store.get(), std::move(keys));
+    ASSIGN_OR_RETURN(const archive::Catalog catalog,
+                     archive::ReadCatalog(source));
+    ASSIGN_OR_RETURN(const archive::Target target, TargetIn(catalog));
+    ASSIGN_OR_RETURN(const archive::RestorePlan plan,
+                     archive::PlanRestore(source, catalog, target));
+    for (const std::string& warning : plan.warnings) Warn(warning);
+    const bool keep = options_.keep_revision.value_or(false);
+    const Revision next =
+        keep ? Revision() : archive::RevisionBeyond(catalog.HighestRevision());
+    const archive::ReplayOptions replay = {
+        .env = env_,
+        .warn = [this](const Status& error) { Warn(error.message()); }};
+    ASSIGN_OR_RETURN(
+        const archive::Restored restored,
+        archive::RestoreDataDir(source, plan, next, member_, replay));
+    WarnOfAlarms(restored.cleared_alarms);
+    // Read access must be enough for a restore.
+    const Status reserved =
+        keep ? Status::Ok() : source.PutReservation({.revision = next});
+    if (!reserved.ok()) {
+      Warn(
+          "cannot record the new revision in the archive, so another restore "
+          "may get the same one: " +
+          reserved.message());
+    }
+    return restored.position.revision;
+  }
+
+  StatusOr<archive::Target> TargetIn(const archive::Catalog& catalog) const {
+    archive::Target target{.revision = options_.to_revision,
+                           .timeline = options_.timeline};
+    if (!options_.to_time) return target;
+    const int64_t time = Duration(options_.to_time->time_since_epoch()).count();
+    int64_t latest = clock_->WallNow();
+    for (const archive::TimelineInfo& timeline : catalog.timelines) {
+      latest = std::max(latest, timeline.End().time);
+    }
+    if (time > latest + kRestoreClockSkew.count()) {
+      return InvalidArgumentError("to_time " + archive::TimeText(time) +
+                                  " is in the future; check the time zone");
+    }
+    target.time = time;
+    return target;
+  }
+
+  void Warn(const std::string& warning) { warnings_.push_back(warning); }
+  void WarnOfAlarms(const std::vector<std::string>& cleared) {
+    for (const std::string& alarm : cleared) Warn("cleared the alarm " + alarm);
+  }
+
+  const RestoreBackupOptions options_;
+  const std::unique_ptr<Env> posix_env_;
+  Env* const env_;
+  const server::RestoreOptions member_;
+  const std::unique_ptr<Loop> clock_ = NewLazyLoop("strata-clock");
+  Revision revision_;
+  std::vector<std::string> warnings_;
+};
+
+// A shortage may leave the restore's thread behind, so that thread shares the
+// object, and does not use the program's logger.
+StatusOr<Revision> RestoreInDomain(const std::string& source,
+                                   const std::string& directory,
+                                   const RestoreBackupOptions& options) {
+  RETURN_IF_ERROR(CheckRestorePoint(source, options));
+  const DbOptions db = {.env = options.env,
+                        .logger = options.logger,
+                        .file_mode = options.file_mode,
+                        .directory_mode = options.directory_mode};
+  ASSIGN_OR_RETURN(const auto node, ToNodeOptions(directory, db));
+  const auto restore =
+      std::make_shared<BackupRestore>(node, options, ModesOf(db));
+  const auto domain = std::make_shared<FaultDomain>();
+  Status status = RunInDomain(
+      domain.get(), [restore, source] { return restore->Run(source); });
+  if (domain->broken()) {
+    domain->Abandon();
+    return domain->error();
+  }
+  for (const std::string& warning : restore->warnings()) {
+    OrStderr(options.logger)->Warn(warning, {{"restoring", node.data_dir}});
+  }
+  if (!status.ok()) return status;
+  return restore->revision();
+}
+
+}  // namespace
+}  // namespace strata::embed
+
+namespace strata {
+
+StatusOr<Revision> RestoreBackup(const std::string& source,
+                                 const std::string& directory,
+                                 const RestoreBackupOptions& options) {
+  return Contain(
+      [&] { return embed::RestoreInDomain(source, directory, options); });
+}
+
+}  // namespace strata

@@ -1,0 +1,51 @@
+#ifndef STRATA_DB_EMBED_SHARED_LEASE_TIMES_H_
+#define STRATA_DB_EMBED_SHARED_LEASE_TIMES_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "base/env.h"
+#include "base/loop.h"
+#include "base/mutex.h"
+#include "base/status.h"
+#include "base/types.h"
+
+namespace strata::embed::shared {
+
+// When each lease was last granted or renewed, by the monotonic clock, in a
+// file that the next writer reads. The file is never synced, because it matters
+// only while a process has the store open. Thread-safe.
+class LeaseTimes {
+ public:
+  // Call once, before the other methods. Creates the file if it is missing.
+  Status Open(Env* env, const std::string& path);
+
+  // Fails only if an earlier time stays in the file. A lease that cannot be
+  // added, as on a full disk, gets its full TTL from the next writer.
+  Status Set(LeaseId id, Time renewed);
+  void Erase(LeaseId id);
+  // The lease's time, which is set to `now` if it has none.
+  Time GetOrSet(LeaseId id, Time now);
+
+ private:
+  struct Place {
+    uint64_t offset = 0;
+    Time renewed = {};
+  };
+
+  Status Write(LeaseId id, const Place& place);
+
+  std::unique_ptr<File> file_;
+  Mutex mutex_;
+  std::unordered_map<LeaseId, Place> leases_ GUARDED_BY(mutex_);
+  std::vector<uint64_t> free_offsets_ GUARDED_BY(mutex_);
+  uint64_t end_ GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace strata::embed::shared
+
+#endif  // STRATA_DB_EMBED_SHARED_LEASE_TIMES_H_

@@ -1,0 +1,75 @@
+#ifndef STRATA_DB_EMBED_SHARED_REPLICA_H_
+#define STRATA_DB_EMBED_SHARED_REPLICA_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "base/loop.h"
+#include "base/mutex.h"
+#include "db/embed/read_only_watch.h"
+#include "db/embed/shared/feed.h"
+#include "server/directory/read_only_store.h"
+
+namespace strata::embed::shared {
+
+// What one process reads: a state of the store's files, kept current from the
+// feed. It is opened by the first read. Never waits for the writer.
+// Thread-safe.
+class Replica {
+ public:
+  Replica(server::ReadOnlyOptions options, Feed* feed);
+  // REQUIRES: current()->Latest() is not called any more
+  ~Replica();
+
+  // Its Latest() has all entries that were published before that call.
+  const std::shared_ptr<CurrentStore>& current() const { return current_; }
+  // A separate store with those entries, to which no more are applied.
+  StatusOr<CurrentStore::Pointer> Freeze() const;
+  // Call after a watch was created.
+  void Wake() { wake_.Notify(); }
+
+ private:
+  struct Copy {
+    std::shared_ptr<server::ReadOnlyStore> store = nullptr;
+    Feed::End end = {};         // of what it has
+    uint32_t reader_waits = 0;  // when it was opened
+    uint64_t first_position = 0;
+    Time opened = {};
+    Duration lifetime = {};  // if the database changes
+  };
+
+  StatusOr<CurrentStore::Pointer> Latest();
+  StatusOr<Copy> OpenCopy() const;
+  // False if `copy` cannot follow the feed any more.
+  bool Advance(Copy* copy) const;
+  Status CatchUp() REQUIRES(mutex_);
+  void Use(Copy copy) REQUIRES(mutex_);
+
+  // These run on loop_.
+  void Follow();
+  bool NeedsReplacement();
+  void ReplaceIfDue();
+
+  const server::ReadOnlyOptions options_;
+  Feed* const feed_;
+  const std::shared_ptr<CurrentStore> current_;
+
+  Mutex mutex_;
+  Copy copy_ GUARDED_BY(mutex_);     // current_ has its store
+  std::atomic<uint64_t> count_ = 0;  // copy_.end.count
+  std::atomic<bool> was_read_ = false;
+
+  // Bound to loop_.
+  Copy replacement_;
+  Time last_read_ = {};
+
+  std::atomic<bool> stopping_ = false;
+  EventCount wake_;
+  std::unique_ptr<Loop> loop_ = NewThreadedLoop("strata-replica");
+};
+
+}  // namespace strata::embed::shared
+
+#endif  // STRATA_DB_EMBED_SHARED_REPLICA_H_

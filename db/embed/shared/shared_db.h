@@ -1,0 +1,21 @@
+#ifndef STRATA_DB_EMBED_SHARED_SHARED_DB_H_
+#define STRATA_DB_EMBED_SHARED_SHARED_DB_H_
+
+#include <memory>
+#include <string>
+
+#include "base/posix/posix_env.h"
+#include "strata/db.h"
+
+namespace strata::embed::shared {
+
+// The Db of one process: it reads from a Replica, and sends all else to the
+// writer. `env` is `options.env`. Must be opened and used through an
+// api::Guard.
+StatusOr<std::unique_ptr<Db>> JoinSharedDb(const std::string& directory,
+                                           const DbOptions& options,
+                                           DirectoryEnv* env);
+
+}  // namespace strata::embed::shared
+
+#endif  // STRATA_DB_EMBED_SHARED_SHARED_DB_H_

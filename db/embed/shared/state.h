@@ -1,0 +1,71 @@
+#ifndef STRATA_DB_EMBED_SHARED_STATE_H_
+#define STRATA_DB_EMBED_SHARED_STATE_H_
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include "base/env.h"
+#include "base/posix/futex.h"
+#include "db/embed/shared/feed.h"
+#include "db/embed/shared/mailbox.h"
+
+// The file through which the processes of a store work together.
+namespace strata::embed::shared {
+
+// Processes must agree on it. It changes with SharedMemory, the messages, or
+// the effect of a log entry.
+inline constexpr uint32_t kStateVersion = 1;
+
+// The locks of the file. Every version has these, and the first three fields.
+inline constexpr uint32_t kEntranceLock = 0;
+inline constexpr uint32_t kWriterLock = 1;
+inline constexpr uint32_t kFirstCallerLock = 2;
+
+// How long a thread sleeps before it checks whether a process has died.
+inline constexpr Duration kPollInterval = std::chrono::milliseconds(100);
+
+// The first process resets what it must, so the file may have any content.
+struct SharedMemory {
+  std::atomic<uint32_t> version;
+  // Threads that wait count up the pings. The process that they wait for copies
+  // that count, which shows that it runs.
+  std::atomic<uint32_t> pings;
+  std::atomic<uint32_t> pongs;
+
+  std::atomic<uint32_t> last_caller;
+  // The last attempt to become the writer has failed.
+  std::atomic<uint32_t> takeover_failed;
+  EventCount writer_left;
+  // Checksums of the options on which all processes must agree.
+  std::array<std::atomic<uint32_t>, 8> options;
+  // The last step of a Shrink.
+  struct {
+    std::atomic<CallId> call;
+    std::atomic<uint64_t> file_bytes;
+    std::atomic<uint64_t> live_bytes;
+    std::atomic<uint64_t> written_bytes;
+  } shrink;
+
+  Mailbox::Memory mailbox;
+  Feed feed;
+};
+static_assert(std::atomic<uint64_t>::is_always_lock_free);
+static_assert(sizeof(SharedMemory) == 6'299'904, "change kStateVersion too");
+
+struct SharedPaths {
+  explicit SharedPaths(const std::string& directory)
+      : folder(JoinPath(directory, "member/processes")),
+        state(JoinPath(folder, "state")),
+        leases(JoinPath(folder, "leases")) {}
+
+  std::string folder;
+  std::string state;
+  std::string leases;
+};
+
+}  // namespace strata::embed::shared
+
+#endif  // STRATA_DB_EMBED_SHARED_STATE_H_

@@ -1,0 +1,80 @@
+#ifndef STRATA_DB_EMBED_SHARED_WRITER_H_
+#define STRATA_DB_EMBED_SHARED_WRITER_H_
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/loop/lazy_loop.h"
+#include "db/embed/local_db.h"
+#include "db/embed/shared/lease_times.h"
+#include "db/embed/shared/messages.h"
+#include "db/embed/shared/state.h"
+#include "server/state/apply_hook.h"
+
+namespace strata::embed::shared {
+
+// Has the store open, and answers the calls of all processes. Exists only while
+// its process holds kWriterLock. Used by one thread at a time.
+class Writer final : private server::ApplyHook {
+ public:
+  Writer(const std::string& directory, const DbOptions& options,
+         SharedMemory* memory);
+  ~Writer() override { Close(/*has_successor=*/true).IgnoreError(); }
+
+  // Opens the store, and completes what the previous writer has left.
+  Status Start();
+  // Returns when `stopping` is set and Mailbox::posted is notified, or when the
+  // FaultDomain fails.
+  void Serve(const std::atomic<bool>& stopping);
+  // Unanswered calls are left to the next writer.
+  Status Close(bool has_successor);
+
+ private:
+  struct Write {
+    CallId call = 0;
+    bool sync = false;
+    etcdserverpb::InternalRaftRequest request = {};
+  };
+
+  bool WantsResult(
+      const etcdserverpb::InternalRaftRequest& request) const override;
+  void OnApplied(const etcdserverpb::InternalRaftRequest& request,
+                 LogIndex index, Term term,
+                 StatusOr<server::ApplyResult>* result) override;
+  void Publish(const etcdserverpb::InternalRaftRequest& request, LogIndex index,
+               Term term);
+
+  std::vector<CallId> Take();
+  void Answer(CallId call, const std::string& reply);
+  void RestoreLeases();
+  void ExtendWaitingLeases(Loop* loop);
+  // Answers the call, or adds it to `writes`.
+  Status Dispatch(CallId call, std::vector<Write>* writes);
+  Status AddWrite(CallId call, const Request& request,
+                  std::vector<Write>* writes);
+  std::string Query(const Request& request);
+  StatusOr<int64_t> Renew(LeaseId id);
+  StatusOr<ArchiveStatus> IsArchived(Revision revision);
+  void Shrink(CallId call);  // on shrink_loop_
+  void Commit(std::vector<Write>* writes);
+  void AwaitCalls(size_t count, Duration timeout);
+
+  const std::string directory_;
+  Env* const env_;
+  SharedMemory* const memory_;
+  Mailbox mailbox_;
+  LeaseTimes lease_times_;
+  std::string entry_;  // reused by Publish
+  // The calls that were posted when the first of a group was answered.
+  std::optional<size_t> waiting_after_sync_;
+  LocalDb db_;
+  std::unique_ptr<Loop> lease_loop_;  // null until there is a lease
+  const std::unique_ptr<Loop> shrink_loop_ = NewLazyLoop("strata-shrink");
+};
+
+}  // namespace strata::embed::shared
+
+#endif  // STRATA_DB_EMBED_SHARED_WRITER_H_

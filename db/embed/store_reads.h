@@ -1,0 +1,36 @@
+#ifndef STRATA_DB_EMBED_STORE_READS_H_
+#define STRATA_DB_EMBED_STORE_READS_H_
+
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "db/changes.h"
+#include "db/embed/call_gate.h"
+#include "engine/store/store.h"
+#include "strata/db.h"
+#include "strata/sources.h"
+
+// Db's History, Changes and GetStats on a store, for the writable and the
+// read-only Db. The caller holds a Call.
+namespace strata::embed {
+
+StatusOr<std::vector<WatchedChange>> ReadHistory(const engine::Store& store,
+                                                 std::string_view key,
+                                                 const HistoryOptions& options);
+
+// The revisions that `options` ask for, if `store` still has them.
+StatusOr<api::RevisionSpan> ReadableSpan(const engine::Store& store,
+                                         const ChangesOptions& options);
+// `store` must exist until `calls` is closed or the source is destroyed.
+std::unique_ptr<ChangeSource> NewStoredChanges(std::shared_ptr<CallGate> calls,
+                                               const engine::Store* store,
+                                               api::RevisionSpan span,
+                                               const ChangesOptions& options);
+
+DbStats StatsOf(const engine::Store& store);
+
+}  // namespace strata::embed
+
+#endif  // STRATA_DB_EMBED_STORE_READS_H_

@@ -1,0 +1,111 @@
+#include "db/embed/write_gate.h"
+
+#include "base/check.h"
+#include "base/host/fault_domain.h"
+#include "base/limits.h"
+#include "db/embed/call_gate.h"
+
+namespace strata::embed {
+namespace {
+
+// So the queue of proposals, which has room for twice as many, refuses nobody:
+// the store's own, such as the ends of leases, are in it too.
+constexpr uint64_t kCallersMax = limits::kMaxPendingProposals / 2;
+constexpr uint64_t kCallersBytesMax = limits::kMaxPendingProposalBytes / 2;
+
+static_assert(limits::kMaxPendingRevokes + kCallersMax <
+              limits::kMaxPendingProposals);
+
+// Space may be made; what else a disk tells is for good.
+bool MayPass(const Status& failure) {
+  return failure.code() == Code::kResourceExhausted;
+}
+
+}  // namespace
+
+void WriteGate::Open(engine::Store* store) {
+  MutexLock lock(&mutex_);
+  store_ = store;
+}
+
+bool WriteGate::IsFull() const {
+  return callers_ >= kCallersMax || bytes_ >= kCallersBytesMax ||
+         bytes_ + store_->memtable_bytes() >= max_bytes_;
+}
+
+Status WriteGate::Enter(uint64_t bytes, bool may_wait) {
+  MutexLock lock(&mutex_);
+  if (store_ == nullptr) return StoreClosedError();
+  if (!failure_.ok() && !MayPass(failure_)) return failure_;
+  if (may_wait && IsFull()) {
+    ++waiting_;
+    Status waited;
+    try {
+      waited = Wait();
+    } catch (const std::exception& exception) {
+      waited = ExceptionError(exception);
+    }
+    --waiting_;
+    // Close waits for this thread to be done with the gate.
+    if (store_ == nullptr) changed_.NotifyAll();
+    RETURN_IF_ERROR(waited);
+  }
+  ++callers_;
+  bytes_ += bytes;
+  return Status::Ok();
+}
+
+bool WriteGate::IsClear(uint64_t memtable_bytes) {
+  const MutexLock lock(&mutex_);
+  return store_ != nullptr && (failure_.ok() || MayPass(failure_)) &&
+         callers_ == 0 && memtable_bytes < max_bytes_;
+}
+
+Status WriteGate::Wait() {
+  const uint64_t failures = failures_;
+  do {
+    if (!asked_) {
+      // It would write by itself, but maybe much later.
+      asked_ = true;
+      const auto tried = [this](const Status& status) {
+        {
+          MutexLock flushed(&mutex_);
+          asked_ = false;
+        }
+        // Unavailable: a snapshot has replaced the store, and its memtable.
+        Tried(status.code() == Code::kUnavailable ? Status::Ok() : status);
+      };
+      FaultDomain::Critical([&, store = store_] { store->Flush(tried); });
+    }
+    FaultDomain::Wait(&changed_, &mutex_);
+    if (store_ == nullptr) return StoreClosedError();
+    if (failures_ != failures) return failure_;
+  } while (IsFull());
+  return Status::Ok();
+}
+
+void WriteGate::Leave(uint64_t bytes) {
+  MutexLock lock(&mutex_);
+  --callers_;
+  bytes_ -= bytes;
+  // What was theirs is in the memtable now, so mostly there is no more room.
+  if (store_ == nullptr || (waiting_ > 0 && !IsFull())) changed_.NotifyAll();
+}
+
+void WriteGate::Tried(const Status& status) {
+  MutexLock lock(&mutex_);
+  if (!status.ok()) {
+    ++failures_;
+    if (failure_.ok() || MayPass(failure_)) failure_ = status;
+  }
+  if (waiting_ > 0) changed_.NotifyAll();
+}
+
+void WriteGate::Close() {
+  MutexLock lock(&mutex_);
+  store_ = nullptr;
+  changed_.NotifyAll();
+  while (callers_ > 0 || waiting_ > 0) changed_.Wait(&mutex_);
+}
+
+}  // namespace strata::embed

@@ -1,0 +1,34 @@
+#include "db/embed/write_limits.h"
+
+#include <string>
+
+#include "server/errors.h"
+#include "server/state/validate.h"
+
+namespace strata::embed {
+
+Status NameLimit(const Status& error,
+                 const etcdserverpb::InternalRaftRequest& request,
+                 const DbOptions& options) {
+  if (error == errors::RequestTooLarge()) {
+    return error.WithHint("it has " + std::to_string(request.ByteSizeLong()) +
+                          " bytes, and DbOptions::max_request_bytes is " +
+                          std::to_string(options.max_request_bytes) +
+                          "; raise the option, or write less at a time");
+  }
+  if (error == errors::TooManyOps()) {
+    return error.WithHint("DbOptions::max_txn_ops is " +
+                          std::to_string(options.max_txn_ops) +
+                          ", and transactions nest at most " +
+                          std::to_string(server::kMaxTxnDepth) +
+                          " deep; raise the option, or write less at a time");
+  }
+  if (error == errors::NoSpace()) {
+    return error.WithHint(
+        "the store has reached DbOptions::quota_bytes, or its disk is full; "
+        "delete keys and compact, or raise the option");
+  }
+  return error;
+}
+
+}  // namespace strata::embed

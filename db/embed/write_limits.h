@@ -1,0 +1,18 @@
+#ifndef STRATA_DB_EMBED_WRITE_LIMITS_H_
+#define STRATA_DB_EMBED_WRITE_LIMITS_H_
+
+#include "base/status.h"
+#include "proto/raft_internal.pb.h"
+#include "strata/options.h"
+
+namespace strata::embed {
+
+// If `error` is etcd's error for an exceeded limit, adds a hint that names the
+// limit and the option that sets it. Returns any other error unchanged.
+Status NameLimit(const Status& error,
+                 const etcdserverpb::InternalRaftRequest& request,
+                 const DbOptions& options);
+
+}  // namespace strata::embed
+
+#endif  // STRATA_DB_EMBED_WRITE_LIMITS_H_

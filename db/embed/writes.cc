@@ -1,0 +1,317 @@
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <variant>
+
+#include "base/host/memory_reserve.h"
+#include "db/batch_txn.h"
+#include "db/embed/node_db.h"
+#include "db/embed/write_limits.h"
+#include "db/txn_shape.h"
+#include "engine/errors.h"
+#include "server/node/quota_room.h"
+#include "server/state/convert.h"
+#include "server/state/quota.h"
+#include "server/state/validate.h"
+
+namespace strata::embed {
+
+using etcdserverpb::InternalRaftRequest;
+
+namespace {
+
+// How long a write that exceeds the quota waits for a compaction in progress.
+constexpr Duration kCompactionWait = std::chrono::seconds(5);
+constexpr int kCompactionRounds = 8;
+
+// The log, the memtable and the flush each copy a request.
+constexpr uint64_t kCopiesOfRequest = 4;
+
+constexpr int kAuthAttempts = 10;
+
+bool DeletesRange(const Op& op) {
+  const auto* const erase = std::get_if<DeleteRangeRequest>(&op);
+  return erase != nullptr && !erase->range.single();
+}
+
+}  // namespace
+
+// Concurrent writes are proposed instead, so that they share a sync.
+std::optional<StatusOr<server::PlainWrite::Result>> NodeDb::WriteNow(
+    const server::PlainWrite& write, std::optional<bool> sync) {
+  std::optional<StatusOr<server::PlainWrite::Result>> result;
+  if (replicated_ || !write.is_plain()) return result;
+  const engine::Store* const store = node_->store();
+  const uint64_t memtable_bytes = store->memtable_bytes();
+  const server::QuotaRoom quota(options_.quota_bytes, store);
+  if (write.quota_cost() < quota.Left(memtable_bytes) &&
+      gate_.IsClear(memtable_bytes)) {
+    loop_->RunIfIdle([&] { result = node_->WriteNow(write, sync); });
+  }
+  return result;
+}
+
+StatusOr<server::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
+                                            std::optional<bool> sync) {
+  RETURN_IF_ERROR(CheckQuota(*request));
+  StatusOr<server::ApplyResult> result = Propose(request, sync);
+  if (result.ok() || result.status() != errors::NoSpace()) return result;
+  // The request fits, so the alarm is outdated: a server, a client or an
+  // earlier release has left it.
+  RETURN_IF_ERROR(ClearSpaceAlarms());
+  return Propose(request, sync);
+}
+
+void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
+  const Call call(calls_.get());
+  // The quota is checked here, so an alarm is outdated.
+  Status admitted = call.refused() ? StoreClosedError() : ClearSpaceAlarms();
+  uint64_t bytes = 0;
+  for (GroupedWrite& write : writes) {
+    write.status = admitted.ok() ? CheckQuota(*write.request) : admitted;
+    if (!write.status.ok()) continue;
+    node_->auth()->NameRoot(write.request);
+    bytes += write.request->ByteSizeLong();
+  }
+  const uint64_t needed = kCopiesOfRequest * bytes;
+  admitted = needed > kMemoryReserveBytes && !HasMemoryFor(needed)
+                 ? OutOfMemoryError()
+                 : gate_.Enter(bytes, /*may_wait=*/true);
+  size_t pending = 0;
+  for (GroupedWrite& write : writes) {
+    if (write.status.ok()) write.status = admitted;
+    if (write.status.ok()) ++pending;
+  }
+  if (!admitted.ok()) return;
+  const WriteGate::Entered entered{&gate_, bytes};
+  bool done = pending == 0;
+  const auto propose = [&] {
+    for (GroupedWrite& write : writes) {
+      if (!write.status.ok()) continue;
+      node_->ProposeWithSync(
+          write.request, write.sync,
+          [&](const StatusOr<server::ApplyResult>& result) {
+            write.status = result.status();
+            if (result.ok() && write.request->has_compaction()) {
+              compacting_ = write.request->compaction().revision();
+            }
+            done = --pending == 0;
+          });
+    }
+  };
+  // On the loop, so that the replies come one at a time.
+  if (!done) loop_->RunUntilDone(&done, [&] { loop_->Post(propose); });
+}
+
+Status NodeDb::ClearSpaceAlarms() {
+  if (node_->alarms().empty()) return Status::Ok();
+  const snapshot::Membership membership = node_->membership();
+  for (const server::AlarmRecord& alarm : node_->alarms()) {
+    if (alarm.type != etcdserverpb::NOSPACE) continue;
+    if (alarm.member != node_->member_id() &&
+        membership.members.contains(alarm.member)) {
+      continue;
+    }
+    InternalRaftRequest clear;
+    clear.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
+    clear.mutable_alarm()->set_memberid(alarm.member.value());
+    clear.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
+    RETURN_IF_ERROR(Propose(&clear).status());
+  }
+  return Status::Ok();
+}
+
+Status NodeDb::CheckQuota(const InternalRaftRequest& request) {
+  const uint64_t cost = server::QuotaCost(request);
+  const auto fits = [&] {
+    const engine::Store* const store = node_->store();
+    return cost < server::QuotaRoom(options_.quota_bytes, store)
+                      .Left(store->memtable_bytes());
+  };
+  if (cost == 0 || fits()) return Status::Ok();
+  // A request that could never be accepted says so, as in etcd.
+  if (request.ByteSizeLong() > options_.max_request_bytes) {
+    return errors::RequestTooLarge();
+  }
+  if (InCallback()) return errors::NoSpace();
+  // Other writers may take the space that a compaction has freed.
+  for (int round = 0; round < kCompactionRounds && !fits(); ++round) {
+    if (auto_compaction_ != nullptr) auto_compaction_->CompactNow();
+    int64_t revision = compacting_.load();
+    if (revision == 0) break;
+    const bool freed =
+        WhenCompacted(Revision(revision))->WaitFor(kCompactionWait);
+    compacting_.compare_exchange_strong(revision, 0);
+    if (!freed) break;
+  }
+  return fits() ? Status::Ok() : errors::NoSpace();
+}
+
+StatusOr<server::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
+                                              std::optional<bool> sync) {
+  // Whoever has the directory may do everything.
+  node_->auth()->NameRoot(request);
+  const uint64_t bytes = request->ByteSizeLong();
+  // A write that outgrows the reserve could be neither finished nor undone.
+  if (const uint64_t needed = kCopiesOfRequest * bytes;
+      needed > kMemoryReserveBytes && bytes <= options_.max_request_bytes &&
+      !HasMemoryFor(needed)) {
+    return OutOfMemoryError();
+  }
+  // The flusher cannot wait for itself, nor the log for the flusher.
+  const bool on_loop = loop_->InLoop();
+  RETURN_IF_ERROR(
+      gate_.Enter(bytes, /*may_wait=*/!on_loop && !flusher_->InLoop()));
+  const WriteGate::Entered entered{&gate_, bytes};
+  bool done = false;
+  StatusOr<server::ApplyResult> result = server::ApplyResult();
+  if (on_loop) {
+    result = WouldDeadlock("a write");
+  } else if (replicated_) {
+    result = ProposeReplicated(*request, sync);
+  } else {
+    // The caller's thread does the work if no other does.
+    loop_->RunUntilDone(&done, [&] {
+      node_->ProposeWithSync(request, sync,
+                             [&](StatusOr<server::ApplyResult> reply) {
+                               result = std::move(reply);
+                               done = true;
+                             });
+    });
+  }
+  return result;
+}
+
+StatusOr<server::ApplyResult> NodeDb::ProposeReplicated(
+    const InternalRaftRequest& request, std::optional<bool> sync) {
+  for (int attempt = 1;; ++attempt) {
+    // The node borrows the request until it replies, which may be after Close
+    // has ended this call.
+    const auto copy = std::make_shared<InternalRaftRequest>(request);
+    node_->auth()->NameRoot(copy.get());
+    auto result =
+        Await<StatusOr<server::ApplyResult>>("a write", [&](auto reply) {
+          node_->ProposeWithSync(
+              copy.get(), sync,
+              [copy, reply](StatusOr<server::ApplyResult> applied) {
+                reply(std::move(applied));
+              });
+        });
+    // An earlier entry had changed the users, so the request had no effect. The
+    // node has applied that entry by now.
+    const bool outdated =
+        !result.ok() && (result.status() == errors::UserEmpty() ||
+                         result.status() == errors::AuthOldRevision());
+    if (!outdated || attempt == kAuthAttempts) return result;
+  }
+}
+
+template <typename Result>
+StatusOr<Result> NodeDb::WriteFor(InternalRaftRequest* request) {
+  StatusOr<server::ApplyResult> applied = Write(request);
+  if (!applied.ok()) {
+    return NameLimit(applied.status(), *request, options_);
+  }
+  Result& result = std::get<Result>(*applied);
+  OwnBytes(&result);
+  return std::move(result);
+}
+
+StatusOr<PutResult> NodeDb::Put(const PutRequest& request) {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  if (const auto written = WriteNow(server::PlainWrite(request))) {
+    if (!written->ok()) return written->status();
+    return PutResult{.revision = (*written)->revision, .prev = {}};
+  }
+  ReusedRequest proposal(&put_request_);
+  server::ToProto(request, proposal->mutable_put());
+  RETURN_IF_ERROR(server::CheckPut(proposal->put()));
+  StatusOr<PutResult> result = WriteFor<PutResult>(proposal.get());
+  if (result.ok()) proposal.Keep();
+  return result;
+}
+
+StatusOr<DeleteRangeResult> NodeDb::DeleteRange(
+    const DeleteRangeRequest& request) {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  if (const auto written = WriteNow(server::PlainWrite(request))) {
+    if (!written->ok()) return written->status();
+    return DeleteRangeResult{.revision = (*written)->revision,
+                             .deleted = (*written)->deleted,
+                             .prev = {}};
+  }
+  InternalRaftRequest proposal;
+  server::ToProto(request, proposal.mutable_delete_range());
+  RETURN_IF_ERROR(server::CheckDeleteRange(proposal.delete_range()));
+  return WriteFor<DeleteRangeResult>(&proposal);
+}
+
+Status NodeDb::Encode(const TxnRequest& txn,
+                      InternalRaftRequest* proposal) const {
+  server::ToProto(txn, proposal->mutable_txn());
+  const uint64_t max_ops = std::min<uint64_t>(options_.max_txn_ops, INT64_MAX);
+  return server::CheckTxn(proposal->txn(), static_cast<int64_t>(max_ops));
+}
+
+StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(CheckTxnShape(request));
+  ReusedRequest proposal(&txn_request_);
+  if (const Status valid = Encode(request, proposal.get()); !valid.ok()) {
+    return NameLimit(valid, *proposal.get(), options_);
+  }
+  StatusOr<TxnResult> result = WriteFor<TxnResult>(proposal.get());
+  if (result.ok()) proposal.Keep();
+  return result;
+}
+
+StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
+                                    const WriteOptions& options) {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  if (batch.empty() && !options.sync.value_or(false)) {
+    RETURN_IF_ERROR(BeforeRead());
+    return WriteResult{.revision = node_->store()->revision()};
+  }
+  const TxnRequest txn = api::TxnOf(batch);
+  if (const auto written = WriteNow(
+          server::PlainWrite(txn, options_.max_txn_ops), options.sync)) {
+    if (!written->ok()) return written->status();
+    return WriteResult{.revision = (*written)->revision};
+  }
+  ReusedRequest proposal(&txn_request_);
+  // Most batches are valid transactions as they are. The check finds every
+  // overlap, except with some deleted ranges.
+  if (std::ranges::any_of(txn.success, DeletesRange) ||
+      !Encode(txn, proposal.get()).ok()) {
+    Status valid = Encode(api::TxnOf(batch.WithoutOverlaps()), proposal.get());
+    // The parts into which a deleted range was split count as one operation.
+    if (valid == errors::TooManyOps() && batch.size() <= options_.max_txn_ops) {
+      valid = server::CheckTxn(proposal->txn(), INT64_MAX);
+    }
+    if (!valid.ok()) return NameLimit(valid, *proposal.get(), options_);
+  }
+  const auto applied = Write(proposal.get(), options.sync);
+  if (!applied.ok()) {
+    return NameLimit(applied.status(), *proposal.get(), options_);
+  }
+  proposal.Keep();
+  return WriteResult{.revision = std::get<TxnResult>(*applied).revision};
+}
+
+Status NodeDb::Compact(Revision revision) {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  InternalRaftRequest proposal;
+  proposal.mutable_compaction()->set_revision(revision.value());
+  RETURN_IF_ERROR(Write(&proposal).status());
+  compacting_ = node_->store()->compact_revision().value();
+  return Status::Ok();
+}
+
+}  // namespace strata::embed

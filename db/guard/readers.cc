@@ -1,0 +1,183 @@
+#include "db/guard/readers.h"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "db/guard/call.h"
+#include "strata/sources.h"
+
+namespace strata::api {
+namespace {
+
+// A waiting watch learns this often whether its store has failed.
+constexpr Duration kWatchSlice = std::chrono::milliseconds(500);
+
+std::shared_ptr<FaultDomain> ShareCurrentDomain() {
+  return FaultDomain::Current()->shared_from_this();
+}
+
+class GuardedPageReader final : public PageReader {
+ public:
+  GuardedPageReader(FaultDomain* domain, const ViewSource* view, bool keys_only)
+      : domain_(domain), view_(view), keys_only_(keys_only) {}
+  ~GuardedPageReader() override { Dispose(domain_, std::move(reader_)); }
+
+  Status Read(const Request& request, Page* page) override {
+    return RunCall(domain_, CallKind::kGet, [&] {
+      if (reader_ == nullptr) reader_ = view_->NewPageReader(keys_only_);
+      return reader_->Read(request, page);
+    });
+  }
+
+ private:
+  FaultDomain* const domain_;
+  const ViewSource* const view_;
+  const bool keys_only_;
+  std::unique_ptr<PageReader> reader_;
+};
+
+class GuardedView final : public ViewSource {
+ public:
+  explicit GuardedView(std::shared_ptr<const ViewSource> view)
+      : view_(std::move(view)) {}
+  ~GuardedView() override { Dispose(domain_.get(), std::move(view_)); }
+
+  Revision revision() const override { return view_->revision(); }
+  StatusOr<RangeResult> Range(const RangeRequest& request) const override {
+    return RunCall(domain_.get(), CallKind::kGet,
+                   [&] { return view_->Range(request); });
+  }
+  std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override {
+    return std::make_unique<GuardedPageReader>(domain_.get(), view_.get(),
+                                               keys_only);
+  }
+
+ private:
+  const std::shared_ptr<FaultDomain> domain_ = ShareCurrentDomain();
+  std::shared_ptr<const ViewSource> view_;
+};
+
+// One change at a time, so that nothing is read ahead of the program.
+class GuardedChanges final : public ChangeSource {
+ public:
+  explicit GuardedChanges(ChangeIterator changes)
+      : changes_(std::make_unique<ChangeIterator>(std::move(changes))) {}
+  ~GuardedChanges() override { Dispose(domain_.get(), std::move(changes_)); }
+
+  StatusOr<std::vector<WatchedChange>> Read() override {
+    return RunCall(domain_.get(), CallKind::kGet, [this] { return ReadOne(); });
+  }
+
+ private:
+  StatusOr<std::vector<WatchedChange>> ReadOne() {
+    if (std::exchange(started_, true)) changes_->Next();
+    RETURN_IF_ERROR(changes_->status());
+    return std::vector<WatchedChange>(changes_->Valid() ? 1 : 0, **changes_);
+  }
+
+  const std::shared_ptr<FaultDomain> domain_ = ShareCurrentDomain();
+  std::unique_ptr<ChangeIterator> changes_;
+  bool started_ = false;
+};
+
+// Calls a function once, for the first of several causes. Thread-safe.
+class ReadyCall {
+ public:
+  void Set(std::function<void()> function) {
+    const MutexLock lock(&mutex_);
+    function_.swap(function);
+  }
+  void Run() {
+    const MutexLock lock(&mutex_);
+    if (function_ != nullptr) std::exchange(function_, nullptr)();
+  }
+
+ private:
+  Mutex mutex_;
+  std::function<void()> function_ GUARDED_BY(mutex_);
+};
+
+class GuardedWatch final : public WatchReader {
+ public:
+  explicit GuardedWatch(std::unique_ptr<WatchReader> reader)
+      : reader_(std::move(reader)) {}
+  ~GuardedWatch() override {
+    const MutexLock lock(&stop_mutex_);
+    if (domain_->inherited()) Leak(std::move(enrollment_));
+    Dispose(domain_.get(), std::move(reader_));
+  }
+
+  StatusOr<std::optional<WatchedChanges>> Next(Duration timeout) override {
+    for (; !stopped_; timeout -= kWatchSlice) {
+      if (ended_by_shortage_) return OutOfMemoryError();
+      auto next = RunCall(domain_.get(), CallKind::kRead, [&] {
+        return reader_->Next(std::min(timeout, kWatchSlice));
+      });
+      // Changes may have been taken and lost, so the watch must not continue.
+      ended_by_shortage_ =
+          !next.ok() && !domain_->failed() && IsShortage(next.status());
+      if (!next.ok() || next->has_value() || timeout <= kWatchSlice)
+        return next;
+    }
+    return std::optional<WatchedChanges>();
+  }
+  Revision compact_revision() const override {
+    return domain_->inherited() ? Revision() : reader_->compact_revision();
+  }
+  void Stop() override {
+    // Next may return as soon as the flag is set, and its thread destroy this.
+    const MutexLock lock(&stop_mutex_);
+    stopped_ = true;
+    if (!domain_->inherited() && !domain_->broken()) reader_->Stop();
+  }
+  // The threads of a broken domain notify no reader, so the domain does.
+  bool NotifyWhenReady(const std::function<void()>& on_ready) override {
+    const auto armed = RunCall(domain_.get(), CallKind::kRead, [&] {
+      const auto run = [ready = ready_] { ready->Run(); };
+      if (enrollment_ == nullptr) {
+        enrollment_ = std::make_unique<FaultDomain::Enrollment>(run);
+      }
+      ready_->Set(on_ready);
+      return StatusOr<bool>(reader_->NotifyWhenReady(run));
+    });
+    return armed.ok() && *armed;
+  }
+
+ private:
+  const std::shared_ptr<FaultDomain> domain_ = ShareCurrentDomain();
+  std::unique_ptr<WatchReader> reader_;
+  // Shared with the store's threads.
+  const std::shared_ptr<ReadyCall> ready_ = std::make_shared<ReadyCall>();
+  std::unique_ptr<FaultDomain::Enrollment> enrollment_;
+  bool ended_by_shortage_ = false;
+  std::atomic<bool> stopped_ = false;
+  Mutex stop_mutex_;
+};
+
+}  // namespace
+
+StatusOr<ReadView> GuardView(const StatusOr<ReadView>& view) {
+  RETURN_IF_ERROR(view.status());
+  return ReadView(std::make_shared<GuardedView>(view->source()));
+}
+
+ChangeIterator GuardChanges(ChangeIterator changes) {
+  if (!changes.status().ok() && !FaultDomain::Current()->remote()) {
+    return ChangeIterator(changes.status().AsEmbedded());
+  }
+  if (!changes.Valid()) return changes;
+  const Revision until = changes.until();
+  return {std::make_unique<GuardedChanges>(std::move(changes)), until};
+}
+
+StatusOr<std::unique_ptr<WatchReader>> GuardWatch(
+    StatusOr<std::unique_ptr<WatchReader>> reader) {
+  RETURN_IF_ERROR(reader.status());
+  return std::make_unique<GuardedWatch>(*std::move(reader));
+}
+
+}  // namespace strata::api

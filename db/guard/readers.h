@@ -1,0 +1,20 @@
+#ifndef STRATA_DB_GUARD_READERS_H_
+#define STRATA_DB_GUARD_READERS_H_
+
+#include <memory>
+
+#include "strata/db.h"
+
+// These wrap what a call returns, so that its own calls go through RunCall too.
+// If the store is reopened, they return errors.
+// REQUIRES: called inside RunCall
+namespace strata::api {
+
+StatusOr<ReadView> GuardView(const StatusOr<ReadView>& view);
+ChangeIterator GuardChanges(ChangeIterator changes);
+StatusOr<std::unique_ptr<WatchReader>> GuardWatch(
+    StatusOr<std::unique_ptr<WatchReader>> reader);
+
+}  // namespace strata::api
+
+#endif  // STRATA_DB_GUARD_READERS_H_

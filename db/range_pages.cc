@@ -1,0 +1,135 @@
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/status.h"
+#include "db/key_bounds.h"
+#include "engine/key_value.h"
+#include "strata/sources.h"
+
+namespace strata {
+namespace {
+
+// A server limits a response by keys, not by bytes, so the number of keys is
+// estimated from the previous page. It starts small, because each value may be
+// large, and grows gradually.
+constexpr uint64_t kPageBytes = 1 << 20;
+constexpr int64_t kFirstPageKeys = 16;
+constexpr int64_t kPageKeysMax = 4096;
+constexpr int64_t kPageGrowthMax = 8;
+
+// A reverse scan splits its range after this many pages.
+constexpr int kPagesBeforeSplit = 2;
+constexpr size_t kSplitKeysMax = 1024;
+
+// Reads pages with ViewSource::Range.
+//
+// etcd answers a descending Range by loading and sorting the whole range,
+// whatever the limit, which would make a reverse scan quadratic. So a long
+// reverse scan first reads the keys in ascending order and remembers a few of
+// them. Each page then sorts only the keys after the nearest split key.
+class RangePageReader : public PageReader {
+ public:
+  RangePageReader(const ViewSource* source, bool keys_only)
+      : source_(source), keys_only_(keys_only) {}
+
+  Status Read(const Request& request, Page* page) override {
+    if (!request.continues) {
+      limit_ = kFirstPageKeys;
+      pages_ = 0;
+      splits_.clear();
+    }
+    api::KeyBounds bounds{std::string(request.begin), std::string(request.end)};
+    if (request.reverse) RETURN_IF_ERROR(Narrow(&bounds));
+    ASSIGN_OR_RETURN(
+        result_,
+        source_->Range({.range = bounds.range(),
+                        .limit = limit_,
+                        .revision = source_->revision(),
+                        .sort_order = request.reverse ? SortOrder::kDescend
+                                                      : SortOrder::kNone,
+                        .keys_only = keys_only_,
+                        .uncounted = !request.reverse,
+                        .max_bytes = kPageBytes}));
+    ++pages_;
+    page->more = result_.more || bounds.begin != request.begin;
+    return Fill(page);
+  }
+
+ private:
+  Status Fill(Page* page) {
+    if (result_.kvs.empty()) return Status::Ok();
+    if (result_.pin == nullptr) KeepBytes();
+    uint64_t bytes = 0;
+    for (const std::string_view encoded : result_.kvs) {
+      ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(encoded));
+      page->kvs.push_back(kv);
+      bytes += encoded.size();
+    }
+    const uint64_t fitting = kPageBytes / (bytes / page->kvs.size() + 1);
+    limit_ =
+        std::clamp<int64_t>(static_cast<int64_t>(fitting), 1,
+                            std::min(kPageKeysMax, limit_ * kPageGrowthMax));
+    return Status::Ok();
+  }
+
+  // A subclass of Db may return views into memory that its next call reuses.
+  void KeepBytes() {
+    const auto copies = std::make_shared<const std::vector<std::string>>(
+        result_.kvs.begin(), result_.kvs.end());
+    result_.kvs.assign(copies->begin(), copies->end());
+    result_.pin = copies;
+  }
+
+  // Raises bounds->begin to the nearest split key.
+  Status Narrow(api::KeyBounds* bounds) {
+    while (!splits_.empty() && splits_.back() >= bounds->end) {
+      splits_.pop_back();
+    }
+    if (!splits_.empty()) bounds->begin = splits_.back();
+    if (pages_ < kPagesBeforeSplit || !result_.more ||
+        result_.count <= 2 * kPageKeysMax) {
+      return Status::Ok();
+    }
+    RETURN_IF_ERROR(Split(*bounds, result_.count));
+    if (!splits_.empty()) bounds->begin = splits_.back();
+    return Status::Ok();
+  }
+
+  // Appends evenly spaced keys of `bounds`, which has at most `count` keys.
+  Status Split(api::KeyBounds bounds, int64_t count) {
+    const int64_t stride = count / kPageKeysMax / kSplitKeysMax + 1;
+    for (int64_t read = 1;; ++read) {
+      ASSIGN_OR_RETURN(const RangeResult keys,
+                       source_->Range({.range = bounds.range(),
+                                       .limit = kPageKeysMax,
+                                       .revision = source_->revision(),
+                                       .keys_only = true,
+                                       .uncounted = true}));
+      if (!keys.more || keys.kvs.empty()) return Status::Ok();
+      ASSIGN_OR_RETURN(const KeyValue last,
+                       engine::DecodeKeyValue(keys.kvs.back()));
+      if (read % stride == 0) splits_.emplace_back(last.key);
+      bounds.begin = api::KeyAfter(last.key);
+    }
+  }
+
+  const ViewSource* const source_;
+  const bool keys_only_;
+  RangeResult result_;  // owns the bytes of the page
+  int64_t limit_ = kFirstPageKeys;
+  int64_t pages_ = 0;                // since the last seek
+  std::vector<std::string> splits_;  // existing keys, ascending
+};
+
+}  // namespace
+
+std::unique_ptr<PageReader> ViewSource::NewPageReader(bool keys_only) const {
+  return std::make_unique<RangePageReader>(this, keys_only);
+}
+
+}  // namespace strata

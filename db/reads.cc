@@ -1,0 +1,175 @@
+#include "db/reads.h"
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/shortage.h"
+#include "db/key_bounds.h"
+#include "engine/errors.h"
+#include "engine/key_value.h"
+#include "strata/sources.h"
+
+// Db's default reads, and ReadView.
+namespace strata {
+namespace api {
+
+StatusOr<std::optional<Record>> FirstRecord(RangeResult result) {
+  if (result.kvs.empty()) return std::optional<Record>();
+  ASSIGN_OR_RETURN(const KeyValue kv,
+                   engine::DecodeKeyValue(result.kvs.front()));
+  // A subclass of Db may set no pin.
+  if (result.pin == nullptr) return std::optional<Record>(Record::Copy(kv));
+  return std::optional<Record>(std::in_place, kv, std::move(result.pin));
+}
+
+Status CheckReadable(const Db& db, std::string_view key, Revision revision) {
+  return db
+      .Range({.range = {.key = key}, .revision = revision, .count_only = true})
+      .status();
+}
+
+StatusOr<Revision> FindOldestRevision(const Db& db, std::string_view key,
+                                      Revision newest) {
+  Revision low(1);
+  // The first probe settles the common case of no compaction.
+  for (Revision probe = low; low < newest; probe = low + (newest - low) / 2) {
+    const Status status = CheckReadable(db, key, probe);
+    if (status.ok()) {
+      newest = probe;
+    } else if (status == errors::Compacted()) {
+      low = probe + 1;
+    } else {
+      return status;
+    }
+  }
+  return newest;
+}
+
+}  // namespace api
+
+namespace {
+
+// Reads a Db at a fixed revision, without holding that revision.
+class UnpinnedView : public ViewSource {
+ public:
+  UnpinnedView(api::WeakDb db, Revision revision)
+      : db_(std::move(db)), revision_(revision) {}
+
+  Revision revision() const override { return revision_; }
+  StatusOr<RangeResult> Range(const RangeRequest& request) const override {
+    ASSIGN_OR_RETURN(const Db* const db, db_.Get());
+    return db->Range(request);
+  }
+
+ private:
+  const api::WeakDb db_;
+  const Revision revision_;
+};
+
+}  // namespace
+
+// NOLINTNEXTLINE(google-default-arguments): see db.h
+StatusOr<std::optional<Record>> Db::Get(std::string_view key,
+                                        Revision revision) {
+  ASSIGN_OR_RETURN(RangeResult result,
+                   Range({.range = {.key = key}, .revision = revision}));
+  return api::FirstRecord(std::move(result));
+}
+
+// NOLINTNEXTLINE(google-default-arguments): see db.h
+StatusOr<ReadView> Db::NewView(Revision revision) const {
+  if (revision <= Revision()) {
+    ASSIGN_OR_RETURN(revision, CurrentRevision());
+  } else {
+    // A user who may not read this key learns of a bad revision on first use.
+    const Status status = api::CheckReadable(*this, api::kZeroKey, revision);
+    if (status.code() != Code::kPermissionDenied) RETURN_IF_ERROR(status);
+  }
+  return ReadView(std::make_shared<UnpinnedView>(
+      api::WeakDb{this, lifetime_.token}, revision));
+}
+
+Iterator Db::NewIterator(const IteratorOptions& options) const try {
+  const StatusOr<ReadView> view = NewView(options.revision);
+  return view.ok() ? view->NewIterator(options) : Iterator(view.status());
+} catch (const std::bad_alloc&) {
+  return Iterator(OutOfMemoryError());
+}
+
+StatusOr<ArchiveStatus> Db::GetArchiveStatus() const {
+  return FailedPreconditionError(
+      "this Db has no archive; open the store with DbOptions::archive");
+}
+
+Status Db::WaitArchived(Revision /*revision*/, Duration /*timeout*/) {
+  return Db::GetArchiveStatus().status();
+}
+
+StatusOr<Revision> Db::CurrentRevision() const {
+  ASSIGN_OR_RETURN(
+      const RangeResult result,
+      Range({.range = {.key = api::kZeroKey}, .count_only = true}));
+  return result.revision;
+}
+
+StatusOr<std::vector<LeaseId>> Db::ListLeases() const {
+  std::vector<LeaseId> leases = Leases();
+  // Leases() hides errors; a read reveals a closed or unreachable store.
+  if (leases.empty()) RETURN_IF_ERROR(CurrentRevision().status());
+  return leases;
+}
+
+StatusOr<DbStats> Db::GetStats() const {
+  ASSIGN_OR_RETURN(
+      const RangeResult all,
+      Range({.range = {api::kZeroKey, api::kZeroKey}, .count_only = true}));
+  ASSIGN_OR_RETURN(const Revision oldest,
+                   api::FindOldestRevision(*this, api::kZeroKey, all.revision));
+  ASSIGN_OR_RETURN(const std::vector<LeaseId> leases, ListLeases());
+  return DbStats{.revision = all.revision,
+                 .oldest_revision = oldest,
+                 .keys = all.count,
+                 .leases = static_cast<int64_t>(leases.size())};
+}
+
+Revision ReadView::revision() const {
+  return source_ != nullptr ? source_->revision() : Revision();
+}
+
+Status ReadView::CheckRevision(Revision requested) const {
+  if (source_ == nullptr) {
+    return FailedPreconditionError("the view has been moved from");
+  }
+  if (requested <= Revision() || requested == revision()) return Status::Ok();
+  return InvalidArgumentError(
+      "a view of revision " + std::to_string(revision().value()) +
+      " cannot read revision " + std::to_string(requested.value()));
+}
+
+StatusOr<std::optional<Record>> ReadView::Get(std::string_view key) const try {
+  ASSIGN_OR_RETURN(RangeResult result, Range({.range = {.key = key}}));
+  return api::FirstRecord(std::move(result));
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
+}
+
+StatusOr<RangeResult> ReadView::Range(const RangeRequest& request) const try {
+  RETURN_IF_ERROR(CheckRevision(request.revision));
+  RangeRequest fixed = request;
+  fixed.revision = revision();
+  StatusOr<RangeResult> result = source_->Range(fixed);
+  if (result.ok()) result->revision = fixed.revision;
+  return result;
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
+}
+
+Iterator ReadView::NewIterator(const IteratorOptions& options) const try {
+  Status status = CheckRevision(options.revision);
+  return status.ok() ? Iterator(source_, options) : Iterator(std::move(status));
+} catch (const std::bad_alloc&) {
+  return Iterator(OutOfMemoryError());
+}
+
+}  // namespace strata

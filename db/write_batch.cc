@@ -1,0 +1,176 @@
+#include "strata/write_batch.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <map>
+#include <string>
+#include <string_view>
+#include <unordered_set>
+#include <utility>
+#include <vector>
+
+#include "base/strings.h"
+#include "base/wire.h"
+#include "db/key_bounds.h"
+
+// The buffer is a sequence of protobuf fields. An operation is its lease and
+// its value or range end, if it has them, and then its key, in a field whose
+// number is the Kind.
+namespace strata {
+namespace {
+
+constexpr uint32_t kBatchValueField = 4;
+constexpr uint32_t kBatchEndField = 5;
+constexpr uint32_t kBatchLeaseField = 6;
+
+// A set of keys, as disjoint intervals.
+class KeyIntervals {
+ public:
+  // Adds `keys`, and returns the parts that were new, in ascending order.
+  std::vector<api::KeyBounds> Add(api::KeyBounds keys) {
+    std::vector<api::KeyBounds> added;
+    if (keys.empty()) return added;
+    auto it = ends_.upper_bound(keys.begin);
+    if (it != ends_.begin() && Before(keys.begin, std::prev(it)->second)) --it;
+    std::string from = keys.begin;  // empty once an interval has no end
+    for (; it != ends_.end() && Before(it->first, keys.end);
+         it = ends_.erase(it)) {
+      if (from < it->first) added.push_back({from, it->first});
+      keys.begin = std::min(keys.begin, it->first);
+      from = it->second;
+    }
+    if (!from.empty() && Before(from, keys.end)) {
+      added.push_back({from, keys.end});
+    } else {
+      keys.end = from;
+    }
+    ends_.emplace(std::move(keys.begin), std::move(keys.end));
+    return added;
+  }
+
+ private:
+  static bool Before(std::string_view key, std::string_view end) {
+    return end.empty() || key < end;
+  }
+
+  std::map<std::string, std::string> ends_;  // by begin; empty: no bound
+};
+
+api::KeyBounds KeysOf(const WriteBatch::Operation& op) {
+  if (op.end.empty()) return {std::string(op.key), api::KeyAfter(op.key)};
+  return {std::string(op.key),
+          std::string(op.end == api::kZeroKey ? "" : op.end)};
+}
+
+}  // namespace
+
+WriteBatch::WriteBatch(WriteBatch&& other) noexcept {
+  *this = std::move(other);
+}
+
+WriteBatch& WriteBatch::operator=(WriteBatch&& other) noexcept {
+  buffer_ = std::exchange(other.buffer_, {});
+  size_ = std::exchange(other.size_, 0);
+  return *this;
+}
+
+WriteBatch& WriteBatch::Put(std::string_view key, std::string_view value,
+                            LeaseId lease) {
+  Add({.kind = Kind::kPut, .key = key, .value = value, .lease = lease});
+  return *this;
+}
+
+WriteBatch& WriteBatch::Delete(std::string_view key) {
+  Add({.kind = Kind::kDelete, .key = key});
+  return *this;
+}
+
+WriteBatch& WriteBatch::DeleteRange(std::string_view begin,
+                                    std::string_view end) {
+  if (end.empty()) return Delete(begin);
+  Add({.kind = Kind::kDeleteRange, .key = begin, .end = end});
+  return *this;
+}
+
+WriteBatch& WriteBatch::DeletePrefix(std::string_view prefix) {
+  return DeleteRange(std::max(prefix, api::kZeroKey), PrefixEnd(prefix));
+}
+
+void WriteBatch::Clear() {
+  buffer_.clear();
+  size_ = 0;
+}
+
+void WriteBatch::Add(const Operation& op) {
+  if (op.lease != LeaseId()) {
+    wire::AppendInt(&buffer_, kBatchLeaseField, op.lease.value());
+  }
+  if (!op.value.empty()) {
+    wire::AppendBytes(&buffer_, kBatchValueField, op.value);
+  }
+  if (!op.end.empty()) wire::AppendBytes(&buffer_, kBatchEndField, op.end);
+  wire::AppendBytes(&buffer_, static_cast<uint32_t>(op.kind), op.key);
+  ++size_;
+}
+
+void WriteBatch::ForEach(
+    const std::function<void(const Operation&)>& visit) const {
+  if (visit == nullptr) return;
+  wire::Reader reader(buffer_);
+  wire::Field field;
+  Operation op;
+  while (reader.Next(&field)) {
+    if (field.number == kBatchValueField) {
+      op.value = field.bytes;
+    } else if (field.number == kBatchEndField) {
+      op.end = field.bytes;
+    } else if (field.number == kBatchLeaseField) {
+      op.lease = LeaseId(static_cast<int64_t>(field.varint));
+    } else {
+      op.kind = static_cast<Kind>(field.number);
+      op.key = field.bytes;
+      visit(op);
+      op = {};
+    }
+  }
+}
+
+// Goes through the operations from last to first, and keeps the part of each
+// that no later one covers.
+WriteBatch WriteBatch::WithoutOverlaps() const {
+  std::vector<Operation> all;
+  all.reserve(size_);
+  bool has_ranges = false;
+  ForEach([&](const Operation& op) {
+    all.push_back(op);
+    has_ranges |= op.kind == Kind::kDeleteRange;
+  });
+
+  WriteBatch reversed;
+  std::unordered_set<std::string_view> keys;  // faster than intervals
+  KeyIntervals intervals;
+  for (auto op = all.rbegin(); op != all.rend(); ++op) {
+    if (op->key.empty()) {
+      reversed.Add(*op);  // for the store to refuse
+    } else if (!has_ranges) {
+      if (keys.insert(op->key).second) reversed.Add(*op);
+    } else if (op->kind != Kind::kDeleteRange) {
+      if (!intervals.Add(KeysOf(*op)).empty()) reversed.Add(*op);
+    } else {
+      const std::vector<api::KeyBounds> parts = intervals.Add(KeysOf(*op));
+      for (auto part = parts.rbegin(); part != parts.rend(); ++part) {
+        reversed.DeleteRange(part->begin, part->range().end);
+      }
+    }
+  }
+
+  all.clear();
+  reversed.ForEach([&](const Operation& op) { all.push_back(op); });
+  WriteBatch result;
+  result.buffer_.reserve(reversed.bytes());
+  for (auto op = all.rbegin(); op != all.rend(); ++op) result.Add(*op);
+  return result;
+}
+
+}  // namespace strata

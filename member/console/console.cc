@@ -1,0 +1,160 @@
+#include "member/console/console.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/strings.h"
+#include "member/console/answer.h"
+#include "member/console/cluster_routes.h"
+#include "member/console/key_routes.h"
+#include "member/console/page.h"
+#include "member/console/prefix_route.h"
+#include "member/console/report_routes.h"
+#include "rpc/http/text.h"
+#include "server/auth/auth.h"
+
+namespace strata::console {
+namespace {
+
+// What of the other routes the page asks for.
+constexpr std::string_view kReads[] = {"/metrics", "/v3/kv/range", "/v3/watch",
+                                       "/v3/lease/timetolive",
+                                       "/v3/auth/authenticate"};
+// The same for its changes: each says what it expects to find.
+constexpr std::string_view kWrites[] = {"/v3/kv/txn", "/v3/lease/revoke"};
+
+rpc::HttpRoute Refusal(std::string path, uint64_t max_body_bytes,
+                       std::string_view why) {
+  return rpc::WholeBodyRoute(
+      std::move(path), max_body_bytes,
+      [why](const rpc::HttpRequest&, const std::string&,
+            const rpc::HttpReply& reply) { reply(rpc::TextError(403, why)); });
+}
+
+// Whether `origin` is "scheme://" followed by `hosts`, or by the first of them
+// after several proxies. "null" never is. An origin omits the default port.
+bool IsOriginOf(const std::string& origin, const std::string* hosts) {
+  const size_t scheme_end = origin.find("://");
+  if (hosts == nullptr || scheme_end == std::string::npos) return false;
+  const std::string host = Lower(Trimmed(hosts->substr(0, hosts->find(','))));
+  const std::string authority = Lower(origin.substr(scheme_end + 3));
+  return host == authority ||
+         host == authority + (origin.starts_with("https") ? ":443" : ":80");
+}
+
+// Browsers send Sec-Fetch-Site only to https and to localhost. Elsewhere they
+// send Origin with every request that can write or whose response a foreign
+// page could read. A page cannot set Host, and X-Forwarded-Host only after a
+// CORS preflight, which fails here.
+bool IsForeign(const rpc::HttpRequest& request) {
+  if (const std::string* const site = request.Find("Sec-Fetch-Site")) {
+    return *site != "same-origin" && *site != "none";
+  }
+  const std::string* const origin = request.Find("Origin");
+  return origin != nullptr && !IsOriginOf(*origin, request.Find("Host")) &&
+         !IsOriginOf(*origin, request.Find("X-Forwarded-Host"));
+}
+
+rpc::HttpRoute ForOwnPage(rpc::HttpRoute route) {
+  const auto refusal = std::make_shared<const rpc::HttpRoute>(
+      Refusal(route.path, route.max_body_bytes,
+              "only the console's own page may send requests here; behind a "
+              "proxy, forward Host or set X-Forwarded-Host, with the port "
+              "that the browser uses"));
+  route.open = [served = std::move(route.open), refusal](
+                   rpc::HttpRequest request,
+                   std::shared_ptr<rpc::HttpSink> sink) {
+    return IsForeign(request)
+               ? refusal->open(std::move(request), std::move(sink))
+               : served(std::move(request), std::move(sink));
+  };
+  return route;
+}
+
+// What the page has to know before it asks for anything else; for all.
+rpc::HttpResponse AnswerSession(
+    const ConsoleOptions& options,
+    const StatusOr<server::KeptCredentials>& credentials) {
+  const server::Auth* const auth = options.node->auth();
+  std::string user;
+  if (credentials.ok()) {
+    const StatusOr<server::Caller> caller = auth->Identify(credentials->view());
+    if (caller.ok()) user = caller->user;
+  }
+  return JsonAnswer({{"auth", auth->store().enabled()},
+                     {"user", user},
+                     {"writes", options.writes}});
+}
+
+// Java's HttpURLConnection also asks for HTML by default.
+bool IsBrowser(const rpc::HttpRequest& request) {
+  const std::string* const accepted = request.Find("Accept");
+  const std::string* const agent = request.Find("User-Agent");
+  return request.method == "GET" && accepted != nullptr &&
+         accepted->find("text/html") != std::string::npos &&
+         (agent == nullptr || !agent->starts_with("Java/"));
+}
+
+}  // namespace
+
+std::vector<rpc::HttpRoute> ConsoleRoutes(
+    const ConsoleOptions& options, const std::vector<rpc::HttpRoute>& served) {
+  std::vector<rpc::HttpRoute> routes;
+  const auto add = [&](std::string_view path, bool allowed) {
+    const rpc::HttpRoute* const route = rpc::FindRoute(served, path);
+    if (route == nullptr || route->path != path) return;
+    rpc::HttpRoute below = *route;
+    below.path = kConsolePath + std::string(path);
+    if (!allowed) {
+      below = Refusal(below.path, below.max_body_bytes,
+                      "the console is read-only; start stratad with "
+                      "--console-writes to allow changes");
+    }
+    routes.push_back(std::move(below));
+  };
+  for (const std::string_view path : kReads) add(path, true);
+  for (const std::string_view path : kWrites) add(path, options.writes);
+  routes.push_back(rpc::GetRoute(
+      "/console/session",
+      [options](const rpc::HttpRequest& request, const rpc::HttpReply& reply) {
+        AwaitCredentials(
+            options.node, request,
+            [options,
+             reply](const StatusOr<server::KeptCredentials>& credentials) {
+              reply(AnswerSession(options, credentials));
+            });
+      }));
+  std::ranges::move(KeyRoutes(options.node, options.worker),
+                    std::back_inserter(routes));
+  std::ranges::move(ClusterRoutes(options.node, options.worker, options.peers),
+                    std::back_inserter(routes));
+  std::ranges::move(
+      ReportRoutes(options.node, options.recorder, options.peer_client),
+      std::back_inserter(routes));
+  routes.push_back(PrefixRoute(options.node, options.worker));
+  for (rpc::HttpRoute& route : routes) route = ForOwnPage(std::move(route));
+  std::ranges::move(PageRoutes(), std::back_inserter(routes));
+  return routes;
+}
+
+rpc::HttpRoute RootRoute() {
+  return rpc::WholeBodyRoute(
+      "/", /*max_body_bytes=*/1 << 20,
+      [](const rpc::HttpRequest& request, const std::string&,
+         const rpc::HttpReply& reply) {
+        const bool is_root = request.path == "/";
+        if (!IsBrowser(request) || (!is_root && request.path != "/console/")) {
+          return reply(rpc::PageNotFound());
+        }
+        // Relative, so that it holds behind a proxy that adds a prefix.
+        reply({.status = 302,
+               .headers = {{"Location", is_root ? "console" : "../console"}}});
+      });
+}
+
+}  // namespace strata::console

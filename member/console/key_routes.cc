@@ -1,0 +1,246 @@
+#include "member/console/key_routes.h"
+
+#include <algorithm>
+#include <atomic>
+#include <charconv>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/base64.h"
+#include "base/limits.h"
+#include "base/strings.h"
+#include "member/console/answer.h"
+#include "member/console/key_level.h"
+#include "member/console/key_search.h"
+#include "rpc/gateway/codes.h"
+#include "server/load/read_pool.h"
+
+namespace strata::console {
+namespace {
+
+constexpr size_t kHistoryChanges = 50;
+
+// The largest request has a few keys in base64.
+constexpr uint64_t kMaxKeyBodyBytes =
+    2 * (limits::kMaxRequestBytes + limits::kGrpcOverheadBytes);
+
+// What is asked, with its numbers and bytes decoded. Fields that are missing
+// are empty.
+class Question {
+ public:
+  static StatusOr<Question> Parse(const std::string& body) {
+    Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
+    if (!json.is_object())
+      return InvalidArgumentError("the request is not a JSON object");
+    return Question(std::move(json));
+  }
+
+  StatusOr<std::string> Bytes(const char* name) const {
+    const std::string text = Text(name);
+    StatusOr<std::string> bytes = DecodeBase64(text);
+    if (bytes.ok()) return bytes;
+    return InvalidArgumentError(std::string(name) + " is not valid base64");
+  }
+  StatusOr<Revision> AtRevision() const {
+    const std::string text = Text("revision");
+    int64_t value = 0;
+    const char* const end = text.data() + text.size();
+    const auto [parsed, error] = std::from_chars(text.data(), end, value);
+    if (text.empty()) return Revision(0);
+    if (error == std::errc() && parsed == end) return Revision(value);
+    return InvalidArgumentError("revision is not a number");
+  }
+
+ private:
+  explicit Question(Json json) : json_(std::move(json)) {}
+
+  std::string Text(const char* name) const {
+    const auto found = json_.find(name);
+    return found != json_.end() && found->is_string()
+               ? found->get<std::string>()
+               : "";
+  }
+
+  Json json_;
+};
+
+std::string Text(Revision revision) { return std::to_string(revision.value()); }
+
+// What may be read, and the reading of it.
+struct Reading {
+  std::string key;
+  std::string end;  // empty: the one key
+  std::function<StatusOr<Json>()> read;
+};
+
+StatusOr<Reading> ForLevel(const Question& question,
+                           const engine::Store* store) {
+  KeyLevelRequest request;
+  ASSIGN_OR_RETURN(request.prefix, question.Bytes("prefix"));
+  ASSIGN_OR_RETURN(request.from, question.Bytes("from"));
+  ASSIGN_OR_RETURN(request.revision, question.AtRevision());
+  return Reading{request.prefix, PrefixEnd(request.prefix),
+                 [store, request]() -> StatusOr<Json> {
+                   ASSIGN_OR_RETURN(const KeyLevel level,
+                                    ReadKeyLevel(*store, request));
+                   Json entries = Json::array();
+                   for (const KeyLevel::Entry& entry : level.entries) {
+                     Json json = {{"key", EncodeBase64(entry.key)}};
+                     if (entry.is_folder) {
+                       json["folder"] = true;
+                       json["keys"] = entry.keys_now;
+                     }
+                     entries.push_back(std::move(json));
+                   }
+                   return Json{{"revision", Text(level.revision)},
+                               {"next", EncodeBase64(level.next)},
+                               {"entries", std::move(entries)}};
+                 }};
+}
+
+StatusOr<Reading> ForSearch(const Question& question,
+                            const engine::Store* store) {
+  KeySearchRequest request;
+  ASSIGN_OR_RETURN(request.prefix, question.Bytes("prefix"));
+  ASSIGN_OR_RETURN(request.text, question.Bytes("text"));
+  ASSIGN_OR_RETURN(request.from, question.Bytes("from"));
+  ASSIGN_OR_RETURN(request.revision, question.AtRevision());
+  return Reading{request.prefix, PrefixEnd(request.prefix),
+                 [store, request]() -> StatusOr<Json> {
+                   ASSIGN_OR_RETURN(const KeySearch step,
+                                    SearchKeys(*store, request));
+                   Json keys = Json::array();
+                   for (const std::string& key : step.found) {
+                     keys.push_back(EncodeBase64(key));
+                   }
+                   return Json{{"revision", Text(step.revision)},
+                               {"next", EncodeBase64(step.next)},
+                               {"looked_at", step.looked_at},
+                               {"keys", std::move(keys)}};
+                 }};
+}
+
+StatusOr<Reading> ForHistory(const Question& question,
+                             const engine::Store* store) {
+  ASSIGN_OR_RETURN(const std::string key, question.Bytes("key"));
+  ASSIGN_OR_RETURN(Revision at, question.AtRevision());
+  if (key.empty()) return InvalidArgumentError("key is not provided");
+  return Reading{
+      key, "", [store, key, at]() -> StatusOr<Json> {
+        const Revision newest = store->revision();
+        const std::vector<engine::KeyChange> changes = store->KeyChanges(
+            key, at > Revision(0) ? at : newest, kHistoryChanges + 1);
+        const size_t shown = std::min(changes.size(), kHistoryChanges);
+        Json list = Json::array();
+        for (size_t i = 0; i < shown; ++i) {
+          list.push_back({{"revision", Text(changes[i].revision)},
+                          {"created", Text(changes[i].create_revision)},
+                          {"version", changes[i].version}});
+        }
+        return Json{{"compacted", Text(store->compact_revision())},
+                    {"changes", std::move(list)},
+                    {"more", changes.size() > shown}};
+      }};
+}
+
+// As the ranges of the API are read (rpc/api/kv_service.cc).
+StatusOr<Json> ReadFor(const server::Credentials& credentials,
+                       const Reading& reading, server::Auth* auth) {
+  ASSIGN_OR_RETURN(const server::Access access, auth->AccessOf(credentials));
+  // As the API has it, "\0" is the key of those who ask for all.
+  const std::string key =
+      reading.key.empty() ? std::string(1, '\0') : reading.key;
+  RETURN_IF_ERROR(access.CheckRead({.key = key, .end = reading.end}));
+  StatusOr<Json> answer = reading.read();
+  RETURN_IF_ERROR(auth->CheckUnchanged(access));
+  return answer;
+}
+
+using Understand = StatusOr<Reading> (*)(const Question&, const engine::Store*);
+
+StatusOr<Json> Answer(Understand understand,
+                      const server::Credentials& credentials,
+                      const std::string& body, server::Node* node) {
+  ASSIGN_OR_RETURN(const Question question, Question::Parse(body));
+  ASSIGN_OR_RETURN(const Reading reading, understand(question, node->store()));
+  return ReadFor(credentials, reading, node->auth());
+}
+
+// One request. Connections take turns on the pool, and a request whose client
+// has gone is not read.
+class KeyExchange : public rpc::HttpHandler,
+                    public std::enable_shared_from_this<KeyExchange> {
+ public:
+  KeyExchange(Understand understand, server::Node* node,
+              std::shared_ptr<server::ReadPool> pool, rpc::HttpRequest request,
+              std::shared_ptr<rpc::HttpSink> sink)
+      : understand_(understand),
+        node_(node),
+        pool_(std::move(pool)),
+        request_(std::move(request)),
+        sink_(std::move(sink)) {}
+
+  bool OnBody(std::string_view bytes) override {
+    body_.append(bytes);
+    return true;
+  }
+  void OnBodyEnd() override {
+    AwaitCredentials(node_, request_,
+                     [self = shared_from_this()](
+                         const StatusOr<server::KeptCredentials>& caller) {
+                       self->pool_->Add(self->request_.account.get(),
+                                        [self, caller] {
+                                          if (!self->gone_) self->Serve(caller);
+                                          return server::ReadPool::Next::kDone;
+                                        });
+                     });
+  }
+  void OnWritable() override {}
+  void OnDone() override { gone_ = true; }
+
+ private:
+  void Serve(const StatusOr<server::KeptCredentials>& caller) const {
+    const StatusOr<Json> answer =
+        caller.ok() ? Answer(understand_, caller->view(), body_, node_)
+                    : StatusOr<Json>(caller.status());
+    sink_->Reply(answer.ok()
+                     ? JsonAnswer(*answer)
+                     : rpc::GatewayError(answer.status(), node_->level()));
+  }
+
+  const Understand understand_;
+  server::Node* const node_;
+  // Shared because the wait for a token may outlast the route.
+  const std::shared_ptr<server::ReadPool> pool_;
+  const rpc::HttpRequest request_;
+  const std::shared_ptr<rpc::HttpSink> sink_;
+  std::string body_;
+  std::atomic<bool> gone_ = false;
+};
+
+rpc::HttpRoute Route(std::string path, Understand understand,
+                     server::Node* node,
+                     const std::shared_ptr<server::ReadPool>& pool) {
+  return {std::move(path), kMaxKeyBodyBytes,
+          [=](rpc::HttpRequest request, std::shared_ptr<rpc::HttpSink> sink) {
+            return std::make_shared<KeyExchange>(
+                understand, node, pool, std::move(request), std::move(sink));
+          }};
+}
+
+}  // namespace
+
+std::vector<rpc::HttpRoute> KeyRoutes(server::Node* node, Loop* worker) {
+  const auto pool =
+      std::make_shared<server::ReadPool>(std::vector<Loop*>{worker});
+  return {Route("/console/keys", ForLevel, node, pool),
+          Route("/console/search", ForSearch, node, pool),
+          Route("/console/history", ForHistory, node, pool)};
+}
+
+}  // namespace strata::console

@@ -1,0 +1,35 @@
+#ifndef STRATA_MEMBER_CONSOLE_KEY_ROUTES_H_
+#define STRATA_MEMBER_CONSOLE_KEY_ROUTES_H_
+
+#include <vector>
+
+#include "base/loop.h"
+#include "rpc/http/handler.h"
+#include "server/node/node.h"
+
+namespace strata::console {
+
+// What the page asks of the keys that the API would have to read them all for.
+// Each is a POST of a JSON object and costs this member a bounded amount of
+// work, on `worker`. Bytes are base64, revisions decimal text, as in the JSON
+// gateway; so are errors. Callers see what they may read.
+//
+//   /console/keys     one level of the tree (key_level.h)
+//       {"prefix":"L2Ev","from":"","revision":"0"}
+//    -> {"revision":"7","next":"","entries":[{"key":"L2EvMQ=="},
+//        {"key":"L2EvYi8=","folder":true,"keys":3}]}
+//   /console/search   a step of a search (key_search.h)
+//       {"prefix":"","text":"MQ==","from":"","revision":"0"}
+//    -> {"revision":"7","next":"","looked_at":4,"keys":["L2EvMQ=="]}
+//   /console/history  the last changes of a key up to a revision, the newest
+//                     first; version 0: deleted
+//       {"key":"L2EvMQ==","revision":"0"}
+//    -> {"compacted":"1","changes":[{"revision":"5","created":"5","version":1},
+//        {"revision":"4","created":"0","version":0}],"more":false}
+//
+// `node` and `worker` outlive the routes.
+std::vector<rpc::HttpRoute> KeyRoutes(server::Node* node, Loop* worker);
+
+}  // namespace strata::console
+
+#endif  // STRATA_MEMBER_CONSOLE_KEY_ROUTES_H_

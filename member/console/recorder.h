@@ -1,0 +1,93 @@
+#ifndef STRATA_MEMBER_CONSOLE_RECORDER_H_
+#define STRATA_MEMBER_CONSOLE_RECORDER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "base/loop.h"
+#include "member/console/tasks.h"
+#include "rpc/http/handler.h"
+#include "rpc/monitor/call_stats.h"
+#include "rpc/monitor/client_table.h"
+#include "rpc/peer/stats.h"
+#include "server/node/node.h"
+#include "server/rejoin/progress.h"
+#include "server/stats/archive_stats.h"
+
+namespace strata::console {
+
+class PlotHistory;  // member/console/plots.h
+class Timeline;     // member/console/timeline.h
+
+struct RecorderOptions {
+  // Both must be usable until Stop.
+  server::Node* node = nullptr;
+  Loop* loop = nullptr;  // not the node's
+  // Statistics of the other members; null if there are none.
+  std::function<std::vector<rpc::peer::PeerStats>()> peers = nullptr;
+  const server::rejoin::Progress* rejoin = nullptr;  // null: no --auto-rejoin
+  std::function<server::ArchiveStats()> archive = nullptr;  // null: none
+};
+
+// Keeps a member's recent past in bounded memory, for its own console and for
+// those of the other members. Looks at the member once a second. Thread-safe.
+class Recorder {
+ public:
+  enum class Report {
+    // {"strata":"0.1.0","version":"3.5.33","run":"1766761532000000000",
+    //  "leader":"8e9e05c52164694d","last":17,"committed":17,"applied":17,
+    //  "match":{"91bc3c398fb3c146":16},"disk_full":false,...}
+    // "run" changes with each start. Only the leader fills in "match". With
+    // an archive there is also "archive":{"uploading":true,"lag":0.4,
+    //  "entry_age":1.2,"verified_age":null,...}, in seconds; null is never.
+    kStatus,
+    kPlots,     // PlotHistory::Describe, and "run"
+    kTimeline,  // Timeline::Describe
+    // {"seconds":57.1,"clients":[{"host":"10.0.0.7","certificate":"",
+    //  "user":"ann","reads":5,"writes":1,"streams":0}],"others":{"reads":0,...}}
+    kClients,
+  };
+
+  explicit Recorder(RecorderOptions options);
+  ~Recorder();
+
+  // Adds the calls of the client ports to the plots. `calls` must have observed
+  // all its methods, and be usable until Stop.
+  void SetCalls(const rpc::CallObserver* calls) { calls_ = calls; }
+  // The client ports count their calls here.
+  rpc::ClientTable* clients() { return &clients_; }
+
+  // Replies with JSON, or with 503 after Stop. `from` is for kPlots.
+  void Describe(Report report, uint64_t from, const rpc::HttpReply& reply);
+  // Must not be called on the loop.
+  void Stop() { tasks_.Stop(); }
+
+ private:
+  std::vector<rpc::peer::PeerStats> PeerStats() const;
+  void Tick();
+  void ObserveCluster();
+  void ObserveRejoin();
+  void DescribeStatus(const rpc::HttpReply& reply);
+  rpc::HttpResponse DescribeClients() const;
+
+  const RecorderOptions options_;
+  const int64_t run_;
+  std::atomic<const rpc::CallObserver*> calls_ = nullptr;
+  rpc::ClientTable clients_;
+
+  // Bound to the loop.
+  const std::unique_ptr<PlotHistory> plots_;
+  const std::unique_ptr<Timeline> timeline_;
+  uint64_t ticks_ = 0;
+  server::rejoin::Progress::Event last_step_;  // that the timeline has seen
+  std::vector<Time> period_starts_;            // of the periods in clients_
+
+  Tasks tasks_;
+};
+
+}  // namespace strata::console
+
+#endif  // STRATA_MEMBER_CONSOLE_RECORDER_H_
