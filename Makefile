@@ -100,7 +100,7 @@ check: setup ## The quick tests and checks, for the edit loop.
 	  $$($(BAZEL) query --noshow_progress '$(QUICK)')
 
 test: setup ## Every test and check: TESTS=//... FLAGS='...'
-	@$(BAZEL) test $(CALM) $(FLAGS) $(TESTS)
+	@BAZEL='$(BAZEL)' tools/test $(CALM) $(FLAGS) $(TESTS)
 
 test-arm64: setup ## The engine, the log and the programs for arm64, under qemu-user.
 	@tools/setup arm64
@@ -124,7 +124,7 @@ bench-python: ## The Python module, next to py-lmdb and plyvel: ARGS='--keys 100
 	@LD_LIBRARY_PATH=$(LIBRARY) /usr/bin/python3 -B bench/python_compare.py --package $(LIBRARY)/python $(ARGS)
 
 asan ubsan tsan: setup
-	@$(BAZEL) test $(CALM) --config=$@ $(FLAGS) $(TESTS)
+	@BAZEL='$(BAZEL)' tools/test $(CALM) --config=$@ $(FLAGS) $(TESTS)
 
 asan: ## The tests with the address sanitizer.
 ubsan: ## The tests with the undefined-behaviour sanitizer.

@@ -67,7 +67,8 @@ class PlantedTest : public testing::TestWithParam<planted::Mistake> {};
 
 TEST_P(PlantedTest, IsFound) {
   const planted::Scope mistake(GetParam().name);
-  if (IsRare(GetParam().name) && plant_seeds <= 50) GTEST_SKIP() << "rare";
+  if (IsRare(GetParam().name) && plant_seeds <= 50)
+    GTEST_SKIP() << "not applicable: too few seeds for this bug";
   for (uint64_t seed = first_seed; seed < first_seed + plant_seeds; ++seed) {
     RandomSchedule schedule(seed);
     const std::string violated = schedule.Run(steps);

@@ -25,7 +25,7 @@ std::string Field(uint32_t number, std::string_view bytes) {
 class ClientTest : public testing::Test {
  protected:
   void SetUp() override {
-    if (!IsClient()) GTEST_SKIP() << "needs a server";
+    if (!IsClient()) GTEST_SKIP() << "not applicable: no server";
     store_ = std::make_unique<TestStore>(Access::kDirect);
     client_ = static_cast<Client*>(store_->db());
   }

@@ -242,7 +242,7 @@ TEST_P(IteratorTest, ThreadsShareAViewWhileTheDbChangesAndCloses) {
 }
 
 TEST(EmbeddedViewTest, SpaceIsFreedWhenTheLastUserOfAViewIsGone) {
-  if (!IsLocal()) GTEST_SKIP() << "local only";
+  if (!IsLocal()) GTEST_SKIP() << "not applicable: not local";
   const TestStore store(Access::kDirect,
                         {.batch_interval = std::chrono::milliseconds(1)});
   Db* const db = store.db();

@@ -22,7 +22,7 @@ using std::chrono::milliseconds;
 class EmbeddedTest : public testing::Test {
  protected:
   void SetUp() override {
-    if (!IsLocal()) GTEST_SKIP() << "local only";
+    if (!IsLocal()) GTEST_SKIP() << "not applicable: not local";
   }
   StatusOr<std::unique_ptr<Db>> Open(DbOptions options = {}) {
     options.btree.initial_mmap_bytes = 1 << 20;

@@ -58,7 +58,7 @@ TEST_P(StatsTest, CallsReportAClosedStore) {
 }
 
 TEST(EmbeddedStatsTest, WritesMoveFromMemoryToTheFile) {
-  if (!IsLocal()) GTEST_SKIP() << "local only";
+  if (!IsLocal()) GTEST_SKIP() << "not applicable: not local";
   TestStore store(Access::kDirect, {.batch_interval = std::chrono::hours(1)});
   ASSERT_TRUE(store.db()->Put("a", std::string(200'000, 'v')).ok());
   const DbStats before = store.db()->GetStats().value();

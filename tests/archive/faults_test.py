@@ -243,8 +243,6 @@ class FaultsTest(unittest.TestCase):
         self.check_restores(witness, load)
 
     def test_a_learner_archives_etcd_members(self):
-        if not os.path.exists(server.ETCD_3_5):
-            self.skipTest("needs etcd 3.5: run `make setup`")
         etcd = self.enterContext(cluster.Cluster([server.ETCD_3_5] * 3, level="3.5"))
         voters = list(etcd.members)
         etcd.flags = self.destination.flags()

@@ -307,7 +307,8 @@ TEST_F(StoreTest, ASnapshotIsAFileOfItsOwn) {
 
 // secured_test gives tokens one second.
 TEST_F(StoreTest, MaintenanceGoesOnWhenTheTokenHasRunOut) {
-  if (std::getenv("STRATA_USER") == nullptr) GTEST_SKIP() << "no user";
+  if (std::getenv("STRATA_USER") == nullptr)
+    GTEST_SKIP() << "not applicable: no user";
   MustPut("a", "1");
   std::this_thread::sleep_for(std::chrono::milliseconds(2500));
   EXPECT_EQ(db_->Shrink().status(), Status::Ok());

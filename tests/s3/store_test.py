@@ -42,4 +42,4 @@ class Store(unittest.TestCase):
 
 if __name__ == "__main__":
     private_network.enter()
-    unittest.main(argv=sys.argv[:1], warnings="ignore")
+    unittest.main(argv=sys.argv[:1], warnings="ignore", verbosity=2)

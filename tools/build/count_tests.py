@@ -1,14 +1,20 @@
-"""Counts the tests of a Bazel run: count_tests.py BUILD_EVENTS.json
+"""Counts the tests of a Bazel run: count_tests.py BUILD_EVENTS.json [--set-up]
 
-Prints how the logs of failed tests end, then "N passed, N failed". A test that was asked for and has no passing
-result (not built, timed out, never started) has failed. The exit code is 0 if
-at least one test passed and none failed.
+Prints how the logs of failed tests end, what was skipped and why, then "N passed, N failed, N skipped". A test
+that was asked for and has no passing result (not built, timed out, never started) has failed. A test that skipped
+any case is skipped, unless the reason starts with "not applicable". With --set-up, a test has failed if its reason
+names `make setup`. The exit code is 0 if at least one test ran and none failed.
 """
+import collections
 import json
+import re
 import sys
 import urllib.parse
 
 LOGS_MAX, LINES_MAX, LINE_MAX = 5, 25, 300  # of failed tests
+# How googletest, unittest with verbosity=2 and plain scripts give the reason of a skip.
+SKIP = re.compile(r"""^\S+: Skipped\n(.*)|\.\.\. skipped ['"](.*)['"]$|^(?:\S+: )?SKIPPED: (.*)""", re.MULTILINE)
+UNITTEST_SKIPS = re.compile(r"^OK \(.*skipped=(\d+)", re.MULTILINE)
 
 
 def read_events(path):
@@ -40,15 +46,15 @@ def outcomes(events):
     return passed
 
 
-def logs(events):
-    """A dict from each test's label to the path of the log of its last run that did not pass."""
-    paths = {}
+def logs(events, passing):
+    """A dict from each test's label to the paths of the logs of its runs that passed, or of the others."""
+    paths = collections.defaultdict(list)
     for event in events:
-        if event.get("testResult", {}).get("status", "PASSED") == "PASSED":
+        if "testResult" not in event or (event["testResult"].get("status") == "PASSED") != passing:
             continue
         for output in event["testResult"].get("testActionOutput", []):
             if output["name"] == "test.log" and output.get("uri", "").startswith("file://"):
-                paths[event["id"]["testResult"]["label"]] = urllib.parse.unquote(output["uri"][len("file://"):])
+                paths[event["id"]["testResult"]["label"]].append(urllib.parse.unquote(output["uri"][len("file://"):]))
     return paths
 
 
@@ -61,16 +67,38 @@ def end_of(path):
         return [str(error)]
 
 
+def skips(paths):
+    """How many cases these logs show as skipped, by reason."""
+    reasons = collections.Counter()
+    for path in paths:
+        with open(path, encoding="utf-8", errors="replace") as log:
+            text = log.read()
+        given = ["".join(groups) for groups in SKIP.findall(text)]
+        unexplained = sum(map(int, UNITTEST_SKIPS.findall(text))) - len(given)
+        reasons.update(reason or "no reason given" for reason in given + [""] * unexplained
+                       if not reason.startswith("not applicable"))
+    return reasons
+
+
 def main():
     events = read_events(sys.argv[1])
     passed = outcomes(events)
     failed = sorted(label for label, ok in passed.items() if not ok)
-    written = logs(events)
+    written = logs(events, passing=False)
     for label in [label for label in failed if label in written][:LOGS_MAX]:
-        print(f"the end of {label}:", *end_of(written[label]), sep="\n  ")
+        print(f"the end of {label}:", *end_of(written[label][-1]), sep="\n  ")
+    skipped = 0
+    for label, paths in sorted(logs(events, passing=True).items()):
+        reasons = skips(paths) if passed.get(label) else {}
+        for reason, count in reasons.items():
+            print(f"skipped: {count} of {label}: {reason}")
+        if "--set-up" in sys.argv and any("`make setup`" in reason for reason in reasons):
+            failed.append(label)
+        elif reasons:
+            skipped += 1
     for label in failed:
         print("failed:", label)
-    print(f"{len(passed) - len(failed)} passed, {len(failed)} failed")
+    print(f"{len(passed) - len(failed) - skipped} passed, {len(failed)} failed, {skipped} skipped")
     return 0 if passed and not failed else 1
 
 

@@ -1,4 +1,4 @@
-"""CI's count is right for passing, failing, unbuilt and no tests."""
+"""CI's count is right for passing, failing, unbuilt, skipped and no tests."""
 import json
 import pathlib
 import subprocess
@@ -21,11 +21,11 @@ def ended(label, status):
 
 class CountTests(unittest.TestCase):
 
-    def count(self, *events, tail=""):
+    def count(self, *events, tail="", flags=()):
         with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
             file.write("".join(json.dumps(event) + "\n" for event in events) + tail)
             file.flush()
-            run = subprocess.run([sys.executable, SCRIPT, file.name], text=True,
+            run = subprocess.run([sys.executable, SCRIPT, file.name, *flags], text=True,
                                  stdout=subprocess.PIPE, check=False)
         self.said = run.stdout.splitlines()
         return run.returncode, self.said[-1]
@@ -36,13 +36,13 @@ class CountTests(unittest.TestCase):
         self.assertEqual(
             self.count(library, asked("//:a"), ended("//:a", "PASSED"),
                        asked("//:b"), ended("//:b", "FLAKY")),
-            (0, "2 passed, 0 failed"))
+            (0, "2 passed, 0 failed, 0 skipped"))
 
     def test_one_fails(self):
         self.assertEqual(
             self.count(asked("//:a"), ended("//:a", "PASSED"),
                        asked("//:b"), ended("//:b", "TIMEOUT")),
-            (1, "1 passed, 1 failed"))
+            (1, "1 passed, 1 failed, 0 skipped"))
 
     def test_a_failure_shows_how_its_log_ends(self):
         with tempfile.TemporaryDirectory() as scratch:
@@ -54,22 +54,55 @@ class CountTests(unittest.TestCase):
             self.count(asked("//:a"), result, ended("//:a", "FAILED"))
         self.assertEqual(self.said[0], "the end of //:a:")
         self.assertEqual(self.said[1:26], [f"  line {at}" for at in range(75, 100)])
-        self.assertEqual(self.said[26:], ["failed: //:a", "0 passed, 1 failed"])
+        self.assertEqual(self.said[26:], ["failed: //:a", "0 passed, 1 failed, 0 skipped"])
+
+    def count_log(self, text, flags=()):
+        with tempfile.NamedTemporaryFile("w") as log:
+            log.write(text)
+            log.flush()
+            output = {"name": "test.log", "uri": pathlib.Path(log.name).as_uri()}
+            result = {"id": {"testResult": {"label": "//:a"}},
+                      "testResult": {"status": "PASSED", "testActionOutput": [output]}}
+            return self.count(asked("//:a"), result, ended("//:a", "PASSED"), flags=flags)
+
+    def unittest_log(self, reason, verbosity):
+        script = ("import unittest\nclass T(unittest.TestCase):\n"
+                  f"    def test(self): self.skipTest({reason!r})\nunittest.main(verbosity={verbosity})")
+        return subprocess.run([sys.executable, "-c", script], text=True, capture_output=True, check=True).stderr
+
+    def test_a_skip_is_no_pass(self):
+        for log, reason in (
+                ("[ RUN      ] A.B\na_test.cc:7: Skipped\nneeds root\n[  SKIPPED ] A.B (0 ms)\n", "needs root"),
+                (self.unittest_log("needs root", 2), "needs root"),
+                (self.unittest_log("needs root", 1), "no reason given"),
+                ("12: SKIPPED: needs root\n", "needs root")):
+            with self.subTest(log):
+                self.assertEqual(self.count_log(log), (0, "0 passed, 0 failed, 1 skipped"))
+                self.assertEqual(self.said[0], "skipped: 1 of //:a: " + reason)
+
+    def test_a_case_that_does_not_apply_is_no_skip(self):
+        log = self.unittest_log("not applicable: no server", 2)
+        self.assertEqual(self.count_log(log), (0, "1 passed, 0 failed, 0 skipped"))
+
+    def test_a_skip_for_what_setup_installs_fails(self):
+        log = self.unittest_log("needs MinIO: run `make setup`", 2)
+        self.assertEqual(self.count_log(log), (0, "0 passed, 0 failed, 1 skipped"))
+        self.assertEqual(self.count_log(log, ["--set-up"]), (1, "0 passed, 1 failed, 0 skipped"))
 
     def test_what_was_not_built_has_failed(self):
         self.assertEqual(
             self.count(asked("//:a"), ended("//:a", "PASSED"), asked("//:b")),
-            (1, "1 passed, 1 failed"))
+            (1, "1 passed, 1 failed, 0 skipped"))
 
     def test_no_test_is_no_success(self):
-        self.assertEqual(self.count(), (1, "0 passed, 0 failed"))
+        self.assertEqual(self.count(), (1, "0 passed, 0 failed, 0 skipped"))
 
     def test_a_killed_run_still_counts(self):
         self.assertEqual(
             self.count(asked("//:a"), ended("//:a", "PASSED"), asked("//:b"),
                        {"id": {"testSummary": {"label": "//:b"}}, "aborted": {}},
                        tail='{"id": {"testSumm'),
-            (1, "1 passed, 1 failed"))
+            (1, "1 passed, 1 failed, 0 skipped"))
 
 
 if __name__ == "__main__":
