@@ -16,7 +16,7 @@ bool IsOutOfMemory(const Status& status);
 
 Status ShortageError(std::string message);
 // Whether the process lacked a resource. A full disk has the same code, but is
-// not a shortage. Code that changes such an error must keep its hint.
+// not a shortage. Code that changes such an error must keep its reason.
 bool IsShortage(const Status& status);
 
 Status ExceptionError(const std::exception& exception) noexcept;

@@ -66,11 +66,13 @@ struct Status::Text {
   bool embedded = false;
 };
 
-Status::Status(Code code, std::string message) : code_(code) {
+Status::Status(Code code, std::string message, Reason reason)
+    : code_(code), reason_(reason) {
   if (message.empty()) return;
   CHECK(code != Code::kOk) << "OK has no message";
-  message_.reset(message == kOutOfMemory ? Text::OutOfMemory()
-                                         : new Text{std::move(message), {}});
+  message_.reset(reason == Reason::kOutOfMemory && message == kOutOfMemory
+                     ? Text::OutOfMemory()
+                     : new Text{std::move(message), {}});
 }
 
 void Status::DeleteMessage::operator()(const Text* text) const {
@@ -92,7 +94,7 @@ const std::string& Status::hint() const {
 
 Status Status::WithHint(std::string hint) const {
   if (ok() || hint == this->hint()) return *this;
-  Status hinted(code_, "");
+  Status hinted(code_, "", reason_);
   const bool embedded = message_ != nullptr && message_->embedded;
   hinted.message_.reset(new Text{message(), std::move(hint), embedded});
   return hinted;
@@ -102,7 +104,7 @@ constexpr std::string_view kEtcdPrefix = "etcdserver: ";
 
 Status Status::AsEmbedded() const {
   if (message().find(kEtcdPrefix) == std::string::npos) return *this;
-  Status marked(code_, "");
+  Status marked(code_, "", reason_);
   marked.message_.reset(new Text{message(), hint(), /*embedded=*/true});
   return marked;
 }
@@ -122,12 +124,22 @@ std::string Status::ToString() const {
   return text;
 }
 
+Status Status::WithReason(Reason reason) const {
+  Status same = *this;
+  if (!ok()) same.reason_ = reason;
+  return same;
+}
+
+Status Status::WithMessage(std::string message) const {
+  if (ok()) return *this;
+  Status other = Status(code_, std::move(message), reason_).WithHint(hint());
+  if (message_ != nullptr && message_->embedded) return other.AsEmbedded();
+  return other;
+}
+
 Status Status::WithContext(std::string_view context) const {
   if (ok()) return *this;
-  Status longer =
-      Status(code_, std::string(context) + ": " + message()).WithHint(hint());
-  if (message_ != nullptr && message_->embedded) return longer.AsEmbedded();
-  return longer;
+  return WithMessage(std::string(context) + ": " + message());
 }
 
 std::ostream& operator<<(std::ostream& out, const Status& status) {
@@ -206,18 +218,21 @@ Status ErrnoError(std::string_view what, int error_number) {
   return Status(CodeOfErrno(error_number), std::move(message));
 }
 
-Status OutOfMemoryError(Code code) { return Status(code, kOutOfMemory); }
+Status OutOfMemoryError(Code code) {
+  return Status(code, kOutOfMemory, Reason::kOutOfMemory);
+}
 
 bool IsOutOfMemory(const Status& status) {
-  return status.message() == kOutOfMemory;
+  return status.reason() == Reason::kOutOfMemory;
 }
 
 Status ShortageError(std::string message) {
-  return ResourceExhaustedError(std::move(message)).WithHint(kShortageHint);
+  return Status(Code::kResourceExhausted, std::move(message), Reason::kShortage)
+      .WithHint(kShortageHint);
 }
 
 bool IsShortage(const Status& status) {
-  return IsOutOfMemory(status) || status.hint().starts_with(kShortageHint);
+  return IsOutOfMemory(status) || status.reason() == Reason::kShortage;
 }
 
 Status ExceptionError(const std::exception& exception) noexcept {

@@ -16,8 +16,6 @@ constexpr Duration kRepeatFor = std::chrono::milliseconds(2500);
 // A call may always log in this often, and more often within kRepeatFor.
 constexpr int kLoginsMin = 3;
 
-constexpr std::string_view kNoLeader = "etcdserver: no leader";
-
 }  // namespace
 
 Status ClosedError() { return Status(Code::kCanceled, "the client is closed"); }
@@ -325,7 +323,8 @@ Status Balancer::ExpiredError(const Task& task) const {
   }
   const std::string why = members_.WhyNone(task.only);
   return UnavailableError("no member was available within " + time + " s" +
-                          (why.empty() ? "" : ": " + why));
+                          (why.empty() ? "" : ": " + why))
+      .WithReason(Reason::kNoMemberAvailable);
 }
 
 void Balancer::Expire(uint64_t id) {
@@ -356,7 +355,8 @@ std::optional<Duration> Balancer::RepeatAfter(SingleCall* call,
     if (const auto delay = Redirect(call, status)) return delay;
   }
   if (status.code() != Code::kUnavailable) return std::nullopt;
-  const bool had_no_leader = end.answered && status.message() == kNoLeader;
+  const bool had_no_leader =
+      end.answered && status.reason() == Reason::kNoLeader;
   if (had_no_leader) members_.Avoid(call->member.get());
   // A member that was to refuse without a leader did so before all else.
   const bool unserved = had_no_leader && call->terms.needs_leader;

@@ -7,6 +7,8 @@
 #include <cstring>
 #include <utility>
 
+#include "base/etcd_errors.h"
+
 namespace strata::client {
 namespace {
 
@@ -143,13 +145,15 @@ Status Http2Call::StatusOfHttp() const {
 void Http2Call::Closed(uint32_t error_code) {
   answered_ = grpc_status_ >= 0;
   if (!wrong_.ok()) {
-    status_ = wrong_;
+    const bool too_large = wrong_.code() == Code::kResourceExhausted;
+    status_ = too_large ? wrong_.WithReason(Reason::kResponseTooLarge) : wrong_;
   } else if (answered_) {
     if (grpc_status_ > 0) {
-      status_ = Status(grpc_status_ <= static_cast<int>(Code::kUnauthenticated)
-                           ? static_cast<Code>(grpc_status_)
-                           : Code::kUnknown,
-                       std::move(grpc_message_));
+      status_ =
+          ReceivedError(grpc_status_ <= static_cast<int>(Code::kUnauthenticated)
+                            ? static_cast<Code>(grpc_status_)
+                            : Code::kUnknown,
+                        std::move(grpc_message_));
     }
   } else if (error_code == NGHTTP2_REFUSED_STREAM) {
     unserved_ = true;

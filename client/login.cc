@@ -8,9 +8,6 @@
 namespace strata::client {
 namespace {
 
-constexpr std::string_view kNotEnabled =
-    "etcdserver: authentication is not enabled";
-
 // Field 2 of AuthenticateResponse.
 std::string TokenIn(std::string_view answer) {
   std::string token;
@@ -60,7 +57,7 @@ void Login::Took(const StatusOr<std::string>& answer) {
   const Status& status = answer.status();
   if (answer.ok()) {
     token_ = TokenIn(*answer);
-  } else if (status.message() == kNotEnabled) {
+  } else if (status.reason() == Reason::kAuthNotEnabled) {
     token_.clear();
   } else {
     state_ = State::kNone;

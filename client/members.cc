@@ -184,7 +184,7 @@ void Members::WentDown(const std::shared_ptr<Member>& member,
   member->connection = nullptr;
   if (std::exchange(member->failure, why) != why && !was_up) {
     // Unlike an outage, a mistake in the TLS settings does not end by itself.
-    const LogLevel level = Mentions(why, "tls:") || Mentions(why, "https://")
+    const LogLevel level = why.reason() == Reason::kTlsMismatch
                                ? LogLevel::kWarn
                                : LogLevel::kInfo;
     if (logger_->Enabled(level)) {

@@ -23,7 +23,8 @@ template <typename Read>
 auto RetryIfOvertaken(const Read& read) {
   constexpr int kAttemptsMax = 8;
   auto result = read();
-  for (int i = 1; i < kAttemptsMax && result.status() == errors::Compacted();
+  for (int i = 1;
+       i < kAttemptsMax && result.status().reason() == Reason::kCompacted;
        ++i) {
     result = read();
   }

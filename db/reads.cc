@@ -37,7 +37,7 @@ StatusOr<Revision> FindOldestRevision(const Db& db, std::string_view key,
     const Status status = CheckReadable(db, key, probe);
     if (status.ok()) {
       newest = probe;
-    } else if (status == errors::Compacted()) {
+    } else if (status.reason() == Reason::kCompacted) {
       low = probe + 1;
     } else {
       return status;

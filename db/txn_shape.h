@@ -16,7 +16,8 @@ inline Status CheckTxnShape(const TxnRequest& request, int depth = 0) {
   constexpr int kEncodedDepthMax = 256;
   if (depth > kEncodedDepthMax) {
     return InvalidArgumentError(
-        "etcdserver: too many operations in txn request");
+               "etcdserver: too many operations in txn request")
+        .WithReason(Reason::kTooManyOps);
   }
   for (const auto* branch : {&request.success, &request.failure}) {
     for (const Op& op : *branch) {

@@ -1,30 +1,19 @@
 #ifndef STRATA_ENGINE_ERRORS_H_
 #define STRATA_ENGINE_ERRORS_H_
 
+#include "base/etcd_errors.h"
 #include "base/status.h"
 
-// The refusals of the store, in etcd's words and codes: clients match on them.
+// The errors of the store, with etcd's codes and messages (base/reason.cc).
 namespace strata::errors {
 
-inline Status Compacted() {
-  return OutOfRangeError(
-      "etcdserver: mvcc: required revision has been compacted");
-}
-inline Status FutureRevision() {
-  return OutOfRangeError(
-      "etcdserver: mvcc: required revision is a future revision");
-}
-inline Status KeyNotFound() {
-  return InvalidArgumentError("etcdserver: key not found");
-}
-inline Status LeaseNotFound() {
-  return NotFoundError("etcdserver: requested lease not found");
-}
-inline Status LeaseExists() {
-  return FailedPreconditionError("etcdserver: lease already exists");
-}
+inline Status Compacted() { return EtcdError(Reason::kCompacted); }
+inline Status FutureRevision() { return EtcdError(Reason::kFutureRevision); }
+inline Status KeyNotFound() { return EtcdError(Reason::kKeyNotFound); }
+inline Status LeaseNotFound() { return EtcdError(Reason::kLeaseNotFound); }
+inline Status LeaseExists() { return EtcdError(Reason::kLeaseExists); }
 inline Status LeaseTtlTooLarge() {
-  return OutOfRangeError("etcdserver: too large lease TTL");
+  return EtcdError(Reason::kLeaseTtlTooLarge);
 }
 
 }  // namespace strata::errors

@@ -354,7 +354,8 @@ Status RunningMember::Change(const std::function<Status(ClusterDb&)>& change) {
       control_->Now() + kRequestTimeout + 2 * options_.election_timeout;
   for (;;) {
     Status status = Forward(change);
-    if (status != errors::UnhealthyCluster() || control_->Now() >= deadline) {
+    if (status.reason() != Reason::kUnhealthyCluster ||
+        control_->Now() >= deadline) {
       return status;
     }
     slot()->Sleep(options_.heartbeat_interval);

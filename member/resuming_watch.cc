@@ -41,7 +41,7 @@ class ResumingWatch final : public WatchReader {
       detached_ = next.status().code() == Code::kCanceled;
       if (!detached_) return next;
       if (ended_.ok()) ended_ = slot_->stopped();
-      if (ended_ == errors::Stopped()) return next;
+      if (ended_.reason() == Reason::kStopped) return next;
       RETURN_IF_ERROR(ended_);
       const auto db = slot_->Get();
       if (db.ok() && Begin(db->get()).ok()) continue;

@@ -32,7 +32,8 @@ Status Raft::HandleAppend(Message message) {
           message.log_term) {
     return DataLossError("raft: the leader's entry " +
                          std::to_string(message.index.value()) +
-                         " conflicts with a committed local entry");
+                         " conflicts with a committed local entry")
+        .WithReason(Reason::kLogContradicted);
   }
   if (message.index < log_.committed()) {
     SendAccepted(log_.committed());
@@ -85,7 +86,8 @@ Status Raft::HandleHeartbeat(const Message& message) {
     return DataLossError("raft: the leader's commit index is " +
                          std::to_string(message.commit.value()) +
                          ", but the local log ends at " +
-                         std::to_string(log_.last_index().value()));
+                         std::to_string(log_.last_index().value()))
+        .WithReason(Reason::kLogContradicted);
   }
   log_.CommitTo(message.commit);
   Send({.type = MessageType::kHeartbeatResponse,

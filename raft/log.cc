@@ -105,7 +105,8 @@ Status Log::Merge(std::vector<Entry> entries) {
   if (conflict <= committed_) {
     return DataLossError("raft: the leader's entry " +
                          std::to_string(conflict.value()) +
-                         " conflicts with a committed local entry");
+                         " conflicts with a committed local entry")
+        .WithReason(Reason::kLogContradicted);
   }
   if (conflict <= last_index()) CutFrom(conflict);
   for (; known < entries.size(); ++known) Append(std::move(entries[known]));

@@ -3,199 +3,122 @@
 
 #include <string>
 
+#include "base/etcd_errors.h"
 #include "base/status.h"
 
-// Refusals of a request, and of the node, in etcd's words and codes: clients
-// match on them.
+// The errors of a member, with etcd's codes and messages (base/reason.cc).
 namespace strata::errors {
 
-inline Status TooManyRequests() {
-  return ResourceExhaustedError("etcdserver: too many requests");
-}
-inline Status RequestTooLarge() {
-  return InvalidArgumentError("etcdserver: request is too large");
-}
-inline Status NoSpace() {
-  return ResourceExhaustedError("etcdserver: mvcc: database space exceeded");
-}
-// By the alarm. Damage met here and now is DataLoss too, but names its place.
-inline Status Corrupt() { return DataLossError("etcdserver: corrupt cluster"); }
-inline Status Stopped() {
-  return UnavailableError("etcdserver: server stopped");
-}
+inline Status TooManyRequests() { return EtcdError(Reason::kTooManyRequests); }
+inline Status RequestTooLarge() { return EtcdError(Reason::kRequestTooLarge); }
+inline Status NoSpace() { return EtcdError(Reason::kNoSpace); }
+// While the alarm is raised. Damage that a call finds is DataLoss too, but
+// names the file and the offset.
+inline Status Corrupt() { return EtcdError(Reason::kCorrupt); }
+inline Status Stopped() { return EtcdError(Reason::kStopped); }
 
-// Of a cluster that has no leader, or another one than before.
-inline Status TimedOut() {
-  return UnavailableError("etcdserver: request timed out");
-}
+// The cluster has no leader, or a new one.
+inline Status TimedOut() { return EtcdError(Reason::kTimedOut); }
 inline Status TimedOutLeaderFailed() {
-  return UnavailableError(
-      "etcdserver: request timed out, possibly due to previous leader failure");
+  return EtcdError(Reason::kTimedOutLeaderFailed);
 }
-inline Status LeaderChanged() {
-  return UnavailableError("etcdserver: leader changed");
-}
-inline Status NoLeader() { return UnavailableError("etcdserver: no leader"); }
-inline Status NotLeader() {
-  return FailedPreconditionError("etcdserver: not leader");
-}
+inline Status LeaderChanged() { return EtcdError(Reason::kLeaderChanged); }
+inline Status NoLeader() { return EtcdError(Reason::kNoLeader); }
+inline Status NotLeader() { return EtcdError(Reason::kNotLeader); }
 inline Status BadLeaderTransferee() {
-  return FailedPreconditionError("etcdserver: bad leader transferee");
+  return EtcdError(Reason::kBadLeaderTransferee);
 }
 inline Status TimedOutTransfer() {
-  return UnavailableError(
-      "etcdserver: request timed out, leader transfer took too long");
+  return EtcdError(Reason::kTimedOutTransfer);
 }
-inline Status NotCapable() {
-  return UnavailableError("etcdserver: not capable");
-}
+inline Status NotCapable() { return EtcdError(Reason::kNotCapable); }
 inline Status NotSupportedForLearner() {
-  return UnavailableError("etcdserver: rpc not supported for learner");
+  return EtcdError(Reason::kNotSupportedForLearner);
 }
 
-// Of a change of members.
-inline Status MemberNotFound() {
-  return NotFoundError("etcdserver: member not found");
-}
-inline Status MemberExists() {
-  return FailedPreconditionError("etcdserver: member ID already exist");
-}
-inline Status PeerUrlExists() {
-  return FailedPreconditionError("etcdserver: Peer URLs already exists");
-}
+// Membership changes.
+inline Status MemberNotFound() { return EtcdError(Reason::kMemberNotFound); }
+inline Status MemberExists() { return EtcdError(Reason::kMemberExists); }
+inline Status PeerUrlExists() { return EtcdError(Reason::kPeerUrlExists); }
 inline Status NotEnoughStarted() {
-  return FailedPreconditionError(
-      "etcdserver: re-configuration failed due to not enough started members");
+  return EtcdError(Reason::kNotEnoughStarted);
 }
-inline Status BadMemberUrls() {
-  return InvalidArgumentError("etcdserver: given member URLs are invalid");
-}
-inline Status NotLearner() {
-  return FailedPreconditionError(
-      "etcdserver: can only promote a learner member");
-}
-inline Status LearnerNotReady() {
-  return FailedPreconditionError(
-      "etcdserver: can only promote a learner member which is in sync with "
-      "leader");
-}
-// Why a learner is not promoted, as members of etcd tell each other and count
-// it: the first two in words of their own.
+inline Status BadMemberUrls() { return EtcdError(Reason::kBadMemberUrls); }
+inline Status NotLearner() { return EtcdError(Reason::kNotLearner); }
+inline Status LearnerNotReady() { return EtcdError(Reason::kLearnerNotReady); }
+// Why a learner is not promoted, in the text that etcd's members send to each
+// other and use in metrics.
 inline std::string PromotionReason(const Status& refusal) {
-  if (refusal == MemberNotFound()) return "membership: ID not found";
-  if (refusal == NotLearner()) {
+  if (refusal.reason() == Reason::kMemberNotFound)
+    return "membership: ID not found";
+  if (refusal.reason() == Reason::kNotLearner) {
     return "membership: can only promote a learner member";
   }
   return refusal.message();
 }
-inline Status TooManyLearners() {
-  return FailedPreconditionError(
-      "etcdserver: too many learner members in cluster");
-}
+inline Status TooManyLearners() { return EtcdError(Reason::kTooManyLearners); }
 inline Status UnhealthyCluster() {
-  return UnavailableError("etcdserver: unhealthy cluster");
+  return EtcdError(Reason::kUnhealthyCluster);
 }
 
-// Of a downgrade.
+// Downgrades.
 inline Status WrongDowngradeFormat() {
-  return InvalidArgumentError(
-      "etcdserver: wrong downgrade target version format");
+  return EtcdError(Reason::kWrongDowngradeFormat);
 }
 inline Status InvalidDowngradeTarget() {
-  return InvalidArgumentError("etcdserver: invalid downgrade target version");
+  return EtcdError(Reason::kInvalidDowngradeTarget);
 }
 inline Status ClusterVersionNotFound() {
-  return FailedPreconditionError(
-      "etcdserver: cluster version not found during downgrade");
+  return EtcdError(Reason::kClusterVersionNotFound);
 }
 inline Status DowngradeInProgress() {
-  return FailedPreconditionError(
-      "etcdserver: cluster has a downgrade job in progress");
+  return EtcdError(Reason::kDowngradeInProgress);
 }
-inline Status NoDowngrade() {
-  return FailedPreconditionError("etcdserver: no inflight downgrade job");
-}
+inline Status NoDowngrade() { return EtcdError(Reason::kNoDowngrade); }
 
-// Of the request as it is, before it is proposed.
-inline Status EmptyKey() {
-  return InvalidArgumentError("etcdserver: key is not provided");
-}
-inline Status ValueProvided() {
-  return InvalidArgumentError("etcdserver: value is provided");
-}
-inline Status LeaseProvided() {
-  return InvalidArgumentError("etcdserver: lease is provided");
-}
-inline Status TooManyOps() {
-  return InvalidArgumentError("etcdserver: too many operations in txn request");
-}
-inline Status DuplicateKey() {
-  return InvalidArgumentError("etcdserver: duplicate key given in txn request");
-}
+// Invalid requests, which are never proposed.
+inline Status EmptyKey() { return EtcdError(Reason::kEmptyKey); }
+inline Status ValueProvided() { return EtcdError(Reason::kValueProvided); }
+inline Status LeaseProvided() { return EtcdError(Reason::kLeaseProvided); }
+inline Status TooManyOps() { return EtcdError(Reason::kTooManyOps); }
+inline Status DuplicateKey() { return EtcdError(Reason::kDuplicateKey); }
 inline Status InvalidSortOption() {
-  return InvalidArgumentError("etcdserver: invalid sort option");
+  return EtcdError(Reason::kInvalidSortOption);
 }
 
-// Of users, roles and what they may do.
+// Users, roles and permissions.
 inline Status RootUserNotExist() {
-  return FailedPreconditionError("etcdserver: root user does not exist");
+  return EtcdError(Reason::kRootUserNotExist);
 }
 inline Status RootRoleNotExist() {
-  return FailedPreconditionError(
-      "etcdserver: root user does not have root role");
+  return EtcdError(Reason::kRootRoleNotExist);
 }
-inline Status UserExists() {
-  return FailedPreconditionError("etcdserver: user name already exists");
-}
-inline Status UserEmpty() {
-  return InvalidArgumentError("etcdserver: user name is empty");
-}
-inline Status UserNotFound() {
-  return FailedPreconditionError("etcdserver: user name not found");
-}
-inline Status RoleExists() {
-  return FailedPreconditionError("etcdserver: role name already exists");
-}
-inline Status RoleNotFound() {
-  return FailedPreconditionError("etcdserver: role name not found");
-}
-inline Status RoleEmpty() {
-  return InvalidArgumentError("etcdserver: role name is empty");
-}
-inline Status AuthFailed() {
-  return InvalidArgumentError(
-      "etcdserver: authentication failed, invalid user ID or password");
-}
-inline Status NoPasswordUser() {
-  return Status(Code::kUnknown,
-                "auth: authentication failed, password was given for no "
-                "password user");
-}
+inline Status UserExists() { return EtcdError(Reason::kUserExists); }
+inline Status UserEmpty() { return EtcdError(Reason::kUserEmpty); }
+inline Status UserNotFound() { return EtcdError(Reason::kUserNotFound); }
+inline Status RoleExists() { return EtcdError(Reason::kRoleExists); }
+inline Status RoleNotFound() { return EtcdError(Reason::kRoleNotFound); }
+inline Status RoleEmpty() { return EtcdError(Reason::kRoleEmpty); }
+inline Status AuthFailed() { return EtcdError(Reason::kAuthFailed); }
+inline Status NoPasswordUser() { return EtcdError(Reason::kNoPasswordUser); }
 inline Status PermissionNotGiven() {
-  return InvalidArgumentError("etcdserver: permission not given");
+  return EtcdError(Reason::kPermissionNotGiven);
 }
 inline Status PermissionDenied() {
-  return Status(Code::kPermissionDenied, "etcdserver: permission denied");
+  return EtcdError(Reason::kPermissionDenied);
 }
-inline Status RoleNotGranted() {
-  return FailedPreconditionError("etcdserver: role is not granted to the user");
-}
+inline Status RoleNotGranted() { return EtcdError(Reason::kRoleNotGranted); }
 inline Status PermissionNotGranted() {
-  return FailedPreconditionError(
-      "etcdserver: permission is not granted to the role");
+  return EtcdError(Reason::kPermissionNotGranted);
 }
-inline Status AuthNotEnabled() {
-  return FailedPreconditionError("etcdserver: authentication is not enabled");
-}
+inline Status AuthNotEnabled() { return EtcdError(Reason::kAuthNotEnabled); }
 inline Status InvalidAuthToken() {
-  return Status(Code::kUnauthenticated, "etcdserver: invalid auth token");
+  return EtcdError(Reason::kInvalidAuthToken);
 }
 inline Status InvalidAuthManagement() {
-  return InvalidArgumentError("etcdserver: invalid auth management");
+  return EtcdError(Reason::kInvalidAuthManagement);
 }
-inline Status AuthOldRevision() {
-  return InvalidArgumentError("etcdserver: revision of auth store is old");
-}
+inline Status AuthOldRevision() { return EtcdError(Reason::kAuthOldRevision); }
 
 }  // namespace strata::errors
 

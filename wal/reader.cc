@@ -49,7 +49,8 @@ StatusOr<std::vector<SegmentName>> SelectSegments(
       [&](const SegmentName& name) { return name.first_index <= index; });
   if (after == names.rend()) {
     return NotFoundError(directory + ": no log segment starts at or before " +
-                         std::to_string(index.value()));
+                         std::to_string(index.value()))
+        .WithReason(Reason::kLogSegmentMissing);
   }
   std::vector<SegmentName> selected(after.base() - 1, names.end());
   for (size_t i = 1; i < selected.size(); ++i) {

@@ -208,7 +208,7 @@ StatusOr<uint64_t> JudgeTail(const WalReader& reader,
   const Status found = reader.status().ok()
                            ? DataLossError(Place(reader) + ": invalid record")
                            : reader.status();
-  return Status(found.code(), found.message() + " (" + tail.why + ")");
+  return found.WithMessage(found.message() + " (" + tail.why + ")");
 }
 
 StatusOr<LogImage> ReadLog(std::vector<Segment> segments,

@@ -281,7 +281,8 @@ Status Writer::AllocateTail(uint64_t bytes) {
 // A disk found full only now may not be tried again either.
 Status Writer::Die(const Status& status) {
   dead_ = status.code() == Code::kResourceExhausted
-              ? Status(Code::kUnknown, status.message()).WithHint(status.hint())
+              ? Status(Code::kUnknown, status.message(), status.reason())
+                    .WithHint(status.hint())
               : status;
   return dead_;
 }

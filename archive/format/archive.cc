@@ -28,7 +28,7 @@ bool MayBeWriteOnce(const Status& status) {
 
 // `status` comes from a decoder.
 Status About(const std::string& url, const Status& status) {
-  return Status(status.code(), url + " " + status.message());
+  return status.WithMessage(url + " " + status.message());
 }
 
 template <typename Name>

@@ -161,7 +161,7 @@ StatusOr<std::optional<Origin>> ReadOrigin(Env* env,
   Origin origin;
   const Status read =
       content.ok() ? DecodeRecord(*content, &origin) : content.status();
-  if (!read.ok()) return Status(read.code(), path + " " + read.message());
+  if (!read.ok()) return read.WithMessage(path + " " + read.message());
   return std::optional<Origin>(origin);
 }
 

@@ -140,8 +140,8 @@ StatusOr<const TimelineInfo*> NamedTimeline(const Archive& archive,
 Status UnreadableRecord(const TimelineInfo& timeline) {
   const Status& status = timeline.record_status;
   if (status.code() == Code::kFailedPrecondition) {
-    return Status(status.code(),
-                  status.message() + "; until then nothing can be restored");
+    return status.WithMessage(status.message() +
+                              "; until then nothing can be restored");
   }
   return DataLossError(
       status.message() +
@@ -190,19 +190,22 @@ StatusOr<const TimelineInfo*> ChooseTimeline(const Archive& archive,
   if (fit.empty()) fit = {NearestTo(all, target)};
   if (fit.size() > 1) {
     return FailedPreconditionError(
-        std::to_string(fit.size()) + " histories in " + archive.UrlOf("") +
-        " fit:\n" + ListingOf(fit) +
-        "A disk was rolled back or copied, a member restarted empty, a "
-        "replaced primary came back, a restore was repeated, or two clusters "
-        "share the URL; choose one with --timeline");
+               std::to_string(fit.size()) + " histories in " +
+               archive.UrlOf("") + " fit:\n" + ListingOf(fit) +
+               "A disk was rolled back or copied, a member restarted empty, a "
+               "replaced primary came back, a restore was repeated, or two "
+               "clusters "
+               "share the URL; choose one with --timeline")
+        .WithReason(Reason::kTimelineRequired);
   }
   const TimelineInfo* const chosen = fit.front();
   if (!chosen->record_status.ok()) return UnreadableRecord(*chosen);
   if (HadBase(*chosen)) return chosen;
   return OutOfRangeError(
-      "timeline " + TimelineText(chosen->id()) +
-      " has no base yet. The archive has:\n" + ListingOf(all) +
-      "Wait for that base, or choose another with --timeline");
+             "timeline " + TimelineText(chosen->id()) +
+             " has no base yet. The archive has:\n" + ListingOf(all) +
+             "Wait for that base, or choose another with --timeline")
+      .WithReason(Reason::kTimelineRequired);
 }
 
 }  // namespace strata::archive

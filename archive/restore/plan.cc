@@ -149,9 +149,8 @@ Status WithNextBase(const Status& error, const TimelineInfo& timeline,
                     LogIndex after) {
   for (const BaseName& base : timeline.bases) {
     if (base.position.index <= after) continue;
-    return Status(error.code(), error.message() +
-                                    ", and the first after it is " +
-                                    PositionText(base.position));
+    return error.WithMessage(error.message() + ", and the first after it is " +
+                             PositionText(base.position));
   }
   return error;
 }
@@ -268,10 +267,9 @@ bool EndsTimeline(const Status& status) {
 }
 
 Status WithLastPoint(const Status& error, const Position& last) {
-  return Status(error.code(),
-                error.message() +
-                    "; the last point before it that can be restored is " +
-                    PositionText(last));
+  return error.WithMessage(
+      error.message() + "; the last point before it that can be restored is " +
+      PositionText(last));
 }
 
 // Rounding keeps the result the same while a few more revisions are archived.

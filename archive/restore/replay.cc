@@ -52,9 +52,9 @@ Status ReplayFromBase(const Archive& archive, const RestorePlan& plan,
   }
   return WithLastPoint(
       bad_base.ok() ? status
-                    : Status(bad_base.code(), bad_base.message() +
-                                                  ", and from an older base: " +
-                                                  status.message()),
+                    : bad_base.WithMessage(
+                          bad_base.message() +
+                          ", and from an older base: " + status.message()),
       read.index < applied.index ? read : applied);
 }
 

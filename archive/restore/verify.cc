@@ -53,11 +53,11 @@ class Verifier {
   // Skips a problem that is the beginning of one already reported.
   void Report(const Status& problem) {
     std::vector<Status>& problems = result_.problems;
-    const auto covers = [&problem](const Status& known) {
-      return known.message().starts_with(problem.message());
+    const auto covers = [&problem](std::string_view known) {
+      return known.starts_with(problem.message());
     };
     if (problems.size() < kMaxReported &&
-        std::ranges::none_of(problems, covers)) {
+        std::ranges::none_of(problems, covers, &Status::message)) {
       problems.push_back(problem);
     }
   }

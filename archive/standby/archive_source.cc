@@ -96,9 +96,9 @@ Status ArchiveSource::Choose() {
   if (status.code() == Code::kOutOfRange) {
     return NotFoundError(status.message());
   }
-  if (!status.message().ends_with("--timeline")) return status;
-  return Status(status.code(),
-                status.message() + ", which stratad calls --standby-timeline");
+  if (status.reason() != Reason::kTimelineRequired) return status;
+  return status.WithMessage(status.message() +
+                            ", which stratad calls --standby-timeline");
 }
 
 Status ArchiveSource::Resume(const std::string& history) {

@@ -258,7 +258,8 @@ void FaultDomain::Break(Status cause) {
 
 Status FaultDomain::error() const {
   try {
-    return UnavailableError(cause_.message()).WithHint(cause_.hint());
+    return Status(Code::kUnavailable, cause_.message(), cause_.reason())
+        .WithHint(cause_.hint());
   } catch (const std::bad_alloc&) {
     return OutOfMemoryError(Code::kUnavailable);
   }

@@ -84,12 +84,15 @@ Status HeldError(int descriptor, const std::string& path) {
     holder = FindHolder(InodeInLocks(file) + "0 ");
     if (!holder) holder = FindHolder(InodeInLocks(file));
   }
-  if (!holder) return UnavailableError("lock " + path + ": held by another");
+  if (!holder)
+    return UnavailableError("lock " + path + ": held by another")
+        .WithReason(Reason::kLockHeld);
   std::string name;
   std::ifstream comm("/proc/" + *holder + "/comm");
   std::getline(comm, name);
   return UnavailableError("lock " + path + ": held by process " + *holder +
-                          " (" + name + ")");
+                          " (" + name + ")")
+      .WithReason(Reason::kLockHeld);
 }
 
 // flock(2).

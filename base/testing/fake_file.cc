@@ -185,11 +185,13 @@ Status FakeFile::TakeLock(bool excludes_marks) {
   RETURN_IF_ERROR(CheckUsable().WithContext(What("lock")));
   for (const auto& [holder, exclusive] : node_->locks) {
     if (holder != this && (exclusive || writable_)) {
-      return UnavailableError(What("lock") + ": held by another");
+      return UnavailableError(What("lock") + ": held by another")
+          .WithReason(Reason::kLockHeld);
     }
   }
   if (excludes_marks && !node_->marks.empty()) {
-    return UnavailableError(What("lock") + ": held by another");
+    return UnavailableError(What("lock") + ": held by another")
+        .WithReason(Reason::kLockHeld);
   }
   if (excludes_marks) node_->excludes_marks = this;
   node_->locks[this] = writable_;
@@ -200,7 +202,8 @@ Status FakeFile::AddReadMark(uint64_t mark) {
   const Guard guard(env_->mutex_);
   RETURN_IF_ERROR(CheckUsable().WithContext(What("lock")));
   if (node_->excludes_marks != nullptr) {
-    return UnavailableError(What("lock") + ": held by another");
+    return UnavailableError(What("lock") + ": held by another")
+        .WithReason(Reason::kLockHeld);
   }
   node_->marks.emplace(this, mark);
   return Status::Ok();

@@ -104,7 +104,7 @@ Status CheckConnects(client::Channel* channel, const std::string& endpoint) {
   // The channel's message goes on with ": ENDPOINT: CAUSE".
   const std::string& message = status.message();
   const size_t cause = message.find(": ");
-  if (!message.starts_with("no member was available") ||
+  if (status.reason() != Reason::kNoMemberAvailable ||
       cause == std::string::npos || message.ends_with("no response")) {
     return Status::Ok();
   }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/etcd_errors.h"
 #include "base/wire.h"
 #include "bench/cluster/caller.h"
 #include "client/channel.h"
@@ -62,7 +63,8 @@ std::shared_ptr<grpc::Channel> NewGrpcChannel(const rpc::Endpoint& endpoint,
 
 Status FromGrpc(const grpc::Status& status) {
   if (status.ok()) return Status::Ok();
-  return Status(static_cast<Code>(status.error_code()), status.error_message());
+  return ReceivedError(static_cast<Code>(status.error_code()),
+                       status.error_message());
 }
 
 void Deliver(const grpc::ByteBuffer& message, const Caller::Done& done) {
@@ -169,7 +171,7 @@ class GrpcCaller : public Caller {
         {.is_read = true, .as = client::CallTerms::As::kNobody});
     ++logins_;
     if (response.ok()) token_ = client::BytesIn(*response, 2);
-    return client::Mentions(response.status(), "authentication is not enabled")
+    return response.status().reason() == Reason::kAuthNotEnabled
                ? Status::Ok()
                : response.status();
   }

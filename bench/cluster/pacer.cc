@@ -24,7 +24,7 @@ constexpr size_t kMaxSizes = 600;
 
 bool IsOverload(const Status& status) {
   return client::IsOutage(status) || status.code() == Code::kAborted ||
-         client::Mentions(status, "too many requests");
+         status.reason() == Reason::kTooManyRequests;
 }
 
 }  // namespace

@@ -15,8 +15,8 @@ StatusOr<std::unique_ptr<ScratchDirectory>> ScratchDirectory::Create(
   std::string path = JoinPath(parent, "stratabench-XXXXXX");
   if (mkdtemp(path.data()) == nullptr) {
     const Status error = ErrnoError("cannot work in " + parent, errno);
-    return Status(error.code(),
-                  error.message() + "; name a writable directory that exists");
+    return error.WithMessage(error.message() +
+                             "; name a writable directory that exists");
   }
   std::unique_ptr<ScratchDirectory> scratch(new ScratchDirectory(path));
   ASSIGN_OR_RETURN(const uint64_t free, Env::Posix()->FreeBytes(path));

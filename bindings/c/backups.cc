@@ -22,7 +22,8 @@ StatusOr<const strata_archive_status*> ReportArchive(const StorePtr& store) {
   const auto report = std::make_shared<ArchiveReport>();
   report->failure = now.error;
   const char* const message = report->failure.message().c_str();
-  report->error = {static_cast<int>(now.error.code()), message, message};
+  report->error = {static_cast<int>(now.error.code()), message, message,
+                   ReasonName(now.error.reason()).data()};
   report->status = {
       .revision = now.revision.value(),
       .lag_ms = std::chrono::ceil<std::chrono::milliseconds>(now.lag).count(),

@@ -11,7 +11,6 @@
 
 #include "base/mutex.h"
 #include "base/shortage.h"
-#include "engine/errors.h"
 #include "strata/version.h"
 
 namespace strata::c {
@@ -142,7 +141,7 @@ uintptr_t KeyOf(const void* pointer) {
 }
 
 constexpr strata_error kOutOfMemory = {STRATA_NO_MEMORY, "out of memory",
-                                       "out of memory"};
+                                       "out of memory", "out_of_memory"};
 
 struct Error : Object {
   std::string message;
@@ -151,12 +150,13 @@ struct Error : Object {
 };
 
 const strata_error* NewError(int code, std::string_view message,
-                             std::string_view text) noexcept {
+                             std::string_view text, Reason reason) noexcept {
   try {
     auto object = std::make_shared<Error>();
     object->message = message;
     object->text = text;
-    object->error = {code, object->message.c_str(), object->text.c_str()};
+    object->error = {code, object->message.c_str(), object->text.c_str(),
+                     ReasonName(reason).data()};
     return Publish(&object->error, object);
   } catch (const std::bad_alloc&) {
     return &kOutOfMemory;
@@ -223,16 +223,13 @@ const strata_error* ToError(const Status& status) noexcept {
   if (status.ok()) return nullptr;
   if (IsOutOfMemory(status)) return &kOutOfMemory;
   try {
-    const bool compacted =
-        status.code() == Code::kOutOfRange &&
-        status.message().find(errors::Compacted().message()) !=
-            std::string::npos;
+    const bool compacted = status.reason() == Reason::kCompacted;
     return NewError(
         compacted ? STRATA_COMPACTED : static_cast<int>(status.code()),
         WithOptionNames(status.hint().empty()
                             ? status.message()
                             : status.message() + ": " + status.hint()),
-        WithOptionNames(TextOf(status)));
+        WithOptionNames(TextOf(status)), status.reason());
   } catch (const std::bad_alloc&) {
     return &kOutOfMemory;
   }
@@ -242,7 +239,8 @@ const strata_error* ToError(const std::exception& exception) noexcept {
   if (dynamic_cast<const std::bad_alloc*>(&exception) != nullptr) {
     return &kOutOfMemory;
   }
-  return NewError(STRATA_INTERNAL, exception.what(), exception.what());
+  return NewError(STRATA_INTERNAL, exception.what(), exception.what(),
+                  Reason::kNone);
 }
 
 }  // namespace strata::c

@@ -115,7 +115,7 @@ ResultOr ReadPage(It* iterator, void (It::*advance)(), Revision revision,
     return Publish(page);
   } catch (const std::bad_alloc&) {
     // The page is lost, so continuing would skip its records.
-    *iterator = It(Status(Code{STRATA_NO_MEMORY}, "out of memory"));
+    *iterator = It(OutOfMemoryError(Code{STRATA_NO_MEMORY}));
     return iterator->status();
   }
 }

@@ -59,7 +59,7 @@ class Watch : public StoreUser {
   }
 
   ResultOr Read(Duration timeout) {
-    if (lost_changes_) return Status(Code{STRATA_NO_MEMORY}, "out of memory");
+    if (lost_changes_) return OutOfMemoryError(Code{STRATA_NO_MEMORY});
     const StatusOr<std::optional<WatchedChanges>> next = reader_->Next(timeout);
     drained_ = next.ok() && !next->has_value();
     if (next.status().code() == Code::kOutOfRange) {
@@ -111,7 +111,8 @@ const strata_error* strata_watch_new(strata_db* db, strata_bytes key,
         if (request.range.key.empty()) {
           const bool remote = dynamic_cast<Client*>(store->db()) != nullptr;
           const Status error =
-              InvalidArgumentError("etcdserver: key is not provided");
+              InvalidArgumentError("etcdserver: key is not provided")
+                  .WithReason(Reason::kEmptyKey);
           return remote ? error : error.AsEmbedded();
         }
         ASSIGN_OR_RETURN(auto reader, store->db()->Watch(request));

@@ -97,22 +97,19 @@ Status CheckClientOptions(const ClientOptions& options) {
   return Status::Ok();
 }
 
-// Adds the name of the limit to an error that reports one as exceeded. gRPC has
-// one message for a request and a response that is too large.
-Status NameLimit(const Status& error, uint64_t max_answer_bytes) {
-  const bool by_grpc = client::Mentions(error, "message larger than max");
-  if (by_grpc && error.message().ends_with(
-                     " vs. " + std::to_string(max_answer_bytes) + ")")) {
+// Adds the name of the limit to an error that reports one as exceeded.
+Status NameLimit(const Status& error) {
+  if (error.reason() == Reason::kResponseTooLarge) {
     return error.WithHint(
         "the response exceeds ClientOptions::max_answer_bytes; raise the "
         "option, or read less at a time");
   }
-  if (by_grpc || client::Mentions(error, "request is too large")) {
+  if (error.reason() == Reason::kRequestTooLarge) {
     return error.WithHint(
         "the request exceeds the server's --max-request-bytes (1.5 MiB by "
         "default); raise that flag, or write less at a time");
   }
-  if (client::Mentions(error, "too many operations in txn request")) {
+  if (error.reason() == Reason::kTooManyOps) {
     return error.WithHint(
         "the request exceeds the server's --max-txn-ops (128 by default); "
         "raise that flag, or write less at a time");
@@ -374,7 +371,7 @@ class RemoteDb : public Base {
     StatusOr<std::string> answer = core_->channel->CallAndWait(
         method, std::move(request), core_->Terms(options_, is_read));
     if (answer.ok()) return answer;
-    return NameLimit(answer.status(), core_->options.max_answer_bytes);
+    return NameLimit(answer.status());
   }
   std::unique_ptr<WatchReader> BeginWatch(const WatchRequest& request,
                                           std::function<void()> on_ready) {
@@ -496,15 +493,14 @@ class ClientImpl : public RemoteDb<Client> {
   void Begin(std::string_view method, std::string&& request,
              const CallTerms& terms, StatusOr<Result> (*decode)(std::string),
              Done<Result> done) const {
-    core_->channel->Call(
-        method, std::move(request), terms,
-        [decode, limit = core_->options.max_answer_bytes,
-         done = OrIgnore(std::move(done))](StatusOr<std::string> answer) {
-          if (!answer.ok()) {
-            return done(NameLimit(answer.status(), limit));
-          }
-          done(decode(std::move(*answer)));
-        });
+    core_->channel->Call(method, std::move(request), terms,
+                         [decode, done = OrIgnore(std::move(done))](
+                             StatusOr<std::string> answer) {
+                           if (!answer.ok()) {
+                             return done(NameLimit(answer.status()));
+                           }
+                           done(decode(std::move(*answer)));
+                         });
   }
 };
 

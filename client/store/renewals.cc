@@ -4,6 +4,7 @@
 #include <chrono>
 #include <vector>
 
+#include "base/etcd_errors.h"
 #include "base/wire.h"
 #include "client/refusals.h"
 #include "client/store/codec.h"
@@ -124,12 +125,13 @@ void Renewals::OnEnd(const Status& status) {
 void Renewals::Expire(LeaseId lease, uint64_t number) {
   const auto caller = pending_.at(lease).callers.extract(number);
   // A member's own error is passed on unchanged: clients of a proxy match it.
-  std::string why = failure_.message();
-  if (!why.starts_with("etcdserver: ") || IsTokenRefusal(failure_)) {
-    why =
-        "no member renewed the lease in time" + (why.empty() ? "" : ": " + why);
+  const std::string& why = failure_.message();
+  if (IsEtcdReason(failure_.reason()) && !IsTokenRefusal(failure_)) {
+    return caller.mapped().done(
+        Status(Code::kUnavailable, why, failure_.reason()));
   }
-  caller.mapped().done(UnavailableError(why));
+  caller.mapped().done(UnavailableError("no member renewed the lease in time" +
+                                        (why.empty() ? "" : ": " + why)));
 }
 
 void Renewals::Finish(LeaseId lease, uint64_t last,

@@ -63,7 +63,7 @@ bool StreamOpener::IsRetryable(const Status& error) {
     case Code::kUnimplemented:
       return false;
     case Code::kResourceExhausted:  // otherwise a message is too large
-      return Mentions(error, "too many requests");
+      return error.reason() == Reason::kTooManyRequests;
     case Code::kFailedPrecondition:
       return !IsLearnerRefusal(error) || channel_->endpoints().size() > 1;
     default:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/etcd_errors.h"
 #include "base/wire.h"
 #include "client/refusals.h"
 #include "client/store/codec.h"
@@ -79,9 +80,9 @@ Status CancelError(std::string_view response) {
   if (reason.empty()) {
     return Status(Code::kCanceled, "the member canceled the watch");
   }
-  const bool denied = reason.find("permission denied") != std::string::npos;
-  return Status(denied ? Code::kPermissionDenied : Code::kInvalidArgument,
-                reason);
+  Status error = ReceivedError(Code::kInvalidArgument, reason);
+  if (error.reason() != Reason::kPermissionDenied) return error;
+  return Status(Code::kPermissionDenied, reason, error.reason());
 }
 
 struct Response {
@@ -285,7 +286,7 @@ bool Watches::OnCanceled(Link* link, Id id, WatchUpdate update) {
   // Early releases of etcd 3.4 report an invalid token as a denied permission.
   if (why.code() == Code::kPermissionDenied &&
       !std::exchange(watches_.at(id)->denied, true)) {
-    why = Status(Code::kUnauthenticated, update.status.message());
+    why = Status(Code::kUnauthenticated, why.message(), why.reason());
   }
   // Only the current link has the latest token.
   const bool resume =

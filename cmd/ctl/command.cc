@@ -58,15 +58,15 @@ StatusOr<client::Channel*> Context::channel() {
 Status AsEtcdctl(const Status& status) {
   const std::string& message = status.message();
   if (status.code() == Code::kDeadlineExceeded ||
-      message.starts_with("no member was available")) {
-    return Status(status.code(), "context deadline exceeded (" + message + ")");
+      status.reason() == Reason::kNoMemberAvailable) {
+    return status.WithMessage("context deadline exceeded (" + message + ")");
   }
   // etcd's clients know the errors that begin with "etcdserver:"; others they
   // pass on as gRPC has them.
   if (!message.starts_with("auth: ")) return status;
-  return Status(status.code(),
-                "rpc error: code = " + std::string(CodeName(status.code())) +
-                    " desc = " + message);
+  return status.WithMessage(
+      "rpc error: code = " + std::string(CodeName(status.code())) +
+      " desc = " + message);
 }
 
 std::string ShellWord(std::string_view word) {
@@ -89,12 +89,9 @@ std::string ShellWord(std::string_view word) {
 
 line::Outcome SuggestUser(line::Outcome outcome) {
   const Status& status = outcome.status();
-  if (status.message().find("user name is empty") == std::string::npos) {
-    return outcome;
-  }
-  return Status(
-      status.code(),
-      status.message() + "; authentication is enabled, so pass --user");
+  if (status.reason() != Reason::kUserEmpty) return outcome;
+  return status.WithMessage(status.message() +
+                            "; authentication is enabled, so pass --user");
 }
 
 StatusOr<std::string> Context::CallBytes(std::string_view method,
@@ -102,10 +99,12 @@ StatusOr<std::string> Context::CallBytes(std::string_view method,
                                          client::CallTerms terms) {
   if (request.size() > max_request_bytes) {
     return ResourceExhaustedError(
-        "rpc error: code = ResourceExhausted desc = trying to send message "
-        "larger than max (" +
-        std::to_string(request.size()) + " vs. " +
-        std::to_string(max_request_bytes) + ")");
+               "rpc error: code = ResourceExhausted desc = trying to send "
+               "message "
+               "larger than max (" +
+               std::to_string(request.size()) + " vs. " +
+               std::to_string(max_request_bytes) + ")")
+        .WithReason(Reason::kRequestTooLarge);
   }
   ASSIGN_OR_RETURN(client::Channel* const to, channel());
   if (terms.timeout == Duration::zero()) terms.timeout = client.call_timeout;

@@ -102,9 +102,9 @@ class Program {
       return static_cast<int>(line::Exit::kBadArguments);
     }
     // etcdctl logs in before it does anything, and so has no client then.
-    const std::string& message = outcome.status().message();
+    const Reason reason = outcome.status().reason();
     if (!settings_.user.empty() &&
-        message.find("authentication failed") != std::string::npos) {
+        (reason == Reason::kAuthFailed || reason == Reason::kNoPasswordUser)) {
       return static_cast<int>(line::Exit::kBadConnection);
     }
     return outcome.exit_code();

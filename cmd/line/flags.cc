@@ -17,7 +17,7 @@ template <typename Number, typename Wide>
 StatusOr<Number> Narrowed(const StatusOr<Wide>& number) {
   if (!number.ok()) return number.status();
   if (std::in_range<Number>(*number)) return static_cast<Number>(*number);
-  return InvalidArgumentError("value out of range");
+  return RangeError();
 }
 
 template <typename Number>
@@ -35,7 +35,7 @@ Status Flag::SetAsPflag(const std::string& value) {
   if (is_switch()) return NumberError("ParseBool", value, false);
   if (kind == Kind::kNumber) {
     return NumberError(is_unsigned ? "ParseUint" : "ParseInt", value,
-                       status.message() == "value out of range");
+                       status.reason() == Reason::kNumberOutOfRange);
   }
   if (kind != Kind::kDuration) return status;
   return InvalidArgumentError(ParseDuration(value + "s").ok()

@@ -31,7 +31,6 @@ constexpr std::array<Unit, 10> kUnits = {{{"ns", 1},
 constexpr double kDurationMax = 9.2e18;
 
 Status ParseError() { return InvalidArgumentError("parse error"); }
-Status RangeError() { return InvalidArgumentError("value out of range"); }
 
 // Takes "1.5ms" off the front of `text`.
 StatusOr<double> TakeTerm(std::string_view* text) {
@@ -144,6 +143,11 @@ Status NumberError(const std::string& function, const std::string& text,
   return InvalidArgumentError(
       "strconv." + function + ": parsing " + Quoted(text) + ": " +
       (out_of_range ? "value out of range" : "invalid syntax"));
+}
+
+Status RangeError() {
+  return Status(Code::kInvalidArgument, "value out of range",
+                Reason::kNumberOutOfRange);
 }
 
 }  // namespace strata::line

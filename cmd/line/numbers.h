@@ -11,6 +11,9 @@
 // Booleans, numbers and durations in Go's notation.
 namespace strata::line {
 
+// "value out of range", with Reason::kNumberOutOfRange.
+Status RangeError();
+
 // Values of flags. Errors are those of Go's flag package: "parse error" or
 // "value out of range".
 StatusOr<bool> ParseBool(std::string_view text);

@@ -49,14 +49,18 @@ StatusOr<uint64_t> ParseByteSize(std::string_view text) {
   constexpr uint64_t kMax = std::numeric_limits<int64_t>::max();
   uint64_t bytes = 0;
   for (const char digit : whole) {
-    if (bytes > kMax / 10) return InvalidArgumentError("value out of range");
+    if (bytes > kMax / 10)
+      return InvalidArgumentError("value out of range")
+          .WithReason(Reason::kNumberOutOfRange);
     bytes = bytes * 10 + (digit - '0') * *unit;
   }
   uint64_t part = 0;
   std::for_each(fraction.rbegin(), fraction.rend(), [&](char digit) {
     part = (part + (digit - '0') * *unit) / 10;
   });
-  if (bytes + part > kMax) return InvalidArgumentError("value out of range");
+  if (bytes + part > kMax)
+    return InvalidArgumentError("value out of range")
+        .WithReason(Reason::kNumberOutOfRange);
   return bytes + part;
 }
 

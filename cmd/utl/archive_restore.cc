@@ -121,7 +121,7 @@ class ArchiveRestore {
     const std::string dir =
         member.data_dir.empty() ? member.name + ".etcd" : member.data_dir;
     Status unused = server::CheckRestoreOptions(context_.env, member).status();
-    if (unused.message().ends_with("not empty or could not be read")) {
+    if (unused.reason() == Reason::kDirectoryNotEmpty) {
       const Status listed = context_.env->List(dir).status();
       unused = FailedPreconditionError(
           "--data-dir " + Quoted(dir) +

@@ -55,8 +55,8 @@ StatusOr<KeySource> OpenKeySource(const Context& context,
   if (!IsLockHeld(file.status())) return file.status();
   auto live = OpenLiveStore(context, target);
   if (live.ok()) return KeySource{.live = *std::move(live)};
-  return UnavailableError(file.status().message() + "; " +
-                          live.status().message());
+  return file.status().WithMessage(file.status().message() + "; " +
+                                   live.status().message());
 }
 
 // In the server's words.

@@ -111,10 +111,11 @@ line::Outcome RunWhenUnlocked(const Command& command, const Context& context,
 line::Outcome RunOnce(const Command& command, const Context& context) {
   line::Outcome outcome = command.run(context);
   if (!IsLockHeld(outcome.status())) return outcome;
-  return UnavailableError(outcome.status().message() +
-                          "; stop that process, or wait for it with --timeout "
-                          "(snapshot save, and db keys, get, "
-                          "history, hash and status work while Strata runs)");
+  return outcome.status().WithMessage(
+      outcome.status().message() +
+      "; stop that process, or wait for it with --timeout "
+      "(snapshot save, and db keys, get, "
+      "history, hash and status work while Strata runs)");
 }
 
 line::Outcome Dispatch(const std::vector<std::string>& words, Context context) {

@@ -165,7 +165,8 @@ void AutoCompaction::CompactTo(Revision keep) {
     least_bytes_ = LiveBytes();
     compacted_ = keep;
     *deps_.compacting = keep.value();
-  } else if (status != errors::Compacted() && status != errors::Stopped()) {
+  } else if (status.reason() != Reason::kCompacted &&
+             status.reason() != Reason::kStopped) {
     deps_.logger->Warn("automatic compaction failed; it will be retried",
                        {{"revision", keep.value()}, {"error", status}});
   }

@@ -163,9 +163,7 @@ StatusOr<ShrinkProgress> NodeDb::Shrink(
 }
 
 Status HintIfClusterDirectory(const Status& error, const std::string& hint) {
-  const bool is_cluster =
-      error.message().find("belongs to a multi-member cluster") !=
-      std::string::npos;
+  const bool is_cluster = error.reason() == Reason::kClusterDirectory;
   return is_cluster ? error.WithHint(hint) : error;
 }
 

@@ -130,7 +130,7 @@ class CurrentStoreWatch final : public WatchReader {
         outlasts_compactions_ && next_ > state->stored_compaction();
     Status read = ReadFrom(state->store(), held, found);
     RETURN_IF_ERROR(state->CheckIntact());
-    if (read == errors::Compacted()) {
+    if (read.reason() == Reason::kCompacted) {
       compact_revision_ = state->store().compact_revision();
     }
     return read;
@@ -191,7 +191,8 @@ StatusOr<std::unique_ptr<WatchReader>> WatchCurrentStore(
     return InvalidArgumentError("mvcc: watcher range is empty");
   }
   if (request.start < Revision()) {
-    return InvalidArgumentError(errors::Compacted().message());
+    return Status(Code::kInvalidArgument, errors::Compacted().message(),
+                  Reason::kCompacted);
   }
   ASSIGN_OR_RETURN(const CurrentStore::Pointer state, current->Latest());
   return std::make_unique<CurrentStoreWatch>(std::move(current),

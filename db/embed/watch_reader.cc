@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/etcd_errors.h"
 #include "base/host/fault_domain.h"
 #include "base/loop/timer_queue.h"
 #include "engine/errors.h"
@@ -61,10 +62,10 @@ class Signal {
 
 Status WhyCanceled(const engine::WatchResponse& response) {
   if (response.compact_revision > Revision(0)) return errors::Compacted();
-  const std::string& reason = response.cancel_reason;
-  return reason.starts_with(errors::TooManyRequests().message())
-             ? ResourceExhaustedError(reason)
-             : DataLossError(reason);
+  // The hub cancels with a text, because that is all that etcd's API can send.
+  Status why = ReceivedError(Code::kResourceExhausted, response.cancel_reason);
+  if (why.reason() == Reason::kTooManyRequests) return why;
+  return DataLossError(response.cancel_reason);
 }
 
 }  // namespace
@@ -96,7 +97,7 @@ class WatchReaders::Link {
     const std::optional<engine::WatchResponse> created = stream_->Next();
     CHECK(created.has_value() && created->created);
     if (!created->canceled) return Status::Ok();
-    return InvalidArgumentError(created->cancel_reason);
+    return ReceivedError(Code::kInvalidArgument, created->cancel_reason);
   }
 
   // Nullopt after `timeout`, or after Stop.

@@ -10,20 +10,20 @@ namespace strata::embed {
 Status NameLimit(const Status& error,
                  const etcdserverpb::InternalRaftRequest& request,
                  const DbOptions& options) {
-  if (error == errors::RequestTooLarge()) {
+  if (error.reason() == Reason::kRequestTooLarge) {
     return error.WithHint("it has " + std::to_string(request.ByteSizeLong()) +
                           " bytes, and DbOptions::max_request_bytes is " +
                           std::to_string(options.max_request_bytes) +
                           "; raise the option, or write less at a time");
   }
-  if (error == errors::TooManyOps()) {
+  if (error.reason() == Reason::kTooManyOps) {
     return error.WithHint("DbOptions::max_txn_ops is " +
                           std::to_string(options.max_txn_ops) +
                           ", and transactions nest at most " +
                           std::to_string(server::kMaxTxnDepth) +
                           " deep; raise the option, or write less at a time");
   }
-  if (error == errors::NoSpace()) {
+  if (error.reason() == Reason::kNoSpace) {
     return error.WithHint(
         "the store has reached DbOptions::quota_bytes, or its disk is full; "
         "delete keys and compact, or raise the option");

@@ -57,7 +57,8 @@ StatusOr<server::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
                                             std::optional<bool> sync) {
   RETURN_IF_ERROR(CheckQuota(*request));
   StatusOr<server::ApplyResult> result = Propose(request, sync);
-  if (result.ok() || result.status() != errors::NoSpace()) return result;
+  if (result.ok() || result.status().reason() != Reason::kNoSpace)
+    return result;
   // The request fits, so the alarm is outdated: a server, a client or an
   // earlier release has left it.
   RETURN_IF_ERROR(ClearSpaceAlarms());
@@ -202,8 +203,8 @@ StatusOr<server::ApplyResult> NodeDb::ProposeReplicated(
     // An earlier entry had changed the users, so the request had no effect. The
     // node has applied that entry by now.
     const bool outdated =
-        !result.ok() && (result.status() == errors::UserEmpty() ||
-                         result.status() == errors::AuthOldRevision());
+        !result.ok() && (result.status().reason() == Reason::kUserEmpty ||
+                         result.status().reason() == Reason::kAuthOldRevision);
     if (!outdated || attempt == kAuthAttempts) return result;
   }
 }
@@ -291,7 +292,8 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
       !Encode(txn, proposal.get()).ok()) {
     Status valid = Encode(api::TxnOf(batch.WithoutOverlaps()), proposal.get());
     // The parts into which a deleted range was split count as one operation.
-    if (valid == errors::TooManyOps() && batch.size() <= options_.max_txn_ops) {
+    if (valid.reason() == Reason::kTooManyOps &&
+        batch.size() <= options_.max_txn_ops) {
       valid = server::CheckTxn(proposal->txn(), INT64_MAX);
     }
     if (!valid.ok()) return NameLimit(valid, *proposal.get(), options_);

@@ -394,8 +394,10 @@ Status LeveldbBackend::Broken(const leveldb::Status& status) {
   broken_ = database_->env.failure();
   if (broken_.ok()) broken_ = FromLeveldb(status);
   // LevelDB keeps its error, so only a reopen helps.
-  if (IsShortage(broken_))
-    broken_ = UnavailableError(broken_.message()).WithHint(broken_.hint());
+  if (IsShortage(broken_)) {
+    broken_ = Status(Code::kUnavailable, broken_.message(), broken_.reason())
+                  .WithHint(broken_.hint());
+  }
   return broken_;
 }
 

@@ -353,6 +353,7 @@ strata::Status LeveldbEnv::Fail(const strata::Status& status) {
     failure_ =
         UnavailableError(status.message() +
                          ": LevelDB accepts no more writes until a restart")
+            .WithReason(status.reason())
             .WithHint(status.hint());
   }
   return failure_;

@@ -36,7 +36,7 @@ uint64_t GrownSize(uint64_t bytes) {
 // After a failed sync nothing is known; so even a full disk is final then.
 Status Final(Status status) {
   if (status.code() != Code::kResourceExhausted) return status;
-  return DataLossError(status.message());
+  return Status(Code::kDataLoss, status.message(), status.reason());
 }
 
 uint32_t PageSizeFor(const BtreeOptions& options) {

@@ -151,7 +151,8 @@ StatusOr<HashKvResult> HashUpTo(const Keyspace& keyspace, Revision revision) {
   if (kept.ok() && !kept->any && result.compact_revision > Revision(0)) {
     kept = KeptAt(keyspace, result.compact_revision, result.compact_revision);
   }
-  if (kept.status() == errors::Compacted()) return HashUpTo(keyspace, revision);
+  if (kept.status().reason() == Reason::kCompacted)
+    return HashUpTo(keyspace, revision);
   RETURN_IF_ERROR(kept.status());
   Hasher hasher(at, result.compact_revision, std::move(kept->old));
   RETURN_IF_ERROR(AddView(*state->view, at, &hasher));

@@ -218,7 +218,8 @@ Status WatchHubImpl::CheckRequest(const Stream& stream, const KeyRange& range,
   // As in newer etcd; 3.4 takes -1 for "from now on" and refuses lower values.
   if (request.start < Revision(0)) return errors::Compacted();
   if (watchers_ >= limits::kMaxWatchers) {
-    return ResourceExhaustedError("etcdserver: too many requests");
+    return ResourceExhaustedError("etcdserver: too many requests")
+        .WithReason(Reason::kTooManyRequests);
   }
   return Status::Ok();
 }

@@ -76,6 +76,8 @@ typedef struct strata_error {
   int code;
   const char* message;  // etcd's, where etcd has this error
   const char* text;     // for printing: an embedded store's does not name etcd
+  // Why, to decide by: a name of <strata/reason.h> such as "lock_held", or "".
+  const char* reason;
 } strata_error;
 
 // Flags. A flag that does not apply to a call is STRATA_INVALID_ARGUMENT.

@@ -9,6 +9,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "strata/reason.h"
+
 namespace strata {
 
 // The numbers are gRPC's, so that a Status crosses the wire unchanged.
@@ -39,9 +41,10 @@ std::string_view CodeName(Code code);
 class [[nodiscard]] Status {
  public:
   Status() = default;  // OK
-  Status(Code code, std::string message);
+  Status(Code code, std::string message, Reason reason = Reason::kNone);
   Status(const Status& other)
       : code_(other.code_),
+        reason_(other.reason_),
         message_(other.message_ == nullptr ? nullptr : other.CopyMessage()) {}
   Status& operator=(const Status& other) { return *this = Status(other); }
   Status(Status&&) noexcept = default;
@@ -52,6 +55,13 @@ class [[nodiscard]] Status {
   bool ok() const { return code_ == Code::kOk; }
   Code code() const { return code_; }
   const std::string& message() const;
+
+  // Tells errors with one code apart. Every With... below keeps it. It does not
+  // count in comparisons.
+  Reason reason() const { return reason_; }
+  // The same error with this reason, or with this message. OK stays OK.
+  Status WithReason(Reason reason) const;
+  Status WithMessage(std::string message) const;
 
   // Advice that is kept apart from the message, so that an error can still
   // equal etcd's. Usually empty. It does not count in comparisons.
@@ -87,6 +97,7 @@ class [[nodiscard]] Status {
   Message CopyMessage() const;
 
   Code code_ = Code::kOk;
+  Reason reason_ = Reason::kNone;
   Message message_;  // null: empty
 };
 

@@ -138,7 +138,7 @@ void AuthService::Authenticate(etcdserverpb::AuthenticateRequest* request,
   Login::Start(node_, loop_, *request,
                [failed = failed_, user = request->name(),
                 reply = std::move(reply)](StatusOr<std::string> response) {
-                 if (response.status() == errors::AuthFailed())
+                 if (response.status().reason() == Reason::kAuthFailed)
                    failed->Add(user);
                  reply(std::move(response));
                });

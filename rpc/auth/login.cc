@@ -30,7 +30,7 @@ Login::Login(server::Node* node, Loop* loop, std::string name,
 
 void Login::Check() {
   const auto kept = node_->auth()->store().PasswordOf(name_);
-  const bool unknown = kept.status() == errors::AuthFailed();
+  const bool unknown = kept.status().reason() == Reason::kAuthFailed;
   if (!kept.ok() && !unknown) return reply_(kept.status());
   checked_at_ = unknown ? 0 : kept->revision;
   // Who does not exist takes as long as who does.

@@ -28,7 +28,10 @@ constexpr int kSocketEvents = 64;
 // While it stops, a worker looks this often whether all was sent.
 constexpr int kStoppingPollMs = 5;
 
-Status StoppedError() { return UnavailableError("etcdserver: server stopped"); }
+Status StoppedError() {
+  return UnavailableError("etcdserver: server stopped")
+      .WithReason(Reason::kStopped);
+}
 
 }  // namespace
 

@@ -217,12 +217,12 @@ void Claim::TakeBack() {
       borrowed, [self = shared_from_this(),
                  request](const StatusOr<server::ApplyResult>& result) {
         // The caller has been told that it holds nothing, so the key must go.
-        if (result.status() == errors::TooManyRequests()) {
+        if (result.status().reason() == Reason::kTooManyRequests) {
           self->world_.loop->After(kRetryPause, [self] { self->TakeBack(); });
           return;
         }
         // Retry if users or roles changed while the proposal was in flight.
-        if (result.status() != errors::AuthOldRevision()) return;
+        if (result.status().reason() != Reason::kAuthOldRevision) return;
         self->world_.loop->Post([self] { self->TakeBack(); });
       });
 }

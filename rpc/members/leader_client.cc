@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/etcd_errors.h"
 #include "base/wire.h"
 #include "proto/rpc.pb.h"
 #include "rpc/members/join.h"
@@ -82,7 +83,8 @@ class HttpLeaderClient : public server::LeaderClient {
 Status LeaseError(const StatusOr<HttpResponse>& response) {
   if (!response.ok()) return errors::TimedOut();
   if (response->status == 404) {
-    return NotFoundError("etcdserver: requested lease not found");
+    return NotFoundError("etcdserver: requested lease not found")
+        .WithReason(Reason::kLeaseNotFound);
   }
   return response->status == 200 ? Status::Ok() : errors::TimedOut();
 }
@@ -146,10 +148,11 @@ Status PromoteError(const HttpResponse& response) {
   while (text.ends_with('\n')) text.pop_back();
   // A token expires on each member separately. Clients log in again when they
   // get InvalidAuthToken.
-  for (const Status& known :
-       {errors::NotEnoughStarted(), errors::InvalidAuthToken(),
-        errors::PermissionDenied(), errors::UserNotFound()}) {
-    if (text == known.message()) return known;
+  const Reason reason = ReceivedError(Code::kUnknown, text).reason();
+  for (const Reason known :
+       {Reason::kNotEnoughStarted, Reason::kInvalidAuthToken,
+        Reason::kPermissionDenied, Reason::kUserNotFound}) {
+    if (reason == known) return EtcdError(known);
   }
   return Status(Code::kUnknown, "member promote: unknown error(" + text + ")");
 }

@@ -49,9 +49,9 @@ HttpResponse MethodNotAllowed(const std::string& allowed) {
 
 HttpResponse PromoteRefusal(const Status& status) {
   const std::string reason = errors::PromotionReason(status);
-  if (status == errors::MemberNotFound()) return Text(404, reason);
-  const bool is_refused =
-      status == errors::NotLearner() || status == errors::LearnerNotReady();
+  if (status.reason() == Reason::kMemberNotFound) return Text(404, reason);
+  const bool is_refused = status.reason() == Reason::kNotLearner ||
+                          status.reason() == Reason::kLearnerNotReady;
   return Text(is_refused ? 412 : 500, reason);
 }
 
@@ -62,12 +62,12 @@ bool Leads(const server::Node& node) {
 }
 
 HttpResponse AuthRefusal(const Status& status) {
-  if (status == errors::UserEmpty()) {
+  if (status.reason() == Reason::kUserEmpty) {
     return Text(401, status.message() +
                          ": the promotion was forwarded without a token; send "
                          "it to the leader's client port");
   }
-  return Text(status == errors::InvalidAuthToken() ? 401 : 403,
+  return Text(status.reason() == Reason::kInvalidAuthToken ? 401 : 403,
               status.message());
 }
 
@@ -132,7 +132,7 @@ HttpRoute PromoteRoute(server::Node* node, std::string_view prefix) {
 
 HttpResponse LeaseRefusal(const Status& status) {
   if (status.code() == Code::kNotFound) return Text(404, "lease not found");
-  if (status == errors::TimedOut()) {
+  if (status.reason() == Reason::kTimedOut) {
     return Text(408,
                 "waiting for node to catch up its applied index has timed out");
   }

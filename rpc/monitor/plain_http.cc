@@ -284,7 +284,8 @@ void PlainHttp::ReadInTime(bool serializable,
                            std::function<void(const Status&)> done) const {
   const auto once = std::make_shared<Once>(std::move(done));
   const Loop::TimerId timer = options_.loop->After(kReadTimeout, [once] {
-    once->Call(UnavailableError("etcdserver: request timed out"));
+    once->Call(UnavailableError("etcdserver: request timed out")
+                   .WithReason(Reason::kTimedOut));
   });
   Read(serializable, [once, timer, loop = options_.loop](const Status& status) {
     if (once->Call(status)) loop->Cancel(timer);

@@ -8,13 +8,13 @@ namespace strata::rpc {
 namespace {
 
 Status WithCode(Code code, const Status& status) {
-  return Status(code, status.message());
+  return Status(code, status.message(), status.reason());
 }
 
 template <size_t size>
 bool IsAmong(const Status& status, const std::array<Status, size>& errors) {
   for (const Status& error : errors) {
-    if (error.message() == status.message()) return true;
+    if (error == status) return true;
   }
   return false;
 }

@@ -56,10 +56,11 @@ class SocketStream : public PlainStream {
     const int error = error_;
     const bool closed = error == 0 || error == ECONNRESET || error == EPIPE;
     if (responded_ || !closed) return UnavailableError(SocketErrorText(error));
-    return UnavailableError(
-        SocketErrorText(error) +
-        ": the connection was closed without a response; if the port serves "
-        "TLS, use https://");
+    return UnavailableError(SocketErrorText(error) +
+                            ": the connection was closed without a response; "
+                            "if the port serves "
+                            "TLS, use https://")
+        .WithReason(Reason::kTlsMismatch);
   }
 
   void AwaitRead(Ready ready) override {

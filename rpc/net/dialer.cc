@@ -189,7 +189,8 @@ class SocketDialer : public Dialer {
     error_ = 0;
     if (!endpoint_.tls) return Finish(std::move(plain));
     if (tls_ == nullptr) {
-      return Finish(UnavailableError("tls: no certificates are configured"));
+      return Finish(UnavailableError("tls: no certificates are configured")
+                        .WithReason(Reason::kTlsMismatch));
     }
     const auto config = tls_->Current();
     if (!config.ok()) return Finish(config.status());

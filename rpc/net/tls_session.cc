@@ -164,13 +164,17 @@ Status TlsSession::Explain() {
   const int reason =
       ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
   const std::string text = x509::OpensslError();
-  if (!handshake_.refusal.ok()) return handshake_.refusal;
+  if (!handshake_.refusal.ok())
+    return handshake_.refusal.WithReason(Reason::kTlsMismatch);
+  const auto mismatch = [](std::string message) {
+    return Status(Code::kUnavailable, std::move(message), Reason::kTlsMismatch);
+  };
   if (reason >= SSL_AD_REASON_OFFSET && reason < SSL_AD_REASON_OFFSET + 256) {
-    return UnavailableError(ExplainAlert(reason - SSL_AD_REASON_OFFSET));
+    return mismatch(ExplainAlert(reason - SSL_AD_REASON_OFFSET));
   }
   const char first = wire_->first_byte.value_or(SSL3_RT_HANDSHAKE);
   if (!established_ && first != SSL3_RT_HANDSHAKE && first != SSL3_RT_ALERT) {
-    return UnavailableError(
+    return mismatch(
         std::string("tls: first record does not look like a TLS handshake; ") +
         (SSL_is_server(ssl_) != 0
              ? "this port serves TLS, so the client must use https://"
@@ -178,17 +182,17 @@ Status TlsSession::Explain() {
   }
   switch (reason) {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-      return UnavailableError("tls: client didn't provide a certificate");
+      return mismatch("tls: client didn't provide a certificate");
     case SSL_R_BAD_ECC_CERT:
-      return UnavailableError(
+      return mismatch(
           "tls: the server's ECDSA certificate lacks "
           "keyUsage=digitalSignature; reissue it, or enable TLS 1.3");
     case SSL_R_NO_SHARED_CIPHER:
-      return UnavailableError(
+      return mismatch(
           "tls: no cipher suite supported by both client and server");
     default:
       if (wire_->ended || wire_->error != 0) return ExplainClose();
-      return UnavailableError("tls: " + text);
+      return mismatch("tls: " + text);
   }
 }
 

@@ -49,8 +49,10 @@ Status CheckMembers(const NodeWorld& world, const Cluster& cluster,
   if (membership.members.empty() || dir->alone) return Status::Ok();
   if (world.transport == nullptr) {
     return FailedPreconditionError(
-        "the data directory belongs to a multi-member cluster, but no peer "
-        "transport is configured");
+               "the data directory belongs to a multi-member cluster, but no "
+               "peer "
+               "transport is configured")
+        .WithReason(Reason::kClusterDirectory);
   }
   const auto& removed = membership.removed;
   if (std::find(removed.begin(), removed.end(), dir->member) != removed.end()) {

@@ -73,7 +73,8 @@ Status CheckIsNew(Env* env, const RestoreOptions& options,
     };
     if (!names.ok() || std::ranges::any_of(*names, is_data)) {
       return FailedPreconditionError("data-dir " + Quoted(data_dir) +
-                                     " not empty or could not be read");
+                                     " not empty or could not be read")
+          .WithReason(Reason::kDirectoryNotEmpty);
     }
   }
   if (!options.wal_dir.empty() && env->Exists(options.wal_dir)) {

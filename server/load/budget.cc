@@ -18,7 +18,8 @@ constexpr uint64_t kMaxResponseBytes = INT32_MAX;
 
 Status OutOfMemoryError() {
   return ResourceExhaustedError(
-      "etcdserver: too many requests (--grpc-memory-bytes is exhausted)");
+             "etcdserver: too many requests (--grpc-memory-bytes is exhausted)")
+      .WithReason(Reason::kTooManyRequests);
 }
 
 uint64_t Budget::CeilingFor(uint64_t held) const {

@@ -226,7 +226,7 @@ void MemberChanges::ForwardPromotion(MemberId leader,
 // Counts only refusals of client requests, because this member retries the
 // promotion of new voters by itself.
 void MemberChanges::CountRefusedPromotion(const Status& status) {
-  if (status.ok() || status == errors::NotLeader()) return;
+  if (status.ok() || status.reason() == Reason::kNotLeader) return;
   member_->counters.promotions_refused.Add(errors::PromotionReason(status));
 }
 

@@ -21,7 +21,7 @@ constexpr Duration kHoldTimeout = std::chrono::seconds(5);
 // than to an election or a lost message.
 bool IsRefusal(const Status& status) {
   return !status.ok() && status.code() != Code::kUnavailable &&
-         status != errors::TooManyRequests();
+         status.reason() != Reason::kTooManyRequests;
 }
 
 }  // namespace

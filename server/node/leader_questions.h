@@ -76,8 +76,10 @@ class LeaderQuestions {
 
   // Whether the next leader, or the same one a little later, may say otherwise.
   static bool MayChange(const Status& status) {
-    return status == errors::NoLeader() || status == errors::NotLeader() ||
-           status == errors::LeaderChanged() || status == errors::TimedOut();
+    return status.reason() == Reason::kNoLeader ||
+           status.reason() == Reason::kNotLeader ||
+           status.reason() == Reason::kLeaderChanged ||
+           status.reason() == Reason::kTimedOut;
   }
 
   // A leader that does not answer is waited for no longer than it takes the

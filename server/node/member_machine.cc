@@ -35,7 +35,7 @@ std::vector<SlowLog::Step> StepsOf(const Proposal& proposal, Time applying,
 // Whether a request counts as a success. As in etcd, compacting an already
 // compacted revision does.
 bool Counts(const Status& status) {
-  return status.ok() || status == errors::Compacted();
+  return status.ok() || status.reason() == Reason::kCompacted;
 }
 
 // The error for a request that is in the log, but that damage keeps this member

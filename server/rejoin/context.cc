@@ -19,8 +19,7 @@ Record Context::Damaged(const Status& damage) {
     damaged.nonce = NewNonce();
     damaged.damage = damage.message();
   }
-  // Raft reports data loss if the log contradicts what it once acknowledged.
-  if (damage.message().starts_with("raft: ")) damaged.forgetful = true;
+  if (damage.reason() == Reason::kLogContradicted) damaged.forgetful = true;
   return damaged;
 }
 

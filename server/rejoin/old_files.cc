@@ -68,11 +68,9 @@ Status DeleteOldSets(Env* env, const std::string& root, uint64_t newest) {
 // reports NotFound if no usable snapshot covers the segments that it has
 // purged.
 bool IsDamage(const Status& failure) {
-  const auto says = [&](const char* text) {
-    return failure.message().find(text) != std::string::npos;
-  };
-  if (failure.code() == Code::kNotFound) return says("no log segment starts");
-  return failure.code() == Code::kDataLoss && !says("unsupported version");
+  if (failure.reason() == Reason::kLogSegmentMissing) return true;
+  return failure.code() == Code::kDataLoss &&
+         failure.reason() != Reason::kUnsupportedFormat;
 }
 
 StatusOr<Contents> Inspect(Env* env, const NodeOptions& options,

@@ -1,6 +1,7 @@
 #include "server/rejoin/protocol.h"
 
 #include "base/bytes.h"
+#include "base/etcd_errors.h"
 #include "server/rejoin/fields.h"
 
 namespace strata::server::rejoin {
@@ -93,7 +94,7 @@ StatusOr<Admission> DecodeAdmission(const std::string& text) {
   if (!reader.ok() || code > static_cast<uint64_t>(Code::kUnauthenticated)) {
     return Malformed("rejoin response", text);
   }
-  if (code != 0) return Status(static_cast<Code>(code), error);
+  if (code != 0) return ReceivedError(static_cast<Code>(code), error);
   return admission;
 }
 

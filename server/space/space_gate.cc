@@ -30,16 +30,20 @@ SpaceGate::SpaceGate(Loop* loop, std::string member,
 
 Status SpaceGate::NoSpaceHere() const {
   return ResourceExhaustedError(
-      "etcdserver: no space left: the disk of member " + member_ +
-      " is full; delete keys and compact, or free other space on the disk");
+             "etcdserver: no space left: the disk of member " + member_ +
+             " is full; delete keys and compact, or free other space on the "
+             "disk")
+      .WithReason(Reason::kDiskFull);
 }
 
 Status SpaceGate::CheckStall() const {
   if (stalls_.load(std::memory_order_relaxed) == 0) return Status::Ok();
   return ResourceExhaustedError(
-      "etcdserver: no space left: the disk of member " + member_ +
-      " is full, and it cannot follow the cluster; use another member, and "
-      "free space on the disk");
+             "etcdserver: no space left: the disk of member " + member_ +
+             " is full, and it cannot follow the cluster; use another member, "
+             "and "
+             "free space on the disk")
+      .WithReason(Reason::kDiskFull);
 }
 
 Status SpaceGate::Check() const {

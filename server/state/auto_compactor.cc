@@ -76,7 +76,7 @@ void AutoCompactor::Compact(Revision revision) {
                                                : "auto periodic compaction";
   logger_->Info("starting " + what, {{"revision", revision.value()}});
   store_.compact(revision, [this, revision, what](const Status& status) {
-    if (!status.ok() && status != errors::Compacted()) {
+    if (!status.ok() && status.reason() != Reason::kCompacted) {
       logger_->Warn("failed " + what + "; trying again",
                     {{"revision", revision.value()}, {"error", status}});
       return;

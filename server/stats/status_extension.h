@@ -11,10 +11,9 @@
 namespace strata::server {
 
 // `space` is the result of Node::CheckDiskSpace, which also fails when other
-// members' disks are full, but then names no member.
+// members' disks are full.
 inline bool IsLocalDiskFull(const Status& space) {
-  return !space.ok() &&
-         space.message().find("the disk of member ") != std::string::npos;
+  return space.reason() == Reason::kDiskFull;
 }
 
 // What a Strata member adds to etcd's StatusResponse, in fields that etcd's

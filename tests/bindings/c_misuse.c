@@ -138,7 +138,9 @@ static void null_closed_and_freed_handles(strata_db* db) {
 static void freeing_a_store_closes_it(strata_db* db) {
   const handles h = open_handles(db);
   strata_db* again;
-  FAILS(STRATA_UNAVAILABLE, strata_open(test_path("db"), NULL, &again));
+  const strata_error* locked = strata_open(test_path("db"), NULL, &again);
+  EXPECT(locked != NULL && strcmp(locked->reason, "lock_held") == 0);
+  FAILS(STRATA_UNAVAILABLE, locked);
   strata_free(db);
   reader_calls_fail(STRATA_CLOSED, h);
   OK(strata_open(test_path("db"), NULL, &again));

@@ -421,7 +421,9 @@ class ConnectTest(stores.Case):
         self.assertEqual(3, put(token=token, ca_file=None, trust_any_server=True))
         self.assertRaises(strata.PermissionDeniedError, put)
         self.assertRaises(strata.UnauthenticatedError, put, token="forged")
-        self.assertRaisesRegex(strata.Error, "authentication failed", put, user="root", password="wrong")
+        with self.assertRaisesRegex(strata.Error, "authentication failed") as refused:
+            put(user="root", password="wrong")
+        self.assertEqual("auth_failed", refused.exception.reason)
         self.assertRaises(strata.UnavailableError, put, token=token, server_name="other.invalid", call_timeout=0.5)
 
 

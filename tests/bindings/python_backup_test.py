@@ -106,7 +106,9 @@ class FileOptionsTest(stores.Case):
 
     def test_lock_timeout(self) -> None:
         holder = strata.open(self.folder)
-        self.assertRaises(strata.UnavailableError, strata.open, self.folder, lock_timeout=0.05)
+        with self.assertRaises(strata.UnavailableError) as refused:
+            strata.open(self.folder, lock_timeout=0.05)
+        self.assertEqual("lock_held", refused.exception.reason)
         threading.Timer(0.2, holder.close).start()
         strata.open(self.folder, lock_timeout=math.inf).close()
 

@@ -66,6 +66,11 @@ BANS = [
     # These pass on a failed allocation or thread start (base/host/README.md).
     Ban(r"\bthrow\b", ("base/host/", "base/loop/combining_loop.cc", "base/posix/posix_env.cc", "tests/host/"),
         "a Status (base/status.h)"),
+    # Other processes send errors as text, which base/reason.cc reads.
+    Ban(r"\b(message|hint)\(\)\s*(\.\s*(r?find|starts_with|ends_with|compare)\s*\(|[=!]=)",
+        ("tests/", "archive/store/testing/", "server/testing/", "base/status.cc",
+         "include/strata/status.h"), "Status::reason (strata/reason.h)"),
+    Ban(r"\bStatus\(\s*[\w.()>-]+\.code\(\),", ("tests/",), "Status::WithMessage, which keeps the reason"),
     Ban(call("strcpy|strcat|sprintf|vsprintf|gets|strtok|atoi|atol|atoll"), (),
         "std::string, or std::from_chars"),
     Ban(r"\busing\s+namespace\s+(?!std::(chrono_|string_view_)?literals)", (),

@@ -196,6 +196,9 @@ class Bans(Planted):
                 ("std::abort();", "CHECK"),
                 ("assert(n);", "CHECK"),
                 ("throw n;", "Status"),
+                ('if (s.message().find("held") != npos) {}', "Status::reason"),
+                ('if (s.message() == "no leader") {}', "Status::reason"),
+                ('return Status(s.code(), "longer");', "WithMessage"),
                 ("int n = atoi(p);", "from_chars"),
                 ("using namespace std;", "full name")):
             self.plant("engine/a.cc", f"void F() {{\n  {call}\n}}\n")

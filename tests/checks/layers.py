@@ -25,7 +25,7 @@ MAY_INCLUDE = {
     "rpc": _NODE,
     "archive": _NODE + ["rpc/x509/", "rpc/net/", "rpc/http/"],
     "client": _NODE + ["db/", "rpc/"],
-    "bindings": ["base/", "engine/errors.h"],
+    "bindings": ["base/"],
     # As someone else's plug-in would: only the public headers.
     "plugins": [],
     "kit": ["base/"],

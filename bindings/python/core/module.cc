@@ -178,9 +178,9 @@ PyModuleDef module_definition = {.m_base = PyModuleDef_HEAD_INIT,
 
 bool Check(const Module& module, const strata_error* error) {
   if (error == nullptr) return true;
-  const Ref exception(PyObject_CallMethod(module.native, "to_exception", "iyy",
+  const Ref exception(PyObject_CallMethod(module.native, "to_exception", "iyyy",
                                           error->code, error->message,
-                                          error->text));
+                                          error->text, error->reason));
   module.free(error);
   if (exception) {
     PyErr_SetObject(PyExceptionInstance_Class(exception.get()),

@@ -45,15 +45,16 @@ def function_address(name: str) -> int:
         raise ImportError(f"{_SONAME} is older than the strata module; upgrade it: {cause}") from cause
 
 
-def to_exception(code: int, message: bytes, text: bytes) -> errors.Error:
+def to_exception(code: int, message: bytes, text: bytes, reason: bytes) -> errors.Error:
     exception = _ERRORS.get(code, errors.Error)(message.decode(errors="replace"))
+    exception.reason = reason.decode()
     if text != message:
         exception._text = text.decode(errors="replace")
     return exception
 
 
 def from_c_error(error: Any) -> errors.Error:
-    return to_exception(error.code, ffi.string(error.message), ffi.string(error.text))
+    return to_exception(error.code, ffi.string(error.message), ffi.string(error.text), ffi.string(error.reason))
 
 
 def check(error: Any) -> None:

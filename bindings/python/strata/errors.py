@@ -5,6 +5,7 @@ class Error(Exception):
     """The base class of all errors from a store."""
 
     code = 2  # the C API's error code
+    reason = ""  # tells errors of one class apart, such as "lock_held"; see <strata/reason.h>
     _text = ""
 
     @property

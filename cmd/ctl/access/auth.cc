@@ -31,7 +31,7 @@ line::Outcome Enable(Context& context) {
         .status();
   };
   Status status = enable();
-  if (status.message() == "etcdserver: root user does not have root role") {
+  if (status.reason() == Reason::kRootRoleNotExist) {
     RETURN_IF_ERROR(GrantRoot(context));
     status = enable();
   }

@@ -104,15 +104,16 @@ Status CallAuth(Context& context, const std::string& method,
 }
 
 bool AlreadyExists(const Status& status) {
-  return status.message().ends_with("name already exists");
+  return status.reason() == Reason::kUserExists ||
+         status.reason() == Reason::kRoleExists;
 }
 
 bool IsDisabled(const Status& login) {
-  return login.message().ends_with("authentication is not enabled");
+  return login.reason() == Reason::kAuthNotEnabled;
 }
 
 bool HasNoPassword(const Status& login) {
-  return login.message().ends_with("password was given for no password user");
+  return login.reason() == Reason::kNoPasswordUser;
 }
 
 StatusOr<etcdserverpb::AuthenticateResponse> LogIn(

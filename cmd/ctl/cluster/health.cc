@@ -69,7 +69,7 @@ class Checkup {
 
   void OnRead(const Status& status) {
     // A user who may not read this key knows all the same that reads work.
-    if (!status.ok() && status.message() != "etcdserver: permission denied") {
+    if (!status.ok() && status.reason() != Reason::kPermissionDenied) {
       return Finish(AsEtcdctl(status).message());
     }
     if (!ask_alarms_) return Finish("");

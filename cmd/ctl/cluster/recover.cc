@@ -187,13 +187,12 @@ Status OrderRecovery(Context& context, const Survivors& survivors,
     order.last_index = survivor.last_index;
     const Status sent = CallRecover(context, survivor.endpoint, order).status();
     if (sent.ok()) return Status::Ok();
-    return Status(
-        sent.code(),
+    return sent.WithMessage(
         survivor.name + " did not confirm the recovery: " + sent.message() +
-            (waiting.empty()
-                 ? ""
-                 : ". Restart " + JoinCommas(waiting) +
-                       ", whose data is unchanged, before you try again"));
+        (waiting.empty()
+             ? ""
+             : ". Restart " + JoinCommas(waiting) +
+                   ", whose data is unchanged, before you try again"));
   };
   for (const Survivor& survivor : survivors) {
     if (survivor.id == chosen.id) continue;

@@ -50,8 +50,8 @@ line::Outcome Grant(Context& context) {
   const auto answer = Call<etcdserverpb::LeaseGrantResponse>(
       context, "/etcdserverpb.Lease/LeaseGrant", request);
   if (answer.ok()) return context.output->Grant(*answer);
-  return Status(answer.status().code(),
-                "failed to grant lease (" + answer.status().message() + ")");
+  return answer.status().WithMessage("failed to grant lease (" +
+                                     answer.status().message() + ")");
 }
 
 line::Outcome Revoke(Context& context) {
@@ -64,8 +64,8 @@ line::Outcome Revoke(Context& context) {
   const auto answer = Call<etcdserverpb::LeaseRevokeResponse>(
       context, "/etcdserverpb.Lease/LeaseRevoke", request);
   if (answer.ok()) return context.output->Revoke(lease, *answer);
-  return Status(answer.status().code(),
-                "failed to revoke lease (" + answer.status().message() + ")");
+  return answer.status().WithMessage("failed to revoke lease (" +
+                                     answer.status().message() + ")");
 }
 
 line::Outcome TimeToLive(Context& context, bool keys) {
@@ -98,8 +98,8 @@ line::Outcome KeepAliveOnce(Context& context, int64_t lease) {
                                                    {.is_read = true});
   if (!answer.ok()) return BadConnection(answer.status());
   if (answer->ttl() <= 0) {
-    return BadConnection(
-        NotFoundError("etcdserver: requested lease not found"));
+    return BadConnection(NotFoundError("etcdserver: requested lease not found")
+                             .WithReason(Reason::kLeaseNotFound));
   }
   return context.output->KeepAlive(*answer);
 }

@@ -155,19 +155,19 @@ class Applier {
 
   // A server does not publish its limits, so they are learned from its errors.
   Status HandleError(Batch batch, const Status& error) {
-    if (client::Mentions(error, "too many operations") && batch.size() > 1) {
+    if (error.reason() == Reason::kTooManyOps && batch.size() > 1) {
       max_ops_ = batch.size() / 2;
       return Status::Ok();
     }
-    if (client::Mentions(error, "request is too large") ||
-        client::Mentions(error, "message larger than max")) {
+    if (error.reason() == Reason::kRequestTooLarge ||
+        error.reason() == Reason::kResponseTooLarge) {
       size_t bytes = 0;
       for (const Write& write : batch) bytes += write.bytes();
       if (batch.size() > 1) max_bytes_ = bytes / 2;
       if (batch.size() == 1) batch.front().fate = Fate::kTooLarge;
       return Status::Ok();
     }
-    if (client::Mentions(error, "requested lease not found")) {
+    if (error.reason() == Reason::kLeaseNotFound) {
       return Retry(CheckLeases(batch));
     }
     in_doubt_ = true;

@@ -206,8 +206,7 @@ StatusOr<bool> MatchFingerprint(const std::string& fingerprint, State state) {
     }
   }
   StatusOr<etcdserverpb::RangeResponse> live = FirstKeys(state, prefix);
-  const bool compacted =
-      client::Mentions(live.status(), "required revision has been compacted");
+  const bool compacted = live.status().reason() == Reason::kCompacted;
   if (compacted) live = FirstKeys({state.source, /*revision=*/0}, prefix);
   if (IsUnreadable(live.status())) return false;
   RETURN_IF_ERROR(live.status());

@@ -147,7 +147,7 @@ class Planner {
 
   // Says what to do about a compacted revision.
   Status Explained(const Status& status) {
-    if (!client::Mentions(status, "required revision has been compacted")) {
+    if (status.reason() != Reason::kCompacted) {
       return status;
     }
     if (archive_ != nullptr) {

@@ -169,7 +169,7 @@ class Session {
         });
     if (!status.ok()) {
       if (!plan_->started()) return status;
-      return Status(status.code(), status.message() + "; " + ResumeAdvice());
+      return status.WithMessage(status.message() + "; " + ResumeAdvice());
     }
     const Checkpoint& done = plan_->checkpoint();
     if (done.conflicts + done.too_large == 0) return {};

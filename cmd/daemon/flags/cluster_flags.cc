@@ -9,7 +9,9 @@ namespace strata::daemon {
 namespace {
 
 Status TakeMilliseconds(uint64_t count, Duration* duration) {
-  if (count > UINT32_MAX) return InvalidArgumentError("value out of range");
+  if (count > UINT32_MAX)
+    return InvalidArgumentError("value out of range")
+        .WithReason(Reason::kNumberOutOfRange);
   *duration = std::chrono::milliseconds(count);
   return Status::Ok();
 }

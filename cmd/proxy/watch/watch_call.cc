@@ -214,7 +214,8 @@ void WatchCall::OnProgress(const ResponseHeader& header) {
 
 void WatchCall::OnNoLeader() {
   if (!sink_->metadata().asks_for_leader) return;
-  OnLost(UnavailableError("etcdserver: no leader"));
+  OnLost(
+      UnavailableError("etcdserver: no leader").WithReason(Reason::kNoLeader));
 }
 
 void WatchCall::OnLost(const Status& why) {

@@ -15,8 +15,7 @@ void AddLiveTarget(Command* command, LiveTarget* target) {
 }
 
 bool IsLockHeld(const Status& status) {
-  return status.code() == Code::kUnavailable &&
-         status.message().find(": held by ") != std::string::npos;
+  return status.reason() == Reason::kLockHeld;
 }
 
 StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(

@@ -101,7 +101,7 @@ class Encoder {
   }
   void Put(const Duration& duration) { Put(duration.count()); }
   void Put(const Status& status) {
-    (*this)(status.code(), status.message(), status.hint());
+    (*this)(status.code(), status.reason(), status.message(), status.hint());
   }
   void Put(const std::unique_ptr<TxnResult>& nested) { Put(*nested); }
   void Put(const std::shared_ptr<const void>& /*pin*/) {}
@@ -165,11 +165,12 @@ class Decoder {
   void Get(Duration& duration) { duration = Duration(Number()); }
   void Get(Status& status) {
     Code code = Code::kOk;
+    Reason reason = Reason::kNone;
     std::string message;
     std::string hint;
-    (*this)(code, message, hint);
+    (*this)(code, reason, message, hint);
     if (code == Code::kOk) return;
-    status = Status(code, std::move(message)).WithHint(std::move(hint));
+    status = Status(code, std::move(message), reason).WithHint(std::move(hint));
   }
   void Get(std::unique_ptr<TxnResult>& nested) {
     nested = std::make_unique<TxnResult>();

@@ -172,7 +172,11 @@ StatusOr<FoundMeta> ReadMetas(const File& file, uint64_t file_bytes,
   const int newest = pair.Newest();
   for (int slot = 0; slot < 2; ++slot) {
     if (pair.faults[slot].empty() || (accept_one && newest >= 0)) continue;
-    return Bad(file, pair.offsets[slot], pair.faults[slot]);
+    const Meta& meta = pair.metas[slot];
+    const bool unsupported =
+        meta.magic == kMagic && meta.version != kVersion && !meta.compressed();
+    return Bad(file, pair.offsets[slot], pair.faults[slot])
+        .WithReason(unsupported ? Reason::kUnsupportedFormat : Reason::kNone);
   }
   return FoundMeta{pair.metas[newest], newest, pair.marks[newest]};
 }
