@@ -25,7 +25,7 @@ class Member {
     store_ =
         engine::Store::Open(engine::NewMemBackend(), options, Logger::Null())
             .value();
-    server::NodeWorld world;
+    server::NodeDeps world;
     world.loop = loop_.get();
     world.background = loop_.get();
     world.logger = Logger::Null();
@@ -51,8 +51,8 @@ class Member {
     const std::string secret = auth_->tokens()->NewSecret();
     auth_->tokens()->Add(secret, "ann");
     token_ = auth_->tokens()
-                 ->Tell(secret, LogIndex(index_),
-                        {.user = "ann", .revision = auth_->store().revision()})
+                 ->Issue(secret, LogIndex(index_),
+                         {.user = "ann", .revision = auth_->store().revision()})
                  .value();
   }
 

@@ -23,16 +23,16 @@ Status ClosedError() { return Status(Code::kCanceled, "the client is closed"); }
 // What is to be given to a member.
 class Balancer::Task {
  public:
-  Task(std::string_view m, const CallTerms& t, Time now)
+  Task(std::string_view m, const CallSettings& t, Time now)
       : method(m), terms(t), begun(now) {}
   virtual ~Task() = default;
 
   // Gives it to the member.
-  virtual void Begin(Balancer* balancer, const CallHead& head) = 0;
+  virtual void Begin(Balancer* balancer, const CallHeaders& head) = 0;
   virtual void Fail(const Status& why) = 0;
 
   const std::string method;
-  CallTerms terms;
+  CallSettings terms;
   const Time begun;
   uint64_t id = 0;
   Loop::TimerId timer = 0;
@@ -45,11 +45,11 @@ class Balancer::Task {
 
 class Balancer::SingleCall : public Task {
  public:
-  SingleCall(std::string_view m, const CallTerms& t, Time now, std::string r,
+  SingleCall(std::string_view m, const CallSettings& t, Time now, std::string r,
              Done d)
       : Task(m, t, now), request(std::move(r)), done(std::move(d)) {}
 
-  void Begin(Balancer* balancer, const CallHead& head) override {
+  void Begin(Balancer* balancer, const CallHeaders& head) override {
     connection = member->connection;
     call = connection->Call(head, request, [balancer, id = id](CallEnd end) {
       balancer->Ended(id, std::move(end));
@@ -69,10 +69,11 @@ class Balancer::SingleCall : public Task {
 // Until its stream has begun at a member.
 class Balancer::Opening : public Task {
  public:
-  Opening(std::string_view m, const CallTerms& t, Time now, BalancedStream* s)
+  Opening(std::string_view m, const CallSettings& t, Time now,
+          BalancedStream* s)
       : Task(m, t, now), stream(s) {}
 
-  void Begin(Balancer* balancer, const CallHead& head) override;
+  void Begin(Balancer* balancer, const CallHeaders& head) override;
   void Fail(const Status& why) override;
 
   BalancedStream* const stream;
@@ -106,7 +107,7 @@ class Balancer::BalancedStream : public Stream {
     if (wire_ != nullptr) wire_->ReadMore();
   }
 
-  void Begin(Connection* connection, const CallHead& head) {
+  void Begin(Connection* connection, const CallHeaders& head) {
     opening_ = balancer_->Remove(id);
     wire_ = connection->Open(head, std::make_shared<Relay>(this));
     for (const std::string& message : early_) wire_->Write(message);
@@ -161,8 +162,8 @@ class Balancer::BalancedStream : public Stream {
   bool writes_ended_ = false;
 };
 
-void Balancer::Opening::Begin(Balancer*, const CallHead& head) {
-  CallHead without_end = head;
+void Balancer::Opening::Begin(Balancer*, const CallHeaders& head) {
+  CallHeaders without_end = head;
   without_end.timeout = Duration::zero();
   stream->Begin(member->connection.get(), without_end);
 }
@@ -199,7 +200,7 @@ void Balancer::Shutdown() {
 }
 
 void Balancer::Call(std::string_view method, std::string request,
-                    const CallTerms& terms, Done done) {
+                    const CallSettings& terms, Done done) {
   auto call = std::make_unique<SingleCall>(method, terms, loop_->Now(),
                                            std::move(request), std::move(done));
   Duration& timeout = call->terms.timeout;
@@ -209,7 +210,7 @@ void Balancer::Call(std::string_view method, std::string request,
 }
 
 std::unique_ptr<Stream> Balancer::Open(std::string_view method,
-                                       const CallTerms& terms,
+                                       const CallSettings& terms,
                                        std::shared_ptr<StreamReader> reader) {
   auto stream = std::make_unique<BalancedStream>(this, std::move(reader));
   auto opening =
@@ -252,8 +253,8 @@ std::unique_ptr<Balancer::Task> Balancer::Remove(uint64_t id) {
 }
 
 void Balancer::Place(Task* task) {
-  const CallTerms& terms = task->terms;
-  if (terms.as == CallTerms::As::kUser && !login_.ready()) {
+  const CallSettings& terms = task->terms;
+  if (terms.as == CallSettings::As::kUser && !login_.ready()) {
     waiting_.push_back(task->id);
     return login_.Begin();
   }
@@ -263,17 +264,17 @@ void Balancer::Place(Task* task) {
     return;
   }
   task->last = task->member;
-  CallHead head{.method = task->method,
-                .needs_leader = terms.needs_leader,
-                .timeout = terms.timeout,
-                .headers = &terms.headers};
+  CallHeaders head{.method = task->method,
+                   .needs_leader = terms.needs_leader,
+                   .timeout = terms.timeout,
+                   .headers = &terms.headers};
   // Exactly as it is told, mostly: what is alike is sent in a byte.
   const Duration waited = loop_->Now() - task->begun;
   if (waited > kRepeatAfter / 2 && waited < terms.timeout) {
     head.timeout -= waited;
   }
-  if (terms.as == CallTerms::As::kUser) head.token = login_.token();
-  if (terms.as == CallTerms::As::kToken) head.token = terms.token;
+  if (terms.as == CallSettings::As::kUser) head.token = login_.token();
+  if (terms.as == CallSettings::As::kToken) head.token = terms.token;
   task->token_number = login_.number();
   task->Begin(this, head);
 }
@@ -301,7 +302,7 @@ void Balancer::LoggedIn(const Status& status) {
   for (const uint64_t id : std::exchange(waiting_, {})) {
     const auto found = tasks_.find(id);
     if (found == tasks_.end()) continue;
-    if (found->second->terms.as != CallTerms::As::kUser) {
+    if (found->second->terms.as != CallSettings::As::kUser) {
       waiting_.push_back(id);
       continue;
     }
@@ -339,7 +340,7 @@ std::optional<Duration> Balancer::Redirect(Task* task, const Status& refusal) {
     const bool has_choice = task->only == nullptr && endpoints().size() > 1;
     if (has_choice && in_time) return kRepeatAfter;
   } else if (IsTokenRefusal(refusal) &&
-             task->terms.as == CallTerms::As::kUser &&
+             task->terms.as == CallSettings::As::kUser &&
              login_.Drop(task->token_number)) {
     if (++task->logins <= kLoginsMin) return Duration::zero();
     if (in_time) return kRepeatAfter;

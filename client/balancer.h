@@ -30,8 +30,9 @@ class Balancer : public Channel {
   void Shutdown() override;
 
   void Call(std::string_view method, std::string request,
-            const CallTerms& terms, Done done) override;
-  std::unique_ptr<Stream> Open(std::string_view method, const CallTerms& terms,
+            const CallSettings& terms, Done done) override;
+  std::unique_ptr<Stream> Open(std::string_view method,
+                               const CallSettings& terms,
                                std::shared_ptr<StreamReader> reader) override;
   std::vector<std::string> endpoints() const override {
     return members_.names();

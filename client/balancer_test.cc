@@ -31,7 +31,7 @@ class EchoConnection : public Connection {
   EchoConnection(Script* script, std::string host)
       : script_(script), host_(std::move(host)) {}
 
-  CallId Call(const CallHead& head, std::string_view request,
+  CallId Call(const CallHeaders& head, std::string_view request,
               Done done) override {
     StatusOr<std::string> answer = std::string(request);
     if (head.method.ends_with("Authenticate")) {
@@ -46,7 +46,7 @@ class EchoConnection : public Connection {
     return 0;
   }
   void Cancel(CallId) override {}
-  std::unique_ptr<Stream> Open(const CallHead& head,
+  std::unique_ptr<Stream> Open(const CallHeaders& head,
                                std::shared_ptr<StreamReader> reader) override {
     auto stream = std::make_unique<EchoStream>();
     stream->write = [loop = script_->loop, reader,
@@ -69,7 +69,7 @@ class EchoConnection : public Connection {
     std::function<void(const std::string&)> write;
   };
 
-  Status Judge(const CallHead& head) const {
+  Status Judge(const CallHeaders& head) const {
     return script_->verdict(host_, std::string(head.token));
   }
 

@@ -129,7 +129,7 @@ class ThreadedChannel : public Channel {
   }
 
   void Call(std::string_view method, std::string request,
-            const CallTerms& terms, Done done) override {
+            const CallSettings& terms, Done done) override {
     Runtime* const runtime = runtime_.get();
     if (runtime->thread.InThread() && runtime->balancer != nullptr) {
       return runtime->balancer->Call(method, std::move(request), terms,
@@ -144,7 +144,8 @@ class ThreadedChannel : public Channel {
     });
   }
 
-  std::unique_ptr<Stream> Open(std::string_view method, const CallTerms& terms,
+  std::unique_ptr<Stream> Open(std::string_view method,
+                               const CallSettings& terms,
                                std::shared_ptr<StreamReader> reader) override {
     Runtime* const runtime = runtime_.get();
     auto state = std::make_shared<ThreadSafeStream::State>(std::move(reader));
@@ -208,7 +209,7 @@ StatusOr<std::unique_ptr<Channel>> Channel::New(const ClientOptions& options) {
 
 StatusOr<std::string> Channel::CallAndWait(std::string_view method,
                                            std::string request,
-                                           const CallTerms& terms) {
+                                           const CallSettings& terms) {
   if (loop()->InLoop()) return CallbackWaitsError();
   Waiter<std::string> waiter;
   Call(method, std::move(request), terms, waiter.taker());

@@ -29,7 +29,7 @@ namespace strata::client {
 inline constexpr Duration kNoTimeout = Duration::max();
 
 // A call's circumstances.
-struct CallTerms {
+struct CallSettings {
   // From now on, with all that is tried again; 0: ClientOptions::call_timeout,
   // and none for a stream. The member hears of it.
   Duration timeout{};
@@ -106,18 +106,18 @@ class Channel {
   // `method` is "/etcdserverpb.KV/Range". `done` is called once, on the
   // channel's thread, and must not block; it may make calls.
   virtual void Call(std::string_view method, std::string request,
-                    const CallTerms& terms, Done done) = 0;
+                    const CallSettings& terms, Done done) = 0;
   // The same, waited for. Not in a callback: FailedPrecondition.
   StatusOr<std::string> CallAndWait(std::string_view method,
                                     std::string request,
-                                    const CallTerms& terms = {});
+                                    const CallSettings& terms = {});
 
   // Opens a stream at one member. While none is connected, it waits for one, at
   // most the terms' timeout, which does not end a stream that has begun. A
   // stream with a single request is repeated, as a call is, if a member refuses
   // the token or is a learner.
   virtual std::unique_ptr<Stream> Open(
-      std::string_view method, const CallTerms& terms,
+      std::string_view method, const CallSettings& terms,
       std::shared_ptr<StreamReader> reader) = 0;
 
   // As they were given or set last. Calls under way go on.

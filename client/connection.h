@@ -20,7 +20,7 @@
 namespace strata::client {
 
 // What a call says before its message. Borrowed while the call begins.
-struct CallHead {
+struct CallHeaders {
   std::string_view method = {};
   std::string_view token = {};  // empty: nobody's
   bool needs_leader = false;
@@ -47,7 +47,7 @@ class Connection {
 
   // Makes a call. `request` is borrowed until `done`, which is called once and
   // never at once, or until Cancel.
-  virtual CallId Call(const CallHead& head, std::string_view request,
+  virtual CallId Call(const CallHeaders& head, std::string_view request,
                       Done done) = 0;
   // `done` will not be called any more.
   virtual void Cancel(CallId call) = 0;
@@ -55,7 +55,7 @@ class Connection {
   // A stream whose functions are bound to the loop too. Its reader hears
   // nothing before this has returned, and nothing after the stream is gone.
   virtual std::unique_ptr<Stream> Open(
-      const CallHead& head, std::shared_ptr<StreamReader> reader) = 0;
+      const CallHeaders& head, std::shared_ptr<StreamReader> reader) = 0;
 };
 
 // What a connection tells of itself.

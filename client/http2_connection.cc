@@ -215,7 +215,7 @@ void Http2Connection::GoUp() {
   if (const auto up = std::exchange(events_.up, nullptr)) up();
 }
 
-bool Http2Connection::Submit(const CallHead& head,
+bool Http2Connection::Submit(const CallHeaders& head,
                              std::unique_ptr<Http2Call>* call) {
   if (session_ == nullptr) return false;
   lines_.clear();
@@ -264,7 +264,7 @@ void Http2Connection::Refuse(std::unique_ptr<Http2Call> call) {
   thread_->Post([self = shared_from_this()] { self->RunEvents(); });
 }
 
-Connection::CallId Http2Connection::Call(const CallHead& head,
+Connection::CallId Http2Connection::Call(const CallHeaders& head,
                                          std::string_view request, Done done) {
   auto call = std::make_unique<Http2Call>(options_.max_message_bytes);
   call->out.PushBorrowed(request);
@@ -302,7 +302,7 @@ void Http2Connection::Abandon(Http2Call* call) {
 }
 
 std::unique_ptr<Stream> Http2Connection::Open(
-    const CallHead& head, std::shared_ptr<StreamReader> reader) {
+    const CallHeaders& head, std::shared_ptr<StreamReader> reader) {
   auto call = std::make_unique<Http2Call>(options_.max_message_bytes);
   auto stream = std::make_unique<Http2Stream>(thread_, shared_from_this(),
                                               call.get(), std::move(reader));

@@ -41,10 +41,10 @@ class Http2Connection : public Connection,
   // Once, after it is owned by a shared_ptr.
   void Dial();
 
-  CallId Call(const CallHead& head, std::string_view request,
+  CallId Call(const CallHeaders& head, std::string_view request,
               Done done) override;
   void Cancel(CallId call) override;
-  std::unique_ptr<Stream> Open(const CallHead& head,
+  std::unique_ptr<Stream> Open(const CallHeaders& head,
                                std::shared_ptr<StreamReader> reader) override;
 
   // For streams: there is more to be sent; a message that came was taken.
@@ -58,7 +58,7 @@ class Http2Connection : public Connection,
 
   void Connected(StatusOr<std::unique_ptr<rpc::ByteStream>> stream);
   // Begins it, and takes it then; false: no call can begin any more.
-  bool Submit(const CallHead& head, std::unique_ptr<Http2Call>* call);
+  bool Submit(const CallHeaders& head, std::unique_ptr<Http2Call>* call);
   void Refuse(std::unique_ptr<Http2Call> call);
   void Read();
   // False: nghttp2 is done with it.

@@ -49,7 +49,7 @@ void Login::Begin() {
   wire::AppendBytes(&request, 2, password_);
   channel_->Call(
       "/etcdserverpb.Auth/Authenticate", std::move(request),
-      {.timeout = timeout_, .is_read = true, .as = CallTerms::As::kNobody},
+      {.timeout = timeout_, .is_read = true, .as = CallSettings::As::kNobody},
       [this](const StatusOr<std::string>& answer) { Took(answer); });
 }
 

@@ -20,9 +20,9 @@ using Given = std::vector<std::shared_ptr<Member>>;
 // A way to nowhere.
 class IdleConnection : public Connection {
  public:
-  CallId Call(const CallHead&, std::string_view, Done) override { return 0; }
+  CallId Call(const CallHeaders&, std::string_view, Done) override { return 0; }
   void Cancel(CallId) override {}
-  std::unique_ptr<Stream> Open(const CallHead&,
+  std::unique_ptr<Stream> Open(const CallHeaders&,
                                std::shared_ptr<StreamReader>) override {
     return nullptr;
   }

@@ -156,7 +156,7 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
   return port;
 }
 
-void PeerPort::AddTo(server::NodeWorld* world) {
+void PeerPort::AddTo(server::NodeDeps* world) {
   world->transport = transport_.get();
   world->leader_client = leader_client_.get();
   world->log = &log_;

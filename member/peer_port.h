@@ -37,7 +37,7 @@ class PeerPort {
   ~PeerPort();
 
   // Adds the parts of the port that the node needs to `world`.
-  void AddTo(server::NodeWorld* world);
+  void AddTo(server::NodeDeps* world);
 
   // Whether another member of node.initial_cluster responds. Blocks.
   bool ListedPeerRuns(const server::NodeOptions& node);

@@ -97,7 +97,7 @@ std::unique_ptr<Loop> NewCompactor(BackendKind backend) {
 }
 
 // Password hashing is slow by design, so it may use every idle core.
-std::vector<std::unique_ptr<Loop>> AddLoginThreads(server::NodeWorld* world) {
+std::vector<std::unique_ptr<Loop>> AddLoginThreads(server::NodeDeps* world) {
   std::vector<std::unique_ptr<Loop>> threads(
       static_cast<size_t>(UsableCores()));
   for (std::unique_ptr<Loop>& thread : threads) {
@@ -274,16 +274,16 @@ Status RunningServer::OpenDirectory(server::NodeOptions node) {
   worker_ = NewThreadedLoop("worker", ThreadPriority::kLow);
   hasher_ = NewThreadedLoop("hasher", ThreadPriority::kLow);
   compactor_ = NewCompactor(node.backend);
-  server::NodeWorld world = {.env = options_.env,
-                             .loop = &loop_,
-                             .flusher = flusher_.get(),
-                             .background = background_.get(),
-                             .compactor = compactor_.get(),
-                             .helper = hasher_.get(),
-                             .watch_feeder = &watch_feeder_,
-                             .logger = logger_,
-                             .after_flush = hooks_.after_flush,
-                             .on_fatal = hooks_.on_fatal};
+  server::NodeDeps world = {.env = options_.env,
+                            .loop = &loop_,
+                            .flusher = flusher_.get(),
+                            .background = background_.get(),
+                            .compactor = compactor_.get(),
+                            .helper = hasher_.get(),
+                            .watch_feeder = &watch_feeder_,
+                            .logger = logger_,
+                            .after_flush = hooks_.after_flush,
+                            .on_fatal = hooks_.on_fatal};
   logins_ = AddLoginThreads(&world);
   if (peers_ != nullptr) peers_->AddTo(&world);
   if (archive_ != nullptr) world.observer = archive_->observer();

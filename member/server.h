@@ -27,7 +27,7 @@ class ServerExtension {
   virtual ~ServerExtension() = default;
   // Called just before the node is opened.
   virtual void Configure(server::NodeOptions* node,
-                         server::NodeWorld* world) const = 0;
+                         server::NodeDeps* world) const = 0;
   // Adds or wraps methods of the client API.
   virtual void Extend(server::Node* node,
                       std::vector<rpc::UnaryMethod>* methods) const = 0;
@@ -61,7 +61,7 @@ struct ServerHooks {
   std::function<void()> on_close = nullptr;
   // Called once, on any thread, when the member can serve all calls.
   std::function<void()> on_ready = nullptr;
-  std::function<void(const Status&)> after_flush = nullptr;  // see NodeWorld
+  std::function<void(const Status&)> after_flush = nullptr;  // see NodeDeps
   const ServerExtension* extension = nullptr;
   Logger* archive_logger = nullptr;  // null: `logger`
 };

@@ -191,12 +191,12 @@ struct NodeOptions {
   // others do so.
   bool auto_rejoin = false;
 
-  // How long a request waits for NodeWorld::replication.
+  // How long a request waits for NodeDeps::replication.
   Duration replication_timeout = std::chrono::seconds(5);
 };
 
 // The world a node lives in; all outlive it.
-struct NodeWorld {
+struct NodeDeps {
   Env* env = nullptr;
   Loop* loop = nullptr;        // consensus and apply
   Loop* flusher = nullptr;     // backend writes, compaction, scrub

@@ -76,7 +76,7 @@ class StrataCaller : public Caller {
     timer_ = channel_->loop()->After(next - now, [this] { Begin(); });
   }
 
-  const client::CallTerms terms_;
+  const client::CallSettings terms_;
   Clock::time_point wakes_at_{};
   Loop::TimerId timer_ = 0;
   std::promise<void> over_;

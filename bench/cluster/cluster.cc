@@ -276,7 +276,7 @@ StatusOr<std::unique_ptr<Caller>> Cluster::NewCaller(uint32_t in_flight) const {
 
 StatusOr<std::string> Cluster::Call(std::string_view method,
                                     std::string request,
-                                    const client::CallTerms& terms) {
+                                    const client::CallSettings& terms) {
   return channel_->CallAndWait(method, std::move(request), terms);
 }
 

@@ -55,7 +55,7 @@ class Cluster {
   StatusOr<std::unique_ptr<Caller>> NewCaller(uint32_t in_flight) const;
   // A blocking request that is not part of the load.
   StatusOr<std::string> Call(std::string_view method, std::string request,
-                             const client::CallTerms& terms = {});
+                             const client::CallSettings& terms = {});
   // The same without a timeout, and without blocking.
   std::shared_future<Status> StartCall(std::string_view method,
                                        std::string request);

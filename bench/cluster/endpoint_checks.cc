@@ -99,7 +99,7 @@ Status CheckConnects(client::Channel* channel, const std::string& endpoint) {
                         {.timeout = std::chrono::seconds(1),
                          .is_read = true,
                          .endpoint = endpoint,
-                         .as = client::CallTerms::As::kNobody})
+                         .as = client::CallSettings::As::kNobody})
           .status();
   // The channel's message goes on with ": ENDPOINT: CAUSE".
   const std::string& message = status.message();

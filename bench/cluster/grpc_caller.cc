@@ -168,7 +168,7 @@ class GrpcCaller : public Caller {
     wire::AppendBytes(&request, 2, options_.cluster.password);
     const auto response = channel->CallAndWait(
         "/etcdserverpb.Auth/Authenticate", request,
-        {.is_read = true, .as = client::CallTerms::As::kNobody});
+        {.is_read = true, .as = client::CallSettings::As::kNobody});
     ++logins_;
     if (response.ok()) token_ = client::BytesIn(*response, 2);
     return response.status().reason() == Reason::kAuthNotEnabled

@@ -23,7 +23,7 @@ namespace strata {
 namespace {
 
 using client::BytesIn;
-using client::CallTerms;
+using client::CallSettings;
 using client::Channel;
 using client::NumberIn;
 using client::Renewals;
@@ -64,7 +64,7 @@ struct Core {
     });
   }
 
-  CallTerms Terms(const CallOptions& call, bool is_read) const {
+  CallSettings Terms(const CallOptions& call, bool is_read) const {
     return {.timeout = call.timeout > Duration::zero() ? call.timeout
                                                        : options.call_timeout,
             .is_read = is_read,
@@ -395,10 +395,10 @@ StatusOr<ShrinkProgress> RemoteDb<Base>::Shrink(
     std::function<bool(const ShrinkProgress&)> progress) {
   ShrinkProgress reached;
   for (const std::string& endpoint : core_->channel->endpoints()) {
-    CallTerms terms = core_->Terms(options_, /*is_read=*/false);
+    CallSettings terms = core_->Terms(options_, /*is_read=*/false);
     terms.needs_leader = false;
     terms.endpoint = endpoint;
-    CallTerms without_end = terms;  // it takes as long as the file is large
+    CallSettings without_end = terms;  // it takes as long as the file is large
     without_end.timeout = client::kNoTimeout;
     RETURN_IF_ERROR(core_->channel
                         ->CallAndWait("/etcdserverpb.Maintenance/Defragment",
@@ -491,7 +491,7 @@ class ClientImpl : public RemoteDb<Client> {
  private:
   template <typename Result>
   void Begin(std::string_view method, std::string&& request,
-             const CallTerms& terms, StatusOr<Result> (*decode)(std::string),
+             const CallSettings& terms, StatusOr<Result> (*decode)(std::string),
              Done<Result> done) const {
     core_->channel->Call(method, std::move(request), terms,
                          [decode, done = OrIgnore(std::move(done))](

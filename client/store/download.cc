@@ -93,7 +93,8 @@ class Checked {
 }  // namespace
 
 Status ReadStream(Channel* channel, std::string_view method,
-                  std::string request, const CallTerms& terms, Duration limit,
+                  std::string request, const CallSettings& terms,
+                  Duration limit,
                   const std::function<Status(std::string_view)>& take) {
   Loop* const loop = channel->loop();
   if (loop->InLoop()) return CallbackWaitsError();
@@ -123,7 +124,7 @@ Status ReadStream(Channel* channel, std::string_view method,
 }
 
 Status DownloadSnapshot(
-    Channel* channel, const CallTerms& terms, Duration limit,
+    Channel* channel, const CallSettings& terms, Duration limit,
     const std::function<Status(const DownloadPiece&)>& take) {
   Checked checked(take);
   RETURN_IF_ERROR(ReadStream(

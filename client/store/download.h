@@ -16,7 +16,8 @@ namespace strata::client {
 // or of `take`, or DeadlineExceeded if the stream lasts longer than `limit` (0:
 // no limit). Not in a callback.
 Status ReadStream(Channel* channel, std::string_view method,
-                  std::string request, const CallTerms& terms, Duration limit,
+                  std::string request, const CallSettings& terms,
+                  Duration limit,
                   const std::function<Status(std::string_view)>& take);
 
 // What a member sends of its database, as it comes.
@@ -31,7 +32,7 @@ struct DownloadPiece {
 // Checks the SHA-256 with which it ends, and which `take` does not get. An
 // error of `take` ends it. `limit` is ReadStream's. Not in a callback.
 Status DownloadSnapshot(
-    Channel* channel, const CallTerms& terms, Duration limit,
+    Channel* channel, const CallSettings& terms, Duration limit,
     const std::function<Status(const DownloadPiece&)>& take);
 
 }  // namespace strata::client

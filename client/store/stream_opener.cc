@@ -30,7 +30,8 @@ StreamOpener::StreamOpener(Channel* channel, std::function<void()> reopen)
 StreamOpener::~StreamOpener() { channel_->loop()->Cancel(timer_); }
 
 void StreamOpener::SetToken(std::string token) {
-  terms_.as = token.empty() ? CallTerms::As::kNobody : CallTerms::As::kToken;
+  terms_.as =
+      token.empty() ? CallSettings::As::kNobody : CallSettings::As::kToken;
   terms_.token = std::move(token);
 }
 
@@ -53,7 +54,8 @@ void StreamOpener::Succeeded() {
 
 bool StreamOpener::IsRetryable(const Status& error) {
   if (IsTokenRefusal(error)) {
-    if (terms_.as != CallTerms::As::kUser) return terms_.token != sent_token_;
+    if (terms_.as != CallSettings::As::kUser)
+      return terms_.token != sent_token_;
     return channel_->DropToken() && ++token_refusals_ % kTokenRefusalsMax != 0;
   }
   switch (error.code()) {

@@ -49,14 +49,14 @@ struct Peer {
 
 class StreamsTest : public testing::Test, public Channel {
  protected:
-  std::unique_ptr<Stream> Open(std::string_view, const CallTerms& terms,
+  std::unique_ptr<Stream> Open(std::string_view, const CallSettings& terms,
                                std::shared_ptr<StreamReader> reader) override {
     Peer* const peer = peers_.emplace_back(std::make_unique<Peer>()).get();
     peer->token = terms.token;
     peer->reader = std::move(reader);
     return std::make_unique<PeerStream>(peer);
   }
-  void Call(std::string_view, std::string, const CallTerms&, Done) override {
+  void Call(std::string_view, std::string, const CallSettings&, Done) override {
     ADD_FAILURE() << "a call instead of a stream";
   }
   Lines endpoints() const override { return endpoints_; }

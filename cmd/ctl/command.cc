@@ -96,7 +96,7 @@ line::Outcome SuggestUser(line::Outcome outcome) {
 
 StatusOr<std::string> Context::CallBytes(std::string_view method,
                                          std::string request,
-                                         client::CallTerms terms) {
+                                         client::CallSettings terms) {
   if (request.size() > max_request_bytes) {
     return ResourceExhaustedError(
                "rpc error: code = ResourceExhausted desc = trying to send "

@@ -78,7 +78,7 @@ class Context : public World {
 
   // Call, below, without the messages.
   StatusOr<std::string> CallBytes(std::string_view method, std::string request,
-                                  client::CallTerms terms);
+                                  client::CallSettings terms);
 
   // Asks for something that is not to be seen: "Password: ". Canceled if the
   // user would rather end.
@@ -109,7 +109,7 @@ line::Outcome SuggestUser(line::Outcome outcome);
 template <typename Response, typename Request>
 StatusOr<Response> Call(Context& context, std::string_view method,
                         const Request& request,
-                        const client::CallTerms& terms = {}) {
+                        const client::CallSettings& terms = {}) {
   ASSIGN_OR_RETURN(
       const std::string bytes,
       context.CallBytes(method, request.SerializeAsString(), terms));

@@ -195,7 +195,7 @@ class GrpcProxyImpl : public GrpcProxy {
     if (lease == 0) return;
     etcdserverpb::LeaseRevokeRequest request;
     request.set_id(lease);
-    client::CallTerms terms = proxy::TermsFor("");
+    client::CallSettings terms = proxy::TermsFor("");
     terms.timeout = kRevokeTimeout;
     // If this fails, the lease expires.
     cluster_

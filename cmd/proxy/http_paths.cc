@@ -43,7 +43,7 @@ std::vector<rpc::HttpRoute> HttpPaths::Routes() {
 void HttpPaths::ServeHealth(const rpc::HttpReply& reply) const {
   etcdserverpb::RangeRequest request;
   request.set_key("a");
-  client::CallTerms terms = TermsFor("");
+  client::CallSettings terms = TermsFor("");
   terms.timeout = kHealthTimeout;
   terms.is_read = true;
   channel_->Call(

@@ -75,7 +75,7 @@ rpc::StreamMethod MemberListMethod(client::Channel* channel,
           reply(ListOf(NotFoundError("no prefix"), options));
           return nullptr;
         }
-        client::CallTerms terms = TermsFor(credentials.token);
+        client::CallSettings terms = TermsFor(credentials.token);
         terms.is_read = true;
         channel->Call("/etcdserverpb.KV/Range",
                       RegisteredRequest(options.prefix), terms,

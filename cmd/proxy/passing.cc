@@ -53,7 +53,7 @@ class SingleCall : public rpc::StreamHandler {
 
   bool OnMessage(std::string_view bytes) override {
     called_ = true;
-    client::CallTerms terms = TermsOf(*sink_);
+    client::CallSettings terms = TermsOf(*sink_);
     terms.is_read = IsAmong(kReads, method_);
     channel_->Call(
         method_, std::string(bytes), terms,

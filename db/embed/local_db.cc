@@ -21,7 +21,7 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
   ASSIGN_OR_RETURN(own_archive_,
                    archive::Service::New(options().archive, node, env,
                                          OrStderr(options().logger)));
-  const server::NodeWorld world{
+  const server::NodeDeps world{
       .env = env,
       .loop = &node_loop_,
       .flusher = flush_loop_.get(),

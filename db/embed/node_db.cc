@@ -35,7 +35,7 @@ void NodeDb::Attach(const Deps& deps) {
 }
 
 void NodeDb::Fail(const Status& error) {
-  gate_.Tried(error);
+  gate_.OnFlushDone(error);
   if (replicated_) pending_.Abort(error);
 }
 

@@ -61,8 +61,8 @@ class NodeDb : public Db {
 
   // Call once, before any call of Db.
   void Attach(const Deps& deps);
-  // For NodeWorld::after_flush. Any thread.
-  void OnFlush(const Status& status) { gate_.Tried(status); }
+  // For NodeDeps::after_flush. Any thread.
+  void OnFlush(const Status& status) { gate_.OnFlushDone(status); }
   // Writes, and calls that wait for other instances, return `error` from now
   // on. Any thread.
   void Fail(const Status& error);

@@ -17,7 +17,7 @@ static_assert(limits::kMaxPendingRevokes + kCallersMax <
               limits::kMaxPendingProposals);
 
 // Space may be made; what else a disk tells is for good.
-bool MayPass(const Status& failure) {
+bool IsTransient(const Status& failure) {
   return failure.code() == Code::kResourceExhausted;
 }
 
@@ -36,7 +36,7 @@ bool WriteGate::IsFull() const {
 Status WriteGate::Enter(uint64_t bytes, bool may_wait) {
   MutexLock lock(&mutex_);
   if (store_ == nullptr) return StoreClosedError();
-  if (!failure_.ok() && !MayPass(failure_)) return failure_;
+  if (!failure_.ok() && !IsTransient(failure_)) return failure_;
   if (may_wait && IsFull()) {
     ++waiting_;
     Status waited;
@@ -57,7 +57,7 @@ Status WriteGate::Enter(uint64_t bytes, bool may_wait) {
 
 bool WriteGate::IsClear(uint64_t memtable_bytes) {
   const MutexLock lock(&mutex_);
-  return store_ != nullptr && (failure_.ok() || MayPass(failure_)) &&
+  return store_ != nullptr && (failure_.ok() || IsTransient(failure_)) &&
          callers_ == 0 && memtable_bytes < max_bytes_;
 }
 
@@ -73,7 +73,8 @@ Status WriteGate::Wait() {
           asked_ = false;
         }
         // Unavailable: a snapshot has replaced the store, and its memtable.
-        Tried(status.code() == Code::kUnavailable ? Status::Ok() : status);
+        OnFlushDone(status.code() == Code::kUnavailable ? Status::Ok()
+                                                        : status);
       };
       FaultDomain::Critical([&, store = store_] { store->Flush(tried); });
     }
@@ -92,11 +93,11 @@ void WriteGate::Leave(uint64_t bytes) {
   if (store_ == nullptr || (waiting_ > 0 && !IsFull())) changed_.NotifyAll();
 }
 
-void WriteGate::Tried(const Status& status) {
+void WriteGate::OnFlushDone(const Status& status) {
   MutexLock lock(&mutex_);
   if (!status.ok()) {
     ++failures_;
-    if (failure_.ok() || MayPass(failure_)) failure_ = status;
+    if (failure_.ok() || IsTransient(failure_)) failure_ = status;
   }
   if (waiting_ > 0) changed_.NotifyAll();
 }

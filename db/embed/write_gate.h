@@ -37,7 +37,7 @@ class WriteGate {
   bool IsClear(uint64_t memtable_bytes);
 
   // The store has written some of its memtable, or could not. Any thread.
-  void Tried(const Status& status);
+  void OnFlushDone(const Status& status);
 
   // Ends all waiting, and returns when nobody is inside any more.
   void Close();

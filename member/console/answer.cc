@@ -63,7 +63,7 @@ rpc::HttpRoute RoleRoute(
 void AwaitCredentials(
     server::Node* node, const rpc::HttpRequest& request,
     std::function<void(const StatusOr<server::KeptCredentials>&)> done) {
-  const StatusOr<rpc::CallTerms> terms = rpc::ReadCallTerms(request);
+  const StatusOr<rpc::CallSettings> terms = rpc::ReadCallTerms(request);
   if (!terms.ok()) return done(terms.status());
   rpc::AwaitToken(node, terms->credentials(),
                   [kept = server::KeptCredentials(terms->credentials()),

@@ -50,7 +50,7 @@ void AddStatusLine(const StandbyService* standby, rpc::UnaryMethod* method) {
 }  // namespace
 
 void StandbyService::Configure(server::NodeOptions* node,
-                               server::NodeWorld* world) const {
+                               server::NodeDeps* world) const {
   if (!active()) return;
   node->data_dir = node_dir;
   node->wal_dir.clear();

@@ -24,7 +24,7 @@ namespace strata::member {
 struct StandbyService final : ServerExtension {
   // Points the node at its source and its own directory.
   void Configure(server::NodeOptions* node,
-                 server::NodeWorld* world) const override;
+                 server::NodeDeps* world) const override;
   // Adds the method that promotes, and a line to the errors of Status.
   void Extend(server::Node* node,
               std::vector<rpc::UnaryMethod>* methods) const override;

@@ -64,17 +64,17 @@ class WaitingHandler : public StreamHandler,
   }
   // Whoever has not written yet has not found that there is no room.
   void OnWritable() override {
-    if (MayPass(&writable_)) handler_->OnWritable();
+    if (IsAuthorizedOrDefer(&writable_)) handler_->OnWritable();
   }
   void OnReadsDone() override {
-    if (MayPass(&reads_done_)) handler_->OnReadsDone();
+    if (IsAuthorizedOrDefer(&reads_done_)) handler_->OnReadsDone();
   }
   void OnDone() override {
-    if (MayPass(&done_)) handler_->OnDone();
+    if (IsAuthorizedOrDefer(&done_)) handler_->OnDone();
   }
 
   // The login has been applied, or never will be.
-  void GoOn(const Status& status) {
+  void Resume(const Status& status) {
     handler_ = status.ok() ? begin_(sink_) : RefuseCall(status, sink_.get());
     while (PassOne()) {
     }
@@ -82,7 +82,7 @@ class WaitingHandler : public StreamHandler,
 
  private:
   // False: it is noted, to be passed on later.
-  bool MayPass(bool* happened) {
+  bool IsAuthorizedOrDefer(bool* happened) {
     const MutexLock lock(&mutex_);
     *happened = !through_;
     return through_;
@@ -155,7 +155,8 @@ void AwaitToken(server::Node* node, StreamMethod* method) {
       -> std::shared_ptr<StreamHandler> {
     if (!catch_up.Needed(sink->credentials())) return begin(sink);
     auto handler = std::make_shared<WaitingHandler>(begin, sink);
-    node->ReadIndex([handler](const Status& status) { handler->GoOn(status); });
+    node->ReadIndex(
+        [handler](const Status& status) { handler->Resume(status); });
     return handler;
   };
 }

@@ -57,7 +57,7 @@ void Login::Checked(const StatusOr<bool>& right) {
 
 void Login::Logged(const server::AuthResult& result) {
   if (result.revision != checked_at_) return Check();
-  const StatusOr<std::string> token = node_->auth()->tokens()->Tell(
+  const StatusOr<std::string> token = node_->auth()->tokens()->Issue(
       request_.authenticate().simple_token(), result.entry,
       {.user = name_, .revision = result.revision});
   if (!token.ok()) return reply_(token.status());

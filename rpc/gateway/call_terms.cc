@@ -11,10 +11,12 @@ constexpr Duration kShortestCall = std::chrono::microseconds(50);
 
 }  // namespace
 
-bool CallTerms::expired() const { return timeout && *timeout < kShortestCall; }
+bool CallSettings::expired() const {
+  return timeout && *timeout < kShortestCall;
+}
 
-StatusOr<CallTerms> ReadCallTerms(const HttpRequest& request) {
-  CallTerms terms = {.peer = request.peer};
+StatusOr<CallSettings> ReadCallTerms(const HttpRequest& request) {
+  CallSettings terms = {.peer = request.peer};
   if (const std::string* const text = request.Find("Grpc-Timeout");
       text != nullptr && !text->empty()) {
     terms.timeout = ParseAnyTimeout(*text);

@@ -14,7 +14,7 @@ namespace strata::rpc {
 
 // What a request's headers ask of its call: "Grpc-Timeout", and of the metadata
 // in "Grpc-Metadata-..." what has a meaning here.
-struct CallTerms {
+struct CallSettings {
   bool asks_for_leader = false;
   std::string client_version = {};
   std::string token = {};  // of the user who calls
@@ -36,7 +36,7 @@ struct CallTerms {
 };
 
 // InvalidArgument, in the words of etcd's gateway, for what is no timeout.
-StatusOr<CallTerms> ReadCallTerms(const HttpRequest& request);
+StatusOr<CallSettings> ReadCallTerms(const HttpRequest& request);
 
 }  // namespace strata::rpc
 

@@ -7,13 +7,13 @@
 #include <string_view>
 #include <utility>
 
+#include "rpc/gateway/async_semaphore.h"
 #include "rpc/gateway/call_terms.h"
 #include "rpc/gateway/codec.h"
 #include "rpc/gateway/codes.h"
 #include "rpc/gateway/json_value.h"
 #include "rpc/gateway/paths.h"
 #include "rpc/gateway/stream_exchange.h"
-#include "rpc/gateway/turnstile.h"
 #include "rpc/http/text.h"
 #include "rpc/net/io_pool.h"
 #include "server/load/budget.h"
@@ -36,15 +36,15 @@ uint64_t MaxBodyBytes(const GatewayOptions& options) {
 }
 
 // What the calls of all methods have in common.
-struct GatewayWorld {
-  explicit GatewayWorld(const GatewayOptions& given) : options(given) {
+struct GatewayDeps {
+  explicit GatewayDeps(const GatewayOptions& given) : options(given) {
     const uint32_t places = options.max_concurrent_streams;
     if (places == 0 || places == UINT32_MAX) return;
-    turnstile = std::make_unique<Turnstile>(places, options.loop);
+    semaphore = std::make_unique<AsyncSemaphore>(places, options.loop);
   }
 
   const GatewayOptions options;
-  std::unique_ptr<Turnstile> turnstile;  // null: all may come in
+  std::unique_ptr<AsyncSemaphore> semaphore;  // null: all may come in
 };
 
 Status DeadlineExceeded() {
@@ -54,7 +54,7 @@ Status DeadlineExceeded() {
 // A method that is no stream.
 class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
  public:
-  UnaryPlace(std::shared_ptr<GatewayWorld> world, UnaryMethod method)
+  UnaryPlace(std::shared_ptr<GatewayDeps> world, UnaryMethod method)
       : world_(std::move(world)),
         method_(std::move(method)),
         codec_(method_.path, options().level) {}
@@ -70,7 +70,7 @@ class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
   const GatewayOptions& options() const { return world_->options; }
   StatusOr<std::string> Read(const std::string& body) const;
 
-  const std::shared_ptr<GatewayWorld> world_;
+  const std::shared_ptr<GatewayDeps> world_;
   const UnaryMethod method_;
   const Codec codec_;
 };
@@ -78,7 +78,7 @@ class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
 // One call of it. Answered once: by the method, or when its time is over.
 class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
  public:
-  Call(std::shared_ptr<const UnaryPlace> place, CallTerms terms,
+  Call(std::shared_ptr<const UnaryPlace> place, CallSettings terms,
        std::string request, std::shared_ptr<server::CallBudget> budget,
        HttpReply reply)
       : place_(std::move(place)),
@@ -96,9 +96,9 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
           *terms_.timeout,
           [self = shared_from_this()] { self->Answer(DeadlineExceeded()); });
     }
-    Turnstile* const turnstile = place_->world_->turnstile.get();
-    if (turnstile == nullptr) return Run();
-    ticket_ = turnstile->Enter([self = shared_from_this()] {
+    AsyncSemaphore* const semaphore = place_->world_->semaphore.get();
+    if (semaphore == nullptr) return Run();
+    ticket_ = semaphore->Enter([self = shared_from_this()] {
       if (self->answered_) return false;
       self->Run();
       return true;
@@ -110,7 +110,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
     budget_->Cancel();
     if (answered_.exchange(true)) return;
     if (timer_ != 0) place_->options().loop->Cancel(timer_);
-    if (ticket_ != 0) place_->world_->turnstile->GiveUp(ticket_);
+    if (ticket_ != 0) place_->world_->semaphore->GiveUp(ticket_);
   }
 
  private:
@@ -132,8 +132,8 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   }
 
   void Done(StatusOr<std::string> answer) {
-    Turnstile* const turnstile = place_->world_->turnstile.get();
-    if (turnstile != nullptr) turnstile->Leave();
+    AsyncSemaphore* const semaphore = place_->world_->semaphore.get();
+    if (semaphore != nullptr) semaphore->Leave();
     if (home_ == nullptr || home_->InThread() ||
         !place_->options().node_loop->InLoop()) {
       return Answer(answer);
@@ -154,7 +154,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   }
 
   const std::shared_ptr<const UnaryPlace> place_;
-  const CallTerms terms_;
+  const CallSettings terms_;
   const std::string request_;
   // Shared with the exchange, which lasts until the response is sent.
   const std::shared_ptr<server::CallBudget> budget_;
@@ -163,13 +163,13 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   IoThread* home_ = nullptr;  // that received the request; constant after Start
   std::atomic<bool> answered_ = false;
   std::atomic<Loop::TimerId> timer_ = 0;
-  std::atomic<Turnstile::Ticket> ticket_ = 0;
+  std::atomic<AsyncSemaphore::Ticket> ticket_ = 0;
 };
 
 std::shared_ptr<UnaryPlace::Call> UnaryPlace::Serve(
     const HttpRequest& head, const std::string& body,
     std::shared_ptr<server::CallBudget> budget, const HttpReply& reply) const {
-  StatusOr<CallTerms> terms = ReadCallTerms(head);
+  StatusOr<CallSettings> terms = ReadCallTerms(head);
   StatusOr<std::string> request = terms.ok() ? Read(body) : terms.status();
   if (request.ok() && terms->expired()) request = DeadlineExceeded();
   if (!request.ok()) {
@@ -291,7 +291,7 @@ std::vector<HttpRoute> GatewayRoutes(const GatewayOptions& options,
                                      const std::vector<UnaryMethod>& methods,
                                      const std::vector<StreamMethod>& streams) {
   const uint64_t max_body = MaxBodyBytes(options);
-  const auto world = std::make_shared<GatewayWorld>(options);
+  const auto world = std::make_shared<GatewayDeps>(options);
   std::vector<HttpRoute> routes;
   for (const UnaryMethod& method : methods) {
     const std::vector<std::string> paths = PathsOf(method.path, options.level);
@@ -318,8 +318,8 @@ std::vector<HttpRoute> GatewayRoutes(const GatewayOptions& options,
         .max_value_bytes = max_body,
         .admit = options.admit,
         .leader_streams = options.leader_streams,
-        .turnstile =
-            std::shared_ptr<Turnstile>(world, world->turnstile.get())});
+        .semaphore =
+            std::shared_ptr<AsyncSemaphore>(world, world->semaphore.get())});
     for (const std::string& path : paths) {
       HttpRoute route{
           path, kMaxStreamBodyBytes,

@@ -47,7 +47,7 @@ class StreamExchange;
 // The way out: a handler writes from one thread at a time.
 class LineSink : public StreamSink {
  public:
-  LineSink(std::shared_ptr<const StreamPlace> place, CallTerms terms,
+  LineSink(std::shared_ptr<const StreamPlace> place, CallSettings terms,
            std::shared_ptr<HttpSink> sink,
            std::weak_ptr<StreamExchange> exchange)
       : place_(std::move(place)),
@@ -75,7 +75,7 @@ class LineSink : public StreamSink {
   void FinishStream(const Status& status);
 
   const std::shared_ptr<const StreamPlace> place_;
-  const CallTerms terms_;
+  const CallSettings terms_;
   const std::shared_ptr<HttpSink> sink_;
   const std::weak_ptr<StreamExchange> exchange_;
   std::atomic<bool> finished_ = false;
@@ -92,7 +92,7 @@ class LineSink : public StreamSink {
 class StreamExchange : public HttpHandler,
                        public std::enable_shared_from_this<StreamExchange> {
  public:
-  StreamExchange(std::shared_ptr<const StreamPlace> place, CallTerms terms,
+  StreamExchange(std::shared_ptr<const StreamPlace> place, CallSettings terms,
                  std::shared_ptr<HttpSink> sink)
       : place_(std::move(place)),
         terms_(std::move(terms)),
@@ -107,26 +107,26 @@ class StreamExchange : public HttpHandler,
             Status(Code::kDeadlineExceeded, "context deadline exceeded"));
       });
     }
-    if (place_->turnstile == nullptr) return Tell({.entered = true});
-    ticket_ = place_->turnstile->Enter([self = shared_from_this()] {
+    if (place_->semaphore == nullptr) return Notify({.entered = true});
+    ticket_ = place_->semaphore->Enter([self = shared_from_this()] {
       if (self->over_) return false;
-      self->Tell({.entered = true});
+      self->Notify({.entered = true});
       return true;
     });
   }
 
   bool OnBody(std::string_view bytes) override {
-    Tell({.body = std::string(bytes)});
+    Notify({.body = std::string(bytes)});
     const MutexLock lock(&mutex_);
     if (std::exchange(wants_body_, false)) return true;
     body_waits_ = true;
     return false;
   }
-  void OnBodyEnd() override { Tell({.body_end = true}); }
-  void OnWritable() override { Tell({.writable = true}); }
-  void OnDone() override { Tell({.done = true}); }
+  void OnBodyEnd() override { Notify({.body_end = true}); }
+  void OnWritable() override { Notify({.writable = true}); }
+  void OnDone() override { Notify({.done = true}); }
 
-  void Tell(const Happened& news);
+  void Notify(const Happened& news);
 
  private:
   void Process(const Happened& news);
@@ -140,17 +140,17 @@ class StreamExchange : public HttpHandler,
   void WantBody();
 
   const std::shared_ptr<const StreamPlace> place_;
-  const CallTerms terms_;
+  const CallSettings terms_;
   const std::shared_ptr<HttpSink> sink_;
   std::shared_ptr<LineSink> out_;
   Loop::TimerId timer_ = 0;
-  std::atomic<Turnstile::Ticket> ticket_ = 0;
+  std::atomic<AsyncSemaphore::Ticket> ticket_ = 0;
   std::atomic<bool> over_ = false;
 
   // Used by the thread that processes:
   std::shared_ptr<StreamHandler> handler_;  // null before and after the call
   JsonSplitter values_;
-  bool entered_ = false;  // through the turnstile, if there is one
+  bool entered_ = false;  // through the semaphore, if there is one
   bool body_ended_ = false;
   bool reading_ = true;      // the handler takes messages
   bool delivered_ = false;   // one, at least
@@ -189,7 +189,7 @@ void LineSink::Write(StreamMessage message) {
 // The handler may hold the lock that its callbacks take.
 void LineSink::ReadMore() {
   place_->loop->Post([weak = exchange_] {
-    if (auto exchange = weak.lock()) exchange->Tell({.read_more = true});
+    if (auto exchange = weak.lock()) exchange->Notify({.read_more = true});
   });
 }
 
@@ -248,7 +248,7 @@ void LineSink::FinishStream(const Status& status) {
   sink_->Finish();
 }
 
-void StreamExchange::Tell(const Happened& news) {
+void StreamExchange::Notify(const Happened& news) {
   {
     const MutexLock lock(&mutex_);
     news_.body += news.body;
@@ -306,7 +306,7 @@ void StreamExchange::Open() {
 }
 
 void StreamExchange::Leave() {
-  if (place_->turnstile != nullptr) place_->turnstile->Leave();
+  if (place_->semaphore != nullptr) place_->semaphore->Leave();
 }
 
 void StreamExchange::End() {
@@ -314,7 +314,7 @@ void StreamExchange::End() {
   if (timer_ != 0) place_->loop->Cancel(timer_);
   if (handler_ != nullptr) std::exchange(handler_, nullptr)->OnDone();
   if (entered_) return Leave();
-  if (ticket_ != 0) place_->turnstile->GiveUp(ticket_);
+  if (ticket_ != 0) place_->semaphore->GiveUp(ticket_);
 }
 
 void StreamExchange::Relay() {
@@ -395,7 +395,7 @@ class Refusal : public HttpHandler {
 std::shared_ptr<HttpHandler> NewStreamExchange(
     std::shared_ptr<const StreamPlace> place, const HttpRequest& request,
     std::shared_ptr<HttpSink> sink) {
-  StatusOr<CallTerms> terms = ReadCallTerms(request);
+  StatusOr<CallSettings> terms = ReadCallTerms(request);
   if (!terms.ok()) {
     return std::make_shared<Refusal>(GatewayError(terms.status(), place->level),
                                      std::move(sink));

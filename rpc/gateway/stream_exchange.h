@@ -6,11 +6,11 @@
 
 #include "base/loop.h"
 #include "rpc/api/stream.h"
+#include "rpc/gateway/async_semaphore.h"
 #include "rpc/gateway/call_terms.h"
 #include "rpc/gateway/codec.h"
 #include "rpc/gateway/json_parts.h"
 #include "rpc/gateway/leader_streams.h"
-#include "rpc/gateway/turnstile.h"
 #include "rpc/http/handler.h"
 #include "strata/level.h"
 
@@ -25,7 +25,7 @@ struct StreamPlace {
   uint64_t max_value_bytes;  // of one JSON value in a body
   Admission admit;
   LeaderStreams* leader_streams;
-  std::shared_ptr<Turnstile> turnstile;
+  std::shared_ptr<AsyncSemaphore> semaphore;
   std::shared_ptr<JsonParts> parts = std::make_shared<JsonParts>();
 };
 

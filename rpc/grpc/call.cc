@@ -5,7 +5,7 @@
 namespace strata::rpc {
 
 GrpcCall::GrpcCall(std::shared_ptr<GrpcConnection> connection, int32_t stream,
-                   CallHead head, uint64_t max_message_bytes)
+                   CallHeaders head, uint64_t max_message_bytes)
     : connection_(std::move(connection)),
       head_(std::move(head)),
       // A response and its compressed copy exist at the same time.

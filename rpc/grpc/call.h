@@ -19,7 +19,7 @@ class GrpcConnection;
 struct GrpcMethod;
 
 // What a call's headers say.
-struct CallHead {
+struct CallHeaders {
   const GrpcMethod* method = nullptr;
   bool asks_for_leader = false;
   std::string client_version = {};  // client-api-version
@@ -44,7 +44,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   };
 
   GrpcCall(std::shared_ptr<GrpcConnection> connection, int32_t stream,
-           CallHead head, uint64_t max_message_bytes);
+           CallHeaders head, uint64_t max_message_bytes);
   virtual ~GrpcCall() = default;
 
   // On the poller's thread, which holds no lock.
@@ -52,7 +52,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   // Whether it has more than one message each way.
   virtual bool is_stream() const = 0;
 
-  const CallHead& head() const { return head_; }
+  const CallHeaders& head() const { return head_; }
   GrpcConnection* connection() const { return connection_.get(); }
   server::CallBudget* budget() const { return &budget_; }
 
@@ -92,7 +92,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   };
 
   const std::shared_ptr<GrpcConnection> connection_;
-  const CallHead head_;
+  const CallHeaders head_;
   mutable server::CallBudget budget_;
   Http2 http2_;
 };

@@ -335,7 +335,7 @@ void GrpcConnection::ReceivedHead(int32_t stream, bool ends) {
     case HeadReader::Kind::kCall:
       break;
   }
-  CallHead head = head_.TakeCall();
+  CallHeaders head = head_.TakeCall();
   std::shared_ptr<GrpcCall> call;
   if (head.method->is_stream()) {
     call = std::make_shared<GrpcStreamCall>(worker_, shared_from_this(), stream,

@@ -38,7 +38,7 @@ class HeadReader {
   Kind End();
 
   const Refusal& refusal() const { return *refusal_; }
-  CallHead TakeCall() { return std::move(call_); }
+  CallHeaders TakeCall() { return std::move(call_); }
   // The request's path is still raw: with the query, and not decoded.
   HttpRequest TakeRequest();
   // The size of the headers, and whether some were dropped for being too long.
@@ -59,7 +59,7 @@ class HeadReader {
   std::string method_;  // these are reused
   std::string path_;
   std::string authority_;
-  CallHead call_;
+  CallHeaders call_;
   HttpRequest request_;       // unused if the path names a gRPC method
   size_t request_bytes_ = 0;  // of its headers
   std::optional<Refusal> refusal_;

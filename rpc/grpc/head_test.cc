@@ -57,14 +57,14 @@ TEST_F(HeadReaderTest, ACall) {
                       {"hasleader", "true"},
                       {"x-other", "nothing"}}),
             Kind::kCall);
-  const CallHead head = reader_.TakeCall();
+  const CallHeaders head = reader_.TakeCall();
   EXPECT_EQ(head.method, shared_.Find("/test.Test/Echo"));
   EXPECT_EQ(head.timeout, 100ms);
   EXPECT_TRUE(head.gzip);
   EXPECT_TRUE(head.asks_for_leader);
   // Nothing of it is in the next one.
   ASSERT_EQ(ReadCall({{"hasleader", "false"}}), Kind::kCall);
-  const CallHead next = reader_.TakeCall();
+  const CallHeaders next = reader_.TakeCall();
   EXPECT_EQ(next.timeout, std::nullopt);
   EXPECT_FALSE(next.gzip);
   EXPECT_FALSE(next.asks_for_leader);

@@ -49,7 +49,7 @@ const GrpcMethod* GrpcShared::Find(std::string_view path) const {
   return found == methods.end() ? nullptr : &found->second;
 }
 
-CallMetadata GrpcShared::MetadataOf(const CallHead& head, bool is_stream) {
+CallMetadata GrpcShared::MetadataOf(const CallHeaders& head, bool is_stream) {
   return {.is_stream = is_stream,
           .asks_for_leader = head.asks_for_leader,
           .client_version = head.client_version,
@@ -58,7 +58,7 @@ CallMetadata GrpcShared::MetadataOf(const CallHead& head, bool is_stream) {
 
 Status GrpcShared::Admit(const GrpcCall& call, bool is_stream) const {
   if (options.admit == nullptr) return Status::Ok();
-  const CallHead& head = call.head();
+  const CallHeaders& head = call.head();
   const ConnectionInfo& connection = call.connection()->info();
   CallMetadata metadata = MetadataOf(head, is_stream);
   metadata.through_log = head.method->unary.through_log;

@@ -22,7 +22,7 @@
 
 namespace strata::rpc {
 
-struct CallHead;
+struct CallHeaders;
 class GrpcCall;
 
 // A unary or streaming method.
@@ -47,7 +47,7 @@ struct GrpcShared {
 
   // Returns null if there is no such method.
   const GrpcMethod* Find(std::string_view path) const;
-  static CallMetadata MetadataOf(const CallHead& head, bool is_stream);
+  static CallMetadata MetadataOf(const CallHeaders& head, bool is_stream);
   Status Admit(const GrpcCall& call, bool is_stream) const;
   // The caller's credentials. The result points into `call`.
   server::Credentials CredentialsOf(const GrpcCall& call) const;

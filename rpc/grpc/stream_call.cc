@@ -23,7 +23,7 @@ std::string Joined(const StreamMessage& message) {
 
 GrpcStreamCall::GrpcStreamCall(GrpcWorker* worker,
                                std::shared_ptr<GrpcConnection> connection,
-                               int32_t stream, CallHead head)
+                               int32_t stream, CallHeaders head)
     : GrpcCall(std::move(connection), stream, std::move(head),
                worker->shared()->max_message_bytes),
       worker_(worker) {}

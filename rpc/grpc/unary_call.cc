@@ -11,7 +11,7 @@ namespace strata::rpc {
 
 GrpcUnaryCall::GrpcUnaryCall(GrpcWorker* worker,
                              std::shared_ptr<GrpcConnection> connection,
-                             int32_t stream, CallHead head)
+                             int32_t stream, CallHeaders head)
     : GrpcCall(std::move(connection), stream, std::move(head),
                worker->shared()->max_message_bytes),
       worker_(worker),

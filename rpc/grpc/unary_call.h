@@ -20,7 +20,7 @@ class GrpcWorker;
 class GrpcUnaryCall : public GrpcCall {
  public:
   GrpcUnaryCall(GrpcWorker* worker, std::shared_ptr<GrpcConnection> connection,
-                int32_t stream, CallHead head);
+                int32_t stream, CallHeaders head);
 
   void Happened(Event event, std::string bytes) override;
   bool is_stream() const override { return false; }

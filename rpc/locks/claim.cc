@@ -28,7 +28,7 @@ void AddCreateCompare(const std::string& key, Revision created,
   compare->set_create_revision(created.value());
 }
 
-std::shared_ptr<Claim> Claim::Start(const ClaimWorld& world, Request request,
+std::shared_ptr<Claim> Claim::Start(const ClaimDeps& world, Request request,
                                     Done done) {
   auto claim =
       std::make_shared<Claim>(world, std::move(request), std::move(done));
@@ -42,7 +42,7 @@ std::shared_ptr<Claim> Claim::Start(const ClaimWorld& world, Request request,
   return claim;
 }
 
-Claim::Claim(const ClaimWorld& world, Request request, Done done)
+Claim::Claim(const ClaimDeps& world, Request request, Done done)
     : world_(world),
       request_(std::move(request)),
       done_(std::move(done)),

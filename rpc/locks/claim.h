@@ -21,7 +21,7 @@ void AddCreateCompare(const std::string& key, Revision created,
                       etcdserverpb::TxnRequest* txn);
 
 // The dependencies of a claim. All of them outlive the claim.
-struct ClaimWorld {
+struct ClaimDeps {
   server::Node* node = nullptr;
   engine::WatchHub* hub = nullptr;
   Loop* loop = nullptr;  // runs the claim's steps
@@ -59,9 +59,9 @@ class Claim : public std::enable_shared_from_this<Claim> {
   // Any thread; `done` is called once, on the loop. Errors have the code
   // Unknown and etcd's text, because etcd runs its locks through an internal
   // client.
-  static std::shared_ptr<Claim> Start(const ClaimWorld& world, Request request,
+  static std::shared_ptr<Claim> Start(const ClaimDeps& world, Request request,
                                       Done done);
-  Claim(const ClaimWorld& world, Request request, Done done);
+  Claim(const ClaimDeps& world, Request request, Done done);
 
   // Gives up the claim and deletes its key, unless `done` has been called. Any
   // thread.
@@ -86,7 +86,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
   void Propose(std::shared_ptr<etcdserverpb::InternalRaftRequest> request,
                std::function<void(server::ApplyResult)> next);
 
-  const ClaimWorld world_;
+  const ClaimDeps world_;
   const Request request_;
   Done done_;  // null once the claim has ended
   LeaseId lease_;

@@ -75,7 +75,7 @@ Status CheckLeader(const Request& request) {
 class Observer : public StreamHandler,
                  public std::enable_shared_from_this<Observer> {
  public:
-  Observer(const ClaimWorld& world, std::shared_ptr<StreamSink> sink)
+  Observer(const ClaimDeps& world, std::shared_ptr<StreamSink> sink)
       : world_(world), sink_(std::move(sink)), reader_(world.hub, world.loop) {}
 
   bool OnMessage(std::string_view bytes) override {
@@ -121,7 +121,7 @@ class Observer : public StreamHandler,
     }
     const auto kv = engine::DecodeKeyValue(first->kvs.front());
     if (!kv.ok()) return sink_->Finish(kv.status());
-    if (!Tell(first->revision, first->kvs.front())) return;
+    if (!SendLeader(first->revision, first->kvs.front())) return;
     Await({kv->key, {}}, first->revision + 1);
   }
 
@@ -136,12 +136,13 @@ class Observer : public StreamHandler,
                       reader_.Stop();
                       return Look();
                     }
-                    if (!Tell(event->revision(), event->kv())) reader_.Stop();
+                    if (!SendLeader(event->revision(), event->kv()))
+                      reader_.Stop();
                   });
   }
 
   // Returns false if the sink is full; OnWritable then resumes.
-  bool Tell(Revision revision, std::string_view kv) {
+  bool SendLeader(Revision revision, std::string_view kv) {
     if (!sink_->Writable()) {
       behind_ = true;
       return false;
@@ -152,7 +153,7 @@ class Observer : public StreamHandler,
     return true;
   }
 
-  const ClaimWorld world_;
+  const ClaimDeps world_;
   const std::shared_ptr<StreamSink> sink_;
   std::string prefix_;
   EventReader reader_;

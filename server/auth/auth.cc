@@ -19,18 +19,18 @@ void Name(const Caller& caller, etcdserverpb::InternalRaftRequest* request) {
   request->mutable_header()->set_auth_revision(caller.revision);
 }
 
-std::vector<Loop*> LoginThreads(const NodeWorld& world) {
+std::vector<Loop*> LoginThreads(const NodeDeps& world) {
   return world.logins.empty() ? std::vector<Loop*>{world.background}
                               : world.logins;
 }
 
-SecretSource SecretsOf(const NodeWorld& world) {
+SecretSource SecretsOf(const NodeDeps& world) {
   return world.secrets != nullptr ? world.secrets : Random::FillFromSystem;
 }
 
 StatusOr<std::unique_ptr<Tokens>> MakeTokens(Level level,
                                              const NodeOptions& options,
-                                             const NodeWorld& world) {
+                                             const NodeDeps& world) {
   if (options.auth.jwt.has_value()) {
     auto tokens =
         JwtTokens::New(*options.auth.jwt, world.env, world.loop, world.logger);
@@ -43,20 +43,20 @@ StatusOr<std::unique_ptr<Tokens>> MakeTokens(Level level,
 
 }  // namespace
 
-Status Auth::CheckOptions(const NodeOptions& options, const NodeWorld& world) {
+Status Auth::CheckOptions(const NodeOptions& options, const NodeDeps& world) {
   return MakeTokens(Level::V3_5(), options, world).status();
 }
 
 StatusOr<std::unique_ptr<Auth>> Auth::New(Level level,
                                           const NodeOptions& options,
-                                          const NodeWorld& world) {
+                                          const NodeDeps& world) {
   ASSIGN_OR_RETURN(std::unique_ptr<Tokens> tokens,
                    MakeTokens(level, options, world));
   return std::unique_ptr<Auth>(
       new Auth(level, options.auth, world, std::move(tokens)));
 }
 
-Auth::Auth(Level level, const AuthOptions& options, const NodeWorld& world,
+Auth::Auth(Level level, const AuthOptions& options, const NodeDeps& world,
            std::unique_ptr<Tokens> tokens)
     : tokens_(std::move(tokens)),
       store_(level, options.bcrypt_cost, tokens_.get(), world.logger),

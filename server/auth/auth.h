@@ -22,12 +22,11 @@ namespace strata::server {
 class Auth {
  public:
   // The error names the option that is wrong.
-  static Status CheckOptions(const NodeOptions& options,
-                             const NodeWorld& world);
+  static Status CheckOptions(const NodeOptions& options, const NodeDeps& world);
   // REQUIRES: CheckOptions is OK, but for files that have changed since
   static StatusOr<std::unique_ptr<Auth>> New(Level level,
                                              const NodeOptions& options,
-                                             const NodeWorld& world);
+                                             const NodeDeps& world);
 
   // The replicated part; changed by the apply thread alone.
   AuthStore* mutable_store() { return &store_; }
@@ -64,7 +63,7 @@ class Auth {
   }
 
  private:
-  Auth(Level level, const AuthOptions& options, const NodeWorld& world,
+  Auth(Level level, const AuthOptions& options, const NodeDeps& world,
        std::unique_ptr<Tokens> tokens);
 
   const std::unique_ptr<Tokens> tokens_;

@@ -163,8 +163,8 @@ std::optional<JwtTokens::Seen> JwtTokens::Parse(std::string_view token,
               .expires = static_cast<int64_t>(*expires)};
 }
 
-StatusOr<std::string> JwtTokens::Tell(std::string_view, LogIndex,
-                                      const Caller& caller) {
+StatusOr<std::string> JwtTokens::Issue(std::string_view, LogIndex,
+                                       const Caller& caller) {
   const std::shared_ptr<const JwtKey> key = Key();
   if (!key->may_sign()) {
     return Status(Code::kUnknown,

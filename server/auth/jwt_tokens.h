@@ -32,8 +32,8 @@ class JwtTokens final : public Tokens {
   bool IsAhead(std::string_view, LogIndex) const override { return false; }
   std::string NewSecret() override { return ""; }
   void Add(std::string_view, const std::string&) override {}
-  StatusOr<std::string> Tell(std::string_view secret, LogIndex entry,
-                             const Caller& caller) override;
+  StatusOr<std::string> Issue(std::string_view secret, LogIndex entry,
+                              const Caller& caller) override;
   // What has been signed stays so until its time is over; its revision says
   // that it is old.
   void Forget(std::string_view) override {}

@@ -97,7 +97,7 @@ TEST_F(JwtTokensTest, SignsAndChecksByEachMethod) {
     const auto signs = Make(method, "", keys->secret);
     ASSERT_TRUE(signs.ok()) << method << ": " << signs.ToString();
     const auto token =
-        (*signs)->Tell("", LogIndex(1), {.user = "ann", .revision = 7});
+        (*signs)->Issue("", LogIndex(1), {.user = "ann", .revision = 7});
     ASSERT_TRUE(token.ok()) << method;
     EXPECT_EQ((*signs)->Find(*token, 9)->user, "ann") << method;
     EXPECT_EQ((*signs)->Find(*token, 9)->revision, 7u) << method;
@@ -109,7 +109,7 @@ TEST_F(JwtTokensTest, SignsAndChecksByEachMethod) {
     const auto checks = Make(method, keys->shared, "");
     ASSERT_TRUE(checks.ok()) << method << ": " << checks.ToString();
     EXPECT_EQ((*checks)->Find(*token, 9)->user, "ann") << method;
-    EXPECT_EQ((*checks)->Tell("", LogIndex(1), {}).status().code(),
+    EXPECT_EQ((*checks)->Issue("", LogIndex(1), {}).status().code(),
               Code::kUnknown);
   }
 }
@@ -132,12 +132,12 @@ TEST_F(JwtTokensTest, EndsWithItsTimeAndWithItsKey) {
   const auto tokens = Make("ES256", "", before.secret);
   ASSERT_TRUE(tokens.ok());
   const Caller ann{.user = "ann", .revision = 1};
-  const std::string token = *(*tokens)->Tell("", LogIndex(1), ann);
+  const std::string token = *(*tokens)->Issue("", LogIndex(1), ann);
   sim_.RunFor(seconds(50));
   EXPECT_TRUE((*tokens)->Find(token, 1).has_value());
   sim_.RunFor(seconds(11));
   EXPECT_FALSE((*tokens)->Find(token, 1).has_value());
-  const std::string next = *(*tokens)->Tell("", LogIndex(1), ann);
+  const std::string next = *(*tokens)->Issue("", LogIndex(1), ann);
   // What is of no use changes nothing.
   Write("priv", "half a ke");
   sim_.RunFor(seconds(2));
@@ -155,7 +155,7 @@ TEST_F(JwtTokensTest, AnotherMethodIsNobodys) {
   const auto forger = Make("HS256", "", rsa.shared);
   ASSERT_TRUE(forger.ok());
   const std::string forged =
-      *(*forger)->Tell("", LogIndex(1), {.user = "root", .revision = 1});
+      *(*forger)->Issue("", LogIndex(1), {.user = "root", .revision = 1});
   EXPECT_FALSE((*tokens)->Find(forged, 1).has_value());
   EXPECT_FALSE((*tokens)->Find("eyJhbGciOiJub25lIn0.e30.", 1).has_value());
 }

@@ -75,8 +75,8 @@ void SimpleTokens::Add(std::string_view secret, const std::string& user) {
   by_secret_.emplace(tokens_.front().secret, tokens_.begin());
 }
 
-StatusOr<std::string> SimpleTokens::Tell(std::string_view secret,
-                                         LogIndex entry, const Caller&) {
+StatusOr<std::string> SimpleTokens::Issue(std::string_view secret,
+                                          LogIndex entry, const Caller&) {
   const LogIndex named = level_.TokensNameTheirEntry() ? entry : entry - 1;
   return std::string(secret) + "." + std::to_string(named.value());
 }

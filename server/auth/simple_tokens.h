@@ -30,8 +30,8 @@ class SimpleTokens final : public Tokens {
   bool IsAhead(std::string_view token, LogIndex applied) const override;
   std::string NewSecret() override;
   void Add(std::string_view secret, const std::string& user) override;
-  StatusOr<std::string> Tell(std::string_view secret, LogIndex entry,
-                             const Caller& caller) override;
+  StatusOr<std::string> Issue(std::string_view secret, LogIndex entry,
+                              const Caller& caller) override;
   void Forget(std::string_view user) override;
   void ForgetAll() override;
 

@@ -49,7 +49,7 @@ TEST_F(SimpleTokensTest, WhatIsNoTokenIsNobodys) {
 
 // The number is that of the entry before; the login is entry 18 here.
 TEST_F(SimpleTokensTest, SaysWhenAMemberWillKnowIt) {
-  EXPECT_EQ(*tokens_.Tell("abc", LogIndex(18), {}), "abc.17");
+  EXPECT_EQ(*tokens_.Issue("abc", LogIndex(18), {}), "abc.17");
   EXPECT_TRUE(tokens_.IsAhead("abc.17", LogIndex(17)));
   EXPECT_FALSE(tokens_.IsAhead("abc.17", LogIndex(18)));
 }

@@ -37,8 +37,8 @@ class Tokens {
   // client.
   virtual std::string NewSecret() = 0;
   virtual void Add(std::string_view secret, const std::string& user) = 0;
-  virtual StatusOr<std::string> Tell(std::string_view secret, LogIndex entry,
-                                     const Caller& caller) = 0;
+  virtual StatusOr<std::string> Issue(std::string_view secret, LogIndex entry,
+                                      const Caller& caller) = 0;
 
   // Nobody is this user any more; or any user.
   virtual void Forget(std::string_view user) = 0;

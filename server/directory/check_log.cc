@@ -42,7 +42,7 @@ StatusOr<Level> LevelOf(const std::string& version, std::optional<Level> wanted,
 // Sets dir->alone to whether this is the only member. With several members,
 // entries not known to be committed may still be replaced, so they are ignored
 // here.
-Status CheckMembers(const NodeWorld& world, const Cluster& cluster,
+Status CheckMembers(const NodeDeps& world, const Cluster& cluster,
                     bool undecided_change, DataDir* dir) {
   const snapshot::Membership membership = cluster.membership();
   dir->alone = cluster.IsAlone(dir->member) && !undecided_change;
@@ -113,8 +113,8 @@ StatusOr<Departure> PlanDeparture(const NodeOptions& options,
 // Does all of CheckLog but for the level. Returns the cluster version at the
 // end of the log.
 StatusOr<std::string> CheckEntries(const NodeOptions& options,
-                                   const NodeWorld& world,
-                                   const WalContent& log, DataDir* dir,
+                                   const NodeDeps& world, const WalContent& log,
+                                   DataDir* dir,
                                    std::optional<Departure>* departure) {
   ASSIGN_OR_RETURN(const LogOwner owner, DecodeLogOwner(log.metadata));
   dir->member = owner.member;
@@ -215,7 +215,7 @@ EntryFilter StartFilter(const NodeOptions& options) {
           .recent_bytes = std::min(kRecentBytes, options.max_log_bytes)};
 }
 
-Status CheckLog(const NodeOptions& options, const NodeWorld& world,
+Status CheckLog(const NodeOptions& options, const NodeDeps& world,
                 const WalContent& log, DataDir* dir,
                 std::optional<Departure>* departure) {
   ASSIGN_OR_RETURN(const std::string logged,

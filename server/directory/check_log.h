@@ -30,7 +30,7 @@ EntryFilter StartFilter(const NodeOptions& options);
 // Entries up to that snapshot are ignored. A restored directory takes its
 // level, and from 3.6 on its cluster version, from the database. Sets
 // *departure if the member is to leave its cluster.
-Status CheckLog(const NodeOptions& options, const NodeWorld& world,
+Status CheckLog(const NodeOptions& options, const NodeDeps& world,
                 const WalContent& log, DataDir* dir,
                 std::optional<Departure>* departure);
 

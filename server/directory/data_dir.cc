@@ -21,7 +21,7 @@ namespace {
 // etcd's keys in the backend.
 constexpr std::string_view kConsistentIndexKey = "consistent_index";
 
-WalOptions MakeWalOptions(const NodeOptions& options, const NodeWorld& world) {
+WalOptions MakeWalOptions(const NodeOptions& options, const NodeDeps& world) {
   return {.segment_bytes = options.wal_segment_bytes,
           .background = world.background,
           .fsync = options.fsync};
@@ -39,7 +39,7 @@ Status ReadApplied(const engine::View& view, LogIndex* applied) {
   return Status::Ok();
 }
 
-Status OpenDatabase(const NodeOptions& options, const NodeWorld& world,
+Status OpenDatabase(const NodeOptions& options, const NodeDeps& world,
                     const DataPaths& paths, DataDir* dir) {
   ASSIGN_OR_RETURN(dir->backend, OpenTables(options, world, paths));
   ASSIGN_OR_RETURN(const auto view, dir->backend->NewView());
@@ -53,7 +53,7 @@ Status OpenDatabase(const NodeOptions& options, const NodeWorld& world,
 
 // A snapshot is in the log but its database not in place: the process ended
 // between the two.
-Status InstallDatabase(const NodeOptions& options, const NodeWorld& world,
+Status InstallDatabase(const NodeOptions& options, const NodeDeps& world,
                        const DataPaths& paths, LogIndex index, DataDir* dir) {
   const std::string came = IncomingDatabasePath(paths.snap, index);
   if (!world.env->Exists(came)) return Status::Ok();
@@ -66,7 +66,7 @@ Status InstallDatabase(const NodeOptions& options, const NodeWorld& world,
 }
 
 // Makes sure that the database has the raft snapshot at `index`.
-Status CatchUpDatabase(const NodeOptions& options, const NodeWorld& world,
+Status CatchUpDatabase(const NodeOptions& options, const NodeDeps& world,
                        const DataPaths& paths, LogIndex index, DataDir* dir) {
   if (dir->applied < index) {
     RETURN_IF_ERROR(InstallDatabase(options, world, paths, index, dir));
@@ -89,7 +89,7 @@ Status StartAt(const snapshot::RaftSnapshot& snapshot, DataDir* dir) {
 }
 
 // The newest raft snapshot that the log knows of and that is not damaged.
-Status LoadSnapshot(const NodeOptions& options, const NodeWorld& world,
+Status LoadSnapshot(const NodeOptions& options, const NodeDeps& world,
                     const DataPaths& paths, DataDir* dir,
                     std::vector<snapshot::DamagedSnapFile>* damaged) {
   if (!world.env->Exists(paths.snap)) return Status::Ok();
@@ -133,7 +133,7 @@ struct Flags {
 };
 
 // Turns the log into that of a cluster with only this member.
-Status Depart(Departure departure, const NodeWorld& world, DataDir* dir) {
+Status Depart(Departure departure, const NodeDeps& world, DataDir* dir) {
   const size_t had = dir->entries.size();
   std::erase_if(dir->entries, [&](const raft::Entry& entry) {
     return entry.index > departure.last;
@@ -151,7 +151,7 @@ Status Depart(Departure departure, const NodeWorld& world, DataDir* dir) {
   return Status::Ok();
 }
 
-StatusOr<Flags> ReadFlags(const NodeOptions& options, const NodeWorld& world) {
+StatusOr<Flags> ReadFlags(const NodeOptions& options, const NodeDeps& world) {
   if (options.initial_cluster.empty()) {
     std::string cluster;
     for (const std::string& url : options.initial_advertise_peer_urls) {
@@ -184,7 +184,7 @@ StatusOr<Flags> ReadFlags(const NodeOptions& options, const NodeWorld& world) {
   return flags;
 }
 
-Status CreateLog(const NodeOptions& options, const NodeWorld& world,
+Status CreateLog(const NodeOptions& options, const NodeDeps& world,
                  const DataPaths& paths) {
   ASSIGN_OR_RETURN(const auto there,
                    engine::FindBackend(world.env, paths.snap));
@@ -210,7 +210,7 @@ Status CreateLog(const NodeOptions& options, const NodeWorld& world,
 // Nearly always the log knows of the newest `.snap` file, and the database has
 // all of it. Checking the log first would read it twice. If the guess is wrong,
 // nothing is changed and dir->wal stays null.
-Status OpenAtNewestSnapshot(const NodeWorld& world, const DataPaths& paths,
+Status OpenAtNewestSnapshot(const NodeDeps& world, const DataPaths& paths,
                             const WalOptions& wal, DataDir* dir,
                             WalContent* content) {
   std::vector<snapshot::DamagedSnapFile> damaged;
@@ -234,7 +234,7 @@ Status OpenAtNewestSnapshot(const NodeWorld& world, const DataPaths& paths,
   return Status::Ok();
 }
 
-Status OpenAtKnownSnapshot(const NodeOptions& options, const NodeWorld& world,
+Status OpenAtKnownSnapshot(const NodeOptions& options, const NodeDeps& world,
                            const DataPaths& paths, const WalOptions& wal,
                            DataDir* dir, WalContent* content) {
   std::vector<snapshot::DamagedSnapFile> damaged;
@@ -254,7 +254,7 @@ Status OpenAtKnownSnapshot(const NodeOptions& options, const NodeWorld& world,
   return snapshot::SetAside(world.env, damaged, world.logger);
 }
 
-Status OpenAtSnapFile(const NodeOptions& options, const NodeWorld& world,
+Status OpenAtSnapFile(const NodeOptions& options, const NodeDeps& world,
                       const DataPaths& paths, const WalOptions& wal,
                       DataDir* dir, WalContent* content) {
   // Forget the start of an earlier attempt.
@@ -320,7 +320,7 @@ StatusOr<snapshot::RaftSnapshot> SnapshotOfTables(const WalSnapshot& record,
 
 // Writes the `.snap` file and the log's record that the next start, and etcd up
 // to 3.6, start from.
-Status SaveStart(const snapshot::RaftSnapshot& snapshot, const NodeWorld& world,
+Status SaveStart(const snapshot::RaftSnapshot& snapshot, const NodeDeps& world,
                  const DataPaths& paths, DataDir* dir, WalContent* content) {
   std::erase_if(content->entries, [&](const raft::Entry& entry) {
     return entry.index <= snapshot.index;
@@ -339,7 +339,7 @@ Status SaveStart(const snapshot::RaftSnapshot& snapshot, const NodeWorld& world,
   return dir->wal->Sync();
 }
 
-Status OpenAtTables(const NodeOptions& options, const NodeWorld& world,
+Status OpenAtTables(const NodeOptions& options, const NodeDeps& world,
                     const WalSnapshot& record, const WalOptions& wal,
                     DataDir* dir, WalContent* content) {
   const DataPaths paths(options);
@@ -367,7 +367,7 @@ Status OpenAtTables(const NodeOptions& options, const NodeWorld& world,
 // Starts at the log's newest snapshot: from its file, or else from the tables.
 // An older file, or the first entry, is the last resort. The log of a restored
 // directory does not rebuild its keys, so it must not be sent from the start.
-Status OpenWal(const NodeOptions& options, const NodeWorld& world,
+Status OpenWal(const NodeOptions& options, const NodeDeps& world,
                const DataPaths& paths, const WalOptions& wal, DataDir* dir,
                WalContent* content) {
   bool outdated = false;
@@ -390,7 +390,7 @@ Status OpenWal(const NodeOptions& options, const NodeWorld& world,
   return OpenAtSnapFile(options, world, paths, wal, dir, content);
 }
 
-Status OpenLog(const NodeOptions& options, const NodeWorld& world,
+Status OpenLog(const NodeOptions& options, const NodeDeps& world,
                const DataPaths& paths, bool just_created, DataDir* dir) {
   WalOptions wal = MakeWalOptions(options, world);
   wal.just_created = just_created;
@@ -429,8 +429,7 @@ Status OpenLog(const NodeOptions& options, const NodeWorld& world,
 }  // namespace
 
 StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
-    const NodeOptions& options, const NodeWorld& world,
-    const DataPaths& paths) {
+    const NodeOptions& options, const NodeDeps& world, const DataPaths& paths) {
   engine::BackendOptions backend{.kind = options.backend,
                                  .btree = options.btree,
                                  .leveldb = options.leveldb,
@@ -467,7 +466,7 @@ Status CheckNotStandby(Env* env, const NodeOptions& options) {
 }
 
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
-                              const NodeWorld& world) {
+                              const NodeDeps& world) {
   RETURN_IF_ERROR(CheckNotStandby(world.env, options));
   const DataPaths paths(options);
   if (world.env->Exists(paths.shared)) {

@@ -59,7 +59,7 @@ Status CheckNotStandby(Env* env, const NodeOptions& options);
 
 // Opens the tables in the directory, creating them if there are none.
 StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
-    const NodeOptions& options, const NodeWorld& world, const DataPaths& paths);
+    const NodeOptions& options, const NodeDeps& world, const DataPaths& paths);
 
 // Opens or creates the directory and takes the locks. Anything this version
 // cannot honour (other members without a transport, entries it cannot apply, a
@@ -73,7 +73,7 @@ StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
 // If the newest raft snapshot has no `.snap` file (etcd 3.8 writes none), one
 // is made from the members in the database.
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
-                              const NodeWorld& world);
+                              const NodeDeps& world);
 
 }  // namespace strata::server
 

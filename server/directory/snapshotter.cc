@@ -15,7 +15,7 @@ constexpr Duration kRetryPause = std::chrono::seconds(5);
 
 }  // namespace
 
-Snapshotter::Snapshotter(const NodeOptions& options, const NodeWorld& world,
+Snapshotter::Snapshotter(const NodeOptions& options, const NodeDeps& world,
                          Level level, engine::Store* store, Cluster* cluster,
                          Replicator* replicator, LogIndex last,
                          NodeCounters* counters)
@@ -68,7 +68,7 @@ void Snapshotter::TakeNow() {
   Installed(applied_);
   const uint64_t wanted = cluster_->snapshots_wanted();
   Take({applied_, applied_term_, cluster_->membership(), cluster_->conf_state(),
-        wanted, /*hides_log=*/wanted != taken_});
+        wanted, /*withholds_log=*/wanted != taken_});
 }
 
 void Snapshotter::Take(Point point) {
@@ -78,7 +78,7 @@ void Snapshotter::Take(Point point) {
     Status status = flushed;
     if (status.ok()) status = WriteFile(*shared);
     if (status.ok()) {
-      status = RemoveOutrun(world_.env, directory_, shared->index);
+      status = RemoveStaleSnapshots(world_.env, directory_, shared->index);
     }
     if (status.ok()) {
       world_.loop->Post([this, shared] { Record(shared); });
@@ -93,7 +93,7 @@ void Snapshotter::Take(Point point) {
 void Snapshotter::TakeLast(Wal* wal) {
   const auto point = std::make_shared<const Point>(Point{
       applied_, applied_term_, cluster_->membership(), cluster_->conf_state(),
-      cluster_->snapshots_wanted(), /*hides_log=*/wal == nullptr});
+      cluster_->snapshots_wanted(), /*withholds_log=*/wal == nullptr});
   Status status = wal != nullptr ? wal->StartSegment() : Status::Ok();
   if (status.ok()) status = WriteFile(*point);
   if (status.ok()) return Record(point);
@@ -119,7 +119,7 @@ Status Snapshotter::WriteFile(const Point& point) {
 
 void Snapshotter::Record(const std::shared_ptr<const Point>& point) {
   const uint64_t index = point->index.value();
-  const uint64_t kept = point->hides_log ? 0 : catch_up_entries_;
+  const uint64_t kept = point->withholds_log ? 0 : catch_up_entries_;
   const LogIndex release(index > kept ? index - kept : 0);
   WalSnapshot record{.index = point->index, .term = point->term};
   if (level_.StoresConfState()) record.conf_state = point->conf_state;

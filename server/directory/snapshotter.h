@@ -25,7 +25,7 @@ class Snapshotter {
  public:
   // The pointees outlive the snapshotter; `last` is the newest snapshot's
   // index.
-  Snapshotter(const NodeOptions& options, const NodeWorld& world, Level level,
+  Snapshotter(const NodeOptions& options, const NodeDeps& world, Level level,
               engine::Store* store, Cluster* cluster, Replicator* replicator,
               LogIndex last, NodeCounters* counters);
 
@@ -59,8 +59,8 @@ class Snapshotter {
     Term term;
     snapshot::Membership membership;
     raft::ConfState conf_state;
-    uint64_t wanted = 0;     // snapshots_wanted() at this point
-    bool hides_log = false;  // the log up to here must not be sent
+    uint64_t wanted = 0;         // snapshots_wanted() at this point
+    bool withholds_log = false;  // the log up to here must not be sent
   };
 
   bool IsDue() const;
@@ -83,7 +83,7 @@ class Snapshotter {
   const uint64_t catch_up_entries_;
   const uint64_t max_snapshots_;
   const Level level_;
-  const NodeWorld world_;
+  const NodeDeps world_;
   engine::Store* const store_;
   Cluster* const cluster_;
   Replicator* const replicator_;

@@ -49,11 +49,11 @@ void ClusterVersion::Watch() {
 }
 
 void ClusterVersion::Look() {
-  const Term term = member_->ReignTerm();
+  const Term term = member_->EstablishedTerm();
   if (consensus_->elects_leader() && term == Term()) return;
   AskReleases(member_, [this, term](const Releases& others) {
     // If this member now leads in another term, it has already asked again.
-    if (member_->timers.stopped() || member_->ReignTerm() != term) return;
+    if (member_->timers.stopped() || member_->EstablishedTerm() != term) return;
     others_ = others;
     Decide(others);
   });
@@ -126,7 +126,7 @@ void ClusterVersion::ProposeVersion(const std::string& version) {
                               {{"version", version}});
   consensus_->ProposeOwn(std::make_shared<etcdserverpb::InternalRaftRequest>(
                              ClusterVersionRequest(member_->level, version)),
-                         member_->ReignTerm(), [](const Status&) {});
+                         member_->EstablishedTerm(), [](const Status&) {});
 }
 
 // --- downgrades ---

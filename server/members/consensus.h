@@ -23,14 +23,14 @@ class Consensus {
   // --- any thread ---
 
   // Whether the leader can change. Otherwise this member always leads, and has
-  // no MemberContext::ReignTerm.
+  // no MemberContext::EstablishedTerm.
   virtual bool elects_leader() const = 0;
   // The leader as far as it is known here; 0: there is none.
   virtual MemberId leader() const = 0;
-  // Proposes a request that no client has made. With a term in `only_in` this
-  // member logs the request as the leader of that term, or refuses it; with 0
-  // any leader may log it. `done` is called as for Node::Propose.
-  virtual void ProposeOwn(const Request& request, Term only_in,
+  // Proposes a request that no client has made. With a term in `required_term`
+  // this member logs the request as the leader of that term, or refuses it;
+  // with 0 any leader may log it. `done` is called as for Node::Propose.
+  virtual void ProposeOwn(const Request& request, Term required_term,
                           std::function<void(Status)> done) = 0;
   // Proposes a membership change and sets its id. `done` is called on the loop
   // when the change is applied, or with the error that prevented it.

@@ -99,7 +99,7 @@ class KeyComparison : public std::enable_shared_from_this<KeyComparison> {
 void CompareKeys(MemberContext* member, const engine::Store* store,
                  const std::vector<MemberId>& peers, Revision revision,
                  std::function<void(const Agreement&)> done) {
-  const NodeWorld& world = member->world;
+  const NodeDeps& world = member->world;
   Loop* const worker = world.helper != nullptr ? world.helper : world.flusher;
   const auto comparison =
       std::make_shared<KeyComparison>(member, store, std::move(done));

@@ -27,7 +27,7 @@ class DiskSpace;  // server/space/disk_space.h
 // and the cluster's membership. The context is created before the parts and
 // outlives them.
 struct MemberContext {
-  MemberContext(const NodeOptions& node_options, const NodeWorld& node_world,
+  MemberContext(const NodeOptions& node_options, const NodeDeps& node_world,
                 const DataDir& dir)
       : options(node_options),
         world(node_world),
@@ -70,12 +70,12 @@ struct MemberContext {
   // The term in which this member leads and has applied an entry, so that it
   // knows everything that the leaders before it have decided. 0: there is no
   // such term, for a member that is alone too. Any thread.
-  Term ReignTerm() const { return Term(reign.load()); }
+  Term EstablishedTerm() const { return Term(reign.load()); }
 
   // Owns world.env. Set before the parts are created; null in their tests.
   std::shared_ptr<DiskSpace> space;
   const NodeOptions options;
-  const NodeWorld world;
+  const NodeDeps world;
   const MemberId self;
   const ClusterId cluster_id;
   const Level level;
@@ -86,7 +86,7 @@ struct MemberContext {
   const bool joins_as_learner;
   DamageAlarms damage;
   HistoryTracker history;
-  std::atomic<uint64_t> reign{0};  // see ReignTerm; written on the loop
+  std::atomic<uint64_t> reign{0};  // see EstablishedTerm; written on the loop
   // For LogBeforeStore; null while the member is opened.
   std::atomic<Replicator*> log{nullptr};
 

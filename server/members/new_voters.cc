@@ -23,7 +23,7 @@ constexpr Duration kNextWarning = std::chrono::seconds(30);
 }  // namespace
 
 void NewVoters::Watch(Term term) {
-  if (member_->ReignTerm() != term) return;
+  if (member_->EstablishedTerm() != term) return;
   const snapshot::Membership membership = member_->cluster.membership();
   std::erase_if(next_warnings_, [&](const auto& warning) {
     return !membership.members.contains(warning.first);

@@ -77,12 +77,12 @@ Status AppliedPosition::Replace(const raft::SnapshotMetadata& snapshot) {
   const bool exact = store_->applied() == snapshot.index;
   RETURN_IF_ERROR(member_->history.Load(
       store_, {.term = exact ? snapshot.term : Term(), .has_log = exact}));
-  RETURN_IF_ERROR(MendTables());
+  RETURN_IF_ERROR(RepairMembersTable());
   if (snapshotter_ != nullptr) snapshotter_->Installed(index_);
   return Status::Ok();
 }
 
-Status AppliedPosition::MendTables() {
+Status AppliedPosition::RepairMembersTable() {
   // Before the first entry there is no cluster. Any records that the tables
   // have anyway are repaired once that entry is applied.
   if (index_ < store_->applied() || index_ == LogIndex()) return Status::Ok();
@@ -98,7 +98,7 @@ Status AppliedPosition::MendTables() {
 }
 
 void AppliedPosition::MendNowOrFail() {
-  if (const Status mended = MendTables(); !mended.ok()) {
+  if (const Status mended = RepairMembersTable(); !mended.ok()) {
     member_->Fail(mended);
   }
 }

@@ -54,7 +54,7 @@ class AppliedPosition {
   // Makes the tables match the membership in the log
   // (server/directory/repair_tables.h). Does nothing until index() has caught
   // up with the store: before that, the tables may reflect a later entry.
-  Status MendTables();
+  Status RepairMembersTable();
 
   LogIndex index() const { return index_; }
   Term term() const { return term_; }

@@ -22,14 +22,14 @@ void LeaderDuties::LeaderChanged(const raft::SoftState& now) {
 }
 
 void LeaderDuties::Begin() {
-  if (member_->ReignTerm() == leading_in_) return;
+  if (member_->EstablishedTerm() == leading_in_) return;
   member_->reign = leading_in_.value();
   if (!std::exchange(keeps_leases_, false)) {
     lessor_->Promote(store_->leases().List(),
                      member_->options.election_timeout);
   }
   version_->Look();
-  new_voters_->Watch(member_->ReignTerm());
+  new_voters_->Watch(member_->EstablishedTerm());
 }
 
 void LeaderDuties::End() {

@@ -35,10 +35,10 @@ class LeaderDutiesTest : public testing::Test {
 TEST_F(LeaderDutiesTest, TheyBeginWithAnEntryOfTheOwnTerm) {
   Become(raft::RoleName::kLeader, 5);
   duties_.Applied(Term(4));
-  EXPECT_EQ(member_.context->ReignTerm(), Term());
+  EXPECT_EQ(member_.context->EstablishedTerm(), Term());
   EXPECT_FALSE(lessor_.leading());
   duties_.Applied(Term(5));
-  EXPECT_EQ(member_.context->ReignTerm(), Term(5));
+  EXPECT_EQ(member_.context->EstablishedTerm(), Term(5));
   EXPECT_TRUE(lessor_.leading());
 }
 
@@ -46,10 +46,10 @@ TEST_F(LeaderDutiesTest, TheyEndWithAnotherLeader) {
   Become(raft::RoleName::kLeader, 5);
   duties_.Applied(Term(5));
   Become(raft::RoleName::kFollower, 6);
-  EXPECT_EQ(member_.context->ReignTerm(), Term());
+  EXPECT_EQ(member_.context->EstablishedTerm(), Term());
   EXPECT_FALSE(lessor_.leading());
   duties_.Applied(Term(6));
-  EXPECT_EQ(member_.context->ReignTerm(), Term());
+  EXPECT_EQ(member_.context->EstablishedTerm(), Term());
   EXPECT_EQ(member_.context->counters.leader_changes, 2u);
 }
 

@@ -14,7 +14,7 @@ namespace strata::server {
 void LeaseRequests::RenewLease(LeaseId id, RenewReply reply) {
   if (keeper() != nullptr) return keeper()->RenewLease(id, std::move(reply));
   if (!consensus_->elects_leader()) return lessor_->Renew(id, std::move(reply));
-  const Term term = member_->ReignTerm();
+  const Term term = member_->EstablishedTerm();
   if (term != Term()) return RenewAsLeader(id, term, std::move(reply));
   AskToRenew(id, std::move(reply));
 }
@@ -26,7 +26,7 @@ void LeaseRequests::AskToRenew(LeaseId id, RenewReply reply) {
           return member_->world.leader_client->RenewLease(leader, id, timeout,
                                                           std::move(answer));
         }
-        const Term term = member_->ReignTerm();
+        const Term term = member_->EstablishedTerm();
         if (term == Term()) return answer(errors::NotLeader());
         RenewAsLeader(id, term, std::move(answer));
       },
@@ -40,7 +40,7 @@ void LeaseRequests::RenewAsLeader(LeaseId id, Term term, RenewReply reply) {
   consensus_->ReadIndex(
       [this, id, term, reply = std::move(reply)](const Status& confirmed) {
         if (!confirmed.ok()) return reply(confirmed);
-        if (member_->ReignTerm() != term) return AskToRenew(id, reply);
+        if (member_->EstablishedTerm() != term) return AskToRenew(id, reply);
         lessor_->Renew(id, reply);
       });
 }

@@ -28,7 +28,7 @@ Lessor::Checkpoint MakeCheckpointer(const NodeOptions& options,
 std::unique_ptr<engine::WatchHub> MakeWatchHub(const MemberContext& member,
                                                engine::Store* store,
                                                uint64_t random_seed) {
-  const NodeWorld& world = member.world;
+  const NodeDeps& world = member.world;
   return engine::WatchHub::New(
       store,
       world.watch_feeder != nullptr ? world.watch_feeder : world.background,
@@ -56,7 +56,7 @@ StatusOr<ApplyResult> Complete(const etcdserverpb::InternalRaftRequest& request,
 }
 
 // Brings the directory's whole log into its database.
-Status FlushStandalone(const NodeOptions& options, NodeWorld world) {
+Status FlushStandalone(const NodeOptions& options, NodeDeps world) {
   world.replication = nullptr;
   ASSIGN_OR_RETURN(const std::unique_ptr<Node> node,
                    Node::Open(options, world));
@@ -110,13 +110,13 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
                                    .workers = &workers_}) {}
 
 StatusOr<std::unique_ptr<Node>> Node::Open(const NodeOptions& options,
-                                           const NodeWorld& given) {
+                                           const NodeDeps& given) {
   // Check the options before anything is created or changed.
   RETURN_IF_ERROR(Auth::CheckOptions(options, given));
   const DataPaths paths(options);
   const auto space = std::make_shared<DiskSpace>(
       options, given, DiskSpace::Paths{paths.member, paths.snap, paths.wal});
-  NodeWorld world = given;
+  NodeDeps world = given;
   world.env = space->env();
   ASSIGN_OR_RETURN(DataDir dir, Replicators::OpenDir(options, world, [&] {
                      return FlushStandalone(options, given);

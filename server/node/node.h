@@ -47,7 +47,7 @@ struct FollowerState {
 class Node {
  public:
   static StatusOr<std::unique_ptr<Node>> Open(const NodeOptions& options,
-                                              const NodeWorld& world);
+                                              const NodeDeps& world);
   virtual ~Node() = default;
 
   // Any thread. Sets the request's header id. `request` is borrowed, and must

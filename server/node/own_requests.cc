@@ -11,7 +11,7 @@ void OwnRequests::RevokeLease(LeaseId id, std::function<void(Status)> done) {
   const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
   request->mutable_lease_revoke()->set_id(id.value());
   auth_->NameRoot(request.get());
-  consensus_->ProposeOwn(request, member_->ReignTerm(), std::move(done));
+  consensus_->ProposeOwn(request, member_->EstablishedTerm(), std::move(done));
 }
 
 void OwnRequests::CheckpointLeases(const Lessor::LeftOf& leases,
@@ -23,11 +23,11 @@ void OwnRequests::CheckpointLeases(const Lessor::LeftOf& leases,
     checkpoint->set_id(id.value());
     checkpoint->set_remaining_ttl(left);
   }
-  consensus_->ProposeOwn(request, member_->ReignTerm(), std::move(done));
+  consensus_->ProposeOwn(request, member_->EstablishedTerm(), std::move(done));
 }
 
 void OwnRequests::Compact(Revision revision, std::function<void(Status)> done) {
-  if (consensus_->elects_leader() && member_->ReignTerm() == Term()) {
+  if (consensus_->elects_leader() && member_->EstablishedTerm() == Term()) {
     return done(errors::NotLeader());
   }
   const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();

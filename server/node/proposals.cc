@@ -25,7 +25,7 @@ Proposals::Proposals(MemberContext* member, const Alarms* alarms,
       max_applied_gap_(member->options.max_applied_gap),
       ids_(member->self, member->world.loop->WallNow()) {}
 
-void Proposals::Propose(Term only_in,
+void Proposals::Propose(Term required_term,
                         etcdserverpb::InternalRaftRequest* request, Reply reply,
                         std::optional<bool> sync) {
   if (member_->damage.halted()) return reply(ReplyWhenHalted(*request));
@@ -38,7 +38,7 @@ void Proposals::Propose(Term only_in,
   auto proposal = std::make_unique<Proposal>();
   proposal->request = request;
   proposal->bytes = request->ByteSizeLong();
-  proposal->only_in = only_in;
+  proposal->required_term = required_term;
   proposal->sync = sync;
   proposal->proposed = loop_->Now();
   proposal->reply = std::move(reply);
@@ -157,10 +157,10 @@ void Proposals::RaiseNoSpace(std::function<void(Status)> done) {
   ProposeOwn(request, Term(), std::move(done));
 }
 
-void Proposals::ProposeOwn(const Request& request, Term only_in,
+void Proposals::ProposeOwn(const Request& request, Term required_term,
                            std::function<void(Status)> done) {
   // The reply holds the request, which must live until then.
-  Propose(only_in, request.get(),
+  Propose(required_term, request.get(),
           [request, done = std::move(done)](
               const StatusOr<ApplyResult>& result) { done(result.status()); });
 }

@@ -47,8 +47,8 @@ class Proposals final : public Consensus {
   // another replicator takes over.
   void Start(Replicator* replicator) { replicator_ = replicator; }
 
-  // Node::Propose. `only_in`: as for ProposeOwn; 0 for what clients ask.
-  void Propose(Term only_in, etcdserverpb::InternalRaftRequest* request,
+  // Node::Propose. `required_term`: as for ProposeOwn; 0 for what clients ask.
+  void Propose(Term required_term, etcdserverpb::InternalRaftRequest* request,
                Reply reply, std::optional<bool> sync = std::nullopt);
   // If no limit would make Propose refuse or delay `write`, encodes it into
   // `data` and returns its disk space. Also nullopt if `data` cannot grow.
@@ -60,7 +60,7 @@ class Proposals final : public Consensus {
   // Consensus.
   bool elects_leader() const override { return capabilities().elects_leader; }
   MemberId leader() const override { return replicator()->GetStatus().leader; }
-  void ProposeOwn(const Request& request, Term only_in,
+  void ProposeOwn(const Request& request, Term required_term,
                   std::function<void(Status)> done) override;
   void ProposeChange(raft::ConfChange change,
                      std::function<void(const Status&)> done) override;

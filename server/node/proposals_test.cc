@@ -87,7 +87,7 @@ TEST_F(ProposalsTest, AnOwnRequestMayBeForOneTerm) {
   proposals_.ProposeOwn(request, Term(3),
                         [&answer](const Status& done) { answer = done; });
   ASSERT_EQ(replicator_.proposals.size(), 1u);
-  EXPECT_EQ(replicator_.proposals[0]->only_in, Term(3));
+  EXPECT_EQ(replicator_.proposals[0]->required_term, Term(3));
   EXPECT_FALSE(answer.has_value());
   replicator_.proposals[0]->reply(errors::NotLeader());
   EXPECT_EQ(answer, errors::NotLeader());

@@ -60,7 +60,7 @@ Replicators::Replicators(MemberContext* member, const Parts& parts)
 Replicators::~Replicators() = default;
 
 StatusOr<DataDir> Replicators::OpenDir(
-    const NodeOptions& options, const NodeWorld& world,
+    const NodeOptions& options, const NodeDeps& world,
     const std::function<Status()>& flush_standalone) {
   if (world.source != nullptr) return OpenStandbyDir(options, world);
   if (world.replication == nullptr) return OpenDataDir(options, world);
@@ -144,7 +144,7 @@ Status Replicators::StartAlone(DataDir* dir) {
   Use(local_.get());
   applied->Advance(position.last_index,
                    opening.entries().empty() ? dir->last_term : position.term);
-  RETURN_IF_ERROR(applied->MendTables());
+  RETURN_IF_ERROR(applied->RepairMembersTable());
   parts_.machine->ResetObserver();
   parts_.workers->Start(dir->snapshot_index, applied);
   if (member_->cluster.snapshots_wanted() > 0) {
@@ -161,7 +161,7 @@ Status Replicators::StartMember(DataDir* dir) {
   const LogIndex applied = dir->applied;
   RETURN_IF_ERROR(parts_.machine->applied()->ReplayMembers(*dir, applied));
   parts_.peers->Start();
-  RETURN_IF_ERROR(parts_.machine->applied()->MendTables());
+  RETURN_IF_ERROR(parts_.machine->applied()->RepairMembersTable());
   parts_.machine->ResetObserver();
   MakeRaft({.start = {.hard_state = dir->hard_state,
                       .applied = applied,
@@ -232,7 +232,7 @@ Status Replicators::StartStandby(const DataDir& dir) {
 void Replicators::MakeRaft(RaftReplicatorOptions options,
                            std::unique_ptr<Wal> wal) {
   const NodeOptions& given = member_->options;
-  const NodeWorld& world = member_->world;
+  const NodeDeps& world = member_->world;
   options.self = member_->self;
   options.heartbeat_interval = given.heartbeat_interval;
   options.election_timeout = given.election_timeout;

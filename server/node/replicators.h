@@ -29,8 +29,8 @@ struct RaftReplicatorOptions;  // server/replication/raft_replicator_options.h
 // Chooses, builds, starts and stops the replicator, with the parts that it
 // needs. No other file of the node knows which one runs. A single member uses
 // its local log, and switches to raft when another member is to be added.
-// With NodeWorld::replication, a plug-in orders the entries instead, and with
-// NodeWorld::source another cluster has done so.
+// With NodeDeps::replication, a plug-in orders the entries instead, and with
+// NodeDeps::source another cluster has done so.
 //
 // Before this object is destroyed, it must be stopped or its loops must have
 // ended. It is destroyed before the parts that the replicators call.
@@ -52,7 +52,7 @@ class Replicators {
   // Opens the directory as the replicator needs it. `flush_standalone` opens
   // and stops the member without a plug-in.
   static StatusOr<DataDir> OpenDir(
-      const NodeOptions& options, const NodeWorld& world,
+      const NodeOptions& options, const NodeDeps& world,
       const std::function<Status()>& flush_standalone);
 
   Replicators(MemberContext* member, const Parts& parts);

@@ -56,7 +56,7 @@ void SnapshotInstaller::Install(const raft::Snapshot& snapshot,
 StatusOr<std::unique_ptr<engine::Store>> SnapshotInstaller::Open(
     raft::Snapshot* snapshot) {
   const LogIndex index = snapshot->metadata.index;
-  const NodeWorld& world = member_->world;
+  const NodeDeps& world = member_->world;
   const DataPaths paths(member_->options);
   RETURN_IF_ERROR(world.env->Rename(IncomingDatabasePath(paths.snap, index),
                                     paths.database));

@@ -28,7 +28,7 @@ void Workers::Start(LogIndex snapshot_index, AppliedPosition* applied) {
 }
 
 void Workers::MakeChecker() {
-  const NodeWorld& world = member_->world;
+  const NodeDeps& world = member_->world;
   checker_ = std::make_unique<CorruptionChecker>(
       member_->options.corruption_check,
       CorruptionChecker::World{
@@ -37,7 +37,10 @@ void Workers::MakeChecker() {
           .worker = world.helper != nullptr ? world.helper : world.flusher,
           .store = store_,
           .logger = world.logger,
-          .leads = [member = member_] { return member->ReignTerm() != Term(); },
+          .leads =
+              [member = member_] {
+                return member->EstablishedTerm() != Term();
+              },
           .others =
               [member = member_] {
                 std::vector<MemberId> others;

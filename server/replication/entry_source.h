@@ -36,7 +36,7 @@ struct StandbyProgress {
 };
 
 // The committed entries of another cluster, which a standby applies. Read and
-// FetchDatabase block; the node calls them one at a time, on NodeWorld::log.
+// FetchDatabase block; the node calls them one at a time, on NodeDeps::log.
 // The other methods are thread-safe.
 class EntrySource {
  public:

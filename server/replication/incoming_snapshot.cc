@@ -123,8 +123,8 @@ Status RemoveIncoming(Env* env, const std::string& snap_directory,
   return Status::Ok();
 }
 
-Status RemoveOutrun(Env* env, const std::string& snap_directory,
-                    LogIndex applied) {
+Status RemoveStaleSnapshots(Env* env, const std::string& snap_directory,
+                            LogIndex applied) {
   ASSIGN_OR_RETURN(const auto names, env->List(snap_directory));
   const std::string last = Hex16(applied.value()) + std::string(kSuffix);
   for (const std::string& name : names) {

@@ -37,8 +37,8 @@ Status RemoveIncoming(Env* env, const std::string& snap_directory,
 
 // Removes received databases up to index `applied`, which will never be
 // installed. Files still being received stay.
-Status RemoveOutrun(Env* env, const std::string& snap_directory,
-                    LogIndex applied);
+Status RemoveStaleSnapshots(Env* env, const std::string& snap_directory,
+                            LogIndex applied);
 
 }  // namespace strata::server
 

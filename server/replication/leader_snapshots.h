@@ -29,7 +29,7 @@ namespace strata::server {
 class LeaderSnapshots {
  public:
   // All pointers, and what `world` points to, outlive this object.
-  LeaderSnapshots(const RaftReplicatorWorld& world, uint64_t max_log_bytes,
+  LeaderSnapshots(const RaftReplicatorDeps& world, uint64_t max_log_bytes,
                   raft::Raft* raft, ReplicatedMachine* machine,
                   RaftInbox* inbox)
       : world_(world),
@@ -65,7 +65,7 @@ class LeaderSnapshots {
   void Hand(MemberId to, Term term, StatusOr<OutgoingSnapshot> snapshot);
   void Sent(MemberId to, Term term, bool ok);
 
-  const RaftReplicatorWorld world_;
+  const RaftReplicatorDeps world_;
   const uint64_t max_log_bytes_;
   raft::Raft* const raft_;
   ReplicatedMachine* const machine_;

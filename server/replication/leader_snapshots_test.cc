@@ -62,10 +62,10 @@ class LeaderSnapshotsTest : public testing::Test {
        .conf_state = {.voters = {kSelf}, .learners = {kOthers[0]}}},
       &log_};
   const RaftReplicatorOptions options_;
-  const RaftReplicatorWorld outside_{.loop = loop_.get(),
-                                     .transport = &transport_,
-                                     .logger = Logger::Null(),
-                                     .counters = &counters_};
+  const RaftReplicatorDeps outside_{.loop = loop_.get(),
+                                    .transport = &transport_,
+                                    .logger = Logger::Null(),
+                                    .counters = &counters_};
   RaftInbox inbox_{loop_.get(), &counters_, [] {}};
   LeaderSnapshots snapshots_{outside_, /*max_log_bytes=*/1000, &raft_,
                              &machine_, &inbox_};

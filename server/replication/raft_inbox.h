@@ -126,7 +126,7 @@ class RaftReceiver final : public Receiver {
  public:
   // All arguments, and what `world` points to, outlive the receiver.
   RaftReceiver(const RaftReplicatorOptions* options,
-               const RaftReplicatorWorld& world, raft::Raft* raft,
+               const RaftReplicatorDeps& world, raft::Raft* raft,
                ReplicatedMachine* machine, RaftInbox* inbox)
       : options_(options),
         world_(world),
@@ -144,7 +144,7 @@ class RaftReceiver final : public Receiver {
 
  private:
   const RaftReplicatorOptions* const options_;
-  const RaftReplicatorWorld world_;
+  const RaftReplicatorDeps world_;
   raft::Raft* const raft_;  // bound to the node's loop
   ReplicatedMachine* const machine_;
   RaftInbox* const inbox_;

@@ -160,8 +160,8 @@ void RaftReplicator::Add(std::unique_ptr<Proposal> proposal) {
 }
 
 Status RaftReplicator::SubmitToRaft(const Proposal& proposal) {
-  if (proposal.only_in != Term() &&
-      (!leading() || raft().term() != proposal.only_in)) {
+  if (proposal.required_term != Term() &&
+      (!leading() || raft().term() != proposal.required_term)) {
     return errors::NotLeader();
   }
   // Fail early without a leader: parked proposals are retried at every tick.

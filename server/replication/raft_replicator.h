@@ -41,7 +41,7 @@ namespace strata::server {
 class RaftReplicator final : public Replicator {
  public:
   using Options = RaftReplicatorOptions;
-  using World = RaftReplicatorWorld;
+  using World = RaftReplicatorDeps;
 
   // `machine` and all of `world` outlive the replicator.
   RaftReplicator(Options options, const World& world, std::unique_ptr<Wal> wal,

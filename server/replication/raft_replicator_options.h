@@ -54,7 +54,7 @@ struct RaftReplicatorOptions {
 };
 
 // The dependencies of a RaftReplicator. All of them outlive it.
-struct RaftReplicatorWorld {
+struct RaftReplicatorDeps {
   Env* env = nullptr;
   Loop* loop = nullptr;  // the node's
   Loop* log = nullptr;   // on which the log is written

@@ -36,7 +36,7 @@ raft::RaftOptions MakeRaftOptions(const RaftReplicatorOptions& options,
 }  // namespace
 
 RaftShell::RaftShell(RaftReplicatorOptions* options,
-                     const RaftReplicatorWorld& world, std::unique_ptr<Wal> wal,
+                     const RaftReplicatorDeps& world, std::unique_ptr<Wal> wal,
                      ReplicatedMachine* machine, RaftInbox* inbox,
                      Events events)
     : options_(*options),
@@ -149,13 +149,13 @@ void RaftShell::Step(raft::Message message) {
 // flight, for two ticks at most. They would wait for the next log sync anyway,
 // and each member gets them in one append, which also carries the commit index.
 // Proposals do not wait for a slow quorum.
-bool RaftShell::Gathers() const {
+bool RaftShell::ShouldBatch() const {
   if (!raft_.is_leader()) return false;
   const Duration log_waits = writer_.Waiting();
   if (log_waits > Duration::zero()) {
     return log_waits < options_.heartbeat_interval;
   }
-  return pace_.IsNear(options_.heartbeat_interval);
+  return pace_.ExpectedSoon(options_.heartbeat_interval);
 }
 
 // Our own proposals are retried if raft refuses them. Forwarded ones are not,
@@ -163,8 +163,8 @@ bool RaftShell::Gathers() const {
 RaftInbox::Turn RaftShell::Turn() const {
   if (ended()) return {};
   return {.min_proposals =
-              Gathers() ? RaftInbox::Turn::kNever : write_pace_.wanted(),
-          .reads = !read_pace_.IsNear(options_.heartbeat_interval),
+              ShouldBatch() ? RaftInbox::Turn::kNever : write_pace_.wanted(),
+          .reads = !read_pace_.ExpectedSoon(options_.heartbeat_interval),
           .forwarded = successor_ != MemberId() ||
                        (raft_.TakesProposals() && !LeaderIsRemoved())};
 }
@@ -175,7 +175,7 @@ void RaftShell::NoteProposals(size_t count) {
 
 void RaftShell::NoteQuorum() {
   pace_.Committed(raft_.log().committed());
-  if (write_pace_.in_flight() && !ended() && !Gathers()) {
+  if (write_pace_.in_flight() && !ended() && !ShouldBatch()) {
     write_pace_.Ended(inbox_->QueuedProposals());
   }
 }

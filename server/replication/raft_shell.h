@@ -51,7 +51,7 @@ class RaftShell {
   };
 
   // Takes the entries out of *options. All that is borrowed outlives the shell.
-  RaftShell(RaftReplicatorOptions* options, const RaftReplicatorWorld& world,
+  RaftShell(RaftReplicatorOptions* options, const RaftReplicatorDeps& world,
             std::unique_ptr<Wal> wal, ReplicatedMachine* machine,
             RaftInbox* inbox, Events events);
 
@@ -103,7 +103,7 @@ class RaftShell {
   LogWriter::Options WriterOptions();
   void HandleOutput(raft::Output* output);
   bool IsHandover(const raft::Message& message) const;
-  bool Gathers() const;
+  bool ShouldBatch() const;
   bool AnswersFirst(const raft::Output& output) const;
   void SendMessages(std::vector<raft::Message>* messages);
   void PrepareHeartbeats();
@@ -127,7 +127,7 @@ class RaftShell {
   };
 
   const RaftReplicatorOptions& options_;
-  const RaftReplicatorWorld world_;
+  const RaftReplicatorDeps world_;
   ReplicatedMachine* const machine_;
   RaftInbox* const inbox_;
   const Events events_;

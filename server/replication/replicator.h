@@ -40,7 +40,7 @@ struct Proposal {
   std::optional<raft::ConfChange> conf_change = std::nullopt;
   // If nonzero, the proposal is refused unless this member leads in this term.
   // If 0, any leader may log it.
-  Term only_in = {};
+  Term required_term = {};
   // Whether the log is synced before the reply; unset: as the durability mode
   // says. A replicator may always sync.
   std::optional<bool> sync = std::nullopt;

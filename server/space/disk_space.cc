@@ -80,7 +80,7 @@ DiskSpace::Sizes DiskSpace::SizesOf(const NodeOptions& options) {
           .may_shrink = options.shrink.free_fraction < 1};
 }
 
-DiskSpace::DiskSpace(const NodeOptions& options, const NodeWorld& world,
+DiskSpace::DiskSpace(const NodeOptions& options, const NodeDeps& world,
                      const Paths& paths)
     : sizes_(SizesOf(options)),
       flusher_(world.flusher),

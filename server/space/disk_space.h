@@ -44,7 +44,7 @@ class DiskSpace : public std::enable_shared_from_this<DiskSpace> {
   };
 
   // Changes nothing on the disk. All of `world` outlives this object.
-  DiskSpace(const NodeOptions& options, const NodeWorld& world,
+  DiskSpace(const NodeOptions& options, const NodeDeps& world,
             const Paths& paths);
 
   // The Env for all of the member's files (reserve_env.h).

@@ -22,7 +22,7 @@ struct AppliedPoint {
   uint64_t checksum = 0;
 };
 
-// Follows the committed log of a node: see NodeWorld::observer. Calls come one
+// Follows the committed log of a node: see NodeDeps::observer. Calls come one
 // at a time, from the thread that opens the node and then from the node's loop.
 // They must not block or call the node.
 class EntryObserver {

@@ -31,10 +31,10 @@ class FakeConsensus final : public Consensus {
 
   bool elects_leader() const override { return !is_alone; }
   MemberId leader() const override { return leader_id; }
-  void ProposeOwn(const Request& request, Term only_in,
+  void ProposeOwn(const Request& request, Term required_term,
                   std::function<void(Status)> done) override {
     requests.push_back(*request);
-    terms.push_back(only_in);
+    terms.push_back(required_term);
     done(refusal.ok() ? member_->cluster.Apply(*request, store_) : refusal);
   }
   void ProposeChange(raft::ConfChange change,
@@ -158,7 +158,7 @@ class FakeMember {
       client.releases[id] = {.version = "3.5.0", .knows_new_voters = true};
     }
     dir.snapshot_membership.cluster_version = "3.5.0";
-    const NodeWorld world{
+    const NodeDeps world{
         .loop = loop.get(),
         .transport = &transport,
         .leader_client = &client,

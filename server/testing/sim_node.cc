@@ -31,7 +31,7 @@ Status SimNode::Open() {
   log_ = world_.NewLoop("log");
   flusher_ = world_.NewLoop("flusher");
   background_ = world_.NewLoop("background");
-  const NodeWorld world{
+  const NodeDeps world{
       .env = env_,
       .loop = loop_.get(),
       .flusher = flusher_.get(),

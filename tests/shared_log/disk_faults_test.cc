@@ -76,10 +76,10 @@ TEST_F(SharedLogTest, TheStoreClosesAfterAHaltInTheMiddleOfAnEntry) {
   machine.before_apply = [&] { machine.halted = true; };
   server::NodeOptions options;
   options.replication_timeout = std::chrono::minutes(1);
-  const server::NodeWorld world = {.loop = loop.get(),
-                                   .logger = Logger::Null(),
-                                   .on_fatal = nullptr,
-                                   .replication = link.get()};
+  const server::NodeDeps world = {.loop = loop.get(),
+                                  .logger = Logger::Null(),
+                                  .on_fatal = nullptr,
+                                  .replication = link.get()};
   server::NodeCounters counters;
   server::SharedReplicator replicator({.options = &options,
                                        .world = &world,

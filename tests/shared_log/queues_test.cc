@@ -77,10 +77,10 @@ class SharedLogQueueTest : public testing::Test {
       std::make_shared<MemoryLog>()->Connect();
   const std::unique_ptr<Loop> loop_ = NewThreadedLoop("queues");
   const server::NodeOptions options_ = {};
-  const server::NodeWorld world_ = {.loop = loop_.get(),
-                                    .logger = Logger::Null(),
-                                    .on_fatal = nullptr,
-                                    .replication = link_.get()};
+  const server::NodeDeps world_ = {.loop = loop_.get(),
+                                   .logger = Logger::Null(),
+                                   .on_fatal = nullptr,
+                                   .replication = link_.get()};
   server::NodeCounters counters_;
   server::SharedContext context_{
       {.options = &options_, .world = &world_, .counters = &counters_},

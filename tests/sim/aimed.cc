@@ -34,7 +34,7 @@ Member* Nemesis::AnyUpBut(const Member* member) {
 }
 
 void Nemesis::BringAimed(Fault fault) {
-  Tell(std::string(FaultName(fault)));
+  Trace(std::string(FaultName(fault)));
   switch (fault) {
     case Fault::kLongCut:
       return CutLong(/*power_loss_at_install=*/false);
@@ -70,7 +70,7 @@ void Nemesis::SnapshotComes(MemberId to) {
   Member* const member = Find(to);
   if (recovering_ || !crash_at_install_ || member == nullptr) return;
   if (random_.OneIn(4)) crash_at_install_ = false;
-  Tell("power will go off while " + member->options().name + " installs");
+  Trace("power will go off while " + member->options().name + " installs");
   // The log is behind the database.
   if (random_.OneIn(2)) {
     member->SetDiskDelay(Draw(20, 300), {});
@@ -88,7 +88,7 @@ void Nemesis::Elections(int times) {
   network.SetFaults({.vote_delay_max = Draw(100, 900)});
   Member* const leader = cluster_->Leader();
   if (leader != nullptr && leader->up()) {
-    Tell("kill the leader " + leader->options().name);
+    Trace("kill the leader " + leader->options().name);
     Down(leader, random_.OneIn(2));
     StartLater(leader, Draw(10, 900));
   }
@@ -104,7 +104,7 @@ void Nemesis::Heard(const raft::Message& message) {
   if (voter == nullptr) return;
   Later(Duration::zero(), [this, voter] {
     if (!voter->up() || CountUp() <= 1) return;
-    Tell("power " + voter->options().name + ", which has voted");
+    Trace("power " + voter->options().name + ", which has voted");
     Down(voter, /*power_loss=*/true);
     StartLater(voter, Draw(1, 50));
   });
@@ -129,13 +129,13 @@ void Nemesis::OldMail() {
     leader->Pause();
   });
   Later(resume, [this, leader] {
-    Tell(leader->options().name + " goes on");
+    Trace(leader->options().name + " goes on");
     leader->Resume(random_.OneIn(2));
   });
   Later(resume + Draw(10, 200),
         [this] { cluster_->network().ReleaseHeld(Draw(100, 1200)); });
   Later(heal, [this, ways] {
-    Tell("healed");
+    Trace("healed");
     cluster_->network().Mend(ways);
   });
 }
@@ -151,11 +151,11 @@ void Nemesis::OldLeases() {
   leader->Pause();
   const Duration still = Draw(2500, 8000);
   Later(still - Draw(50, 500), [this, ways] {
-    Tell("healed");
+    Trace("healed");
     cluster_->network().Mend(ways);
   });
   Later(still, [this, leader] {
-    Tell(leader->options().name + " goes on");
+    Trace(leader->options().name + " goes on");
     leader->Resume(!random_.OneIn(4));
   });
 }

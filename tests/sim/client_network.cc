@@ -166,7 +166,7 @@ class ClientNetwork::Connection
     });
   }
 
-  CallId Call(const client::CallHead& head, std::string_view request,
+  CallId Call(const client::CallHeaders& head, std::string_view request,
               Done done) override {
     const CallId id = ++last_id_;
     calls_[id] = {.done = std::move(done)};
@@ -184,7 +184,7 @@ class ClientNetwork::Connection
   void Cancel(CallId call) override { calls_.erase(call); }
 
   std::unique_ptr<client::Stream> Open(
-      const client::CallHead& head,
+      const client::CallHeaders& head,
       std::shared_ptr<client::StreamReader> reader) override;
 
   Member* member() const { return member_; }
@@ -309,7 +309,7 @@ class ClientStream : public client::Stream {
 }  // namespace
 
 std::unique_ptr<client::Stream> ClientNetwork::Connection::Open(
-    const client::CallHead& head,
+    const client::CallHeaders& head,
     std::shared_ptr<client::StreamReader> reader) {
   auto stream =
       std::make_shared<ServerStream>(network_, loop_, std::move(reader));

@@ -100,7 +100,7 @@ class Program {
   uint64_t calls() const { return calls_; }
 
  private:
-  client::CallTerms Terms(bool is_read) const {
+  client::CallSettings Terms(bool is_read) const {
     return {.timeout = seconds(5), .is_read = is_read, .needs_leader = true};
   }
   std::string When() const {

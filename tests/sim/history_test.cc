@@ -669,9 +669,9 @@ TEST_F(HistoryTest, ALockIsNotHeldByWhoseLeaseHasEnded) {
   CHECK_OK(Grant(Leader(), waiter, 2));
   CHECK_OK(Grant(Leader(), third, 60));
   const auto loop = cluster_->world().NewLoop("lock");
-  const rpc::ClaimWorld world{.node = Follower()->node(),
-                              .hub = Follower()->node()->watch_hub(),
-                              .loop = loop.get()};
+  const rpc::ClaimDeps world{.node = Follower()->node(),
+                             .hub = Follower()->node()->watch_hub(),
+                             .loop = loop.get()};
   std::vector<std::shared_ptr<rpc::Claim>> claims;
   const auto claim = [&](LeaseId lease) {
     auto outcome =

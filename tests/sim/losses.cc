@@ -15,7 +15,7 @@ void Nemesis::StrikeRejoin() {
   if (random_.OneIn(3)) return Wipe();
   if (member->running() && member->impaired() && random_.OneIn(2)) {
     ++counts_[static_cast<size_t>(Fault::kCrashRejoin)];
-    Tell("crash in rejoin " + member->options().name);
+    Trace("crash in rejoin " + member->options().name);
     if (random_.OneIn(2)) return member->LosePowerAt(random_.Between(1, 40));
     Down(member, /*power_loss=*/random_.OneIn(2));
     return StartLater(member, Draw(0, 500));
@@ -23,7 +23,7 @@ void Nemesis::StrikeRejoin() {
   if (random_.OneIn(30) && cluster_->size() < 5 &&
       cluster_->Leader() != nullptr && OperatorMayChangeMembers()) {
     ++counts_[static_cast<size_t>(Fault::kEmptyMember)];
-    Tell("empty member");
+    Trace("empty member");
     StartLater(cluster_->AddEmpty(), Draw(0, 500));
     if (random_.OneIn(2)) StartLater(cluster_->AddEmpty(), Draw(0, 500));
   }
@@ -35,7 +35,7 @@ void Nemesis::Wipe() {
   if (member->impaired() && !random_.OneIn(5)) return;
   if (!SurvivesLossOf(*member)) return;
   ++counts_[static_cast<size_t>(Fault::kWipe)];
-  Tell("wipe " + member->options().name);
+  Trace("wipe " + member->options().name);
   Down(member, /*power_loss=*/false);
   member->Wipe();
   StartLater(member, Draw(0, 2000));
@@ -83,7 +83,7 @@ std::string Nemesis::AttendRejoin(Member* member) {
   const std::string& name = member->options().name;
   const Time now = cluster_->world().Now();
   const auto restart = [&](const std::string& why) {
-    Tell(name + " " + why);
+    Trace(name + " " + why);
     Down(member, member->powered_off());
     StartLater(member, Draw(0, 1000));
     return "";

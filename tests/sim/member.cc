@@ -274,7 +274,7 @@ Status Member::OpenNode(const server::NodeOptions& options) {
                                 : network_->NewTransport(id_);
   leader_client_ = urls_ != nullptr ? urls_->NewLeaderClient(url())
                                     : network_->NewLeaderClient(id_);
-  const server::NodeWorld world{
+  const server::NodeDeps world{
       .env = env_.get(),
       .loop = loop_.get(),
       .flusher = flusher_.get(),

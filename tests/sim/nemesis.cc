@@ -52,7 +52,7 @@ Nemesis::Nemesis(Cluster* cluster, uint64_t seed,
   mean_seconds_ = 0.5 + 4 * random_.Fraction();
 }
 
-void Nemesis::Tell(const std::string& line) {
+void Nemesis::Trace(const std::string& line) {
   std::ostringstream text;
   text.precision(3);
   text << std::fixed
@@ -99,7 +99,7 @@ void Nemesis::RotOpenFiles(Fault fault) {
   if (member.up() &&
       (index ? member.RotOpenIndex(&rot_) : member.RotOpenDatabase(&rot_))) {
     ++counts_[static_cast<size_t>(fault)];
-    Tell(std::string(FaultName(fault)) + " " + member.options().name);
+    Trace(std::string(FaultName(fault)) + " " + member.options().name);
   }
   Later(std::chrono::milliseconds(rot_.Between(50, index ? 500 : 4000)),
         [this, fault] { RotOpenFiles(fault); });
@@ -143,7 +143,7 @@ void Nemesis::Bring(Fault fault) {
     case Fault::kFlap:
       return BringNetwork(fault);
     case Fault::kAllLose:
-      Tell("all lose power");
+      Trace("all lose power");
       for (size_t i = 0; i < cluster_->size(); ++i) {
         Member* const member = &cluster_->member(i);
         if (!member->up()) continue;
@@ -173,8 +173,8 @@ void Nemesis::BringNetwork(Fault fault) {
   Network& network = cluster_->network();
   const size_t a = random_.Below(cluster_->size());
   const Duration time = Draw(200, 6000);
-  Tell(std::string(FaultName(fault)) + " " +
-       cluster_->member(a).options().name);
+  Trace(std::string(FaultName(fault)) + " " +
+        cluster_->member(a).options().name);
   if (fault == Fault::kFlap) return Flap(10, {});
   if (fault == Fault::kBadNetwork) {
     network.SetFaults({.delay_min = std::chrono::microseconds(100),
@@ -212,7 +212,7 @@ Ways Nemesis::WaysOf(Fault fault, size_t a) const {
 void Nemesis::CutFor(const Ways& ways, Duration time) {
   cluster_->network().Cut(ways);
   Later(time, [this, ways] {
-    Tell("healed");
+    Trace("healed");
     cluster_->network().Mend(ways);
   });
 }
@@ -242,7 +242,7 @@ void Nemesis::StartLater(Member* member, Duration delay) {
   starting_.push_back(member);
   Later(delay, [this, member] {
     if (member->running()) return;
-    Tell("start " + member->options().name);
+    Trace("start " + member->options().name);
     member->env()->SetCapacity(UINT64_MAX);
     std::erase(starting_, member);
     SpoilTable(member);
@@ -250,7 +250,7 @@ void Nemesis::StartLater(Member* member, Duration delay) {
     if (started.ok()) return CrashLoop(member);
     // It lost power while it started.
     if (member->powered_off()) return StartLater(member, Draw(10, 1000));
-    Tell("does not start: " + started.message());
+    Trace("does not start: " + started.message());
     if (started.code() == Code::kDataLoss) {
       unable_ =
           member->options().name + " does not start: " + started.message();
@@ -263,11 +263,11 @@ void Nemesis::SpoilTable(Member* member) {
   const bool ghosts = *spoils_ == Fault::kGhosts;
   if (!member->SpoilMembersTable(ghosts)) return;
   ++counts_[static_cast<size_t>(*spoils_)];
-  Tell(std::string(FaultName(*spoils_)) + " " + member->options().name);
+  Trace(std::string(FaultName(*spoils_)) + " " + member->options().name);
 }
 
 void Nemesis::BringMember(Fault fault, Member* member) {
-  Tell(std::string(FaultName(fault)) + " " + member->options().name);
+  Trace(std::string(FaultName(fault)) + " " + member->options().name);
   switch (fault) {
     case Fault::kKill:
     case Fault::kPowerLoss:
@@ -322,13 +322,13 @@ void Nemesis::AddMember() {
     return;
   }
   const auto urls = Cluster::UrlsOf(cluster_->size());
-  Tell("add a member");
+  Trace("add a member");
   changing_members_ = true;
   Later(std::chrono::seconds(10), [this] { changing_members_ = false; });
   by->node()->AddMember(
       urls, random_.OneIn(2),
       [this, by, urls](const StatusOr<snapshot::MemberRecord>& added) {
-        if (!added.ok()) return Tell("not added: " + added.status().message());
+        if (!added.ok()) return Trace("not added: " + added.status().message());
         loop_->Post([this, by, urls, id = added->id] {
           if (!by->up() || recovering_) return;
           for (size_t i = 0; i < cluster_->size(); ++i) {
@@ -348,11 +348,11 @@ void Nemesis::RemoveMember() {
   Member* const by = AnyUp();
   if (by == nullptr || by->node()->membership().members.size() <= 3) return;
   Member* const gone = &cluster_->member(random_.Below(cluster_->size()));
-  Tell("remove " + gone->options().name);
+  Trace("remove " + gone->options().name);
   removed_.insert(gone->id());
   by->node()->RemoveMember(
       gone->id(), [this](const StatusOr<snapshot::Membership>& m) {
-        Tell(m.ok() ? "removed" : "not removed: " + m.status().message());
+        Trace(m.ok() ? "removed" : "not removed: " + m.status().message());
       });
 }
 
@@ -360,10 +360,10 @@ void Nemesis::Promote() {
   Member* const by = cluster_->Leader();
   for (const auto& [id, member] : by->node()->membership().members) {
     if (!member.is_learner) continue;
-    Tell("promote " + member.name);
+    Trace("promote " + member.name);
     by->node()->PromoteMember(
         id, [this](const StatusOr<snapshot::Membership>& m) {
-          Tell(m.ok() ? "promoted" : "not promoted: " + m.status().message());
+          Trace(m.ok() ? "promoted" : "not promoted: " + m.status().message());
         });
     return;
   }
@@ -381,7 +381,7 @@ std::string Nemesis::AttendDamage(Member* member) {
   const Time now = cluster_->world().Now();
   const auto [until, first] = damaged_until_.try_emplace(
       member, now + std::chrono::milliseconds(rot_.Below(3000)));
-  if (first) Tell(name + " reports damage");
+  if (first) Trace(name + " reports damage");
   if (now < until->second && !recovering_) return "";
   Down(member, /*power_loss=*/false);
   StartLater(member, Draw(0, 1000));
@@ -400,7 +400,7 @@ std::string Nemesis::Attend() {
     }
     if (!member->up()) continue;
     if (member->powered_off()) {
-      Tell("power went off at " + member->options().name);
+      Trace("power went off at " + member->options().name);
       Down(member, /*power_loss=*/true);
       const bool again = crash_loops_[member] > 0;
       StartLater(member, again ? Draw(1, 30) : Draw(0, 2000));
@@ -408,12 +408,12 @@ std::string Nemesis::Attend() {
       if (std::string wrong = AttendDamage(member); !wrong.empty())
         return wrong;
     } else if (member->rot_met() || member->IsOfRot(member->fatal())) {
-      Tell(member->options().name + " has met a flipped bit");
+      Trace(member->options().name + " has met a flipped bit");
       Down(member, /*power_loss=*/false);
       StartLater(member, Draw(0, 1000));
     } else if (!member->fatal().ok()) {
       const std::string why = member->fatal().message();
-      Tell(member->options().name + " stops: " + why);
+      Trace(member->options().name + " stops: " + why);
       Down(member, /*power_loss=*/false);
       if (why.find("permanently removed") != std::string::npos) continue;
       return member->options().name + " stops: " + why;

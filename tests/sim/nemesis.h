@@ -134,7 +134,7 @@ class Nemesis {
   std::string AttendRejoin(Member* member);
   void Later(Duration delay, std::function<void()> function);
   Duration Draw(int64_t ms_min, int64_t ms_max);
-  void Tell(const std::string& line);
+  void Trace(const std::string& line);
 
   Cluster* const cluster_;
   Random random_;

@@ -255,7 +255,7 @@ class Simulation {
     RunFor(seconds(5));
     workload_.StopLeases();
     Converge();
-    workload_.GoOn();
+    workload_.Resume();
     RunFor(kLeaseEnd);
     Member* const leader = cluster_.Leader();
     if (leader != nullptr) workload_.CheckLeases(leader);
@@ -321,7 +321,7 @@ class Simulation {
     }
     const uint64_t before = workload_.puts();
     const Time end = cluster_.world().Now() + kRecovery;
-    workload_.GoOn();
+    workload_.Resume();
     while (truth_.violation().empty() && workload_.puts() < before + 20) {
       if (cluster_.world().Now() > end) {
         return truth_.Violated("more than half of the voters do not work");

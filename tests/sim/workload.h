@@ -58,7 +58,7 @@ class Workload {
   void Start();
   // No new calls, and again.
   void Stop() { stopped_ = true; }
-  void GoOn() { stopped_ = false; }
+  void Resume() { stopped_ = false; }
   // Leases are left to end.
   void StopLeases() { leases_stopped_ = true; }
   // The member is about to be killed.

@@ -96,7 +96,8 @@ bool IsPlaintext(const std::string& endpoint) {
 
 template <typename Request>
 Status CallAuth(Context& context, const std::string& method,
-                const Request& request, const client::CallTerms& terms = {}) {
+                const Request& request,
+                const client::CallSettings& terms = {}) {
   return context
       .CallBytes("/etcdserverpb.Auth/" + method, request.SerializeAsString(),
                  terms)
@@ -195,9 +196,9 @@ Status DeleteRescueUserOnAnyMember(Context& context, const RescueUser& rescue) {
 Status DisableAgain(Context& context, const RescueUser& rescue) {
   ASSIGN_OR_RETURN(const auto login,
                    LogIn(context, rescue.name, rescue.password));
-  RETURN_IF_ERROR(
-      CallAuth(context, "AuthDisable", etcdserverpb::AuthDisableRequest(),
-               {.as = client::CallTerms::As::kToken, .token = login.token()}));
+  RETURN_IF_ERROR(CallAuth(
+      context, "AuthDisable", etcdserverpb::AuthDisableRequest(),
+      {.as = client::CallSettings::As::kToken, .token = login.token()}));
   return DropUser(context, rescue.name);
 }
 

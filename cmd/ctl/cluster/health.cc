@@ -59,7 +59,7 @@ class Checkup {
   }
 
  private:
-  client::CallTerms Terms() const {
+  client::CallSettings Terms() const {
     // 0 would be no timeout at all.
     const Duration left =
         std::max<Duration>(deadline_ - steady_clock::now(), Duration(1));

@@ -40,7 +40,7 @@ Probe ProbeOf(const std::string& endpoint,
   return probe;
 }
 
-void StartProbe(client::Channel* channel, const client::CallTerms& terms,
+void StartProbe(client::Channel* channel, const client::CallSettings& terms,
                 const ProbeInbox& inbox) {
   const auto finish = [=](const StatusOr<std::string>& response) {
     inbox->Push(ProbeOf(terms.endpoint, response));

@@ -43,8 +43,9 @@ StatusOr<Survivor> CallRecover(Context& context, const std::string& endpoint,
   RETURN_IF_ERROR(context.channel().status());  // asks for the password
   request.user = context.client.user;
   request.password = context.client.password;
-  client::CallTerms terms{.is_read = request.id.empty(), .endpoint = endpoint};
-  if (!request.user.empty()) terms.as = client::CallTerms::As::kNobody;
+  client::CallSettings terms{.is_read = request.id.empty(),
+                             .endpoint = endpoint};
+  if (!request.user.empty()) terms.as = client::CallSettings::As::kNobody;
   ASSIGN_OR_RETURN(const std::string text,
                    context.CallBytes(server::rejoin::kRecoverMethod,
                                      Encode(request), terms));

@@ -10,7 +10,7 @@ namespace strata::ctl {
 namespace {
 
 using etcdserverpb::RangeResponse;
-using What = Happening::What;
+using What = SessionEvent::What;
 
 constexpr int64_t kTtlSeconds = 60;
 
@@ -29,7 +29,7 @@ line::Outcome Campaign(Context& context) {
 // has come. False: interrupted.
 StatusOr<bool> Follow(Context& context, Session* session, bool leaves) {
   while (true) {
-    const Happening happening = session->Next();
+    const SessionEvent happening = session->Next();
     if (happening.what == What::kInterrupt) return false;
     if (happening.watched.canceled()) return true;
     for (const mvccpb::Event& event : happening.watched.events()) {

@@ -28,7 +28,7 @@ line::Outcome Lock(Context& context, int64_t ttl_seconds) {
   }
   RETURN_IF_ERROR(context.output->Get(held));
   context.out->flush();
-  if (session.Next().what == Happening::What::kInterrupt) return {};
+  if (session.Next().what == SessionEvent::What::kInterrupt) return {};
   return NotFoundError("session expired");
 }
 

@@ -13,12 +13,12 @@ namespace {
 
 using etcdserverpb::RangeRequest;
 using etcdserverpb::RangeResponse;
-using What = Happening::What;
+using What = SessionEvent::What;
 
 constexpr Duration kRetryPause = std::chrono::milliseconds(100);
 
 // The error of a wait that `happening` ends; OK if it ends none.
-Status WaitError(const Happening& happening) {
+Status WaitError(const SessionEvent& happening) {
   if (happening.what == What::kWatch) return Status::Ok();
   return happening.what == What::kInterrupt
              ? Status(Code::kCanceled, "context canceled")
@@ -48,9 +48,9 @@ RangeRequest YoungestOf(const std::string& prefix, int64_t max_revision) {
 
 Session::Session(Context* context)
     : context_(context),
-      happenings_(std::numeric_limits<size_t>::max()),
+      events_(std::numeric_limits<size_t>::max()),
       interrupts_(std::make_unique<Interrupts>([this] {
-        happenings_.Push({.what = What::kInterrupt, .watched = {}});
+        events_.Push({.what = What::kInterrupt, .watched = {}});
       })) {}
 
 Session::~Session() {
@@ -81,7 +81,7 @@ Status Session::Enter(const std::string& name, const std::string& value,
   keeper_ = std::make_unique<LoopBound<client::LeaseKeeper>>(
       channel, LeaseId(lease_), [this](const auto& answer) {
         if (!answer.ok())
-          happenings_.Push({.what = What::kLeaseLost, .watched = {}});
+          events_.Push({.what = What::kLeaseLost, .watched = {}});
       });
   prefix_ = name + "/";
   key_ = prefix_ + HexId(static_cast<uint64_t>(lease_));
@@ -102,7 +102,7 @@ StatusOr<RangeResponse> Session::Read(const RangeRequest& request) {
     auto answer = Call<RangeResponse>(*context_, "/etcdserverpb.KV/Range",
                                       request, {.is_read = true});
     if (!started || !client::IsOutage(answer.status())) return answer;
-    while (const auto happening = happenings_.PopWithin(kRetryPause)) {
+    while (const auto happening = events_.PopWithin(kRetryPause)) {
       RETURN_IF_ERROR(WaitError(*happening));
     }
   }
@@ -129,7 +129,7 @@ Status Session::WaitUntilDeleted(const std::string& key, int64_t revision) {
   request.set_start_revision(revision);
   RETURN_IF_ERROR(Watch(request));
   while (true) {
-    const Happening happening = Next();
+    const SessionEvent happening = Next();
     RETURN_IF_ERROR(WaitError(happening));
     bool deleted = happening.watched.canceled();  // and so looked for again
     for (const mvccpb::Event& event : happening.watched.events()) {
@@ -145,7 +145,7 @@ Status Session::Watch(const etcdserverpb::WatchCreateRequest& request) {
   ASSIGN_OR_RETURN(client::Channel* const channel, context_->channel());
   watches_ = std::make_unique<WatchFeed>(channel);
   watches_->Add(request, [this, number = ++watch_](const auto& answer) {
-    return happenings_.Push(
+    return events_.Push(
         {.what = What::kWatch, .watched = answer, .watch = number});
   });
   return Status::Ok();
@@ -156,9 +156,9 @@ void Session::EndWatch() {
   ++watch_;  // Next skips the responses that it has left in the inbox
 }
 
-Happening Session::Next() {
+SessionEvent Session::Next() {
   while (true) {
-    Happening happening = happenings_.Pop();
+    SessionEvent happening = events_.Pop();
     if (happening.what != What::kWatch || happening.watch == watch_) {
       return happening;
     }

@@ -20,7 +20,7 @@
 namespace strata::ctl {
 
 // What happens meanwhile.
-struct Happening {
+struct SessionEvent {
   enum class What {
     kInterrupt,  // a signal asks to end
     kLeaseLost,
@@ -56,7 +56,7 @@ class Session {
   // Reports changes of what `request` says; replaces the watch before.
   Status Watch(const etcdserverpb::WatchCreateRequest& request);
   void EndWatch();
-  Happening Next();
+  SessionEvent Next();
 
   const std::string& key() const { return key_; }
 
@@ -65,7 +65,7 @@ class Session {
   Status WaitUntilDeleted(const std::string& key, int64_t revision);
 
   Context* const context_;
-  Inbox<Happening> happenings_;
+  Inbox<SessionEvent> events_;
   std::unique_ptr<Interrupts> interrupts_;
   std::string prefix_;
   std::string key_;

@@ -90,7 +90,7 @@ class ClearingReader : public client::StreamReader {
 }  // namespace
 
 void CacheLayer::Call(std::string_view method, std::string request,
-                      const client::CallTerms& terms, Done done) {
+                      const client::CallSettings& terms, Done done) {
   if (method == kRange) {
     etcdserverpb::RangeRequest range;
     // A call that requires a leader must reach the cluster.
@@ -112,7 +112,7 @@ void CacheLayer::Call(std::string_view method, std::string request,
 }
 
 void CacheLayer::Read(const etcdserverpb::RangeRequest& request,
-                      std::string bytes, const client::CallTerms& terms,
+                      std::string bytes, const client::CallSettings& terms,
                       const Done& done) {
   // The length prefix separates the token from the request.
   std::string question =
@@ -130,7 +130,7 @@ void CacheLayer::Read(const etcdserverpb::RangeRequest& request,
 }
 
 std::unique_ptr<client::Stream> CacheLayer::Open(
-    std::string_view method, const client::CallTerms& terms,
+    std::string_view method, const client::CallSettings& terms,
     std::shared_ptr<client::StreamReader> reader) {
   if (method.starts_with("/v3lockpb.") ||
       method.starts_with("/v3electionpb.")) {

@@ -16,7 +16,7 @@ class Member : public ChannelLayer {
  public:
   explicit Member(Loop* loop) : ChannelLayer(nullptr), loop_(loop) {}
 
-  void Call(std::string_view, std::string, const client::CallTerms&,
+  void Call(std::string_view, std::string, const client::CallSettings&,
             Done done) override {
     done(std::to_string(++asked_));
   }

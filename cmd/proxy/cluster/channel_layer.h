@@ -17,11 +17,11 @@ class ChannelLayer : public client::Channel {
   explicit ChannelLayer(client::Channel* below) : below_(below) {}
 
   void Call(std::string_view method, std::string request,
-            const client::CallTerms& terms, Done done) override {
+            const client::CallSettings& terms, Done done) override {
     below_->Call(method, std::move(request), terms, std::move(done));
   }
   std::unique_ptr<client::Stream> Open(
-      std::string_view method, const client::CallTerms& terms,
+      std::string_view method, const client::CallSettings& terms,
       std::shared_ptr<client::StreamReader> reader) override {
     return below_->Open(method, terms, std::move(reader));
   }

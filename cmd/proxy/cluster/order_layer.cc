@@ -30,7 +30,7 @@ bool OrderLayer::See(const std::string& answer) {
 }
 
 void OrderLayer::Call(std::string_view method, std::string request,
-                      const client::CallTerms& terms, Done done) {
+                      const client::CallSettings& terms, Done done) {
   if (!method.starts_with("/etcdserverpb.KV/")) {
     return below()->Call(method, std::move(request), terms, std::move(done));
   }

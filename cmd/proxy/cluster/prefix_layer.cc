@@ -50,7 +50,7 @@ class PrefixStream : public client::Stream {
 }  // namespace
 
 void PrefixLayer::Call(std::string_view method, std::string request,
-                       const client::CallTerms& terms, Done done) {
+                       const client::CallSettings& terms, Done done) {
   prefix_.TranslateRequest(method, &request);
   below()->Call(method, std::move(request), terms,
                 [this, path = std::string(method),
@@ -61,7 +61,7 @@ void PrefixLayer::Call(std::string_view method, std::string request,
 }
 
 std::unique_ptr<client::Stream> PrefixLayer::Open(
-    std::string_view method, const client::CallTerms& terms,
+    std::string_view method, const client::CallSettings& terms,
     std::shared_ptr<client::StreamReader> reader) {
   const std::string path(method);
   return std::make_unique<PrefixStream>(

@@ -10,15 +10,15 @@
 namespace strata::proxy {
 
 // Options for a call with `token`; anonymous if that is empty.
-inline client::CallTerms TermsFor(std::string_view token) {
-  using As = client::CallTerms::As;
+inline client::CallSettings TermsFor(std::string_view token) {
+  using As = client::CallSettings::As;
   return {.as = token.empty() ? As::kNobody : As::kToken,
           .token = std::string(token)};
 }
 
 // Options that forward a client's call with its token and deadline.
-inline client::CallTerms TermsOf(const rpc::StreamSink& call) {
-  client::CallTerms terms = TermsFor(call.credentials().token);
+inline client::CallSettings TermsOf(const rpc::StreamSink& call) {
+  client::CallSettings terms = TermsFor(call.credentials().token);
   const rpc::CallMetadata metadata = call.metadata();
   terms.needs_leader = metadata.asks_for_leader;
   terms.timeout = metadata.timeout.value_or(Duration::zero());

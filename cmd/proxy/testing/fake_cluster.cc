@@ -178,7 +178,7 @@ size_t FakeCluster::watchers() const {
 }
 
 void FakeCluster::Call(std::string_view method, std::string,
-                       const client::CallTerms& terms, Done done) {
+                       const client::CallSettings& terms, Done done) {
   ++calls_;
   CHECK(method == "/etcdserverpb.KV/Txn");
   loop_->Post([this, token = terms.token, done = std::move(done)] {
@@ -192,7 +192,7 @@ void FakeCluster::Call(std::string_view method, std::string,
 }
 
 std::unique_ptr<client::Stream> FakeCluster::Open(
-    std::string_view method, const client::CallTerms& terms,
+    std::string_view method, const client::CallSettings& terms,
     std::shared_ptr<client::StreamReader> reader) {
   CHECK(method == "/etcdserverpb.Watch/Watch");
   return std::make_unique<Stream>(this, terms.token, std::move(reader));

@@ -41,7 +41,7 @@ void WatchAuthorizer::Send(const Key& key) {
   Question& question = questions_.at(key);
   question.asked = true;
   question.asking = std::exchange(question.waiting, {});
-  client::CallTerms terms = TermsFor(key.token);
+  client::CallSettings terms = TermsFor(key.token);
   terms.is_read = true;
   terms.needs_leader = true;
   channel_->Call(

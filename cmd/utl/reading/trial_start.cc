@@ -85,7 +85,7 @@ Status TrialStart(Env* env, const std::string& data_dir,
   options.btree.initial_mmap_bytes = 0;
   // Lets a member of a cluster be opened without a connection to the others.
   options.force_new_cluster = true;
-  server::NodeWorld world;
+  server::NodeDeps world;
   world.env = &unchanged;
   world.logger = Logger::Null();
   return server::OpenDataDir(options, world).status();

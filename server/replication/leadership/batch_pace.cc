@@ -41,7 +41,7 @@ void ReadPace::Ended(raft::ReadId id) {
   began_.reset();
 }
 
-bool ReadPace::IsNear(Duration patience) const {
+bool ReadPace::ExpectedSoon(Duration patience) const {
   return quick_ && began_.has_value() && loop_->Now() - *began_ < patience;
 }
 

@@ -60,7 +60,7 @@ class ReadPace {
   void Began(raft::ReadId id);
   void Ended(raft::ReadId id);
   // Whether a batch began less than `patience` ago, and is worth waiting for.
-  bool IsNear(Duration patience) const;
+  bool ExpectedSoon(Duration patience) const;
 
  private:
   const Loop* const loop_;

@@ -26,18 +26,18 @@ TEST(QuorumPaceTest, AQuorumIsNearIfTheLastOneWasQuick) {
   const std::unique_ptr<SimLoop> loop = world.NewLoop("node");
   QuorumPace pace(loop.get());
   pace.Persisted(LogIndex(5));
-  EXPECT_FALSE(pace.IsNear(100ms)) << "nothing is known yet";
+  EXPECT_FALSE(pace.ExpectedSoon(100ms)) << "nothing is known yet";
   world.RunFor(1ms);
   pace.Committed(LogIndex(4));
   pace.Committed(LogIndex(5));
-  EXPECT_FALSE(pace.IsNear(100ms)) << "it has everything";
+  EXPECT_FALSE(pace.ExpectedSoon(100ms)) << "it has everything";
   pace.Persisted(LogIndex(6));
-  EXPECT_TRUE(pace.IsNear(100ms));
+  EXPECT_TRUE(pace.ExpectedSoon(100ms));
   world.RunFor(100ms);
-  EXPECT_FALSE(pace.IsNear(100ms)) << "patience has an end";
+  EXPECT_FALSE(pace.ExpectedSoon(100ms)) << "patience has an end";
   pace.Committed(LogIndex(6));
   pace.Persisted(LogIndex(7));
-  EXPECT_FALSE(pace.IsNear(100ms)) << "the last one was slow";
+  EXPECT_FALSE(pace.ExpectedSoon(100ms)) << "the last one was slow";
 }
 
 TEST(ReadPaceTest, AnOlderReadDoesNotMakeASlowNetworkLookQuick) {
@@ -53,7 +53,7 @@ TEST(ReadPaceTest, AnOlderReadDoesNotMakeASlowNetworkLookQuick) {
   world.RunFor(1ms);
   pace.Ended(raft::ReadId(2));
   pace.Began(raft::ReadId(4));
-  EXPECT_FALSE(pace.IsNear(100ms));
+  EXPECT_FALSE(pace.ExpectedSoon(100ms));
 }
 
 TEST(DiskWatchTest, ALogThatWaitsForHalfAnElectionTimeoutIsTooSlow) {

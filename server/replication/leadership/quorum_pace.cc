@@ -13,7 +13,7 @@ void QuorumPace::Committed(LogIndex committed) {
   persisted_at_.reset();
 }
 
-bool QuorumPace::IsNear(Duration patience) const {
+bool QuorumPace::ExpectedSoon(Duration patience) const {
   return quick_ && persisted_at_.has_value() &&
          loop_->Now() - *persisted_at_ < patience;
 }

@@ -28,7 +28,7 @@ class QuorumPace {
   void Committed(LogIndex committed);
   // Whether the quorum was quick last time and has yet to confirm entries that
   // the leader persisted less than `patience` ago.
-  bool IsNear(Duration patience) const;
+  bool ExpectedSoon(Duration patience) const;
 
  private:
   const Loop* const loop_;

@@ -14,7 +14,7 @@ namespace strata::server {
 namespace {
 
 // Writes the database to the path of index 0. Returns the plug-in's index.
-StatusOr<uint64_t> Download(Replication* log, const NodeWorld& world,
+StatusOr<uint64_t> Download(Replication* log, const NodeDeps& world,
                             const std::string& snap_directory) {
   const auto counters = std::make_unique<NodeCounters>();
   ASSIGN_OR_RETURN(const auto file,
@@ -47,8 +47,7 @@ StatusOr<uint64_t> Download(Replication* log, const NodeWorld& world,
   return *index;
 }
 
-StatusOr<LogState> StateOfFile(const NodeWorld& world,
-                               const std::string& path) {
+StatusOr<LogState> StateOfFile(const NodeDeps& world, const std::string& path) {
   BtreeOptions btree;
   btree.initial_mmap_bytes = 0;
   ASSIGN_OR_RETURN(
@@ -62,7 +61,7 @@ StatusOr<LogState> StateOfFile(const NodeWorld& world,
 
 }  // namespace
 
-StatusOr<LogState> FetchDatabase(Replication* log, const NodeWorld& world,
+StatusOr<LogState> FetchDatabase(Replication* log, const NodeDeps& world,
                                  const std::string& snap_directory) {
   ASSIGN_OR_RETURN(const uint64_t index, Download(log, world, snap_directory));
   const std::string path = IncomingDatabasePath(snap_directory, LogIndex());

@@ -13,7 +13,7 @@ namespace strata::server {
 // Fetches the log's newest snapshot into `snap_directory`, and verifies it.
 // Returns its state; the file is at IncomingDatabasePath of the state's index.
 // NotFound if the log has no snapshot. Blocks.
-StatusOr<LogState> FetchDatabase(Replication* log, const NodeWorld& world,
+StatusOr<LogState> FetchDatabase(Replication* log, const NodeDeps& world,
                                  const std::string& snap_directory);
 
 // Removes what FetchDatabase has left in `snap_directory`.

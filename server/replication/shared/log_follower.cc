@@ -132,7 +132,7 @@ void LogFollower::Fetch() {
   ++context_->interruptions;
   thread_.Run(
       [context = context_, mine = context_->state]() -> StatusOr<LogState> {
-        const NodeWorld& world = *context->deps.world;
+        const NodeDeps& world = *context->deps.world;
         const std::string snap = DataPaths(*context->deps.options).snap;
         ASSIGN_OR_RETURN(LogState state,
                          FetchDatabase(&context->log, world, snap));

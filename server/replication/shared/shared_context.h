@@ -25,7 +25,7 @@ namespace strata::server {
 // What a SharedReplicator is made of. The pointees outlive it.
 struct SharedDeps {
   const NodeOptions* options = nullptr;
-  const NodeWorld* world = nullptr;
+  const NodeDeps* world = nullptr;
   MemberId self = {};
   Level level = Level::V3_5();
   engine::Store* store = nullptr;

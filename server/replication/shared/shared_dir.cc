@@ -31,7 +31,7 @@ struct FirstEntry {
 
 class SharedDirOpener {
  public:
-  SharedDirOpener(const NodeOptions& options, const NodeWorld& world)
+  SharedDirOpener(const NodeOptions& options, const NodeDeps& world)
       : options_(options),
         world_(world),
         paths_(options),
@@ -57,7 +57,7 @@ class SharedDirOpener {
   Status Describe();
 
   const NodeOptions& options_;
-  const NodeWorld& world_;
+  const NodeDeps& world_;
   const DataPaths paths_;
   GuardedLog log_;
   DataDir dir_;
@@ -296,12 +296,12 @@ Status SharedDirOpener::Describe() {
 }  // namespace
 
 StatusOr<DataDir> OpenSharedDir(
-    const NodeOptions& options, const NodeWorld& world,
+    const NodeOptions& options, const NodeDeps& world,
     const std::function<Status()>& flush_standalone) {
   return SharedDirOpener(options, world).Open(flush_standalone);
 }
 
-uint64_t RandomId(const NodeWorld& world) {
+uint64_t RandomId(const NodeDeps& world) {
   std::array<char, sizeof(uint64_t)> bytes = {};
   if (world.secrets != nullptr) {
     world.secrets(bytes);

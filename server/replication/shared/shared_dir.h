@@ -21,11 +21,11 @@ namespace strata::server {
 //
 // Stops the plug-in if a call hangs.
 StatusOr<DataDir> OpenSharedDir(
-    const NodeOptions& options, const NodeWorld& world,
+    const NodeOptions& options, const NodeDeps& world,
     const std::function<Status()>& flush_standalone);
 
 // A random number that is not 0, from world.secrets.
-uint64_t RandomId(const NodeWorld& world);
+uint64_t RandomId(const NodeDeps& world);
 
 }  // namespace strata::server
 

@@ -117,7 +117,7 @@ StatusOr<DatabaseSummary> FetchStandbyDatabase(
 }
 
 StatusOr<DataDir> OpenStandbyDir(const NodeOptions& options,
-                                 const NodeWorld& world) {
+                                 const NodeDeps& world) {
   const DataPaths paths(options);
   if (!world.env->Exists(paths.database)) {
     return NotFoundError(paths.database + " does not exist");

@@ -36,7 +36,7 @@ StatusOr<DatabaseSummary> FetchStandbyDatabase(
 // Opens the directory of a standby of world.source, whose database must exist.
 // The standby is the only member of a cluster with an id of its own.
 StatusOr<DataDir> OpenStandbyDir(const NodeOptions& options,
-                                 const NodeWorld& world);
+                                 const NodeDeps& world);
 
 }  // namespace strata::server
 

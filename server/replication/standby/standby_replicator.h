@@ -22,7 +22,7 @@
 
 namespace strata::server {
 
-// Applies the entries of NodeWorld::source, answers queries from its own state,
+// Applies the entries of NodeDeps::source, answers queries from its own state,
 // and refuses every other proposal. It holds one batch at a time, and applies
 // it only as fast as the store flushes. Where entries are missing or damaged,
 // it installs a later database if the source has one. After any error it
@@ -35,7 +35,7 @@ class StandbyReplicator final : public Replicator {
   // The pointees outlive the replicator.
   struct Deps {
     const NodeOptions* options = nullptr;
-    const NodeWorld* world = nullptr;
+    const NodeDeps* world = nullptr;
     MemberId self = {};
     Term term = {};  // of the store's last entry
     const engine::Store* store = nullptr;

@@ -1,5 +1,5 @@
-#ifndef STRATA_RPC_GATEWAY_TURNSTILE_H_
-#define STRATA_RPC_GATEWAY_TURNSTILE_H_
+#ifndef STRATA_RPC_GATEWAY_ASYNC_SEMAPHORE_H_
+#define STRATA_RPC_GATEWAY_ASYNC_SEMAPHORE_H_
 
 #include <cstdint>
 #include <functional>
@@ -11,12 +11,12 @@
 namespace strata::rpc {
 
 // Lets so many in at a time; the others wait, the first one first. Thread-safe.
-class Turnstile {
+class AsyncSemaphore {
  public:
   using Ticket = uint64_t;
 
   // Who has waited enters on `loop`, which outlives them.
-  Turnstile(uint32_t places, Loop* loop) : places_(places), loop_(loop) {}
+  AsyncSemaphore(uint32_t places, Loop* loop) : places_(places), loop_(loop) {}
 
   // Calls `enter` when there is a place, at once or later. False from it: it is
   // not wanted any more. Who took it leaves it.
@@ -36,4 +36,4 @@ class Turnstile {
 
 }  // namespace strata::rpc
 
-#endif  // STRATA_RPC_GATEWAY_TURNSTILE_H_
+#endif  // STRATA_RPC_GATEWAY_ASYNC_SEMAPHORE_H_

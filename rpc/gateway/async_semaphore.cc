@@ -1,10 +1,10 @@
-#include "rpc/gateway/turnstile.h"
+#include "rpc/gateway/async_semaphore.h"
 
 #include <utility>
 
 namespace strata::rpc {
 
-Turnstile::Ticket Turnstile::Enter(std::function<bool()> enter) {
+AsyncSemaphore::Ticket AsyncSemaphore::Enter(std::function<bool()> enter) {
   {
     const MutexLock lock(&mutex_);
     if (taken_ == places_) {
@@ -17,7 +17,7 @@ Turnstile::Ticket Turnstile::Enter(std::function<bool()> enter) {
   return 0;
 }
 
-void Turnstile::Leave() {
+void AsyncSemaphore::Leave() {
   const MutexLock lock(&mutex_);
   if (waiting_.empty()) {
     --taken_;
@@ -29,7 +29,7 @@ void Turnstile::Leave() {
   });
 }
 
-void Turnstile::GiveUp(Ticket ticket) {
+void AsyncSemaphore::GiveUp(Ticket ticket) {
   // What it holds goes when the lock is free again.
   std::map<Ticket, std::function<bool()>>::node_type gone;
   const MutexLock lock(&mutex_);
