@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "base/check.h"
+#include "base/host/allocation.h"
 #include "base/host/fault_domain.h"
 #include "client/http2_stream.h"
 
@@ -145,8 +145,8 @@ nghttp2_session* Http2Connection::Callbacks::NewSession(
     Http2Connection* connection) {
   nghttp2_session_callbacks* callbacks = nullptr;
   nghttp2_option* option = nullptr;
-  CHECK(nghttp2_session_callbacks_new(&callbacks) == 0);
-  CHECK(nghttp2_option_new(&option) == 0);
+  CheckAllocation(nghttp2_session_callbacks_new(&callbacks) == 0);
+  CheckAllocation(nghttp2_option_new(&option) == 0);
   nghttp2_session_callbacks_set_on_header_callback(callbacks, Header);
   nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, Data);
   nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, Frame);
@@ -155,18 +155,20 @@ nghttp2_session* Http2Connection::Callbacks::NewSession(
   nghttp2_option_set_no_auto_window_update(option, 1);
   nghttp2_option_set_no_closed_streams(option, 1);
   nghttp2_session* session = nullptr;
-  CHECK(nghttp2_session_client_new2(&session, callbacks, connection, option) ==
-        0);
+  CheckAllocation(nghttp2_session_client_new2(&session, callbacks, connection,
+                                              option) == 0);
   nghttp2_option_del(option);
   nghttp2_session_callbacks_del(callbacks);
   const std::array settings = {
       nghttp2_settings_entry{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
       nghttp2_settings_entry{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
                              kStreamWindowBytes}};
-  CHECK(nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, settings.data(),
-                                settings.size()) == 0);
-  CHECK(nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, 0,
-                                              kConnectionWindowBytes) == 0);
+  CheckAllocation(nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE,
+                                          settings.data(),
+                                          settings.size()) == 0);
+  CheckAllocation(nghttp2_session_set_local_window_size(
+                      session, NGHTTP2_FLAG_NONE, 0, kConnectionWindowBytes) ==
+                  0);
   return session;
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/host/allocation.h"
 
 namespace strata::snapshot {
 namespace {
@@ -41,8 +42,9 @@ struct Sha256::State {
 };
 
 Sha256::Sha256() : state_(std::make_unique<State>()) {
-  CHECK(state_->context != nullptr);
-  CHECK_EQ(EVP_DigestInit_ex(state_->context, EVP_sha256(), nullptr), 1);
+  CheckAllocation(state_->context != nullptr);
+  CheckAllocation(EVP_DigestInit_ex(state_->context, EVP_sha256(), nullptr) ==
+                  1);
 }
 
 Sha256::~Sha256() = default;

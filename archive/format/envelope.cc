@@ -10,6 +10,7 @@
 #include "archive/store/object_store.h"
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/host/allocation.h"
 
 namespace strata::archive {
 namespace {
@@ -42,16 +43,16 @@ bool RunGcm(bool encrypt, const Key& key, size_t header_bytes,
   const std::unique_ptr<EVP_CIPHER_CTX, void (*)(EVP_CIPHER_CTX*)> owner(
       EVP_CIPHER_CTX_new(), EVP_CIPHER_CTX_free);
   EVP_CIPHER_CTX* const gcm = owner.get();
-  CHECK(gcm != nullptr);
+  CheckAllocation(gcm != nullptr);
   unsigned char* const header = Unsigned(object.data());
   unsigned char* const body = header + header_bytes;
   unsigned char* const tag = header + object.size() - kTagBytes;
   const auto* secret =
       reinterpret_cast<const unsigned char*>(key.secret.data());
   int size = 0;
-  CHECK_EQ(EVP_CipherInit_ex(gcm, EVP_aes_256_gcm(), nullptr, secret,
-                             body - sizeof(Nonce), encrypt ? 1 : 0),
-           1);
+  CheckAllocation(EVP_CipherInit_ex(gcm, EVP_aes_256_gcm(), nullptr, secret,
+                                    body - sizeof(Nonce),
+                                    encrypt ? 1 : 0) == 1);
   CHECK_EQ(EVP_CipherUpdate(gcm, nullptr, &size, header,
                             static_cast<int>(header_bytes)),
            1);
@@ -159,7 +160,7 @@ std::string Seal(std::string_view name, std::string_view content,
   object.resize(header + bound + kTagBytes + kCrcBytes);
   const size_t frame = ZSTD_compress(&object[header], bound, content.data(),
                                      content.size(), kZstdLevel);
-  CHECK(ZSTD_isError(frame) == 0) << ZSTD_getErrorName(frame);
+  CheckAllocation(ZSTD_isError(frame) == 0);
   const size_t end = header + frame + (key == nullptr ? 0 : kTagBytes);
   object.resize(end + kCrcBytes);
   if (key != nullptr) {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/check.h"
+#include "base/host/allocation.h"
 #include "base/limits.h"
 #include "rpc/grpc/connection_hold.h"
 #include "rpc/grpc/http_call.h"
@@ -118,8 +118,8 @@ nghttp2_session* GrpcConnection::Callbacks::NewSession(
     GrpcConnection* connection) {
   nghttp2_session_callbacks* callbacks = nullptr;
   nghttp2_option* option = nullptr;
-  CHECK(nghttp2_session_callbacks_new(&callbacks) == 0);
-  CHECK(nghttp2_option_new(&option) == 0);
+  CheckAllocation(nghttp2_session_callbacks_new(&callbacks) == 0);
+  CheckAllocation(nghttp2_option_new(&option) == 0);
   nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, BeginHead);
   nghttp2_session_callbacks_set_on_header_callback(callbacks, Header);
   nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, Frame);
@@ -137,8 +137,8 @@ nghttp2_session* GrpcConnection::Callbacks::NewSession(
   // (HasRoomForAnswer, LetGo).
   nghttp2_option_set_stream_reset_rate_limit(option, UINT64_MAX, 1);
   nghttp2_session* session = nullptr;
-  CHECK(nghttp2_session_server_new2(&session, callbacks, connection, option) ==
-        0);
+  CheckAllocation(nghttp2_session_server_new2(&session, callbacks, connection,
+                                              option) == 0);
   nghttp2_option_del(option);
   nghttp2_session_callbacks_del(callbacks);
   return session;
@@ -168,10 +168,12 @@ void GrpcConnection::Start() {
                              shared_->options.max_concurrent_streams},
       nghttp2_settings_entry{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
                              kCallWindowBytes}};
-  CHECK(nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings.data(),
-                                settings.size()) == 0);
-  CHECK(nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0,
-                                              kConnectionWindowBytes) == 0);
+  CheckAllocation(nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE,
+                                          settings.data(),
+                                          settings.size()) == 0);
+  CheckAllocation(nghttp2_session_set_local_window_size(
+                      session_, NGHTTP2_FLAG_NONE, 0, kConnectionWindowBytes) ==
+                  0);
   FlushHeld();
 }
 

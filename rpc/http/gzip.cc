@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/host/allocation.h"
 
 namespace strata::rpc {
 namespace {
@@ -32,7 +33,8 @@ int WindowBitsFor(size_t size) {
 class Inflater {
  public:
   Inflater() {
-    CHECK(inflateInit2(&stream_, kGzipFormat + kMaxWindowBits) == Z_OK);
+    CheckAllocation(inflateInit2(&stream_, kGzipFormat + kMaxWindowBits) ==
+                    Z_OK);
   }
   ~Inflater() { inflateEnd(&stream_); }
 
@@ -65,9 +67,10 @@ std::string GzipCompress(std::string_view bytes) {
   z_stream stream = {};
   const int window = WindowBitsFor(bytes.size());
   // A smaller window needs less of the other tables, too.
-  CHECK(deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, kGzipFormat + window,
-                     /*memLevel=*/std::max(1, window - 7),
-                     Z_DEFAULT_STRATEGY) == Z_OK);
+  CheckAllocation(deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED,
+                               kGzipFormat + window,
+                               /*memLevel=*/std::max(1, window - 7),
+                               Z_DEFAULT_STRATEGY) == Z_OK);
   std::string out(deflateBound(&stream, bytes.size()), '\0');
   stream.next_in = BytesOf(bytes);
   stream.avail_in = static_cast<uInt>(bytes.size());

@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/check.h"
+#include "base/host/allocation.h"
 #include "rpc/x509/openssl.h"
 
 namespace strata::rpc {
@@ -87,14 +87,14 @@ struct TlsSession::Wire {
   BIO* NewBio() {
     static const BIO_METHOD* const kMethod = [] {
       BIO_METHOD* const method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "strata");
-      CHECK(method != nullptr);
+      CheckAllocation(method != nullptr);
       BIO_meth_set_read_ex(method, Read);
       BIO_meth_set_write_ex(method, Write);
       BIO_meth_set_ctrl(method, Control);
       return method;
     }();
     BIO* const bio = BIO_new(kMethod);
-    CHECK(bio != nullptr);
+    CheckAllocation(bio != nullptr);
     BIO_set_data(bio, this);
     return bio;
   }
@@ -136,7 +136,7 @@ TlsSession::~TlsSession() { SSL_free(ssl_); }
 
 void TlsSession::Attach(ssl_ctx_st* context) {
   ssl_ = SSL_new(context);
-  CHECK(ssl_ != nullptr);
+  CheckAllocation(ssl_ != nullptr);
   SSL_set_app_data(ssl_, &handshake_);
   BIO* const bio = wire_->NewBio();
   SSL_set_bio(ssl_, bio, bio);

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "base/check.h"
+#include "base/host/allocation.h"
 
 namespace strata::rpc::peer {
 namespace {
@@ -16,7 +16,7 @@ constexpr int kLevel = 1;
 
 ZstdWriter::ZstdWriter(Sink sink)
     : sink_(std::move(sink)), context_(ZSTD_createCCtx()) {
-  CHECK(context_ != nullptr);
+  CheckAllocation(context_ != nullptr);
   ZSTD_CCtx_setParameter(context_, ZSTD_c_compressionLevel, kLevel);
   out_.resize(ZSTD_CStreamOutSize());
 }
@@ -47,7 +47,7 @@ Status ZstdWriter::Finish() { return Compress({}, /*end=*/true); }
 
 ZstdReader::ZstdReader(Sink sink)
     : sink_(std::move(sink)), context_(ZSTD_createDCtx()) {
-  CHECK(context_ != nullptr);
+  CheckAllocation(context_ != nullptr);
   out_.resize(ZSTD_DStreamOutSize());
 }
 

@@ -77,6 +77,22 @@ int CreateEpoll(int flags) {
   return Intercept(Resource::kDescriptor, -1, "epoll_create1", flags);
 }
 
+constexpr int kNghttp2NoMemory = -901;
+
+int NewHttp2Option(void** option) asm("nghttp2_option_new");
+int NewHttp2Option(void** option) {
+  return Intercept(Resource::kHttp2Memory, kNghttp2NoMemory,
+                   "nghttp2_option_new", option);
+}
+
+int SubmitHttp2Settings(void* session, uint8_t flags, const void* settings,
+                        size_t count) asm("nghttp2_submit_settings");
+int SubmitHttp2Settings(void* session, uint8_t flags, const void* settings,
+                        size_t count) {
+  return Intercept(Resource::kHttp2Memory, kNghttp2NoMemory,
+                   "nghttp2_submit_settings", session, flags, settings, count);
+}
+
 int CreateThread(void* thread, void* options, void* body,
                  void* argument) asm("pthread_create");
 int CreateThread(void* thread, void* options, void* body, void* argument) {

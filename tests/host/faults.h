@@ -11,6 +11,7 @@ namespace strata::host_test {
 enum class Resource {
   kMemory,  // operator new calls the new-handler, as the standard one does
   kMemoryThrowing,  // operator new throws immediately
+  kHttp2Memory,     // malloc fails while nghttp2 sets up a session
   kDescriptor,
   kThread,
   kMapping,

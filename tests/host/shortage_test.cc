@@ -308,8 +308,8 @@ std::string NameOf(
     const testing::TestParamInfo<ShortageTest::ParamType>& info) {
   constexpr std::array kKinds = {"NewDb",  "Db",     "LevelDb", "ReadOnly",
                                  "Shared", "Member", "Client"};
-  constexpr std::array kResources = {"Memory", "Throwing", "Descriptor",
-                                     "Thread", "Mapping"};
+  constexpr std::array kResources = {"Memory",     "Throwing", "Http2",
+                                     "Descriptor", "Thread",   "Mapping"};
   const auto [kind, resource, persistent] = info.param;
   return std::string(kKinds[static_cast<int>(kind)]) + "_" +
          kResources[static_cast<int>(resource)] +
@@ -326,6 +326,12 @@ INSTANTIATE_TEST_SUITE_P(
                                      Resource::kDescriptor, Resource::kThread,
                                      Resource::kMapping),
                      testing::Bool()),
+    NameOf);
+
+INSTANTIATE_TEST_SUITE_P(
+    Network, ShortageTest,
+    testing::Combine(testing::Values(Kind::kClient),
+                     testing::Values(Resource::kHttp2Memory), testing::Bool()),
     NameOf);
 
 }  // namespace

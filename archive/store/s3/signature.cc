@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/host/allocation.h"
 
 namespace strata::archive::s3 {
 namespace {
@@ -19,9 +20,10 @@ const unsigned char* Unsigned(std::string_view bytes) {
 
 std::string Hmac(std::string_view key, std::string_view message) {
   std::string mac(SHA256_DIGEST_LENGTH, '\0');
-  CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
-             Unsigned(message), message.size(),
-             reinterpret_cast<unsigned char*>(mac.data()), nullptr) != nullptr);
+  CheckAllocation(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+                       Unsigned(message), message.size(),
+                       reinterpret_cast<unsigned char*>(mac.data()),
+                       nullptr) != nullptr);
   return mac;
 }
 
