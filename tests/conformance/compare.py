@@ -30,7 +30,7 @@ class Mismatch:
 
 def restart(call, server):
     """Ends the server as the call says, starts it again; what there is to compare."""
-    if call.text == "%kill":
+    if call.text == "%kill" or (call.text == "%kill-ours" and is_ours(server.binary)):
         server.kill()
     else:
         server.stop()

@@ -1,7 +1,8 @@
 """Random raw calls to etcd and to another server: random_test.py SUBJECT RPC_CALLS [users]
 
-Both are stopped once, and killed once, and go on. With `users` the calls are made by
-users whose roles change meanwhile, and both are stopped twice: who is logged in after
+Both are stopped once. Later Strata is killed, but etcd is only stopped: after a kill,
+etcd 3.4.23 can be some revisions ahead of its last answer. With `users` the calls are made
+by users whose roles change meanwhile, and both are stopped twice: who is logged in after
 a kill depends on its moment.
 RANDOM_CALLS_SEED sets the seed ("fresh" for a new one, which is printed) and
 RANDOM_CALLS how many calls. The seed is fixed unless told otherwise, because some
@@ -35,7 +36,7 @@ def main():
     requests = [*generator.first, *(generator.call() for _ in range(count))]
     calls = [RawCall(f"call {number}", request, request) for number, request in enumerate(requests)]
     calls.insert(count // 3, Restart("first", "%restart"))
-    calls.insert(2 * count // 3, Restart("second", "%restart" if users else "%kill"))
+    calls.insert(2 * count // 3, Restart("second", "%restart" if users else "%kill-ours"))
     client = compare.RawCalls(rpc_calls)
     mismatches, transcripts = compare.compare(calls, server.ETCD, client, subject, client)
     for mismatch in mismatches[:SHOWN]:

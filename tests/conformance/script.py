@@ -65,7 +65,7 @@ class ScriptError(Exception):
 @dataclasses.dataclass
 class Restart:
     where: str
-    text: str  # %restart or %kill
+    text: str  # %restart, %kill, or %kill-ours, which only stops etcd
 
 
 @dataclasses.dataclass
