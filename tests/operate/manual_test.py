@@ -201,7 +201,8 @@ def problem(world: World, text: str) -> str:
     """The first one; what comes after it builds on what failed."""
     for line, block, events in blocks(text):
         if "s3" in events and not s3_server.MINIO.exists():
-            print(f"{line}: SKIPPED: needs MinIO from conda-forge: install micromamba, and run `make setup`", flush=True)
+            print(f"{line}: SKIPPED: needs MinIO from conda-forge: install micromamba, and run `make setup`",
+                  flush=True)
             continue
         members = ["a"]
         for event in events:
