@@ -171,6 +171,7 @@ const ReasonRow* FindReason(Reason reason) {
 constexpr std::pair<std::string_view, Reason> kPhrases[] = {
     {"message larger than max", Reason::kRequestTooLarge},
     {": no space left: the disk of member ", Reason::kDiskFull},
+    {"the member has been permanently removed", Reason::kMemberRemoved},
 };
 
 // A server may put text around a known message, or change its first word: etcd

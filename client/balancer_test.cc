@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/etcd_errors.h"
 #include "base/testing/sim_loop.h"
 #include "base/wire.h"
 
@@ -70,7 +71,8 @@ class EchoConnection : public Connection {
   };
 
   Status Judge(const CallHeaders& head) const {
-    return script_->verdict(host_, std::string(head.token));
+    const Status sent = script_->verdict(host_, std::string(head.token));
+    return ReceivedError(sent.code(), sent.message());
   }
 
   Script* const script_;

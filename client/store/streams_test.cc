@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/etcd_errors.h"
 #include "base/testing/sim_loop.h"
 #include "client/store/renewals.h"
 #include "client/store/watcher.h"
@@ -75,7 +76,7 @@ class StreamsTest : public testing::Test, public Channel {
   // Lets any backoff pass.
   void Wait() { world_.RunFor(milliseconds(300)); }
   void Break(const Status& why) {
-    last().reader->OnEnd(why);
+    last().reader->OnEnd(ReceivedError(why.code(), why.message()));
     Wait();
   }
   Lines Seen() { return std::exchange(seen_, {}); }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/etcd_errors.h"
 #include "base/testing/sim_loop.h"
 
 namespace strata::server {
@@ -72,8 +73,7 @@ TEST_F(AutoCompactorTest, AFailureIsTriedAgainSoon) {
   Start({.period = minutes(10)});
   world_.RunFor(minutes(12));
   EXPECT_EQ(compactions_, (Compactions{{600, 1}, {660, 1}, {720, 61}}));
-  outcome_ =
-      OutOfRangeError("etcdserver: mvcc: required revision has been compacted");
+  outcome_ = EtcdError(Reason::kCompacted);
   world_.RunFor(minutes(5));  // as good as done: others compact too
   EXPECT_EQ(compactions_.size(), 4u);
 }
