@@ -14,6 +14,8 @@ namespace {
 
 constexpr int kBinaryFormat = 1;
 constexpr Duration kTlsPollInterval = std::chrono::milliseconds(20);
+// An attempt that is older than this is presumed to wait for a silent host.
+constexpr Duration kLoginTime = std::chrono::seconds(2);
 
 PGconn* ConnectBlocking(const std::string& conninfo, Duration timeout) {
   const int64_t seconds =
@@ -48,6 +50,7 @@ std::string_view ErrorField(const Rows& rows, int field) {
 // libpq's non-blocking connect still blocks on DNS, and never gives up on a
 // silent host to try the next one. So a thread makes the blocking call.
 struct Connection::Attempt {
+  const Deadline login_ends = DeadlineAfter(kLoginTime);
   Event done;
   std::mutex mutex;
   Handle handle{nullptr, PQfinish};  // guarded by mutex
@@ -89,6 +92,12 @@ Status Connection::Open(Deadline deadline) {
   if (!resumed) STRATA_RETURN_IF_ERROR(StartAttempt());
   const Wakeup wakeup =
       Await(attempt_->done.descriptor(), false, *stop_, deadline);
+  if (wakeup == Wakeup::kStopped) {
+    // The program may exit next. That frees OpenSSL's state, and a thread that
+    // is still logging in would crash.
+    Await(attempt_->done.descriptor(), false, attempt_->done,
+          attempt_->login_ends);
+  }
   if (wakeup != Wakeup::kReady) return Interrupted(wakeup);
   {
     const std::lock_guard lock(attempt_->mutex);

@@ -29,7 +29,8 @@ class Connection {
   // False also if the server has closed the connection while it was idle.
   bool CheckOpen();
   // An attempt that outlasts `deadline` continues, and the next call waits for
-  // it again. So libpq reaches the last host of a long list.
+  // it again. So libpq reaches the last host of a long list. On stop, an
+  // attempt that began less than two seconds ago gets that long to end.
   Status Open(Deadline deadline);
   void Close();
 

@@ -37,9 +37,10 @@ class ExamplesTest(unittest.TestCase):
             self.assertIn("check the user and password", refused.stderr)
             for statement in re.findall(r"^CREATE .*;$", self.page, re.MULTILINE):
                 server.sql(statement)
-            for visits, directory in enumerate("aba", start=1):
+            # Many runs, because one can exit while a connection is still logging in.
+            for visits, directory in enumerate("ab" * 20, start=1):
                 done = run(POSTGRES, self.folder / directory, app)
-                self.assertEqual((done.stdout, done.stderr), (f"visit {visits}\n", ""))
+                self.assertEqual((done.returncode, done.stdout, done.stderr), (0, f"visit {visits}\n", ""))
 
     def test_the_minimal_plugin_passes_the_rules_that_the_page_lists(self) -> None:
         done = run(DIRECTORY_LOG, self.folder / "check")
