@@ -194,8 +194,7 @@ StatusOr<const TimelineInfo*> ChooseTimeline(const Archive& archive,
                archive.UrlOf("") + " fit:\n" + ListingOf(fit) +
                "A disk was rolled back or copied, a member restarted empty, a "
                "replaced primary came back, a restore was repeated, or two "
-               "clusters "
-               "share the URL; choose one with --timeline")
+               "clusters share the URL; choose one with --timeline")
         .WithReason(Reason::kTimelineRequired);
   }
   const TimelineInfo* const chosen = fit.front();

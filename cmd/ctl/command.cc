@@ -100,8 +100,7 @@ StatusOr<std::string> Context::CallBytes(std::string_view method,
   if (request.size() > max_request_bytes) {
     return ResourceExhaustedError(
                "rpc error: code = ResourceExhausted desc = trying to send "
-               "message "
-               "larger than max (" +
+               "message larger than max (" +
                std::to_string(request.size()) + " vs. " +
                std::to_string(max_request_bytes) + ")")
         .WithReason(Reason::kRequestTooLarge);

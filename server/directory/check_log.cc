@@ -50,8 +50,7 @@ Status CheckMembers(const NodeDeps& world, const Cluster& cluster,
   if (world.transport == nullptr) {
     return FailedPreconditionError(
                "the data directory belongs to a multi-member cluster, but no "
-               "peer "
-               "transport is configured")
+               "peer transport is configured")
         .WithReason(Reason::kClusterDirectory);
   }
   const auto& removed = membership.removed;

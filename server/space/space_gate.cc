@@ -41,8 +41,7 @@ Status SpaceGate::CheckStall() const {
   return ResourceExhaustedError(
              "etcdserver: no space left: the disk of member " + member_ +
              " is full, and it cannot follow the cluster; use another member, "
-             "and "
-             "free space on the disk")
+             "and free space on the disk")
       .WithReason(Reason::kDiskFull);
 }
 
