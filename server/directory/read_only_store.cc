@@ -285,9 +285,9 @@ Status ReadOnlyStore::WriteSnapshot(const engine::Backend::Sink& sink) const {
   std::vector<engine::Batch> batches;
   batches.reserve(state->frozen.size() + 1);
   for (const auto& frozen : state->frozen) {
-    batches.push_back(frozen->ToBatch(level_));
+    frozen->AddTo(level_, &batches.emplace_back());
   }
-  batches.push_back(state->active->ToBatch(level_));
+  state->active->AddTo(level_, &batches.emplace_back());
   return backend_->WriteImageWith(batches, sink);
 }
 
