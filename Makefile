@@ -21,7 +21,7 @@ ETCD_TAGS ?=
 # Each program is a source file of its name.
 PROGRAMS := $(patsubst %.cc,bazel-bin/%,$(wildcard cmd/*.cc))
 STATIC_PROGRAMS := $(patsubst cmd/%.cc,bazel-bin/cmd/static/%,$(wildcard cmd/*.cc))
-ARM64_PROGRAMS := $(STATIC_PROGRAMS:bazel-bin/%=bazel-arm64-bin/%)
+for_arm64 = $(1:bazel-bin/%=bazel-arm64-bin/%)
 LIBRARY := bazel-bin/packaging/libstrata
 BENCH := bazel-bin/bench/stratabench
 
@@ -80,11 +80,16 @@ wheel: ## Build the Python wheel in dist/.
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //packaging:libstrata
 	@/usr/bin/python3 -B packaging/make_wheel.py dist $(LIBRARY)
 
+# The image's programs load libpq, which static programs cannot.
+dist: PACKED_TARGET := //cmd:static_programs
+dist: PACKED := $(STATIC_PROGRAMS)
+image: PACKED_TARGET := //cmd:programs
+image: PACKED := $(PROGRAMS)
 dist image:
 	@tools/setup programs library packaging $(CROSS)
-	@$(if $(CROSS),$(BAZEL) build $(CALM) $(FLAGS) --config=arm64 -c opt //cmd:static_programs)
-	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //cmd:static_programs
-	@ETCD_TAGS='$(ETCD_TAGS)' packaging/$@ dist $(STATIC_PROGRAMS) $(if $(CROSS),$(ARM64_PROGRAMS))
+	@$(if $(CROSS),$(BAZEL) build $(CALM) $(FLAGS) --config=arm64 -c opt $(PACKED_TARGET))
+	@$(BAZEL) build $(CALM) $(FLAGS) -c opt $(PACKED_TARGET)
+	@ETCD_TAGS='$(ETCD_TAGS)' packaging/$@ dist $(PACKED) $(if $(CROSS),$(call for_arm64,$(PACKED)))
 
 dist: ## Build, and make tarballs for any Linux in dist/: CROSS=arm64
 image: ## Build, and make container images in dist/: CROSS=arm64 ETCD_TAGS='...'
@@ -104,10 +109,10 @@ test: setup ## Every test and check: TESTS=//... FLAGS='...'
 
 test-arm64: setup ## The engine, the log and the programs for arm64, under qemu-user.
 	@tools/setup arm64
-	@$(BAZEL) build $(CALM) $(FLAGS) --config=arm64 //cmd:static_programs
+	@$(BAZEL) build $(CALM) $(FLAGS) --config=arm64 //cmd:static_programs //cmd:programs
 	@$(BAZEL) test $(CALM) $(FLAGS) --config=arm64 //engine/... //wal/...
 	@$(BAZEL) test $(CALM) $(FLAGS) //tests/packages:arm64_test \
-	  $(foreach program,$(ARM64_PROGRAMS),--test_arg=$(abspath $(program)))
+	  $(foreach program,$(call for_arm64,$(STATIC_PROGRAMS) $(PROGRAMS)),--test_arg=$(abspath $(program)))
 
 bench: setup ## The benchmarks, next to etcd and the bare disk: ARGS='--rounds 5'
 	@$(BAZEL) build $(CALM) $(FLAGS) //cmd:stratad //cmd:stratautl //bench/...

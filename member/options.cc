@@ -7,6 +7,14 @@
 
 namespace strata::member {
 
+std::vector<ListenUrl> AllClientUrls(const ServerOptions& options) {
+  std::vector<ListenUrl> urls = options.client_urls;
+  for (const auto* more : {&options.client_http_urls, &options.metrics_urls}) {
+    urls.insert(urls.end(), more->begin(), more->end());
+  }
+  return urls;
+}
+
 void FitToMachine(ServerOptions* options) {
   options->grpc.threads = std::max(1, UsableCores() / 2);
   const uint64_t memory = AvailableMemoryBytes();

@@ -3,6 +3,8 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -75,7 +77,7 @@ struct ServerOptions {
   rpc::KvOptions kv;
   rpc::GrpcServerOptions grpc;
   HttpOptions http;
-  std::vector<std::string> command_line = {};   // verbatim, for /debug/vars
+  std::vector<std::string> command_line = {};   // for /debug/vars
   std::vector<rpc::FeatureGate> features = {};  // for /metrics
   Duration warning_unary_duration = std::chrono::milliseconds(300);
   std::vector<ListenUrl> client_urls = {};
@@ -102,7 +104,13 @@ struct ServerOptions {
   // The member that becomes a cluster of one, once for each id.
   std::string recover_from = {};
   std::string recovery_id = {};
+  // If set, the server is an instance of a shared log, and has no peers. Each
+  // call returns a new plug-in object for that log.
+  std::function<std::shared_ptr<Replication>()> replication = nullptr;
 };
+
+// The URLs for gRPC, HTTP and metrics.
+std::vector<ListenUrl> AllClientUrls(const ServerOptions& options);
 
 // Sets the thread counts and memory limits for this machine or container.
 void FitToMachine(ServerOptions* options);

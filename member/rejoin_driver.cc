@@ -1,6 +1,5 @@
 #include "member/rejoin_driver.h"
 
-#include <algorithm>
 #include <chrono>
 #include <future>
 #include <string>
@@ -9,82 +8,15 @@
 
 #include "base/random.h"
 #include "member/first_data.h"
-#include "rpc/front.h"
-#include "rpc/http/access.h"
-#include "rpc/http/server.h"
+#include "member/waiting_ports.h"
 #include "rpc/members/rejoin_routes.h"
 #include "rpc/monitor/rejoin_metrics.h"
-#include "rpc/net/io_thread.h"
 #include "server/directory/data_dir.h"
 
 namespace strata::member {
 namespace {
 
 constexpr Duration kPreparePoll = std::chrono::milliseconds(20);
-
-rpc::HttpRoute TextRoute(std::string path, int status,
-                         std::function<std::string()> text) {
-  return rpc::WholeBodyRoute(
-      std::move(path), 0,
-      [status, text = std::move(text)](const rpc::HttpRequest&,
-                                       const std::string&,
-                                       const rpc::HttpReply& reply) {
-        reply({.status = status,
-               .headers = {{"Content-Type", "text/plain; charset=utf-8"}},
-               .body = text()});
-      });
-}
-
-// Tells probes that the member is alive, but not ready.
-class WaitingMetricsPort {
- public:
-  WaitingMetricsPort(const ServerOptions& options,
-                     const server::rejoin::Progress* progress) {
-    const auto waiting = [] { return "waiting for the cluster\n"; };
-    server_ = rpc::HttpServer::New(
-        &thread_,
-        rpc::WithAccess(options.http.access,
-                        {TextRoute("/livez", 200, [] { return "ok\n"; }),
-                         TextRoute("/readyz", 503, waiting),
-                         TextRoute("/health", 503, waiting),
-                         TextRoute("/metrics", 200, [progress] {
-                           return rpc::RejoinMetricsText(progress);
-                         })}));
-  }
-  ~WaitingMetricsPort() {
-    if (front_ != nullptr) front_->Shutdown();
-    server_->Shutdown(Duration::zero());
-  }
-
-  Status Listen(const ServerOptions& options, rpc::TlsContext* tls,
-                Logger* logger) {
-    std::vector<rpc::FrontAddress> addresses;
-    for (const ListenUrl& url : options.metrics_urls) {
-      auto at = std::ranges::find(addresses, url.address,
-                                  &rpc::FrontAddress::address);
-      if (at == addresses.end()) {
-        at = addresses.insert(
-            at,
-            {.address = url.address, .http = server_.get(), .plain = false});
-      }
-      at->plain |= !url.tls;
-      if (url.tls) at->tls = tls;
-    }
-    if (addresses.empty()) return Status::Ok();
-    ASSIGN_OR_RETURN(front_, rpc::Front::Start(
-                                 &thread_,
-                                 {.listen = {.env = Env::Posix(),
-                                             .logger = logger,
-                                             .reuse_port = options.reuse_port}},
-                                 addresses));
-    return Status::Ok();
-  }
-
- private:
-  rpc::IoThread thread_{"waiting"};
-  std::unique_ptr<rpc::HttpServer> server_;
-  std::unique_ptr<rpc::Front> front_;
-};
 
 }  // namespace
 
@@ -132,8 +64,11 @@ Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
     });
   });
   if (!is_done()) {
-    WaitingMetricsPort metrics(*options_, link_->progress);
-    Status waited = metrics.Listen(*options_, client_tls, hooks_->logger);
+    WaitingPorts metrics(
+        options_, [] { return "waiting for the cluster\n"; },
+        [this] { return rpc::RejoinMetricsText(link_->progress); });
+    Status waited =
+        metrics.Listen(options_->metrics_urls, client_tls, hooks_->logger);
     if (waited.ok()) {
       waited = port->Listen(options_->peer_urls,
                             rpc::peer::WaitingRoutes(rejoin_.get()));

@@ -16,6 +16,7 @@
 #include "member/console/recorder.h"
 #include "member/console/report_routes.h"
 #include "member/first_data.h"
+#include "member/log_opener.h"
 #include "member/lost_quorum.h"
 #include "member/orders.h"
 #include "member/peer_port.h"
@@ -39,12 +40,7 @@ constexpr Duration kGrace = std::chrono::seconds(10);
 // Runs before the data directory is opened, so a bad TLS file changes nothing.
 StatusOr<std::unique_ptr<rpc::TlsContext>> OpenClientTls(
     const ServerOptions& options, int64_t wall_now, Logger* logger) {
-  std::vector<ListenUrl> urls = options.client_urls;
-  urls.insert(urls.end(), options.client_http_urls.begin(),
-              options.client_http_urls.end());
-  urls.insert(urls.end(), options.metrics_urls.begin(),
-              options.metrics_urls.end());
-  return OpenTls(options.client_tls, options.tls, urls,
+  return OpenTls(options.client_tls, options.tls, AllClientUrls(options),
                  JoinPath(options.node.data_dir, "fixtures/client"),
                  Env::Posix(), wall_now, logger);
 }
@@ -132,7 +128,7 @@ class RunningServer final : public Server {
   StatusOr<server::NodeOptions> Prepare(rpc::Listeners* listeners);
   Status PrepareFirstData(const server::NodeOptions& node);
   Status PreparePeers(server::NodeOptions* node, rpc::Listeners* listeners);
-  Status OpenDirectory(server::NodeOptions node);
+  Status OpenDirectory(server::NodeOptions node, rpc::Listeners* listeners);
   void StartRecorder();
   Status ServePeers();
   Status ServeClients(rpc::Listeners listeners);
@@ -153,6 +149,7 @@ class RunningServer final : public Server {
   CombiningLoop watch_feeder_{"watch-feeder"};
   std::unique_ptr<rpc::TlsContext> tls_;
   std::optional<RejoinDriver> rejoin_;
+  std::optional<LogOpener> log_opener_;
   std::unique_ptr<PeerPort> peers_;  // null: single-node
   std::unique_ptr<Loop> flusher_;
   std::unique_ptr<Loop> background_;
@@ -184,7 +181,7 @@ Status RunningServer::Open() {
   ASSIGN_OR_RETURN(const server::NodeOptions node, Prepare(&listeners));
   ASSIGN_OR_RETURN(archive_,
                    NewArchiveService(options_, node, archive_logger_));
-  RETURN_IF_ERROR(OpenDirectory(node));
+  RETURN_IF_ERROR(OpenDirectory(node, &listeners));
   RETURN_IF_ERROR(NoteOrders(options_, node));
   if (hooks_.on_open != nullptr) {
     announced_ = true;
@@ -229,7 +226,7 @@ StatusOr<server::NodeOptions> RunningServer::Prepare(
 Status RunningServer::PrepareFirstData(const server::NodeOptions& node) {
   const server::DataPaths paths(node);
   if (node.join || !options_.standby.url.empty() ||
-      Wal::Exists(options_.env, paths.wal) ||
+      options_.replication != nullptr || Wal::Exists(options_.env, paths.wal) ||
       options_.env->Exists(paths.database)) {
     return Status::Ok();
   }
@@ -268,7 +265,8 @@ Status RunningServer::PreparePeers(server::NodeOptions* node,
   return Status::Ok();
 }
 
-Status RunningServer::OpenDirectory(server::NodeOptions node) {
+Status RunningServer::OpenDirectory(server::NodeOptions node,
+                                    rpc::Listeners* listeners) {
   flusher_ = NewThreadedLoop("flusher");
   background_ = NewThreadedLoop("background");
   worker_ = NewThreadedLoop("worker", ThreadPriority::kLow);
@@ -289,7 +287,12 @@ Status RunningServer::OpenDirectory(server::NodeOptions node) {
   if (archive_ != nullptr) world.observer = archive_->observer();
   world.random_seed = Random::SeedFromSystem();
   if (hooks_.extension != nullptr) hooks_.extension->Configure(&node, &world);
-  ASSIGN_OR_RETURN(node_, server::Node::Open(node, world));
+  if (options_.replication != nullptr) {
+    log_opener_.emplace(&options_, &hooks_, tls_.get());
+  }
+  ASSIGN_OR_RETURN(node_, log_opener_
+                              ? log_opener_->Open(node, world, listeners)
+                              : server::Node::Open(node, world));
   if (archive_ != nullptr) archive_->Start(node_.get());
   return Status::Ok();
 }
@@ -369,7 +372,8 @@ std::function<server::ArchiveStats()> RunningServer::ArchiveStats() const {
 }
 
 void RunningServer::ReportReady() const {
-  logger_->Info("published local member to cluster through raft",
+  logger_->Info(log_opener_ ? "announced this instance in the replication log"
+                            : "published local member to cluster through raft",
                 {{"local-member-id", HexId(node_->member_id().value())},
                  {"cluster-id", HexId(node_->cluster_id().value())}});
   logger_->Info("ready to serve client requests");

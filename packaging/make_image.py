@@ -3,9 +3,9 @@
 strata-VERSION-image.tar has localhost/strata:VERSION. strata-VERSION-etcd-tags.tar has the same
 files as localhost/etcd:TAG, for tools that derive the tag from an etcd release; each tag sets the
 compatibility level of its release. $ETCD_TAGS adds tags. Every tag is an index with one image for
-each architecture among the programs.
+each architecture among the programs. Unless they are static, it has their shared libraries and libpq.
 
-The same programs give the same bytes. $SOURCE_DATE_EPOCH is the time of the files.
+The same programs and libraries give the same bytes. $SOURCE_DATE_EPOCH is the time of the files.
 """
 import datetime
 import gzip
@@ -18,6 +18,8 @@ import re
 import sys
 import tarfile
 from typing import Any, NamedTuple
+
+import image_libraries
 
 Json = dict[str, Any]
 
@@ -71,13 +73,16 @@ def encode(value: object) -> bytes:
 class Layer:
     """The whole root file system of one architecture."""
 
-    def __init__(self, programs: dict[str, bytes]) -> None:
+    def __init__(self, architecture: str, programs: list[pathlib.Path]) -> None:
         authorities = b"".join(path.read_bytes() for path in sorted(PUBLIC_CAS.glob("*.crt")))
         if not authorities:
             sys.exit(f"{PUBLIC_CAS} has no certificates; install the package ca-certificates")
         plain = tar({
-            **{f"usr/local/bin/{name}": Entry(content) for name, content in programs.items()},
+            **{f"usr/local/bin/{path.name}": Entry(path.read_bytes()) for path in programs},
             **{f"usr/local/bin/{name}": Entry(link=program) for name, program in ETCD_NAMES.items()},
+            **{name: Entry(content) for name, content in image_libraries.libraries(architecture, programs).items()},
+            **{name: Entry(content, mode=0o644) for name, content in image_libraries.licenses().items()},
+            "etc/nsswitch.conf": Entry(b"hosts: files dns\n", mode=0o644),
             "etc/ssl/certs/ca-certificates.crt": Entry(authorities, mode=0o644),
             # Where Debian's OpenSSL looks.
             "usr/lib/ssl/cert.pem": Entry(link="../../../etc/ssl/certs/ca-certificates.crt"),
@@ -150,20 +155,20 @@ def etcd_levels() -> dict[str, str]:
     return levels
 
 
-def by_architecture(paths: list[str]) -> dict[str, dict[str, bytes]]:
-    programs: dict[str, dict[str, bytes]] = {}
+def by_architecture(paths: list[str]) -> dict[str, list[pathlib.Path]]:
+    programs: dict[str, list[pathlib.Path]] = {}
     for path in map(pathlib.Path, paths):
         content = path.read_bytes()
         if not content.startswith(b"\x7fELF") or content[18] not in ARCHITECTURES:
             sys.exit(f"{path} is not a program for amd64 or arm64")
-        programs.setdefault(ARCHITECTURES[content[18]], {})[path.name] = content
+        programs.setdefault(ARCHITECTURES[content[18]], []).append(path)
     return programs
 
 
 def main() -> None:
     version, folder, *paths = sys.argv[1:]
     levels = etcd_levels()
-    layers = {architecture: Layer(programs) for architecture, programs in by_architecture(paths).items()}
+    layers = {name: Layer(name, programs) for name, programs in by_architecture(paths).items()}
     out = pathlib.Path(folder).absolute()
     out.mkdir(parents=True, exist_ok=True)
     own = Archive(version, layers)

@@ -193,6 +193,9 @@ struct NodeOptions {
 
   // How long a request waits for NodeDeps::replication.
   Duration replication_timeout = std::chrono::seconds(5);
+  // With NodeDeps::replication: this instance serves remote clients, so it
+  // announces its name and client URLs, and lists the others that do.
+  bool announce = false;
 };
 
 // The world a node lives in; all outlive it.

@@ -186,7 +186,13 @@ Status Archiver::Step(bool hurry) {
   TimelineWriter* const timeline = locator_.timeline();
   if (timeline == nullptr || locator_.tentative()) return Status::Ok();
   if (current_.stats.uploading || hurry) {
-    const Status uploaded = UploadSegments();
+    // The other instances of a shared log may not exist, and a program that
+    // runs briefly would never stop waiting for them.
+    const bool impatient = hurry && deps_.source->SharesLog();
+    const Status uploaded = UploadSegments(impatient);
+    if (impatient && !timeline->end().restorable()) {
+      current_.stats.uploading = true;
+    }
     // The destination may be full.
     if (!uploaded.ok() && current_.stats.uploading && !detached_) {
       ApplyRetention();
@@ -304,9 +310,10 @@ bool Archiver::WaitsForOthers() {
   return deps_.loop->Now() < *hole_since_ + 2 * takeover_delay_;
 }
 
-Status Archiver::UploadSegments() {
+Status Archiver::UploadSegments(bool impatient) {
   TimelineWriter* const timeline = locator_.timeline();
-  while (timeline->CanAppend(refreshed_to_) && !WaitsForOthers()) {
+  while (timeline->CanAppend(refreshed_to_) &&
+         (impatient || !WaitsForOthers())) {
     std::vector<HashCheckpoint> hashes;
     if (!detached_) hashes = deps_.source->CompactionHashes();
     std::erase_if(hashes, [&](const auto& h) { return h.revision <= hashed_; });

@@ -89,7 +89,7 @@ class Archiver {
   bool IsOverdue() const;
   bool ShouldTakeOver();
   bool WaitsForOthers();
-  Status UploadSegments();
+  Status UploadSegments(bool impatient);
   Status CompareSettings();
   bool IsBaseDue() const;
   void TakeBase();

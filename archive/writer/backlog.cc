@@ -6,6 +6,8 @@
 #include <iterator>
 #include <vector>
 
+#include "server/history/history.h"
+
 namespace strata::archive {
 namespace {
 
@@ -46,21 +48,36 @@ Backlog::Backlog(uint64_t max_bytes, const Loop* clock)
       chunk_bytes_(std::min(kMaxChunkBytes, max_bytes / 16)),
       clock_(clock) {}
 
+// A shared log has no terms, so each of its entries is an epoch of its own.
+Fingerprint Backlog::FingerprintOf(const server::AppliedPoint& point) const {
+  if (shared_ids_ == nullptr) return {point.checksum, point.epoch};
+  return {.epoch = shared_ids_->OfApplied(point.index)};
+}
+
 void Backlog::OnReset(const server::AppliedPoint& point) {
   OnBatchEnd();
+  const Fingerprint fingerprint = FingerprintOf(point);
   const MutexLock lock(&mutex_);
   last_ = {{point.index, point.revision, clock_->WallNow()},
            point.term,
-           {point.checksum, point.epoch}};
+           fingerprint};
   reset_ = last_;
   if (!opened_) commit_clock_.Start(clock_->Now(), last_.position.time);
   if (!opened_) opened_ = last_;
   if (!waiting_since_) waiting_since_ = clock_->Now();
 }
 
-// The time of a batch lies between the commit of its entries and their replies.
+// A shared log may have nothing but renewals of leases for hours. They are
+// empty here, and would prove no timeline.
 void Backlog::OnApplied(const server::AppliedPoint& point, raft::EntryType type,
                         std::string_view data) {
+  if (shared_ids_ == nullptr || !data.empty()) return Stage(point, type, data);
+  Stage(point, type, server::EncodeMark({.nonce = FingerprintOf(point).epoch}));
+}
+
+// The time of a batch lies between the commit of its entries and their replies.
+void Backlog::Stage(const server::AppliedPoint& point, raft::EntryType type,
+                    std::string_view data) {
   const bool fits = sizeof(Header) + data.size() <= max_bytes_;
   if (!fits || staged_.bytes.size() >= chunk_bytes_) OnBatchEnd();
   if (!in_batch_) {
@@ -74,7 +91,7 @@ void Backlog::OnApplied(const server::AppliedPoint& point, raft::EntryType type,
   staged_last_.position.index = staged_.last = point.index;
   staged_last_.position.revision = point.revision;
   staged_last_.term = point.term;
-  staged_last_.fingerprint = {point.checksum, point.epoch};
+  staged_last_.fingerprint = FingerprintOf(point);
   if (type != raft::EntryType::kNormal) commit_clock_.OnMembershipChange();
   if (!fits) return OnBatchEnd();
   const Header header = {.point = staged_last_,

@@ -54,12 +54,15 @@ class Backlog final : public server::EntryObserver {
   // `clock` must outlive this object.
   Backlog(uint64_t max_bytes, const Loop* clock);
 
+  void OnSharedLog(server::EntryIds* ids) override { shared_ids_ = ids; }
   void OnReset(const server::AppliedPoint& point) override;
   void OnApplied(const server::AppliedPoint& point, raft::EntryType type,
                  std::string_view data) override;
   void OnBatchEnd() override;
 
   CommitClock* commit_clock() { return &commit_clock_; }
+  // Null unless the log is a shared one. REQUIRES: the node has opened
+  server::EntryIds* shared_ids() const { return shared_ids_; }
 
   Point opened() const;  // at the first reset
   Point last() const;
@@ -91,6 +94,9 @@ class Backlog final : public server::EntryObserver {
   // Calls visit(header, data) while that returns true; returns whether it did.
   template <typename Visit>
   static bool ForEach(const Chunk& chunk, const Visit& visit);
+  Fingerprint FingerprintOf(const server::AppliedPoint& point) const;
+  void Stage(const server::AppliedPoint& point, raft::EntryType type,
+             std::string_view data);
   void Publish();
   void Seal() REQUIRES(mutex_);
   void DropFromMiddle() REQUIRES(mutex_);
@@ -100,6 +106,7 @@ class Backlog final : public server::EntryObserver {
   const uint64_t chunk_bytes_;
   const Loop* const clock_;
   CommitClock commit_clock_;
+  server::EntryIds* shared_ids_ = nullptr;  // constant once the node has opened
 
   // The current batch. Used only by EntryObserver's calls.
   Chunk staged_;

@@ -10,6 +10,8 @@
 
 namespace strata::archive {
 
+inline constexpr char kBookmarkFile[] = "member/archive-bookmark";
+
 // What a data directory remembers about its archive, for when its log no longer
 // overlaps with it. README.md has the format.
 struct Bookmark {

@@ -37,7 +37,9 @@ bool IsUnique(const LocalEntry& entry) {
 
 bool History::LoadWindow(LogIndex from) {
   const Backlog::Point opened = backlog_->opened();
-  if (log_forgotten_ || from > opened.position.index) return false;
+  if (log_forgotten_ || source_->SharesLog() || from > opened.position.index) {
+    return false;
+  }
   const auto has_from = [&] {
     return !window_.empty() && window_.back().index >= from;
   };

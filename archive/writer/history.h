@@ -30,7 +30,8 @@ struct EntryDigest {
 // The entries that this member can still upload or compare: those that it
 // applied before it was started come from the write-ahead log, and later ones
 // from the backlog. The log has no times or revisions, so its entries get the
-// time of the start, and only the last one has a revision. Used by one thread.
+// time of the start, and only the last one has a revision. An instance of a
+// shared log has only the backlog. Used by one thread.
 class History {
  public:
   // The pointers must outlive this object.

@@ -12,7 +12,7 @@ constexpr Duration kBookmarkPeriod = std::chrono::seconds(10);
 
 Locator::Locator(Deps deps, LogIndex opened)
     : deps_(std::move(deps)),
-      path_(JoinPath(deps_.data_dir, "member/archive-bookmark")),
+      path_(JoinPath(deps_.data_dir, kBookmarkFile)),
       finder_(deps_.archive, deps_.history, deps_.source),
       forced_(deps_.force_new_cluster) {
   const StatusOr<Bookmark> read = ReadBookmark(deps_.env, path_);
@@ -150,11 +150,21 @@ void Locator::CatchUp() {
   });
 }
 
+// The directories of a shared log are thrown away, and a new one must not take
+// the log's restore for its own.
+StatusOr<std::optional<Origin>> Locator::FindOrigin() const {
+  if (deps_.source->SharesLog() && finder_.HasAnyOfCluster()) {
+    return std::optional<Origin>();
+  }
+  ASSIGN_OR_RETURN(std::optional<Origin> origin, deps_.source->SeedOrigin());
+  if (origin) return origin;
+  return ReadOrigin(deps_.env, deps_.data_dir);
+}
+
 // A member that is behind its cluster overlaps with no timeline, and must not
 // conclude that there is none.
 Status Locator::BeginIfDue(bool undecided) {
-  ASSIGN_OR_RETURN(const std::optional<Origin> origin,
-                   ReadOrigin(deps_.env, deps_.data_dir));
+  ASSIGN_OR_RETURN(const std::optional<Origin> origin, FindOrigin());
   // A clone is forced too, but neither replaces nor continues its original.
   const bool cloned = forced_ && deps_.source->identity().copied;
   const bool restored = origin && !has_archived() && !cloned;
@@ -164,7 +174,8 @@ Status Locator::BeginIfDue(bool undecided) {
   if (undecided && !first && !deps_.source->IsOnlyMember()) {
     patience += 3 * deps_.takeover_delay;
   }
-  about_to_begin_ = patience == Duration::zero();
+  // The only instance of a shared log leads soon after its start.
+  about_to_begin_ = patience == Duration::zero() || deps_.source->SharesLog();
   if (!std::exchange(caught_up_, false) || !first_caught_up_ ||
       deps_.loop->Now() < *first_caught_up_ + patience) {
     CatchUp();

@@ -78,6 +78,7 @@ class Locator {
   void CheckNotAhead();
   Status FindOrBegin();
   Status CheckNotReplaced();
+  StatusOr<std::optional<Origin>> FindOrigin() const;
   Status BeginIfDue(bool undecided);
   Bookmark CurrentBookmark() const;
 

@@ -1,6 +1,7 @@
 #include "archive/writer/node_source.h"
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -11,8 +12,11 @@ namespace {
 
 class NodeSource final : public Source {
  public:
-  NodeSource(server::Node* node, ApplySettings settings)
-      : node_(node), store_(node->store()), settings_(std::move(settings)) {}
+  NodeSource(server::Node* node, const Backlog* backlog, ApplySettings settings)
+      : node_(node),
+        store_(node->store()),
+        backlog_(backlog),
+        settings_(std::move(settings)) {}
 
   ClusterId cluster() const override { return node_->cluster_id(); }
   MemberId member() const override { return node_->member_id(); }
@@ -25,13 +29,30 @@ class NodeSource final : public Source {
                       lineage.origin == server::Origin::kCloned};
   }
   uint64_t EpochAt(LogIndex index) const override {
-    return node_->history().EpochAt(index);
+    if (!SharesLog()) return node_->history().EpochAt(index);
+    // The log's entry is the one that was applied here if the log, asked
+    // afterwards, still has the last one.
+    const Backlog::Point last = backlog_->last();
+    server::EntryIds* const ids = backlog_->shared_ids();
+    const uint64_t id = index <= last.position.index ? ids->Read(index) : 0;
+    if (id == 0 || last.fingerprint.epoch == 0) return 0;
+    return ids->Read(last.position.index) == last.fingerprint.epoch ? id : 0;
   }
   bool IsLeader() const override {
     return node_->replication().leader == member();
   }
   bool IsOnlyMember() const override {
-    return node_->membership().members.size() == 1;
+    return !SharesLog() && node_->membership().members.size() == 1;
+  }
+  bool SharesLog() const override { return backlog_->shared_ids() != nullptr; }
+  StatusOr<std::optional<Origin>> SeedOrigin() const override {
+    if (!SharesLog()) return std::optional<Origin>();
+    ASSIGN_OR_RETURN(const auto record,
+                     store_->Get(engine::Table::kMeta, kSeedOriginKey));
+    if (!record) return std::optional<Origin>();
+    Origin origin;
+    RETURN_IF_ERROR(DecodeRecord(*record, &origin));
+    return std::optional(origin);
   }
 
   // An alarm without a member means that no majority agrees on a hash.
@@ -74,15 +95,17 @@ class NodeSource final : public Source {
  private:
   server::Node* const node_;
   engine::Store* const store_;
+  const Backlog* const backlog_;
   const ApplySettings settings_;
 };
 
 }  // namespace
 
 std::unique_ptr<Source> NewNodeSource(server::Node* node,
-                                      const server::NodeOptions& options) {
+                                      const server::NodeOptions& options,
+                                      const Backlog* backlog) {
   return std::make_unique<NodeSource>(
-      node,
+      node, backlog,
       ApplySettings{
           .level = node->level().ToString(),
           .min_lease_ttl_seconds = options.min_lease_ttl_seconds,

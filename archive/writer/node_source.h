@@ -3,15 +3,18 @@
 
 #include <memory>
 
+#include "archive/writer/backlog.h"
 #include "archive/writer/source.h"
 #include "server/node/node.h"
 #include "server/options.h"
 
 namespace strata::archive {
 
-// `node` was opened with `options`, and must outlive the source's use.
+// `node` was opened with `options`, and with `backlog` as its observer. Both
+// must outlive the source's use.
 std::unique_ptr<Source> NewNodeSource(server::Node* node,
-                                      const server::NodeOptions& options);
+                                      const server::NodeOptions& options,
+                                      const Backlog* backlog);
 
 }  // namespace strata::archive
 

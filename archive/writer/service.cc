@@ -112,7 +112,7 @@ Service::~Service() {
 }
 
 void Service::Start(server::Node* node) {
-  source_ = NewNodeSource(node, node_);
+  source_ = NewNodeSource(node, node_, &backlog_);
   barriers_.emplace(source_.get(), backlog_.commit_clock(),
                     barrier_loop_.get());
   // The first base of a new timeline must precede all new writes. If this flush

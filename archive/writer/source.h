@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "archive/format/records.h"
@@ -21,6 +22,10 @@ struct HistoryIdentity {
   bool copied = false;  // by a restore, a promotion or cloning
 };
 
+// The record of the meta table in which a seed of a shared log has its Origin.
+// Seeding another log erases it, as it does all records with this prefix.
+inline constexpr char kSeedOriginKey[] = "strataLog/origin";
+
 // What the archiver needs from a member, apart from its entries. Thread-safe.
 // Callbacks may come on any thread, also before the call returns.
 class Source {
@@ -33,10 +38,16 @@ class Source {
   virtual MemberId member() const = 0;
   virtual ApplySettings settings() const = 0;
   virtual HistoryIdentity identity() const = 0;
-  // Fingerprint::epoch of an applied entry.
+  // Fingerprint::epoch of an applied entry. May block.
   virtual uint64_t EpochAt(LogIndex index) const = 0;
   virtual bool IsLeader() const = 0;
   virtual bool IsOnlyMember() const = 0;
+  // Whether it is one of an unknown number of instances on a plug-in's log.
+  virtual bool SharesLog() const { return false; }
+  // The restored point from which that log was seeded.
+  virtual StatusOr<std::optional<Origin>> SeedOrigin() const {
+    return std::optional<Origin>();
+  }
   // An error if the store is known to be damaged, or to differ from the others.
   virtual Status CheckIntact() const = 0;
   // Calls `done` once all entries that are committed now have been applied.

@@ -140,6 +140,12 @@ StatusOr<std::string> TimelineFinder::ReplacementOf(const Timeline& own) const {
   return std::string();
 }
 
+bool TimelineFinder::HasAnyOfCluster() const {
+  return std::ranges::any_of(records_, [&](const auto& each) {
+    return each.first != beginning_ && each.second.cluster == cluster_;
+  });
+}
+
 bool TimelineFinder::HasChildOf(const Origin& origin) const {
   return std::ranges::any_of(records_, [&](const auto& each) {
     return each.first != beginning_ && each.second.parent == origin;

@@ -56,6 +56,7 @@ class TimelineFinder {
   // What has replaced the cluster that writes `own`, for people; empty:
   // nothing.
   StatusOr<std::string> ReplacementOf(const Timeline& own) const;
+  bool HasAnyOfCluster() const;
   bool HasChildOf(const Origin& origin) const;
   bool Has(TimelineId id) const { return records_.contains(id); }
   const Timeline& Get(TimelineId id) const { return records_.at(id); }

@@ -180,6 +180,7 @@ std::string WithOptionNames(std::string message) {
       {"DbOptions::archive", "archive_url"},
       {"DbOptions::auto_compaction.", ""},
       {"DbOptions::", ""},
+      {"PostgresOptions::", "replication_"},
       {"ClientOptions::", ""},
       {"ChangesOptions::", ""}};
   for (const auto& [from, to] : kRenamed) {

@@ -16,6 +16,7 @@
 #include "base/strings.h"
 #include "base/time_text.h"
 #include "bindings/c/log.h"
+#include "strata/postgres.h"
 
 namespace strata::c {
 namespace {
@@ -118,7 +119,8 @@ Status Parse(std::string_view text, std::map<std::string, std::string>* peers) {
   return Status::Ok();
 }
 
-Status Parse(std::string_view text, std::optional<bool>* field) {
+template <typename T>
+Status Parse(std::string_view text, std::optional<T>* field) {
   return Parse(text, &field->emplace());
 }
 
@@ -182,8 +184,8 @@ Status Apply(const char* const* settings, const Setters& setters) {
   for (int i = 0; settings != nullptr && settings[i] != nullptr; ++i) {
     const std::string_view setting = settings[i];
     const size_t equals = setting.find('=');
-    if (equals == std::string_view::npos) {
-      // Not quoted: it could be a password.
+    if (equals == std::string_view::npos || setting.find(':') < equals) {
+      // Not quoted: it could be a password, or a URL with one.
       return InvalidArgumentError("options[" + std::to_string(i) +
                                   "] must have the form name=value");
     }
@@ -227,21 +229,70 @@ Setters StoreSetters(DbOptions* db) {
   };
 }
 
+struct ReplicationSettings {
+  std::optional<std::string> url;
+  std::optional<std::string> name;
+  std::optional<Duration> timeout;
+  std::optional<uint64_t> snapshot_bytes;
+};
+
+// No error quotes the URL, which may have a password.
+Status UseReplication(const ReplicationSettings& given, DbOptions* db) {
+  if (!given.url.has_value()) {
+    if (!given.name && !given.timeout && !given.snapshot_bytes) {
+      return Status::Ok();
+    }
+    return InvalidArgumentError(
+        "the options replication_name, replication_timeout and "
+        "replication_snapshot_bytes need the option replication");
+  }
+  // Also if it is empty: an unset variable must not give a private store.
+  if (!IsPostgresUrl(*given.url)) {
+    return InvalidArgumentError(
+        "option replication must be a URL that starts with postgres:// or "
+        "postgresql://");
+  }
+  PostgresOptions postgres;
+  postgres.name = given.name.value_or(postgres.name);
+  db->replication_timeout = given.timeout.value_or(db->replication_timeout);
+  postgres.timeout = db->replication_timeout;
+  if (postgres.timeout < std::chrono::milliseconds(100) ||
+      postgres.timeout > std::chrono::hours(1)) {
+    return InvalidArgumentError(
+        "option replication_timeout must be from 0.1 to 3600 seconds");
+  }
+  db->replication_snapshot_bytes =
+      given.snapshot_bytes.value_or(db->replication_snapshot_bytes);
+  db->replication = NewPostgresReplication(*given.url, postgres);
+  return Status::Ok();
+}
+
 }  // namespace
+
+bool IsPostgresUrl(std::string_view text) {
+  return text.starts_with("postgres://") || text.starts_with("postgresql://");
+}
 
 StatusOr<DbOptions> ParseDbOptions(const char* const* settings) {
   DbOptions db;
+  ReplicationSettings replication;
   Setters setters = StoreSetters(&db);
   setters.insert({
       {"backend", &db.backend},
       {"durability", &db.durability.mode},
       {"in_memory", &db.in_memory},
+      {"local_reads", &db.local_reads},
       {"read_only", &db.read_only},
+      {"replication", &replication.url},
+      {"replication_name", &replication.name},
+      {"replication_snapshot_bytes", &replication.snapshot_bytes},
+      {"replication_timeout", &replication.timeout},
       {"shared", &db.shared},
       {"shared_timeout", &db.shared_timeout},
       {"sync_interval", &db.durability.interval},
   });
   RETURN_IF_ERROR(Apply(settings, setters));
+  RETURN_IF_ERROR(UseReplication(replication, &db));
   return db;
 }
 

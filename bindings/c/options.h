@@ -1,6 +1,8 @@
 #ifndef STRATA_BINDINGS_C_OPTIONS_H_
 #define STRATA_BINDINGS_C_OPTIONS_H_
 
+#include <string_view>
+
 #include "strata/client_options.h"
 #include "strata/member.h"
 #include "strata/options.h"
@@ -15,6 +17,8 @@ StatusOr<DbOptions> ParseDbOptions(const char* const* settings);
 StatusOr<MemberOptions> ParseMemberOptions(const char* const* settings);
 StatusOr<ClientOptions> ParseClientOptions(const char* const* settings);
 StatusOr<RestoreBackupOptions> ParseRestoreOptions(const char* const* settings);
+
+bool IsPostgresUrl(std::string_view text);
 
 }  // namespace strata::c
 

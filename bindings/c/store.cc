@@ -33,6 +33,12 @@ const strata_error* strata_open(const char* directory,
                                 const char* const* options, strata_db** db) {
   return Create(db, [&]() -> StatusOr<strata_db*> {
     if (directory == nullptr) return NullError("directory");
+    // Its password would become the name of a directory.
+    if (IsPostgresUrl(directory)) {
+      return InvalidArgumentError(
+          "the directory is a PostgreSQL URL; give a directory for the local "
+          "copy, and the URL as the option replication");
+    }
     ASSIGN_OR_RETURN(DbOptions parsed, ParseDbOptions(options));
     // Without a callback the store would abort. Later writes return the error.
     parsed.on_fatal = [](const Status&) {};

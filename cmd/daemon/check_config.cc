@@ -19,6 +19,7 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/mutex.h"
+#include "cmd/daemon/replication.h"
 #include "member/server.h"
 #include "member/standby/standby.h"
 #include "member/tls.h"
@@ -94,14 +95,6 @@ Status CheckPaths(const StratadOptions& options) {
     RETURN_IF_ERROR(check("--wal-dir", options.node.wal_dir, true));
   }
   return check("--data-dir", options.node.data_dir, true);
-}
-
-std::vector<ListenUrl> AllClientUrls(const StratadOptions& options) {
-  std::vector<ListenUrl> urls = options.client_urls;
-  for (const auto* more : {&options.client_http_urls, &options.metrics_urls}) {
-    urls.insert(urls.end(), more->begin(), more->end());
-  }
-  return urls;
 }
 
 Status CheckPeerAddresses(const StratadOptions& options) {
@@ -182,6 +175,7 @@ Status CheckAll(const StratadOptions& options, Logger* logger) {
   RETURN_IF_ERROR(CheckPaths(options));
   RETURN_IF_ERROR(CheckPeerAddresses(options));
   RETURN_IF_ERROR(member::CheckArchive(options, logger));
+  RETURN_IF_ERROR(CheckReplication(options));
   if (node.auto_rejoin && options.bootstrap.by_discovery()) {
     return InvalidArgumentError(
         "--auto-rejoin does not work with --discovery-endpoints; use "

@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "cmd/daemon/flags/feature_gates.h"
 #include "cmd/daemon/notify.h"
+#include "cmd/daemon/replication.h"
 #include "member/server.h"
 #include "member/standby/standby.h"
 #include "strata/version.h"
@@ -34,6 +35,10 @@ Status Serve(const StratadOptions& options, Logger* logger,
   LogStart(options, logger);
   member::ServerOptions server_options = options;
   server_options.features = FeatureGatesOf(options);
+  RETURN_IF_ERROR(CheckReplication(options));
+  if (!options.replication_url.empty()) {
+    server_options.replication = [&options] { return NewReplication(options); };
+  }
   const auto notify = [&] {
     if (const Status sent = NotifyReady(options.notify_socket); !sent.ok()) {
       logger->Warn("failed to notify systemd", {{"error", sent}});

@@ -12,6 +12,7 @@
 #include "cmd/utl/commands.h"
 #include "cmd/utl/reading/live_store.h"
 #include "cmd/utl/reading/output.h"
+#include "cmd/utl/replication/commands.h"
 #include "strata/version.h"
 
 namespace strata::utl {
@@ -60,6 +61,14 @@ void AddCommands(Command* root) {
   AddArchiveList(archive);
   AddArchiveRestore(archive);
   AddArchiveVerify(archive);
+  Command* replication = root->Add(
+      "replication <command>", "A store in PostgreSQL: import and export it");
+  replication->notes =
+      "Example:\n\n  stratautl replication import backup.db "
+      "--replication-url postgres://db/strata";
+  AddReplicationImport(replication);
+  AddReplicationImportKine(replication);
+  AddReplicationExport(replication);
   AddAuth(root);
   AddHashKv(root);
   AddSnapshot(root);

@@ -63,11 +63,8 @@ Status CheckArchiveUse(const DbOptions& options) {
   if (options.archive.url.empty()) return Status::Ok();
   RETURN_IF_ERROR(Require(!options.in_memory, "archive.url",
                           "empty with in_memory; use Db::Snapshot instead"));
-  RETURN_IF_ERROR(Require(!options.read_only, "archive.url",
-                          "empty with read_only; only the writer archives"));
-  return Require(options.replication == nullptr, "archive.url",
-                 "empty with a replication plug-in; back up the plug-in's "
-                 "database, or use Db::Snapshot");
+  return Require(!options.read_only, "archive.url",
+                 "empty with read_only; only the writer archives");
 }
 
 Status CheckDirectoryOptions(const DbOptions& options) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/text.h"
 #include "engine/store/lease_table.h"
 #include "member/console/answer.h"
 #include "rpc/api/lease_service.h"
@@ -34,6 +35,8 @@ Json DescribeMember(const snapshot::MemberRecord& record, server::Node* node,
                  {"learner", record.is_learner},
                  {"reached", is_self},
                  {"client_urls", record.client_urls}};
+  // An instance of a shared log: it is listed because it runs.
+  if (!is_self && record.peer_urls.empty()) member["no_peer_port"] = true;
   if (is_self) member["version"] = node->level().ServerVersion();
   const auto follower =
       std::ranges::find(followers, record.id, &server::FollowerState::id);
@@ -61,6 +64,7 @@ Json DescribeCluster(server::Node* node,
   }
   return {{"self", IdText(node->member_id())},
           {"leader", IdText(raft.leader)},
+          {"trouble", ToUtf8(raft.trouble.message())},
           {"term", std::to_string(raft.term.value())},
           {"last", raft.last_index.value()},
           {"committed", raft.committed.value()},

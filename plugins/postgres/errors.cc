@@ -4,6 +4,8 @@
 
 #include <memory>
 
+#include "plugins/postgres/libpq.h"
+
 namespace strata::postgres {
 namespace {
 
@@ -90,6 +92,7 @@ bool IsAmbiguousUri(std::string_view text) {
 }  // namespace
 
 Status CheckConnectionString(const std::string& connection) {
+  STRATA_RETURN_IF_ERROR(LoadLibpq());
   // libpq's own message is not used, because it quotes the string.
   const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options(
       PQconninfoParse(connection.c_str(), nullptr), PQconninfoFree);

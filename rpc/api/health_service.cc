@@ -53,8 +53,9 @@ void HealthService::Check(
     return reply(NotFoundError("unknown service"));
   }
   grpc::health::v1::HealthCheckResponse response;
-  response.set_status(HasJoined(*node_) ? HealthCheckResponse::SERVING
-                                        : HealthCheckResponse::NOT_SERVING);
+  const bool serves = HasJoined(*node_) && node_->replication().trouble.ok();
+  response.set_status(serves ? HealthCheckResponse::SERVING
+                             : HealthCheckResponse::NOT_SERVING);
   reply(response.SerializeAsString());
 }
 

@@ -63,6 +63,9 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest*, Reply reply) {
   if (replication.leader == MemberId(0)) {
     response.add_errors("etcdserver: no leader");
   }
+  if (!replication.trouble.ok()) {
+    response.add_errors(replication.trouble.message());
+  }
   for (const server::AlarmRecord& alarm : node_->alarms()) {
     response.add_errors(AlarmText(alarm));
   }

@@ -81,7 +81,11 @@ Status CheckNewName(const std::string& name) {
 // At a level at which members hash passwords themselves, others need the
 // password: the log has both then, and ours take the hash.
 bool OthersHash(const server::Node& node) {
-  return node.level().LogsPasswords() && node.membership().members.size() > 1;
+  if (!node.level().LogsPasswords()) return false;
+  // Only a raft peer can be etcd.
+  const snapshot::Membership membership = node.membership();
+  return membership.members.size() > 1 &&
+         !membership.members.begin()->second.peer_urls.empty();
 }
 
 }  // namespace

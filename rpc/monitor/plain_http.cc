@@ -8,6 +8,7 @@
 #include <set>
 #include <string_view>
 
+#include "base/text.h"
 #include "proto/rpc.pb.h"
 #include "rpc/api/header.h"
 #include "rpc/http/gzip.h"
@@ -172,8 +173,10 @@ void PlainHttp::ServeHealth(const HttpRequest& request,
       !space.ok() && !NonEmpty(request, "exclude").contains("NOSPACE")) {
     return AnswerHealth("NOSPACE: " + space.message(), reply);
   }
-  if (!serializable && options_.node->replication().leader == MemberId(0)) {
-    return AnswerHealth("RAFT NO LEADER", reply);
+  const server::ReplicatorStatus log = options_.node->replication();
+  if (!serializable && log.leader == MemberId(0)) {
+    return AnswerHealth(
+        log.trouble.ok() ? "RAFT NO LEADER" : log.trouble.message(), reply);
   }
   ReadInTime(serializable, [this, reply](const Status& status) {
     AnswerHealth(status.ok() ? "" : "RANGE ERROR:" + status.message(), reply);
@@ -188,7 +191,7 @@ void PlainHttp::AnswerHealth(const std::string& reason,
     ++(reason.empty() ? counts_.succeeded : counts_.failed);
   }
   Json body = {{"health", reason.empty() ? "true" : "false"}};
-  if (options_.node->level().ExplainsHealth()) body["reason"] = reason;
+  if (options_.node->level().ExplainsHealth()) body["reason"] = ToUtf8(reason);
   if (reason.empty()) {
     return reply(
         {.status = 200, .headers = {PlainText()}, .body = body.dump()});
@@ -277,7 +280,9 @@ void PlainHttp::Read(bool serializable,
     if (!status.ok()) return done(status);
     done(node->store()->Range({.limit = 1, .keys_only = true}).status());
   };
-  serializable ? read(Status::Ok()) : options_.node->ReadIndex(read);
+  if (serializable) return read(Status::Ok());
+  const Status trouble = options_.node->replication().trouble;
+  trouble.ok() ? options_.node->ReadIndex(read) : done(trouble);
 }
 
 void PlainHttp::ReadInTime(bool serializable,

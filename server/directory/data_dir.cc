@@ -473,9 +473,10 @@ StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
     return FailedPreconditionError(
         options.data_dir +
         " is a copy of a replication log, and would diverge from it. Open it "
-        "with DbOptions::replication or DbOptions::read_only. To leave the "
-        "log, call Db::Snapshot on an instance, and restore that file with "
-        "`stratautl snapshot restore`");
+        "with DbOptions::replication or DbOptions::read_only, or start stratad "
+        "with --replication-url. To leave the log, save a snapshot of an "
+        "instance (Db::Snapshot, `stratactl snapshot save`), and restore that "
+        "file with `stratautl snapshot restore`");
   }
   const bool is_new = !Wal::Exists(world.env, paths.wal);
   if (is_new) RETURN_IF_ERROR(CreateLog(options, world, paths));

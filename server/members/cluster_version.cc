@@ -143,7 +143,7 @@ Status ClusterVersion::CheckDowngrade(const std::string& target) const {
   if (member_->cluster.downgrade().enabled) {
     return errors::DowngradeInProgress();
   }
-  return Status::Ok();
+  return member_->CheckReconfigurable();
 }
 
 void ClusterVersion::ValidateDowngrade(

@@ -262,6 +262,9 @@ Status MemberChanges::CheckPromotion(MemberId id) const {
 
 void MemberChanges::MoveLeader(MemberId to,
                                std::function<void(const Status&)> done) {
+  if (const Status fixed = member_->CheckReconfigurable(); !fixed.ok()) {
+    return done(fixed);
+  }
   if (!member_->CheckTransport().ok()) {
     return done(errors::BadLeaderTransferee());
   }

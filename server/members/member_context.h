@@ -50,8 +50,16 @@ struct MemberContext {
     world.on_fatal(status);
   }
 
+  // See Replicator::CheckReconfigurable. Any thread.
+  Status CheckReconfigurable() const {
+    const Replicator* const replicator = log;
+    return replicator == nullptr ? Status::Ok()
+                                 : replicator->CheckReconfigurable();
+  }
+
   // Fails if this member cannot have peers. Any thread.
   Status CheckTransport() const {
+    RETURN_IF_ERROR(CheckReconfigurable());
     if (world.transport != nullptr) return Status::Ok();
     if (world.source != nullptr) return StandbyRefusal();
     return UnimplementedError(

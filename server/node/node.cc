@@ -58,6 +58,7 @@ StatusOr<ApplyResult> Complete(const etcdserverpb::InternalRaftRequest& request,
 // Brings the directory's whole log into its database.
 Status FlushStandalone(const NodeOptions& options, NodeDeps world) {
   world.replication = nullptr;
+  world.observer = nullptr;  // it follows the shared log
   ASSIGN_OR_RETURN(const std::unique_ptr<Node> node,
                    Node::Open(options, world));
   return node->Stop();
@@ -206,6 +207,14 @@ ReplicatorStatus NodeImpl::replication() const {
   return status;
 }
 
+snapshot::Membership NodeImpl::membership() const {
+  snapshot::Membership membership = member_->cluster.membership();
+  for (snapshot::MemberRecord& live : proposals_.replicator()->LiveMembers()) {
+    membership.members[live.id] = std::move(live);
+  }
+  return membership;
+}
+
 void NodeImpl::ProposeWithSync(
     etcdserverpb::InternalRaftRequest* request, std::optional<bool> sync,
     std::function<void(StatusOr<ApplyResult>)> reply) {
@@ -246,7 +255,11 @@ void NodeImpl::DescribeFollowers(
 
 NodeStats NodeImpl::stats() const {
   const NodeCounters& counters = member_->counters;
-  const Lessor::Counts leases = lessor_.counts();
+  Lessor::Counts leases = lessor_.counts();
+  if (const LeaseKeeper* keeper = proposals_.replicator()->lease_keeper()) {
+    leases.renewed = keeper->renewed();
+    leases.expired = keeper->expired();
+  }
   constexpr auto kRelaxed = std::memory_order_relaxed;
   return {.store = store_.store->stats(),
           .log_bytes = counters.log_bytes.load(kRelaxed),

@@ -148,9 +148,7 @@ class NodeImpl final : public Node {
   History history() const override { return member_->history.history(); }
   Level level() const override { return member_->level; }
   ReplicatorStatus replication() const override;
-  snapshot::Membership membership() const override {
-    return member_->cluster.membership();
-  }
+  snapshot::Membership membership() const override;
   raft::SnapshotMetadata Applied() const override { return machine_.Applied(); }
   Status CheckMembers() const override;
   NodeStats stats() const override;

@@ -184,25 +184,30 @@ Status Replicators::StartMember(DataDir* dir) {
   return Status::Ok();
 }
 
-// The plug-in's log needs none of the workers: it has no raft snapshots, and no
-// peers to compare hashes with.
+// Of the workers, the plug-in's log needs only the compactor: it has no raft
+// snapshots, and no peers to compare hashes with.
 Status Replicators::StartShared(DataDir* dir) {
   shared_lock_ = std::move(dir->shared_lock);
   parts_.machine->applied()->Advance(dir->applied, kSharedTerm);
-  parts_.machine->ResetObserver();
   ASSIGN_OR_RETURN(
       shared_,
-      SharedReplicator::New({.options = &member_->options,
-                             .world = &member_->world,
-                             .self = member_->self,
-                             .level = member_->level,
-                             .store = parts_.store,
-                             .machine = parts_.machine,
-                             .counters = &member_->counters,
-                             .name_root = [auth = parts_.auth](auto* request) {
-                               auth->NameRoot(request);
-                             }}));
+      SharedReplicator::New(
+          {.options = &member_->options,
+           .world = &member_->world,
+           .self = member_->self,
+           .level = member_->level,
+           .store = parts_.store,
+           .machine = parts_.machine,
+           .counters = &member_->counters,
+           .name_root =
+               [auth = parts_.auth](auto* request) { auth->NameRoot(request); },
+           .set_leader_duties =
+               [member = member_](bool on) {
+                 member->reign = on ? kSharedTerm.value() : 0;
+               }}));
   Use(shared_.get());
+  parts_.machine->ResetObserver();
+  parts_.workers->StartCompactor();
   shared_->Start();
   return Status::Ok();
 }

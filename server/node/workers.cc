@@ -16,8 +16,12 @@ void Workers::Start(LogIndex snapshot_index, AppliedPosition* applied) {
         proposals_->replicator(), snapshot_index, &member_->counters);
     applied->SetSnapshotter(snapshotter_.get());
   }
+  StartCompactor();
+}
+
+void Workers::StartCompactor() {
   compactor_ = std::make_unique<AutoCompactor>(
-      options.auto_compaction, member_->world.loop,
+      member_->options.auto_compaction, member_->world.loop,
       AutoCompactor::Store{
           [store = store_] { return store->revision(); },
           [requests = requests_](Revision revision, auto done) {

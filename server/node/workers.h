@@ -37,6 +37,8 @@ class Workers {
   // raft snapshot. `applied` notifies the snapshotter of applied entries; the
   // in-memory backend has no snapshotter.
   void Start(LogIndex snapshot_index, AppliedPosition* applied);
+  // In place of Start, for a member without a log of its own.
+  void StartCompactor();
   // For a member that uses raft or switches to it. MakeChecker runs on the
   // opening thread or on the loop, StartChecker on the loop.
   void MakeChecker();

@@ -16,6 +16,7 @@
 #include "raft/types.h"
 #include "server/space/space_claim.h"
 #include "server/state/apply_result.h"
+#include "snapshot/snap_file.h"
 #include "wal/wal.h"
 
 namespace etcdserverpb {
@@ -83,6 +84,7 @@ struct ReplicatorStatus {
   LogIndex committed;
   uint64_t pending = 0;  // proposals taken on and not answered
   Term last_term = {};   // of the last entry; set only while there is no leader
+  Status trouble = {};   // why there is no leader, if that is known
 };
 
 // The properties of a replicator that the rest of the node may depend on.
@@ -107,6 +109,9 @@ class LeaseKeeper {
                           std::function<void(StatusOr<int64_t>)> reply) = 0;
   virtual StatusOr<Duration> LeaseTimeLeft(LeaseId id) const = 0;
   virtual std::vector<LeaseId> Leases() const = 0;
+  // How many leases this member has renewed, and how many it has expired.
+  virtual uint64_t renewed() const { return 0; }
+  virtual uint64_t expired() const { return 0; }
 };
 
 // Orders proposals, makes them durable, and has a state machine apply them. The
@@ -146,6 +151,12 @@ class Replicator {
 
   // Null: the leader's Lessor tracks the leases. Any thread.
   virtual LeaseKeeper* lease_keeper() { return nullptr; }
+  // The members that run now, for a replicator whose log records no membership.
+  // They have no peer URLs. Any thread.
+  virtual std::vector<snapshot::MemberRecord> LiveMembers() const { return {}; }
+  // Why the members, the leader and the version can never be changed on
+  // request, or OK. Any thread.
+  virtual Status CheckReconfigurable() const { return Status::Ok(); }
   // Asks the leader to transfer its leadership to `to`. Any thread.
   virtual void MoveLeader(MemberId /*to*/,
                           std::function<void(const Status&)> done) {

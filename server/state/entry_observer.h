@@ -22,6 +22,21 @@ struct AppliedPoint {
   uint64_t checksum = 0;
 };
 
+// Identifies the entries of a log that the node shares with other instances
+// (strata/replication.h). If two stores have the same id at one index, their
+// logs are equal up to there. 0 is unknown.
+class EntryIds {
+ public:
+  virtual ~EntryIds() = default;
+
+  // Of the point that is being reported. Only from a call of the observer.
+  virtual uint64_t OfApplied(LogIndex index) const = 0;
+  // Of the entry that the log has now, which after a restore of the log is not
+  // the one that this node has applied. Blocks for up to
+  // NodeOptions::replication_timeout. Any thread but the node's loop.
+  virtual uint64_t Read(LogIndex index) = 0;
+};
+
 // Follows the committed log of a node: see NodeDeps::observer. Calls come one
 // at a time, from the thread that opens the node and then from the node's loop.
 // They must not block or call the node.
@@ -29,9 +44,12 @@ class EntryObserver {
  public:
   virtual ~EntryObserver() = default;
 
+  // The node's log is a shared one. `ids` lives as long as the node. This call
+  // comes first, or never.
+  virtual void OnSharedLog(EntryIds* /*ids*/) {}
   // The node is at `point` without having reported the entries that led there:
-  // it has opened its directory, or installed a snapshot. Precedes all other
-  // calls.
+  // it has opened its directory, or installed a snapshot. Precedes the calls
+  // below.
   virtual void OnReset(const AppliedPoint& point) = 0;
   // The next entry was applied, or refused as on every member. `data` is as in
   // the log, and valid only during the call. An entry that damage has kept from

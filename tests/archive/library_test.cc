@@ -17,7 +17,6 @@
 #include "engine/key_value.h"
 #include "strata/db.h"
 #include "strata/member.h"
-#include "tests/harness/memory_log.h"
 
 namespace strata::archive {
 namespace {
@@ -191,10 +190,6 @@ TEST_F(LibraryTest, RefusesWhatItCannotArchive) {
               HasSubstr("empty with read_only"));
   EXPECT_THAT(refusal([](auto& o) { o.backend = BackendKind::kLevelDb; }),
               HasSubstr("btree"));
-  EXPECT_THAT(refusal([](auto& o) {
-                o.replication = std::make_shared<MemoryLog>()->Connect();
-              }),
-              HasSubstr("empty with a replication plug-in"));
   EXPECT_THAT(refusal([](auto& o) { o.archive.url = "s3://bucket/prefix"; }),
               HasSubstr("GetS3Driver"));
   EXPECT_THAT(refusal([](auto& o) { o.archive.interval = 2h; }),

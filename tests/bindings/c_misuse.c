@@ -212,6 +212,11 @@ static void invalid_options(strata_db* db) {
     EXPECT(db == NULL);
   }
   EXPECT(access(test_path("other"), F_OK) != 0);
+  // A URL without the option's name is not quoted.
+  const char* const url[] = {"postgres://app:hunter2@db?sslmode=require", NULL};
+  const strata_error* error = strata_open(test_path("other"), url, &db);
+  EXPECT(error != NULL && strstr(error->text, "hunter2") == NULL);
+  strata_free(error);
   INVALID(strata_open(NULL, NULL, &db));
   INVALID(strata_open(test_path("other"), NULL, NULL));
   INVALID(strata_connect(NULL, NULL, &db));

@@ -1,14 +1,16 @@
-"""The Python interface. The tests of AnyStore run on an embedded store, a member and two servers."""
+"""The Python interface. The tests of AnyStore run on an embedded store, a member, two servers and PostgreSQL."""
 import collections.abc
 import concurrent.futures
 import copy
 import gc
 import pickle
 import time
+import uuid
 
 import stores  # sets sys.path
 
 import certificates
+import postgres
 import server
 import strata
 from strata import Compare, Delete, Put, Range, Txn
@@ -315,6 +317,17 @@ class MemberPortTest(AnyStore, stores.Case):
         url = stores.new_url()
         self.enterContext(strata.member(self.folder / "db", client_url=url))
         return strata.connect(url, call_timeout=stores.PATIENCE)
+
+
+class PostgresTest(AnyStore, stores.Case):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.database = cls.enterClassContext(postgres.Postgres())
+
+    def new_db(self):
+        return strata.open(self.folder / "db", replication=f"postgres://postgres@127.0.0.1:{self.database.port}",
+                           replication_name=f"log_{uuid.uuid4().hex}", replication_timeout=stores.PATIENCE)
 
 
 class OpenTest(stores.Case):

@@ -6,7 +6,7 @@
   one of the few tools a newcomer needs before there is anything of ours.
 - A `c`, `cpp` or `python` block stands, but for its indentation, in a file of docs/examples,
   which is compiled and run.
-- A `console` block is run by readme_test, or by manual_test of tests/operate.
+- A `console` block is run by readme_test, or by manual_test of tests/operate or tests/postgres.
 """
 import re
 import shlex

@@ -51,6 +51,7 @@ FOLDERS = {
                "server/history", "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/replication/shared", "server/replication/standby",
+               "server/replication/seed",
                "server/members", "server/node", "server/rejoin"],
     "archive": ["archive/store/s3", "archive/store", "archive/format", "archive/restore", "archive/writer",
                 "archive/standby", "archive"],
@@ -67,7 +68,7 @@ FOLDERS = {
     "cmd/proxy": ["cmd/proxy/cluster", "cmd/proxy/watch", "cmd/proxy"],
     "cmd": ["cmd/text",
             "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live", "cmd/utl/reading",
-            "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
+            "cmd/utl/replication", "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
             "cmd/ctl/concurrency", "cmd/ctl/cluster", "cmd/ctl/access",
             "cmd/ctl/tools", "cmd/ctl/undo", "cmd"],
 }

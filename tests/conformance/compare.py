@@ -218,9 +218,9 @@ def snapshot_sum(response):
 class Side(threading.Thread):
     """One server on a fresh directory, and what the calls of a script got there."""
 
-    def __init__(self, binary, client, calls, level):
+    def __init__(self, binary, client, calls, level, make_server=Server):
         super().__init__()
-        self.server = Server(binary, level=level)
+        self.server = make_server(binary, level=level)
         self.client, self.calls = client, calls
         self.transcripts, self.error = [], None
 
@@ -236,9 +236,9 @@ def diff(expected, got):
     return "\n".join(difflib.unified_diff(expected.splitlines(), got.splitlines(), "etcd", "subject", lineterm="", n=3))
 
 
-def compare(calls, etcd, etcd_client, subject, subject_client, level="3.4"):
+def compare(calls, etcd, etcd_client, subject, subject_client, level="3.4", make_subject=Server):
     """The mismatches between the two servers, and etcd's transcripts. `level` is that of a subject of ours."""
-    sides = [Side(etcd, etcd_client, calls, level), Side(subject, subject_client, calls, level)]
+    sides = [Side(etcd, etcd_client, calls, level), Side(subject, subject_client, calls, level, make_subject)]
     for side in sides:
         side.start()
     for side in sides:

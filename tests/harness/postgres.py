@@ -74,9 +74,10 @@ class Postgres:
         """A libpq connection string. Later settings override earlier ones, so callers can append."""
         return f"host=127.0.0.1 port={port or self.port} user=postgres dbname=postgres sslmode=disable"
 
-    def sql(self, text: str) -> str:
+    def sql(self, text: str, database: str = "postgres") -> str:
         """Runs statements as the superuser, and returns the rows, with | between columns."""
-        return _run([str(BIN / "psql"), "-XAtq", "-v", "ON_ERROR_STOP=1", "-c", text, self.conninfo()])
+        return _run([str(BIN / "psql"), "-XAtq", "-v", "ON_ERROR_STOP=1", "-c", text,
+                     f"{self.conninfo()} dbname={database}"])
 
     def log(self) -> str:
         return (self.root / "log").read_text(errors="replace")

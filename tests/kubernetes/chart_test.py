@@ -25,6 +25,7 @@ RELEASED = HERE / "testdata/released-chart.tgz"  # `helm package` of d6c9c407
 SNAPSHOT = {"snapshot": {"volumeClaim": "old", "path": "a b/etcd.db"}}
 RECOVERY = {"recovery": {"member": "strata-1", "id": 20260301}, "repair": "always"}
 NO_TLS = {"tls": {"source": "none"}}
+POSTGRES = {"postgres": {"url": "postgres://u@a:1,b:2/$(POD_NAME)", "passwordSecret": "p", "caSecret": "ca"}}
 
 
 def helm(*arguments: str | pathlib.Path, values: dict) -> "subprocess.CompletedProcess[str]":
@@ -42,7 +43,7 @@ class ChartTest(unittest.TestCase):
         return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(done.stdout) if one}
 
     def test_lint(self) -> None:
-        for values in ({}, NO_TLS, EVERYTHING, ARCHIVE, {**NO_TLS, **SNAPSHOT, "repair": "always"}):
+        for values in ({}, NO_TLS, EVERYTHING, ARCHIVE, POSTGRES, {**NO_TLS, **SNAPSHOT, "repair": "always"}):
             done = helm("lint", "--strict", CHART, values=values)
             self.assertEqual(0, done.returncode, done.stdout + done.stderr)
 
@@ -70,6 +71,34 @@ class ChartTest(unittest.TestCase):
                 self.assertNotEqual(0, done.returncode)
                 self.assertIn(message, done.stderr)
         self.assertIn("choose another release name", helm("template", "a.b", CHART, values=NO_TLS).stderr)
+
+    def test_values_that_contradict_postgresql_are_named(self) -> None:
+        for values, message in (({"postgres": {"url": "postgres://u:hunter2@db"}}, "must not contain a password"),
+                                ({"postgres": {"url": "postgres://db?password=hunter2"}}, "must not contain"),
+                                ({"postgres": {"url": "host=db password=hunter2"}}, "must start with postgres://"),
+                                ({"postgres": {"url": "postgres://db", "urlSecret": "a"}}, "not both"),
+                                ({"postgres": {"passwordSecret": "a"}}, "needs postgres.url or"),
+                                ({"postgres": {"urlSecret": "a", "name": "A-b"}}, "/postgres/name"),
+                                ({"extraArgs": ["--replication-url=postgres://u:hunter2@db"]}, "set postgres.url"),
+                                ({"extraArgs": ["--auto-rejoin"]}, "--auto-rejoin does not apply"),
+                                ({"persistence": {"size": "1Gi"}}, "persistence.size does not apply"),
+                                ({"persistence": {"storageClass": "a"}}, "persistence.storageClass does not apply"),
+                                ({"archive": {"bootstrap": "restore"}}, "archive.bootstrap=restore does not apply"),
+                                (RECOVERY, "recovery.member does not apply"), (SNAPSHOT, "snapshot does not apply"),
+                                (ARCHIVE, "archive.restore does not apply")):
+            with self.subTest(values):
+                done = helm("template", "strata", CHART, values={**NO_TLS, **POSTGRES, **values})
+                self.assertNotEqual(0, done.returncode)
+                self.assertIn(message, done.stderr)
+                self.assertNotIn("hunter2", done.stderr)
+
+    def test_postgresql_needs_no_volume_and_no_peers(self) -> None:
+        objects = self.render({**EVERYTHING, **POSTGRES, "monitoring": {}, "networkPolicy": {"enabled": True},
+                               "replicas": 2})
+        self.assertNotRegex(json.dumps(objects), "(?i)2380|--peer-|volumeclaim|prune")
+        self.assertLessEqual({"Job/strata-auth", "PodDisruptionBudget/strata"}, objects.keys())
+        self.assertIn("--replication-url=postgres://u@a:1,b:2/$$(POD_NAME)", self.member_flags(POSTGRES))
+        self.assertEqual(self.render(NO_TLS), self.render({**NO_TLS, "postgres": None}))  # an older chart's values
 
     def test_values_stay_text(self) -> None:
         text = "a: b\n---\n\"{{ .Release.Name }}\" # $(POD_NAME) $$ \\"

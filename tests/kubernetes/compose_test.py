@@ -1,6 +1,6 @@
 """The Compose file, as `docker compose config` reads it, run from the image without a container engine.
 
-compose_test.py packaging/image STATIC_PROGRAM...
+compose_test.py packaging/image PROGRAM...
 """
 import json
 import os

@@ -27,10 +27,10 @@ CONTROLLERS = "statefulset,job,disruption,garbagecollector,serviceaccount,pvc-pr
 
 
 class ControlPlane:
-    """Its namespace enforces the restricted Pod Security level."""
+    """Its namespace enforces the restricted Pod Security level. With `endpoints` it starts no stratad."""
 
     def __init__(self, folder: pathlib.Path, stratad: pathlib.Path, controllers: str = CONTROLLERS,
-                 stratad_flags: Sequence[str] = ()) -> None:
+                 stratad_flags: Sequence[str] = (), endpoints: Sequence[str] = ()) -> None:
         self.folder = folder
         authority = certificates.Authority(folder / "authority")
         pair = authority.issue("server", hosts=["127.0.0.1", HOST])
@@ -49,8 +49,10 @@ class ControlPlane:
         self.environment = {"HOME": str(folder), "KUBECONFIG": str(config),
                             "PATH": f"{conda.BIN}:{stratad.parent}:{os.defpath}"}
         self.processes: list[subprocess.Popen[bytes]] = []
-        self.start(stratad, f"--data-dir={folder}/data", "--unsafe-no-fsync", *stratad_flags)
-        self.start(conda.BIN / "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--secure-port={PORT}",
+        if not endpoints:
+            self.start(stratad, f"--data-dir={folder}/data", "--unsafe-no-fsync", *stratad_flags)
+            endpoints = ["http://127.0.0.1:2379"]
+        self.start(conda.BIN / "kube-apiserver", f"--etcd-servers={','.join(endpoints)}", f"--secure-port={PORT}",
                    "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
                    f"--tls-cert-file={pair.cert}", f"--tls-private-key-file={pair.key}",
                    f"--token-auth-file={folder}/tokens.csv", "--service-cluster-ip-range=10.93.0.0/24",

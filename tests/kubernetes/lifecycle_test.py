@@ -1,6 +1,6 @@
 """The commands of docs/kubernetes.md, on a real API server with real controllers, under a writer.
 
-lifecycle_test.py packaging/image STATIC_PROGRAM...
+lifecycle_test.py packaging/image PROGRAM...
 """
 import os
 import pathlib
@@ -55,7 +55,7 @@ class Writer(threading.Thread):
 @conda.needed
 @s3_server.needed
 class LifecycleTest(manual.ManualTest):
-    unread = manual.SECTIONS - manual.RECOVERY_SECTIONS
+    unread = manual.SECTIONS - manual.RECOVERY_SECTIONS - manual.POSTGRES_SECTIONS
 
     def check_members(self, count: int) -> dict[str, int]:
         """Exactly the first `count` pods are voters, and each has every acknowledged write. Returns their ids."""

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/kubernetes.md, for a test whose arguments are: packaging/image STATIC_PROGRAM...
+"""Runs the commands of docs/kubernetes.md, for a test whose arguments are: packaging/image PROGRAM...
 
 There is no kubelet: node.py runs the pods, and this module carries out `kubectl exec`.
 """
@@ -22,10 +22,11 @@ TOOL, *PROGRAMS = (pathlib.Path(name).absolute() for name in sys.argv[1:])
 TOP = pathlib.Path(os.path.abspath(__file__)).parents[2]
 PAGE = (TOP / "docs/kubernetes.md").read_text()
 CHART = "packaging/helm/strata"
-# The headings that have commands. Those that recovery_test.py does not follow, lifecycle_test.py must.
+# The headings that have commands. Those that no other test follows, lifecycle_test.py must.
 SECTIONS = set(re.findall(r"^#+ (.*)\n(?:(?!#).*\n)*?```console", PAGE, re.MULTILINE))
 RECOVERY_SECTIONS = {"When every pod is down", "A lost quorum", "Start from a copied volume", "All volumes lost",
                      "Start from a snapshot"}
+POSTGRES_SECTIONS = {"PostgreSQL", "Replace the copies"}
 
 
 class ManualTest(unittest.TestCase):

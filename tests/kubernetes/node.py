@@ -162,10 +162,10 @@ class Node(threading.Thread):
         self.closed = threading.Event()
         self.expose(HOST, PORT)
 
-    def expose(self, name: str, port: int) -> None:
-        """Lets pods reach a server of the test at port 443 of this name."""
+    def expose(self, name: str, port: int, as_port: int = 443) -> None:
+        """Lets pods reach a server of the test at `as_port` of this name."""
         host = self.network.add_host()
-        relay.start(host, 443, port)
+        relay.start(host, as_port, port)
         self.other_names.append((host.address, name))
 
     def run(self) -> None:

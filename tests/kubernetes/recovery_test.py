@@ -1,6 +1,6 @@
 """The bad days of docs/kubernetes.md, and an upgrade from the released chart, on a real API server.
 
-recovery_test.py packaging/image STATIC_PROGRAM...
+recovery_test.py packaging/image PROGRAM...
 """
 import json
 import os

@@ -11,6 +11,8 @@ happens there:
     <!-- test: failover -->  the leader is killed and restarted; strata.log is its successor's log
     <!-- test: archived -->  the members restart with the archive /backup/archive, and fill it
     <!-- test: s3 -->        s3.example serves my-bucket; without MinIO the block is skipped
+    <!-- test: postgres -->  db.example:5432 runs PostgreSQL
+    <!-- test: kine -->      it gets the database kubernetes, with kine's table
 """
 import os
 import pathlib
@@ -28,6 +30,8 @@ sys.path[:0] = [str(HERE.parent / "harness"), str(HERE.parent / "checks")]
 import cluster
 import console
 import docs_check
+import kine
+import postgres
 import private_network
 import s3_server
 import server
@@ -58,6 +62,7 @@ class World:
         self.root = server.scratch("strata-manual-")
         self.running: dict[str, subprocess.Popen[bytes]] = {}  # by name
         self.s3: s3_server.S3Server | None = None
+        self.database: postgres.Postgres | None = None
         # The loopback address comes first, because the others are replaced by it.
         self.places = {LOCAL: f"127.0.0.1:{server.free_port()}", "/var/lib/strata": f"{self.root}/data",
                        "/backup": f"{self.root}/backup", "/etc/strata": f"{self.root}/etc"}
@@ -133,6 +138,11 @@ class World:
             self.archive()
         elif what == "s3":
             self.serve_s3()
+        elif what == "postgres":
+            self.database = postgres.Postgres().__enter__()
+            self.places["db.example:5432"] = f"127.0.0.1:{self.database.port}"
+        elif what == "kine":
+            self.fill_kine()
         for name in names:
             self.end(name, signal.SIGKILL if what == "lost" else signal.SIGTERM)
             if what == "lost":
@@ -152,6 +162,14 @@ class World:
         self.places.update({"https://s3.example:9000": self.s3.endpoint, "eu-west-1": s3_server.REGION})
         shutil.copy(self.s3.credentials_file, self.root / "etc/s3-credentials")
         shutil.copy(self.s3.authority.cert, self.root / "etc/s3-ca.crt")
+
+    def fill_kine(self) -> None:
+        database = self.database
+        assert database
+        database.sql("CREATE DATABASE kubernetes OWNER strata")
+        table = kine.KineTable(lambda text: database.sql("SET ROLE strata; " + text, "kubernetes"))
+        table.put("/registry/pods/default/web", b"pod")
+        table.put("/registry/events/default/web.1", b"event", 3660)
 
     def leader(self) -> str:
         """The member that won the latest election, according to the logs."""
@@ -180,6 +198,8 @@ class World:
             self.end(name, signal.SIGKILL)
         if self.s3:
             self.s3.close()
+        if self.database:
+            self.database.close()
         shutil.rmtree(self.root, ignore_errors=True)
 
 

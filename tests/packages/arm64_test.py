@@ -1,6 +1,8 @@
 """The arm64 programs under qemu-user, next to those for amd64. `make test-arm64` runs it.
 
 arm64_test.py packaging/dist packaging/image AMD64_PROGRAM... ARM64_PROGRAM...
+
+Each architecture has its static programs, which are in a folder named static, and the others.
 """
 import contextlib
 import hashlib
@@ -19,9 +21,12 @@ from collections.abc import Iterator
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE.parent / "harness")]
 
+import postgres
 import private_network
 
-DIST, IMAGE, *PROGRAMS = (pathlib.Path(name).absolute() for name in sys.argv[1:])
+DIST, IMAGE, *GIVEN = (pathlib.Path(name).absolute() for name in sys.argv[1:])
+PROGRAMS = [path for path in GIVEN if path.parent.name == "static"]
+IMAGE_PROGRAMS = [path for path in GIVEN if path not in PROGRAMS]
 START_SECONDS_MAX = 240
 
 
@@ -108,7 +113,7 @@ class Arm64Test(unittest.TestCase):
 
     def test_the_packages_have_each_architecture(self) -> None:
         run(DIST, self.folder, *PROGRAMS)
-        run(IMAGE, self.folder, *PROGRAMS)
+        run(IMAGE, self.folder, *IMAGE_PROGRAMS)
         expected = {name: (machine.folder / "stratad").read_bytes()
                     for name, machine in (("amd64", AMD64), ("arm64", ARM64))}
         for name, program in expected.items():
@@ -129,8 +134,20 @@ class Arm64Test(unittest.TestCase):
             name = descriptor["platform"]["architecture"]
             self.assertEqual(name, json.load(blob(manifest["config"]))["architecture"])
             with tarfile.open(fileobj=blob(*manifest["layers"])) as layer:
-                found[name] = layer.extractfile("usr/local/bin/stratad").read()
-        self.assertTrue(expected == found)
+                layer.extractall(self.folder / name)
+            found[name] = (self.folder / name / "usr/local/bin/stratad").read_bytes()
+        self.assertTrue(found == {"amd64": (IMAGE_PROGRAMS[0].parent / "stratad").read_bytes(),
+                                  "arm64": (IMAGE_PROGRAMS[-1].parent / "stratad").read_bytes()})
+        self.check_postgresql(self.folder / "arm64")
+
+    def check_postgresql(self, root: pathlib.Path) -> None:
+        """The image's server reaches it over TLS, with the image's libraries."""
+        machine = Machine(root / "usr/local/bin", "qemu-aarch64", "-L", str(root))
+        with postgres.Postgres() as database:
+            database.enable_tls()
+            url = f"postgres://postgres@127.0.0.1:{database.port}?sslmode=require"
+            with machine.serving(self.folder / "data", f"--replication-url={url}"):
+                self.assertEqual("OK\n", machine.control("put", "key", "value"))
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@ ROOT = pathlib.Path(os.path.abspath(__file__)).parents[2]
 sys.path[:0] = [str(ROOT / "tests/harness"), str(ROOT / "tests/checks")]
 
 import docs_check
+import postgres
 import server
 
 LIBRARY, STRATAD = (os.path.abspath(name) for name in sys.argv[1:])
@@ -58,6 +59,19 @@ class BindingsTest(unittest.TestCase):
         self.assertEqual(C_OUTPUT, self.run_here("./a.out", "data", LD_LIBRARY_PATH=f"{self.prefix}/lib"))
         self.assertEqual(["libstrata-c.so.1", "libc.so.6"],
                          re.findall(r"NEEDED +(\S+)", self.run_here("objdump", "-p", "a.out")))
+
+    def test_c_on_postgresql(self):
+        self.install_for_c()
+        self.assertNotIn("libpq", self.run_here("ldd", self.prefix / "lib/libstrata-c.so.1"))
+        self.assertNotIn(" PQ", self.run_here("nm", "--dynamic", self.prefix / "lib/libstrata-c.so.1"))
+        shutil.copy(ROOT / "docs/examples/postgres.c", self.folder / "program.c")
+        self.run_here("sh", "-c", shown("cc ") + " -Wall -Wextra -Wpedantic -Werror",
+                      PKG_CONFIG_PATH=f"{self.prefix}/lib/pkgconfig")
+        with postgres.Postgres() as database:
+            option = f"replication=postgres://postgres@127.0.0.1:{database.port}"
+            self.assertEqual(["revision 2\n", "revision 3\n"],
+                             [self.run_here("./a.out", name, option, LD_LIBRARY_PATH=f"{self.prefix}/lib")
+                              for name in ("first", "second")])
 
     def test_c_with_cmake(self):
         self.install_for_c()

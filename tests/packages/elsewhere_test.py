@@ -1,6 +1,6 @@
-"""The tarball and the image, run where there is nothing else: no library, no shell.
+"""The tarball and the image, run where there is nothing else, not even a shell.
 
-elsewhere_test.py packaging/dist packaging/image STATIC_PROGRAM...
+elsewhere_test.py packaging/dist packaging/image STATIC_PROGRAM... PROGRAM...
 
 It runs in namespaces of its own: a network of 127.0.0.1 alone, so that ports are those
 of the manuals, and mounts that nobody else sees.
@@ -21,9 +21,11 @@ HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE.parent / "harness")]
 
 import certificates
+import postgres
 from dns import A, DnsServer
 
-DIST, IMAGE, *PROGRAMS = (pathlib.Path(name).absolute() for name in sys.argv[1:])
+DIST, IMAGE, *GIVEN = (pathlib.Path(name).absolute() for name in sys.argv[1:])
+STATIC_PROGRAMS, PROGRAMS = GIVEN[:len(GIVEN) // 2], GIVEN[len(GIVEN) // 2:]
 NAMESPACES = ["unshare", "--user", "--map-root-user", "--mount", "--net", "--pid", "--fork", "--kill-child",
               "--mount-proc"]
 # No user of any system.
@@ -105,7 +107,7 @@ class ElsewhereTest(unittest.TestCase):
         """What the tool makes; made twice, it is the same."""
         found = []
         for name in ("first", "second"):
-            run(tool, self.folder / name, *PROGRAMS)
+            run(tool, self.folder / name, *(STATIC_PROGRAMS if tool == DIST else PROGRAMS))
             found += (self.folder / name).glob(f"*{ending}")
         first, second = found
         self.assertEqual(first.read_bytes(), second.read_bytes())
@@ -139,6 +141,8 @@ class ElsewhereTest(unittest.TestCase):
             self.assertEqual("OK\n", box.run("/bin/stratactl", "--endpoints=http://here:2379", "put", "a", "b"))
             self.assertEqual("a\nb\n", box.run("/bin/stratactl", "--endpoints=http://there.test:2379", "get", "a"))
         self.assertRegex(box.run("/bin/stratautl", "db", "check", "--data-dir=/data/member"), r"faults: +0\n")
+        with self.assertRaisesRegex(AssertionError, "status 1: (?s:.*)statically linked.*container image"):
+            box.run("/bin/stratad", "--data-dir=/data/copy", "--replication-url=postgres://app@here/app")
 
     def unpack(self, archive: pathlib.Path, name: str) -> pathlib.Path:
         """The bundle that a container runtime would get."""
@@ -153,9 +157,30 @@ class ElsewhereTest(unittest.TestCase):
         version = image.name.split("-")[1]
         root = self.unpack(image, f"localhost/strata:{version}") / "rootfs"
         for path in root.rglob("*"):
-            self.assertEqual(0o644 if path.suffix in (".crt", ".pem") else 0o755, path.stat().st_mode & 0o777, path)
+            runs = path.is_dir() or path.parent.name == "bin" or ".so." in path.name
+            self.assertEqual(0o755 if runs else 0o644, path.stat().st_mode & 0o777, path)
+        for name in ("strata/LICENSE", "libpq5/copyright", "libc6/copyright"):
+            self.assertTrue((root / "usr/share/doc" / name).stat().st_size > 0, name)
         self.assertGreater((root / CA_FILE).read_text().count("BEGIN CERTIFICATE"), 100)
+        self.check_postgresql(shutil.copytree(root, self.folder / "copy", symlinks=True))
         self.check_kubeadm(root)
+
+    def check_postgresql(self, root: pathlib.Path) -> None:
+        """With a password, and TLS that verifies the host's name. The second server has none of the first's files."""
+        database = self.enterContext(postgres.Postgres())
+        database.enable_tls()
+        database.sql("CREATE ROLE app LOGIN PASSWORD 'secret'")
+        database.sql("CREATE DATABASE app OWNER app")
+        shutil.copy(database.data / "server.crt", root / "ca.crt")
+        (root / "etc/hosts").write_text("127.0.0.1 localhost\n", encoding="utf-8")
+        box = Box(root, ["PGPASSWORD=secret"])
+        box.mount(self.data("copies"), "/data")
+        box.seal()
+        url = f"postgres://app@localhost:{database.port}/app?sslmode=verify-full&sslrootcert=/ca.crt"
+        for name, command, output in (("first", ["put", "a", "b"], "OK\n"), ("second", ["get", "a"], "a\nb\n")):
+            with box.serving("stratad", f"--data-dir=/data/{name}", f"--replication-url={url}",
+                             ready="http://127.0.0.1:2379/readyz"):
+                self.assertEqual(output, box.run("stratactl", *command))
 
     def test_etcd_tags_set_the_level(self) -> None:
         run("env", "ETCD_TAGS=3.6.4-0", IMAGE, self.folder, *PROGRAMS)

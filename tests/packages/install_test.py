@@ -177,6 +177,8 @@ class DebTest(unittest.TestCase):
                              {path.name for path in pathlib.Path(folder).iterdir()})
             listed = "".join(run("dpkg-deb", "--contents", path) for path in pathlib.Path(folder).iterdir())
             self.assertIn("/usr/lib/libstrata-c.so -> libstrata-c.so.1\n", listed)
+            self.assertEqual(["strata-server"], [name for name in names if "libpq5" in run(
+                "dpkg-deb", "--field", f"{folder}/{name}_{version}_amd64.deb", "Depends")])
             self.check_python_package(pathlib.Path(folder), version)
             for program in PROGRAMS:
                 self.assertRegex(listed, rf"/usr/bin/{program.name}\n")

@@ -49,6 +49,11 @@ def open(path: Path = "", *,
          read_only: bool | None = None,
          shared: bool | None = None,
          shared_timeout: float | None = None,
+         replication: str | None = None,
+         replication_name: str | None = None,
+         replication_timeout: float | None = None,
+         replication_snapshot_bytes: int | None = None,
+         local_reads: bool | None = None,
          durability: Literal["each_write", "interval", "none"] | None = None,
          sync_interval: float | None = None,
          lock_timeout: float | None = None,
@@ -69,14 +74,18 @@ def open(path: Path = "", *,
          archive_s3_sse: Literal["AES256", "aws:kms", "aws:kms:dsse"] | None = None,
          archive_s3_sse_kms_key_id: str | None = None,
          archive_retention: float | str | None = None) -> Db:
-    """Opens the store in the directory `path`, which in_memory=True does not need. None is an option's default."""
+    """Opens the store in the directory `path`, which in_memory=True does not need. None is an option's default.
+
+    With replication="postgres://...", the store is shared through that database, and `path` is a local copy.
+    """
     options = dict(locals())
     del options["path"]
     directory = c_string(path, "path")
-    if directory and not os.path.isabs(directory):
+    # The library refuses a database's URL in place of a path.
+    if directory and not directory.startswith((b"/", b"postgres://", b"postgresql://")):
         # The store opens files later too, perhaps after the program has changed its working directory.
         directory = os.path.join(os.getcwdb(), directory)
-    return Db(_new_handle(lib.strata_open, directory, options), directly)
+    return Db(_new_handle(lib.strata_open, directory, options), directly if replication is None else interruptibly)
 
 
 def member(path: Path, *,

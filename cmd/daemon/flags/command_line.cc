@@ -10,6 +10,7 @@
 #include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/daemon/flags/ignored_flags.h"
 #include "cmd/daemon/flags/log_flags.h"
+#include "cmd/daemon/flags/secrets.h"
 #include "cmd/daemon/flags/sources.h"
 #include "strata/version.h"
 
@@ -107,6 +108,7 @@ Flags::Flags(StratadOptions* options) {
   AddGrpcFlags(&options->grpc, &set);
   AddBackendFlags(options, &set);
   AddClusteringFlags(options, &set);
+  AddReplicationFlags(options, &set);
   AddSecurityFlags(options, &set);
   AddHttpFlags(options, &set);
   AddLeaseFlags(options, &set);
@@ -219,7 +221,7 @@ CommandLine ParseCommandLine(const std::vector<std::string>& arguments,
     options->warnings.push_back(
         "check-config is ignored except on the command line");
   }
-  options->command_line = arguments;
+  options->command_line = WithoutSecrets(arguments);
   if (const auto socket = env.find("NOTIFY_SOCKET"); socket != env.end()) {
     options->notify_socket = socket->second;
   }

@@ -25,6 +25,9 @@ struct StratadOptions : member::ServerOptions {
   std::vector<std::string> listen_peer_urls;
   std::string compaction_mode = "periodic";
   std::string compaction_retention = "0";
+  // A libpq connection string, which may contain a password; empty: none.
+  std::string replication_url = {};
+  std::string replication_name = "strata";
   std::string notify_socket = {};  // systemd's NOTIFY_SOCKET
   // Logged once the logger is open.
   std::vector<std::string> warnings;

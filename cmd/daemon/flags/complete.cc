@@ -10,6 +10,7 @@
 
 #include "base/strings.h"
 #include "base/text.h"
+#include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/daemon/flags/tls_flags.h"
 #include "cmd/daemon/flags/values.h"
 
@@ -190,6 +191,7 @@ Status CompleteOptions(const line::Flags& flags, StratadOptions* options) {
   if (options->standby.url.empty() && !options->standby.timeline.empty()) {
     return InvalidArgumentError("--standby-timeline requires --standby-of");
   }
+  RETURN_IF_ERROR(CompleteReplication(flags, options));
   RETURN_IF_ERROR(CompleteClientTls(options));
   RETURN_IF_ERROR(CompleteCluster(flags, options));
   return Status::Ok();

@@ -18,6 +18,11 @@ void AddStandbyFlags(member::StandbyOptions* standby, line::Flags* flags);
 // recovery_flags.cc
 void AddRecoveryFlags(member::ServerOptions* options, line::Flags* flags);
 
+// replication_flags.cc. CompleteReplication runs once all flags are set, and
+// refuses those that do not apply with --replication-url.
+void AddReplicationFlags(StratadOptions* options, line::Flags* flags);
+Status CompleteReplication(const line::Flags& flags, StratadOptions* options);
+
 // backend_flags.cc
 void AddBackendFlags(StratadOptions* options, line::Flags* flags);
 

@@ -46,7 +46,9 @@ void AddMemberFlags(StratadOptions* options, line::Flags* flags) {
       "wal-dir", &node->wal_dir,
       "Path of the write-ahead log (WAL) directory, if not inside --data-dir.");
   flags->Add("snapshot-count", &node->snapshot_count,
-             "Log entries between raft snapshots (0: the default).");
+             "Log entries between raft snapshots (0: the default). With "
+             "--replication-url, between snapshots in the database; the "
+             "default is then 200000.");
   flags->AddSize(
       "snapshot-bytes", &node->snapshot_bytes,
       "Strata only: maximum log bytes between raft snapshots (0: no limit).");

@@ -67,7 +67,7 @@ const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 async function poll(own) {
   const found = await api.get('members');
   found.members.sort((a, b) => !a.name - !b.name || a.name.localeCompare(b.name, 'en', {numeric: true}));
-  const asked = found.members.map(({id}) => readStatus(id));
+  const asked = found.members.filter((member) => !member.no_peer_port).map(({id}) => readStatus(id));
   const late = await Promise.race([Promise.all(asked).then(() => false), pause(TOGETHER_MS).then(() => true)]);
   if (run !== own) return;
   view = found;

@@ -14,6 +14,7 @@ export function healthOf(member, view) {
   const {status} = member;
   if (member.waiting) return 'waiting';
   if (member.silent) return member.name ? 'unreachable' : 'not started';
+  if (member.no_peer_port) return 'running';
   if (!status) return '';
   if (status.damaged) return 'damaged';
   if (status.disk_full) return 'disk full';
@@ -53,7 +54,8 @@ function address(url) {
 function cells(member, view) {
   const health = healthOf(member, view);
   const lag = lagOf(member, view);
-  const tone = {healthy: 'good', responds: 'good', restoring: 'busy', rejoining: 'busy', '': ''}[health] ?? 'bad';
+  const tone = {healthy: 'good', responds: 'good', running: 'good', restoring: 'busy', rejoining: 'busy',
+                '': ''}[health] ?? 'bad';
   return [
     [member.name || '(no name yet)', member.id === view.self && h('small', {}, 'this member'),
      h('div', {class: 'id muted'}, member.id)],

@@ -82,6 +82,9 @@ export function problems(view) {
     const [text, todo] = ALARMS[type] || [`Alarm ${type}.`, ''];
     return {text: `${text} (${nameOf(member)})`, todo};
   });
+  if (view.trouble) {
+    return [{text: 'This instance cannot use its replication log.', todo: view.trouble}, ...found];
+  }
   for (const member of view.members) {
     const [text, todo] = HEALTH[healthOf(member, view)] || [];
     if (text) found.push({text: `${member.name || member.id} ${text}`, todo});

@@ -1,7 +1,7 @@
 # The manual is docs/kubernetes.md in Strata's repository.
 
 # The number of members. Change it with `helm upgrade`, never with `kubectl scale`.
-# One or two members cannot replace a lost volume.
+# One or two members cannot replace a lost volume. With `postgres`, one is enough.
 replicas: 3
 
 image:
@@ -42,6 +42,22 @@ auth:
   # and cannot log in to the console.
   passwordSecret: ""
 
+# Keeps the data in PostgreSQL instead of on volumes. A release cannot change to or from it.
+postgres:
+  # Set one of these: postgres://USER@HOST/DATABASE without a password, or a Secret with the URL,
+  # which may have one, in the key urlKey.
+  url: ""
+  urlSecret: ""
+  urlKey: url
+  # A Secret with the password in the key `password`.
+  passwordSecret: ""
+  # A Secret with the database's CA in `ca.crt`. It makes sslmode=verify-full the default.
+  caSecret: ""
+  # The prefix of the tables. Releases with the same database and name serve the same data.
+  # Empty: strata.
+  name: ""
+
+# Not with `postgres`.
 persistence:
   # These two cannot change after installation. An empty class is the cluster's default.
   size: 8Gi

@@ -115,7 +115,8 @@ void Appender::RefuseFirst(const Status& why) {
   queue_.pop_front();
   Release(*proposal);
   Bump(&context_->deps.counters->proposals_failed);
-  proposal->reply(why.WithContext("the write was not applied"));
+  proposal->reply(
+      context_->ForCaller(why).WithContext("the write was not applied"));
 }
 
 void Appender::GiveUp(std::map<uint64_t, Write>::iterator write,

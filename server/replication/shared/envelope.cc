@@ -27,6 +27,7 @@ std::string EncodeEnvelope(const Envelope& header, std::string_view payload) {
   AppendVarint64(&bytes, header.sequence);
   AppendVarint64(&bytes, static_cast<uint64_t>(header.lease.value()));
   AppendVarint64(&bytes, header.basis.value());
+  bytes += header.announcement;
   bytes += payload;
   StoreLittle32(bytes.data(),
                 crc32c::Value(std::string_view(bytes).substr(kChecksumBytes)));
@@ -65,6 +66,7 @@ StatusOr<Envelope> DecodeEnvelope(const Replication::Entry& entry,
   }
   header.lease = LeaseId(static_cast<int64_t>(lease));
   header.basis = LogIndex(basis);
+  if (header.kind == Envelope::Kind::kProbe) header.announcement = bytes;
   *payload = bytes;
   return header;
 }

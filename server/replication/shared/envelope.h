@@ -37,6 +37,7 @@ struct Envelope {
   uint64_t sequence = 0;  // 1, 2, 3... for each writer
   LeaseId lease = {};
   LogIndex basis = {};
+  std::string announcement = {};  // the payload of a kProbe; see Roster
 };
 
 std::string EncodeEnvelope(const Envelope& header, std::string_view payload);

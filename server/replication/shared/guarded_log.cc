@@ -63,6 +63,7 @@ Status GuardedLog::Append(std::span<const std::string_view> entries) {
 StatusOr<std::vector<Replication::Entry>> GuardedLog::Read(uint64_t after,
                                                            uint64_t max_bytes,
                                                            Duration wait) {
+  const MutexLock lock(&read_mutex_);
   return Guard("Read", Code::kOutOfRange,
                [&] { return plugin_->Read(after, max_bytes, wait); });
 }

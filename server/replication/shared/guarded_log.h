@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/mutex.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "strata/replication.h"
@@ -16,7 +17,8 @@ namespace strata::server {
 
 // Calls a plug-in. Exceptions become errors, and every error names the method.
 // An error is Unavailable unless its code has a meaning in the contract, or
-// says that trying again will not help. Threads as for Replication.
+// says that trying again will not help. Threads as for Replication, but several
+// may call Read.
 class GuardedLog final : public Replication {
  public:
   // `plugin` outlives this object.
@@ -45,6 +47,7 @@ class GuardedLog final : public Replication {
       -> decltype(call());
 
   Replication* const plugin_;
+  Mutex read_mutex_;            // held during the plug-in's Read
   std::atomic<int> calls_ = 0;  // in progress
   std::atomic<bool> progressed_ = false;
   std::atomic<bool> stalled_ = false;

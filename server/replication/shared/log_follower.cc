@@ -98,13 +98,13 @@ Status LogFollower::Apply(ReadEntry* read) {
       result = std::move(applied);
     });
   }
-  CommittedEntry entry = {.index = index, .term = kSharedTerm};
+  // An observer gets the log's bytes, which are the same on every instance.
+  CommittedEntry entry = {
+      .index = index, .term = kSharedTerm, .entry = &read->entry};
   if (verdict == Verdict::kApply && proposal && proposal->request != nullptr) {
     entry.proposal = proposal.get();
-  } else {
-    if (verdict != Verdict::kApply) read->entry.data.clear();
-    entry.entry = &read->entry;
   }
+  if (verdict != Verdict::kApply) read->entry.data.clear();
   deps.machine->Apply({&entry, 1});
   // A machine that has halted since Admit skips the entry, and an open entry
   // would abort Close. The store of a halted machine flushes nothing more.
@@ -113,6 +113,9 @@ Status LogFollower::Apply(ReadEntry* read) {
   }
   context_->applied = index.value();
   if (verdict == Verdict::kApply) leases_->Applied(read->header);
+  if (verdict == Verdict::kApply && context_->on_applied != nullptr) {
+    context_->on_applied(read->header);
+  }
   if (verdict == Verdict::kStale) {
     result = UnavailableError(SharedEntryName(index) +
                               " was not applied: it repeats an entry, or was "

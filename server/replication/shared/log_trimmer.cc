@@ -27,8 +27,13 @@ void LogTrimmer::Tick() {
   }
   const SharedDeps& deps = context_->deps;
   const engine::BackendSizes sizes = deps.store->Sizes();
+  // Servers announce themselves, so even an idle log gains many small entries.
+  const bool many = deps.options->announce &&
+                    context_->state.index().value() -
+                            context_->state.snapshot_index().value() >=
+                        deps.options->snapshot_count;
   if (context_->state.bytes_since_snapshot() <
-      std::max(deps.options->snapshot_bytes,
+      std::max(many ? 1 : deps.options->snapshot_bytes,
                (sizes.in_use_bytes + sizes.saved_bytes) / kDatabaseShare)) {
     return;
   }

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/etcd_errors.h"
 #include "base/limits.h"
 #include "base/loop.h"
 #include "base/loop/lazy_loop.h"
@@ -33,6 +34,8 @@ struct SharedDeps {
   NodeCounters* counters = nullptr;
   // Gives a request of this instance the permissions of root.
   std::function<void(etcdserverpb::InternalRaftRequest*)> name_root = nullptr;
+  // Says whether this server does what only one should, such as compacting.
+  std::function<void(bool)> set_leader_duties = nullptr;
 };
 
 // The state that the parts of a SharedReplicator have in common. Bound to the
@@ -74,6 +77,15 @@ class SharedContext {
         "timed out waiting for the replication log, which is slow or far "
         "ahead of this instance (DbOptions::replication_timeout)");
   }
+  // What a caller gets for an error of the log. A remote client must not take
+  // the log's login or data for its own, and should try another instance. Any
+  // thread.
+  Status ForCaller(const Status& error) const {
+    if (!deps.options->announce || error.ok() || IsEtcdReason(error.reason())) {
+      return error;
+    }
+    return Status(Code::kUnavailable, error.message(), error.reason());
+  }
   // Whether the store takes entries: it is not damaged, and its disk keeps up.
   bool CanApply() const {
     return deps.machine->HasRoom() &&
@@ -99,6 +111,8 @@ class SharedContext {
   // Counts the times at which clients may have been unable to renew leases.
   uint64_t interruptions = 1;
   bool stopped = false;
+  // If set, is called for each entry that has taken effect.
+  std::function<void(const Envelope&)> on_applied;
 
  private:
   Mutex mutex_;

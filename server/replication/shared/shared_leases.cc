@@ -39,6 +39,7 @@ void SharedLeases::RenewLease(LeaseId id,
                    if (!applied.ok()) return reply(applied);
                    const auto lease = context_->deps.store->leases().Find(id);
                    if (!lease) return reply(errors::LeaseNotFound());
+                   ++renewed_;
                    reply(lease->ttl_seconds);
                  });
 }
@@ -87,6 +88,10 @@ void SharedLeases::Applied(const Envelope& header) {
   if (header.kind == Envelope::Kind::kRestartLeases) return RestartClocks();
   if (header.lease == LeaseId()) return;
   const auto lease = context_->deps.store->leases().Find(header.lease);
+  if (header.kind == Envelope::Kind::kExpire &&
+      header.writer == appender_->writer()) {
+    ++expired_;
+  }
   const MutexLock lock(&mutex_);
   if (!lease) return Forget(header.lease);
   if (header.kind == Envelope::Kind::kRenew || !due_.contains(lease->id)) {

@@ -1,6 +1,7 @@
 #ifndef STRATA_SERVER_REPLICATION_SHARED_SHARED_LEASES_H_
 #define STRATA_SERVER_REPLICATION_SHARED_SHARED_LEASES_H_
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -40,6 +41,8 @@ class SharedLeases final : public LeaseKeeper {
                   std::function<void(StatusOr<int64_t>)> reply) override;
   StatusOr<Duration> LeaseTimeLeft(LeaseId id) const override;
   std::vector<LeaseId> Leases() const override;
+  uint64_t renewed() const override { return renewed_; }
+  uint64_t expired() const override { return expired_; }
 
   // Gives all leases in the store their full time.
   void RestartClocks();
@@ -59,6 +62,8 @@ class SharedLeases final : public LeaseKeeper {
 
   SharedContext* const context_;
   Appender* const appender_;
+  std::atomic<uint64_t> renewed_ = 0;
+  std::atomic<uint64_t> expired_ = 0;
 
   Time polled_at_ = {};
   Time next_probe_ = {};

@@ -50,10 +50,19 @@ SharedReplicator::SharedReplicator(SharedDeps deps, LogState state)
       leases_(&context_, &appender_, RandomId(*context_.deps.world)),
       follower_(&context_, &appender_, &barrier_, &leases_),
       trimmer_(&context_, &appender_),
-      leader_thread_(&context_, "strata-leader") {}
+      leader_thread_(&context_, "strata-leader") {
+  EntryObserver* const observer = context_.deps.world->observer;
+  if (observer != nullptr) observer->OnSharedLog(&ids_);
+  if (context_.deps.options->announce) roster_.emplace(&context_, &appender_);
+}
 
 void SharedReplicator::Start() {
   leases_.RestartClocks();
+  // So that even an idle store's archive has an entry, by which the other
+  // instances recognize it while its first base is still being uploaded.
+  if (context_.deps.world->observer != nullptr) {
+    appender_.Add({.kind = Envelope::Kind::kProbe}, [](const Status&) {});
+  }
   context_.loop->Post([this] { Tick(); });
 }
 
@@ -66,8 +75,11 @@ Status SharedReplicator::CatchUp() {
     const uint64_t before = progress();
     const Time deadline = context_.Deadline();
     const auto read = std::make_shared<std::promise<Status>>();
-    ReadIndex([read](const Status& result) { read->set_value(result); });
+    barrier_.Add([read](const Status& result) { read->set_value(result); });
     status = read->get_future().get();
+    if (roster_ && status.ok()) roster_->AwaitListed();
+    // A server waits for its password to be corrected.
+    if (roster_ && status.code() == Code::kUnauthenticated) break;
     if (status.code() != Code::kUnavailable) return status;
     if (progress() == before || context_.loop->Now() < deadline) break;
   }
@@ -81,13 +93,35 @@ void SharedReplicator::Propose(std::unique_ptr<Proposal> proposal) {
   appender_.Add(header, std::move(proposal));
 }
 
+void SharedReplicator::ReadIndex(std::function<void(const Status&)> done) {
+  if (!roster_) return barrier_.Add(done);
+  barrier_.Add([this, done = std::move(done)](const Status& status) {
+    done(context_.ForCaller(status));
+  });
+}
+
 ReplicatorStatus SharedReplicator::GetStatus() const {
   const LogIndex applied(context_.applied);
-  return {.term = kSharedTerm,
-          .leader = context_.leading ? context_.deps.self : MemberId(),
-          .last_index = applied,
-          .committed = applied,
-          .pending = appender_.pending()};
+  ReplicatorStatus status = {
+      .term = kSharedTerm,
+      .leader = context_.leading ? context_.deps.self : MemberId(),
+      .last_index = applied,
+      .committed = applied,
+      .pending = appender_.pending()};
+  if (roster_) roster_->Describe(&status);
+  return status;
+}
+
+std::vector<snapshot::MemberRecord> SharedReplicator::LiveMembers() const {
+  return roster_ ? roster_->List() : std::vector<snapshot::MemberRecord>();
+}
+
+Status SharedReplicator::CheckReconfigurable() const {
+  return FailedPreconditionError(
+      "this request does not apply to instances that share a replication log: "
+      "they have no raft membership, the log chooses their leader, and its "
+      "etcd level is fixed. To add an instance, start it with the same "
+      "--replication-url; to remove one, stop it");
 }
 
 void SharedReplicator::Tick() {
@@ -100,6 +134,7 @@ void SharedReplicator::Tick() {
   PollLeader();
   leases_.Tick();
   trimmer_.Tick();
+  if (roster_) roster_->Tick();
 }
 
 // An instance that cannot follow the log must not keep others from leading.
@@ -110,12 +145,15 @@ void SharedReplicator::PollLeader() {
     return leases_.Polled(false);
   }
   next_leader_poll_ = now + kLeaderPollInterval;
-  leader_thread_.Run(
-      [log = &context_.log] { return log->IsLeader(); },
-      [this](const StatusOr<bool>& leader) { leases_.Polled(leader); });
+  leader_thread_.Run([log = &context_.log] { return log->IsLeader(); },
+                     [this](const StatusOr<bool>& leader) {
+                       leases_.Polled(leader);
+                       if (roster_) roster_->LeaderPolled();
+                     });
 }
 
 void SharedReplicator::Stop() {
+  if (roster_) roster_->Leave();
   context_.Close();
   std::promise<void> stopped;
   context_.loop->Post([&] {

@@ -3,13 +3,17 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <vector>
 
 #include "base/status.h"
 #include "server/replication/replicator.h"
 #include "server/replication/shared/appender.h"
+#include "server/replication/shared/entry_ids.h"
 #include "server/replication/shared/log_follower.h"
 #include "server/replication/shared/log_trimmer.h"
 #include "server/replication/shared/read_barrier.h"
+#include "server/replication/shared/roster.h"
 #include "server/replication/shared/shared_context.h"
 #include "server/replication/shared/shared_leases.h"
 
@@ -41,9 +45,7 @@ class SharedReplicator final : public Replicator {
     return {.shares_log = true, .elects_leader = true};
   }
   void Propose(std::unique_ptr<Proposal> proposal) override;
-  void ReadIndex(std::function<void(const Status&)> done) override {
-    barrier_.Add(done);
-  }
+  void ReadIndex(std::function<void(const Status&)> done) override;
   // There is no local log to release or to sync.
   void SnapshotTaken(const WalSnapshot& /*snapshot*/, LogIndex /*release*/,
                      std::function<void(const Status&)> done) override {
@@ -54,17 +56,21 @@ class SharedReplicator final : public Replicator {
   // Gives up the requests in flight, and stops the plug-in.
   void Stop() override;
   LeaseKeeper* lease_keeper() override { return &leases_; }
+  std::vector<snapshot::MemberRecord> LiveMembers() const override;
+  Status CheckReconfigurable() const override;
 
  private:
   void Tick();
   void PollLeader();
 
   SharedContext context_;
+  SharedEntryIds ids_{&context_};
   Appender appender_;
   ReadBarrier barrier_;
   SharedLeases leases_;
   LogFollower follower_;
   LogTrimmer trimmer_;
+  std::optional<Roster> roster_;  // with NodeOptions::announce
   CallThread leader_thread_;
   Time next_leader_poll_ = {};
   // Shared with the timer, which may fire after this object is destroyed.

@@ -1,3 +1,4 @@
+{{- if not (include "strata.onPostgres" .) }}
 {{- $installed := include "strata.installedReplicas" . | int }}
 {{- $peers := list }}
 {{- range $ordinal, $member := include "strata.members" . | splitList "," }}
@@ -15,3 +16,4 @@ metadata:
 data:
   initial-cluster: {{ join "," $peers | quote }}
   used-source: {{ include "strata.usedSource" . | quote }}
+{{- end }}

@@ -1,5 +1,5 @@
-{{- /* Fewer members lose their quorum with any eviction; a budget would only block node drains. */}}
-{{- if ge (int .Values.replicas) 3 }}
+{{- /* Fewer members stop serving with any eviction; a budget would only block node drains. */}}
+{{- if ge (int .Values.replicas) (ternary 3 2 (empty (include "strata.onPostgres" .))) }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,4 +1,6 @@
-{{- if .Values.pruneMembers }}
+{{- if include "strata.onPostgres" . }}
+{{- /* An instance that stops leaves the member list by itself. */}}
+{{- else if .Values.pruneMembers }}
 {{- /* Members are removed before their pods go, so that the rest keep a quorum, and again
 afterwards, in case a new pod joined in between. Other upgrades skip the hook, so that they can
 repair a cluster that is down. A rollback runs the hooks of the revision that it returns to. */}}

@@ -11,10 +11,12 @@ spec:
     matchLabels: {{ toJson $members }}
   policyTypes: [Ingress]
   ingress:
+    {{- if not (include "strata.onPostgres" .) }}
     - ports: [{port: 2380, protocol: TCP}]
       from:
         - podSelector:
             matchLabels: {{ toJson $members }}
+    {{- end }}
     - ports: [{port: 2379, protocol: TCP}]
       from:
         # The members and the hooks.

@@ -3,6 +3,8 @@ one before the upgrade is too early, and `helm upgrade --wait` never gets to one
 {{- $name := include "strata.name" . }}
 {{- $repair := .Values.repair | default "auto" }}
 {{- $down := le (include "strata.readyReplicas" . | mul 2) (include "strata.installedReplicas" . | int64) }}
+{{- /* On PostgreSQL each new pod gets ready by itself, so the update continues. */}}
+{{- $down = and $down (not (include "strata.onPostgres" .)) }}
 {{- if or (eq $repair "always") (and (eq $repair "auto") .Release.IsUpgrade $down) }}
 apiVersion: v1
 kind: ServiceAccount

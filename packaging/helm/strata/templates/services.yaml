@@ -23,5 +23,7 @@ spec:
     {{- include "strata.selector" . | nindent 4 }}
   ports:
     - {name: client, port: 2379, targetPort: client}
+    {{- if not (include "strata.onPostgres" .) }}
     - {name: peer, port: 2380, targetPort: peer}
+    {{- end }}
     - {name: metrics, port: 2381, targetPort: metrics}

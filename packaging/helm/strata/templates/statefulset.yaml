@@ -1,3 +1,5 @@
+{{- include "strata.checkPostgres" . }}
+{{- $raft := not (include "strata.onPostgres" .) }}
 {{- $name := include "strata.name" . }}
 {{- $scheme := include "strata.scheme" . }}
 {{- $tls := ne .Values.tls.source "none" }}
@@ -6,7 +8,8 @@
 {{- $archive := include "strata.archiveValues" . | fromJson }}
 {{- $start := include "strata.start" . | fromJson }}
 {{- $access := include "strata.archiveAccess" (list . $archive.url $start.url) | fromJson }}
-{{- $volumes := concat $access.volumes $start.volumes }}
+{{- $postgres := include "strata.postgresAccess" . | fromJson }}
+{{- $volumes := concat $postgres.volumes $access.volumes $start.volumes }}
 {{- include "strata.checkExtraArgs" . }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -21,9 +24,11 @@ spec:
     type: RollingUpdate
     # Without this, a deleted pod may come back with the old template.
     rollingUpdate: {partition: 0}
+  {{- if $raft }}
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
     whenScaled: {{ .Values.persistence.whenScaled }}
+  {{- end }}
   selector:
     matchLabels: {{ toJson $selector }}
   template:
@@ -55,21 +60,29 @@ spec:
           args:
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/strata/data
+            {{- if $raft }}
             - --auto-rejoin
             - --initial-cluster-token={{ .Release.Namespace }}/{{ $name }}
+            {{- end }}
             - --listen-client-urls={{ $scheme }}://0.0.0.0:2379
+            {{- if $raft }}
             - --listen-peer-urls={{ $scheme }}://0.0.0.0:2380
+            {{- end }}
             - --listen-metrics-urls=http://0.0.0.0:2381
             - --advertise-client-urls={{ include "strata.url" (list . "$(POD_NAME)" 2379) }}
+            {{- if $raft }}
             - --initial-advertise-peer-urls={{ include "strata.url" (list . "$(POD_NAME)" 2380) }}
+            {{- end }}
             {{- if $tls }}
-            {{- range list "" "peer-" }}
+            {{- range ternary (list "" "peer-") (list "") $raft }}
             - --{{ . }}cert-file=/etc/strata/member/tls.crt
             - --{{ . }}key-file=/etc/strata/member/tls.key
             - --{{ . }}trusted-ca-file=/etc/strata/member/ca.crt
             - --{{ . }}client-cert-auth
             {{- end }}
+            {{- if $raft }}
             - {{ print "--peer-cert-allowed-cn=" .Values.tls.memberCommonName | quote }}
+            {{- end }}
             {{- end }}
             {{- /* The kubelet expands $(NAME), and turns $$ into $. */}}
             {{- with $archive.url }}
@@ -78,23 +91,30 @@ spec:
             - --archive-bootstrap={{ $archive.bootstrap }}
             {{- end }}
             {{- end }}
-            {{- range concat $access.args $start.args .Values.extraArgs }}
+            {{- range concat $postgres.args $access.args $start.args .Values.extraArgs }}
             - {{ replace "$" "$$" . | toJson }}
             {{- end }}
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            {{- if $raft }}
             - name: ETCD_INITIAL_CLUSTER
               valueFrom:
                 configMapKeyRef: {name: {{ $name }}, key: initial-cluster}
+            {{- end }}
+            {{- range $postgres.env }}
+            - {{ toJson . }}
+            {{- end }}
             - {name: ETCDCTL_ENDPOINTS, value: {{ include "strata.url" (list . "$(POD_NAME)" 2379) | quote }}}
             {{- if $tls }}
             {{- include "strata.clientVariables" . | nindent 12 }}
             {{- end }}
           ports:
             - {name: client, containerPort: 2379}
+            {{- if $raft }}
             - {name: peer, containerPort: 2380}
+            {{- end }}
             - {name: metrics, containerPort: 2381}
           # A member may wait long for its peers, or replay a long log.
           startupProbe:
@@ -113,10 +133,12 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
+          {{- if $raft }}
           lifecycle:
             preStop:
               exec:
                 command: [stratactl, member, drain, --wait=15s]
+          {{- end }}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/strata}
@@ -124,7 +146,7 @@ spec:
             - {name: member, mountPath: /etc/strata/member, readOnly: true}
             - {name: client, mountPath: /etc/strata/client, readOnly: true}
             {{- end }}
-            {{- range concat $access.mounts $start.mounts }}
+            {{- range concat $postgres.mounts $access.mounts $start.mounts }}
             - {{ toJson . }}
             {{- end }}
       {{- if or $tls $volumes }}
@@ -137,6 +159,7 @@ spec:
         - {{ toJson . }}
         {{- end }}
       {{- end }}
+  {{- if $raft }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -144,3 +167,4 @@ spec:
         name: data
       spec:
         {{- include "strata.claim" . | nindent 8 }}
+  {{- end }}

@@ -1,0 +1,91 @@
+#!/usr/bin/env python3
+"""Kubernetes' load on two instances and PostgreSQL, next to three Raft members, with the CPU time of each part.
+
+  make programs stratabench && python3 bench/postgres_kubernetes.py postgres:5000 raft:5000
+
+Each argument is one run with that many nodes, on new servers. PostgreSQL syncs its commits.
+"""
+import argparse
+import contextlib
+import importlib
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import time
+from typing import Any
+
+from tables import table
+
+TOP = pathlib.Path(__file__).resolve().parents[1]
+sys.path[:0] = [str(TOP / "tests/harness"), str(TOP / "tests/postgres")]
+cluster: Any = importlib.import_module("cluster")
+instance: Any = importlib.import_module("instance")
+postgres: Any = importlib.import_module("postgres")
+
+TITLES = {"postgres": "Two instances on PostgreSQL", "raft": "Three Raft members"}
+HEADER = ["Servers", "Nodes", "Result", "Requests/s", "p99, ms", "stratad, cores", "PostgreSQL, cores"]
+
+
+def tree_cpu_seconds(pid: int) -> float:
+    """Of a process and its children, including those that have exited."""
+    ticks = 0
+    for stat in pathlib.Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):
+            fields = stat.read_text(errors="replace").rpartition(")")[2].split()
+            if pid in (int(stat.parent.name), int(fields[1])):
+                ticks += sum(map(int, fields[11:15]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def measure(args: argparse.Namespace, kind: str, nodes: int) -> list[str]:
+    flags = ["--quota-backend-bytes=64GiB", *args.flag]
+    with contextlib.ExitStack() as stack:
+        if kind == "raft":
+            servers = stack.enter_context(cluster.Cluster([args.stratad] * 3, flags, level="3.5")).members
+            databases = []
+        else:
+            databases = [stack.enter_context(postgres.Postgres(fsync=True))]
+            url = instance.url_of(*databases)
+            servers = [stack.enter_context(instance.Instance(args.stratad, url, "bench", name, flags)) for name in "ab"]
+        os.sync()
+        report = servers[0].root / "report.json"
+        load = subprocess.Popen(
+            [args.stratabench, "run", "kubernetes", f"--nodes={nodes}", f"--duration={args.seconds}s", "--rounds=1",
+             f"--compact-every={args.seconds / 8}s", "--keep", f"--json={report}",
+             "--endpoints=" + ",".join(each.endpoint for each in servers)], stdout=sys.stderr)
+        samples = []
+        while load.poll() is None:
+            samples.append([time.monotonic(), *(sum(tree_cpu_seconds(each.process.pid) for each in group)
+                                                for group in (servers, databases))])
+            time.sleep(0.5)
+        metrics = json.loads(report.read_text())["summary"][0]["metrics"]
+    # The measured time is the end of the run; the nodes are created before it.
+    last = samples[-1]
+    first = next(sample for sample in samples if sample[0] >= last[0] - args.seconds)
+    ours, theirs = ((last[i] - first[i]) / (last[0] - first[0]) for i in (1, 2))
+    return [TITLES[kind], f"{nodes:,}", "fails" if load.returncode else "passes",
+            f"{metrics['throughput']['median']:,.0f}", f"{metrics['p99']['median'] / 1000:.0f}", f"{ours:.2f}",
+            f"{theirs:.2f}" if databases else "-"]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("runs", nargs="+", metavar="postgres:NODES|raft:NODES")
+    parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
+    parser.add_argument("--stratabench", default=str(TOP / "bazel-bin/bench/stratabench"))
+    parser.add_argument("--flag", action="append", default=[], help="for each stratad, as --flag=--name=value")
+    parser.add_argument("--seconds", type=float, default=12)
+    parser.add_argument("--scratch", default=str(TOP / ".cache/bench"), help="a directory on the disk to be measured")
+    args = parser.parse_args()
+    runs = [run.partition(":")[::2] for run in args.runs]
+    if not all(kind in TITLES and nodes.isdigit() for kind, nodes in runs):
+        parser.error("a run is postgres:NODES or raft:NODES")
+    os.makedirs(args.scratch, exist_ok=True)
+    os.environ["TEST_TMPDIR"] = os.path.abspath(args.scratch)
+    print(table([measure(args, kind, int(nodes)) for kind, nodes in runs], HEADER))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,23 @@
+#include "cmd/daemon/replication.h"
+
+#include "strata/postgres.h"
+
+namespace strata::daemon {
+
+std::shared_ptr<Replication> NewReplication(const StratadOptions& options) {
+  return NewPostgresReplication(options.replication_url,
+                                {.name = options.replication_name,
+                                 .timeout = options.node.replication_timeout});
+}
+
+// A stopped plug-in is Unavailable, unless its options are invalid.
+Status CheckReplication(const StratadOptions& options) {
+  if (options.replication_url.empty()) return Status::Ok();
+  const std::shared_ptr<Replication> log = NewReplication(options);
+  log->Stop();
+  const Status status = log->LastIndex().status();
+  if (status.code() == Code::kUnavailable) return Status::Ok();
+  return status.WithContext("--replication-url or --replication-name");
+}
+
+}  // namespace strata::daemon

@@ -1,0 +1,64 @@
+#ifndef STRATA_MEMBER_LOG_OPENER_H_
+#define STRATA_MEMBER_LOG_OPENER_H_
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/loop.h"
+#include "base/mutex.h"
+#include "base/status.h"
+#include "member/options.h"
+#include "member/server.h"
+#include "member/waiting_ports.h"
+#include "rpc/net/listener.h"
+#include "rpc/net/tls.h"
+#include "server/node/node.h"
+
+namespace strata::member {
+
+// Opens the node of a server with ServerOptions::replication. A new directory
+// needs the log, so this retries while the log is unreachable or refuses the
+// login. Meanwhile, and during a long catch-up, the client ports tell probes
+// why the server is not ready. Owns the plug-in, so it must outlive the node.
+class LogOpener {
+ public:
+  // All outlive this object; `tls` may be null.
+  LogOpener(const ServerOptions* options, const ServerHooks* hooks,
+            rpc::TlsContext* tls)
+      : options_(options), hooks_(hooks), tls_(tls) {}
+
+  // Blocks; Canceled if ServerHooks::pause gives up. `listeners` are the bound
+  // client ports, which may be replaced.
+  StatusOr<std::unique_ptr<server::Node>> Open(server::NodeOptions node,
+                                               const server::NodeDeps& world,
+                                               rpc::Listeners* listeners);
+
+ private:
+  using Opened = StatusOr<std::unique_ptr<server::Node>>;
+
+  Opened OpenOnce(const server::NodeOptions& node, server::NodeDeps world);
+  // Like ServerHooks::pause; serves the ports once the start has taken long.
+  Status Pause(Duration duration);
+  void Report(const Status& failure);
+
+  const ServerOptions* const options_;
+  const ServerHooks* const hooks_;
+  rpc::TlsContext* const tls_;
+
+  std::shared_ptr<Replication> plugin_;
+  // Set during Open.
+  std::unique_ptr<Loop> thread_;
+  rpc::Listeners* listeners_ = nullptr;
+  Time began_ = {};
+  Time next_report_ = {};
+
+  Mutex mutex_;
+  Status failure_ GUARDED_BY(mutex_);  // of the last attempt
+  std::optional<WaitingPorts> ports_;
+};
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_LOG_OPENER_H_

@@ -1,0 +1,35 @@
+#ifndef STRATA_SERVER_REPLICATION_SHARED_ENTRY_IDS_H_
+#define STRATA_SERVER_REPLICATION_SHARED_ENTRY_IDS_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+#include "base/loop.h"
+#include "base/loop/lazy_loop.h"
+#include "base/types.h"
+#include "server/replication/shared/shared_context.h"
+#include "server/state/entry_observer.h"
+
+namespace strata::server {
+
+// The ids of a shared log's entries, which follow from their writers and
+// sequences (format.md). REQUIRES: the plug-in is stopped before this object is
+// destroyed.
+class SharedEntryIds final : public EntryIds {
+ public:
+  explicit SharedEntryIds(SharedContext* context) : context_(context) {}
+
+  uint64_t OfApplied(LogIndex index) const override;
+  uint64_t Read(LogIndex index) override;
+
+ private:
+  SharedContext* const context_;
+  std::atomic<bool> reading_ = false;
+  // So that a plug-in that hangs does not hold the caller of Read.
+  const std::unique_ptr<Loop> thread_ = NewLazyLoop("strata-ids");
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_REPLICATION_SHARED_ENTRY_IDS_H_

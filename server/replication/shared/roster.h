@@ -1,0 +1,90 @@
+#ifndef STRATA_SERVER_REPLICATION_SHARED_ROSTER_H_
+#define STRATA_SERVER_REPLICATION_SHARED_ROSTER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/status.h"
+#include "server/replication/replicator.h"
+#include "server/replication/shared/appender.h"
+#include "server/replication/shared/envelope.h"
+#include "server/replication/shared/shared_context.h"
+#include "snapshot/snap_file.h"
+
+namespace strata::server {
+
+// The servers that run on a shared log, and their leader. Each one appends an
+// announcement every few seconds, as the payload of a probe (format.md), which
+// other instances ignore. Nothing is stored: an instance that starts asks the
+// others to announce themselves, and one that falls silent is dropped.
+//
+// Its own announcements also show a server whether the log takes writes. If it
+// does not, the server reports no leader, as a raft member without a quorum
+// does, so that clients move to another.
+//
+// Bound to the loop, except where noted.
+class Roster {
+ public:
+  // The leader's ID while no listed instance leads: a library does, or the log
+  // is about to choose one. The servers serve all requests meanwhile.
+  static constexpr MemberId kUnlistedLeader = MemberId(UINT64_MAX);
+
+  Roster(SharedContext* context, Appender* appender);
+
+  void Tick();
+  // A call of IsLeader has returned. Nothing is announced before the first.
+  void LeaderPolled();
+
+  // These block for a bounded time; not on the loop. The first returns once
+  // this instance is listed, and the second takes it off the others' lists.
+  void AwaitListed();
+  void Leave();
+
+  // Any thread.
+  std::vector<snapshot::MemberRecord> List() const;
+  void Describe(ReplicatorStatus* status) const;  // its leader and trouble
+
+ private:
+  struct Instance {
+    snapshot::MemberRecord record;
+    Time heard;
+  };
+
+  std::string Encode(uint64_t flags) const;
+  void Announce();
+  void Applied(const Envelope& header);
+  void Heard(snapshot::MemberRecord record, uint64_t flags);
+  void DropSilent();
+  Status Trouble() const;
+  void Publish();
+
+  SharedContext* const context_;
+  Appender* const appender_;
+  const MemberId self_;
+
+  bool polled_ = false;
+  bool in_flight_ = false;
+  bool left_ = false;
+  bool announced_leading_ = false;
+  bool warned_of_twin_ = false;
+  Time next_announcement_ = {};
+  Time confirmed_at_ = {};  // when an own announcement was last applied
+  Status failure_;          // of the last announcement
+  MemberId other_leader_;   // the last other instance that claimed to lead
+  MemberId last_leader_;    // the last listed one; for the metric
+
+  std::atomic<bool> listed_ = false;
+  std::atomic<uint64_t> leader_ = 0;
+  mutable Mutex mutex_;
+  CondVar published_;
+  std::map<MemberId, Instance> instances_ GUARDED_BY(mutex_);
+  Status trouble_ GUARDED_BY(mutex_);
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_REPLICATION_SHARED_ROSTER_H_

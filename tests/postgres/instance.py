@@ -1,0 +1,82 @@
+"""A stratad with --replication-url."""
+import http.client
+import json
+import shutil
+import subprocess
+
+import cluster
+import server
+from gateway import encoded
+
+PATIENCE_S = 90
+
+
+def url_of(*databases, login="postgres", database="postgres"):
+    hosts = ",".join(f"127.0.0.1:{each.port}" for each in databases)
+    return f"postgres://{login}@{hosts}/{database}?sslmode=disable"
+
+
+class Instance(server.Server):
+    """Keeps its port across restarts. `log_name` is --replication-name."""
+
+    def __init__(self, binary, url, log_name, name="default", flags=(), level=None, data_dir=None, environment=None):
+        super().__init__(binary, data_dir, flags, level)
+        self.url, self.log_name, self.name = url, log_name, name
+        self.environment = environment or {}
+        self.client_port = server.free_port()
+        self.advertised = f"http://{self.endpoint}"
+
+    def launch(self):
+        command = [self.binary, f"--name={self.name}", f"--data-dir={self.data_dir}",
+                   f"--listen-client-urls=http://{self.endpoint}", f"--advertise-client-urls={self.advertised}",
+                   f"--replication-url={self.url}", f"--replication-name={self.log_name}", server.QUICK_LOGINS,
+                   *self.flags]
+        inherited = {name: value for name, value in server.clean_environment().items() if not name.startswith("PG")}
+        with open(self.log_path, "ab") as log:
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                            env={**inherited, "HOME": str(self.root), **self.environment})
+
+    def start(self, timeout_s=PATIENCE_S):
+        self.launch()
+        self.wait_ready()
+
+    def wait(self, what, condition):
+        def holds():
+            if self.process.poll() is not None:
+                raise server.ServerError(f"{self.name} exited with {self.process.returncode}:\n{self.log_tail()}")
+            return condition()
+        return cluster.wait(what, holds, PATIENCE_S, self.log_tail)
+
+    def wait_ready(self):
+        self.wait("/readyz", lambda: self.http("/readyz")[0] == 200)
+
+    def http(self, path, body=None, token=None):
+        """The status and the text of a GET, or of a POST of `body`; status 0 without a response."""
+        connection = http.client.HTTPConnection("127.0.0.1", self.client_port, timeout=30)
+        try:
+            connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body),
+                               {"Authorization": token} if token else {})
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+        except (OSError, http.client.HTTPException) as error:
+            return 0, str(error)
+        finally:
+            connection.close()
+
+    def get(self, key):
+        return self.ask("kv/range", {"key": encoded(key)}).get("kvs", [{}])[0].get("value")
+
+    def status(self):
+        return self.ask("maintenance/status", {})
+
+    def leads(self):
+        status = self.status()
+        return status.get("leader") == status["header"]["member_id"]
+
+    def names(self):
+        return sorted(member["name"] for member in self.ask("cluster/member/list", {})["members"])
+
+    def discard(self):
+        """kill -9, and the loss of the directory."""
+        self.kill()
+        shutil.rmtree(self.data_dir)
