@@ -37,8 +37,10 @@ StatusOr<std::unique_ptr<Tokens>> MakeTokens(Level level,
     if (!tokens.ok()) return tokens.status().WithContext("--auth-token");
     return tokens;
   }
-  return std::unique_ptr<Tokens>(std::make_unique<SimpleTokens>(
-      level, options.auth.token_ttl, world.loop, SecretsOf(world)));
+  auto tokens = std::make_unique<SimpleTokens>(level, options.auth.token_ttl,
+                                               world.loop, SecretsOf(world));
+  if (options.announce) tokens->DateLogins();
+  return std::unique_ptr<Tokens>(std::move(tokens));
 }
 
 }  // namespace

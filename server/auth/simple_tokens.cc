@@ -1,5 +1,6 @@
 #include "server/auth/simple_tokens.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <iterator>
@@ -29,7 +30,29 @@ std::optional<Parts> Split(std::string_view token) {
   return parts;
 }
 
+std::string_view WithoutDate(std::string_view secret) {
+  return secret.substr(0, secret.find('.'));
+}
+
 }  // namespace
+
+void SimpleTokens::DateLogins() { dating_since_ = UnixTime(); }
+
+std::chrono::seconds SimpleTokens::UnixTime() const {
+  return std::chrono::floor<std::chrono::seconds>(
+      std::chrono::nanoseconds(clock_->WallNow()));
+}
+
+// A later login counts as new, so that clocks that differ do no lasting harm.
+Duration SimpleTokens::AgeOf(std::string_view secret) const {
+  const auto parts = Split(secret);
+  if (!dating_since_ || !parts ||
+      parts->number >= static_cast<uint64_t>(dating_since_->count())) {
+    return Duration::zero();
+  }
+  return std::max(UnixTime(), *dating_since_) -
+         std::chrono::seconds(parts->number);
+}
 
 std::optional<Caller> SimpleTokens::Find(std::string_view token,
                                          uint64_t revision) {
@@ -39,7 +62,10 @@ std::optional<Caller> SimpleTokens::Find(std::string_view token,
   DropOld(kMaxTokens);
   const auto found = by_secret_.find(parts->secret);
   if (found == by_secret_.end()) return std::nullopt;
-  found->second->used = clock_->Now();
+  // Replayed logins may be out of order, so DropOld can miss one.
+  const Time now = clock_->Now();
+  if (now - found->second->used > ttl_) return std::nullopt;
+  found->second->used = now;
   tokens_.splice(tokens_.begin(), tokens_, found->second);
   return Caller{.user = found->second->user, .revision = revision};
 }
@@ -64,21 +90,25 @@ std::string SimpleTokens::NewSecret() {
       secret += kLetters[value % kLetters.size()];
     }
   }
+  if (dating_since_) secret += "." + std::to_string(UnixTime().count());
   return secret;
 }
 
 void SimpleTokens::Add(std::string_view secret, const std::string& user) {
+  const Duration age = AgeOf(secret);
+  if (age > ttl_) return;
+  secret = WithoutDate(secret);
   const MutexLock lock(&mutex_);
   DropOld(kMaxTokens - 1);
   if (by_secret_.contains(secret)) return;
-  tokens_.push_front({std::string(secret), user, clock_->Now()});
+  tokens_.push_front({std::string(secret), user, clock_->Now() - age});
   by_secret_.emplace(tokens_.front().secret, tokens_.begin());
 }
 
 StatusOr<std::string> SimpleTokens::Issue(std::string_view secret,
                                           LogIndex entry, const Caller&) {
   const LogIndex named = level_.TokensNameTheirEntry() ? entry : entry - 1;
-  return std::string(secret) + "." + std::to_string(named.value());
+  return std::string(WithoutDate(secret)) + "." + std::to_string(named.value());
 }
 
 void SimpleTokens::Forget(std::string_view user) {

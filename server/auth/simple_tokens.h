@@ -1,7 +1,9 @@
 #ifndef STRATA_SERVER_AUTH_SIMPLE_TOKENS_H_
 #define STRATA_SERVER_AUTH_SIMPLE_TOKENS_H_
 
+#include <chrono>
 #include <list>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -25,6 +27,12 @@ class SimpleTokens final : public Tokens {
                SecretSource secrets)
       : level_(level), ttl_(ttl), clock_(clock), secrets_(std::move(secrets)) {}
 
+  // For a log that an instance may replay days later, which would revive the
+  // expired tokens. New secrets then end in a dot and the Unix time, which is
+  // no part of the token, and a login from before this call keeps only the rest
+  // of its time. Call before any other method.
+  void DateLogins();
+
   std::optional<Caller> Find(std::string_view token,
                              uint64_t revision) override;
   bool IsAhead(std::string_view token, LogIndex applied) const override;
@@ -45,6 +53,9 @@ class SimpleTokens final : public Tokens {
     Time used = {};
   };
 
+  std::chrono::seconds UnixTime() const;
+  // How long ago a login from before DateLogins was; 0 for any other.
+  Duration AgeOf(std::string_view secret) const;
   // Drops those whose time is over, and the oldest of more than `keep`.
   void DropOld(size_t keep) REQUIRES(mutex_);
 
@@ -52,6 +63,7 @@ class SimpleTokens final : public Tokens {
   const Duration ttl_;
   const Loop* const clock_;
   const SecretSource secrets_;
+  std::optional<std::chrono::seconds> dating_since_;
 
   Mutex mutex_;
   std::list<Token> tokens_ GUARDED_BY(mutex_);  // the last one used is first

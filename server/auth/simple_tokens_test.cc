@@ -54,6 +54,39 @@ TEST_F(SimpleTokensTest, SaysWhenAMemberWillKnowIt) {
   EXPECT_FALSE(tokens_.IsAhead("abc.17", LogIndex(18)));
 }
 
+TEST_F(SimpleTokensTest, AReplayedLoginKeepsOnlyTheRestOfItsTime) {
+  tokens_.DateLogins();
+  const std::string expired = tokens_.NewSecret();
+  sim_.RunFor(seconds(5));
+  const std::string used = tokens_.NewSecret();
+  const std::string unused = tokens_.NewSecret();
+  sim_.RunFor(seconds(6));
+  const auto token = [&](const std::string& secret) {
+    return *tokens_.Issue(secret, LogIndex(18), {});
+  };
+  EXPECT_EQ(token(expired), "aaaaaaaaaaaaaaaa.17");
+
+  SimpleTokens later(Level::V3_5(), seconds(10), clock_.get(), nullptr);
+  later.DateLogins();
+  for (const std::string& secret : {expired, used, unused}) {
+    later.Add(secret, "ann");
+  }
+  EXPECT_FALSE(later.Find(token(expired), 1).has_value());
+  EXPECT_TRUE(later.Find(token(used), 1).has_value());
+  sim_.RunFor(seconds(5));
+  EXPECT_TRUE(later.Find(token(used), 1).has_value());
+  EXPECT_FALSE(later.Find(token(unused), 1).has_value());
+}
+
+// As if the clock of the instance that dated it were a minute behind.
+TEST_F(SimpleTokensTest, ALoginSinceTheStartIsNewWhateverItsDate) {
+  tokens_.DateLogins();
+  const std::string secret = tokens_.NewSecret();
+  sim_.RunFor(seconds(60));
+  tokens_.Add(secret, "ann");
+  EXPECT_TRUE(tokens_.Find("aaaaaaaaaaaaaaaa.1", 1).has_value());
+}
+
 TEST_F(SimpleTokensTest, ForgetsOneUserOrAll) {
   tokens_.Add("a", "ann");
   tokens_.Add("b", "bob");

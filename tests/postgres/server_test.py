@@ -8,6 +8,7 @@ import pathlib
 import signal
 import subprocess
 import sys
+import time
 import unittest
 import urllib.request
 
@@ -129,6 +130,18 @@ class Instances(Case):
             call(writer, "kv/put", {"key": encoded("k"), "value": encoded(f"{number} after")})
             self.assertEqual([watch.stdout.readline() for _ in range(3)], ["PUT\n", "k\n", f"{number} after\n"])
             victim.start()
+
+    def test_an_expired_token_stays_expired_on_a_new_instance(self):
+        flags = ["--auth-token-ttl=1"]
+        a = self.start("a", flags=flags)
+        a.must("user", "add", f"root:{SECRET}")
+        a.must("user", "grant-role", "root", "root")
+        a.must("auth", "enable")
+        token = a.ask("auth/authenticate", {"name": "root", "password": SECRET})["token"]
+        # The login becomes older than the new instance's TTL, which is long enough to use a revived token.
+        time.sleep(6)
+        for each in (self.start("b", flags=["--auth-token-ttl=5"]), a):
+            self.assertIn("invalid auth token", each.http("/v3/kv/range", {"key": "aw=="}, token)[1])
 
     def test_a_lock_excludes_across_instances(self):
         a, b = self.start("a"), self.start("b")
