@@ -101,12 +101,14 @@ LogOpener::Opened LogOpener::OpenOnce(const server::NodeOptions& node,
   world.replication = plugin_.get();
   const auto promise = std::make_shared<std::promise<Opened>>();
   std::future<Opened> result = promise->get_future();
-  thread_->Post([this, &node, &world, promise] {
-    const Status checked = CheckStoreIsNotLost(*options_, node, world);
-    promise->set_value(checked.ok() ? server::Node::Open(node, world)
-                                    : Opened(checked));
+  thread_->Post([this, &node, &world, promise, again = !failure().ok()] {
+    promise->set_value(Attempt(node, world, again));
   });
   while (result.wait_for(kOpenPoll) != std::future_status::ready) {
+    if (thread_->Now() - kSilentStart >= responded_.load()) {
+      const MutexLock lock(&mutex_);
+      failure_ = Status::Ok();
+    }
     Status paused = Pause(Duration::zero());
     if (paused.ok()) continue;
     plugin_->Stop();
@@ -114,31 +116,58 @@ LogOpener::Opened LogOpener::OpenOnce(const server::NodeOptions& node,
     if (opened.ok()) (*opened)->Stop().IgnoreError();
     return paused;
   }
+  responded_ = Time::max();
   return result.get();
 }
 
+LogOpener::Opened LogOpener::Attempt(const server::NodeOptions& node,
+                                     const server::NodeDeps& world,
+                                     bool again) {
+  // Not the first time, because a directory with a copy opens without the log.
+  if (again) {
+    RETURN_IF_ERROR(world.replication->LastIndex().status());
+    responded_ = thread_->Now();
+  }
+  RETURN_IF_ERROR(CheckStoreIsNotLost(*options_, node, world));
+  return server::Node::Open(node, world);
+}
+
 Status LogOpener::Pause(Duration duration) {
-  if (!ports_ && thread_->Now() + duration >= began_ + kSilentStart) {
-    *listeners_ = rpc::Listeners();
-    ports_.emplace(
-        options_,
-        [this] {
-          const MutexLock lock(&mutex_);
-          return "waiting for the replication log" +
-                 (failure_.ok() ? "" : ": " + failure_.message()) + "\n";
-        },
-        [] { return kWaitingMetrics; });
-    RETURN_IF_ERROR(
-        ports_->Listen(AllClientUrls(*options_), tls_, hooks_->logger));
+  if (thread_->Now() + duration >= began_ + kSilentStart) {
+    RETURN_IF_ERROR(ServeWaitingPorts());
   }
   if (!hooks_->pause(duration)) return Status::Ok();
   return Status(Code::kCanceled,
                 "stopped while waiting for the replication log");
 }
 
-void LogOpener::Report(const Status& failure) {
+Status LogOpener::ServeWaitingPorts() {
+  const auto grpc = failure().ok() ? WaitingPorts::Grpc::kNoConnection
+                                   : WaitingPorts::Grpc::kUnavailable;
+  if (std::exchange(grpc_, grpc) == grpc && ports_) return Status::Ok();
+  *listeners_ = rpc::Listeners();
+  ports_.emplace(
+      options_,
+      [this] {
+        const Status why = failure();
+        return "waiting for the replication log" +
+               (why.ok() ? "" : ": " + why.message());
+      },
+      [] { return kWaitingMetrics; });
+  return ports_->Listen(AllClientUrls(*options_), grpc, tls_, hooks_->logger);
+}
+
+Status LogOpener::failure() const {
   const MutexLock lock(&mutex_);
-  const bool same = std::exchange(failure_, failure).code() == failure.code();
+  return failure_;
+}
+
+void LogOpener::Report(const Status& failure) {
+  {
+    const MutexLock lock(&mutex_);
+    failure_ = failure;
+  }
+  const bool same = std::exchange(reported_, failure.code()) == failure.code();
   if (same && thread_->Now() < next_report_) return;
   next_report_ = thread_->Now() + kReportInterval;
   hooks_->logger->Error("cannot open the replication log; retrying",

@@ -1,6 +1,7 @@
 #ifndef STRATA_MEMBER_LOG_OPENER_H_
 #define STRATA_MEMBER_LOG_OPENER_H_
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -20,8 +21,10 @@ namespace strata::member {
 
 // Opens the node of a server with ServerOptions::replication. A new directory
 // needs the log, so this retries while the log is unreachable or refuses the
-// login. Meanwhile, and during a long catch-up, the client ports tell probes
-// why the server is not ready. Owns the plug-in, so it must outlive the node.
+// login. Meanwhile the client ports refuse every request with the reason.
+// During a long catch-up only HTTP does: etcd's gRPC clients do not repeat a
+// refused write, but avoid a server that they cannot connect to. Owns the
+// plug-in, so it must outlive the node.
 class LogOpener {
  public:
   // All outlive this object; `tls` may be null.
@@ -39,8 +42,13 @@ class LogOpener {
   using Opened = StatusOr<std::unique_ptr<server::Node>>;
 
   Opened OpenOnce(const server::NodeOptions& node, server::NodeDeps world);
+  // On thread_. `again`: an earlier attempt has failed.
+  Opened Attempt(const server::NodeOptions& node, const server::NodeDeps& world,
+                 bool again);
   // Like ServerHooks::pause; serves the ports once the start has taken long.
   Status Pause(Duration duration);
+  Status ServeWaitingPorts();
+  Status failure() const;
   void Report(const Status& failure);
 
   const ServerOptions* const options_;
@@ -53,9 +61,14 @@ class LogOpener {
   rpc::Listeners* listeners_ = nullptr;
   Time began_ = {};
   Time next_report_ = {};
+  Code reported_ = Code::kOk;
+  // Since when the log responds again, in the current attempt.
+  std::atomic<Time> responded_ = Time::max();
 
-  Mutex mutex_;
-  Status failure_ GUARDED_BY(mutex_);  // of the last attempt
+  mutable Mutex mutex_;
+  // Of the last attempt; OK once the next one is catching up.
+  Status failure_ GUARDED_BY(mutex_);
+  WaitingPorts::Grpc grpc_ = WaitingPorts::Grpc::kNoConnection;  // of ports_
   std::optional<WaitingPorts> ports_;
 };
 

@@ -65,10 +65,11 @@ Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
   });
   if (!is_done()) {
     WaitingPorts metrics(
-        options_, [] { return "waiting for the cluster\n"; },
+        options_, [] { return "waiting for the cluster"; },
         [this] { return rpc::RejoinMetricsText(link_->progress); });
-    Status waited =
-        metrics.Listen(options_->metrics_urls, client_tls, hooks_->logger);
+    Status waited = metrics.Listen(options_->metrics_urls,
+                                   WaitingPorts::Grpc::kNoConnection,
+                                   client_tls, hooks_->logger);
     if (waited.ok()) {
       waited = port->Listen(options_->peer_urls,
                             rpc::peer::WaitingRoutes(rejoin_.get()));

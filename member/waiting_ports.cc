@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "rpc/api/all_methods.h"
+#include "rpc/gateway/codes.h"
 #include "rpc/http/access.h"
 
 namespace strata::member {
@@ -21,27 +23,45 @@ rpc::HttpRoute TextRoute(std::string path, int status,
       });
 }
 
+std::vector<rpc::HttpRoute> WaitingRoutes(
+    const ServerOptions& options, const std::function<std::string()>& reason,
+    std::function<std::string()> metrics) {
+  const auto refuse = [reason](const rpc::HttpRequest&, const std::string&,
+                               const rpc::HttpReply& reply) {
+    reply(rpc::GatewayError(UnavailableError(reason()), Level::V3_5()));
+  };
+  return rpc::WithAccess(
+      options.http.access,
+      {TextRoute("/livez", 200, [] { return "ok\n"; }),
+       TextRoute("/metrics", 200, std::move(metrics)),
+       rpc::WholeBodyRoute("/v3/", options.grpc.max_request_bytes, refuse),
+       TextRoute("/", 503, [reason] { return reason() + "\n"; })});
+}
+
 }  // namespace
 
 WaitingPorts::WaitingPorts(const ServerOptions* options,
-                           const std::function<std::string()>& reason,
+                           std::function<std::string()> reason,
                            std::function<std::string()> metrics)
     : options_(options),
+      reason_(std::move(reason)),
       server_(rpc::HttpServer::New(
-          &thread_,
-          rpc::WithAccess(options->http.access,
-                          {TextRoute("/livez", 200, [] { return "ok\n"; }),
-                           TextRoute("/readyz", 503, reason),
-                           TextRoute("/health", 503, reason),
-                           TextRoute("/metrics", 200, std::move(metrics))}))) {}
+          &thread_, WaitingRoutes(*options, reason_, std::move(metrics)))) {}
 
 WaitingPorts::~WaitingPorts() {
   if (front_ != nullptr) front_->Shutdown();
+  if (grpc_ != nullptr) grpc_->Shutdown(Duration::zero());
   server_->Shutdown(Duration::zero());
 }
 
-Status WaitingPorts::Listen(const std::vector<ListenUrl>& urls,
+Status WaitingPorts::Listen(const std::vector<ListenUrl>& urls, Grpc grpc,
                             rpc::TlsContext* tls, Logger* logger) {
+  if (grpc == Grpc::kUnavailable) {
+    const auto refusal = [this] { return UnavailableError(reason_()); };
+    ASSIGN_OR_RETURN(grpc_,
+                     rpc::GrpcServer::Start(options_->grpc, {},
+                                            rpc::RefuseAllMethods(refusal)));
+  }
   std::vector<rpc::FrontAddress> addresses;
   for (const ListenUrl& url : urls) {
     auto at =
@@ -52,6 +72,10 @@ Status WaitingPorts::Listen(const std::vector<ListenUrl>& urls,
     }
     at->plain |= !url.tls;
     if (url.tls) at->tls = tls;
+    if (std::ranges::count(options_->client_urls, url.address,
+                           &ListenUrl::address) > 0) {
+      at->grpc = grpc_.get();
+    }
   }
   if (addresses.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(front_, rpc::Front::Start(

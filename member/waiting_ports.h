@@ -10,31 +10,40 @@
 #include "base/status.h"
 #include "member/options.h"
 #include "rpc/front.h"
+#include "rpc/grpc/grpc_server.h"
 #include "rpc/http/server.h"
 #include "rpc/net/io_thread.h"
 #include "rpc/net/tls.h"
 
 namespace strata::member {
 
-// Tells probes that a member without an open node is alive, but not ready. It
-// speaks only HTTP/1, so gRPC clients fail to connect, and use another member.
+// Tells probes and clients that a member without an open node is alive, but not
+// ready, and why.
 class WaitingPorts {
  public:
-  // `reason` is the body of /readyz and /health, and `metrics` that of
-  // /metrics. Both are called on another thread.
+  // What gRPC clients get at ServerOptions::client_urls.
+  enum class Grpc {
+    kNoConnection,  // so that they use another member, and no call fails
+    kUnavailable,   // with the reason
+  };
+
+  // `metrics` is the body of /metrics, and `reason` is in the response to any
+  // other request but /livez. Both are called on other threads.
   WaitingPorts(const ServerOptions* options,
-               const std::function<std::string()>& reason,
+               std::function<std::string()> reason,
                std::function<std::string()> metrics);
   ~WaitingPorts();
 
   // Call at most once.
-  Status Listen(const std::vector<ListenUrl>& urls, rpc::TlsContext* tls,
-                Logger* logger);
+  Status Listen(const std::vector<ListenUrl>& urls, Grpc grpc,
+                rpc::TlsContext* tls, Logger* logger);
 
  private:
   const ServerOptions* const options_;
+  const std::function<std::string()> reason_;
   rpc::IoThread thread_{"waiting"};
   std::unique_ptr<rpc::HttpServer> server_;
+  std::unique_ptr<rpc::GrpcServer> grpc_;  // null: kNoConnection
   std::unique_ptr<rpc::Front> front_;
 };
 

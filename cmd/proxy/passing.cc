@@ -8,15 +8,11 @@
 #include <utility>
 
 #include "cmd/proxy/cluster/terms.h"
-#include "proto/election.pb.h"
-#include "proto/health.pb.h"
-#include "proto/lock.pb.h"
-#include "proto/rpc.pb.h"
+#include "rpc/api/all_methods.h"
 
 namespace strata::proxy {
 namespace {
 
-using google::protobuf::FileDescriptor;
 using google::protobuf::MethodDescriptor;
 
 // Unary methods that may run for a long time.
@@ -119,8 +115,7 @@ class StreamedCall : public rpc::StreamHandler {
 rpc::StreamMethod Pass(client::Channel* channel,
                        const MethodDescriptor& descriptor,
                        const Witness& witness) {
-  const std::string path =
-      "/" + descriptor.service()->full_name() + "/" + descriptor.name();
+  const std::string path = rpc::MethodPath(descriptor);
   if (descriptor.client_streaming() || descriptor.server_streaming() ||
       IsAmong(kLong, path)) {
     return {path,
@@ -140,18 +135,9 @@ rpc::StreamMethod Pass(client::Channel* channel,
 
 std::vector<rpc::StreamMethod> PassAllMethods(client::Channel* channel,
                                               const Witness& witness) {
-  const FileDescriptor* const files[] = {
-      etcdserverpb::RangeRequest::descriptor()->file(),
-      v3lockpb::LockRequest::descriptor()->file(),
-      v3electionpb::LeaderRequest::descriptor()->file(),
-      grpc::health::v1::HealthCheckRequest::descriptor()->file()};
   std::vector<rpc::StreamMethod> methods;
-  for (const FileDescriptor* const file : files) {
-    for (int i = 0; i < file->service_count(); ++i) {
-      for (int j = 0; j < file->service(i)->method_count(); ++j) {
-        methods.push_back(Pass(channel, *file->service(i)->method(j), witness));
-      }
-    }
+  for (const MethodDescriptor* const method : rpc::AllApiMethods()) {
+    methods.push_back(Pass(channel, *method, witness));
   }
   return methods;
 }

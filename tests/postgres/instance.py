@@ -1,10 +1,12 @@
 """A stratad with --replication-url."""
+import contextlib
 import http.client
 import json
 import shutil
 import subprocess
 
 import cluster
+import postgres
 import server
 from gateway import encoded
 
@@ -14,6 +16,20 @@ PATIENCE_S = 90
 def url_of(*databases, login="postgres", database="postgres"):
     hosts = ",".join(f"127.0.0.1:{each.port}" for each in databases)
     return f"postgres://{login}@{hosts}/{database}?sslmode=disable"
+
+
+@contextlib.contextmanager
+def holding(url, statement):
+    """Runs a statement in a transaction, and yields the function that commits it."""
+    with subprocess.Popen([postgres.BIN / "psql", "-XAtq", "-v", "ON_ERROR_STOP=1", url], text=True,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as psql:
+        try:
+            print(f"BEGIN; {statement}; SELECT 'held';", file=psql.stdin, flush=True)
+            if psql.stdout.readline() != "held\n":
+                raise server.ServerError(f"psql failed: {statement}")
+            yield lambda: psql.communicate("COMMIT;\n")
+        finally:
+            psql.kill()
 
 
 class Instance(server.Server):

@@ -20,7 +20,7 @@ import harness
 import postgres
 import server
 from gateway import encoded
-from instance import Instance, url_of
+from instance import Instance, holding, url_of
 from kine import KineTable
 
 STRATAD, STRATAUTL = (os.path.abspath(path) for path in sys.argv[1:3])
@@ -80,15 +80,7 @@ class Case(unittest.TestCase):
         return self.enterContext(Instance(STRATAD, self.url, "strata", **more))
 
     def hold(self, statement):
-        """Runs a statement in a transaction, and returns the function that commits it."""
-        psql = subprocess.Popen([postgres.BIN / "psql", "-XAtq", self.url], text=True, stdin=subprocess.PIPE,
-                                stdout=subprocess.PIPE)
-        self.addCleanup(psql.wait)
-        self.addCleanup(psql.kill)
-        psql.stdin.write(f"BEGIN; {statement}; SELECT 'held';\n")
-        psql.stdin.flush()
-        self.assertEqual(psql.stdout.readline(), "held\n")
-        return lambda: psql.communicate("COMMIT;\n")
+        return self.enterContext(holding(self.url, statement))
 
     def stall_upload(self, *arguments):
         """Starts an import, and returns it in the middle of its upload, with the function that lets it continue."""

@@ -18,7 +18,7 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
 import cluster
 import server
 from gateway import encoded
-from instance import PATIENCE_S, Instance, url_of
+from instance import PATIENCE_S, Instance, holding, url_of
 from postgres import Postgres, Relay
 
 STRATAD, EXAMPLE = sys.argv[1:3]
@@ -216,12 +216,16 @@ class Outages(Case):
         self.assertEqual(instance.http("/livez")[0], 200)
         instance.wait("the metric", lambda: "\netcd_server_has_leader 0" in instance.http("/metrics")[1])
         instance.wait("the log says why", lambda: reason in instance.log())
-
-    def check_refuses(self, instance, reason):
         for path in ("kv/put", "kv/range"):
             error = json.loads(instance.http("/v3/" + path, {"key": "aw=="})[1])
             self.assertEqual(error["code"], UNAVAILABLE, error)
             self.assertIn(reason, error["message"])
+        refusal = instance.ctl("put", "key", "refused", "--dial-timeout=60s", "--command-timeout=60s").stderr.decode()
+        self.assertRegex(refusal, f"code = Unavailable desc = .*{reason}")
+        self.assertNotIn("Options::", instance.log() + refusal)
+
+    def check_reports(self, instance, reason):
+        """For an instance whose directory is open."""
         self.assertIn(reason, str(instance.status()["errors"]))
         self.assertIn(reason, instance.http("/console/members")[1])
 
@@ -239,7 +243,7 @@ class Outages(Case):
 
         relay.cut()
         self.check_unready(a, "PostgreSQL")
-        self.check_refuses(a, "PostgreSQL")
+        self.check_reports(a, "PostgreSQL")
         self.assertEqual(a.stop(), 0)
         a.launch()
         a.wait("the directory is open", lambda: a.http("/version")[0] == 200)
@@ -247,6 +251,21 @@ class Outages(Case):
         relay.heal()
         a.wait_ready()
         self.assertEqual(a.get("key"), encoded("value"))
+
+    def test_grpc_clients_avoid_an_instance_that_catches_up(self):
+        a = self.start("a")
+        relay = self.enterContext(Relay(DATABASE.port))
+        relay.cut()
+        b = self.new("b", url_of(relay), flags=["--replication-timeout=10m"])
+        b.launch()
+        self.check_unready(b, "PostgreSQL")
+        # The download of the snapshot waits for this lock.
+        with holding(a.url, f"LOCK {self.log_name}_snapshot"):
+            relay.heal()
+            b.wait("b catches up", lambda: b.http("/readyz") == (503, "waiting for the replication log\n"))
+            for _ in range(10):
+                self.assertEqual(self.background([a, b], "put", "key", "value", "--command-timeout=60s").wait(), 0)
+        b.wait_ready()
 
     def test_a_wrong_password_is_reported_and_never_shown(self):
         DATABASE.sql("CREATE ROLE app LOGIN PASSWORD 'other'")
@@ -260,7 +279,7 @@ class Outages(Case):
                 a.wait("the directory is open", lambda: a.http("/version")[0] == 200)
             self.check_unready(a, "password authentication failed")
             if not is_new:
-                self.check_refuses(a, "password authentication failed")
+                self.check_reports(a, "password authentication failed")
             shown += [a.http(path)[1] for path in ("/readyz", "/health", "/console/members", "/console/status")]
             DATABASE.sql(f"ALTER ROLE app PASSWORD '{SECRET}'")
             a.wait_ready()
