@@ -1,13 +1,13 @@
 #include "cmd/daemon/replication.h"
 
-#include "strata/postgres.h"
+#include "cmd/line/postgres_log.h"
 
 namespace strata::daemon {
 
 std::shared_ptr<Replication> NewReplication(const StratadOptions& options) {
-  return NewPostgresReplication(options.replication_url,
-                                {.name = options.replication_name,
-                                 .timeout = options.node.replication_timeout});
+  return line::NewPostgresLog(options.replication_url,
+                              {.name = options.replication_name,
+                               .timeout = options.node.replication_timeout});
 }
 
 // A stopped plug-in is Unavailable, unless its options are invalid.
@@ -17,7 +17,7 @@ Status CheckReplication(const StratadOptions& options) {
   log->Stop();
   const Status status = log->LastIndex().status();
   if (status.code() == Code::kUnavailable) return Status::Ok();
-  return status.WithContext("--replication-url or --replication-name");
+  return status.WithContext("cannot use --replication-url");
 }
 
 }  // namespace strata::daemon

@@ -8,6 +8,7 @@
 #include "cmd/daemon/flags/feature_gates.h"
 #include "cmd/daemon/notify.h"
 #include "cmd/daemon/replication.h"
+#include "cmd/line/postgres_log.h"
 #include "member/server.h"
 #include "member/standby/standby.h"
 #include "strata/version.h"
@@ -44,14 +45,14 @@ Status Serve(const StratadOptions& options, Logger* logger,
       logger->Warn("failed to notify systemd", {{"error", sent}});
     }
   };
-  ASSIGN_OR_RETURN(const std::unique_ptr<member::Server> server,
-                   member::StartWithStandby(std::move(server_options),
-                                            {.logger = logger,
-                                             .pause = pause,
-                                             .on_fatal = on_fatal,
-                                             .on_ready = notify}));
+  const StatusOr<std::unique_ptr<member::Server>> server =
+      member::StartWithStandby(std::move(server_options), {.logger = logger,
+                                                           .pause = pause,
+                                                           .on_fatal = on_fatal,
+                                                           .on_ready = notify});
+  if (!server.ok()) return line::WithReplicationFlags(server.status());
   wait();
-  return server->Stop();
+  return (*server)->Stop();
 }
 
 }  // namespace strata::daemon

@@ -202,6 +202,13 @@ class Stores(Case):
         self.fails("archive restore", "import", "file:///backup")
         self.assertEqual(self.tables(), [])
 
+    def test_errors_name_the_flags(self):
+        self.fails("--replication-name must be", "export", self.folder / "out.db", "--replication-name=Upper")
+        relay = self.enterContext(postgres.Relay(self.database.port))
+        relay.silence()
+        self.url = url_of(relay)
+        self.fails("--replication-timeout", "export", self.folder / "out.db", "--replication-timeout=200ms")
+
     def test_an_interrupted_import_is_repeated(self):
         source, other = self.snapshot(), self.snapshot("other")
         for how, code in ((signal.SIGINT, 5), (signal.SIGKILL, -9)):

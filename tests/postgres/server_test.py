@@ -57,6 +57,7 @@ class Case(unittest.TestCase):
     def exits(self, instance):
         instance.launch()
         self.assertEqual(instance.process.wait(PATIENCE_S), 1)
+        self.assertNotIn("Options::", instance.log())
         return instance.log()
 
     def background(self, instances, *arguments):
@@ -252,6 +253,18 @@ class Outages(Case):
         a.wait_ready()
         self.assertEqual(a.get("key"), encoded("value"))
 
+    def test_a_silent_database_is_reported_with_the_flag(self):
+        relay = self.enterContext(Relay(DATABASE.port))
+        a, b = (self.new(name, url_of(relay), flags=["--replication-timeout=1s"]) for name in "ab")
+        a.start()
+        relay.silence()
+        b.launch()
+        for each in (a, b):
+            self.check_unready(each, "--replication-timeout")
+        relay.heal()
+        for each in (a, b):
+            each.wait_ready()
+
     def test_grpc_clients_avoid_an_instance_that_catches_up(self):
         a = self.start("a")
         relay = self.enterContext(Relay(DATABASE.port))
@@ -300,6 +313,10 @@ class Outages(Case):
         a.log_name += "2"
         self.assertIn("not a copy of this replication log", self.exits(a))
 
+    def test_another_level(self):
+        self.start()
+        self.assertIn("--etcd-level is 3.4", self.exits(self.new("b", level="3.4")))
+
 
 class Seeding(Case):
     def test_etcd_seeds_an_empty_log(self):
@@ -332,7 +349,7 @@ class Flags(unittest.TestCase):
     def check(self, *flags):
         done = subprocess.run([STRATAD, "--check-config", f"--data-dir={os.environ.get('TEST_TMPDIR', '/tmp')}",
                                *flags], capture_output=True, text=True, env=server.clean_environment(), check=False)
-        self.assertNotIn(SECRET, done.stdout + done.stderr)
+        self.assertNotRegex(done.stdout + done.stderr, f"{SECRET}|Options::")
         return done.stdout + done.stderr
 
     def test_flags_of_raft_are_refused(self):
@@ -348,7 +365,7 @@ class Flags(unittest.TestCase):
         for flags, error in [(["--replication-url", f"postgres://app:{SECRET}@x@127.0.0.1:1/app"], "malformed"),
                              (["--replication-url", "port=1", f"password={SECRET}"], "is not a valid flag"),
                              (["--replication-url=", self.URL], "is not a valid flag"),
-                             (["--replication-url", self.URL, "--replication-name", self.URL], "1 to 40 characters"),
+                             (["--replication-url", self.URL, "--replication-name", self.URL], "name must be 1 to 40"),
                              (["--replication-timeout", self.URL], "invalid value"),
                              (["--replication-url="], "is empty"),
                              (["--replication-name=app"], "requires --replication-url"),

@@ -1,4 +1,3 @@
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -70,7 +69,7 @@ class ReadOnlyLog final : public Replication {
   uint64_t downloaded_ GUARDED_BY(mutex_) = 0;
 };
 
-Status ExportStore(const Context& context, const std::string& path,
+Status ExportStore(const Context& context, const ExportOptions& given,
                    Transfer* transfer) {
   ASSIGN_OR_RETURN(const uint64_t last, transfer->log()->LastIndex());
   if (last == 0) {
@@ -83,20 +82,20 @@ Status ExportStore(const Context& context, const std::string& path,
   options.env = context.env;
   options.on_fatal = [](const Status&) {};  // the calls return it
   options.replication = std::make_shared<ReadOnlyLog>(transfer);
-  options.replication_timeout = std::chrono::minutes(1);
+  options.replication_timeout = given.transfer.postgres.timeout;
   ASSIGN_OR_RETURN(const auto db,
                    Db::Open(transfer->ScratchPath("instance"), options));
   // This fails unless the copy has caught up with the log.
-  RETURN_IF_ERROR(db->Snapshot(path));
+  RETURN_IF_ERROR(db->Snapshot(given.file));
   RETURN_IF_ERROR(db->Close());
   transfer->HideProgress();
-  PrintFields(context, {{"snapshot", path}});
+  PrintFields(context, {{"snapshot", given.file}});
   return Status::Ok();
 }
 
 line::Outcome RunExport(const Context& context, const ExportOptions& options) {
   return Transfer::Run(context, options.transfer, [&](Transfer* transfer) {
-    return ExportStore(context, options.file, transfer);
+    return ExportStore(context, options, transfer);
   });
 }
 

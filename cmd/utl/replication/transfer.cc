@@ -7,6 +7,7 @@
 #include "base/logger.h"
 #include "base/random.h"
 #include "cmd/ctl/live/interrupts.h"
+#include "cmd/line/postgres_log.h"
 #include "cmd/utl/reading/target.h"
 #include "engine/backends/btree_backend.h"
 #include "plugins/postgres/errors.h"
@@ -25,12 +26,16 @@ std::string VariableOr(const Context& context, const std::string& name,
 
 void Transfer::AddFlags(TransferOptions* options, Command* command) {
   options->postgres.name.clear();
+  // No client waits, and the commit of a large snapshot takes a while.
+  options->postgres.timeout = std::chrono::seconds(30);
   command->flags.Add("replication-url", &options->url,
                      "Strata's database: postgres://user@host/database "
                      "(default: $ETCD_REPLICATION_URL)");
   command->flags.Add("replication-name", &options->postgres.name,
                      "The log's name in that database (default: "
                      "$ETCD_REPLICATION_NAME, or strata)");
+  command->flags.Add("replication-timeout", &options->postgres.timeout,
+                     "How long to wait for a database that does not respond");
   command->flags.Add("scratch-dir", &options->scratch_dir,
                      "Where to keep a temporary copy of the store (default: "
                      "$TMPDIR, or /tmp)");
@@ -55,11 +60,9 @@ line::Outcome Transfer::Run(const Context& context, TransferOptions options,
   if (options.scratch_dir.empty()) {
     options.scratch_dir = VariableOr(context, "TMPDIR", "/tmp");
   }
-  // No client waits, and the commit of a large snapshot takes a while.
-  options.postgres.timeout = std::chrono::seconds(30);
   Transfer transfer(context);
   RETURN_IF_ERROR(transfer.stop_.status());
-  transfer.log_ = NewPostgresReplication(options.url, options.postgres);
+  transfer.log_ = line::NewPostgresLog(options.url, options.postgres);
   ASSIGN_OR_RETURN(transfer.scratch_,
                    archive::ScratchDir::Below(context.env, options.scratch_dir,
                                               Random::SeedFromSystem()));
@@ -68,7 +71,7 @@ line::Outcome Transfer::Run(const Context& context, TransferOptions options,
     transfer.stop_.Set();
     transfer.log_->Stop();
   });
-  const Status status = work(&transfer);
+  const Status status = line::WithReplicationFlags(work(&transfer));
   if (status.ok() || !transfer.interrupted_) return status;
   return {Status(Code::kCanceled, "interrupted; the command can be repeated"),
           line::Exit::kInterrupted};

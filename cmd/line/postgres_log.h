@@ -1,0 +1,24 @@
+#ifndef STRATA_CMD_LINE_POSTGRES_LOG_H_
+#define STRATA_CMD_LINE_POSTGRES_LOG_H_
+
+#include <memory>
+#include <string>
+
+#include "base/status.h"
+#include "strata/postgres.h"
+#include "strata/replication.h"
+
+// The PostgreSQL plug-in for programs with the --replication-* flags.
+namespace strata::line {
+
+// NewPostgresReplication, with errors that name the flags.
+std::shared_ptr<Replication> NewPostgresLog(const std::string& url,
+                                            const PostgresOptions& options);
+
+// The same error, with each of the library's replication options replaced by
+// its flag.
+Status WithReplicationFlags(const Status& status);
+
+}  // namespace strata::line
+
+#endif  // STRATA_CMD_LINE_POSTGRES_LOG_H_
