@@ -125,6 +125,10 @@ TEST_F(UtlTest, EachHelpHasAnExample) {
       {"snapshot", "status"},
       {"defrag"},
       {"migrate"},
+      {"replication"},
+      {"replication", "import"},
+      {"replication", "import-kine"},
+      {"replication", "export"},
       {"version"}};
   for (std::vector<std::string> command : commands) {
     std::string line = "stratautl";

@@ -5,6 +5,7 @@ server_test.py STRATAD LIBRARY_EXAMPLE
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
@@ -19,7 +20,7 @@ import cluster
 import server
 from gateway import encoded
 from instance import PATIENCE_S, Instance, holding, url_of
-from postgres import Postgres, Relay
+from postgres import BIN, Postgres, Relay
 
 STRATAD, EXAMPLE = sys.argv[1:3]
 SECRET = "correct-horse"
@@ -154,6 +155,35 @@ class Instances(Case):
         second = waiter.stdout.readline().strip()
         self.assertEqual((b.get(first), a.must("get", "--prefix", "--keys-only", "mutex").split()), (None, [second]))
 
+    def test_an_election_and_watch_progress_across_instances(self):
+        a, b = self.start("a"), self.start("b")
+        first = self.background([a], "elect", "office", "ann")
+        self.assertEqual([first.stdout.readline() for _ in range(2)][1], "ann\n")
+        second = self.background([b], "elect", "office", "bob")
+        b.wait("both have a key", lambda: len(b.must("get", "--prefix", "--keys-only", "office").split()) == 2)
+        self.assertEqual(b.ask("election/leader", {"name": encoded("office")})["kv"]["value"], encoded("ann"))
+        first.send_signal(signal.SIGINT)
+        self.assertEqual([second.stdout.readline() for _ in range(2)][1], "bob\n")
+
+        c = self.start("c", flags=["--watch-progress-notify-interval=200ms"])
+        watch = self.enterContext(urllib.request.urlopen(
+            f"{c.advertised}/v3/watch", b'{"create_request":{"key":"aWRsZQ==","progress_notify":true}}', PATIENCE_S))
+        revision = a.put("other", "value")["header"]["revision"]
+        c.wait("progress", lambda: json.loads(watch.readline())["result"]["header"]["revision"] == revision)
+
+    def test_a_cloned_directory_serves_and_is_reported(self):
+        a = self.start("a")
+        a.put("key", "old")
+        a.stop()
+        clone = self.new("clone")
+        shutil.copytree(a.data_dir, clone.data_dir)
+        for each in (a, clone):
+            each.start()
+        for writer, reader in ((a, clone), (clone, a)):
+            writer.put("key", writer.name)
+            self.assertEqual(reader.get("key"), encoded(writer.name))
+            reader.wait("a warning", lambda: "another instance has this member ID" in reader.log())
+
     def test_alarms_and_automatic_compaction_reach_all(self):
         flags = ["--auto-compaction-retention=1s", "--quota-backend-bytes=1000000"]
         a, b = self.start("a", flags=flags), self.start("b", flags=flags)
@@ -221,7 +251,7 @@ class Outages(Case):
             error = json.loads(instance.http("/v3/" + path, {"key": "aw=="})[1])
             self.assertEqual(error["code"], UNAVAILABLE, error)
             self.assertIn(reason, error["message"])
-        refusal = instance.ctl("put", "key", "refused", "--dial-timeout=60s", "--command-timeout=60s").stderr.decode()
+        refusal = instance.ctl("put", "refused", "value", "--dial-timeout=60s", "--command-timeout=60s").stderr.decode()
         self.assertRegex(refusal, f"code = Unavailable desc = .*{reason}")
         self.assertNotIn("Options::", instance.log() + refusal)
 
@@ -307,9 +337,51 @@ class Outages(Case):
         for environment in ({"PGPASSWORD": SECRET}, {"PGPASSFILE": str(passfile)}):
             self.start(url=url_of(DATABASE, login="app", database="app"), environment=environment)
 
+    def test_a_database_restored_from_an_older_backup(self):
+        a = self.start("a")
+        a.put("key", "saved")
+        backup = subprocess.check_output([BIN / "pg_dump", "--clean", f"--table={self.log_name}_*", a.url])
+        a.put("key", "lost")
+        a.process.send_signal(signal.SIGSTOP)
+        subprocess.run([BIN / "psql", "-Xq", "-1", "-v", "ON_ERROR_STOP=1", a.url], input=backup, check=True,
+                       stdout=subprocess.DEVNULL)
+        # The restored log grows beyond what a has applied.
+        b = self.start("b")
+        self.assertEqual(b.get("key"), encoded("saved"))
+        for _ in range(int(b.status()["raftIndex"]) + 50):
+            b.put("key", "new")
+        a.process.send_signal(signal.SIGCONT)
+        self.check_unready(a, "empty directory")
+        self.assertEqual(a.http("/v3/kv/range", {"key": encoded("key"), "serializable": True})[0], 503)
+        self.assertEqual((b.get("refused"), b.names()), (None, ["b"]))
+        a.stop()
+        self.assertIn("empty directory", self.exits(a).splitlines()[-1])
+        shutil.rmtree(a.data_dir)
+        a.start()
+        self.assertEqual(a.get("key"), encoded("new"))
+
+    def test_dropped_tables_are_not_an_empty_store(self):
+        a = self.start()
+        a.put("key", "value")
+        tables = DATABASE.sql(f"SELECT tablename FROM pg_tables WHERE starts_with(tablename, '{self.log_name}_')")
+        for table in tables.split():
+            DATABASE.sql(f"DROP TABLE {table}")
+        self.check_unready(a, "dropped")
+        a.stop()
+        self.assertIn("not a copy of this replication log", self.exits(a))
+
+    def test_libpq_cannot_be_loaded(self):
+        a = self.new()
+        (a.root / "libpq.so.5").touch()
+        a.environment = {"LD_LIBRARY_PATH": str(a.root)}
+        self.assertIn("install libpq", self.exits(a))
+        self.assertFalse(a.data_dir.exists())
+
     def test_the_directory_of_another_log(self):
         a = self.start()
         a.stop()
+        with self.assertRaisesRegex(server.ServerError, "start stratad with --replication-url"):
+            self.enterContext(server.Server(STRATAD, a.data_dir, level=None))
         a.log_name += "2"
         self.assertIn("not a copy of this replication log", self.exits(a))
 
