@@ -12,6 +12,7 @@
 #include "cmd/utl/reading/trial_start.h"
 #include "engine/backends/backend_dir.h"
 #include "engine/meta.h"
+#include "server/directory/data_dir.h"
 #include "server/state/cluster.h"
 
 namespace strata::utl {
@@ -170,6 +171,11 @@ StatusOr<LogReport> ReadLog(const Context& context, Facts* facts) {
 Status ReadDirectory(const Context& context, const std::string& data_dir,
                      const std::string& wal_dir, Facts* facts) {
   facts->has_data_dir = true;
+  server::NodeOptions member;
+  member.data_dir = data_dir;
+  facts->copies_shared_log =
+      context.env->Exists(server::DataPaths(member).shared);
+  if (facts->copies_shared_log) return Status::Ok();
   facts->log.directory = wal_dir.empty() ? WalIn(data_dir) : wal_dir;
   const snapshot::RaftSnapshot snapshot =
       ReadSnapFiles(context, SnapIn(data_dir), facts);
@@ -231,7 +237,9 @@ Json FactsJson(const Facts& facts) {
       json["meta_" + std::to_string(slot)] = StateJson(facts.db, slot);
     }
   }
-  if (facts.has_data_dir) {
+  if (facts.copies_shared_log) {
+    json["log"] = "shared, in a database";
+  } else if (facts.has_data_dir) {
     json["log"] = facts.log.directory;
     json["log_whole"] = facts.log.whole();
     json["log_faults"] = facts.log.faults;

@@ -180,6 +180,28 @@ class Stores(Case):
         self.succeeds("import", first.data_dir)
         self.assertEqual(self.state(self.instance()), expected)
 
+    def test_an_instance_has_the_store_of_a_lost_database(self):
+        first = self.instance()
+        expected = self.fill(first)
+        self.database.sql(f"DROP SCHEMA {self.schema} CASCADE")
+        first.wait("it is unready", lambda: first.http("/readyz")[0] == 503)
+        first.stop()
+        self.new_schema()
+        self.succeeds("import", first.data_dir)
+        self.assertEqual(self.state(self.instance()), expected)
+
+    def test_advice_for_the_directory_of_an_instance(self):
+        instance = self.instance()
+        instance.stop()
+
+        def advice():
+            done = subprocess.run([STRATAUTL, "db", "advice", instance.data_dir, "--write-out=json"],
+                                  capture_output=True, check=False)
+            return done.returncode, [each["action"] for each in json.loads(done.stdout)["advice"]]
+        self.assertEqual(advice(), (0, []))
+        (instance.data_dir / "member/snap/db").write_bytes(b"x" * 20_000)
+        self.assertEqual(advice(), (1, ["move the data directory away, and start the instance with an empty one"]))
+
     def test_a_server_that_restarts_during_the_upload_fails_the_import(self):
         with server.Server(STRATAD, self.folder / "data", level="3.5") as member:
             member.stop()

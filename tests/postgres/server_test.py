@@ -19,7 +19,7 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
 import cluster
 import server
 from gateway import encoded
-from instance import PATIENCE_S, Instance, holding, url_of
+from instance import PATIENCE_S, Instance, url_of
 from postgres import BIN, Postgres, Relay
 
 STRATAD, EXAMPLE = sys.argv[1:3]
@@ -299,15 +299,14 @@ class Outages(Case):
         a = self.start("a")
         relay = self.enterContext(Relay(DATABASE.port))
         relay.cut()
-        b = self.new("b", url_of(relay), flags=["--replication-timeout=10m"])
+        # Each of its connections takes two seconds.
+        b = self.new("b", url_of(relay) + "&options=-cpost_auth_delay%3D2", flags=["--replication-timeout=10m"])
         b.launch()
         self.check_unready(b, "PostgreSQL")
-        # The download of the snapshot waits for this lock.
-        with holding(a.url, f"LOCK {self.log_name}_snapshot"):
-            relay.heal()
-            b.wait("b catches up", lambda: b.http("/readyz") == (503, "waiting for the replication log\n"))
-            for _ in range(10):
-                self.assertEqual(self.background([a, b], "put", "key", "value", "--command-timeout=60s").wait(), 0)
+        relay.heal()
+        b.wait("b catches up", lambda: b.http("/readyz") == (503, "waiting for the replication log\n"))
+        for _ in range(10):
+            self.assertEqual(self.background([a, b], "put", "key", "value", "--command-timeout=60s").wait(), 0)
         b.wait_ready()
 
     def test_a_wrong_password_is_reported_and_never_shown(self):

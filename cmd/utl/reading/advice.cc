@@ -170,6 +170,15 @@ void AdviseDump(const Facts& facts, std::vector<Advice>* all) {
 std::vector<Advice> Advise(const Facts& facts) {
   std::vector<Advice> all;
   if (facts.whole()) return all;
+  if (facts.copies_shared_log) {
+    all.push_back(
+        {.action = "move the data directory away, and start the instance with "
+                   "an empty one",
+         .why = "the directory is only a copy of a replication log",
+         .loses = "nothing, provided that the log's database is intact"});
+    AdviseDump(facts, &all);
+    return all;
+  }
   AdviseStart(facts, &all);
   AdviseReplay(facts, &all);
   AdviseOtherMembers(facts, &all);

@@ -66,6 +66,7 @@ struct Facts {
   DbFacts db = {};
   LogFacts log = {};  // empty without a data directory
   bool has_data_dir = false;
+  bool copies_shared_log = false;  // then it has no log or .snap files
   std::vector<std::string> snap_files = {};  // the intact ones
   std::vector<std::string> bad_snap_files = {};
   MemberId self = {};  // 0: unknown
@@ -78,7 +79,7 @@ struct Facts {
   std::string start_fault = {};
 
   bool whole() const {
-    return db.whole() && (!has_data_dir || log.whole()) &&
+    return db.whole() && (!has_data_dir || copies_shared_log || log.whole()) &&
            bad_snap_files.empty() && start_fault.empty();
   }
 };
