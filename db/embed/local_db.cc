@@ -8,6 +8,7 @@
 #include "base/random.h"
 #include "db/embed/db_options.h"
 #include "server/directory/data_dir.h"
+#include "server/replication/lost_log.h"
 
 namespace strata::embed {
 
@@ -56,6 +57,11 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
           .replicated = options().replication != nullptr,
           .archive = own_archive_.get()});
   return Status::Ok();
+}
+
+Status LocalDb::CheckLocalCopy() const {
+  if (options().replication == nullptr) return Status::Ok();
+  return server::CheckLogNotLost(node()->replication());
 }
 
 // The log and the backend may each report a failure.

@@ -31,6 +31,7 @@ class LocalDb final : public NodeDb {
   using NodeDb::node;
 
  private:
+  Status CheckLocalCopy() const override;
   void OnFatal(const Status& status);
 
   std::unique_ptr<Env> memory_env_;   // the files of an in-memory store

@@ -8,6 +8,7 @@
 #include "db/embed/store_reads.h"
 #include "db/embed/views.h"
 #include "engine/errors.h"
+#include "server/replication/lost_log.h"
 
 namespace strata::embed {
 
@@ -95,8 +96,13 @@ StatusOr<std::unique_ptr<WatchReader>> NodeDb::Watch(
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
   if (request.start <= Revision()) RETURN_IF_ERROR(BeforeRead());
-  return FaultDomain::Critical(
-      [&] { return readers_.New(node_->watch_hub(), watch_feeder_, request); });
+  const auto check = [node = node_, replicated = replicated_.load()] {
+    return replicated ? server::CheckLogNotLost(node->replication())
+                      : Status::Ok();
+  };
+  return FaultDomain::Critical([&] {
+    return readers_.New(node_->watch_hub(), watch_feeder_, request, check);
+  });
 }
 
 Revision NodeDb::revision() const {

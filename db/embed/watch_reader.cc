@@ -87,8 +87,9 @@ StatusOr<WatchedChange> ToChange(
 // Shared, because the reader and the store may each end it first.
 class WatchReaders::Link {
  public:
-  Link(engine::WatchHub* hub, const Loop* clock)
+  Link(engine::WatchHub* hub, const Loop* clock, std::function<Status()> check)
       : clock_(clock),
+        check_(std::move(check)),
         stream_(hub->NewStream([signal = signal_] { signal->Set(); })) {}
 
   Status Begin(const WatchRequest& request) {
@@ -112,6 +113,7 @@ class WatchReaders::Link {
       std::optional<engine::WatchResponse> response = FaultDomain::Critical(
           [stream = stream_.get()] { return stream->Next(); });
       if (response.has_value()) return response;
+      RETURN_IF_ERROR(check_());
       const Time now = clock_->Now();
       if (!deadline.has_value()) deadline = now + BoundedDelay(timeout);
       if (now >= *deadline) break;
@@ -132,7 +134,8 @@ class WatchReaders::Link {
 
  private:
   const std::shared_ptr<Signal> signal_ = std::make_shared<Signal>();
-  const Loop* const clock_;  // exists while stream_ does
+  const Loop* const clock_;              // exists while stream_ does
+  const std::function<Status()> check_;  // likewise
   Mutex mutex_;
   std::unique_ptr<engine::WatchStream> stream_
       GUARDED_BY(mutex_);  // null: ended
@@ -181,8 +184,9 @@ class WatchReaders::Reader : public WatchReader {
 };
 
 StatusOr<std::unique_ptr<WatchReader>> WatchReaders::New(
-    engine::WatchHub* hub, const Loop* clock, const WatchRequest& request) {
-  const auto link = std::make_shared<Link>(hub, clock);
+    engine::WatchHub* hub, const Loop* clock, const WatchRequest& request,
+    std::function<Status()> check) {
+  const auto link = std::make_shared<Link>(hub, clock, std::move(check));
   RETURN_IF_ERROR(link->Begin(request));
   const MutexLock lock(&mutex_);
   if (links_.size() >= prune_at_) {

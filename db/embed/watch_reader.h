@@ -1,6 +1,7 @@
 #ifndef STRATA_DB_EMBED_WATCH_READER_H_
 #define STRATA_DB_EMBED_WATCH_READER_H_
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -19,10 +20,13 @@ StatusOr<WatchedChange> ToChange(
 // it when it is closed. A reader may outlive this object. Thread-safe.
 class WatchReaders {
  public:
-  // `hub` and `clock` must exist until Close has returned. REQUIRES: not closed
+  // A reader that has nothing to return calls `check`, and returns its error.
+  // `hub`, `clock` and what `check` uses must exist until Close has returned.
+  // REQUIRES: not closed
   StatusOr<std::unique_ptr<WatchReader>> New(engine::WatchHub* hub,
                                              const Loop* clock,
-                                             const WatchRequest& request);
+                                             const WatchRequest& request,
+                                             std::function<Status()> check);
   // Destroys the readers' streams. Their Next, waiting or not, is Canceled.
   void Close();
 

@@ -3,12 +3,15 @@
 
 #include <postgresql/libpq-fe.h>
 
+#include <cstdint>
 #include <initializer_list>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "plugins/postgres/dial.h"
+#include "plugins/postgres/primary.h"
 #include "plugins/postgres/system.h"
 #include "plugins/postgres/values.h"
 #include "strata/status.h"
@@ -18,57 +21,70 @@ namespace strata::postgres {
 
 using Parameters = std::initializer_list<std::string_view>;
 
-// A libpq connection to a primary on which every wait ends at a deadline, or
-// when `stop` is set. It is closed after a timeout or a network error, so a
-// late response is never taken for the next one. Used by one thread at a time.
+// A libpq connection to the primary. Every wait ends when no byte has moved for
+// `timeout`, or when `stop` is set. The connection is closed after a timeout or
+// a network error, so a late response is never taken for the next one, and the
+// instance then looks for the primary again. Used by one thread at a time.
 class Connection {
  public:
-  // `timeout` is that of a call, from which the limits for TCP are derived.
-  Connection(std::string conninfo, Duration timeout, const Event* stop);
+  Connection(std::string conninfo, Duration timeout, Primary* primary,
+             const Event* stop);
 
-  // False also if the server has closed the connection while it was idle.
+  // False also if the server has closed the connection while it was idle, or if
+  // the instance has left that server.
   bool CheckOpen();
-  // An attempt that outlasts `deadline` continues, and the next call waits for
-  // it again. So libpq reaches the last host of a long list. On stop, an
-  // attempt that began less than two seconds ago gets that long to end.
-  Status Open(Deadline deadline);
+  // An attempt that outlasts the timeout continues, and the next call waits for
+  // it again.
+  Status Open();
+  // Makes the server that Open has reached the instance's primary.
+  Status Adopt(uint64_t timeline);
   void Close();
+  // Closes this connection and the instance's others.
+  void Abandon();
 
-  // Runs one statement, which is prepared at its first use. Parameters and
-  // results are binary. No method reconnects.
-  StatusOr<Rows> Run(const std::string& sql, Parameters parameters,
-                     Deadline deadline);
+  // The server process, as announced at login. A pooler makes one up.
+  uint64_t announced_pid() const { return PQbackendPID(handle_.get()); }
+  // Until Close, statements are prepared at their first use.
+  // REQUIRES: no other client shares the server's session
+  void PrepareStatements() { prepares_ = true; }
+  void SetLimits(Duration timeout, const Event* stop) {
+    timeout_ = timeout;
+    stop_ = stop;
+  }
+
+  // Runs one statement. Parameters and results are binary. No method
+  // reconnects.
+  StatusOr<Rows> Run(const std::string& sql, Parameters parameters = {});
   // Sends statements without parameters as one message.
-  Status RunScript(const std::string& sql, Deadline deadline);
+  Status RunScript(const std::string& sql);
 
   // The server's code for the last error; empty if it did not come from there.
   const std::string& sqlstate() const { return sqlstate_; }
-
-  // Returns at a notification that arrived since the last statement was sent,
-  // at the deadline, on stop, or when the connection is lost.
-  void AwaitNotification(Deadline deadline);
+  // The server's first warning during the last statement, or empty.
+  const std::string& warning() const { return warning_; }
 
  private:
-  using Handle = std::unique_ptr<PGconn, decltype(&PQfinish)>;
-  struct Attempt;
-
-  Status StartAttempt();
+  bool DrainInput();
   Status BeginStatement();
   // `sent` is the result of a PQsend function.
-  StatusOr<Rows> Finish(int sent, Deadline deadline);
-  Status AwaitResult(Deadline deadline);
-  Status Interrupted(Wakeup wakeup) const;
+  StatusOr<Rows> Finish(int sent);
+  Status AwaitResult();
+  Status TimeoutError(const std::string& hosts) const;
   Status Lost();
-  bool TakeNotifications();
 
   const std::string conninfo_;
-  const Duration timeout_;
-  const Event* const stop_;
+  Duration timeout_;
+  Primary* const primary_;
+  const Event* stop_;
 
+  std::shared_ptr<Dial> dial_;  // shared with the threads that connect
   Handle handle_{nullptr, PQfinish};
-  std::shared_ptr<Attempt> attempt_;  // shared with the thread that connects
+  Address address_;
+  uint64_t epoch_ = 0;  // of Primary; 0 until Adopt
+  bool prepares_ = false;
   std::map<std::string, std::string> prepared_;  // names by SQL text
   std::string sqlstate_;
+  std::string warning_;
 };
 
 }  // namespace strata::postgres

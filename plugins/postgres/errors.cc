@@ -18,6 +18,10 @@ struct Advice {
 constexpr std::string_view kCheckLogin =
     "check the user and password in the connection string";
 
+constexpr std::string_view kCheckPooler =
+    "a connection pooler that could not be detected shares this session with "
+    "other clients; put it in session mode, or connect directly";
+
 // By a part of the message; the first match counts.
 constexpr Advice kConnectAdvice[] = {
     {"authentication failed", Code::kUnauthenticated, kCheckLogin},
@@ -52,8 +56,13 @@ constexpr Advice kStatementAdvice[] = {
      "create a schema that this role may use, and put it in the search_path"},
     {"42P07", Code::kFailedPrecondition,
      "choose another PostgresOptions::name"},
+    {"42P05", Code::kUnavailable, kCheckPooler},
+    {"26000", Code::kUnavailable, kCheckPooler},
     {"42", Code::kFailedPrecondition,
      "the log's tables were dropped or altered; restore them"},
+    {kNoReplicaIdentity, Code::kFailedPrecondition,
+     "a publication includes the table; start one instance as the table's "
+     "owner, or run ALTER TABLE ... REPLICA IDENTITY FULL"},
     {"53100", Code::kUnavailable, "free disk space on the database server"},
     {"XX001", Code::kDataLoss, "repair or restore the database"},
 };
@@ -132,6 +141,11 @@ Status StatementError(std::string_view sqlstate, std::string_view message) {
     if (sqlstate.starts_with(advice.pattern)) return WithAdvice(line, advice);
   }
   return UnavailableError(line + " (SQLSTATE " + std::string(sqlstate) + ")");
+}
+
+Status UnconfirmedError(std::string_view warning) {
+  return UnavailableError("no synchronous standby has confirmed the commit (" +
+                          OneLine(warning) + "); check pg_stat_replication");
 }
 
 Status StoppedError() { return UnavailableError("the plug-in is stopped"); }

@@ -11,6 +11,7 @@ namespace strata::postgres {
 
 // SQLSTATE codes.
 inline constexpr std::string_view kLockNotAvailable = "55P03";
+inline constexpr std::string_view kNoReplicaIdentity = "55000";
 inline constexpr std::string_view kUndefinedTable = "42P01";
 inline constexpr std::string_view kUndefinedColumn = "42703";
 
@@ -24,6 +25,9 @@ Status ConnectError(std::string_view message);
 
 // `sqlstate` is empty if the connection failed.
 Status StatementError(std::string_view sqlstate, std::string_view message);
+
+// For a commit that ended with `warning` instead of the standbys' confirmation.
+Status UnconfirmedError(std::string_view warning);
 
 Status StoppedError();
 

@@ -24,8 +24,10 @@
 // undefined PQ function, add it here. All must exist in libpq 13.
 // clang-format off
 #define STRATA_LIBPQ_FUNCTIONS(X) \
+  X(PQbackendPID, 1) \
   X(PQclear, 1) \
   X(PQcmdTuples, 1) \
+  X(PQconndefaults, 0) \
   X(PQconnectdbParams, 3) \
   X(PQconninfoFree, 1) \
   X(PQconninfoParse, 2) \
@@ -33,22 +35,24 @@
   X(PQerrorMessage, 1) \
   X(PQfinish, 1) \
   X(PQflush, 1) \
-  X(PQfreemem, 1) \
   X(PQgetisnull, 3) \
   X(PQgetlength, 3) \
   X(PQgetResult, 1) \
   X(PQgetvalue, 3) \
+  X(PQhost, 1) \
+  X(PQhostaddr, 1) \
   X(PQisBusy, 1) \
-  X(PQnotifies, 1) \
   X(PQntuples, 1) \
+  X(PQport, 1) \
   X(PQresultErrorField, 2) \
   X(PQresultErrorMessage, 1) \
   X(PQresultStatus, 1) \
   X(PQsendPrepare, 5) \
   X(PQsendQuery, 2) \
+  X(PQsendQueryParams, 8) \
   X(PQsendQueryPrepared, 7) \
   X(PQsetnonblocking, 2) \
-  X(PQsetNoticeProcessor, 3) \
+  X(PQsetNoticeReceiver, 3) \
   X(PQsocket, 1) \
   X(PQsslInUse, 1) \
   X(PQstatus, 1)

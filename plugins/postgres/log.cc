@@ -3,28 +3,65 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
+
+#include "plugins/postgres/errors.h"
 
 namespace strata::postgres {
 namespace {
 
-// How often Read queries if no notification arrives.
-constexpr Duration kPollInterval = std::chrono::milliseconds(500);
+// Read polls, because NOTIFY takes a lock for the whole server and LISTEN does
+// not pass a pooler. The pause is a fraction of the time since the last entry.
+constexpr Duration kPollPauseMin = std::chrono::milliseconds(2);
+constexpr Duration kPollPauseMax = std::chrono::milliseconds(250);
+constexpr int kIdleTimePerPause = 8;
+// A primary whose standby was promoted may still answer queries, but can prove
+// nothing. So LastIndex needs a recent proof even if the log has not grown.
+constexpr Duration kProofLifetime = std::chrono::seconds(1);
 // PostgreSQL's limit for a value is 1 GiB.
 constexpr uint64_t kAppendBytesMax = 1'000'000'000;
 constexpr uint64_t kReadBytesMax = 64 << 20;
+constexpr size_t kOwnBatchesMax = 4;
+constexpr uint64_t kOwnBatchBytesMax = 8 << 20;
 // Leaves room for arithmetic in a bigint.
 constexpr uint64_t kIndexMax = uint64_t{1} << 62;
 
 // The columns of Statements::read.
-enum Column { kLastOfLog, kDeliveredAt, kIndex, kAppendedAt, kEntry };
+enum Column {
+  kLastOfLog,
+  kMarkedAt,
+  kNeedsProof,
+  kReadOnly,
+  kIndex,
+  kAppendedAt,
+  kEntry
+};
+// The columns of Statements::append.
+enum AppendColumn { kPrevious, kPreviousAt, kBatchAt, kBatchNeedsProof };
+
+// For statements that begin with the columns of Statements::head. They write
+// nothing, so they would succeed on a primary that has been demoted.
+StatusOr<Rows> RunOnPrimary(Session* session, const std::string& sql,
+                            Parameters parameters) {
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    STRATA_ASSIGN_OR_RETURN(Rows rows, session->Run(sql, parameters));
+    if (rows.Number(0, kReadOnly) == 0) return rows;
+    session->Abandon();
+  }
+  return UnavailableError(
+      "the server is read-only; if a pooler or a proxy is in between, point "
+      "it to the primary");
+}
 
 }  // namespace
 
 Log::Log(Database* database)
-    : sql_(database->sql),
+    : database_(database),
+      sql_(database->sql),
       appender_(database),
       barrier_(database),
-      reader_(database, Session::Listen::kYes) {}
+      reader_(database),
+      pace_(kReadBytesMax) {}
 
 Status Log::Append(std::span<const std::string_view> entries) {
   STRATA_RETURN_IF_ERROR(delivered().status());
@@ -33,45 +70,228 @@ Status Log::Append(std::span<const std::string_view> entries) {
     return InvalidArgumentError("a batch of " + std::to_string(array.size()) +
                                 " bytes exceeds the limit of 1 GB");
   }
-  return appender_.Run(sql_.append, {array}).status();
+  if (!appender_.has_write_function()) {
+    STRATA_RETURN_IF_ERROR(appender_.Connect());
+  }
+  const Deadline start = Now();
+  const StatusOr<Rows> rows = appender_.Run(
+      appender_.has_write_function() ? sql_.append : sql_.append_and_notify,
+      {array});
+  STRATA_RETURN_IF_ERROR(rows.status());
+  if (rows->Number(0, kBatchNeedsProof) != 0 && !appender_.warning().empty()) {
+    return UnconfirmedError(appender_.warning());
+  }
+  if (rows->IsNull(0, kPrevious)) {
+    Announce(kIndexMax);
+    return Status::Ok();
+  }
+  OwnBatch batch = {
+      .previous = {rows->Number(0, kPrevious), rows->Number(0, kPreviousAt)},
+      .appended_at = rows->Number(0, kBatchAt),
+      .bytes = 0,
+      .entries = {}};
+  const uint64_t last = batch.previous.index + entries.size();
+  Proved(last, start);
+  if (!entries.empty() && array.size() <= kOwnBatchBytesMax) {
+    uint64_t index = batch.previous.index;
+    for (const std::string_view entry : entries) {
+      batch.entries.push_back({++index, std::string(entry)});
+      batch.bytes += entry.size();
+    }
+    const std::lock_guard lock(mutex_);
+    if (own_.size() == kOwnBatchesMax) own_.pop_front();
+    own_.push_back(std::move(batch));
+  }
+  Announce(last);
+  return Status::Ok();
+}
+
+StatusOr<uint64_t> Log::LastIndex(Session* session) {
+  STRATA_ASSIGN_OR_RETURN(const Mark expected, delivered());
+  STRATA_ASSIGN_OR_RETURN(
+      Rows rows,
+      RunOnPrimary(session, sql_.head, {EncodeBigint(expected.index)}));
+  STRATA_RETURN_IF_ERROR(Verify(expected, rows));
+  if (rows.Number(0, kLastOfLog) > expected.index) {
+    Announce(rows.Number(0, kLastOfLog));
+  }
+  std::unique_lock lock(mutex_);
+  const bool proved = rows.Number(0, kLastOfLog) <= proved_ &&
+                      !HasPassed(proved_at_ + kProofLifetime);
+  lock.unlock();
+  if (rows.Number(0, kNeedsProof) != 0 && !proved) {
+    STRATA_ASSIGN_OR_RETURN(rows, Prove(session, expected.index));
+    STRATA_RETURN_IF_ERROR(Verify(expected, rows));
+    Announce(rows.Number(0, kLastOfLog));
+  }
+  return rows.Number(0, kLastOfLog);
+}
+
+StatusOr<Rows> Log::Prove(Session* session, uint64_t marked_index) {
+  const Deadline start = Now();
+  STRATA_ASSIGN_OR_RETURN(
+      Rows rows,
+      RunOnPrimary(session, sql_.prove, {EncodeBigint(marked_index)}));
+  if (!session->warning().empty()) return UnconfirmedError(session->warning());
+  Proved(rows.Number(0, kLastOfLog), start);
+  return rows;
+}
+
+void Log::Proved(uint64_t index, Deadline start) {
+  const std::lock_guard lock(mutex_);
+  // The later transaction counts, as a failover may have shortened the log.
+  if (start < proved_at_) return;
+  proved_ = index;
+  proved_at_ = start;
+}
+
+void Log::Announce(uint64_t last) {
+  {
+    const std::lock_guard lock(mutex_);
+    announced_ = std::max(announced_, last);
+  }
+  grown_.Set();
+}
+
+StatusOr<Log::Mark> Log::delivered() {
+  const std::lock_guard lock(mutex_);
+  if (!loss_.ok()) return loss_;
+  return delivered_;
+}
+
+Status Log::Verify(const Mark& expected, const Rows& rows) {
+  const bool replaced = !rows.IsNull(0, kMarkedAt) &&
+                        rows.Number(0, kMarkedAt) != expected.appended_at;
+  if (!replaced && rows.Number(0, kLastOfLog) >= expected.index) {
+    return Status::Ok();
+  }
+  const std::lock_guard lock(mutex_);
+  loss_ = DataLossError(
+      "the database has lost committed entry " +
+      std::to_string(expected.index) +
+      ", probably in an asynchronous failover or a restore; to continue "
+      "without the lost writes, restart every instance with an empty "
+      "directory");
+  grown_.Set();
+  return loss_;
 }
 
 StatusOr<Log::Entries> Log::Read(uint64_t after, uint64_t max_bytes,
                                  Duration wait) {
+  STRATA_RETURN_IF_ERROR(grown_.status());
+  if (database_->stop.IsSet()) return StoppedError();
   const Deadline deadline = DeadlineAfter(wait);
-  while (true) {
-    // Whatever committed since the previous query has sent a notification.
-    if (end_.has_value() && *end_ <= after) {
-      reader_.AwaitAppend(std::min(deadline, DeadlineAfter(kPollInterval)));
+  for (bool queried = false;;) {
+    STRATA_RETURN_IF_ERROR(delivered().status());
+    if (auto recalled = Recall(after, max_bytes)) return *std::move(recalled);
+    if (auto own = TakeOwn(after, max_bytes)) return *std::move(own);
+    if (IsQueryDue(after) || (!queried && HasPassed(deadline))) {
+      STRATA_ASSIGN_OR_RETURN(Entries entries, Query(after, max_bytes));
+      if (!entries.empty()) return entries;
+      queried = true;
     }
-    STRATA_ASSIGN_OR_RETURN(Entries entries, ReadOnce(after, max_bytes));
-    if (!entries.empty() || HasPassed(deadline)) return entries;
+    if (queried && HasPassed(deadline)) return Entries();
+    const Wakeup wakeup = Await(grown_.descriptor(), false, database_->stop,
+                                std::min(deadline, NextPoll()));
+    if (wakeup == Wakeup::kStopped) return StoppedError();
+    if (wakeup == Wakeup::kReady) grown_.Clear();
   }
 }
 
-StatusOr<Log::Entries> Log::ReadOnce(uint64_t after, uint64_t max_bytes) {
-  end_ = std::nullopt;
-  STRATA_ASSIGN_OR_RETURN(const Delivered expected, delivered());
+std::optional<Log::Entries> Log::Recall(uint64_t after, uint64_t max_bytes) {
+  for (const Replication::Entry& entry : recent_) {
+    if (entry.index != 0 && entry.index == after + 1 &&
+        entry.bytes.size() >= max_bytes) {
+      return Entries{entry};
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<Log::Entries> Log::TakeOwn(uint64_t after, uint64_t max_bytes) {
+  std::unique_lock lock(mutex_);
+  while (!own_.empty() && own_.front().previous.index < delivered_.index) {
+    own_.pop_front();
+  }
+  if (own_.empty() || after != delivered_.index ||
+      own_.front().previous != delivered_ || own_.front().bytes > max_bytes) {
+    return std::nullopt;
+  }
+  OwnBatch batch = std::move(own_.front());
+  own_.pop_front();
+  lock.unlock();
+  polled_at_ = Now();
+  Deliver(batch.entries, batch.appended_at);
+  return std::move(batch.entries);
+}
+
+bool Log::IsQueryDue(uint64_t after) {
+  const std::lock_guard lock(mutex_);
+  return after < std::max(announced_, delivered_.index) ||
+         HasPassed(NextPoll());
+}
+
+Deadline Log::NextPoll() const {
+  return polled_at_ +
+         std::clamp<Duration>((polled_at_ - active_at_) / kIdleTimePerPause,
+                              kPollPauseMin, kPollPauseMax);
+}
+
+StatusOr<Log::Entries> Log::Query(uint64_t after, uint64_t max_bytes) {
+  STRATA_ASSIGN_OR_RETURN(const Mark expected, delivered());
+  {
+    const std::lock_guard lock(mutex_);
+    announced_ = 0;
+  }
+  polled_at_ = Deadline();  // after an error, the next call queries at once
+  const Deadline start = Now();
   STRATA_ASSIGN_OR_RETURN(
       const Rows rows,
-      reader_.Run(sql_.read, {EncodeBigint(expected.index),
-                              EncodeBigint(std::min(after, kIndexMax)),
-                              EncodeBigint(std::clamp<uint64_t>(
-                                  max_bytes, 1, kReadBytesMax))}));
+      RunOnPrimary(
+          &reader_, sql_.read,
+          {EncodeBigint(expected.index),
+           EncodeBigint(std::min(after, kIndexMax)),
+           EncodeBigint(std::clamp<uint64_t>(max_bytes, 1, pace_.bytes()))}));
   STRATA_RETURN_IF_ERROR(Verify(expected, rows));
-  end_ = rows.Number(0, kLastOfLog);
+  if (rows.IsNull(0, kMarkedAt)) recent_ = {};  // trimmed, and so not checked
+  const uint64_t last = rows.Number(0, kLastOfLog);
   Entries entries;
-  if (*end_ <= after) return entries;
+  uint64_t bytes = 0;
   int row = 0;
-  for (; row < rows.size() && rows.Number(row, kIndex) == after + 1; ++row) {
+  for (; row < rows.size() && after < last &&
+         rows.Number(row, kIndex) == after + 1;
+       ++row) {
     entries.push_back({++after, std::string(rows.Bytes(row, kEntry))});
+    bytes += entries.back().bytes.size();
   }
-  if (entries.empty()) return MissingEntryError(after + 1);
-  if (after > expected.index) {
-    const std::lock_guard lock(mutex_);
-    delivered_ = {after, rows.Number(row - 1, kAppendedAt)};
+  if (entries.empty() && after < last) return MissingEntryError(after + 1);
+  pace_.Record(bytes, start);
+  if (!entries.empty()) {
+    const uint64_t appended_at = rows.Number(row - 1, kAppendedAt);
+    std::unique_lock lock(mutex_);
+    const bool proved = after <= std::max(proved_, delivered_.index);
+    lock.unlock();
+    if (rows.Number(0, kNeedsProof) != 0 && !proved) {
+      STRATA_ASSIGN_OR_RETURN(const Rows proof, Prove(&reader_, after));
+      // The proof may have run on another server, or after a trim.
+      if (proof.Number(0, kMarkedAt) != appended_at) {
+        return Query(entries.front().index - 1, max_bytes);
+      }
+    }
+    Deliver(entries, appended_at);
   }
+  if (after >= last) polled_at_ = Now();
   return entries;
+}
+
+void Log::Deliver(const Entries& entries, uint64_t appended_at) {
+  std::unique_lock lock(mutex_);
+  const bool is_new = entries.back().index > delivered_.index;
+  if (is_new) delivered_ = {entries.back().index, appended_at};
+  lock.unlock();
+  if (!is_new) return;
+  active_at_ = Now();
+  recent_[0] = std::exchange(recent_[1], entries.back());
 }
 
 Status Log::MissingEntryError(uint64_t index) {
@@ -84,37 +304,6 @@ Status Log::MissingEntryError(uint64_t index) {
   return DataLossError(entry +
                        " was deleted from the table, and no snapshot covers "
                        "it; restore the tables");
-}
-
-StatusOr<uint64_t> Log::LastIndex() {
-  STRATA_ASSIGN_OR_RETURN(const Delivered expected, delivered());
-  STRATA_ASSIGN_OR_RETURN(
-      const Rows rows,
-      barrier_.Run(sql_.last_index, {EncodeBigint(expected.index)}));
-  STRATA_RETURN_IF_ERROR(Verify(expected, rows));
-  return rows.Number(0, kLastOfLog);
-}
-
-StatusOr<Log::Delivered> Log::delivered() {
-  const std::lock_guard lock(mutex_);
-  if (!loss_.ok()) return loss_;
-  return delivered_;
-}
-
-Status Log::Verify(const Delivered& expected, const Rows& rows) {
-  const bool replaced = !rows.IsNull(0, kDeliveredAt) &&
-                        rows.Number(0, kDeliveredAt) != expected.appended_at;
-  if (!replaced && rows.Number(0, kLastOfLog) >= expected.index) {
-    return Status::Ok();
-  }
-  const std::lock_guard lock(mutex_);
-  loss_ = DataLossError(
-      "the database has lost committed entry " +
-      std::to_string(expected.index) +
-      ", probably in an asynchronous failover or a restore; to continue "
-      "without the lost writes, restart every instance with an empty "
-      "directory");
-  return loss_;
 }
 
 }  // namespace strata::postgres

@@ -1,13 +1,16 @@
 #ifndef STRATA_PLUGINS_POSTGRES_LOG_H_
 #define STRATA_PLUGINS_POSTGRES_LOG_H_
 
+#include <array>
 #include <cstdint>
+#include <deque>
 #include <mutex>
 #include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
 
+#include "plugins/postgres/pace.h"
 #include "plugins/postgres/session.h"
 #include "strata/replication.h"
 #include "strata/status.h"
@@ -16,6 +19,8 @@
 namespace strata::postgres {
 
 // The entries of a log. The methods have the contract of strata::Replication.
+// A visible row may be missing on the synchronous standbys, so no method
+// reports an entry before it is proved: see format.md.
 class Log {
  public:
   using Entries = std::vector<Replication::Entry>;
@@ -24,34 +29,69 @@ class Log {
 
   Status Append(std::span<const std::string_view> entries);
   StatusOr<Entries> Read(uint64_t after, uint64_t max_bytes, Duration wait);
-  StatusOr<uint64_t> LastIndex();
+  StatusOr<uint64_t> LastIndex() { return LastIndex(&barrier_); }
+  // The same on the caller's session. Thread-safe.
+  StatusOr<uint64_t> LastIndex(Session* session);
 
  private:
-  // The newest entry that Read has returned. Every query checks that the
-  // database still has it, which it may not after an asynchronous failover.
-  struct Delivered {
+  // Identifies an entry, even if a failover has given its index to another.
+  struct Mark {
+    bool operator==(const Mark&) const = default;
     uint64_t index = 0;
     uint64_t appended_at = 0;
   };
+  // What an Append has committed. Read returns it without a query.
+  struct OwnBatch {
+    Mark previous;
+    uint64_t appended_at = 0;
+    uint64_t bytes = 0;
+    Entries entries;
+  };
 
   // Returns DataLoss, permanently, once Verify has failed.
-  StatusOr<Delivered> delivered();
-  // `rows` begins with the columns of Statements::last_index.
-  Status Verify(const Delivered& expected, const Rows& rows);
-  StatusOr<Entries> ReadOnce(uint64_t after, uint64_t max_bytes);
+  StatusOr<Mark> delivered();
+  // `rows` begins with the columns of Statements::head.
+  Status Verify(const Mark& expected, const Rows& rows);
+  // Runs Statements::prove, and returns its row.
+  StatusOr<Rows> Prove(Session* session, uint64_t marked_index);
+  // Records a proof by a transaction that began at `start`.
+  void Proved(uint64_t index, Deadline start);
+  // Ends the pause of Read.
+  void Announce(uint64_t last);
+
+  // Used only by Read.
+  std::optional<Entries> Recall(uint64_t after, uint64_t max_bytes);
+  std::optional<Entries> TakeOwn(uint64_t after, uint64_t max_bytes);
+  bool IsQueryDue(uint64_t after);
+  Deadline NextPoll() const;
+  StatusOr<Entries> Query(uint64_t after, uint64_t max_bytes);
+  void Deliver(const Entries& entries, uint64_t appended_at);
   Status MissingEntryError(uint64_t index);
 
+  Database* const database_;
   const Statements& sql_;
   Session appender_;
   Session barrier_;
+  Event grown_;
 
   // Used only by Read.
   Session reader_;
-  std::optional<uint64_t> end_;  // the last index at the previous query
+  Pace pace_;
+  Deadline polled_at_;  // when the end of the log was last seen
+  Deadline active_at_;  // when an entry was last delivered
+  // The last entries of the two latest deliveries. The store reads them again
+  // to check that the log is the same, which every query has checked already.
+  std::array<Replication::Entry, 2> recent_;
 
-  std::mutex mutex_;
-  Delivered delivered_;  // guarded by mutex_
-  Status loss_;          // guarded by mutex_
+  std::mutex mutex_;  // guards the rest
+  // The newest entry that Read has returned. Every query checks that the
+  // database still has it, which it may not after an asynchronous failover.
+  Mark delivered_;
+  Status loss_;
+  uint64_t announced_ = 0;  // the last index, as the latest statement saw it
+  uint64_t proved_ = 0;
+  Deadline proved_at_;
+  std::deque<OwnBatch> own_;
 };
 
 }  // namespace strata::postgres

@@ -1,11 +1,13 @@
 #include "strata/postgres.h"
 
 #include <cstdint>
+#include <mutex>
 #include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "plugins/postgres/errors.h"
 #include "plugins/postgres/log.h"
 #include "plugins/postgres/session.h"
 #include "plugins/postgres/snapshots.h"
@@ -36,13 +38,13 @@ class PostgresReplication final : public Replication {
   StatusOr<bool> IsLeader() override { return Named(ClaimLeadership()); }
 
   Status StoreSnapshot(uint64_t index, const SnapshotWriter& write) override {
-    const Status status = UploadSnapshot(sql(), &uploader_, index, write);
+    const Status status = Upload(index, write);
     uploader_.Close();
     return Named(status);
   }
 
   StatusOr<uint64_t> FetchSnapshot(const Sink& sink) override {
-    StatusOr<uint64_t> index = DownloadSnapshot(sql(), &downloader_, sink);
+    StatusOr<uint64_t> index = Download(sink);
     downloader_.Close();
     return Named(std::move(index));
   }
@@ -53,20 +55,50 @@ class PostgresReplication final : public Replication {
     return Named(status);
   }
 
-  void Stop() override { database_.stop.Set(); }
+  void Stop() override {
+    database_.stop.Set();
+    // The next instance need not wait for the lease to end.
+    const std::lock_guard lock(elector_mutex_);
+    if (std::exchange(leads_, false)) {
+      elector_.RunAfterStop(sql().release_leadership, {instance_id_});
+    }
+  }
 
  private:
   const Statements& sql() const { return database_.sql; }
 
+  Status Upload(uint64_t index, const SnapshotWriter& write) {
+    STRATA_ASSIGN_OR_RETURN(const uint64_t last, log_.LastIndex(&uploader_));
+    if (index <= last) return UploadSnapshot(sql(), &uploader_, index, write);
+    return InvalidArgumentError("cannot store a snapshot of entry " +
+                                std::to_string(index) + ": the log ends at " +
+                                std::to_string(last));
+  }
+
+  StatusOr<uint64_t> Download(const Sink& sink) {
+    STRATA_ASSIGN_OR_RETURN(const uint64_t index,
+                            DownloadSnapshot(sql(), &downloader_, sink));
+    // An instance of the first release may have stored it without a proof.
+    STRATA_RETURN_IF_ERROR(log_.LastIndex(&downloader_).status());
+    return index;
+  }
+
   StatusOr<bool> ClaimLeadership() {
+    const std::lock_guard lock(elector_mutex_);
     if (instance_id_.empty()) {
       STRATA_ASSIGN_OR_RETURN(const Rows id,
                               elector_.Run(sql().new_instance_id));
       instance_id_ = id.Bytes(0, 0);
     }
-    STRATA_ASSIGN_OR_RETURN(
-        const Rows claim, elector_.Run(sql().claim_leadership, {instance_id_}));
-    return claim.changed_any();
+    const StatusOr<Rows> claim =
+        elector_.Run(sql().claim_leadership, {instance_id_});
+    if (elector_.sqlstate() == kNoReplicaIdentity && HasPassed(next_repair_)) {
+      next_repair_ = DeadlineAfter(database_.options.timeout);
+      database_.upgrade_due = true;
+      elector_.Close();
+    }
+    STRATA_RETURN_IF_ERROR(claim.status());
+    return leads_ = claim->changed_any();
   }
 
   Status Named(const Status& status) const {
@@ -87,8 +119,12 @@ class PostgresReplication final : public Replication {
   Session uploader_{&database_};
   Session downloader_{&database_};
   Session trimmer_{&database_};
+
+  std::mutex elector_mutex_;  // guards the rest
   Session elector_{&database_};
-  std::string instance_id_;  // used only by IsLeader
+  std::string instance_id_;
+  bool leads_ = false;
+  Deadline next_repair_;
 };
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include <functional>
 #include <future>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -265,7 +266,8 @@ TEST_F(PostgresTest, AnInstanceThatStallsBeforeItsCommitBlocksNoOther) {
   EXPECT_EQ(Append(other, {"c"}), Status::Ok());
   server_->Do("heal");
   EXPECT_EQ(lost.get().code(), Code::kUnavailable);
-  EXPECT_THAT(ReadAll(stalled), ElementsAre("a", "c"));
+  EXPECT_THAT(ReadAll(other), ElementsAre("a", "c"));
+  EXPECT_THAT(ReadAll(stalled, 1), ElementsAre("c"));
 }
 
 TEST_F(PostgresTest, WorksOverTls) {
@@ -300,7 +302,11 @@ TEST_F(PostgresTest, ASnapshotIsReadInChunksWhileItIsReplaced) {
     return Store(log, 2, "newer");
   };
   EXPECT_EQ(log->FetchSnapshot(sink).value(), 1u);
-  EXPECT_THAT(sizes, ElementsAre(1u << 20, 1u << 20, 7u));
+  // The pieces start small, and grow with the speed of the link.
+  EXPECT_EQ(sizes.front(), 64u << 10);
+  EXPECT_LE(*std::max_element(sizes.begin(), sizes.end()), 1u << 20);
+  EXPECT_EQ(std::accumulate(sizes.begin(), sizes.end(), size_t{0}),
+            (2u << 20) + 7);
 }
 
 TEST_F(PostgresTest, ACutConnectionLeavesNoPartOfASnapshot) {
@@ -356,7 +362,7 @@ TEST_F(PostgresTest, ReportsDeletedRowsAndDroppedTables) {
   EXPECT_THAT(log->Read(1, 1, 0s).status(),
               IsError(Code::kDataLoss, "entry 2 was deleted"));
   EXPECT_THAT(log->FetchSnapshot(Discard).status(),
-              IsError(Code::kDataLoss, "lacks chunk 1"));
+              IsError(Code::kDataLoss, "lacks chunk"));
   Sql("DROP TABLE @_meta, @_log, @_snapshot, @_leader");
   const auto dropped = IsError(Code::kFailedPrecondition, "dropped");
   EXPECT_THAT(Append(log, {"d"}), dropped);

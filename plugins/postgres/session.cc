@@ -41,62 +41,117 @@ Database::Database(const std::string& connection, const PostgresOptions& given)
       sql(given),
       validity(CheckDatabase(*this)) {}
 
-Session::Session(Database* database, Listen listen)
+Session::Session(Database* database)
     : database_(database),
-      listen_(listen),
       connection_(database->conninfo, database->options.timeout,
-                  &database->stop) {}
+                  &database->primary, &database->stop) {}
+
+Status Session::Connect() {
+  STRATA_RETURN_IF_ERROR(database_->validity);
+  if (connection_.CheckOpen()) return Status::Ok();
+  Status ready = SetUp();
+  if (!ready.ok()) connection_.Close();
+  return ready;
+}
 
 StatusOr<Rows> Session::Run(const std::string& sql, Parameters parameters) {
-  STRATA_RETURN_IF_ERROR(database_->validity);
+  sqlstate_.clear();
+  STRATA_RETURN_IF_ERROR(Connect());
   const Deadline deadline = DeadlineAfter(database_->options.timeout);
-  if (!connection_.CheckOpen()) {
-    if (Status ready = SetUp(deadline); !ready.ok()) {
-      connection_.Close();
-      return ready;
-    }
+  while (true) {
+    StatusOr<Rows> rows = RunOnce(sql, parameters);
+    // The server has rolled such a statement back, so it is safe to repeat.
+    if (sqlstate_ != kLockNotAvailable) return rows;
+    connection_.Run(database_->sql.end_stalled_sessions).status().IgnoreError();
+    if (HasPassed(deadline)) break;
+    STRATA_RETURN_IF_ERROR(Connect());
   }
-  StatusOr<Rows> rows = connection_.Run(sql, parameters, deadline);
-  while (connection_.sqlstate() == kLockNotAvailable) {
-    // The server has rolled the statement back, so it is safe to repeat.
-    connection_.Run(database_->sql.end_stalled_sessions, {}, deadline)
-        .status()
-        .IgnoreError();
-    rows = connection_.Run(sql, parameters, deadline);
-    if (!rows.ok() && HasPassed(deadline)) {
-      return UnavailableError(
-          "timed out waiting for a lock on the log's tables; pg_stat_activity "
-          "shows the session that holds it, and what that is waiting for");
-    }
+  // On a replaced primary, the holder waits for its standby for ever.
+  connection_.Abandon();
+  return UnavailableError(
+      "timed out waiting for a lock on the log's tables; pg_stat_activity "
+      "shows the session that holds it, and what that is waiting for, such as "
+      "a synchronous standby (SyncRep)");
+}
+
+StatusOr<Rows> Session::RunOnce(const std::string& sql, Parameters parameters) {
+  sqlstate_.clear();
+  if (needs_begin_) {
+    STRATA_RETURN_IF_ERROR(connection_.RunScript(database_->sql.begin));
   }
+  StatusOr<Rows> rows = connection_.Run(sql, parameters);
+  sqlstate_ = connection_.sqlstate();
+  if (!needs_begin_) return rows;
+  const Status ended = connection_.RunScript(rows.ok() ? "COMMIT" : "ROLLBACK");
+  if (rows.ok()) STRATA_RETURN_IF_ERROR(ended);
   return rows;
 }
 
-StatusOr<Rows> Session::Continue(const std::string& sql,
-                                 Parameters parameters) {
-  return connection_.Run(sql, parameters,
-                         DeadlineAfter(database_->options.timeout));
+Status Session::Begin(const std::string& script) {
+  STRATA_RETURN_IF_ERROR(Connect());
+  return connection_.RunScript(script);
 }
 
-Status Session::SetUp(Deadline deadline) {
-  STRATA_RETURN_IF_ERROR(connection_.Open(deadline));
-  STRATA_RETURN_IF_ERROR(
-      connection_.RunScript(database_->sql.configure_session, deadline));
-  STRATA_RETURN_IF_ERROR(EnsureTables(deadline));
-  if (listen_ == Listen::kNo) return Status::Ok();
-  return connection_.RunScript(database_->sql.listen, deadline);
+void Session::RunAfterStop(const std::string& sql, Parameters parameters) {
+  const Event never;
+  connection_.SetLimits(std::chrono::milliseconds(250), &never);
+  if (connection_.CheckOpen()) RunOnce(sql, parameters).status().IgnoreError();
+  connection_.Close();
+  connection_.SetLimits(database_->options.timeout, &database_->stop);
 }
 
-Status Session::EnsureTables(Deadline deadline) {
+Status Session::SetUp() {
   const Statements& sql = database_->sql;
+  STRATA_RETURN_IF_ERROR(connection_.Open());
+  STRATA_ASSIGN_OR_RETURN(const Rows server, connection_.Run(sql.describe));
+  const bool pooled = server.Number(0, 0) != connection_.announced_pid();
+  needs_begin_ = pooled && server.Number(0, 1) == 0;
+  // A service that hides its write-ahead log refuses this statement.
+  const StatusOr<Rows> timeline = connection_.Run(sql.timeline);
+  if (connection_.sqlstate().empty()) STRATA_RETURN_IF_ERROR(timeline.status());
+  STRATA_RETURN_IF_ERROR(
+      connection_.Adopt(timeline.ok() ? timeline->Number(0, 0) : 0));
+  if (!pooled) {
+    STRATA_RETURN_IF_ERROR(connection_.RunScript(sql.configure_session));
+  }
+  STRATA_RETURN_IF_ERROR(EnsureTables());
+  STRATA_RETURN_IF_ERROR(Upgrade());
+  if (!pooled) connection_.PrepareStatements();
+  return Status::Ok();
+}
+
+// A role that may not upgrade uses the tables as they are.
+Status Session::Upgrade() {
+  const Statements& sql = database_->sql;
+  STRATA_ASSIGN_OR_RETURN(Rows state, connection_.Run(sql.upgrade_state));
+  const bool has_function = state.Number(0, 0) != 0;
+  const bool has_identities = state.Number(0, 1) != 0;
+  if (!(has_function && has_identities) &&
+      database_->upgrade_due.exchange(false)) {
+    if (!has_function) connection_.RunScript(sql.create_write).IgnoreError();
+    if (!has_identities) {
+      for (const std::string& script : sql.set_identities) {
+        connection_.RunScript(script).IgnoreError();
+      }
+    }
+    STRATA_ASSIGN_OR_RETURN(state, connection_.Run(sql.upgrade_state));
+  }
+  has_write_function_ = state.Number(0, 0) != 0;
+  return Status::Ok();
+}
+
+Status Session::EnsureTables() {
+  const Statements& sql = database_->sql;
+  const Deadline deadline = DeadlineAfter(database_->options.timeout);
   const bool may_create = !database_->found_tables;
-  StatusOr<Rows> format = connection_.Run(sql.format, {}, deadline);
+  StatusOr<Rows> format = connection_.Run(sql.format);
   while (may_create && connection_.sqlstate() == kUndefinedTable) {
     // One transaction creates everything. If several sessions try, one wins,
     // and the others fail once it has committed.
-    Status created = connection_.RunScript(sql.create_tables, deadline);
-    const bool still_waiting = connection_.sqlstate() == kLockNotAvailable;
-    format = connection_.Run(sql.format, {}, deadline);
+    Status created = connection_.RunScript(sql.create_tables);
+    const bool still_waiting =
+        connection_.sqlstate() == kLockNotAvailable && !HasPassed(deadline);
+    format = connection_.Run(sql.format);
     if (!format.ok() && !created.ok() && !still_waiting) {
       return created.WithContext("cannot create the tables");
     }

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "plugins/postgres/connection.h"
+#include "plugins/postgres/primary.h"
 #include "plugins/postgres/statements.h"
 #include "plugins/postgres/system.h"
 #include "plugins/postgres/values.h"
@@ -23,38 +24,59 @@ struct Database {
   Event stop;
   // No statement is run unless this is OK.
   const Status validity;
+  Primary primary;
   // Tables that vanish later are not created again: that would be a new log.
   std::atomic<bool> found_tables = false;
+  // Whether the next new session brings older tables up to date, if it may.
+  std::atomic<bool> upgrade_due = true;
 };
 
-// A connection that is configured for the log, whose tables exist in a known
-// format. Used by one thread at a time.
+// A connection to a log whose tables exist in a known format. Behind a pooler
+// it leaves nothing in the server's session, and expects nothing there. Used by
+// one thread at a time.
 class Session {
  public:
-  enum class Listen { kNo, kYes };
-  explicit Session(Database* database, Listen listen = Listen::kNo);
+  explicit Session(Database* database);
 
-  // Connects if necessary, and runs a statement in a transaction of its own.
-  // All of that takes at most the timeout.
+  // Connects, unless the session is connected to the present primary.
+  Status Connect();
+  // Connects, and runs a statement in a transaction of its own.
   StatusOr<Rows> Run(const std::string& sql, Parameters parameters = {});
 
-  // Runs a statement on the present connection, and fails if that is lost. For
-  // the statements that follow a BEGIN.
-  StatusOr<Rows> Continue(const std::string& sql, Parameters parameters = {});
-
-  void AwaitAppend(Deadline deadline) {
-    connection_.AwaitNotification(deadline);
+  // Connects, and runs a script that begins a transaction.
+  Status Begin(const std::string& script);
+  // Runs a statement on the present connection, and fails if that is lost.
+  StatusOr<Rows> Continue(const std::string& sql, Parameters parameters = {}) {
+    return connection_.Run(sql, parameters);
   }
+
+  // Runs a statement if the session is connected, although the instance has
+  // stopped, and then closes. Waits only a moment for the outcome.
+  void RunAfterStop(const std::string& sql, Parameters parameters);
+
+  // Whether Statements::append may be used. REQUIRES: connected
+  bool has_write_function() const { return has_write_function_; }
+  const std::string& sqlstate() const { return sqlstate_; }  // of Run
+  // The server's warning at the last commit, or empty.
+  const std::string& warning() const { return connection_.warning(); }
+
   // Rolls back an open transaction.
   void Close() { connection_.Close(); }
+  // Makes all sessions look for the primary again.
+  void Abandon() { connection_.Abandon(); }
 
  private:
-  Status SetUp(Deadline deadline);
-  Status EnsureTables(Deadline deadline);
+  StatusOr<Rows> RunOnce(const std::string& sql, Parameters parameters);
+  Status SetUp();
+  Status EnsureTables();
+  Status Upgrade();
 
   Database* const database_;
-  const Listen listen_;
   Connection connection_;
+  std::string sqlstate_;
+  // Behind a pooler, with another default than READ COMMITTED.
+  bool needs_begin_ = false;
+  bool has_write_function_ = false;
 };
 
 }  // namespace strata::postgres

@@ -5,10 +5,13 @@
 #include <string>
 #include <string_view>
 
+#include "plugins/postgres/errors.h"
+#include "plugins/postgres/pace.h"
+
 namespace strata::postgres {
 namespace {
 
-constexpr size_t kChunkBytes = 1 << 20;
+constexpr uint64_t kChunkBytesMax = 1 << 20;
 
 // Cuts a stream into rows. After an error every call returns that error, so a
 // writer that ignores it cannot commit a snapshot with a hole.
@@ -19,10 +22,11 @@ class ChunkWriter {
 
   Status Write(std::string_view piece) {
     while (status_.ok() && !piece.empty()) {
-      const size_t taken = std::min(piece.size(), kChunkBytes - chunk_.size());
+      const size_t taken =
+          std::min<size_t>(piece.size(), pace_.bytes() - chunk_.size());
       chunk_ += piece.substr(0, taken);
       piece.remove_prefix(taken);
-      if (chunk_.size() == kChunkBytes) Insert(/*is_last=*/false);
+      if (chunk_.size() == pace_.bytes()) Insert(/*is_last=*/false);
     }
     return status_;
   }
@@ -34,11 +38,13 @@ class ChunkWriter {
 
  private:
   void Insert(bool is_last) {
+    const Deadline start = Now();
     status_ = session_
                   ->Continue(sql_.insert_chunk,
                              {EncodeBigint(index_), EncodeBigint(chunks_++),
                               std::string(1, is_last ? '\1' : '\0'), chunk_})
                   .status();
+    pace_.Record(chunk_.size(), start);
     chunk_.clear();
   }
 
@@ -46,6 +52,7 @@ class ChunkWriter {
   Session* const session_;
   const uint64_t index_;
   uint64_t chunks_ = 0;
+  Pace pace_{kChunkBytesMax};
   std::string chunk_;
   Status status_;
 };
@@ -63,22 +70,16 @@ Status DeleteInSteps(Session* session, const std::string& sql,
 
 Status UploadSnapshot(const Statements& sql, Session* session, uint64_t index,
                       const SnapshotWriter& write) {
-  STRATA_ASSIGN_OR_RETURN(const Rows last,
-                          session->Run(sql.last_index, {EncodeBigint(0)}));
-  if (index > last.Number(0, 0)) {
-    return InvalidArgumentError("cannot store a snapshot of entry " +
-                                std::to_string(index) + ": the log ends at " +
-                                std::to_string(last.Number(0, 0)));
-  }
   STRATA_ASSIGN_OR_RETURN(const Rows newest, session->Run(sql.newest_snapshot));
   if (newest.Number(0, 0) > index) return Status::Ok();
 
-  STRATA_RETURN_IF_ERROR(session->Run("BEGIN").status());
+  STRATA_RETURN_IF_ERROR(session->Begin(sql.begin_upload));
   ChunkWriter chunks(sql, session, index);
   STRATA_RETURN_IF_ERROR(
       write([&](std::string_view piece) { return chunks.Write(piece); }));
   STRATA_RETURN_IF_ERROR(chunks.Finish());
   STRATA_RETURN_IF_ERROR(session->Continue("COMMIT").status());
+  if (!session->warning().empty()) return UnconfirmedError(session->warning());
   // The snapshot is stored. The next one deletes whatever is left here.
   DeleteInSteps(session, sql.delete_some_old_chunks).IgnoreError();
   return Status::Ok();
@@ -87,25 +88,33 @@ Status UploadSnapshot(const Statements& sql, Session* session, uint64_t index,
 StatusOr<uint64_t> DownloadSnapshot(const Statements& sql, Session* session,
                                     const Replication::Sink& sink) {
   // This transaction keeps seeing the chunks if a newer snapshot replaces them.
-  STRATA_RETURN_IF_ERROR(
-      session->Run("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY").status());
+  STRATA_RETURN_IF_ERROR(session->Begin(sql.begin_download));
   STRATA_ASSIGN_OR_RETURN(const Rows newest,
                           session->Continue(sql.newest_snapshot));
   if (newest.size() == 0) return NotFoundError("there is no snapshot");
   const uint64_t index = newest.Number(0, 0);
-  for (uint64_t number = 0;; ++number) {
+  Pace pace(kChunkBytesMax);
+  for (uint64_t number = 0, offset = 0;;) {
+    const Deadline start = Now();
     STRATA_ASSIGN_OR_RETURN(
         const Rows chunk,
         session->Continue(
             sql.select_chunk,
-            {newest.Bytes(0, 0), newest.Bytes(0, 1), EncodeBigint(number)}));
+            {newest.Bytes(0, 0), newest.Bytes(0, 1), EncodeBigint(number),
+             EncodeBigint(offset), EncodeBigint(pace.bytes())}));
     if (chunk.size() == 0) {
       return DataLossError("the snapshot of entry " + std::to_string(index) +
                            " lacks chunk " + std::to_string(number) +
                            "; restore the tables");
     }
-    STRATA_RETURN_IF_ERROR(sink(chunk.Bytes(0, 1)));
+    const std::string_view piece = chunk.Bytes(0, 2);
+    pace.Record(piece.size(), start);
+    STRATA_RETURN_IF_ERROR(sink(piece));
+    offset += piece.size();
+    if (offset < chunk.Number(0, 1)) continue;
     if (chunk.Number(0, 0) != 0) break;
+    ++number;
+    offset = 0;
   }
   STRATA_RETURN_IF_ERROR(session->Continue("COMMIT").status());
   return index;

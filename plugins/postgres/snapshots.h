@@ -15,6 +15,7 @@ namespace strata::postgres {
 
 using SnapshotWriter = std::function<Status(const Replication::Sink&)>;
 
+// REQUIRES: entry `index` is committed
 Status UploadSnapshot(const Statements& sql, Session* session, uint64_t index,
                       const SnapshotWriter& write);
 StatusOr<uint64_t> DownloadSnapshot(const Statements& sql, Session* session,

@@ -7,17 +7,21 @@
 namespace strata::postgres {
 namespace {
 
-// The planner is confined to the primary keys, so that a plan made for an empty
-// table stays good. The TCP settings let the server drop a vanished instance.
+constexpr std::string_view kDescribe = R"(
+SELECT pg_backend_pid(),
+       current_setting('transaction_isolation') = 'read committed')";
+
+constexpr std::string_view kTimeline = R"(
+SELECT ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint)";
+
+// Only for a session that no other client shares. The planner is confined to
+// the primary keys, so that a plan made for an empty table stays good. The TCP
+// settings let the server drop a vanished instance. There is no
+// statement_timeout, which would include the time to send the result.
 constexpr std::string_view kConfigureSession = R"(
-SELECT set_config('synchronous_commit',
-                  CASE WHEN mode IN ('off', 'local') THEN 'on' ELSE mode END,
-                  false)
-  FROM current_setting('synchronous_commit') AS mode;
 SET default_transaction_isolation = 'read committed';
-SET statement_timeout = {timeout_ms};
+SET statement_timeout = 0;
 SET lock_timeout = '1s';
-SET idle_in_transaction_session_timeout = '60s';
 SET tcp_keepalives_idle = 10;
 SET tcp_keepalives_interval = 5;
 SET tcp_user_timeout = '30s';
@@ -26,14 +30,64 @@ SET enable_bitmapscan = off;
 SET jit = off;
 SET plan_cache_mode = force_generic_plan)";
 
+// A condition that is always true, and is evaluated before the statement takes
+// a row lock. It makes the commit wait for the synchronous standbys, and warn
+// if it did not. The settings end with the transaction.
+constexpr std::string_view kDurably = R"(
+(SELECT set_config('synchronous_commit',
+                   CASE current_setting('synchronous_commit')
+                   WHEN 'remote_apply' THEN 'remote_apply' ELSE 'on' END, true)
+     || set_config('client_min_messages', 'warning', true)
+     || set_config('lock_timeout', '1s', true) IS NOT NULL))";
+
+constexpr std::string_view kHasStandbys =
+    "current_setting('synchronous_standby_names') <> ''";
+
+constexpr std::string_view kBeginUpload = R"(
+BEGIN ISOLATION LEVEL READ COMMITTED;
+SET LOCAL idle_in_transaction_session_timeout = '60s';
+SELECT {durably})";
+
+constexpr std::string_view kBeginDownload = R"(
+BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
+SET LOCAL idle_in_transaction_session_timeout = '60s')";
+
 constexpr std::string_view kLast = R"(
 coalesce((SELECT max(log_index) FROM "{name}_log"),
          (SELECT max(log_index) FROM "{name}_snapshot"), 0))";
 
-// Append is a function because its INSERT must see what committed while it
-// waited for the lock, which a single statement does not.
+// This is a function because its INSERT must see what committed while it waited
+// for the lock, which a single statement does not.
+constexpr std::string_view kCreateWrite = R"(
+CREATE OR REPLACE FUNCTION "{name}_write"(
+  entries bytea[], OUT previous bigint, OUT previous_at timestamptz)
+LANGUAGE plpgsql
+SET enable_seqscan = off SET jit = off SET plan_cache_mode = force_generic_plan
+AS $$
+BEGIN
+  IF current_setting('transaction_isolation') <> 'read committed' THEN
+    RAISE invalid_transaction_state
+      USING MESSAGE = 'the default isolation level has changed';
+  END IF;
+  PERFORM FROM "{name}_meta" WHERE format = {format} FOR UPDATE;
+  IF NOT FOUND THEN
+    RAISE undefined_object USING MESSAGE = '{name}_meta has changed';
+  END IF;
+  SELECT log_index, appended_at INTO previous, previous_at
+    FROM "{name}_log" ORDER BY log_index DESC LIMIT 1;
+  IF NOT FOUND THEN
+    previous := {last};
+  END IF;
+  INSERT INTO "{name}_log"
+    SELECT previous + n, now(), e
+      FROM unnest(entries) WITH ORDINALITY AS batch (e, n);
+END $$)";
+
+// NAME_append is for instances of the first release, which rely on its NOTIFY.
 constexpr std::string_view kCreateTables = R"(
+SET LOCAL lock_timeout = '1s';
 CREATE TABLE "{name}_meta" (format integer NOT NULL);
+ALTER TABLE "{name}_meta" REPLICA IDENTITY FULL;
 INSERT INTO "{name}_meta" VALUES ({format});
 CREATE TABLE "{name}_log" (
   log_index bigint PRIMARY KEY,
@@ -52,6 +106,7 @@ CREATE TABLE "{name}_leader" (
   instance uuid,
   renewed_at timestamptz NOT NULL,
   expires_at timestamptz NOT NULL);
+ALTER TABLE "{name}_leader" REPLICA IDENTITY FULL;
 INSERT INTO "{name}_leader" VALUES (NULL, '-infinity', '-infinity');
 CREATE OR REPLACE FUNCTION "{name}_append"(entries bytea[]) RETURNS void
 LANGUAGE plpgsql AS $$
@@ -64,22 +119,57 @@ BEGIN
     SELECT {last} + n, now(), e
       FROM unnest(entries) WITH ORDINALITY AS batch (e, n);
   NOTIFY "{name}";
-END $$)";
+END $$;
+{create_write})";
 
-// A statement commits when the protocol's Sync message arrives. If an instance
-// stalls just before it, no timeout of the server applies.
+constexpr std::string_view kUpgradeState = R"(
+SELECT coalesce(has_function_privilege(
+         to_regprocedure('"{name}_write"(bytea[])'), 'EXECUTE'), false),
+       bool_and(relreplident <> 'd') FROM pg_class
+ WHERE oid IN ('"{name}_meta"'::regclass, '"{name}_leader"'::regclass))";
+
+// Other instances queue behind an ALTER TABLE, so it waits only briefly. An
+// upgrade that a failover loses is repeated.
+constexpr std::string_view kBeginUpgrade = R"(
+SET LOCAL lock_timeout = '200ms';
+SET LOCAL synchronous_commit = local;)";
+
+constexpr std::string_view kAppend = R"(
+SELECT previous, previous_at, now(), {has_standbys}
+  FROM "{name}_write"($1::bytea[]) WHERE {durably})";
+
+constexpr std::string_view kAppendAndNotify = R"(
+SELECT NULL::bigint, NULL::timestamptz, now(), {has_standbys}
+  FROM "{name}_append"($1::bytea[]) WHERE {durably})";
+
+// A statement commits when the protocol's Sync message, or a COMMIT, arrives.
+// An instance that stalls just before that keeps its locks. An upload holds
+// none that others need.
 constexpr std::string_view kEndStalledSessions = R"(
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity
  WHERE datname = current_database() AND starts_with(query, '{tag}')
-   AND state = 'active' AND wait_event = 'ClientRead'
-   AND backend_xid IS NOT NULL AND query_start < now() - interval '1s')";
+   AND (state = 'active' OR query NOT LIKE '%txid_current%')
+   AND wait_event = 'ClientRead' AND backend_xid IS NOT NULL
+   AND query_start < now() - interval '1s')";
 
-constexpr std::string_view kLastIndex = R"(
-SELECT {last}, (SELECT appended_at FROM "{name}_log" WHERE log_index = $1))";
+constexpr std::string_view kHead = R"(
+SELECT {last} AS last,
+       (SELECT appended_at FROM "{name}_log" WHERE log_index = $1) AS marked_at,
+       {has_standbys} AS has_standbys,
+       current_setting('transaction_read_only') = 'on' AS read_only)";
+
+// Locking a row writes to the write-ahead log, so the commit waits for the
+// standbys, which receive that log in order. The lock is exclusive so that only
+// one session at a time is stuck while they are away.
+constexpr std::string_view kProve = R"(
+WITH head AS MATERIALIZED ({head})
+SELECT head.*,
+       (SELECT true FROM "{name}_log" WHERE log_index = head.last FOR UPDATE)
+  FROM head WHERE {durably})";
 
 // octet_length does not fetch a large value.
 constexpr std::string_view kRead = R"(
-WITH head AS MATERIALIZED ({last_index})
+WITH head AS MATERIALIZED ({head})
 SELECT head.*, log_index, e.appended_at, entry FROM head LEFT JOIN (
   SELECT *, sum(octet_length(entry)) OVER (ORDER BY log_index)
             - octet_length(entry) AS bytes_before
@@ -87,7 +177,7 @@ SELECT head.*, log_index, e.appended_at, entry FROM head LEFT JOIN (
 ) AS e ON bytes_before < $3 ORDER BY log_index)";
 
 constexpr std::string_view kTrimSome = R"(
-DELETE FROM "{name}_log" WHERE log_index <= least(
+DELETE FROM "{name}_log" WHERE {durably} AND log_index <= least(
   $1, (SELECT coalesce(max(log_index), 0) FROM "{name}_snapshot"),
   (SELECT min(log_index) + 511 FROM "{name}_log")))";
 
@@ -96,8 +186,13 @@ constexpr std::string_view kClaimLeadership = R"(
 UPDATE "{name}_leader"
    SET instance = $1, renewed_at = clock_timestamp(),
        expires_at = clock_timestamp() + interval '{leader_ttl_ms} ms'
+ WHERE {durably} AND (instance = $1
+    OR clock_timestamp() NOT BETWEEN renewed_at AND expires_at))";
+
+constexpr std::string_view kReleaseLeadership = R"(
+UPDATE "{name}_leader" SET instance = NULL, expires_at = '-infinity'
  WHERE instance = $1
-    OR clock_timestamp() NOT BETWEEN renewed_at AND expires_at)";
+   AND (SELECT set_config('synchronous_commit', 'off', true) IS NOT NULL))";
 
 constexpr std::string_view kNewestSnapshot = R"(
 SELECT log_index, upload FROM "{name}_snapshot"
@@ -107,11 +202,13 @@ constexpr std::string_view kInsertChunk = R"(
 INSERT INTO "{name}_snapshot" VALUES ($1, txid_current(), $2, $3, $4))";
 
 constexpr std::string_view kSelectChunk = R"(
-SELECT is_last, bytes FROM "{name}_snapshot"
+SELECT is_last, octet_length(bytes),
+       substr(bytes, $4::bigint::integer + 1, $5::bigint::integer)
+  FROM "{name}_snapshot"
  WHERE log_index = $1 AND upload = $2 AND chunk = $3)";
 
 constexpr std::string_view kDeleteSomeOldChunks = R"(
-DELETE FROM "{name}_snapshot" WHERE ctid = ANY (ARRAY(
+DELETE FROM "{name}_snapshot" WHERE {durably} AND ctid = ANY (ARRAY(
   SELECT ctid FROM "{name}_snapshot"
    WHERE (log_index, upload) < ({newest_snapshot})
    LIMIT 16 FOR UPDATE SKIP LOCKED)))";
@@ -124,13 +221,16 @@ std::string Milliseconds(Duration duration) {
 std::string Expand(std::string_view text, const PostgresOptions& options) {
   // A replacement may contain the placeholders that follow it.
   const std::pair<std::string_view, std::string> replacements[] = {
-      {"{last_index}", std::string(kLastIndex)},
+      {"{create_write}", std::string(kCreateWrite)},
+      {"{begin_upgrade}", std::string(kBeginUpgrade)},
+      {"{head}", std::string(kHead)},
+      {"{durably}", std::string(kDurably)},
+      {"{has_standbys}", std::string(kHasStandbys)},
       {"{last}", std::string(kLast)},
       {"{newest_snapshot}", std::string(kNewestSnapshot)},
       {"{tag}", "/* strata {name} */"},
       {"{name}", options.name},
       {"{format}", std::to_string(kFormat)},
-      {"{timeout_ms}", Milliseconds(options.timeout)},
       {"{leader_ttl_ms}", Milliseconds(options.leader_ttl)}};
   std::string sql = "{tag}" + std::string(text);
   for (const auto& [placeholder, value] : replacements) {
@@ -142,20 +242,39 @@ std::string Expand(std::string_view text, const PostgresOptions& options) {
   return sql;
 }
 
+// A publication refuses updates of a table that has no key, unless it has this.
+std::string SetIdentity(const std::string& table,
+                        const PostgresOptions& options) {
+  return Expand("{begin_upgrade} ALTER TABLE \"{name}_" + table +
+                    "\" REPLICA IDENTITY FULL",
+                options);
+}
+
 }  // namespace
 
 Statements::Statements(const PostgresOptions& options)
-    : configure_session(Expand(kConfigureSession, options)),
-      create_tables(Expand(kCreateTables, options)),
-      listen(Expand(R"(LISTEN "{name}")", options)),
-      format(Expand(R"(SELECT format FROM "{name}_meta")", options)),
+    : describe(Expand(kDescribe, options)),
+      timeline(Expand(kTimeline, options)),
+      configure_session(Expand(kConfigureSession, options)),
+      begin(Expand("BEGIN ISOLATION LEVEL READ COMMITTED", options)),
       end_stalled_sessions(Expand(kEndStalledSessions, options)),
-      append(Expand(R"(SELECT "{name}_append"($1::bytea[]))", options)),
-      last_index(Expand(kLastIndex, options)),
+      create_tables(Expand(kCreateTables, options)),
+      format(Expand(R"(SELECT format FROM "{name}_meta")", options)),
+      upgrade_state(Expand(kUpgradeState, options)),
+      create_write(Expand("{begin_upgrade} {create_write}", options)),
+      set_identities{SetIdentity("leader", options),
+                     SetIdentity("meta", options)},
+      append(Expand(kAppend, options)),
+      append_and_notify(Expand(kAppendAndNotify, options)),
+      head(Expand(kHead, options)),
+      prove(Expand(kProve, options)),
       read(Expand(kRead, options)),
       trim_some(Expand(kTrimSome, options)),
       new_instance_id(Expand("SELECT gen_random_uuid()", options)),
       claim_leadership(Expand(kClaimLeadership, options)),
+      release_leadership(Expand(kReleaseLeadership, options)),
+      begin_upload(Expand(kBeginUpload, options)),
+      begin_download(Expand(kBeginDownload, options)),
       newest_snapshot(Expand(kNewestSnapshot, options)),
       insert_chunk(Expand(kInsertChunk, options)),
       select_chunk(Expand(kSelectChunk, options)),

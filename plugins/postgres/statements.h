@@ -1,6 +1,7 @@
 #ifndef STRATA_PLUGINS_POSTGRES_STATEMENTS_H_
 #define STRATA_PLUGINS_POSTGRES_STATEMENTS_H_
 
+#include <array>
 #include <cstdint>
 #include <string>
 
@@ -16,26 +17,45 @@ struct Statements {
   // REQUIRES: the options are valid.
   explicit Statements(const PostgresOptions& options);
 
+  std::string describe;           // -> the server's pid, whether READ COMMITTED
+  std::string timeline;           // -> timeline
   std::string configure_session;  // a script
-  std::string create_tables;      // a script
-  std::string listen;             // a script
-  std::string format;             // -> format
+  std::string begin;              // a script
   std::string end_stalled_sessions;
 
-  std::string append;  // entries
-  // index -> the last index, appended_at of that index
-  std::string last_index;
-  // index, after, max_bytes -> the same two, index, appended_at, entry. If
+  std::string create_tables;  // a script
+  std::string format;         // -> format
+  // -> whether the log has its write function, and its replica identities
+  std::string upgrade_state;
+  std::string create_write;                   // a script
+  std::array<std::string, 2> set_identities;  // scripts
+
+  // entries -> the index before them, its appended_at, their appended_at,
+  // whether there are synchronous standbys
+  std::string append;
+  // The same without the write function. The first two columns are NULL.
+  std::string append_and_notify;
+  // index -> the last index, appended_at of the given index, whether there are
+  // synchronous standbys, whether the server is read-only
+  std::string head;
+  // The same. If it commits without a warning, the standbys have the last
+  // index.
+  std::string prove;
+  // index, after, max_bytes -> the same four, index, appended_at, entry. If
   // there is no entry, one row whose last three columns are NULL.
   std::string read;
   std::string trim_some;  // index
 
-  std::string new_instance_id;   // -> id
-  std::string claim_leadership;  // id
+  std::string new_instance_id;     // -> id
+  std::string claim_leadership;    // id
+  std::string release_leadership;  // id
 
+  std::string begin_upload;     // a script
+  std::string begin_download;   // a script
   std::string newest_snapshot;  // -> index, upload; no row if there is none
   std::string insert_chunk;     // index, chunk, is_last, bytes
-  std::string select_chunk;     // index, upload, chunk -> is_last, bytes
+  // index, upload, chunk, offset, length -> is_last, size, that part of it
+  std::string select_chunk;
   std::string delete_some_old_chunks;
 };
 

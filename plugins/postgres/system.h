@@ -13,6 +13,7 @@ namespace strata::postgres {
 
 using Deadline = std::chrono::steady_clock::time_point;
 
+Deadline Now();
 // Waits longer than a year are shortened to a year.
 Deadline DeadlineAfter(Duration duration);
 bool HasPassed(Deadline deadline);
@@ -33,12 +34,16 @@ class Event {
   int descriptor() const { return descriptor_; }
 
   void Set();
+  void Clear();
   bool IsSet() const;
 
  private:
   const int descriptor_;
   const Status status_;
 };
+
+// The bytes in the send queue of `socket`; 0 if that is unknown.
+int UnacknowledgedBytes(int socket);
 
 enum class Wakeup { kReady, kTimeout, kStopped };
 

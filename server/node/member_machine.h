@@ -89,6 +89,9 @@ class MemberMachine final : public ReplicatedMachine {
   std::optional<StatusOr<PlainWrite::Result>> WriteNow(
       const PlainWrite& write, std::optional<bool> sync);
 
+  // Makes the watches look at the state of the member again.
+  void WakeWatchers() { watch_hub_->CallAll(); }
+
   // For the opening of the member.
   Applier* applier() { return &applier_; }
   // The users and roles were read from the store. No watcher exists yet, so

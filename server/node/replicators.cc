@@ -204,7 +204,9 @@ Status Replicators::StartShared(DataDir* dir) {
            .set_leader_duties =
                [member = member_](bool on) {
                  member->reign = on ? kSharedTerm.value() : 0;
-               }}));
+               },
+           .wake_watchers =
+               [machine = parts_.machine] { machine->WakeWatchers(); }}));
   Use(shared_.get());
   parts_.machine->ResetObserver();
   parts_.workers->StartCompactor();

@@ -102,20 +102,21 @@ KeyValue AsClientsCompactKey(KeyValue kv) {
 }  // namespace
 
 KineTable::KineTable(const std::string& url, const postgres::Event* stop)
-    : url_(url), connection_(url, kConnectTimeout, stop) {}
+    : url_(url),
+      stop_(stop),
+      connection_(url, kConnectTimeout, &primary_, stop) {}
 
 StatusOr<postgres::Rows> KineTable::Query(const std::string& sql,
                                           postgres::Parameters parameters) {
-  StatusOr<postgres::Rows> rows =
-      connection_.Run(sql, parameters, postgres::DeadlineAfter(kQueryTimeout));
+  StatusOr<postgres::Rows> rows = connection_.Run(sql, parameters);
   if (rows.ok()) return rows;
   return rows.status().WithContext("cannot read kine's table");
 }
 
 Status KineTable::InTransaction(const std::function<Status()>& work) {
   const auto run = [this](const std::string& script) {
-    return connection_.RunScript(script, postgres::DeadlineAfter(kQueryTimeout))
-        .WithContext("cannot read kine's table");
+    return connection_.RunScript(script).WithContext(
+        "cannot read kine's table");
   };
   RETURN_IF_ERROR(run(kBeginReading));
   RETURN_IF_ERROR(work());
@@ -125,8 +126,10 @@ Status KineTable::InTransaction(const std::function<Status()>& work) {
 Status KineTable::Open() {
   RETURN_IF_ERROR(
       postgres::CheckConnectionString(url_).WithContext("KINE_URL"));
-  RETURN_IF_ERROR(connection_.Open(postgres::DeadlineAfter(kConnectTimeout))
-                      .WithContext("cannot connect to kine's database"));
+  RETURN_IF_ERROR(
+      connection_.Open().WithContext("cannot connect to kine's database"));
+  RETURN_IF_ERROR(connection_.Adopt(/*timeline=*/0));
+  connection_.SetLimits(kQueryTimeout, stop_);
   return InTransaction([this] {
     RETURN_IF_ERROR(CheckColumns());
     ASSIGN_OR_RETURN(opened_, ReadState());

@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "plugins/postgres/connection.h"
+#include "plugins/postgres/primary.h"
 #include "plugins/postgres/system.h"
 #include "strata/requests.h"
 
@@ -62,6 +63,8 @@ class KineTable {
   Status VisitRows(const std::string& ids, const Visitor& visit);
 
   const std::string url_;
+  const postgres::Event* const stop_;
+  postgres::Primary primary_;
   postgres::Connection connection_;
   State opened_;
   std::string opened_at_;  // by the database's clock

@@ -93,6 +93,7 @@ void Appender::Send() {
       },
       [this, first](const Status& appended) {
         if (!appended.ok()) {
+          context_->Report("cannot append to the replication log", appended);
           ++context_->interruptions;
           while (sent_.lower_bound(first) != sent_.end()) {
             GiveUp(sent_.lower_bound(first), appended);

@@ -81,6 +81,7 @@ Status GuardedLog::StoreSnapshot(
   const auto watched = [&](const Sink& sink) {
     return write([&](std::string_view piece) {
       progressed_ = true;
+      stored_bytes_ += piece.size();
       if (piece.empty()) return Status::Ok();
       return Catching([&] { return sink(piece); });
     });

@@ -39,6 +39,7 @@ class GuardedLog final : public Replication {
   // this method. For a caller that makes one call at a time.
   void StopIfStalled();
   uint64_t fetched_bytes() const { return fetched_bytes_; }
+  uint64_t stored_bytes() const { return stored_bytes_; }
 
  private:
   // `expected` is an error code that the method's contract defines.
@@ -52,6 +53,7 @@ class GuardedLog final : public Replication {
   std::atomic<bool> progressed_ = false;
   std::atomic<bool> stalled_ = false;
   std::atomic<uint64_t> fetched_bytes_ = 0;
+  std::atomic<uint64_t> stored_bytes_ = 0;
 };
 
 }  // namespace strata::server

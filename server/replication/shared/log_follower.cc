@@ -66,8 +66,8 @@ void LogFollower::OnRead(bool verified, ReadOutcome outcome) {
     return Failed(outcome.status,
                   code == Code::kUnavailable ? kOutagePause : kStuckPause);
   }
-  context_->trouble = Status::Ok();
-  if (!std::exchange(reported_, Status::Ok()).ok()) {
+  context_->ClearTrouble();
+  if (std::exchange(reported_, false)) {
     context_->logger->Info("the replication log is available again");
   }
   Poll();
@@ -194,12 +194,11 @@ void LogFollower::Install(const LogState& state) {
 }
 
 void LogFollower::Failed(const Status& why, Duration pause) {
-  context_->trouble = why;
+  context_->SetTrouble(why);
   ++context_->interruptions;
   retry_at_ = context_->loop->Now() + pause;
-  if (std::exchange(reported_, why).code() != why.code()) {
-    context_->logger->Error("cannot follow the replication log; retrying",
-                            {{"error", why}});
+  if (context_->Report("cannot follow the replication log; retrying", why)) {
+    reported_ = true;
   }
   appender_->Fail(why, /*all=*/context_->stuck());
   barrier_->Fail(why);

@@ -46,8 +46,8 @@ class LogFollower {
 
   Time retry_at_ = {};
   Time verified_at_ = {};
-  LogIndex vouched_for_;  // see ReadPlan
-  Status reported_;       // the last error in the process's log
+  LogIndex vouched_for_;   // see ReadPlan
+  bool reported_ = false;  // the process's log has an error, and no recovery
   bool installing_ = false;
   std::future<void> installed_;
   CallThread thread_;

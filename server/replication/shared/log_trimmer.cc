@@ -20,10 +20,10 @@ constexpr Duration kClosePoll = std::chrono::milliseconds(50);
 
 }  // namespace
 
-void LogTrimmer::Tick() {
-  if (running_ || !context_->leading || !context_->trouble.ok() ||
+bool LogTrimmer::IsDue() const {
+  if (running_ || !context_->trouble.ok() ||
       context_->loop->Now() < retry_at_) {
-    return;
+    return false;
   }
   const SharedDeps& deps = context_->deps;
   const engine::BackendSizes sizes = deps.store->Sizes();
@@ -32,11 +32,13 @@ void LogTrimmer::Tick() {
                     context_->state.index().value() -
                             context_->state.snapshot_index().value() >=
                         deps.options->snapshot_count;
-  if (context_->state.bytes_since_snapshot() <
-      std::max(many ? 1 : deps.options->snapshot_bytes,
-               (sizes.in_use_bytes + sizes.saved_bytes) / kDatabaseShare)) {
-    return;
-  }
+  return context_->state.bytes_since_snapshot() >=
+         std::max(many ? 1 : deps.options->snapshot_bytes,
+                  (sizes.in_use_bytes + sizes.saved_bytes) / kDatabaseShare);
+}
+
+void LogTrimmer::Tick() {
+  if (!context_->leading || !IsDue()) return;
   running_ = true;
   thread_.Run([this] { return Store(); },
               [this](const StatusOr<LogIndex>& stored) {

@@ -18,6 +18,9 @@ class LogTrimmer {
         appender_(appender),
         thread_(context, "strata-snapshot") {}
 
+  // Whether a leader would start a snapshot now.
+  bool IsDue() const;
+  bool running() const { return running_; }
   void Tick();
   void Join() { thread_.Join(); }
 

@@ -37,10 +37,13 @@ void ReadBarrier::Confirm(LogIndex applied_before,
                           const StatusOr<uint64_t>& last) {
   Status status = last.status();
   if (last.ok() && LogIndex(*last) < applied_before) {
-    status = context_->trouble =
-        WrongLogError("the log ends at entry " + std::to_string(*last) +
-                      ", and the directory has entry " +
-                      std::to_string(applied_before.value()));
+    status = WrongLogError("the log ends at entry " + std::to_string(*last) +
+                           ", and the directory has entry " +
+                           std::to_string(applied_before.value()));
+    context_->SetTrouble(status);
+  }
+  if (!status.ok()) {
+    context_->Report("cannot confirm a read with the replication log", status);
   }
   while (!status.ok() && !asked_.empty()) AnswerFirst(&asked_, status);
   for (Read& read : std::exchange(asked_, {})) {

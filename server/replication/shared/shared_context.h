@@ -4,8 +4,10 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/etcd_errors.h"
@@ -36,6 +38,8 @@ struct SharedDeps {
   std::function<void(etcdserverpb::InternalRaftRequest*)> name_root = nullptr;
   // Says whether this server does what only one should, such as compacting.
   std::function<void(bool)> set_leader_duties = nullptr;
+  // Is called when the instance has lost the log.
+  std::function<void()> wake_watchers = nullptr;
 };
 
 // The state that the parts of a SharedReplicator have in common. Bound to the
@@ -96,6 +100,15 @@ class SharedContext {
     return !trouble.ok() && trouble.code() != Code::kUnavailable;
   }
 
+  // Sets `trouble` to an error.
+  void SetTrouble(const Status& why);
+  void ClearTrouble();
+  // The trouble, if it says that the log is lost (lost_log.h). Any thread.
+  Status lost() const;
+  // Logs an error of the plug-in, unless one was just logged with the same
+  // `message`, which must be a literal. Returns whether it did.
+  bool Report(std::string_view message, const Status& error);
+
   // Any thread.
   const SharedDeps deps;
   Loop* const loop;
@@ -115,7 +128,16 @@ class SharedContext {
   std::function<void(const Envelope&)> on_applied;
 
  private:
-  Mutex mutex_;
+  struct Reported {
+    Code code = Code::kOk;
+    Time at = {};
+    uint64_t omitted = 0;  // errors since then
+  };
+
+  std::map<std::string_view, Reported> reported_;
+  std::atomic<bool> is_lost_ = false;
+  mutable Mutex mutex_;
+  Status lost_ GUARDED_BY(mutex_);
   bool closed_ GUARDED_BY(mutex_) = false;
 };
 

@@ -100,6 +100,12 @@ void SharedLeases::Applied(const Envelope& header) {
 }
 
 void SharedLeases::Polled(const StatusOr<bool>& leader) {
+  if (!leader.ok()) {
+    context_->Report(
+        "cannot take part in the choice of a leader; without one, no lease "
+        "expires and the replication log is not trimmed",
+        leader.status());
+  }
   if (!InContact()) ++context_->interruptions;
   polled_at_ = context_->loop->Now();
   const bool leading = leader.ok() && *leader;

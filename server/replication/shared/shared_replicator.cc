@@ -1,5 +1,6 @@
 #include "server/replication/shared/shared_replicator.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <future>
@@ -16,6 +17,10 @@ namespace {
 
 constexpr Duration kTickInterval = std::chrono::milliseconds(50);
 constexpr Duration kLeaderPollInterval = std::chrono::milliseconds(250);
+// How long Stop waits for a snapshot that makes no progress, and for IsLeader.
+constexpr Duration kDrainTimeout = std::chrono::seconds(3);
+constexpr Duration kPollTimeout = std::chrono::milliseconds(250);
+constexpr Duration kDrainInterval = std::chrono::milliseconds(1);
 // CatchUp waits for at most this many request timeouts.
 constexpr int kCatchUpRounds = 12;
 
@@ -109,6 +114,7 @@ ReplicatorStatus SharedReplicator::GetStatus() const {
       .committed = applied,
       .pending = appender_.pending()};
   if (roster_) roster_->Describe(&status);
+  if (Status lost = context_.lost(); !lost.ok()) status.trouble = lost;
   return status;
 }
 
@@ -131,9 +137,9 @@ void SharedReplicator::Tick() {
   appender_.Expire();
   barrier_.Fail(context_.TimeoutError(), context_.loop->Now());
   follower_.Poll();
-  PollLeader();
+  if (!draining_) PollLeader();
   leases_.Tick();
-  trimmer_.Tick();
+  if (!draining_) trimmer_.Tick();
   if (roster_) roster_->Tick();
 }
 
@@ -152,8 +158,42 @@ void SharedReplicator::PollLeader() {
                      });
 }
 
+// A program may never run long enough to lead and to trim the log. So it does
+// that before it stops, if a snapshot is due. It also lets a call of IsLeader
+// end, so that the plug-in knows whether it has a leadership to release.
+void SharedReplicator::Drain(Draining state) {
+  const Time now = context_.loop->Now();
+  const uint64_t progress = context_.log.stored_bytes();
+  if (!std::exchange(draining_, true) || progress != state.progress) {
+    state.progress = progress;
+    state.progressed_at = now;
+  }
+  if (!state.decided && !leader_thread_.busy()) {
+    if (trimmer_.IsDue() && !std::exchange(state.polled, true)) {
+      next_leader_poll_ = now;
+      PollLeader();
+    }
+    state.decided = !leader_thread_.busy();
+    if (state.decided) trimmer_.Tick();
+  }
+  const Duration patience = std::min(
+      context_.deps.options->replication_timeout,
+      trimmer_.IsDue() || trimmer_.running() ? kDrainTimeout : kPollTimeout);
+  if ((state.decided && !trimmer_.running()) ||
+      now - state.progressed_at >= patience) {
+    return state.done->set_value();
+  }
+  context_.loop->After(kDrainInterval, [this, state] { Drain(state); });
+}
+
 void SharedReplicator::Stop() {
-  if (roster_) roster_->Leave();
+  if (roster_) {
+    roster_->Leave();
+  } else {
+    std::promise<void> drained;
+    context_.loop->Post([&] { Drain({.done = &drained}); });
+    drained.get_future().wait();
+  }
   context_.Close();
   std::promise<void> stopped;
   context_.loop->Post([&] {

@@ -1,7 +1,9 @@
 #ifndef STRATA_SERVER_REPLICATION_SHARED_SHARED_REPLICATOR_H_
 #define STRATA_SERVER_REPLICATION_SHARED_SHARED_REPLICATOR_H_
 
+#include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -53,13 +55,23 @@ class SharedReplicator final : public Replicator {
   }
   Status SyncLog() override { return Status::Ok(); }
   ReplicatorStatus GetStatus() const override;
-  // Gives up the requests in flight, and stops the plug-in.
+  // Stores a snapshot that is due, unless this is a server. Then gives up the
+  // requests in flight, and stops the plug-in.
   void Stop() override;
   LeaseKeeper* lease_keeper() override { return &leases_; }
   std::vector<snapshot::MemberRecord> LiveMembers() const override;
   Status CheckReconfigurable() const override;
 
  private:
+  struct Draining {
+    std::promise<void>* done = nullptr;
+    bool polled = false;
+    bool decided = false;  // whether to store a snapshot
+    uint64_t progress = 0;
+    Time progressed_at = {};
+  };
+
+  void Drain(Draining state);
   void Tick();
   void PollLeader();
 
@@ -73,6 +85,7 @@ class SharedReplicator final : public Replicator {
   std::optional<Roster> roster_;  // with NodeOptions::announce
   CallThread leader_thread_;
   Time next_leader_poll_ = {};
+  bool draining_ = false;
   // Shared with the timer, which may fire after this object is destroyed.
   const std::shared_ptr<bool> ticking_ = std::make_shared<bool>(true);
 };

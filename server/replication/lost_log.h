@@ -1,0 +1,30 @@
+#ifndef STRATA_SERVER_REPLICATION_LOST_LOG_H_
+#define STRATA_SERVER_REPLICATION_LOST_LOG_H_
+
+#include "base/status.h"
+#include "server/replication/replicator.h"
+
+namespace strata::server {
+
+// Whether `trouble` means that the local copy no longer belongs to the log, or
+// cannot advance with it. An outage or a refused login does not.
+inline bool IsLogLost(const Status& trouble) {
+  return trouble.code() == Code::kDataLoss ||
+         trouble.code() == Code::kFailedPrecondition ||
+         trouble.code() == Code::kUnimplemented;
+}
+
+// Why the local copy must serve no read, watch or backup, or OK.
+inline Status CheckLogNotLost(const ReplicatorStatus& status) {
+  return IsLogLost(status.trouble) ? status.trouble : Status::Ok();
+}
+
+// The same for a remote client, which should try another instance.
+inline Status CheckLogNotLostForClient(const ReplicatorStatus& status) {
+  if (!IsLogLost(status.trouble)) return Status::Ok();
+  return UnavailableError(status.trouble.message());
+}
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_REPLICATION_LOST_LOG_H_
