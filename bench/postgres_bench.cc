@@ -1,5 +1,6 @@
 // Puts through the PostgreSQL plug-in, or plain inserts of the same keys and
-// values into the same server. bench/postgres_compare.py runs both.
+// values into the same server, or the delay until another instance's watch has
+// a put. bench/postgres_compare.py runs them.
 #include <postgresql/libpq-fe.h>
 
 #include <CLI/CLI.hpp>
@@ -12,6 +13,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/status.h"
 #include "bench/measure/histogram.h"
 #include "bench/print_json.h"
@@ -38,12 +40,17 @@ struct Options {
   int duration_ms = 2000;
 };
 
+StatusOr<std::unique_ptr<Db>> OpenInstance(const Options& options,
+                                           const std::string& name) {
+  return Db::Open(options.directory + "/" + name,
+                  {.replication = NewPostgresReplication(
+                       options.connection, {.name = options.name})});
+}
+
 // One store for all writers.
 StatusOr<std::vector<Writer>> PutWriters(const Options& options) {
   ASSIGN_OR_RETURN(const std::shared_ptr<Db> db,
-                   Db::Open(options.directory,
-                            {.replication = NewPostgresReplication(
-                                 options.connection, {.name = options.name})}));
+                   OpenInstance(options, "writer"));
   return std::vector<Writer>(
       options.writers, [db](const std::string& key, const std::string& value) {
         return db->Put(key, value).status();
@@ -88,14 +95,34 @@ StatusOr<std::vector<Writer>> InsertWriters(const Options& options) {
   return writers;
 }
 
+// Each value begins with the time at which its write began.
+Status RecordDelays(Db* db, Clock::time_point begin, Clock::time_point end,
+                    Histogram* delays) {
+  ASSIGN_OR_RETURN(const auto watch,
+                   db->Watch({.range = {.key = "0", .end = ":"}}));
+  while (Clock::now() < end) {
+    ASSIGN_OR_RETURN(const auto next, watch->Next(end - Clock::now()));
+    const auto now = Clock::now();
+    if (!next.has_value() || now < begin) continue;
+    for (const WatchedChange& change : next->changes) {
+      delays->Add(now.time_since_epoch().count() -
+                  LoadBig64(change.kv->value.data()));
+    }
+  }
+  return Status::Ok();
+}
+
 StatusOr<Json> Measure(const Options& options) {
   ASSIGN_OR_RETURN(
       const std::vector<Writer> writers,
-      options.op == "put" ? PutWriters(options) : InsertWriters(options));
+      options.op == "insert" ? InsertWriters(options) : PutWriters(options));
+  std::unique_ptr<Db> watcher;
+  if (options.op == "watch") {
+    ASSIGN_OR_RETURN(watcher, OpenInstance(options, "watcher"));
+  }
   const auto begin =
       Clock::now() + std::chrono::milliseconds(options.warm_up_ms);
   const auto end = begin + std::chrono::milliseconds(options.duration_ms);
-  const std::string value(options.value_bytes, 'v');
   std::vector<Histogram> latencies(writers.size());
   std::vector<Status> statuses(writers.size());
   std::vector<std::thread> threads;
@@ -103,19 +130,25 @@ StatusOr<Json> Measure(const Options& options) {
   for (size_t i = 0; i < writers.size(); ++i) {
     threads.emplace_back([&, i] {
       uint64_t key = 1'000'000'000'000'000 + i;  // 16 digits
+      std::string value(options.value_bytes, 'v');
       for (auto start = Clock::now(); start < end && statuses[i].ok();) {
+        StoreBig64(value.data(), start.time_since_epoch().count());
         statuses[i] = writers[i](std::to_string(key += writers.size()), value);
         const auto done = Clock::now();
-        if (done >= begin && done < end) {
+        if (watcher == nullptr && done >= begin && done < end) {
           latencies[i].Add(Duration(done - start).count());
         }
         start = done;
       }
     });
   }
-  for (std::thread& thread : threads) thread.join();
-  for (const Status& status : statuses) RETURN_IF_ERROR(status);
   Histogram all;
+  const Status watched = watcher == nullptr
+                             ? Status::Ok()
+                             : RecordDelays(watcher.get(), begin, end, &all);
+  for (std::thread& thread : threads) thread.join();
+  RETURN_IF_ERROR(watched);
+  for (const Status& status : statuses) RETURN_IF_ERROR(status);
   for (const Histogram& latency : latencies) all.Merge(latency);
   const Json json = {{"per_second", all.total() * 1e3 / options.duration_ms},
                      {"p50_us", all.Quantile(0.5) / 1e3},
@@ -126,12 +159,14 @@ StatusOr<Json> Measure(const Options& options) {
 int Main(int argc, char** argv) {
   CLI::App app("Puts through the PostgreSQL plug-in, or inserts directly.");
   Options options;
-  app.add_option("--op", options.op)->check(CLI::IsMember({"put", "insert"}));
+  app.add_option("--op", options.op)
+      ->check(CLI::IsMember({"put", "insert", "watch"}));
   app.add_option("--connection", options.connection, "for libpq")->required();
   app.add_option("--name", options.name, "of a new log or table");
   app.add_option("--dir", options.directory, "of a new store")->required();
   app.add_option("--writers", options.writers)->check(CLI::Range(1, 1000));
-  app.add_option("--value-bytes", options.value_bytes);
+  app.add_option("--value-bytes", options.value_bytes)
+      ->check(CLI::Range(8, 1 << 20));
   app.add_option("--warm-up-ms", options.warm_up_ms);
   app.add_option("--duration-ms", options.duration_ms)
       ->check(CLI::PositiveNumber);

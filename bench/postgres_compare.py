@@ -3,7 +3,7 @@
 
   bazel build //bench:postgres_bench && python3 bench/postgres_compare.py
 
-It starts its own PostgreSQL, and takes about 35 s. `make bench` includes it.
+It starts its own PostgreSQL, and takes about a minute. `make bench` includes it.
 """
 import argparse
 import importlib
@@ -21,8 +21,10 @@ TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "tests/harness"))
 postgres: Any = importlib.import_module("postgres")
 
-OPS = {"put": "Put", "insert": "INSERT"}
-WRITERS = (1, 64)
+OPS = {"put": "Put", "insert": "INSERT", "watch": "Put to watch"}
+# The operation, the number of writers, and whether PgBouncer is in between.
+ROWS = [("put", 1, False), ("insert", 1, False), ("put", 64, False), ("insert", 64, False), ("watch", 64, False),
+        ("put", 1, True), ("watch", 64, True)]
 COLUMNS = {"per_second": "Writes/s", "p50_us": "p50, µs", "p99_us": "p99, µs"}
 
 
@@ -32,19 +34,21 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def measure(args: argparse.Namespace) -> str:
     """Each round runs every row once, on new tables. The table has the medians."""
-    samples: dict[tuple[int, str], list[dict[str, float]]] = {(n, op): [] for n in WRITERS for op in OPS}
-    with postgres.Postgres(fsync=True) as server:
+    samples: dict[tuple[str, int, bool], list[dict[str, float]]] = {row: [] for row in ROWS}
+    with postgres.Postgres(fsync=True) as server, postgres.Pooler(server.port) as pooler:
         os.sync()  # the files of initdb
         for round_number in range(args.rounds):
-            for (writers, op), results in samples.items():
-                name = f"{op}_{writers}_{round_number}"
+            for (op, writers, pooled), results in samples.items():
+                name = f"{op}_{writers}_{pooled:d}_{round_number}"
+                connection = server.conninfo(pooler.port if pooled else None)
                 results.append(json.loads(subprocess.run(
-                    [args.postgres_bench, f"--op={op}", f"--connection={server.conninfo()}", f"--name={name}",
+                    [args.postgres_bench, f"--op={op}", f"--connection={connection}", f"--name={name}",
                      f"--dir={server.root / name}", f"--writers={writers}", f"--duration-ms={args.seconds * 1e3:.0f}"],
                     stdout=subprocess.PIPE, check=True).stdout))
         version = server.sql("SHOW server_version").split()[0]
-    rows = [[f"{OPS[op]}, {writers}", *(f"{statistics.median(one[key] for one in results):,.0f}" for key in COLUMNS)]
-            for (writers, op), results in samples.items()]
+    rows = [[f"{OPS[op]}, {writers}" + (", PgBouncer" if pooled else ""),
+             *(f"{statistics.median(one[key] for one in results):,.0f}" for key in COLUMNS)]
+            for (op, writers, pooled), results in samples.items()]
     return table(rows, [f"Write, writers (PostgreSQL {version})", *COLUMNS.values()])
 
 

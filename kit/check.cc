@@ -32,12 +32,14 @@ constexpr NamedRule kRules[] = {
     {"barrier", CheckBarrier},
     {"concurrency", CheckConcurrency},
     {"failures", CheckFailures},
+    {"unconfirmed", CheckUnconfirmed},
     {"leader", CheckLeader},
     {"snapshot", CheckSnapshot},
     {"atomic_snapshot", CheckAtomicSnapshot},
     {"trim", CheckTrim},
     {"durability", CheckDurability},
     {"stop", CheckStop},
+    {"short_lived", CheckShortLived},
     {"stores", CheckStores},
 };
 
@@ -126,8 +128,9 @@ ReplicationReport CheckReplication(const ReplicationFactory& factory,
   const auto& chosen = options.rules;
   for (const kit::NamedRule& rule : kit::kRules) {
     const std::string name(rule.name);
-    if (!chosen.empty() &&
-        std::count(chosen.begin(), chosen.end(), name) == 0) {
+    const bool applies =
+        rule.check != kit::CheckUnconfirmed || options.hold_commits != nullptr;
+    if (chosen.empty() ? !applies : std::ranges::count(chosen, name) == 0) {
       continue;
     }
     const auto trial = std::make_shared<kit::Trial>(factory, "check_" + name,

@@ -118,20 +118,24 @@ class Load {
     }
     if (!entries.ok()) return Tolerate(entries.status().WithContext("Read"));
     RETURN_IF_ERROR(Collect(*entries, worker->read.size(), &worker->read));
-    uint64_t known = delivered_;
-    while (known < worker->read.size() &&
-           !delivered_.compare_exchange_weak(known, worker->read.size())) {
-    }
+    Reported(worker->read.size());
     return Status::Ok();
+  }
+
+  void Reported(uint64_t index) {
+    uint64_t known = reported_;
+    while (known < index && !reported_.compare_exchange_weak(known, index)) {
+    }
   }
 
   Status Poll(Worker* worker) {
     RETURN_IF_ERROR(
         Tolerate(worker->log->IsLeader().status().WithContext("IsLeader")));
     const uint64_t committed =
-        std::max(delivered_.load(), acknowledged_entries_.load());
+        std::max(reported_.load(), acknowledged_entries_.load());
     const StatusOr<uint64_t> last = worker->log->LastIndex();
     if (!last.ok()) return Tolerate(last.status().WithContext("LastIndex"));
+    Reported(*last);
     if (*last >= committed) return Status::Ok();
     return Violation("LastIndex returned " + std::to_string(*last) +
                      " although entry " + std::to_string(committed) +
@@ -167,7 +171,7 @@ class Load {
   const Errors errors_;
   std::deque<Worker> workers_;
   std::atomic<uint64_t> acknowledged_entries_ = 0;
-  std::atomic<uint64_t> delivered_ = 0;  // the highest index read anywhere
+  std::atomic<uint64_t> reported_ = 0;  // by any Read or LastIndex
   Tasks tasks_;
 };
 
@@ -197,6 +201,46 @@ Status CheckFailures(Trial& trial) {
     RETURN_IF_ERROR(load.AwaitMoreBatches(*survivor, 3));
   }
   return load.Verify();
+}
+
+Status CheckUnconfirmed(Trial& trial) {
+  const auto& hold_commits = trial.options().hold_commits;
+  if (hold_commits == nullptr) {
+    return InvalidArgumentError("set ReplicationCheckOptions::hold_commits");
+  }
+  ASSIGN_OR_RETURN(const auto logs, trial.Connect(2));
+  RETURN_IF_ERROR(AppendTexts(*logs[0], {"durable"}));
+  std::atomic<bool> held = true;
+  const auto forbid = [&held](bool happened, const std::string& what) {
+    Pause(10 * kThinkTime);
+    if (!happened || !held) return Status::Ok();
+    return Violation(what + " an entry that is not durable");
+  };
+  hold_commits(true);
+  Tasks tasks;
+  tasks.Start([&] {
+    return forbid(AppendTexts(*logs[0], {"held"}).ok(), "Append acknowledged");
+  });
+  for (const Instance& log : logs) {
+    tasks.Repeat([&forbid, log] {
+      const auto read = log->Read(1, 1, Duration::zero());
+      return forbid(read.ok() && !read->empty(), "Read returned");
+    });
+    tasks.Repeat([&forbid, log] {
+      const StatusOr<uint64_t> last = log->LastIndex();
+      return forbid(last.ok() && *last > 1, "LastIndex included");
+    });
+  }
+  Pause(trial.options().patience / 10);
+  held = false;
+  hold_commits(false);
+  RETURN_IF_ERROR(tasks.Join());
+  return trial.Eventually(
+      [&]() -> StatusOr<bool> {
+        return AppendTexts(*logs[0], {"later"}).ok() &&
+               logs[1]->LastIndex().ok();
+      },
+      "the plug-in does not recover when commits are possible again");
 }
 
 }  // namespace strata::kit

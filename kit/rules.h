@@ -20,6 +20,7 @@ Status CheckStop(Trial& trial);
 // load_rules.cc
 Status CheckConcurrency(Trial& trial);
 Status CheckFailures(Trial& trial);
+Status CheckUnconfirmed(Trial& trial);
 
 // snapshot_rules.cc
 Status CheckSnapshot(Trial& trial);
@@ -28,6 +29,7 @@ Status CheckTrim(Trial& trial);
 Status CheckDurability(Trial& trial);
 
 // store_rule.cc
+Status CheckShortLived(Trial& trial);
 Status CheckStores(Trial& trial);
 
 }  // namespace strata::kit

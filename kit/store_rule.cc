@@ -1,4 +1,4 @@
-// The rule that runs real stores on the plug-in.
+// The rules that run real stores on the plug-in.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -77,14 +77,18 @@ Status ExpireALease(Trial& trial, const Stores& stores) {
       "no store expired a lease");
 }
 
+Status PutFiller(Db& db) {
+  return db.Put("filler", std::string(32 << 10, 'f')).status();
+}
+
 // A store trims after its second snapshot, and before it takes a third.
-Status ProvokeTrimming(Trial& trial, Db& db) {
+Status ProvokeTrimming(Trial& trial, const Task& write) {
   ASSIGN_OR_RETURN(const Instance log, trial.Connect());
   uint64_t newest = 0;
   int snapshots = 0;
   return trial.Eventually(
       [&]() -> StatusOr<bool> {
-        RETURN_IF_ERROR(db.Put("filler", std::string(32 << 10, 'f')).status());
+        RETURN_IF_ERROR(write());
         const auto index =
             log->FetchSnapshot([](std::string_view) { return Status::Ok(); });
         if (index.ok() && std::exchange(newest, *index) != *index) ++snapshots;
@@ -101,7 +105,8 @@ Status RunStores(Trial& trial) {
   RETURN_IF_ERROR(UpdateConcurrently(trial, stores));
   RETURN_IF_ERROR(ExpireALease(trial, stores));
   RETURN_IF_ERROR(stores.back()->Close());
-  RETURN_IF_ERROR(ProvokeTrimming(trial, *stores[0]));
+  RETURN_IF_ERROR(
+      ProvokeTrimming(trial, [&] { return PutFiller(*stores[0]); }));
   // A store that has fallen behind, and one with an empty directory.
   for (const int number : {kStores - 1, kStores}) {
     ASSIGN_OR_RETURN(const auto late, OpenStore(trial, number));
@@ -115,17 +120,31 @@ Status RunStores(Trial& trial) {
   return Status::Ok();
 }
 
-}  // namespace
+Status RunShortLived(Trial& trial) {
+  return ProvokeTrimming(trial, [&] {
+    ASSIGN_OR_RETURN(const auto db, OpenStore(trial, 0));
+    RETURN_IF_ERROR(PutFiller(*db));
+    return db->Close();
+  });
+}
 
-Status CheckStores(Trial& trial) {
+Status InNewDirectory(Trial& trial, Status (*run)(Trial&)) {
   Env* const env = Env::Posix();
   if (trial.directory().empty() || env->Exists(trial.directory())) {
     return InvalidArgumentError("the directory \"" + trial.directory() +
                                 "\" must be a path that does not exist");
   }
-  const Status status = RunCatching([&] { return RunStores(trial); });
+  const Status status = RunCatching([&] { return run(trial); });
   const Status removed = env->RemoveAll(trial.directory());
   return status.ok() ? removed : status;
 }
+
+}  // namespace
+
+Status CheckShortLived(Trial& trial) {
+  return InNewDirectory(trial, RunShortLived);
+}
+
+Status CheckStores(Trial& trial) { return InNewDirectory(trial, RunStores); }
 
 }  // namespace strata::kit

@@ -17,8 +17,8 @@ struct PostgresOptions {
   // Instances with the same name share a log; other names are independent. It
   // is the prefix of the tables: 1 to 40 characters of a-z, 0-9 and _.
   std::string name = "strata";
-  // A call fails with Unavailable if the database does not respond within this
-  // time. From 100 ms to 1 hour.
+  // A call fails with Unavailable if no byte moves to or from the database for
+  // this long. From 100 ms to 1 hour.
   Duration timeout = std::chrono::seconds(5);
   // Another instance takes over when the leader has not called IsLeader for
   // this long, by the database's clock. From 100 ms to 1 hour.
@@ -29,8 +29,9 @@ struct PostgresOptions {
 // connection string or URI, such as "host=db dbname=app user=app".
 //
 // The plug-in connects when it is first called, creates its tables if they are
-// missing, and reconnects by itself. It never uses a standby, and its commits
-// are synchronous whatever the database's default is. Its calls return:
+// missing, and reconnects by itself. It never uses a standby, and reports no
+// entry before the synchronous standbys have it, whatever the database's
+// default for synchronous_commit is. Its calls return:
 //
 //   Unavailable         the database is unreachable or does not respond
 //   InvalidArgument     `connection` or an option is invalid

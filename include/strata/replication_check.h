@@ -32,6 +32,10 @@ struct ReplicationCheckOptions {
   // It should cause a failure and repair it, such as a restart of the service
   // that holds the log. In all other rules, an unexpected error fails the rule.
   std::function<void()> disrupt = nullptr;
+  // For the rule "unconfirmed", which is omitted if this is null. After a call
+  // with true, the service must be unable to make an entry durable, for example
+  // because its replicas are stopped. A call with false repairs that.
+  std::function<void(bool hold)> hold_commits = nullptr;
 };
 
 struct ReplicationReport {
@@ -48,8 +52,8 @@ struct ReplicationReport {
 };
 
 // Checks the rules one after another, with several instances and threads. The
-// last rule runs real stores in `directory`, which must not exist, and removes
-// it afterwards. An exception from the plug-in fails the rule. An invalid
+// last two run real stores in `directory`, which must not exist, and remove it
+// afterwards. An exception from the plug-in fails the rule. An invalid
 // argument is reported as a failed rule.
 ReplicationReport CheckReplication(const ReplicationFactory& factory,
                                    const std::string& directory,

@@ -17,6 +17,7 @@
 #include "member/console/answer.h"
 #include "member/console/key_level.h"
 #include "member/console/key_search.h"
+#include "rpc/api/local_copy.h"
 #include "rpc/gateway/codes.h"
 #include "server/load/read_pool.h"
 
@@ -166,6 +167,7 @@ using Understand = StatusOr<Reading> (*)(const Question&, const engine::Store*);
 StatusOr<Json> Answer(Understand understand,
                       const server::Credentials& credentials,
                       const std::string& body, server::Node* node) {
+  RETURN_IF_ERROR(rpc::CheckLocalCopy(*node));
   ASSIGN_OR_RETURN(const Question question, Question::Parse(body));
   ASSIGN_OR_RETURN(const Reading reading, understand(question, node->store()));
   return ReadFor(credentials, reading, node->auth());

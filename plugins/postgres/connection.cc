@@ -17,7 +17,7 @@ constexpr int kBinaryFormat = 1;
 constexpr Duration kTlsPollInterval = std::chrono::milliseconds(20);
 // How often a waiting statement checks for progress that wakes no poll.
 constexpr Duration kProgressInterval = std::chrono::milliseconds(50);
-// The timeout once the instance has connected to the primary anew.
+// The timeout once the instance has reconnected to the primary.
 constexpr Duration kSupersededTimeout = std::chrono::seconds(1);
 
 std::string_view ErrorField(const PGresult* result, int field) {
@@ -38,7 +38,7 @@ void KeepFirstWarning(void* warning, const PGresult* notice) {
 
 Connection::Connection(std::string conninfo, Duration timeout, Primary* primary,
                        const Event* stop)
-    : conninfo_(std::move(conninfo)),
+    : dialer_(std::move(conninfo)),
       timeout_(timeout),
       primary_(primary),
       stop_(stop) {}
@@ -62,32 +62,12 @@ bool Connection::DrainInput() {
 
 Status Connection::Open() {
   Close();
-  if (stop_->IsSet()) return StoppedError();
-  // The outcome of an earlier call's attempt may be out of date.
-  for (const Deadline deadline = DeadlineAfter(timeout_);;) {
-    const bool resumed = dial_ != nullptr;
-    if (!resumed) {
-      STRATA_ASSIGN_OR_RETURN(
-          dial_, Dial::Start(conninfo_, primary_->order(), timeout_));
-    }
-    const Wakeup wakeup =
-        Await(dial_->done().descriptor(), false, *stop_, deadline);
-    if (wakeup == Wakeup::kStopped) return StoppedError();
-    if (wakeup == Wakeup::kTimeout) return TimeoutError(dial_->hosts());
-    StatusOr<Dial::Winner> winner = std::exchange(dial_, nullptr)->Take();
-    if (winner.ok()) {
-      handle_ = std::move(winner->handle);
-      address_ = winner->address;
-      PQsetNoticeReceiver(handle_.get(), KeepFirstWarning, &warning_);
-      if (PQsetnonblocking(handle_.get(), 1) == 0 && DrainInput()) {
-        return Status::Ok();
-      }
-      Close();
-    }
-    if (resumed) continue;
-    return winner.ok() ? UnavailableError("connection lost at login")
-                       : winner.status();
-  }
+  STRATA_ASSIGN_OR_RETURN(Dialer::Winner winner,
+                          dialer_.Dial(primary_->order(), timeout_, *stop_));
+  handle_ = std::move(winner.handle);
+  address_ = winner.address;
+  PQsetNoticeReceiver(handle_.get(), KeepFirstWarning, &warning_);
+  return PQsetnonblocking(handle_.get(), 1) == 0 ? Status::Ok() : Lost();
 }
 
 Status Connection::Adopt(uint64_t timeline) {
@@ -196,12 +176,13 @@ Status Connection::AwaitResult() {
     }
     // The kernel may take seconds to send what libpq has flushed.
     const int before = unacknowledged;
-    if (wakeup == Wakeup::kTimeout)
+    if (wakeup == Wakeup::kTimeout) {
       unacknowledged = UnacknowledgedBytes(socket);
+    }
     if (wakeup == Wakeup::kReady || unacknowledged != before) moved_at = Now();
     if (HasPassed(moved_at + timeout_)) {
       Abandon();
-      return TimeoutError(address_.ToString());
+      return SilenceError(address_.ToString(), timeout_);
     }
     if (epoch_ != 0 && HasPassed(moved_at + kSupersededTimeout) &&
         primary_->IsSuperseded(epoch_)) {
@@ -212,14 +193,6 @@ Status Connection::AwaitResult() {
     }
     if (PQconsumeInput(handle_.get()) == 0) return Lost();
   }
-}
-
-Status Connection::TimeoutError(const std::string& hosts) const {
-  return UnavailableError(
-      "the database (" + hosts + ") did not respond within " +
-      std::to_string(timeout_ / std::chrono::milliseconds(1)) +
-      " ms (PostgresOptions::timeout); check the server, its synchronous "
-      "standbys and the network");
 }
 
 Status Connection::Lost() {

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <initializer_list>
 #include <map>
-#include <memory>
 #include <string>
 #include <string_view>
 
@@ -33,8 +32,6 @@ class Connection {
   // False also if the server has closed the connection while it was idle, or if
   // the instance has left that server.
   bool CheckOpen();
-  // An attempt that outlasts the timeout continues, and the next call waits for
-  // it again.
   Status Open();
   // Makes the server that Open has reached the instance's primary.
   Status Adopt(uint64_t timeline);
@@ -69,15 +66,13 @@ class Connection {
   // `sent` is the result of a PQsend function.
   StatusOr<Rows> Finish(int sent);
   Status AwaitResult();
-  Status TimeoutError(const std::string& hosts) const;
   Status Lost();
 
-  const std::string conninfo_;
+  Dialer dialer_;
   Duration timeout_;
   Primary* const primary_;
   const Event* stop_;
 
-  std::shared_ptr<Dial> dial_;  // shared with the threads that connect
   Handle handle_{nullptr, PQfinish};
   Address address_;
   uint64_t epoch_ = 0;  // of Primary; 0 until Adopt

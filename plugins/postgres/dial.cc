@@ -2,20 +2,24 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdint>
-#include <map>
+#include <iterator>
+#include <list>
 #include <string_view>
+#include <vector>
 
 #include "plugins/postgres/errors.h"
+#include "plugins/postgres/values.h"
 
 namespace strata::postgres {
 namespace {
 
 using Keywords = std::map<std::string, std::string>;
 
-// How long a host is tried alone.
+// How long an address is tried alone, and how soon one that refused is tried
+// again while others are silent: a standby may be promoted meanwhile.
 constexpr Duration kHeadStart = std::chrono::milliseconds(250);
 constexpr Duration kHeadStartOfKnown = std::chrono::seconds(1);
+constexpr Duration kRetryPause = std::chrono::milliseconds(500);
 
 // Takes ownership of `options`.
 Keywords ToKeywords(PQconninfoOption* options) {
@@ -26,6 +30,19 @@ Keywords ToKeywords(PQconninfoOption* options) {
     if (options->val != nullptr) keywords[options->keyword] = options->val;
   }
   return keywords;
+}
+
+Handle StartConnecting(const Keywords& settings) {
+  std::vector<const char*> keywords, values;
+  for (const auto& [keyword, value] : settings) {
+    keywords.push_back(keyword.c_str());
+    values.push_back(value.c_str());
+  }
+  keywords.push_back(nullptr);
+  values.push_back(nullptr);
+  return {
+      PQconnectStartParams(keywords.data(), values.data(), /*expand_dbname=*/0),
+      PQfinish};
 }
 
 std::vector<std::string> SplitAtCommas(std::string_view list) {
@@ -40,28 +57,22 @@ std::vector<std::string> SplitAtCommas(std::string_view list) {
   return items;
 }
 
-// Removes the hosts from `given`. A list that libpq would refuse, that relies
-// on defaults, or that may be in a service file, is left to libpq as one item.
-std::vector<Address> TakeHosts(Keywords* given) {
-  const bool has_service = given->contains("service");
-  Keywords defaults = has_service ? Keywords() : ToKeywords(PQconndefaults());
-  const auto take = [&](const std::string& keyword) {
-    const auto node = given->extract(keyword);
-    return node.empty() ? defaults[keyword] : node.mapped();
-  };
-  const Address whole = {
-      .host = take("host"), .hostaddr = take("hostaddr"), .port = take("port")};
-  const auto names = SplitAtCommas(whole.host);
-  const auto numbers = SplitAtCommas(whole.hostaddr);
-  const auto ports = SplitAtCommas(whole.port);
+// The hosts may also come from the environment or a service file. libpq merges
+// those, and then refuses the invalid setting before it opens a socket.
+std::vector<Address> ListHosts(Keywords given) {
+  given["target_session_attrs"] = "invalid";
+  Keywords merged = ToKeywords(PQconninfo(StartConnecting(given).get()));
+  const auto names = SplitAtCommas(merged["host"]);
+  const auto numbers = SplitAtCommas(merged["hostaddr"]);
+  const auto ports = SplitAtCommas(merged["port"]);
   const size_t count = std::max(names.size(), numbers.size());
   const auto fits = [count](const std::vector<std::string>& items) {
-    return items == std::vector<std::string>{""} ||
-           (items.size() == count && std::ranges::count(items, "") == 0);
+    return items.size() == count || items == std::vector<std::string>{""};
   };
-  if (has_service || !fits(names) || !fits(numbers) ||
+  if (!fits(names) || !fits(numbers) ||
       (ports.size() != 1 && ports.size() != count)) {
-    return {whole};
+    // libpq says what is wrong with it.
+    return {{merged["host"], merged["hostaddr"], merged["port"]}};
   }
   std::vector<Address> hosts;
   hosts.reserve(count);
@@ -69,17 +80,238 @@ std::vector<Address> TakeHosts(Keywords* given) {
     const std::string& port = ports[i % ports.size()];
     hosts.push_back({.host = names[i % names.size()],
                      .hostaddr = numbers[i % numbers.size()],
-                     .port = port.empty() && count > 1 ? "5432" : port,
+                     .port = port.empty() ? "5432" : port,
                      .position = i});
   }
   return hosts;
 }
 
-std::string TextOrEmpty(const char* text) {
-  return text == nullptr ? "" : text;
+// libpq would block on the name, and never leave a silent address for the next.
+bool NeedsLookup(const Address& address) {
+  const std::string& host = address.host;
+  return address.hostaddr.empty() && !host.empty() && host[0] != '/' &&
+         host[0] != '@' && host.find(',') == std::string::npos &&
+         !IsNumericAddress(host);
 }
 
+// The attempts to reach one address.
+struct Candidate {
+  bool is_active() const { return lookup != nullptr || handle != nullptr; }
+
+  Address address = {};
+  // If active, when it has been silent too long; otherwise, its next attempt.
+  Deadline due = Deadline::max();
+  std::shared_ptr<const NameLookup> lookup = nullptr;
+  Handle handle{nullptr, PQfinish};
+  bool awaits_room = false;  // in the socket, rather than a response
+  bool is_logged_in = false;
+  std::string refusal = {};  // by the check that follows the login
+  std::string error = {};    // of the last attempt that has ended
+};
+
 }  // namespace
+
+// One call of Dial. It fails when every candidate has failed once.
+class Dialer::Search {
+ public:
+  Search(Dialer* dialer, const DialOrder& order, Duration timeout);
+  StatusOr<Winner> Run(const Event& stop);
+
+ private:
+  using Position = std::list<Candidate>::iterator;
+
+  void Start(Position at);
+  // Inserts a candidate for each further address of the host.
+  void Resolved(Position at);
+  void Connect(Position at);
+  // These return whether the candidate has won.
+  bool Continue(Position at);
+  bool Check(Position at);
+  void Fail(Position at, std::string error);
+  void ScheduleNext(Position at, Duration delay);
+  Status Failure() const;
+
+  Dialer* const dialer_;
+  const std::optional<Address> known_;
+  const Duration timeout_;
+  Keywords settings_;
+  std::list<Candidate> candidates_;
+};
+
+Dialer::Search::Search(Dialer* dialer, const DialOrder& order, Duration timeout)
+    : dialer_(dialer),
+      known_(order.known),
+      timeout_(timeout),
+      settings_(
+          ToKeywords(PQconninfoParse(dialer->conninfo_.c_str(), nullptr))) {
+  const std::vector<Address> hosts = ListHosts(settings_);
+  if (known_) candidates_.push_back({.address = *known_});
+  for (size_t i = 0; i < hosts.size(); ++i) {
+    const Address& host = hosts[(order.first_host + i) % hosts.size()];
+    if (host != known_) candidates_.push_back({.address = host});
+  }
+  candidates_.front().due = Now();
+  settings_.insert({{"fallback_application_name", "strata"},
+                    {"keepalives_idle", "10"},
+                    {"keepalives_interval", "5"},
+                    {"keepalives_count", "3"}});
+  settings_["target_session_attrs"] = "any";  // see Check
+}
+
+StatusOr<Dialer::Winner> Dialer::Search::Run(const Event& stop) {
+  while (true) {
+    std::vector<Position> active;
+    std::vector<Watched> watched;
+    Deadline next = Deadline::max();
+    for (auto at = candidates_.begin(); at != candidates_.end(); ++at) {
+      if (!at->is_active() && HasPassed(at->due)) Start(at);
+      next = std::min(next, at->due);
+      if (!at->is_active()) continue;
+      active.push_back(at);
+      watched.push_back(
+          at->lookup != nullptr
+              ? Watched{at->lookup->done.descriptor()}
+              : Watched{PQsocket(at->handle.get()), at->awaits_room});
+    }
+    STRATA_RETURN_IF_ERROR(Failure());
+    if (AwaitAny(watched, stop, next) == Wakeup::kStopped) {
+      return StoppedError();
+    }
+    for (size_t i = 0; i < active.size(); ++i) {
+      const Position at = active[i];
+      if (watched[i].is_ready && Continue(at)) {
+        return Winner{std::move(at->handle), at->address};
+      }
+      if (!watched[i].is_ready && HasPassed(at->due)) {
+        Fail(at, SilenceError(at->address.ToString(), timeout_).message());
+      }
+    }
+  }
+}
+
+void Dialer::Search::Start(Position at) {
+  ScheduleNext(at, at->address == known_
+                       ? std::min(kHeadStartOfKnown, timeout_ / 4)
+                       : std::min(kHeadStart, timeout_ / 8));
+  at->due = DeadlineAfter(timeout_);
+  if (!NeedsLookup(at->address)) return Connect(at);
+  auto& lookup = dialer_->lookups_[at->address.host];
+  if (lookup == nullptr) {
+    auto started = NameLookup::Start(at->address.host);
+    if (!started.ok()) return Fail(at, started.status().message());
+    lookup = *std::move(started);
+  }
+  at->lookup = lookup;
+}
+
+void Dialer::Search::Resolved(Position at) {
+  const auto lookup = std::exchange(at->lookup, nullptr);
+  dialer_->lookups_.erase(at->address.host);
+  const StatusOr<std::vector<std::string>> numbers = lookup->result();
+  if (!numbers.ok()) return Fail(at, numbers.status().message());
+  const auto following = std::next(at);
+  for (const std::string& number : *numbers) {
+    Address address = at->address;
+    address.hostaddr = number;
+    if (&number == &numbers->front()) {
+      at->address = address;
+    } else if (address != known_) {
+      candidates_.insert(following, {.address = address});
+    }
+  }
+  ScheduleNext(at, std::min(kHeadStart, timeout_ / 8));
+  Connect(at);
+}
+
+void Dialer::Search::Connect(Position at) {
+  settings_["host"] = at->address.host;
+  settings_["hostaddr"] = at->address.hostaddr;
+  settings_["port"] = at->address.port;
+  at->handle = StartConnecting(settings_);
+  if (PQstatus(at->handle.get()) == CONNECTION_BAD) {
+    return Fail(at, PQerrorMessage(at->handle.get()));
+  }
+  // libpq would print the server's notices.
+  PQsetNoticeReceiver(
+      at->handle.get(), [](void*, const PGresult*) {}, nullptr);
+  at->awaits_room = true;
+  at->is_logged_in = false;
+  at->refusal.clear();
+}
+
+bool Dialer::Search::Continue(Position at) {
+  at->due = DeadlineAfter(timeout_);
+  if (at->lookup != nullptr) {
+    Resolved(at);
+    return false;
+  }
+  if (at->is_logged_in) return Check(at);
+  PGconn* const handle = at->handle.get();
+  const PostgresPollingStatusType state = PQconnectPoll(handle);
+  at->awaits_room = state == PGRES_POLLING_WRITING;
+  at->is_logged_in = state == PGRES_POLLING_OK;
+  if (state == PGRES_POLLING_FAILED ||
+      (at->is_logged_in &&
+       PQsendQuery(handle, "SHOW transaction_read_only") == 0)) {
+    Fail(at, PQerrorMessage(handle));
+  }
+  return false;
+}
+
+// libpq's own check believes what is reported at the login. A pooler reports
+// what it once heard from its server, even if that is promoted or down by now.
+bool Dialer::Search::Check(Position at) {
+  PGconn* const handle = at->handle.get();
+  const bool is_open = PQconsumeInput(handle) != 0;
+  while (PQisBusy(handle) == 0) {
+    const Rows rows(PQgetResult(handle));
+    if (rows.get() == nullptr) {
+      if (is_open && at->refusal.empty()) return true;
+      break;
+    }
+    if (!at->refusal.empty() || rows.Bytes(0, 0) == "off") continue;
+    at->refusal = rows.size() > 0 ? "session is read-only"
+                                  : PQresultErrorMessage(rows.get());
+  }
+  if (is_open && at->refusal.empty()) return false;
+  Fail(at, at->address.ToString() + ": " +
+               (at->refusal.empty() ? PQerrorMessage(handle) : at->refusal));
+  return false;
+}
+
+void Dialer::Search::Fail(Position at, std::string error) {
+  const Address& address = at->address;
+  // Given a number, libpq does not name the host.
+  if (error.find(address.host) == std::string::npos) {
+    error = address.host + ": " + error;
+  }
+  const bool may_pass = ConnectError(error).code() == Code::kUnavailable;
+  at->due = may_pass ? DeadlineAfter(kRetryPause) : Deadline::max();
+  at->lookup = nullptr;
+  at->handle = nullptr;
+  at->error = std::move(error);
+  ScheduleNext(at, Duration::zero());
+}
+
+// Brings the first attempt of the candidate after `at` forward.
+void Dialer::Search::ScheduleNext(Position at, Duration delay) {
+  if (++at == candidates_.end() || at->is_active() || !at->error.empty()) {
+    return;
+  }
+  at->due = std::min(at->due, DeadlineAfter(delay));
+}
+
+// OK while a candidate has not failed.
+Status Dialer::Search::Failure() const {
+  std::string errors;
+  for (const Candidate& candidate : candidates_) {
+    if (candidate.error.empty()) return Status::Ok();
+    if (errors.find(candidate.error) == std::string::npos) {
+      errors += candidate.error + "\n";
+    }
+  }
+  return ConnectError(errors);
+}
 
 std::string Address::ToString() const {
   const std::string& name = host.empty() ? hostaddr : host;
@@ -87,90 +319,10 @@ std::string Address::ToString() const {
          (port.empty() ? "" : " port " + port);
 }
 
-StatusOr<std::shared_ptr<Dial>> Dial::Start(const std::string& conninfo,
-                                            const DialOrder& order,
-                                            Duration timeout) {
-  auto dial = std::make_shared<Dial>();
-  STRATA_RETURN_IF_ERROR(dial->done_.status());
-  Keywords given = ToKeywords(PQconninfoParse(conninfo.c_str(), nullptr));
-  const std::vector<Address> hosts = TakeHosts(&given);
-  const int64_t seconds =
-      std::chrono::ceil<std::chrono::seconds>(timeout).count();
-  given.insert({{"fallback_application_name", "strata"},
-                {"connect_timeout",
-                 std::to_string(std::max<int64_t>(2, (seconds + 1) / 2))},
-                {"keepalives_idle", "10"},
-                {"keepalives_interval", "5"},
-                {"keepalives_count", "3"}});
-  given["target_session_attrs"] = "read-write";
-  dial->settings_.assign(given.begin(), given.end());
-
-  Deadline start = Now();
-  const auto add = [&](const Address& address, bool is_listed) {
-    auto& added = dial->candidates_.emplace_back(std::make_unique<Candidate>());
-    added->address = address;
-    added->is_listed = is_listed;
-    added->start = start;
-    start += is_listed ? kHeadStart : kHeadStartOfKnown;
-    return added->start_early.status();
-  };
-  if (order.known) STRATA_RETURN_IF_ERROR(add(*order.known, false));
-  for (size_t i = 0; i < hosts.size(); ++i) {
-    STRATA_RETURN_IF_ERROR(
-        add(hosts[(order.first_host + i) % hosts.size()], true));
-    dial->hosts_ += (i == 0 ? "" : ", ") + hosts[i].ToString();
-  }
-  for (size_t i = 0; i < dial->candidates_.size(); ++i) {
-    RunOnDetachedThread([dial, i] { dial->Try(i); });
-  }
-  return dial;
-}
-
-void Dial::Try(size_t number) {
-  Candidate& candidate = *candidates_[number];
-  if (Await(candidate.start_early.descriptor(), false, done_,
-            candidate.start) == Wakeup::kStopped) {
-    return;
-  }
-  const Address& address = candidate.address;
-  std::vector<const char*> keywords = {"host", "hostaddr", "port"};
-  std::vector<const char*> values = {
-      address.host.c_str(), address.hostaddr.c_str(), address.port.c_str()};
-  for (const auto& [keyword, value] : settings_) {
-    keywords.push_back(keyword.c_str());
-    values.push_back(value.c_str());
-  }
-  keywords.push_back(nullptr);
-  values.push_back(nullptr);
-  Handle handle(
-      PQconnectdbParams(keywords.data(), values.data(), /*expand_dbname=*/0),
-      PQfinish);
-
-  const std::lock_guard lock(mutex_);
-  if (done_.IsSet()) return;
-  if (PQstatus(handle.get()) == CONNECTION_OK) {
-    winner_.address = {.host = TextOrEmpty(PQhost(handle.get())),
-                       .hostaddr = TextOrEmpty(PQhostaddr(handle.get())),
-                       .port = TextOrEmpty(PQport(handle.get())),
-                       .position = address.position};
-    winner_.handle = std::move(handle);
-    return done_.Set();
-  }
-  candidate.error = PQerrorMessage(handle.get());
-  if (++failures_ == candidates_.size()) return done_.Set();
-  if (number + 1 < candidates_.size()) {
-    candidates_[number + 1]->start_early.Set();
-  }
-}
-
-StatusOr<Dial::Winner> Dial::Take() {
-  const std::lock_guard lock(mutex_);
-  if (winner_.handle != nullptr) return std::move(winner_);
-  std::string errors;
-  for (const auto& candidate : candidates_) {
-    if (candidate->is_listed) errors += candidate->error;
-  }
-  return ConnectError(errors);
+StatusOr<Dialer::Winner> Dialer::Dial(const DialOrder& order, Duration timeout,
+                                      const Event& stop) {
+  if (stop.IsSet()) return StoppedError();
+  return Search(this, order, timeout).Run(stop);
 }
 
 }  // namespace strata::postgres

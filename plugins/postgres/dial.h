@@ -4,12 +4,11 @@
 #include <postgresql/libpq-fe.h>
 
 #include <cstddef>
+#include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "plugins/postgres/system.h"
 #include "strata/status.h"
@@ -38,49 +37,30 @@ struct DialOrder {
   size_t first_host = 0;              // modulo the length of the list
 };
 
-// One search for a server that accepts writes. A host is tried when the one
-// before it has failed, or has been silent for a moment; the first to succeed
-// wins. libpq's non-blocking connect still blocks on DNS, so each host has a
-// thread, which shares this object.
-class Dial {
+// Searches for a server that accepts writes. An address is tried when the one
+// before it has failed, or has been tried for a moment; the first to succeed
+// wins. libpq runs only on the caller's thread, so no login outlives a call: a
+// program that exits frees OpenSSL's state. Used by one thread at a time.
+class Dialer {
  public:
   struct Winner {
     Handle handle{nullptr, PQfinish};
     Address address = {};
   };
 
-  // `timeout` is that of a call, from which the limit for a host is derived.
-  static StatusOr<std::shared_ptr<Dial>> Start(const std::string& conninfo,
-                                               const DialOrder& order,
-                                               Duration timeout);
+  explicit Dialer(std::string conninfo) : conninfo_(std::move(conninfo)) {}
 
-  const Event& done() const { return done_; }
-  // The hosts, for a message.
-  const std::string& hosts() const { return hosts_; }
-  // The error names every host. Call once. REQUIRES: done() is set
-  StatusOr<Winner> Take();
+  // An address fails when it has been silent for `timeout`. The error names
+  // every address.
+  StatusOr<Winner> Dial(const DialOrder& order, Duration timeout,
+                        const Event& stop);
 
  private:
-  struct Candidate {
-    Address address;
-    Deadline start;
-    Event start_early;
-    bool is_listed = true;
-    std::string error;  // guarded by mutex_
-  };
-  using Settings = std::vector<std::pair<std::string, std::string>>;
+  class Search;
 
-  void Try(size_t number);
-
-  // Constant once the threads run.
-  Settings settings_;
-  std::string hosts_;
-  std::vector<std::unique_ptr<Candidate>> candidates_;
-  Event done_;
-
-  std::mutex mutex_;
-  size_t failures_ = 0;  // guarded by mutex_
-  Winner winner_;        // guarded by mutex_
+  const std::string conninfo_;
+  // By host. A lookup that outlasts a call serves the next one.
+  std::map<std::string, std::shared_ptr<const NameLookup>> lookups_;
 };
 
 }  // namespace strata::postgres

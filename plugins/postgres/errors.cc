@@ -2,6 +2,7 @@
 
 #include <postgresql/libpq-fe.h>
 
+#include <chrono>
 #include <memory>
 
 #include "plugins/postgres/libpq.h"
@@ -146,6 +147,14 @@ Status StatementError(std::string_view sqlstate, std::string_view message) {
 Status UnconfirmedError(std::string_view warning) {
   return UnavailableError("no synchronous standby has confirmed the commit (" +
                           OneLine(warning) + "); check pg_stat_replication");
+}
+
+Status SilenceError(const std::string& server, Duration timeout) {
+  return UnavailableError(
+      "the database (" + server + ") did not respond within " +
+      std::to_string(timeout / std::chrono::milliseconds(1)) +
+      " ms (PostgresOptions::timeout); check the server, its synchronous "
+      "standbys and the network");
 }
 
 Status StoppedError() { return UnavailableError("the plug-in is stopped"); }

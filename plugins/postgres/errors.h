@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "strata/status.h"
+#include "strata/types.h"
 
 // Turns libpq's errors into a Status that says what to do next.
 namespace strata::postgres {
@@ -13,6 +14,7 @@ namespace strata::postgres {
 inline constexpr std::string_view kLockNotAvailable = "55P03";
 inline constexpr std::string_view kNoReplicaIdentity = "55000";
 inline constexpr std::string_view kUndefinedTable = "42P01";
+inline constexpr std::string_view kUndefinedFunction = "42883";
 inline constexpr std::string_view kUndefinedColumn = "42703";
 
 // Refuses a connection string that is malformed, or that libpq would split so
@@ -28,6 +30,9 @@ Status StatementError(std::string_view sqlstate, std::string_view message);
 
 // For a commit that ended with `warning` instead of the standbys' confirmation.
 Status UnconfirmedError(std::string_view warning);
+
+// For a `server` that has sent and received nothing for `timeout`.
+Status SilenceError(const std::string& server, Duration timeout);
 
 Status StoppedError();
 

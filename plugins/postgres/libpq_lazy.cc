@@ -27,8 +27,9 @@
   X(PQbackendPID, 1) \
   X(PQclear, 1) \
   X(PQcmdTuples, 1) \
-  X(PQconndefaults, 0) \
-  X(PQconnectdbParams, 3) \
+  X(PQconnectPoll, 1) \
+  X(PQconnectStartParams, 3) \
+  X(PQconninfo, 1) \
   X(PQconninfoFree, 1) \
   X(PQconninfoParse, 2) \
   X(PQconsumeInput, 1) \
@@ -39,11 +40,8 @@
   X(PQgetlength, 3) \
   X(PQgetResult, 1) \
   X(PQgetvalue, 3) \
-  X(PQhost, 1) \
-  X(PQhostaddr, 1) \
   X(PQisBusy, 1) \
   X(PQntuples, 1) \
-  X(PQport, 1) \
   X(PQresultErrorField, 2) \
   X(PQresultErrorMessage, 1) \
   X(PQresultStatus, 1) \
@@ -77,7 +75,7 @@ bool IsStaticProgram() {
   return !dynamic;
 }
 
-// The library is never unloaded: a thread that connects may outlive its caller.
+// The library is never unloaded: the addresses of its functions are kept.
 StatusOr<void*> FindInLibpq(const char* function) {
   if (IsStaticProgram()) {
     return FailedPreconditionError(
@@ -125,7 +123,6 @@ Status LoadLibpq() {
 }  // namespace strata::postgres
 
 // STRATA_LIST_2(M, f) is M(f, 0), M(f, 1).
-#define STRATA_LIST_0(M, f)
 #define STRATA_LIST_1(M, f) M(f, 0)
 #define STRATA_LIST_2(M, f) STRATA_LIST_1(M, f), M(f, 1)
 #define STRATA_LIST_3(M, f) STRATA_LIST_2(M, f), M(f, 2)

@@ -78,7 +78,7 @@ class PostgresReplication final : public Replication {
   StatusOr<uint64_t> Download(const Sink& sink) {
     STRATA_ASSIGN_OR_RETURN(const uint64_t index,
                             DownloadSnapshot(sql(), &downloader_, sink));
-    // An instance of the first release may have stored it without a proof.
+    // An instance of an earlier release may have stored it without a proof.
     STRATA_RETURN_IF_ERROR(log_.LastIndex(&downloader_).status());
     return index;
   }
@@ -94,8 +94,7 @@ class PostgresReplication final : public Replication {
         elector_.Run(sql().claim_leadership, {instance_id_});
     if (elector_.sqlstate() == kNoReplicaIdentity && HasPassed(next_repair_)) {
       next_repair_ = DeadlineAfter(database_.options.timeout);
-      database_.upgrade_due = true;
-      elector_.Close();
+      elector_.Close();  // a new session repairs the tables
     }
     STRATA_RETURN_IF_ERROR(claim.status());
     return leads_ = claim->changed_any();

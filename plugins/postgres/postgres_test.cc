@@ -8,15 +8,14 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <future>
 #include <memory>
 #include <numeric>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
+#include "tests/harness/plugin_calls.h"
 #include "tests/harness/postgres_server.h"
 
 namespace strata {
@@ -26,40 +25,6 @@ using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
-using Plugin = std::shared_ptr<Replication>;
-using Clock = std::chrono::steady_clock;
-
-MATCHER_P2(IsError, code, text, "") {
-  return arg.code() == code && arg.message().find(text) != std::string::npos;
-}
-
-bool Eventually(const std::function<bool()>& condition) {
-  const auto deadline = Clock::now() + 60s;
-  while (!condition()) {
-    if (Clock::now() > deadline) return false;
-    std::this_thread::sleep_for(20ms);
-  }
-  return true;
-}
-
-Status Append(const Plugin& log, const std::vector<std::string_view>& entries) {
-  return log->Append(entries);
-}
-
-std::vector<std::string> ReadAll(const Plugin& log, uint64_t after = 0) {
-  std::vector<std::string> all;
-  for (auto& entry : log->Read(after, 1 << 20, 0s).value()) {
-    all.push_back(entry.bytes);
-  }
-  return all;
-}
-
-Status Store(const Plugin& log, uint64_t index, std::string_view bytes) {
-  return log->StoreSnapshot(
-      index, [&](const Replication::Sink& sink) { return sink(bytes); });
-}
-
-Status Discard(std::string_view) { return Status::Ok(); }
 
 class PostgresTest : public ::testing::Test {
  protected:
@@ -177,20 +142,14 @@ TEST_F(PostgresTest, NeverUsesAStandby) {
             Status::Ok());
 }
 
-TEST_F(PostgresTest, AppendNotifiesReadersAndTheyAlsoPoll) {
-  const Plugin writer = Connect(), reader = Connect();
-  // A reader that only polled would take 500 ms in each round.
-  Duration fastest = 1h;
-  for (uint64_t last = 0; last < 10; ++last) {
-    ASSERT_THAT(ReadAll(reader, last), ElementsAre());
-    ASSERT_EQ(Append(writer, {"x"}), Status::Ok());
-    const auto start = Clock::now();
-    ASSERT_EQ(reader->Read(last, 1, 1h).value().size(), 1u);
-    fastest = std::min<Duration>(fastest, Clock::now() - start);
-  }
-  EXPECT_LT(fastest, 400ms);
-  Sql("INSERT INTO @_log VALUES (11, now(), 'unannounced')");
-  EXPECT_EQ(reader->Read(10, 1, Duration::max()).value().size(), 1u);
+TEST_F(PostgresTest, AWaitingReadFindsTheEntriesOfOthers) {
+  const Plugin reader = Connect();
+  ASSERT_THAT(ReadAll(reader), ElementsAre());
+  auto read = std::async(std::launch::async,
+                         [&] { return reader->Read(0, 1, Duration::max()); });
+  EXPECT_EQ(read.wait_for(100ms), std::future_status::timeout);
+  Sql("INSERT INTO @_log VALUES (1, now(), 'unannounced')");
+  EXPECT_EQ(read.get().value().size(), 1u);
 }
 
 TEST_F(PostgresTest, ReconnectsAfterARestartAndAfterKill) {
@@ -358,8 +317,9 @@ TEST_F(PostgresTest, ReportsDeletedRowsAndDroppedTables) {
   ASSERT_EQ(Store(log, 1, std::string(1 << 20, 'x')), Status::Ok());
   Sql("DELETE FROM @_log WHERE log_index = 2; "
       "DELETE FROM @_snapshot WHERE is_last");
-  EXPECT_THAT(ReadAll(log), ElementsAre("a"));
-  EXPECT_THAT(log->Read(1, 1, 0s).status(),
+  const Plugin reader = Connect();  // the writer remembers its batch
+  EXPECT_THAT(ReadAll(reader), ElementsAre("a"));
+  EXPECT_THAT(reader->Read(1, 1, 0s).status(),
               IsError(Code::kDataLoss, "entry 2 was deleted"));
   EXPECT_THAT(log->FetchSnapshot(Discard).status(),
               IsError(Code::kDataLoss, "lacks chunk"));

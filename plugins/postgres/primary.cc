@@ -17,7 +17,9 @@ StatusOr<uint64_t> Primary::Adopt(const Address& address, uint64_t timeline) {
     if (!order_.known) order_.first_host = address.position + 1;
     return UnavailableError(
         address.ToString() + " accepts writes, but was replaced by " +
-        newest_.ToString() + ", which has a later timeline; stop it");
+        newest_.ToString() +
+        ", which has a later timeline; stop it, or restart this instance if "
+        "the database has moved there");
   }
   newest_timeline_ = timeline;
   newest_ = address;

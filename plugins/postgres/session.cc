@@ -60,6 +60,8 @@ StatusOr<Rows> Session::Run(const std::string& sql, Parameters parameters) {
   const Deadline deadline = DeadlineAfter(database_->options.timeout);
   while (true) {
     StatusOr<Rows> rows = RunOnce(sql, parameters);
+    // A failover behind a pooler may have lost the upgrade.
+    if (sqlstate_ == kUndefinedFunction) connection_.Close();
     // The server has rolled such a statement back, so it is safe to repeat.
     if (sqlstate_ != kLockNotAvailable) return rows;
     connection_.Run(database_->sql.end_stalled_sessions).status().IgnoreError();
@@ -120,14 +122,15 @@ Status Session::SetUp() {
   return Status::Ok();
 }
 
-// A role that may not upgrade uses the tables as they are.
+// Only the owner of the tables upgrades them. If that fails, the session uses
+// them as they are, and the next one tries again.
 Status Session::Upgrade() {
   const Statements& sql = database_->sql;
   STRATA_ASSIGN_OR_RETURN(Rows state, connection_.Run(sql.upgrade_state));
   const bool has_function = state.Number(0, 0) != 0;
   const bool has_identities = state.Number(0, 1) != 0;
-  if (!(has_function && has_identities) &&
-      database_->upgrade_due.exchange(false)) {
+  const bool is_owner = state.Number(0, 2) != 0;
+  if (is_owner && !(has_function && has_identities)) {
     if (!has_function) connection_.RunScript(sql.create_write).IgnoreError();
     if (!has_identities) {
       for (const std::string& script : sql.set_identities) {

@@ -27,8 +27,6 @@ struct Database {
   Primary primary;
   // Tables that vanish later are not created again: that would be a new log.
   std::atomic<bool> found_tables = false;
-  // Whether the next new session brings older tables up to date, if it may.
-  std::atomic<bool> upgrade_due = true;
 };
 
 // A connection to a log whose tables exist in a known format. Behind a pooler

@@ -83,7 +83,7 @@ BEGIN
       FROM unnest(entries) WITH ORDINALITY AS batch (e, n);
 END $$)";
 
-// NAME_append is for instances of the first release, which rely on its NOTIFY.
+// NAME_append is for instances of an earlier release, which rely on NOTIFY.
 constexpr std::string_view kCreateTables = R"(
 SET LOCAL lock_timeout = '1s';
 CREATE TABLE "{name}_meta" (format integer NOT NULL);
@@ -125,7 +125,8 @@ END $$;
 constexpr std::string_view kUpgradeState = R"(
 SELECT coalesce(has_function_privilege(
          to_regprocedure('"{name}_write"(bytea[])'), 'EXECUTE'), false),
-       bool_and(relreplident <> 'd') FROM pg_class
+       bool_and(relreplident <> 'd'), bool_and(pg_has_role(relowner, 'USAGE'))
+  FROM pg_class
  WHERE oid IN ('"{name}_meta"'::regclass, '"{name}_leader"'::regclass))";
 
 // Other instances queue behind an ALTER TABLE, so it waits only briefly. An
@@ -144,11 +145,11 @@ SELECT NULL::bigint, NULL::timestamptz, now(), {has_standbys}
 
 // A statement commits when the protocol's Sync message, or a COMMIT, arrives.
 // An instance that stalls just before that keeps its locks. An upload holds
-// none that others need.
+// none that others need; txid_current marks its statement.
 constexpr std::string_view kEndStalledSessions = R"(
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity
  WHERE datname = current_database() AND starts_with(query, '{tag}')
-   AND (state = 'active' OR query NOT LIKE '%txid_current%')
+   AND query NOT LIKE '%txid_current%'
    AND wait_event = 'ClientRead' AND backend_xid IS NOT NULL
    AND query_start < now() - interval '1s')";
 
@@ -160,11 +161,13 @@ SELECT {last} AS last,
 
 // Locking a row writes to the write-ahead log, so the commit waits for the
 // standbys, which receive that log in order. The lock is exclusive so that only
-// one session at a time is stuck while they are away.
+// one session at a time is stuck while they are away. The row of NAME_meta,
+// which delays appends, is locked only if the log has no row.
 constexpr std::string_view kProve = R"(
 WITH head AS MATERIALIZED ({head})
-SELECT head.*,
-       (SELECT true FROM "{name}_log" WHERE log_index = head.last FOR UPDATE)
+SELECT head.*, coalesce(
+         (SELECT true FROM "{name}_log" WHERE log_index = head.last FOR UPDATE),
+         (SELECT true FROM "{name}_meta" FOR UPDATE))
   FROM head WHERE {durably})";
 
 // octet_length does not fetch a large value.

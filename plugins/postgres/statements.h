@@ -25,7 +25,8 @@ struct Statements {
 
   std::string create_tables;  // a script
   std::string format;         // -> format
-  // -> whether the log has its write function, and its replica identities
+  // -> whether the log has its write function, whether it has its replica
+  // identities, whether this role owns it
   std::string upgrade_state;
   std::string create_write;                   // a script
   std::array<std::string, 2> set_identities;  // scripts

@@ -2,7 +2,11 @@
 #define STRATA_PLUGINS_POSTGRES_SYSTEM_H_
 
 #include <chrono>
-#include <functional>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <string>
+#include <vector>
 
 #include "strata/status.h"
 #include "strata/types.h"
@@ -17,9 +21,6 @@ Deadline Now();
 // Waits longer than a year are shortened to a year.
 Deadline DeadlineAfter(Duration duration);
 bool HasPassed(Deadline deadline);
-
-// `function` must own everything that it uses.
-void RunOnDetachedThread(std::function<void()> function);
 
 // A flag that can be awaited together with a socket. Thread-safe.
 class Event {
@@ -42,6 +43,25 @@ class Event {
   const Status status_;
 };
 
+bool IsNumericAddress(const std::string& host);
+
+// A DNS lookup, which cannot be cancelled. It runs on a thread of its own,
+// which shares this object. Thread-safe.
+class NameLookup {
+ public:
+  static StatusOr<std::shared_ptr<const NameLookup>> Start(
+      const std::string& host);
+
+  // At least one numeric address, or an error. REQUIRES: `done` is set
+  StatusOr<std::vector<std::string>> result() const;
+
+  Event done;
+
+ private:
+  mutable std::mutex mutex_;
+  StatusOr<std::vector<std::string>> result_ = std::vector<std::string>();
+};
+
 // The bytes in the send queue of `socket`; 0 if that is unknown.
 int UnacknowledgedBytes(int socket);
 
@@ -50,6 +70,16 @@ enum class Wakeup { kReady, kTimeout, kStopped };
 // Waits until `descriptor` is readable, or also writable if `or_writable`.
 Wakeup Await(int descriptor, bool or_writable, const Event& stop,
              Deadline deadline);
+
+struct Watched {
+  int descriptor = -1;
+  bool for_writing = false;  // instead of for reading
+  bool is_ready = false;
+};
+
+// Waits until one is ready, and sets `is_ready` of each.
+Wakeup AwaitAny(std::span<Watched> watched, const Event& stop,
+                Deadline deadline);
 
 }  // namespace strata::postgres
 

@@ -8,6 +8,7 @@
 
 #include "rpc/api/encode.h"
 #include "rpc/api/kv_write.h"
+#include "rpc/api/local_copy.h"
 #include "rpc/api/propose.h"
 #include "server/errors.h"
 #include "server/load/budgeted_reads.h"
@@ -154,7 +155,10 @@ void AnswerReadTxn(server::Node* node, server::ReadPool* pool,
 template <typename Answer>
 void KvService::Read(bool serializable, server::CallOrigin* origin,
                      Answer answer, Reply reply) {
-  if (serializable) return answer(reply);
+  if (serializable) {
+    Status usable = CheckLocalCopy(*node_);
+    return usable.ok() ? answer(reply) : reply(std::move(usable));
+  }
   if (node_->is_learner()) return reply(errors::NotSupportedForLearner());
   node_->ReadIndex([origin, answer = std::move(answer),
                     reply = std::move(reply)](const Status& status) mutable {

@@ -10,6 +10,7 @@
 #include "base/mutex.h"
 #include "engine/errors.h"
 #include "rpc/api/header.h"
+#include "rpc/api/local_copy.h"
 #include "rpc/api/propose.h"
 #include "server/load/budget.h"
 
@@ -180,6 +181,9 @@ void LeaseService::LeaseRevoke(const server::Credentials& credentials,
 void LeaseService::LeaseTimeToLive(
     const server::Credentials& credentials,
     etcdserverpb::LeaseTimeToLiveRequest* request, Reply reply) {
+  if (Status usable = CheckLocalCopy(*node_); !usable.ok()) {
+    return reply(std::move(usable));
+  }
   const LeaseId id(request->id());
   if (request->keys()) {
     // The lease table knows the number of keys, but not their size.
@@ -221,6 +225,7 @@ StatusOr<std::vector<LeaseId>> ListLeases(
   ASSIGN_OR_RETURN(const server::Access access,
                    node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(access.CheckUser());
+  RETURN_IF_ERROR(CheckLocalCopy(*node));
   std::vector<LeaseId> ids = node->Leases();
   for (const LeaseId id : ids) {
     RETURN_IF_ERROR(access.CheckLeaseRead(node->store()->leases(), id));

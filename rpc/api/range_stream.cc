@@ -12,6 +12,7 @@
 #include "engine/store/pinned_reader.h"
 #include "rpc/api/encode.h"
 #include "rpc/api/header.h"
+#include "rpc/api/local_copy.h"
 #include "server/load/budget.h"
 #include "server/state/convert.h"
 #include "server/state/validate.h"
@@ -147,6 +148,7 @@ class RangeStream : public StreamHandler,
   // Returns whether more pieces follow.
   StatusOr<bool> Continue() {
     if (!first_read_ && scan_ == nullptr) {
+      RETURN_IF_ERROR(CheckLocalCopy(*node_));
       RETURN_IF_ERROR(CheckAccess());
       reader_ = node_->store()->Pin();
     }

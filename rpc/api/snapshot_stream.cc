@@ -7,6 +7,7 @@
 #include "base/mutex.h"
 #include "engine/meta.h"
 #include "rpc/api/header.h"
+#include "rpc/api/local_copy.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::rpc {
@@ -44,6 +45,9 @@ class SnapshotStream : public StreamHandler,
   }
 
   void Copy() {
+    if (const Status usable = CheckLocalCopy(*node_); !usable.ok()) {
+      return sink_->Finish(usable);
+    }
     const engine::BackendSizes sizes = node_->store()->Sizes();
     expected_bytes_ = sizes.file_bytes + sizes.saved_bytes;
     // etcdctl 3.6 and later prints the storage version.

@@ -12,6 +12,7 @@
 #include "proto/rpc.pb.h"
 #include "rpc/api/encode_watch.h"
 #include "rpc/api/header.h"
+#include "rpc/api/local_copy.h"
 
 namespace strata::rpc {
 namespace {
@@ -81,6 +82,10 @@ class WatchService::Handler : public StreamHandler,
                         "etcdserverpb.WatchRequest"));
       return false;
     }
+    if (const Status usable = CheckLocalCopy(*node()); !usable.ok()) {
+      sink_->Finish(usable);
+      return false;
+    }
     const MutexLock lock(&mutex_);
     Handle(request);
     Send();
@@ -106,9 +111,14 @@ class WatchService::Handler : public StreamHandler,
   }
 
  private:
+  // The node also wakes every stream when it loses its log.
   void OnReady() {
-    const MutexLock lock(&mutex_);
+    MutexLock lock(&mutex_);
     if (stream_ == nullptr) return;
+    if (const Status usable = CheckLocalCopy(*node()); !usable.ok()) {
+      lock.Unlock();
+      return sink_->Finish(usable);
+    }
     Send();
     if (!paused_ || stream_->controls() >= limits::kWatchControls / 2) return;
     paused_ = false;

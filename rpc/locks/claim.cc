@@ -47,7 +47,7 @@ Claim::Claim(const ClaimDeps& world, Request request, Done done)
       request_(std::move(request)),
       done_(std::move(done)),
       lease_(request_.lease),
-      reader_(world.hub, world.loop) {}
+      reader_(world.node, world.hub, world.loop) {}
 
 void Claim::Propose(std::shared_ptr<InternalRaftRequest> request,
                     std::function<void(server::ApplyResult)> next) {

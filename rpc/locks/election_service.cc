@@ -4,6 +4,7 @@
 
 #include "base/strings.h"
 #include "engine/key_value.h"
+#include "rpc/api/local_copy.h"
 #include "rpc/api/propose.h"
 #include "rpc/locks/lock_service.h"
 #include "rpc/locks/long_call.h"
@@ -47,6 +48,7 @@ StatusOr<RangeResult> FindLeader(server::Node* node,
   ASSIGN_OR_RETURN(const server::Access access,
                    node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(access.CheckRead({.key = prefix, .end = end}));
+  RETURN_IF_ERROR(CheckLocalCopy(*node));
   ASSIGN_OR_RETURN(RangeResult first,
                    node->store()->Range(FirstOf(prefix, end)));
   RETURN_IF_ERROR(node->auth()->CheckUnchanged(access));
@@ -76,7 +78,9 @@ class Observer : public StreamHandler,
                  public std::enable_shared_from_this<Observer> {
  public:
   Observer(const ClaimDeps& world, std::shared_ptr<StreamSink> sink)
-      : world_(world), sink_(std::move(sink)), reader_(world.hub, world.loop) {}
+      : world_(world),
+        sink_(std::move(sink)),
+        reader_(world.node, world.hub, world.loop) {}
 
   bool OnMessage(std::string_view bytes) override {
     LeaderRequest request;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "rpc/api/local_copy.h"
+
 namespace strata::rpc {
 
 // The state that the hub's callback holds weakly. Bound to the loop.
@@ -9,10 +11,10 @@ struct EventReader::Session {
   void ReadSome() {
     while (stream != nullptr) {
       const std::optional<engine::WatchResponse> response = stream->Next();
-      if (!response.has_value()) return;
-      if (response->canceled) {
+      if (!response.has_value() && CheckLocalCopy(*node).ok()) return;
+      if (!response.has_value() || response->canceled) {
         stream.reset();
-        return read(nullptr, response->revision);
+        return read(nullptr, response ? response->revision : Revision());
       }
       for (const auto& event : response->events) {
         if (stream == nullptr) return;  // `read` called Stop
@@ -21,12 +23,14 @@ struct EventReader::Session {
     }
   }
 
+  const server::Node* node = nullptr;
   std::unique_ptr<engine::WatchStream> stream;
   Read read;
 };
 
-EventReader::EventReader(engine::WatchHub* hub, Loop* loop)
-    : hub_(hub), loop_(loop) {}
+EventReader::EventReader(const server::Node* node, engine::WatchHub* hub,
+                         Loop* loop)
+    : node_(node), hub_(hub), loop_(loop) {}
 
 EventReader::~EventReader() { Stop(); }
 
@@ -34,6 +38,7 @@ void EventReader::Start(const WatchRequest& request, Read read) {
   Stop();
   auto session = std::make_shared<Session>();
   session_ = session;
+  session->node = node_;
   session->read = std::move(read);
   session->stream =
       hub_->NewStream([loop = loop_, weak = std::weak_ptr<Session>(session)] {

@@ -6,6 +6,7 @@
 
 #include "base/loop.h"
 #include "engine/watch/watch_hub.h"
+#include "server/node/node.h"
 
 namespace strata::rpc {
 
@@ -13,11 +14,12 @@ namespace strata::rpc {
 // Bound to the loop.
 class EventReader {
  public:
-  // `event` is null if the watcher was cancelled by a compaction.
+  // `event` is null if the watcher was cancelled by a compaction, or because
+  // the node has lost its replication log.
   using Read =
       std::function<void(const engine::WatchEvent* event, Revision revision)>;
 
-  EventReader(engine::WatchHub* hub, Loop* loop);
+  EventReader(const server::Node* node, engine::WatchHub* hub, Loop* loop);
   ~EventReader();
   EventReader(const EventReader&) = delete;
   EventReader& operator=(const EventReader&) = delete;
@@ -30,6 +32,7 @@ class EventReader {
  private:
   struct Session;
 
+  const server::Node* const node_;
   engine::WatchHub* const hub_;
   Loop* const loop_;
   std::shared_ptr<Session> session_;

@@ -19,12 +19,6 @@ inline Status CheckLogNotLost(const ReplicatorStatus& status) {
   return IsLogLost(status.trouble) ? status.trouble : Status::Ok();
 }
 
-// The same for a remote client, which should try another instance.
-inline Status CheckLogNotLostForClient(const ReplicatorStatus& status) {
-  if (!IsLogLost(status.trouble)) return Status::Ok();
-  return UnavailableError(status.trouble.message());
-}
-
 }  // namespace strata::server
 
 #endif  // STRATA_SERVER_REPLICATION_LOST_LOG_H_

@@ -1,6 +1,5 @@
 """Calls without a login: anonymous_test.py STRATAD STRATA_ADOPT MIGRATE_MD"""
 import contextlib
-import json
 import os
 import pathlib
 import re
@@ -12,10 +11,10 @@ from collections.abc import Iterator
 sys.path[:0] = [str(pathlib.Path(os.path.abspath(__file__)).parent.parent / "harness")]
 
 import grpc
-import postgres
 import private_network
 import server
 from cluster import wait
+from patroni import Patroni
 
 STRATAD, ADOPT, MANUAL = map(os.path.abspath, sys.argv[1:4])
 FLAG = "--auth-allow-anonymous-member-list"
@@ -71,31 +70,6 @@ def open_methods(program: str, *flags: str) -> set[str]:
                 if is_open(channel, f"/{service}/{method}", request)}
 
 
-@contextlib.contextmanager
-def patroni(member: server.Server) -> Iterator[pathlib.Path]:
-    """Runs Debian's Patroni with a new PostgreSQL cluster, and yields its log."""
-    api, sql = (f"127.0.0.1:{server.free_port()}" for _ in range(2))
-    config, log = member.root / "patroni.yml", member.root / "patroni.log"
-    config.write_text(json.dumps({
-        "scope": "test", "name": "pg1", "restapi": {"listen": api, "connect_address": api},
-        "etcd3": {"hosts": member.endpoint, "username": "root", "password": "secret"},
-        "watchdog": {"mode": "off"},
-        "bootstrap": {"dcs": {"loop_wait": 1}, "initdb": ["no-sync", "no-locale"]},
-        "postgresql": {
-            "listen": sql, "connect_address": sql, "bin_dir": str(postgres.BIN), "data_dir": f"{member.root}/pg",
-            "pgpass": f"{member.root}/pgpass",
-            "authentication": {"superuser": {"username": "postgres"}, "replication": {"username": "replicator"}},
-            "parameters": {"unix_socket_directories": "", "dynamic_shared_memory_type": "mmap", "fsync": "off"}}}))
-    # PostgreSQL refuses root. The PID namespace ends it together with Patroni.
-    command = ["unshare", "--user", "--map-user=65534", "--map-group=65534", "--pid", "--kill-child", "--mount-proc",
-               "/usr/bin/patroni", str(config)]
-    with log.open("wb") as output, subprocess.Popen(command, stdout=output, stderr=output, cwd=member.root) as process:
-        try:
-            yield log
-        finally:
-            process.kill()
-
-
 class AnonymousTest(unittest.TestCase):
 
     def test_the_flag_opens_only_the_member_list(self) -> None:
@@ -112,14 +86,15 @@ class AnonymousTest(unittest.TestCase):
             self.assertIn(FLAG, text)
 
     def test_patroni_starts_with_the_flag_that_the_log_names(self) -> None:
-        with secured(STRATAD) as member, patroni(member) as log:
-            wait("a refusal", lambda: "user name is empty" in log.read_text(), 120, log.read_text)
+        login = {"username": "root", "password": "secret"}
+        with secured(STRATAD) as member, Patroni("pg1", {"hosts": member.endpoint, **login}) as node:
+            wait("a refusal", lambda: "user name is empty" in node.log(), 120, node.log)
             self.assertNotEqual(member.ctl("member", "list").returncode, 0)
             self.assertEqual(member.log().count(FLAG), 1)
             member.stop()
             member.flags.append(FLAG)
             member.start()
-            wait("a primary", lambda: "the leader with the lock" in log.read_text(), 120, log.read_text)
+            wait("a primary", lambda: "the leader with the lock" in node.log(), 120, node.log)
             self.assertIn("pg1", member.must("--user=root:secret", "get", "/service/test/leader"))
 
 

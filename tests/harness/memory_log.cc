@@ -129,6 +129,9 @@ StatusOr<uint64_t> MemoryReplication::LastIndex() {
 StatusOr<bool> MemoryReplication::IsLeader() {
   const MutexLock lock(&log_->mutex_);
   STRATA_RETURN_IF_ERROR(Reach());
+  if (fault() == MemoryLog::Fault::kNoElection) {
+    return UnavailableError("the memory log cannot elect");
+  }
   if (leader_) return *leader_;
   if (log_->leader_ == nullptr) log_->leader_ = this;
   return log_->leader_ == this;

@@ -28,6 +28,7 @@ class MemoryLog : public std::enable_shared_from_this<MemoryLog> {
     kHang,          // every call blocks until the fault ends, or Stop
     kThrow,         // every call throws
     kReadOnly,      // Append fails and commits nothing
+    kNoElection,    // IsLeader fails
     kLoseReplies,   // Append commits, and then fails
     kDelayAppends,  // Append fails; CommitDelayed commits its entries
   };

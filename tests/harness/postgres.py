@@ -1,4 +1,4 @@
-"""Debian's PostgreSQL server in a scratch directory, and a TCP relay that injects network faults.
+"""Debian's PostgreSQL server in a scratch directory, PgBouncer, and a TCP relay that injects network faults.
 
     with Postgres() as server, Relay(server.port) as relay:
         server.conninfo(), server.conninfo(port=relay.port)
@@ -27,11 +27,11 @@ _HBA = "host all,replication postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1
 _SYNC = b"S\0\0\0\4"
 
 
-def _unprivileged(program: str, *arguments: object) -> list[str]:
+def _unprivileged(program: object, *arguments: object) -> list[str]:
     """PostgreSQL refuses root. A sandbox has no other user to switch to, so root drops its
     capabilities in a user namespace, where it is "nobody"."""
     wrapper = ["unshare", "--user", "--map-user=65534", "--map-group=65534"] if os.geteuid() == 0 else []
-    return [*wrapper, str(BIN / program), *map(str, arguments)]
+    return [*wrapper, str(BIN / str(program)), *map(str, arguments)]
 
 
 def _run(command: list[str]) -> str:
@@ -41,6 +41,14 @@ def _run(command: list[str]) -> str:
     if done.returncode:
         raise ServerError(f"{' '.join(command)}: {done.stderr.strip()}")
     return done.stdout.strip()
+
+
+def _wait(what: str, condition: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + 120
+    while not condition():
+        if time.monotonic() > deadline:
+            raise ServerError(f"timed out waiting for {what}")
+        time.sleep(0.05)
 
 
 class Postgres:
@@ -74,13 +82,42 @@ class Postgres:
         """A libpq connection string. Later settings override earlier ones, so callers can append."""
         return f"host=127.0.0.1 port={port or self.port} user=postgres dbname=postgres sslmode=disable"
 
-    def sql(self, text: str, database: str = "postgres") -> str:
+    def sql(self, text: str, database: str = "postgres", port: Optional[int] = None) -> str:
         """Runs statements as the superuser, and returns the rows, with | between columns."""
         return _run([str(BIN / "psql"), "-XAtq", "-v", "ON_ERROR_STOP=1", "-c", text,
-                     f"{self.conninfo()} dbname={database}"])
+                     f"{self.conninfo(port)} dbname={database}"])
 
     def log(self) -> str:
         return (self.root / "log").read_text(errors="replace")
+
+    def configure(self, name: str, value: str) -> None:
+        self.sql(f"ALTER SYSTEM SET {name} = '{value}'")
+        self.sql("SELECT pg_reload_conf()")
+        _wait(f"the reload of {name}", lambda: self.sql(f"SHOW {name}") == value)
+
+    def require_standby(self) -> None:
+        """Makes its standby synchronous, and returns when that has all earlier commits."""
+        self.configure("synchronous_standby_names", "*")
+        _wait("a synchronous standby", lambda: "sync" in self.sql("SELECT sync_state FROM pg_stat_replication").split())
+        self.sql("SELECT pg_logical_emit_message(true, 'a commit that waits', '')")
+
+    def promote(self) -> None:
+        """The new primary requires no standby."""
+        self.configure("synchronous_standby_names", "")
+        self.sql("SELECT pg_promote()")
+
+    def follow(self, primary: "Postgres") -> None:
+        """Discards the data, and becomes the synchronous standby of `primary`."""
+        self.stop(signal.SIGQUIT)
+        shutil.rmtree(self.data)
+        self.standby_of = primary
+        self._create()
+        self.start()
+        primary.require_standby()
+
+    def end_waits(self, how: str) -> int:
+        """Applies "cancel" or "terminate" to the commits that wait for a standby, and returns their number."""
+        return len(self.sql(f"SELECT pg_{how}_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'").split())
 
     def _create(self) -> None:
         if self.standby_of:
@@ -94,7 +131,8 @@ class Postgres:
     def start(self) -> None:
         """Returns when the server accepts connections."""
         settings = ["listen_addresses=127.0.0.1", f"port={self.port}", "unix_socket_directories=",
-                    "dynamic_shared_memory_type=mmap", "max_connections=200", f"fsync={self.fsync}"]
+                    "dynamic_shared_memory_type=mmap", "max_connections=200", f"fsync={self.fsync}",
+                    "wal_retrieve_retry_interval=100ms"]
         pid_file = self.data / "postmaster.pid"
         with open(self.root / "log", "ab") as log:
             self.process = subprocess.Popen(_unprivileged("postgres", "-D", self.data, *("--" + s for s in settings)),
@@ -154,6 +192,33 @@ def _state_and_parent(stat: pathlib.Path) -> tuple[str, int]:
     return state, int(parent)
 
 
+class Pooler:
+    """PgBouncer in transaction mode on a free port of 127.0.0.1, for the superuser of the server at `upstream`."""
+
+    def __init__(self, upstream: int, size: int = 10) -> None:
+        self.root = scratch("strata-pgbouncer-")
+        self.port: int = free_port()
+        (self.root / "users").write_text('"postgres" ""\n')
+        (self.root / "ini").write_text(
+            f"[databases]\n* = host=127.0.0.1 port={upstream}\n[pgbouncer]\nlisten_addr = 127.0.0.1\n"
+            f"listen_port = {self.port}\nunix_socket_dir =\nauth_type = trust\nauth_file = users\n"
+            f"pool_mode = transaction\ndefault_pool_size = {size}\nserver_round_robin = 1\nserver_login_retry = 1\n")
+        with open(self.root / "log", "ab") as log:
+            self.process = subprocess.Popen(_unprivileged("/usr/sbin/pgbouncer", "ini"), stdin=subprocess.DEVNULL,
+                                            stdout=log, stderr=log, cwd=self.root)
+
+    def __enter__(self) -> "Pooler":
+        _wait("PgBouncer", lambda: self.process.poll() is not None or "process up" in (self.root / "log").read_text())
+        if self.process.poll() is not None:
+            raise ServerError("PgBouncer did not start:\n" + (self.root / "log").read_text())
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.process.kill()
+        self.process.wait()
+        shutil.rmtree(self.root, ignore_errors=True)
+
+
 class Relay:
     """Forwards a free port of 127.0.0.1 to `upstream`. Thread-safe."""
 
@@ -163,6 +228,8 @@ class Relay:
         self._listener = socket.create_server(("127.0.0.1", self.port))
         self._changed = threading.Condition()
         self._mode = "open"
+        self.bytes_per_second = 0  # of each connection and direction; 0: no limit
+        self.forwarded_bytes = 0
         self._sockets: set[socket.socket] = set()
         threading.Thread(target=self._accept, daemon=True).start()
 
@@ -223,7 +290,11 @@ class Relay:
 
     def _forward(self, source: socket.socket, target: socket.socket) -> None:
         with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
+            while data := source.recv(self.bytes_per_second // 50 or 1 << 16):
+                if rate := self.bytes_per_second:
+                    time.sleep(len(data) / rate)
+                with self._changed:
+                    self.forwarded_bytes += len(data)
                 if self._mode == "stall" and data.endswith(_SYNC):
                     self.silence()
                     target.sendall(data[:-len(_SYNC)])
@@ -245,18 +316,32 @@ def _shut_down(end: socket.socket) -> None:
 
 def main() -> None:
     with contextlib.ExitStack() as stack:
-        server = stack.enter_context(Postgres())
-        relay = stack.enter_context(Relay(server.port))
-        commands: dict[str, Callable[[], object]] = {
-            "conninfo": server.conninfo, "relayed_conninfo": lambda: server.conninfo(relay.port),
-            "start": server.start, "stop": server.stop, "restart": server.restart, "kill": server.kill,
-            "enable_tls": server.enable_tls,
-            "cut": relay.cut, "silence": relay.silence, "stall_before_commit": relay.stall_before_commit,
-            "heal": relay.heal, "add_standby": lambda: stack.enter_context(Postgres(standby_of=server)).port}
+        servers = [stack.enter_context(Postgres())]
+        relay = stack.enter_context(Relay(servers[0].port))
+
+        def add_standby() -> int:
+            servers.append(stack.enter_context(Postgres(standby_of=servers[0])))
+            return servers[-1].port
+
+        def run(server: Postgres, line: str) -> object:
+            verb, _, text = line.partition(" ")
+            commands: dict[str, Callable[[], object]] = {
+                "conninfo": server.conninfo, "relayed_conninfo": lambda: server.conninfo(relay.port),
+                "start": server.start, "stop": server.stop, "restart": server.restart, "kill": server.kill,
+                "enable_tls": server.enable_tls, "sql": lambda: server.sql(text),
+                "sql_at": lambda: server.sql(text.partition(" ")[2], port=int(text.split()[0])),
+                "configure": lambda: server.configure(*text.split("=")), "end_waits": lambda: server.end_waits(text),
+                "add_standby": add_standby, "require_standby": server.require_standby, "promote": server.promote,
+                "standby": lambda: run(servers[-1], text),
+                "add_pooler": lambda: stack.enter_context(Pooler(server.port, int(text))).port,
+                "cut": relay.cut, "silence": relay.silence, "stall_before_commit": relay.stall_before_commit,
+                "heal": relay.heal, "throttle": lambda: setattr(relay, "bytes_per_second", int(text)),
+                "forwarded_bytes": lambda: relay.forwarded_bytes}
+            return commands[verb]()
+
         for line in sys.stdin:
-            verb, _, text = line.strip().partition(" ")
-            result = server.sql(text) if verb == "sql" else commands[verb]()
-            print(str(result or "").replace("\n", ";"), flush=True)
+            result = run(servers[0], line.strip())
+            print("" if result is None else str(result).replace("\n", ";"), flush=True)
 
 
 if __name__ == "__main__":

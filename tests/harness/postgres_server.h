@@ -20,9 +20,12 @@ class PostgresServer {
   const std::string& conninfo() const { return conninfo_; }
   const std::string& relayed_conninfo() const { return relayed_conninfo_; }
 
-  // For the server: start, stop, restart, kill, enable_tls, and add_standby,
-  // which returns a port. For the relay: cut, silence, stall_before_commit,
-  // heal.
+  // For the server: start, stop, restart, kill, enable_tls, require_standby,
+  // promote, "sql_at PORT SQL", "configure NAME=VALUE" and "end_waits
+  // cancel|terminate"; and add_standby and "add_pooler SIZE", which return a
+  // port. "standby COMMAND" is for the newest standby. For the relay: cut,
+  // silence, stall_before_commit, heal, "throttle BYTES_PER_SECOND" and
+  // forwarded_bytes.
   std::string Do(const std::string& command);
   // Runs one line of SQL as the superuser. Returns the rows with ; between
   // them, and | between columns.

@@ -20,6 +20,7 @@ import time
 sys.path[:0] = [str(pathlib.Path(os.path.abspath(__file__)).parents[1] / "harness")]
 
 import cluster
+import patroni
 import postgres
 import server
 
@@ -50,7 +51,8 @@ class Instance:
         self.runs += 1
         run = f"{self.name}{self.runs}"
         wrapper, store = self.group.command(self)
-        command = [*wrapper, self.group.options.instance, self.directory, self.group.folder / f"{run}.history", run,
+        program = (self.number == 0 and self.group.options.older) or self.group.options.instance
+        command = [*wrapper, program, self.directory, self.group.folder / f"{run}.history", run,
                    str(self.group.random.getrandbits(32)), self.group.bug, *store]
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
@@ -250,6 +252,108 @@ class Postgres(Group):
                 self.restart_database, self.kill_database, self.lose_directory]
 
 
+def both_hosts(ports):
+    return f"host=127.0.0.1,127.0.0.1 port={','.join(map(str, ports))} user=postgres dbname=postgres sslmode=disable"
+
+
+class Failover(Group):
+    """Instances on a primary and its synchronous standby. The last one reaches each through PgBouncer."""
+
+    def __enter__(self):
+        self.primary = self.enter_context(postgres.Postgres())
+        self.standby = self.enter_context(postgres.Postgres(standby_of=self.primary))
+        self.primary.require_standby()
+        self.relays = {one: self.enter_context(postgres.Relay(one.port)) for one in (self.primary, self.standby)}
+        self.poolers = [self.enter_context(postgres.Pooler(relay.port)) for relay in self.relays.values()]
+        return self
+
+    def command(self, instance):
+        hosts = self.poolers if instance.number == 2 else self.relays.values()
+        return [], ["postgres", both_hosts(host.port for host in hosts)]
+
+    def promote(self):
+        """The old primary stays as it is until all instances have moved, and then becomes the standby."""
+        self.standby.promote()
+        self.check_writable()
+        self.primary, self.standby = self.standby, self.primary
+        self.standby.follow(self.primary)
+
+    def crash_primary(self):
+        self.primary.kill()
+        self.promote()
+
+    def silence_primary(self):
+        relay = self.relays[self.primary]
+        relay.silence()
+        self.crash_primary()
+        relay.cut()
+        relay.heal()
+
+    def make_primary_read_only(self):
+        self.primary.configure("default_transaction_read_only", "on")
+        self.promote()
+
+    def leave_primary_running(self):
+        self.standby.configure("primary_conninfo", "")
+        cluster.wait("no standby", lambda: not self.primary.sql("SELECT pid FROM pg_stat_replication"), PATIENCE)
+        time.sleep(1)  # the lifetime of a proof: see plugins/postgres/format.md
+        self.promote()
+
+    def end_waits_and_crash(self):
+        """Makes commits visible that the standby does not have, in every way."""
+        self.standby.stop()
+        for how in ["cancel", "terminate"] * 10:
+            self.primary.end_waits(how)
+            time.sleep(0.05)
+        self.primary.restart()
+        time.sleep(FAULT_SECONDS)
+        self.primary.kill()
+        self.standby.start()
+        self.promote()
+
+    def faults(self):
+        return [self.crash_primary, self.silence_primary, self.make_primary_read_only, self.leave_primary_running,
+                self.end_waits_and_crash]
+
+
+class Patroni(Group):
+    """Instances on two nodes of Patroni in its synchronous mode."""
+
+    def __enter__(self):
+        etcd = self.enter_context(server.Server(server.ETCD))
+        settings = {"synchronous_mode": True, "ttl": 6, "retry_timeout": 2}
+        self.nodes = [self.enter_context(patroni.Patroni(name, {"hosts": etcd.endpoint}, settings))
+                      for name in ("pg1", "pg2")]
+        self.roles()
+        return self
+
+    def command(self, _):
+        return [], ["postgres", both_hosts(node.port for node in self.nodes)]
+
+    def node(self, path):
+        return cluster.wait(path, lambda: next((node for node in self.nodes if node.succeeds(path)), None),
+                            2 * PATIENCE, lambda: "\n".join(node.log()[-3000:] for node in self.nodes))
+
+    def roles(self):
+        standby = self.node("/synchronous")
+        return self.node("/primary"), standby
+
+    def switch_over(self):
+        primary, standby = self.roles()
+        check(primary.succeeds("/switchover", {"leader": primary.name, "candidate": standby.name}), primary.log())
+        cluster.wait("the switchover", lambda: standby.succeeds("/primary"), PATIENCE, standby.log)
+
+    def crash_primary(self):
+        primary, standby = self.roles()
+        primary.kill()
+        cluster.wait("the failover", lambda: standby.succeeds("/primary"), PATIENCE, standby.log)
+        self.check_writable()
+        primary.start()
+
+    def faults(self):
+        return [self.switch_over, self.crash_primary]
+
+
 class Shared(Group):
     """Processes on one directory. The leader is the writer, and no call may fail."""
 
@@ -344,19 +448,20 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     for program in ("instance", "recorder", "netns"):
         parser.add_argument(program, type=os.path.abspath)
-    parser.add_argument("kind", choices=["raft", "postgres", "shared"])
+    kinds = {"raft": Raft, "postgres": Postgres, "failover": Failover, "patroni": Patroni, "shared": Shared}
+    parser.add_argument("kind", choices=kinds)
+    parser.add_argument("--older", help="`instance` of an earlier release, which the first instance then runs")
     parser.add_argument("--seconds", type=float, default=15, help="after each fault has run once, draw more until then")
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
     if options.kind == "raft":
         enter_namespaces()
-    if options.kind == "shared":
-        with Shared(options, "none") as group:
-            test_faults(group)
-        return
-    for test, bug in [(test_faults, "none"), (test_stale_reads_are_found, "stale-reads")]:
+    tests = [(test_faults, "none")]
+    if options.kind in ("raft", "postgres"):
+        tests.append((test_stale_reads_are_found, "stale-reads"))
+    for test, bug in tests:
         print(f"--- {test.__name__}, seed {options.seed}", flush=True)
-        with (Raft if options.kind == "raft" else Postgres)(options, bug) as group:
+        with kinds[options.kind](options, bug) as group:
             test(group)
 
 

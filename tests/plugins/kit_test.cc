@@ -188,6 +188,13 @@ class KitTest : public ::testing::Test {
     };
   }
 
+  void HoldCommitsWith(MemoryLog::Fault fault) {
+    options_.hold_commits = [this, fault](bool hold) {
+      logs_.at("check_unconfirmed")
+          ->Set(hold ? fault : MemoryLog::Fault::kNone);
+    };
+  }
+
   const std::string directory_ = ::testing::TempDir() + "/kit";
   std::map<std::string, std::shared_ptr<MemoryLog>> logs_;
   ReplicationCheckOptions options_;
@@ -196,10 +203,12 @@ class KitTest : public ::testing::Test {
 
 TEST_F(KitTest, PassesACorrectPlugin) {
   DisruptWith(MemoryLog::Fault::kDelayAppends);
+  HoldCommitsWith(MemoryLog::Fault::kDelayAppends);
   const ReplicationReport report = Check(Bug::kNone);
   EXPECT_TRUE(report.ok()) << report.ToString();
   EXPECT_THAT(report.ToString(), StartsWith("ok     empty\nok     order\n"));
   EXPECT_EQ(report.rules.back().name, "stores");
+  EXPECT_THAT(report.ToString(), HasSubstr("ok     unconfirmed\n"));
   EXPECT_EQ(disruptions_, 3);
   EXPECT_GT(logs_.at("check_stores")->content().trimmed, 0u);
   EXPECT_FALSE(std::filesystem::exists(directory_));
@@ -233,6 +242,15 @@ TEST_F(KitTest, CatchesWrongHandlingOfUnknownOutcomes) {
   ExpectCaught(Bug::kRetriesAfterError, "failures", "committed twice");
 }
 
+TEST_F(KitTest, CatchesEntriesThatAreReportedBeforeTheyAreDurable) {
+  ExpectCaught(Bug::kNone, "unconfirmed", "hold_commits");
+  for (const auto fault :
+       {MemoryLog::Fault::kNone, MemoryLog::Fault::kLoseReplies}) {
+    HoldCommitsWith(fault);
+    ExpectCaught(Bug::kNone, "unconfirmed", "an entry that is not durable");
+  }
+}
+
 TEST_F(KitTest, CatchesReadsThatIgnoreTheirLimits) {
   ExpectCaught(Bug::kIgnoresMaxBytes, "read_limit", "10 entries");
   ExpectCaught(Bug::kNeverWaits, "read_wait", "wait");
@@ -247,6 +265,8 @@ TEST_F(KitTest, CatchesWrongLeadership) {
   options_.patience = 1s;
   ExpectCaught(Bug::kAlwaysLeads, "leader", "does not settle");
   ExpectCaught(Bug::kNeverLeads, "leader", "does not settle");
+  options_.patience = 3s;
+  ExpectCaught(Bug::kNeverLeads, "short_lived", "could not store snapshots");
 }
 
 TEST_F(KitTest, CatchesTornAndOutdatedSnapshots) {

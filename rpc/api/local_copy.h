@@ -1,0 +1,19 @@
+#ifndef STRATA_RPC_API_LOCAL_COPY_H_
+#define STRATA_RPC_API_LOCAL_COPY_H_
+
+#include "base/status.h"
+#include "server/node/node.h"
+#include "server/replication/lost_log.h"
+
+namespace strata::rpc {
+
+// For whatever serves the node's data without ReadIndex. Unavailable if the
+// node has lost its replication log, so that the client tries another instance.
+inline Status CheckLocalCopy(const server::Node& node) {
+  const Status lost = server::CheckLogNotLost(node.replication());
+  return lost.ok() ? lost : UnavailableError(lost.message());
+}
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_API_LOCAL_COPY_H_
