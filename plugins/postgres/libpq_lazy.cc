@@ -24,31 +24,33 @@
 // undefined PQ function, add it here. All must exist in libpq 13.
 // clang-format off
 #define STRATA_LIBPQ_FUNCTIONS(X) \
+  X(PQbackendPID, 1) \
   X(PQclear, 1) \
   X(PQcmdTuples, 1) \
-  X(PQconnectdbParams, 3) \
+  X(PQconnectPoll, 1) \
+  X(PQconnectStartParams, 3) \
+  X(PQconninfo, 1) \
   X(PQconninfoFree, 1) \
   X(PQconninfoParse, 2) \
   X(PQconsumeInput, 1) \
   X(PQerrorMessage, 1) \
   X(PQfinish, 1) \
   X(PQflush, 1) \
-  X(PQfreemem, 1) \
   X(PQgetisnull, 3) \
   X(PQgetlength, 3) \
   X(PQgetResult, 1) \
   X(PQgetvalue, 3) \
   X(PQisBusy, 1) \
-  X(PQnotifies, 1) \
   X(PQntuples, 1) \
   X(PQresultErrorField, 2) \
   X(PQresultErrorMessage, 1) \
   X(PQresultStatus, 1) \
   X(PQsendPrepare, 5) \
   X(PQsendQuery, 2) \
+  X(PQsendQueryParams, 8) \
   X(PQsendQueryPrepared, 7) \
   X(PQsetnonblocking, 2) \
-  X(PQsetNoticeProcessor, 3) \
+  X(PQsetNoticeReceiver, 3) \
   X(PQsocket, 1) \
   X(PQsslInUse, 1) \
   X(PQstatus, 1)
@@ -73,7 +75,7 @@ bool IsStaticProgram() {
   return !dynamic;
 }
 
-// The library is never unloaded: a thread that connects may outlive its caller.
+// The library is never unloaded: the addresses of its functions are kept.
 StatusOr<void*> FindInLibpq(const char* function) {
   if (IsStaticProgram()) {
     return FailedPreconditionError(
@@ -121,7 +123,6 @@ Status LoadLibpq() {
 }  // namespace strata::postgres
 
 // STRATA_LIST_2(M, f) is M(f, 0), M(f, 1).
-#define STRATA_LIST_0(M, f)
 #define STRATA_LIST_1(M, f) M(f, 0)
 #define STRATA_LIST_2(M, f) STRATA_LIST_1(M, f), M(f, 1)
 #define STRATA_LIST_3(M, f) STRATA_LIST_2(M, f), M(f, 2)
