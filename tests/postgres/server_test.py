@@ -361,6 +361,7 @@ class Outages(Case):
 
     def test_dropped_tables_are_not_an_empty_store(self):
         a = self.start()
+        self.assertIn("beginning a new store", a.log())
         a.put("key", "value")
         tables = DATABASE.sql(f"SELECT tablename FROM pg_tables WHERE starts_with(tablename, '{self.log_name}_')")
         for table in tables.split():

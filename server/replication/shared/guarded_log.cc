@@ -46,9 +46,8 @@ auto GuardedLog::Guard(std::string_view method, Code expected, const Call& call)
   const Status& status = StatusOfCall(result);
   if (status.ok()) return result;
   const std::string name = "the replication log's " + std::string(method);
-  if (stalled_) {
-    return UnavailableError(
-        name + " did not return within DbOptions::replication_timeout");
+  if (const char* const setting = exceeded_) {
+    return UnavailableError(name + " did not return within " + setting);
   }
   const Code code = status.code();
   return Status(
@@ -111,9 +110,9 @@ void GuardedLog::Stop() {
   }).IgnoreError();
 }
 
-void GuardedLog::StopIfStalled() {
+void GuardedLog::StopIfStalled(const char* setting) {
   if (calls_ == 0 || progressed_.exchange(false)) return;
-  if (!stalled_.exchange(true)) Stop();
+  if (exceeded_.exchange(setting) == nullptr) Stop();
 }
 
 }  // namespace strata::server

@@ -36,8 +36,9 @@ class GuardedLog final : public Replication {
   void Stop() override;
 
   // Stops the plug-in if a call has made no progress since the last call of
-  // this method. For a caller that makes one call at a time.
-  void StopIfStalled();
+  // this method. For a caller that makes one call at a time. Errors then
+  // name `setting`, a literal.
+  void StopIfStalled(const char* setting);
   uint64_t fetched_bytes() const { return fetched_bytes_; }
   uint64_t stored_bytes() const { return stored_bytes_; }
 
@@ -51,7 +52,7 @@ class GuardedLog final : public Replication {
   Mutex read_mutex_;            // held during the plug-in's Read
   std::atomic<int> calls_ = 0;  // in progress
   std::atomic<bool> progressed_ = false;
-  std::atomic<bool> stalled_ = false;
+  std::atomic<const char*> exceeded_ = nullptr;  // the setting, once stalled
   std::atomic<uint64_t> fetched_bytes_ = 0;
   std::atomic<uint64_t> stored_bytes_ = 0;
 };

@@ -25,6 +25,12 @@
 
 namespace strata::server {
 
+// What this instance's user calls NodeOptions::replication_timeout.
+inline const char* TimeoutSetting(const NodeOptions& options) {
+  return options.announce ? "--replication-timeout"
+                          : "DbOptions::replication_timeout";
+}
+
 // What a SharedReplicator is made of. The pointees outlive it.
 struct SharedDeps {
   const NodeOptions* options = nullptr;
@@ -79,7 +85,8 @@ class SharedContext {
     if (!trouble.ok()) return trouble;
     return UnavailableError(
         "timed out waiting for the replication log, which is slow or far "
-        "ahead of this instance (DbOptions::replication_timeout)");
+        "ahead of this instance (" +
+        std::string(TimeoutSetting(*deps.options)) + ")");
   }
   // What a caller gets for an error of the log. A remote client must not take
   // the log's login or data for its own, and should try another instance. Any

@@ -19,6 +19,7 @@
 #include "server/replication/shared/fetch_snapshot.h"
 #include "server/replication/shared/guarded_log.h"
 #include "server/replication/shared/log_state.h"
+#include "server/replication/shared/shared_context.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::server {
@@ -94,7 +95,7 @@ StatusOr<DataDir> SharedDirOpener::Open(
 
 void SharedDirOpener::Watch(Loop* loop) {
   loop->After(options_.replication_timeout, [this, loop] {
-    log_.StopIfStalled();
+    log_.StopIfStalled(TimeoutSetting(options_));
     Watch(loop);
   });
 }
@@ -159,6 +160,7 @@ StatusOr<FirstEntry> SharedDirOpener::BeginLog(const Envelope& header,
   const std::string bytes = EncodeEnvelope(header, payload);
   const std::string_view entry = bytes;
   RETURN_IF_ERROR(log_.Append({&entry, 1}));
+  world_.logger->Info("the replication log was empty; beginning a new store");
   ASSIGN_OR_RETURN(first, ReadFirst());
   if (first) return *first;
   return DataLossError("the plug-in did not return " +
@@ -183,8 +185,9 @@ Status SharedDirOpener::Copy() {
                             level.ClusterVersion()));
   if (first.header.kind == Envelope::Kind::kSeed) {
     return UnavailableError(
-        "another instance has begun to seed the replication log, but has not "
-        "stored its data yet; try again once its Open has succeeded");
+        "an import or another instance has begun to seed the replication log, "
+        "but has not stored its data yet; wait for it, or repeat it if it has "
+        "failed");
   }
   if (first.header.kind != Envelope::Kind::kBegin) {
     return DataLossError(SharedEntryName(LogIndex(1)) +
