@@ -92,7 +92,8 @@ Status MemoryReplication::Append(std::span<const std::string_view> entries) {
                                      : log_->content_.entries;
   to.insert(to.end(), entries.begin(), entries.end());
   log_->changed_.NotifyAll();
-  return fault() == MemoryLog::Fault::kNone
+  return fault() == MemoryLog::Fault::kNone ||
+                 fault() == MemoryLog::Fault::kNoElection
              ? Status::Ok()
              : UnavailableError("the memory log did not reply");
 }
