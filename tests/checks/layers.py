@@ -51,6 +51,7 @@ FOLDERS = {
                "server/history", "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/replication/shared", "server/replication/standby",
+               "server/replication/seed",
                "server/members", "server/node", "server/rejoin"],
     "archive": ["archive/store/s3", "archive/store", "archive/format", "archive/restore", "archive/writer",
                 "archive/standby", "archive"],
@@ -67,7 +68,7 @@ FOLDERS = {
     "cmd/proxy": ["cmd/proxy/cluster", "cmd/proxy/watch", "cmd/proxy"],
     "cmd": ["cmd/text",
             "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live", "cmd/utl/reading",
-            "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
+            "cmd/utl/replication", "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
             "cmd/ctl/concurrency", "cmd/ctl/cluster", "cmd/ctl/access",
             "cmd/ctl/tools", "cmd/ctl/undo", "cmd"],
 }
@@ -107,7 +108,7 @@ LIBRARIES = {
 TEST_CODE = ("_test.cc", "transcript_main.cc")
 TEST_FOLDER = "/testing/"
 # What of tests/ they may know.
-FOR_TESTS = ("tests/plants/", "tests/harness/postgres_server.h")
+FOR_TESTS = ("tests/plants/", "tests/harness/plugin_calls.h", "tests/harness/postgres_server.h")
 
 # raft decides and does nothing else: of base it knows the values, and of the
 # system nothing that can do I/O, read a clock, start a thread or make chance.

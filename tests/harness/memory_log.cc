@@ -92,7 +92,8 @@ Status MemoryReplication::Append(std::span<const std::string_view> entries) {
                                      : log_->content_.entries;
   to.insert(to.end(), entries.begin(), entries.end());
   log_->changed_.NotifyAll();
-  return fault() == MemoryLog::Fault::kNone
+  return fault() == MemoryLog::Fault::kNone ||
+                 fault() == MemoryLog::Fault::kNoElection
              ? Status::Ok()
              : UnavailableError("the memory log did not reply");
 }
@@ -129,6 +130,9 @@ StatusOr<uint64_t> MemoryReplication::LastIndex() {
 StatusOr<bool> MemoryReplication::IsLeader() {
   const MutexLock lock(&log_->mutex_);
   STRATA_RETURN_IF_ERROR(Reach());
+  if (fault() == MemoryLog::Fault::kNoElection) {
+    return UnavailableError("the memory log cannot elect");
+  }
   if (leader_) return *leader_;
   if (log_->leader_ == nullptr) log_->leader_ = this;
   return log_->leader_ == this;

@@ -93,6 +93,7 @@ void Appender::Send() {
       },
       [this, first](const Status& appended) {
         if (!appended.ok()) {
+          context_->Report("cannot append to the replication log", appended);
           ++context_->interruptions;
           while (sent_.lower_bound(first) != sent_.end()) {
             GiveUp(sent_.lower_bound(first), appended);
@@ -115,7 +116,8 @@ void Appender::RefuseFirst(const Status& why) {
   queue_.pop_front();
   Release(*proposal);
   Bump(&context_->deps.counters->proposals_failed);
-  proposal->reply(why.WithContext("the write was not applied"));
+  proposal->reply(
+      context_->ForCaller(why).WithContext("the write was not applied"));
 }
 
 void Appender::GiveUp(std::map<uint64_t, Write>::iterator write,

@@ -46,9 +46,8 @@ auto GuardedLog::Guard(std::string_view method, Code expected, const Call& call)
   const Status& status = StatusOfCall(result);
   if (status.ok()) return result;
   const std::string name = "the replication log's " + std::string(method);
-  if (stalled_) {
-    return UnavailableError(
-        name + " did not return within DbOptions::replication_timeout");
+  if (const char* const setting = exceeded_) {
+    return UnavailableError(name + " did not return within " + setting);
   }
   const Code code = status.code();
   return Status(
@@ -63,6 +62,7 @@ Status GuardedLog::Append(std::span<const std::string_view> entries) {
 StatusOr<std::vector<Replication::Entry>> GuardedLog::Read(uint64_t after,
                                                            uint64_t max_bytes,
                                                            Duration wait) {
+  const MutexLock lock(&read_mutex_);
   return Guard("Read", Code::kOutOfRange,
                [&] { return plugin_->Read(after, max_bytes, wait); });
 }
@@ -80,6 +80,7 @@ Status GuardedLog::StoreSnapshot(
   const auto watched = [&](const Sink& sink) {
     return write([&](std::string_view piece) {
       progressed_ = true;
+      stored_bytes_ += piece.size();
       if (piece.empty()) return Status::Ok();
       return Catching([&] { return sink(piece); });
     });
@@ -109,9 +110,9 @@ void GuardedLog::Stop() {
   }).IgnoreError();
 }
 
-void GuardedLog::StopIfStalled() {
+void GuardedLog::StopIfStalled(const char* setting) {
   if (calls_ == 0 || progressed_.exchange(false)) return;
-  if (!stalled_.exchange(true)) Stop();
+  if (exceeded_.exchange(setting) == nullptr) Stop();
 }
 
 }  // namespace strata::server

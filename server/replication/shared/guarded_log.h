@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/mutex.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "strata/replication.h"
@@ -16,7 +17,8 @@ namespace strata::server {
 
 // Calls a plug-in. Exceptions become errors, and every error names the method.
 // An error is Unavailable unless its code has a meaning in the contract, or
-// says that trying again will not help. Threads as for Replication.
+// says that trying again will not help. Threads as for Replication, but several
+// may call Read.
 class GuardedLog final : public Replication {
  public:
   // `plugin` outlives this object.
@@ -34,9 +36,11 @@ class GuardedLog final : public Replication {
   void Stop() override;
 
   // Stops the plug-in if a call has made no progress since the last call of
-  // this method. For a caller that makes one call at a time.
-  void StopIfStalled();
+  // this method. For a caller that makes one call at a time. Errors then
+  // name `setting`, a literal.
+  void StopIfStalled(const char* setting);
   uint64_t fetched_bytes() const { return fetched_bytes_; }
+  uint64_t stored_bytes() const { return stored_bytes_; }
 
  private:
   // `expected` is an error code that the method's contract defines.
@@ -45,10 +49,12 @@ class GuardedLog final : public Replication {
       -> decltype(call());
 
   Replication* const plugin_;
+  Mutex read_mutex_;            // held during the plug-in's Read
   std::atomic<int> calls_ = 0;  // in progress
   std::atomic<bool> progressed_ = false;
-  std::atomic<bool> stalled_ = false;
+  std::atomic<const char*> exceeded_ = nullptr;  // the setting, once stalled
   std::atomic<uint64_t> fetched_bytes_ = 0;
+  std::atomic<uint64_t> stored_bytes_ = 0;
 };
 
 }  // namespace strata::server

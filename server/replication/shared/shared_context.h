@@ -4,10 +4,13 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
+#include "base/etcd_errors.h"
 #include "base/limits.h"
 #include "base/loop.h"
 #include "base/loop/lazy_loop.h"
@@ -22,6 +25,12 @@
 
 namespace strata::server {
 
+// What this instance's user calls NodeOptions::replication_timeout.
+inline const char* TimeoutSetting(const NodeOptions& options) {
+  return options.announce ? "--replication-timeout"
+                          : "DbOptions::replication_timeout";
+}
+
 // What a SharedReplicator is made of. The pointees outlive it.
 struct SharedDeps {
   const NodeOptions* options = nullptr;
@@ -33,6 +42,10 @@ struct SharedDeps {
   NodeCounters* counters = nullptr;
   // Gives a request of this instance the permissions of root.
   std::function<void(etcdserverpb::InternalRaftRequest*)> name_root = nullptr;
+  // Says whether this server does what only one should, such as compacting.
+  std::function<void(bool)> set_leader_duties = nullptr;
+  // Is called when the instance has lost the log.
+  std::function<void()> wake_watchers = nullptr;
 };
 
 // The state that the parts of a SharedReplicator have in common. Bound to the
@@ -72,7 +85,17 @@ class SharedContext {
     if (!trouble.ok()) return trouble;
     return UnavailableError(
         "timed out waiting for the replication log, which is slow or far "
-        "ahead of this instance (DbOptions::replication_timeout)");
+        "ahead of this instance (" +
+        std::string(TimeoutSetting(*deps.options)) + ")");
+  }
+  // What a caller gets for an error of the log. A remote client must not take
+  // the log's login or data for its own, and should try another instance. Any
+  // thread.
+  Status ForCaller(const Status& error) const {
+    if (!deps.options->announce || error.ok() || IsEtcdReason(error.reason())) {
+      return error;
+    }
+    return Status(Code::kUnavailable, error.message(), error.reason());
   }
   // Whether the store takes entries: it is not damaged, and its disk keeps up.
   bool CanApply() const {
@@ -83,6 +106,15 @@ class SharedContext {
   bool stuck() const {
     return !trouble.ok() && trouble.code() != Code::kUnavailable;
   }
+
+  // Sets `trouble` to an error.
+  void SetTrouble(const Status& why);
+  void ClearTrouble();
+  // The trouble, if it says that the log is lost (lost_log.h). Any thread.
+  Status lost() const;
+  // Logs an error of the plug-in, unless one was just logged with the same
+  // `message`, which must be a literal. Returns whether it did.
+  bool Report(std::string_view message, const Status& error);
 
   // Any thread.
   const SharedDeps deps;
@@ -99,9 +131,20 @@ class SharedContext {
   // Counts the times at which clients may have been unable to renew leases.
   uint64_t interruptions = 1;
   bool stopped = false;
+  // If set, is called for each entry that has taken effect.
+  std::function<void(const Envelope&)> on_applied;
 
  private:
-  Mutex mutex_;
+  struct Reported {
+    Code code = Code::kOk;
+    Time at = {};
+    uint64_t omitted = 0;  // errors since then
+  };
+
+  std::map<std::string_view, Reported> reported_;
+  std::atomic<bool> is_lost_ = false;
+  mutable Mutex mutex_;
+  Status lost_ GUARDED_BY(mutex_);
   bool closed_ GUARDED_BY(mutex_) = false;
 };
 

@@ -39,6 +39,7 @@ void SharedLeases::RenewLease(LeaseId id,
                    if (!applied.ok()) return reply(applied);
                    const auto lease = context_->deps.store->leases().Find(id);
                    if (!lease) return reply(errors::LeaseNotFound());
+                   ++renewed_;
                    reply(lease->ttl_seconds);
                  });
 }
@@ -87,6 +88,10 @@ void SharedLeases::Applied(const Envelope& header) {
   if (header.kind == Envelope::Kind::kRestartLeases) return RestartClocks();
   if (header.lease == LeaseId()) return;
   const auto lease = context_->deps.store->leases().Find(header.lease);
+  if (header.kind == Envelope::Kind::kExpire &&
+      header.writer == appender_->writer()) {
+    ++expired_;
+  }
   const MutexLock lock(&mutex_);
   if (!lease) return Forget(header.lease);
   if (header.kind == Envelope::Kind::kRenew || !due_.contains(lease->id)) {
@@ -95,6 +100,12 @@ void SharedLeases::Applied(const Envelope& header) {
 }
 
 void SharedLeases::Polled(const StatusOr<bool>& leader) {
+  if (!leader.ok()) {
+    context_->Report(
+        "cannot take part in the choice of a leader; without one, no lease "
+        "expires and the replication log is not trimmed",
+        leader.status());
+  }
   if (!InContact()) ++context_->interruptions;
   polled_at_ = context_->loop->Now();
   const bool leading = leader.ok() && *leader;

@@ -1,5 +1,6 @@
 #include "server/replication/shared/shared_replicator.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <future>
@@ -16,6 +17,10 @@ namespace {
 
 constexpr Duration kTickInterval = std::chrono::milliseconds(50);
 constexpr Duration kLeaderPollInterval = std::chrono::milliseconds(250);
+// How long Stop waits for a snapshot that makes no progress, and for IsLeader.
+constexpr Duration kDrainTimeout = std::chrono::seconds(3);
+constexpr Duration kPollTimeout = std::chrono::milliseconds(250);
+constexpr Duration kDrainInterval = std::chrono::milliseconds(1);
 // CatchUp waits for at most this many request timeouts.
 constexpr int kCatchUpRounds = 12;
 
@@ -50,10 +55,19 @@ SharedReplicator::SharedReplicator(SharedDeps deps, LogState state)
       leases_(&context_, &appender_, RandomId(*context_.deps.world)),
       follower_(&context_, &appender_, &barrier_, &leases_),
       trimmer_(&context_, &appender_),
-      leader_thread_(&context_, "strata-leader") {}
+      leader_thread_(&context_, "strata-leader") {
+  EntryObserver* const observer = context_.deps.world->observer;
+  if (observer != nullptr) observer->OnSharedLog(&ids_);
+  if (context_.deps.options->announce) roster_.emplace(&context_, &appender_);
+}
 
 void SharedReplicator::Start() {
   leases_.RestartClocks();
+  // So that even an idle store's archive has an entry, by which the other
+  // instances recognize it while its first base is still being uploaded.
+  if (context_.deps.world->observer != nullptr) {
+    appender_.Add({.kind = Envelope::Kind::kProbe}, [](const Status&) {});
+  }
   context_.loop->Post([this] { Tick(); });
 }
 
@@ -66,8 +80,11 @@ Status SharedReplicator::CatchUp() {
     const uint64_t before = progress();
     const Time deadline = context_.Deadline();
     const auto read = std::make_shared<std::promise<Status>>();
-    ReadIndex([read](const Status& result) { read->set_value(result); });
+    barrier_.Add([read](const Status& result) { read->set_value(result); });
     status = read->get_future().get();
+    if (roster_ && status.ok()) roster_->AwaitListed();
+    // A server waits for its password to be corrected.
+    if (roster_ && status.code() == Code::kUnauthenticated) break;
     if (status.code() != Code::kUnavailable) return status;
     if (progress() == before || context_.loop->Now() < deadline) break;
   }
@@ -81,13 +98,36 @@ void SharedReplicator::Propose(std::unique_ptr<Proposal> proposal) {
   appender_.Add(header, std::move(proposal));
 }
 
+void SharedReplicator::ReadIndex(std::function<void(const Status&)> done) {
+  if (!roster_) return barrier_.Add(done);
+  barrier_.Add([this, done = std::move(done)](const Status& status) {
+    done(context_.ForCaller(status));
+  });
+}
+
 ReplicatorStatus SharedReplicator::GetStatus() const {
   const LogIndex applied(context_.applied);
-  return {.term = kSharedTerm,
-          .leader = context_.leading ? context_.deps.self : MemberId(),
-          .last_index = applied,
-          .committed = applied,
-          .pending = appender_.pending()};
+  ReplicatorStatus status = {
+      .term = kSharedTerm,
+      .leader = context_.leading ? context_.deps.self : MemberId(),
+      .last_index = applied,
+      .committed = applied,
+      .pending = appender_.pending()};
+  if (roster_) roster_->Describe(&status);
+  if (Status lost = context_.lost(); !lost.ok()) status.trouble = lost;
+  return status;
+}
+
+std::vector<snapshot::MemberRecord> SharedReplicator::LiveMembers() const {
+  return roster_ ? roster_->List() : std::vector<snapshot::MemberRecord>();
+}
+
+Status SharedReplicator::CheckReconfigurable() const {
+  return FailedPreconditionError(
+      "this request does not apply to instances that share a replication log: "
+      "they have no raft membership, the log chooses their leader, and its "
+      "etcd level is fixed. To add an instance, start it with the same "
+      "--replication-url; to remove one, stop it");
 }
 
 void SharedReplicator::Tick() {
@@ -97,9 +137,10 @@ void SharedReplicator::Tick() {
   appender_.Expire();
   barrier_.Fail(context_.TimeoutError(), context_.loop->Now());
   follower_.Poll();
-  PollLeader();
+  if (!draining_) PollLeader();
   leases_.Tick();
-  trimmer_.Tick();
+  if (!draining_) trimmer_.Tick();
+  if (roster_) roster_->Tick();
 }
 
 // An instance that cannot follow the log must not keep others from leading.
@@ -110,12 +151,49 @@ void SharedReplicator::PollLeader() {
     return leases_.Polled(false);
   }
   next_leader_poll_ = now + kLeaderPollInterval;
-  leader_thread_.Run(
-      [log = &context_.log] { return log->IsLeader(); },
-      [this](const StatusOr<bool>& leader) { leases_.Polled(leader); });
+  leader_thread_.Run([log = &context_.log] { return log->IsLeader(); },
+                     [this](const StatusOr<bool>& leader) {
+                       leases_.Polled(leader);
+                       if (roster_) roster_->LeaderPolled();
+                     });
+}
+
+// A program may never run long enough to lead and to trim the log. So it does
+// that before it stops, if a snapshot is due. It also lets a call of IsLeader
+// end, so that the plug-in knows whether it has a leadership to release.
+void SharedReplicator::Drain(Draining state) {
+  const Time now = context_.loop->Now();
+  const uint64_t progress = context_.log.stored_bytes();
+  if (!std::exchange(draining_, true) || progress != state.progress) {
+    state.progress = progress;
+    state.progressed_at = now;
+  }
+  if (!state.decided && !leader_thread_.busy()) {
+    if (trimmer_.IsDue() && !std::exchange(state.polled, true)) {
+      next_leader_poll_ = now;
+      PollLeader();
+    }
+    state.decided = !leader_thread_.busy();
+    if (state.decided) trimmer_.Tick();
+  }
+  const Duration patience = std::min(
+      context_.deps.options->replication_timeout,
+      trimmer_.IsDue() || trimmer_.running() ? kDrainTimeout : kPollTimeout);
+  if ((state.decided && !trimmer_.running()) ||
+      now - state.progressed_at >= patience) {
+    return state.done->set_value();
+  }
+  context_.loop->After(kDrainInterval, [this, state] { Drain(state); });
 }
 
 void SharedReplicator::Stop() {
+  if (roster_) {
+    roster_->Leave();
+  } else {
+    std::promise<void> drained;
+    context_.loop->Post([&] { Drain({.done = &drained}); });
+    drained.get_future().wait();
+  }
   context_.Close();
   std::promise<void> stopped;
   context_.loop->Post([&] {

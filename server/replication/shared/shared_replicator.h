@@ -1,15 +1,21 @@
 #ifndef STRATA_SERVER_REPLICATION_SHARED_SHARED_REPLICATOR_H_
 #define STRATA_SERVER_REPLICATION_SHARED_SHARED_REPLICATOR_H_
 
+#include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
+#include <optional>
+#include <vector>
 
 #include "base/status.h"
 #include "server/replication/replicator.h"
 #include "server/replication/shared/appender.h"
+#include "server/replication/shared/entry_ids.h"
 #include "server/replication/shared/log_follower.h"
 #include "server/replication/shared/log_trimmer.h"
 #include "server/replication/shared/read_barrier.h"
+#include "server/replication/shared/roster.h"
 #include "server/replication/shared/shared_context.h"
 #include "server/replication/shared/shared_leases.h"
 
@@ -41,9 +47,7 @@ class SharedReplicator final : public Replicator {
     return {.shares_log = true, .elects_leader = true};
   }
   void Propose(std::unique_ptr<Proposal> proposal) override;
-  void ReadIndex(std::function<void(const Status&)> done) override {
-    barrier_.Add(done);
-  }
+  void ReadIndex(std::function<void(const Status&)> done) override;
   // There is no local log to release or to sync.
   void SnapshotTaken(const WalSnapshot& /*snapshot*/, LogIndex /*release*/,
                      std::function<void(const Status&)> done) override {
@@ -51,22 +55,37 @@ class SharedReplicator final : public Replicator {
   }
   Status SyncLog() override { return Status::Ok(); }
   ReplicatorStatus GetStatus() const override;
-  // Gives up the requests in flight, and stops the plug-in.
+  // Stores a snapshot that is due, unless this is a server. Then gives up the
+  // requests in flight, and stops the plug-in.
   void Stop() override;
   LeaseKeeper* lease_keeper() override { return &leases_; }
+  std::vector<snapshot::MemberRecord> LiveMembers() const override;
+  Status CheckReconfigurable() const override;
 
  private:
+  struct Draining {
+    std::promise<void>* done = nullptr;
+    bool polled = false;
+    bool decided = false;  // whether to store a snapshot
+    uint64_t progress = 0;
+    Time progressed_at = {};
+  };
+
+  void Drain(Draining state);
   void Tick();
   void PollLeader();
 
   SharedContext context_;
+  SharedEntryIds ids_{&context_};
   Appender appender_;
   ReadBarrier barrier_;
   SharedLeases leases_;
   LogFollower follower_;
   LogTrimmer trimmer_;
+  std::optional<Roster> roster_;  // with NodeOptions::announce
   CallThread leader_thread_;
   Time next_leader_poll_ = {};
+  bool draining_ = false;
   // Shared with the timer, which may fire after this object is destroyed.
   const std::shared_ptr<bool> ticking_ = std::make_shared<bool>(true);
 };
