@@ -37,6 +37,20 @@ tests:
           - exp_labels: {severity: critical, job: strata}
             exp_annotations: {summary: 'Only 1 members of strata are up; the cluster has lost quorum.'}
 
+  - name: one of two servers on PostgreSQL is down, and the other serves until the database is down too
+    interval: 1m
+    input_series:
+      - {series: 'up{job="strata", instance="a"}', values: '1x20'}
+      - {series: 'up{job="strata", instance="b"}', values: '0x20'}
+      - {series: 'etcd_server_has_leader{job="strata", instance="a"}', values: '1x9 0x10'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: StrataQuorumLost, exp_alerts: []}
+      - eval_time: 12m
+        alertname: StrataQuorumLost
+        exp_alerts:
+          - exp_labels: {severity: critical, job: strata}
+            exp_annotations: {summary: 'Only 1 members of strata are up; the cluster has lost quorum.'}
+
   - name: a member has no leader
     interval: 1m
     input_series:

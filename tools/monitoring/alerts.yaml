@@ -17,6 +17,7 @@ groups:
         expr: |
           sum by (job) (up{job=~".*(strata|etcd).*"})
             <= count by (job) (up{job=~".*(strata|etcd).*"}) / 2
+          unless max by (job) (etcd_server_has_leader{job=~".*(strata|etcd).*"}) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
