@@ -54,8 +54,8 @@ const strata_error* strata_restore(const char* source, const char* directory,
                                    int64_t* revision) {
   if (revision != nullptr) *revision = 0;
   return Guard([&]() -> Status {
-    if (source == nullptr) return NullError("source");
-    if (directory == nullptr) return NullError("directory");
+    RETURN_IF_ERROR(CheckLocation("source", source));
+    RETURN_IF_ERROR(CheckLocation("directory", directory));
     ASSIGN_OR_RETURN(const auto parsed, ParseRestoreOptions(options));
     const StatusOr<Revision> restored =
         RestoreBackup(source, directory, parsed);

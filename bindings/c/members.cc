@@ -119,7 +119,7 @@ const strata_error* strata_member_start(const char* directory,
                                         const char* const* options,
                                         strata_db** db) {
   return Create(db, [&]() -> StatusOr<strata_db*> {
-    if (directory == nullptr) return NullError("directory");
+    RETURN_IF_ERROR(CheckLocation("directory", directory));
     ASSIGN_OR_RETURN(MemberOptions parsed, ParseMemberOptions(options));
     const auto stop = std::make_shared<StopSignal>();
     parsed.db.on_fatal = [stop](const Status& reason) { stop->Set(reason); };

@@ -1,5 +1,6 @@
 #include "bindings/c/options.h"
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <concepts>
@@ -15,6 +16,7 @@
 #include "base/status.h"
 #include "base/strings.h"
 #include "base/time_text.h"
+#include "bindings/c/handles.h"
 #include "bindings/c/log.h"
 #include "strata/postgres.h"
 
@@ -23,6 +25,17 @@ namespace {
 
 // About 30 years; far below what overflows a Duration.
 constexpr double kSecondsMax = 1e9;
+
+bool IsPostgresUrl(std::string_view text) {
+  return text.starts_with("postgres://") || text.starts_with("postgresql://");
+}
+
+Status MisplacedUrlError(const std::string& name) {
+  return InvalidArgumentError(
+      name +
+      " cannot be a PostgreSQL URL; open a directory for the local copy, and "
+      "give the URL as the option replication");
+}
 
 // Each Parse returns InvalidArgument with what the value must be.
 
@@ -194,6 +207,7 @@ Status Apply(const char* const* settings, const Setters& setters) {
     const auto setter = setters.find(name);
     if (setter == setters.end()) return UnknownOption(name, setters);
     if (const Status set = setter->second.set(value); !set.ok()) {
+      if (IsPostgresUrl(value)) return MisplacedUrlError("option " + name);
       return InvalidArgumentError("option " + name + " must be " +
                                   set.message() + ", not \"" + value + "\"");
     }
@@ -252,6 +266,12 @@ Status UseReplication(const ReplicationSettings& given, DbOptions* db) {
         "option replication must be a URL that starts with postgres:// or "
         "postgresql://");
   }
+  // Db::Open would ignore the plug-in, and return stale data.
+  if (db->read_only) {
+    return InvalidArgumentError(
+        "option read_only must be false with replication; to read a local copy "
+        "without the database, omit replication");
+  }
   PostgresOptions postgres;
   postgres.name = given.name.value_or(postgres.name);
   db->replication_timeout = given.timeout.value_or(db->replication_timeout);
@@ -269,8 +289,11 @@ Status UseReplication(const ReplicationSettings& given, DbOptions* db) {
 
 }  // namespace
 
-bool IsPostgresUrl(std::string_view text) {
-  return text.starts_with("postgres://") || text.starts_with("postgresql://");
+Status CheckLocation(const char* name, const char* location) {
+  if (location == nullptr) return NullError(name);
+  return std::ranges::any_of(SplitCommas(location), IsPostgresUrl)
+             ? MisplacedUrlError(name)
+             : Status::Ok();
 }
 
 StatusOr<DbOptions> ParseDbOptions(const char* const* settings) {

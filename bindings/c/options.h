@@ -1,8 +1,6 @@
 #ifndef STRATA_BINDINGS_C_OPTIONS_H_
 #define STRATA_BINDINGS_C_OPTIONS_H_
 
-#include <string_view>
-
 #include "strata/client_options.h"
 #include "strata/member.h"
 #include "strata/options.h"
@@ -18,7 +16,10 @@ StatusOr<MemberOptions> ParseMemberOptions(const char* const* settings);
 StatusOr<ClientOptions> ParseClientOptions(const char* const* settings);
 StatusOr<RestoreBackupOptions> ParseRestoreOptions(const char* const* settings);
 
-bool IsPostgresUrl(std::string_view text);
+// Checks a path or a list of endpoints, which errors call `name`. It must not
+// be NULL, nor a PostgreSQL URL, whose password would get into the name of a
+// file or into an error.
+Status CheckLocation(const char* name, const char* location);
 
 }  // namespace strata::c
 

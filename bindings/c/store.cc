@@ -32,13 +32,7 @@ extern "C" {
 const strata_error* strata_open(const char* directory,
                                 const char* const* options, strata_db** db) {
   return Create(db, [&]() -> StatusOr<strata_db*> {
-    if (directory == nullptr) return NullError("directory");
-    // Its password would become the name of a directory.
-    if (IsPostgresUrl(directory)) {
-      return InvalidArgumentError(
-          "the directory is a PostgreSQL URL; give a directory for the local "
-          "copy, and the URL as the option replication");
-    }
+    RETURN_IF_ERROR(CheckLocation("directory", directory));
     ASSIGN_OR_RETURN(DbOptions parsed, ParseDbOptions(options));
     // Without a callback the store would abort. Later writes return the error.
     parsed.on_fatal = [](const Status&) {};
@@ -50,7 +44,7 @@ const strata_error* strata_open(const char* directory,
 const strata_error* strata_connect(const char* endpoints,
                                    const char* const* options, strata_db** db) {
   return Create(db, [&]() -> StatusOr<strata_db*> {
-    if (endpoints == nullptr) return NullError("endpoints");
+    RETURN_IF_ERROR(CheckLocation("endpoints", endpoints));
     ASSIGN_OR_RETURN(ClientOptions parsed, ParseClientOptions(options));
     parsed.endpoints = SplitCommas(endpoints);
     ASSIGN_OR_RETURN(auto client, Client::Connect(parsed));
@@ -85,8 +79,9 @@ const strata_error* strata_compact(strata_db* db, int64_t revision) {
 }
 
 const strata_error* strata_snapshot(strata_db* db, const char* path) {
-  return With<Store>(db, [&](const StorePtr& store) {
-    return path == nullptr ? NullError("path") : store->db()->Snapshot(path);
+  return With<Store>(db, [&](const StorePtr& store) -> Status {
+    RETURN_IF_ERROR(CheckLocation("path", path));
+    return store->db()->Snapshot(path);
   });
 }
 

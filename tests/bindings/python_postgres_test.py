@@ -1,5 +1,6 @@
 """What only strata.open(replication=...) offers. python_api_test.py runs the common interface on PostgreSQL."""
 import asyncio
+import contextlib
 import logging
 import shutil
 import subprocess
@@ -24,6 +25,21 @@ try:
     strata.open("copy", replication=sys.argv[1])
 except strata.FailedPreconditionError as error:
     print(error)
+"""
+FORK = """
+import os, sys, strata
+options = {"replication": sys.argv[1], "replication_name": "fork", "replication_timeout": 60}
+with strata.open("parent", **options) as db, db.watch(b"k") as watch:
+    if os.fork() == 0:
+        try:
+            sys.exit(f"the child got {db.get(b'k')}")
+        except strata.ForkedError:
+            pass
+        with strata.open("child", **options) as own:
+            own.put(b"k", b"child")
+        sys.exit(0)  # closes the inherited objects, which must not end the parent's sessions
+    assert os.wait()[1] == 0
+    print(watch.poll(60).value, db.put(b"k", b"parent").revision)
 """
 
 
@@ -74,6 +90,24 @@ class PostgresTest(stores.Case):
         url = f"postgresql://app@127.0.0.1:{self.database.port}/app"
         self.assertIn("b'blue'", self.python(stores.ROOT / "docs/examples/postgres.py", url, PGPASSWORD=PASSWORD))
 
+    def test_a_forked_child_opens_its_own_instance(self):
+        start = len(self.database.log())
+        self.assertEqual("b'child' 3\n", self.python("-c", FORK, self.url()))
+        self.assertNotIn("SSL error", self.database.log()[start:])
+
+    def test_an_archive_follows_the_instances(self):
+        (self.folder / "archive").mkdir()
+        url = f"file://{self.folder}/archive"
+        for name in ("first", "second"):
+            with self.open(name, archive_url=url) as db:
+                db.wait_archived(db.put(b"k", name.encode()).revision, timeout=stores.PATIENCE)
+        for revision, value in ((2, b"first"), (3, b"second")):
+            strata.restore(url, self.folder / str(revision), to_revision=revision)
+            # A restored directory seeds an empty log.
+            self.open(str(revision), replication_name=f"restored{revision}").close()
+            copy = self.open(f"copy{revision}", replication_name=f"restored{revision}")
+            self.assertEqual(value, copy.get(b"k").value)
+
     def test_an_outage(self):
         def succeeds(call, *arguments):
             try:
@@ -118,15 +152,27 @@ class PostgresTest(stores.Case):
                     (invalid, "need the option replication", {"replication": None}),
                     (invalid, "shared must be", {"shared": True}),
                     (invalid, "read_only must be", {"read_only": True})]):
-                with self.subTest(options), self.assertRaisesRegex(kind, message) as raised:
-                    self.open(str(number), **options)
-                error = raised.exception
-                shown += [repr(error), repr(vars(error)), *traceback.format_exception(error)]
+                with self.subTest(options):
+                    with self.assertRaisesRegex(kind, message) as raised:
+                        self.open(str(number), **options)
+                    error = raised.exception
+                    shown += [repr(error), repr(vars(error)), *traceback.format_exception(error)]
             db.close()
         self.assertNotIn("hunter2", "\n".join(shown + log.output))
-        with self.assertRaisesRegex(invalid, "the directory is a PostgreSQL URL") as raised:
-            strata.open(self.url())
-        self.assertNotIn("hunter2", repr(raised.exception))
+
+    def test_a_url_in_the_wrong_place_is_not_quoted(self):
+        self.enterContext(contextlib.chdir(self.folder))
+        url, db = self.url(), self.open("db")
+        for number, call in enumerate([
+                lambda: strata.open(url), lambda: strata.member(url), lambda: strata.connect(url),
+                lambda: strata.connect(["http://127.0.0.1:1", url]), lambda: strata.restore(url, "new"),
+                lambda: strata.restore("backup", url), lambda: db.snapshot(url),
+                lambda: strata.open("new", archive_url=url), lambda: strata.open("new", local_reads=url)]):
+            with self.subTest(number):
+                with self.assertRaisesRegex(strata.InvalidArgumentError, "option replication|archive URL") as raised:
+                    call()
+                self.assertNotIn("hunter2", repr(raised.exception))
+        self.assertEqual([], list(self.folder.glob("**/*hunter2*")))
 
     def test_only_replication_needs_libpq(self):
         library = self.folder / "libpq.so.5"  # It hides the system's.
