@@ -21,6 +21,7 @@ ETCD_TAGS ?=
 # Each program is a source file of its name.
 PROGRAMS := $(patsubst %.cc,bazel-bin/%,$(wildcard cmd/*.cc))
 STATIC_PROGRAMS := $(patsubst cmd/%.cc,bazel-bin/cmd/static/%,$(wildcard cmd/*.cc))
+IMAGE_PROGRAMS := $(PROGRAMS:%/stratactl=%/static/stratactl)
 for_arm64 = $(1:bazel-bin/%=bazel-arm64-bin/%)
 LIBRARY := bazel-bin/packaging/libstrata
 BENCH := bazel-bin/bench/stratabench
@@ -80,11 +81,10 @@ wheel: ## Build the Python wheel in dist/.
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //packaging:libstrata
 	@/usr/bin/python3 -B packaging/make_wheel.py dist $(LIBRARY)
 
-# The image's programs load libpq, which static programs cannot.
 dist: PACKED_TARGET := //cmd:static_programs
 dist: PACKED := $(STATIC_PROGRAMS)
-image: PACKED_TARGET := //cmd:programs
-image: PACKED := $(PROGRAMS)
+image: PACKED_TARGET := //packaging:image_programs
+image: PACKED := $(IMAGE_PROGRAMS)
 dist image:
 	@tools/setup programs library packaging $(CROSS)
 	@$(if $(CROSS),$(BAZEL) build $(CALM) $(FLAGS) --config=arm64 -c opt $(PACKED_TARGET))
@@ -109,10 +109,10 @@ test: setup ## Every test and check: TESTS=//... FLAGS='...'
 
 test-arm64: setup ## The engine, the log and the programs for arm64, under qemu-user.
 	@tools/setup arm64
-	@$(BAZEL) build $(CALM) $(FLAGS) --config=arm64 //cmd:static_programs //cmd:programs
+	@$(BAZEL) build $(CALM) $(FLAGS) --config=arm64 //cmd:static_programs //packaging:image_programs
 	@$(BAZEL) test $(CALM) $(FLAGS) --config=arm64 //engine/... //wal/...
 	@$(BAZEL) test $(CALM) $(FLAGS) //tests/packages:arm64_test \
-	  $(foreach program,$(call for_arm64,$(STATIC_PROGRAMS) $(PROGRAMS)),--test_arg=$(abspath $(program)))
+	  $(foreach program,$(call for_arm64,$(STATIC_PROGRAMS) $(IMAGE_PROGRAMS)),--test_arg=$(abspath $(program)))
 
 bench: setup ## The benchmarks, next to etcd and the bare disk: ARGS='--rounds 5'
 	@$(BAZEL) build $(CALM) $(FLAGS) //cmd:stratad //cmd:stratautl //bench/...

@@ -46,12 +46,9 @@ def _available(architecture: str) -> dict[str, pathlib.Path]:
 
 
 def libraries(architecture: str, programs: list[pathlib.Path]) -> dict[str, bytes]:
-    """The dynamic loader, libpq and every library that they or the programs link, by path in the image.
-
-    Static programs get none.
-    """
+    """The dynamic loader, libpq and every library that they or the programs link, by path in the image."""
     loaders = {path for program in programs for path in re.findall(r"interpreter: /(.*)\]", _headers(program))}
-    if not loaders:
+    if not loaders:  # only static programs
         return {}
     available = _available(architecture)
     places = {pathlib.PurePath(path).name: path for path in loaders}

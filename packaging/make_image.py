@@ -3,7 +3,7 @@
 strata-VERSION-image.tar has localhost/strata:VERSION. strata-VERSION-etcd-tags.tar has the same
 files as localhost/etcd:TAG, for tools that derive the tag from an etcd release; each tag sets the
 compatibility level of its release. $ETCD_TAGS adds tags. Every tag is an index with one image for
-each architecture among the programs. Unless they are static, it has their shared libraries and libpq.
+each architecture among the programs. It also has their shared libraries, and libpq.
 
 The same programs and libraries give the same bytes. $SOURCE_DATE_EPOCH is the time of the files.
 """

@@ -14,6 +14,7 @@ import unittest
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE.parent / "harness")]
 
+import postgres
 import server
 from server import Server
 
@@ -64,6 +65,30 @@ class MachineTest(unittest.TestCase):
             subprocess.run([*CONFINE, BACKUP_UNIT, BACKUP, member.root], stdout=subprocess.DEVNULL, check=True,
                            env={"PATH": path, "ETCDCTL_ENDPOINTS": member.endpoint})
             self.assertEqual(0, member.stop())
+
+    def test_the_units_permit_all_calls_on_postgresql(self):
+        """With the settings that /etc/default/strata suggests, and the password in the user's home."""
+        database = self.enterContext(postgres.Postgres())
+        database.enable_tls()
+        database.sql("CREATE ROLE strata LOGIN PASSWORD 'secret'")
+        database.sql("CREATE DATABASE strata OWNER strata")
+        home, url = self.folder / "home", f"http://127.0.0.1:{server.free_port()}"
+        home.mkdir()
+        (home / ".pgpass").touch(0o600)
+        (home / ".pgpass").write_text("*:*:*:strata:secret\n", encoding="utf-8")
+        variables = {"PATH": f"{os.path.dirname(STRATACTL)}:{os.path.dirname(STRATAUTL)}:/usr/bin:/bin", "HOME": home,
+                     "ETCD_REPLICATION_URL": f"postgres://strata@127.0.0.1:{database.port}/strata?sslmode=require",
+                     "ETCD_DATA_DIR": home / "postgres", "ETCD_LISTEN_CLIENT_URLS": url, "ETCD_LOG_LEVEL": "warn",
+                     "ETCD_ADVERTISE_CLIENT_URLS": url, "ETCDCTL_ENDPOINTS": url}
+        with subprocess.Popen([*CONFINE, MEMBER_UNIT, STRATAD], env=variables) as process:
+            try:
+                for command in ([STRATACTL, "put", "k", "v", "--dial-timeout=60s", "--command-timeout=60s"],
+                                [*CONFINE, BACKUP_UNIT, BACKUP, home]):
+                    subprocess.run(command, stdout=subprocess.DEVNULL, check=True, env=variables)
+                self.assertIsNone(process.poll())
+            finally:
+                process.terminate()
+        self.assertEqual(0, process.returncode)
 
     def test_threads_follow_the_affinity_and_not_the_host(self):
         counts = []

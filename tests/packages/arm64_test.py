@@ -2,7 +2,7 @@
 
 arm64_test.py packaging/dist packaging/image AMD64_PROGRAM... ARM64_PROGRAM...
 
-Each architecture has its static programs, which are in a folder named static, and the others.
+Each architecture has its three static programs, and then the three of the image.
 """
 import contextlib
 import hashlib
@@ -25,8 +25,7 @@ import postgres
 import private_network
 
 DIST, IMAGE, *GIVEN = (pathlib.Path(name).absolute() for name in sys.argv[1:])
-PROGRAMS = [path for path in GIVEN if path.parent.name == "static"]
-IMAGE_PROGRAMS = [path for path in GIVEN if path not in PROGRAMS]
+PROGRAMS, IMAGE_PROGRAMS = GIVEN[0:3] + GIVEN[6:9], GIVEN[3:6] + GIVEN[9:12]
 START_SECONDS_MAX = 240
 
 
@@ -136,8 +135,8 @@ class Arm64Test(unittest.TestCase):
             with tarfile.open(fileobj=blob(*manifest["layers"])) as layer:
                 layer.extractall(self.folder / name)
             found[name] = (self.folder / name / "usr/local/bin/stratad").read_bytes()
-        self.assertTrue(found == {"amd64": (IMAGE_PROGRAMS[0].parent / "stratad").read_bytes(),
-                                  "arm64": (IMAGE_PROGRAMS[-1].parent / "stratad").read_bytes()})
+        servers = [path.read_bytes() for path in IMAGE_PROGRAMS if path.name == "stratad"]
+        self.assertTrue(found == dict(zip(("amd64", "arm64"), servers)))
         self.check_postgresql(self.folder / "arm64")
 
     def check_postgresql(self, root: pathlib.Path) -> None:

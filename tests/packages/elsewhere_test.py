@@ -1,6 +1,6 @@
 """The tarball and the image, run where there is nothing else, not even a shell.
 
-elsewhere_test.py packaging/dist packaging/image STATIC_PROGRAM... PROGRAM...
+elsewhere_test.py packaging/dist packaging/image STATIC_PROGRAM... IMAGE_PROGRAM...
 
 It runs in namespaces of its own: a network of 127.0.0.1 alone, so that ports are those
 of the manuals, and mounts that nobody else sees.
@@ -162,8 +162,15 @@ class ElsewhereTest(unittest.TestCase):
         for name in ("strata/LICENSE", "libpq5/copyright", "libc6/copyright"):
             self.assertTrue((root / "usr/share/doc" / name).stat().st_size > 0, name)
         self.assertGreater((root / CA_FILE).read_text().count("BEGIN CERTIFICATE"), 100)
+        self.check_the_client_alone(root / "usr/local/bin/etcdctl")
         self.check_postgresql(shutil.copytree(root, self.folder / "copy", symlinks=True))
         self.check_kubeadm(root)
+
+    def check_the_client_alone(self, program: pathlib.Path) -> None:
+        """As after `COPY --from` or `docker cp`."""
+        root = self.data("client")
+        shutil.copy(program, root)
+        self.assertIn("version", Box(root).run(f"/{program.name}", "version"))
 
     def check_postgresql(self, root: pathlib.Path) -> None:
         """With a password, and TLS that verifies the host's name. The second server has none of the first's files."""
