@@ -77,6 +77,7 @@ class ChartTest(unittest.TestCase):
                                 ({"postgres": {"url": "postgres://db?password=hunter2"}}, "must not contain"),
                                 ({"postgres": {"url": "host=db password=hunter2"}}, "must start with postgres://"),
                                 ({"postgres": {"url": "postgres://db", "urlSecret": "a"}}, "not both"),
+                                ({"postgres": {"urlSecret": "postgres://u:hunter2@db"}}, "the name of a Secret"),
                                 ({"postgres": {"passwordSecret": "a"}}, "needs postgres.url or"),
                                 ({"postgres": {"urlSecret": "a", "name": "A-b"}}, "/postgres/name"),
                                 ({"extraArgs": ["--replication-url=postgres://u:hunter2@db"]}, "set postgres.url"),

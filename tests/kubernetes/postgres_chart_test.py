@@ -48,6 +48,7 @@ class PostgresChartTest(manual.ManualTest):
             self.check_bad_settings()
             self.check_jobs()
             self.check_restore()
+            self.check_wrong_password()
             self.assertEqual(set(), self.unread)
             for pod in self.node.pods.values():
                 self.assertNotIn(PASSWORD, pod.log.read_text() + json.dumps(pod.spec))
@@ -64,8 +65,11 @@ class PostgresChartTest(manual.ManualTest):
             listening = containers.run("ss", "--listening", "--tcp", "--numeric", "--no-header")
         self.assertEqual(["2379", "2381"], sorted(line.split()[3].rpartition(":")[2] for line in listening.splitlines()))
         self.assertIn("keeps its data in PostgreSQL", self.fail_with(f"helm upgrade strata {CHART} --reset-values"))
+        self.assertIn("is another store", self.fail_with(f"{UPGRADE} --set postgres.name=other"))
 
     def wait_for_log(self, pod: str, text: str) -> None:
+        containers.wait_until(f"{pod} is scheduled",
+                              lambda: any(each.metadata["name"] == pod for each in list(self.node.pods.values())))
         containers.wait_until(f"{pod} logs {text!r}", lambda: self.node.pod(pod).log.exists() and
                               text in self.node.pod(pod).log.read_text())
         self.assertFalse(self.node.pod(pod).ready)
@@ -98,6 +102,16 @@ class PostgresChartTest(manual.ManualTest):
         self.succeed("kubectl exec strata-0 -- stratactl put greeting lost")
         containers.run(postgres.BIN / "psql", "-Xq1", "-v", "ON_ERROR_STOP=1", "-f", "-", connection, input=backup)
         self.follow("Replace the copies")
+
+    def check_wrong_password(self) -> None:
+        """No pod of a new release is ready. They recover without the Job that repairs a raft cluster."""
+        self.succeed(f"kubectl create secret generic wrong --from-literal=password={PASSWORD}-not")
+        self.succeed(f"helm install second {CHART} --set replicas=2,postgres.url=postgres://strata@db.example/strata,"
+                     "postgres.name=second,postgres.passwordSecret=wrong")
+        for pod in ("second-strata-0", "second-strata-1"):
+            self.wait_for_log(pod, "password authentication failed")
+        self.succeed(f"helm upgrade second {CHART} --reuse-values --wait --set postgres.passwordSecret=strata-db")
+        self.assertEqual("", self.succeed("kubectl exec second-strata-0 -- stratactl get greeting"))
 
 
 if __name__ == "__main__":

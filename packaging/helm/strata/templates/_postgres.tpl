@@ -50,6 +50,9 @@ is visible to all users of the node. */}}
 {{- end -}}
 {{- if $on -}}
   {{- include "strata.checkPostgresUrl" $postgres -}}
+  {{- if dig "spec" "replicas" 0 $installed -}}
+    {{- include "strata.checkPostgresName" (list $installed $postgres) -}}
+  {{- end -}}
   {{- include "strata.refuseRaftValues" . -}}
 {{- else -}}
   {{- range list "passwordSecret" "caSecret" "name" -}}
@@ -62,10 +65,23 @@ is visible to all users of the node. */}}
 {{- if and .url .urlSecret -}}
   {{- fail "set postgres.url or postgres.urlSecret, not both" -}}
 {{- else if not .url -}}
+  {{- /* Not in the schema, whose error would quote the value. */ -}}
+  {{- if not (regexMatch "^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$" .urlSecret) -}}
+    {{- fail "postgres.urlSecret must be the name of a Secret that has the URL" -}}
+  {{- end -}}
 {{- else if not (regexMatch "^postgres(ql)?://" .url) -}}
   {{- fail "postgres.url must start with postgres:// or postgresql://" -}}
 {{- else if regexMatch "://[^@]*:.*@|password=" .url -}}
   {{- fail "postgres.url must not contain a password, which would be visible in the pods' spec; use postgres.passwordSecret or postgres.urlSecret" -}}
+{{- end -}}
+{{- end }}
+
+{{/* Takes (list INSTALLED_STATEFULSET POSTGRES_VALUES). */}}
+{{- define "strata.checkPostgresName" -}}
+{{- $name := (last .).name | default "strata" -}}
+{{- $args := (first (first .).spec.template.spec.containers).args -}}
+{{- if not (has (print "--replication-name=" $name) $args) -}}
+  {{- fail (printf "postgres.name=%s is another store than the pods serve, and during the update clients would reach both. Keep the name with --reuse-values, or first run `kubectl scale statefulset/%s --replicas=0`" $name (first .).metadata.name) -}}
 {{- end -}}
 {{- end }}
 
