@@ -2,6 +2,7 @@
 #include "bindings/c/store.h"
 
 #include "base/strings.h"
+#include "bindings/c/exit.h"
 #include "bindings/c/options.h"
 #include "strata/client.h"
 
@@ -36,8 +37,15 @@ const strata_error* strata_open(const char* directory,
     ASSIGN_OR_RETURN(DbOptions parsed, ParseDbOptions(options));
     // Without a callback the store would abort. Later writes return the error.
     parsed.on_fatal = [](const Status&) {};
-    ASSIGN_OR_RETURN(auto opened, Db::Open(directory, parsed));
-    return NewHandle<Store>(std::move(opened), parsed.shared);
+    const auto open_store = [&]() -> StatusOr<StorePtr> {
+      ASSIGN_OR_RETURN(auto opened, Db::Open(directory, parsed));
+      return std::make_shared<Store>(std::move(opened), parsed.shared);
+    };
+    ASSIGN_OR_RETURN(StorePtr store,
+                     parsed.replication == nullptr
+                         ? open_store()
+                         : OpenUntilExit(parsed.replication, open_store));
+    return static_cast<strata_db*>(RegisterHandle(std::move(store)));
   });
 }
 

@@ -41,6 +41,29 @@ with strata.open("parent", **options) as db, db.watch(b"k") as watch:
     assert os.wait()[1] == 0
     print(watch.poll(60).value, db.put(b"k", b"parent").revision)
 """
+# Exits while one store is open and another is opening. Prints what a call returns when OpenSSL frees its state.
+EXIT = r"""
+#include <openssl/crypto.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <strata/c.h>
+static strata_db *db, *other;
+static void* open_other(void* option) {
+  const char* options[] = {option, "in_memory=true", "replication_timeout=3600", NULL};
+  return (void*)strata_open("", options, &other);
+}
+static void report(void) {
+  const strata_error* error = strata_put(db, STRATA_LITERAL("k"), STRATA_LITERAL("late"));
+  puts(error == NULL ? "open" : error->text);
+}
+int main(int argc, char** argv) {
+  const char* options[] = {argv[1], "replication_name=exit", "replication_timeout=60", NULL};
+  pthread_t thread;
+  if (argc != 3 || strata_open("db", options, &db) || !OPENSSL_atexit(report)) return 1;
+  pthread_create(&thread, NULL, open_other, argv[2]);
+  return strata_put(db, STRATA_LITERAL("k"), STRATA_LITERAL("v")) != NULL;
+}
+"""
 
 
 class PostgresTest(stores.Case):
@@ -94,6 +117,17 @@ class PostgresTest(stores.Case):
         start = len(self.database.log())
         self.assertEqual("b'child' 3\n", self.python("-c", FORK, self.url()))
         self.assertNotIn("SSL error", self.database.log()[start:])
+
+    def test_exit_closes_the_store_before_openssl_ends(self):
+        library = f"{stores.PACKAGE_PATH}/strata"
+        subprocess.run(["cc", "-x", "c", "-", "-x", "none", f"-I{stores.ROOT}/include", f"{library}/libstrata-c.so.1",
+                        "-lcrypto", f"-Wl,-rpath,{library}"], input=EXIT, text=True, cwd=self.folder, check=True)
+        relay = self.enterContext(postgres.Relay(self.database.port))
+        relay.silence()
+        done = subprocess.run(["./a.out", f"replication={self.url()}", f"replication={self.url(port=relay.port)}"],
+                              cwd=self.folder, text=True, capture_output=True, timeout=stores.PATIENCE)
+        self.assertEqual((0, "the store is closed\n", ""), (done.returncode, done.stdout, done.stderr))
+        self.assertEqual(b"v", self.open("db", replication_name="exit").get(b"k").value)
 
     def test_an_archive_follows_the_instances(self):
         (self.folder / "archive").mkdir()
