@@ -63,7 +63,8 @@ class PostgresChartTest(manual.ManualTest):
                                                 "USING (pid) WHERE usename = 'strata'"))
         with self.node.pod("strata-0").host.entered():
             listening = containers.run("ss", "--listening", "--tcp", "--numeric", "--no-header")
-        self.assertEqual(["2379", "2381"], sorted(line.split()[3].rpartition(":")[2] for line in listening.splitlines()))
+        ports = [line.split()[3].rpartition(":")[2] for line in listening.splitlines()]
+        self.assertEqual(["2379", "2381"], sorted(ports))
         self.assertIn("keeps its data in PostgreSQL", self.fail_with(f"helm upgrade strata {CHART} --reset-values"))
         self.assertIn("is another store", self.fail_with(f"{UPGRADE} --set postgres.name=other"))
 
