@@ -2,6 +2,7 @@
 #include "bindings/c/store.h"
 
 #include "base/strings.h"
+#include "bindings/c/exit.h"
 #include "bindings/c/options.h"
 #include "strata/client.h"
 
@@ -32,25 +33,26 @@ extern "C" {
 const strata_error* strata_open(const char* directory,
                                 const char* const* options, strata_db** db) {
   return Create(db, [&]() -> StatusOr<strata_db*> {
-    if (directory == nullptr) return NullError("directory");
-    // Its password would become the name of a directory.
-    if (IsPostgresUrl(directory)) {
-      return InvalidArgumentError(
-          "the directory is a PostgreSQL URL; give a directory for the local "
-          "copy, and the URL as the option replication");
-    }
+    RETURN_IF_ERROR(CheckLocation("directory", directory));
     ASSIGN_OR_RETURN(DbOptions parsed, ParseDbOptions(options));
     // Without a callback the store would abort. Later writes return the error.
     parsed.on_fatal = [](const Status&) {};
-    ASSIGN_OR_RETURN(auto opened, Db::Open(directory, parsed));
-    return NewHandle<Store>(std::move(opened), parsed.shared);
+    const auto open_store = [&]() -> StatusOr<StorePtr> {
+      ASSIGN_OR_RETURN(auto opened, Db::Open(directory, parsed));
+      return std::make_shared<Store>(std::move(opened), parsed.shared);
+    };
+    ASSIGN_OR_RETURN(StorePtr store,
+                     parsed.replication == nullptr
+                         ? open_store()
+                         : OpenUntilExit(parsed.replication, open_store));
+    return static_cast<strata_db*>(RegisterHandle(std::move(store)));
   });
 }
 
 const strata_error* strata_connect(const char* endpoints,
                                    const char* const* options, strata_db** db) {
   return Create(db, [&]() -> StatusOr<strata_db*> {
-    if (endpoints == nullptr) return NullError("endpoints");
+    RETURN_IF_ERROR(CheckLocation("endpoints", endpoints));
     ASSIGN_OR_RETURN(ClientOptions parsed, ParseClientOptions(options));
     parsed.endpoints = SplitCommas(endpoints);
     ASSIGN_OR_RETURN(auto client, Client::Connect(parsed));
@@ -85,8 +87,9 @@ const strata_error* strata_compact(strata_db* db, int64_t revision) {
 }
 
 const strata_error* strata_snapshot(strata_db* db, const char* path) {
-  return With<Store>(db, [&](const StorePtr& store) {
-    return path == nullptr ? NullError("path") : store->db()->Snapshot(path);
+  return With<Store>(db, [&](const StorePtr& store) -> Status {
+    RETURN_IF_ERROR(CheckLocation("path", path));
+    return store->db()->Snapshot(path);
   });
 }
 
