@@ -17,7 +17,9 @@ CLIENTS = {"grpc": "stock", "strata": "Strata's"}
 def stratabench_report(args: argparse.Namespace, *words: str) -> Any:
     with tempfile.TemporaryDirectory(dir=args.scratch) as folder:
         output = pathlib.Path(folder, "report.json")
-        command = [args.stratabench, *words, f"--dir={folder}", f"--json={output}"]
+        command = [args.stratabench, *words, f"--json={output}"]
+        if not any(word.startswith("--endpoints") for word in words):
+            command.append(f"--dir={folder}")
         done = subprocess.run(command, stdout=subprocess.PIPE, text=True)
         # Status 2 is a result: no step of a search has passed.
         if done.returncode and not (done.returncode == 2 and "--find-max" in words):
@@ -170,4 +172,5 @@ class ServerTables:
                 f" times the put throughput\nof etcd {etcd_version} and {ratio('get', 'throughput'):.1f} times its "
                 f"linearizable gets, for {ratio('put', 'CPU time'):.0%} and {ratio('get', 'CPU time'):.0%} of its CPU "
                 f"time per request.\nIt holds the simulated Kubernetes load of {nodes['Strata']:,.0f} nodes, and etcd "
-                f"that of {nodes['etcd']:,.0f}, sent by Strata's client on the same cores.")
+                f"that of {nodes['etcd']:,.0f}, with one pod per node, for {self.args.step_seconds:g} seconds,\n"
+                "sent by Strata's client on the same cores.")

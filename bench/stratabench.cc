@@ -125,9 +125,11 @@ line::Outcome Dispatch(const std::vector<std::string>& words) {
   if (const auto handled = HandleUsage(parsed, &std::cout)) return *handled;
   Monitor monitor(isatty(STDERR_FILENO) != 0 ? &std::cerr : nullptr,
                   &interrupted);
+  FlagUse flags(&parsed.command->flags);
   Context context{.out = &std::cout,
                   .err = &std::cerr,
                   .monitor = &monitor,
+                  .flags = &flags,
                   .command_line = CommandLine(words),
                   .arguments = std::move(parsed.arguments)};
   CatchInterrupts();

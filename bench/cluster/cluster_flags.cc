@@ -145,17 +145,21 @@ StatusOr<ClusterSpec> ClusterFlags::LocalSpec(const std::string& argument,
 }
 
 StatusOr<std::vector<ClusterSpec>> ClusterFlags::Specs(
-    const std::string& directory) {
+    const std::string& directory, FlagUse* use) {
   if (members_ < 1 || members_ > kMaxMembers) {
     return InvalidArgumentError("--members must be from 1 to 9");
   }
   if (common_.connections > kMaxConnections) {
     return InvalidArgumentError("--connections must be at most 1000");
   }
-  for (const char* name : {"members", "server-flag", "server-tls"}) {
-    if (servers_.empty() && flags_->Given(name)) {
-      return InvalidArgumentError("--" + std::string(name) + " needs --server");
-    }
+  if (!servers_.empty()) {
+    use->UseGroup("Local servers");
+    use->Use({"dir"});
+  }
+  if (!settings_.endpoints.empty()) {
+    use->UseGroup("Cluster");
+  } else if (!servers_.empty()) {
+    use->Use({"prefix", "keep", "client", "connections", "command-timeout"});
   }
   ASSIGN_OR_RETURN(common_.caller, Connection());
   std::vector<ClusterSpec> specs;
@@ -181,6 +185,9 @@ std::string DescribeCluster(const ClusterSpec& spec) {
     text += ", " + std::to_string(servers->members) +
             (servers->members == 1 ? " local member" : " local members") +
             (servers->tls ? " with TLS" : "");
+  }
+  if (spec.connections != 0) {
+    text += "; connections: " + std::to_string(spec.connections);
   }
   return text + (spec.caller.client == LoadClient::kGrpc
                      ? "; client: gRPC's stock C++ library"

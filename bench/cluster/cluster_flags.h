@@ -7,6 +7,7 @@
 
 #include "base/status.h"
 #include "bench/cluster/cluster.h"
+#include "bench/commands/flag_use.h"
 #include "cmd/ctl/settings.h"
 #include "cmd/line/flags.h"
 
@@ -27,7 +28,8 @@ class ClusterFlags {
   // The endpoints are empty without --endpoints: there is no default cluster.
   StatusOr<CallerOptions> Connection();
   // Empty if the flags name no cluster. Servers keep their data in `directory`.
-  StatusOr<std::vector<ClusterSpec>> Specs(const std::string& directory);
+  StatusOr<std::vector<ClusterSpec>> Specs(const std::string& directory,
+                                           FlagUse* use);
 
  private:
   StatusOr<ClusterSpec> LocalSpec(const std::string& argument,

@@ -239,12 +239,40 @@ class Measuring(Case):
         self.assertGreater(filled * 2**20, 2e6)
         self.assertEqual(listed, filled)
 
+    def test_a_killed_server_keeps_the_finished_rounds(self) -> None:
+        member = self.serve()
+        run = self.start("run", "get", f"--endpoints={member.endpoint}", "--keys=20", "--rate=100", *SHORT,
+                         "--rounds=100", "--command-timeout=3s", "--json=report.json")
+        self.assertIn("round 1 done", run.stdout.readline())
+        member.kill()
+        self.assertRegex(self.finish(run, statuses=[1]), "(?s)throughput.*Failed: these results are only of")
+        self.assertTrue(self.report()["interrupted"])
+        self.assertEqual(self.report()["measurements"][0]["round"], 1)
+
+    def test_a_failed_step_keeps_the_earlier_ones(self) -> None:
+        relay = Tamperer(self.serve().client_port, ROW, drop=True)
+        self.fails(r"finished\s+steps", "run", "large", "--keys=5", "--value-size=300", f"--endpoints={relay.endpoint}",
+                   "--json=report.json")
+        self.assertEqual([one["workload"] for one in self.report()["measurements"]], ["fill"])
+
+    def test_compare_knows_the_nodes_of_new_and_old_reports(self) -> None:
+        for nodes in (10, 20):
+            report = self.measure(*KUBERNETES, "--duration=200ms", "--nodes", str(nodes), "--compact-every=60s",
+                                  f"--server={STRATAD}")
+            (self.root / f"new{nodes}").write_text(json.dumps(report))
+            report["settings"] = [one for one in report["settings"] if one["name"] != "model"]
+            (self.root / f"old{nodes}").write_text(json.dumps(report))
+        for pair in (("new10", "new20"), ("old10", "old20"), ("old10", "new20")):
+            self.assertIn('A has "nodes=10", and B has "nodes=20"',
+                          " ".join(self.finish(self.start("compare", *pair), [0]).split()))
+        self.assertNotIn("no verdict", self.finish(self.start("compare", "old10", "new10"), [0]))
+
     def test_mistakes_are_explained(self):
         self.fails("name a cluster with --endpoints", "run", "kubernetes")
         self.fails("not found, or not executable", "run", "kubernetes", "--server=./missing")
         self.fails("no-such-flag", "run", "kubernetes", f"--server={STRATAD} --no-such-flag")
         self.fails("two targets are called", "run", "put", f"--server={STRATAD}", f"--server={STRATAD}")
-        self.fails("--nodes is only for `run kubernetes`", "run", "put", "--nodes=5", f"--server={STRATAD}")
+        self.fails("--nodes has no effect", "run", "put", "--nodes=5", f"--server={STRATAD}")
         self.fails("--nodes must be", "run", "kubernetes", "--nodes=0", f"--server={STRATAD}")
         nobody = f"--endpoints=127.0.0.1:{server.free_port()}"
         self.fails("restart needs --server", "run", "large", "--steps=restart", nobody)
@@ -509,7 +537,7 @@ class Manual(Case):
         member = self.serve()
         page = pathlib.Path(PAGE).read_text()
         (self.root / "example").write_text(re.search(r"```text\n(stratabench recording.*?)```", page, re.DOTALL)[1])
-        smaller = {"kubernetes": ["--nodes=10", "--max-steps=1", *SHORT, "--duration=200ms"], "large": ["--size=1kB"],
+        smaller = {"kubernetes": ["--nodes=10", *SHORT, "--duration=200ms"], "large": ["--size=1kB"],
                    "put": ["--keys=10", *SHORT, "--duration=50ms"]}
         commands = re.findall(r"^stratabench (?!recording).*", page, re.MULTILINE)
         self.assertGreater(len(commands), 4)
@@ -519,6 +547,7 @@ class Manual(Case):
             if words[0] == "replay":
                 words[1] = "example"
             words += ["--duration=10ms"] if words[0] == "record" else smaller.get(words[1], [])
+            words += ["--max-steps=1"] if "--find-max" in words else []
             self.finish(self.start(*words))
 
 

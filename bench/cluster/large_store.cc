@@ -201,13 +201,12 @@ Status CheckLargeStoreSteps(const std::vector<std::string>& steps, bool local) {
   return Status::Ok();
 }
 
-StatusOr<std::vector<Measurement>> RunLargeStore(
-    Cluster* cluster, const LargeStoreOptions& options) {
+Status RunLargeStore(Cluster* cluster, const LargeStoreOptions& options,
+                     std::vector<Measurement>* finished) {
   RETURN_IF_ERROR(cluster->CheckFits(options.keys * options.value_bytes,
                                      options.keys,
                                      NumberedKey(cluster->prefix(), 0).size()));
   LargeStore store(cluster, options);
-  std::vector<Measurement> measurements;
   for (const LargeStep& step : kLargeSteps) {
     const bool wanted =
         options.steps.empty()
@@ -219,9 +218,9 @@ StatusOr<std::vector<Measurement>> RunLargeStore(
     measurement->workload = step.name;
     measurement->metrics.insert(measurement->metrics.begin(),
                                 {"time", "s", measurement->seconds});
-    measurements.push_back(std::move(*measurement));
+    finished->push_back(std::move(*measurement));
   }
-  return measurements;
+  return Status::Ok();
 }
 
 }  // namespace strata::bench

@@ -24,9 +24,10 @@ struct LargeStoreOptions {
 Status CheckLargeStoreSteps(const std::vector<std::string>& steps, bool local);
 
 // Fills a store, then lists it, compacts it, restarts a member and adds one.
-// Returns a measurement for each step, with its time and the peak memory.
-StatusOr<std::vector<Measurement>> RunLargeStore(
-    Cluster* cluster, const LargeStoreOptions& options);
+// Appends a measurement for each finished step, with its time and the peak
+// memory.
+Status RunLargeStore(Cluster* cluster, const LargeStoreOptions& options,
+                     std::vector<Measurement>* finished);
 
 }  // namespace strata::bench
 

@@ -43,7 +43,9 @@ struct ReplayFlags {
   OutputOptions output;
 };
 
-StatusOr<std::vector<ClusterSpec>> CheckReplay(ReplayFlags* flags) {
+StatusOr<std::vector<ClusterSpec>> CheckReplay(ReplayFlags* flags,
+                                               FlagUse* use) {
+  use->Use({"speed", "concurrency"});
   char* end = nullptr;
   const double speed = std::strtod(flags->speed.c_str(), &end);
   if (flags->speed.empty() || *end != '\0' ||
@@ -55,13 +57,13 @@ StatusOr<std::vector<ClusterSpec>> CheckReplay(ReplayFlags* flags) {
   if (flags->rounds < 1 || flags->replay.in_flight < 1) {
     return InvalidArgumentError("--rounds and --concurrency must be positive");
   }
-  ASSIGN_OR_RETURN(auto specs, flags->clusters.Specs(flags->directory));
+  ASSIGN_OR_RETURN(auto specs, flags->clusters.Specs(flags->directory, use));
   RETURN_IF_ERROR(CheckRealClusters(specs));
   return specs;
 }
 
 line::Outcome RunReplay(const Context& context, ReplayFlags* flags) {
-  ASSIGN_OR_RETURN(const auto specs, CheckReplay(flags));
+  ASSIGN_OR_RETURN(const auto specs, CheckReplay(flags, context.flags));
   const ReplayOptions& options = flags->replay;
   RETURN_IF_ERROR(RecordingReader::Open(options.path).status());
   RETURN_IF_ERROR(CheckOutput(flags->output));
@@ -70,16 +72,21 @@ line::Outcome RunReplay(const Context& context, ReplayFlags* flags) {
       {"load", options.path + (options.speed == 0 ? " in a closed loop"
                                                   : " at " + flags->speed +
                                                         " times its speed")});
+  if (options.in_flight != ReplayOptions().in_flight) {
+    report.settings.back().value +=
+        "; " + std::to_string(options.in_flight) + " in flight";
+  }
   RETURN_IF_ERROR(RunOnClusters(
       context, specs, flags->rounds,
-      [&](const ClusterSpec& spec) -> StatusOr<std::vector<Measurement>> {
+      [&](const ClusterSpec& spec, std::vector<Measurement>* finished) {
         ASSIGN_OR_RETURN(
             Measurement measurement,
             WithCluster(spec, context.monitor, [&](Cluster* cluster) {
               return Replay(cluster, options);
             }));
         measurement.workload = "replay";
-        return std::vector{std::move(measurement)};
+        finished->push_back(std::move(measurement));
+        return Status::Ok();
       },
       &report));
   return Publish(context, flags->output, std::move(report));

@@ -81,8 +81,8 @@ class ClusterRun {
 
   StatusOr<std::vector<TargetSpec>> Targets(const Context& context,
                                             const RunOptions& options) {
-    RETURN_IF_ERROR(RefuseFlagsOfOthers(""));
-    ASSIGN_OR_RETURN(const auto specs, clusters_.Specs(options.directory));
+    ASSIGN_OR_RETURN(const auto specs,
+                     clusters_.Specs(options.directory, context.flags));
     const uint32_t in_flight = InFlight(options, kDefaultInFlight);
     std::vector<TargetSpec> targets;
     for (const ClusterSpec& spec : specs) {
@@ -99,7 +99,11 @@ class ClusterRun {
   }
 
   line::Outcome Kubernetes(const Context& context, RunOptions options) {
-    ASSIGN_OR_RETURN(const auto specs, Prepare("kubernetes", &options));
+    ASSIGN_OR_RETURN(const auto specs, Prepare(context, &options));
+    context.flags->Use({"nodes", "api-servers", "pods-per-node",
+                        "compact-every", "relist", "find-max", "duration",
+                        "warm-up", "concurrency", "seed"});
+    if (find_max_) context.flags->Use({"max-steps"});
     if (!flags_->Given("duration")) {
       options.drive.duration =
           find_max_ ? kSearchStepDuration : kKubernetesDuration;
@@ -110,6 +114,7 @@ class ClusterRun {
                      " after a warm-up of " +
                      DurationText(options.drive.warm_up) + ", " +
                      std::to_string(kubernetes_.api_servers) + " API servers"});
+    report.settings.push_back({"model", DescribeModel(options.drive)});
     for (const ClusterSpec& spec : specs) {
       if (JudgesGrowth(ModelFor(spec, options.drive), options.drive)) continue;
       report.conclusions.push_back(
@@ -119,16 +124,19 @@ class ClusterRun {
     }
     RETURN_IF_ERROR(RunOnClusters(
         context, specs, options.rounds,
-        [&](const ClusterSpec& spec) {
-          return find_max_ ? Search(context, spec, options.drive, &report)
-                           : RunOnce(context, spec, options.drive, &report);
+        [&](const ClusterSpec& spec, Measurements* finished) {
+          return find_max_
+                     ? Search(context, spec, options.drive, &report, finished)
+                     : RunOnce(context, spec, options.drive, &report, finished);
         },
         &report));
     return Publish(context, options.output, std::move(report));
   }
 
   line::Outcome Large(const Context& context, RunOptions options) {
-    ASSIGN_OR_RETURN(const auto specs, Prepare("large", &options));
+    ASSIGN_OR_RETURN(const auto specs, Prepare(context, &options));
+    context.flags->Use({options.keys != 0 ? "keys" : "size", "steps",
+                        "value-size", "concurrency"});
     const uint64_t bytes =
         options.value_bytes != 0 ? options.value_bytes : kLargeValueBytes;
     const LargeStoreOptions large{
@@ -144,50 +152,42 @@ class ClusterRun {
                      std::to_string(large.in_flight) + " puts in flight"});
     RETURN_IF_ERROR(RunOnClusters(
         context, specs, options.rounds,
-        [&](const ClusterSpec& spec) {
-          return WithCluster(spec, context.monitor, [&](Cluster* cluster) {
-            return RunLargeStore(cluster, large);
-          });
+        [&](const ClusterSpec& spec, Measurements* finished) {
+          const auto run = [&](Cluster* cluster) -> StatusOr<bool> {
+            RETURN_IF_ERROR(RunLargeStore(cluster, large, finished));
+            return true;
+          };
+          return WithCluster(spec, context.monitor, run).status();
         },
         &report));
     return Publish(context, options.output, std::move(report));
   }
 
  private:
-  using Measurements = StatusOr<std::vector<Measurement>>;
+  using Measurements = std::vector<Measurement>;
 
   static uint32_t InFlight(const RunOptions& options, uint32_t otherwise) {
     return options.drive.concurrency != 0 ? options.drive.concurrency
                                           : otherwise;
   }
 
-  // A flag that has no effect would make the report misleading.
-  Status RefuseFlagsOfOthers(const std::string& workload) const {
-    for (const line::Flag& flag : flags_->all()) {
-      constexpr std::string_view kGroup = "Workload ";
-      if (flag.given && flag.group.starts_with(kGroup) &&
-          flag.group.substr(kGroup.size()) != workload) {
-        return InvalidArgumentError("--" + flag.name + " is only for `run " +
-                                    flag.group.substr(kGroup.size()) + "`");
-      }
+  // For `compare`, which derives the same text from older reports.
+  std::string DescribeModel(const DriveOptions& drive) const {
+    std::string text = "nodes=";
+    text += find_max_ ? "search" : std::to_string(kubernetes_.nodes);
+    text += "; pods-per-node=" + std::to_string(kubernetes_.pods_per_node);
+    if (flags_->Given("compact-every")) {
+      text += "; compact-every=" + DurationText(kubernetes_.compact_every);
     }
-    if (workload.empty()) return Status::Ok();
-    std::vector<std::string> unused = {"engine", "rate", "operations",
-                                       "key-size"};
-    if (workload == "kubernetes") {
-      unused.insert(unused.end(), {"keys", "value-size"});
+    if (kubernetes_.relist) text += "; relist";
+    if (drive.concurrency != 0) {
+      text += "; concurrency=" + std::to_string(drive.concurrency);
     }
-    for (const std::string& name : unused) {
-      if (!flags_->Given(name)) continue;
-      return InvalidArgumentError("`run " + workload + "` does not use --" +
-                                  name);
-    }
-    return Status::Ok();
+    return text;
   }
 
-  StatusOr<std::vector<ClusterSpec>> Prepare(const std::string& workload,
+  StatusOr<std::vector<ClusterSpec>> Prepare(const Context& context,
                                              RunOptions* options) {
-    RETURN_IF_ERROR(RefuseFlagsOfOthers(workload));
     if (kubernetes_.nodes < 1 || kubernetes_.nodes > kMaxNodes ||
         kubernetes_.api_servers > kMaxApiServers ||
         kubernetes_.pods_per_node > kMaxPodsPerNode || max_steps_ < 1) {
@@ -201,7 +201,8 @@ class ClusterRun {
           "--compact-every must be 0 or at least 100ms");
     }
     if (!flags_->Given("rounds")) options->rounds = 1;
-    ASSIGN_OR_RETURN(auto specs, clusters_.Specs(options->directory));
+    ASSIGN_OR_RETURN(auto specs,
+                     clusters_.Specs(options->directory, context.flags));
     RETURN_IF_ERROR(CheckRealClusters(specs));
     for (const ClusterSpec& spec : specs) {
       RETURN_IF_ERROR(CheckLargeStoreSteps(steps_, spec.servers.has_value()));
@@ -243,16 +244,20 @@ class ClusterRun {
     return result;
   }
 
-  Measurements RunOnce(const Context& context, const ClusterSpec& spec,
-                       const DriveOptions& drive, Report* report) const {
+  Status RunOnce(const Context& context, const ClusterSpec& spec,
+                 const DriveOptions& drive, Report* report,
+                 Measurements* finished) const {
     ASSIGN_OR_RETURN(KubernetesResult result,
                      RunNodes(context, spec, kubernetes_.nodes, drive, report));
-    return std::vector{std::move(result.paced.measurement)};
+    finished->push_back(std::move(result.paced.measurement));
+    return Status::Ok();
   }
 
-  // Returns the largest run that passed, or a failed check.
-  Measurements Search(const Context& context, const ClusterSpec& spec,
-                      const DriveOptions& drive, Report* report) const {
+  // Appends the largest run that passed, or a failed check.
+  Status Search(const Context& context, const ClusterSpec& spec,
+                const DriveOptions& drive, Report* report,
+                Measurements* finished) const {
+    Status status;
     NodeSearch search(kubernetes_.nodes);
     Measurement best{.workload = "kubernetes"};
     bool generator_was_limit = false;
@@ -269,7 +274,9 @@ class ClusterRun {
             " nodes: " + result.status().message() + ".");
         break;
       }
-      RETURN_IF_ERROR(result.status());
+      status = result.status();
+      if (!status.ok() && search.passed() == 0) return status;
+      if (!status.ok()) break;
       PaceResult& paced = result->paced;
       search.Take(result->passed,
                   spec.servers
@@ -291,7 +298,8 @@ class ClusterRun {
          {"failed at", "", 1.0 * search.failed(), Better::kNeither},
          {"generator limit", "", generator_was_limit ? 1.0 : 0.0,
           Better::kNeither}});
-    return std::vector{std::move(best)};
+    finished->push_back(std::move(best));
+    return status;
   }
 
   line::Flags* flags_ = nullptr;

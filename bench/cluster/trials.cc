@@ -20,18 +20,22 @@ Status CheckRealClusters(const std::vector<ClusterSpec>& specs) {
   return Status::Ok();
 }
 
-Status RunOnClusters(
-    const Context& context, const std::vector<ClusterSpec>& specs, int rounds,
-    const std::function<StatusOr<std::vector<Measurement>>(const ClusterSpec&)>&
-        round,
-    Report* report) {
+Status RunOnClusters(const Context& context,
+                     const std::vector<ClusterSpec>& specs, int rounds,
+                     const ClusterRound& round, Report* report) {
   std::vector<Trial> trials;
   for (const ClusterSpec& spec : specs) {
     report->settings.push_back({spec.name, DescribeCluster(spec)});
-    const auto run = [&](int) -> StatusOr<std::vector<Measurement>> {
-      ASSIGN_OR_RETURN(std::vector<Measurement> measurements, round(spec));
-      for (Measurement& one : measurements) one.target = spec.name;
-      return measurements;
+    const auto run = [&](int number) -> StatusOr<std::vector<Measurement>> {
+      std::vector<Measurement> finished;
+      const Status status = round(spec, &finished);
+      for (Measurement& one : finished) {
+        one.target = spec.name;
+        one.round = number;
+        if (!status.ok()) report->measurements.push_back(one);
+      }
+      RETURN_IF_ERROR(status);
+      return finished;
     };
     trials.push_back({.name = report->title + " on " + spec.name, .run = run});
   }

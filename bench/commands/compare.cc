@@ -17,6 +17,7 @@ namespace {
 constexpr char kCompareNotes[] =
     R"(The test uses the spread of each run's rounds, so it needs at least two, and
 five or more are better. It cannot see a change of the machine between the runs.
+A workload whose load differs between the runs gets no verdict.
 
 Example:
 
@@ -87,12 +88,17 @@ line::Outcome RunCompare(const Context& context,
   for (const std::string& name : MissingResults(before, after)) {
     *context.out << "Not compared: B has no " << ForTerminal(name) << ".\n";
   }
-  if (before.interrupted) *context.out << "Run A was interrupted.\n";
-  if (after.interrupted) *context.out << "Run B was interrupted.\n";
+  if (before.interrupted) *context.out << "Run A ended early.\n";
+  if (after.interrupted) *context.out << "Run B ended early.\n";
   const auto has = [&rows](Verdict verdict) {
     return std::ranges::count(rows, verdict, &Comparison::verdict) > 0;
   };
   if (!options.fail_if_worse) return {};
+  if (has(Verdict::kNotComparable)) {
+    return InvalidArgumentError(
+        "--fail-if-worse needs a verdict for every row; repeat a run with the "
+        "other's load");
+  }
   if (has(Verdict::kTooFewRounds)) {
     return InvalidArgumentError(
         "--fail-if-worse needs reports with --rounds 2 or more");

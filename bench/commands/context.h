@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "bench/commands/flag_use.h"
 #include "bench/measure/monitor.h"
 #include "cmd/line/command.h"
 
@@ -15,6 +16,7 @@ struct Context {
   std::ostream* out = nullptr;
   std::ostream* err = nullptr;
   Monitor* monitor = nullptr;
+  FlagUse* flags = nullptr;
   std::string command_line = {};            // as a shell would accept it
   std::vector<std::string> arguments = {};  // without commands and flags
 };

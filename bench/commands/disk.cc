@@ -11,7 +11,6 @@
 #include "bench/commands/disk_probe.h"
 #include "bench/commands/experiment.h"
 #include "bench/commands/scratch_directory.h"
-#include "bench/measure/process_stat.h"
 #include "bench/report/summary.h"
 
 namespace strata::bench {
@@ -38,13 +37,17 @@ StatusOr<Report> MeasureDisk(const Context& context,
   ASSIGN_OR_RETURN(
       const auto scratch,
       ScratchDirectory::Create(options.directory, 2 * kProbeFileBytes));
+  ASSIGN_OR_RETURN(const FileSystem file_system,
+                   InspectFileSystem(scratch->path()));
+  const std::string path = JoinPath(scratch->path(), "probe");
+  context.flags->Use({"duration"});
   const auto run = [&](int /*round*/) -> StatusOr<std::vector<Measurement>> {
+    RETURN_IF_ERROR(Env::Posix()->RemoveAll(path));
     ASSIGN_OR_RETURN(const auto file,
-                     Env::Posix()->Open(JoinPath(scratch->path(), "probe"),
-                                        OpenMode::kCreate));
-    ASSIGN_OR_RETURN(Measurement measurement,
-                     ProbeDisk(file.get(), FileSystemOf(scratch->path()),
-                               options.duration, context.monitor));
+                     Env::Posix()->Open(path, OpenMode::kCreate));
+    ASSIGN_OR_RETURN(
+        Measurement measurement,
+        ProbeDisk(file.get(), file_system, options.duration, context.monitor));
     measurement.target = options.directory;
     return std::vector{std::move(measurement)};
   };
@@ -54,7 +57,12 @@ StatusOr<Report> MeasureDisk(const Context& context,
           {"rounds", std::to_string(options.rounds) + " of " +
                          DurationText(options.duration) +
                          "; every round must meet every criterion"},
-          {"log sync", "an append of 2,300 bytes, and fdatasync"},
+          {"log sync",
+           "an overwrite of the next 2,300 bytes of a filled file, as in a "
+           "member's log, and fdatasync"},
+          {"fio sync",
+           "the fdatasync after each write of 2,300 bytes to a new file, as in "
+           "fio --rw=write --ioengine=sync --fdatasync=1 --size=22m --bs=2300"},
           {"commit", "32 scattered pages, fdatasync, one page, fdatasync"},
           {"bulk writes", "4 MiB in sequence, and fdatasync"}}};
   RETURN_IF_ERROR(RunExperiment(context,

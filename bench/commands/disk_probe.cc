@@ -11,7 +11,9 @@
 namespace strata::bench {
 namespace {
 
-constexpr uint64_t kAppendBytes = 2300;  // as in the usual fio test for etcd
+// These two are from etcd's test for fio.
+constexpr uint64_t kLogWriteBytes = 2300;
+constexpr uint64_t kFioFileBytes = 22 << 20;
 constexpr uint64_t kProbePageBytes = 4096;
 constexpr uint64_t kCommitPages = 32;
 constexpr uint64_t kBulkBytes = 4 << 20;
@@ -40,7 +42,26 @@ class DiskProbe {
     return Seconds(now - start);
   }
 
-  // A member's files are allocated before it syncs small writes to them.
+  // As fio does, it reserves the file without writing it, so that a sync also
+  // commits the file system's metadata, and it times only the syncs.
+  Status RunFioTest(Duration duration, Recorder* syncs) {
+    RETURN_IF_ERROR(file_->Allocate(kFioFileBytes));
+    const Clock::time_point start = Clock::now();
+    for (uint64_t at = 0; at + kLogWriteBytes <= kFioFileBytes;
+         at += kLogWriteBytes) {
+      RETURN_IF_ERROR(monitor_->CheckInterrupt());
+      monitor_->Show("fio's test");
+      RETURN_IF_ERROR(file_->WriteAt(at, {noise_.data(), kLogWriteBytes}));
+      const Clock::time_point began = Clock::now();
+      RETURN_IF_ERROR(file_->Sync());
+      const Clock::time_point now = Clock::now();
+      syncs->Add(now - start, now - began);
+      if (now - start >= duration) break;
+    }
+    return Status::Ok();
+  }
+
+  // A member fills its files before it syncs small writes to them.
   Status Fill() {
     for (uint64_t at = 0; at < kProbeFileBytes; at += kBulkBytes) {
       RETURN_IF_ERROR(file_->WriteAt(at, noise_));
@@ -48,7 +69,7 @@ class DiskProbe {
     return file_->Sync();
   }
 
-  Status AppendToLog() { return WriteNext(kAppendBytes); }
+  Status WriteToLog() { return WriteNext(kLogWriteBytes); }
   Status WriteBulk() { return WriteNext(kBulkBytes); }
 
   // Scattered pages, and then the meta page.
@@ -87,11 +108,11 @@ Check LatencyCheck(const std::string& what, uint64_t nanoseconds,
 }
 
 std::vector<Check> DiskChecks(const Histogram& log, const Histogram& commit,
-                              double megabytes_per_second,
-                              const std::string& file_system) {
+                              const Histogram& fio, double megabytes_per_second,
+                              const FileSystem& file_system) {
   return {
-      {"persistent file system", file_system,
-       file_system != "tmpfs" && file_system != "ramfs",
+      {"persistent file system", file_system.description,
+       file_system.persistent,
        "A file system in memory loses acknowledged writes at a reboot."},
       LatencyCheck("log sync p99", log.Quantile(0.99), 10,
                    "Every write waits for a sync of the log. The limit is "
@@ -106,22 +127,25 @@ std::vector<Check> DiskChecks(const Histogram& log, const Histogram& commit,
        FormatNumber(megabytes_per_second) + " MB/s", megabytes_per_second > 10,
        "A member that recovers receives the whole database. etcd advises 10 "
        "MB/s, and 100 MB/s for a large cluster.",
-       -megabytes_per_second}};
+       -megabytes_per_second},
+      LatencyCheck("fio sync p99", fio.Quantile(0.99), 10,
+                   "This is etcd's own test and limit for a disk.")};
 }
 
 }  // namespace
 
-StatusOr<Measurement> ProbeDisk(File* file, const std::string& file_system,
+StatusOr<Measurement> ProbeDisk(File* file, const FileSystem& file_system,
                                 Duration duration, Monitor* monitor) {
   DiskProbe probe(file, monitor);
+  Recorder fio, commits, bulk;
+  RETURN_IF_ERROR(probe.RunFioTest(duration / 4, &fio));
   RETURN_IF_ERROR(probe.Fill());
   Measurement result{.workload = "disk"};
-  Recorder commits, bulk;
   ASSIGN_OR_RETURN(result.seconds,
-                   probe.Repeat("log syncs", &DiskProbe::AppendToLog,
-                                duration / 2, &result.all));
+                   probe.Repeat("log syncs", &DiskProbe::WriteToLog,
+                                duration / 3, &result.all));
   RETURN_IF_ERROR(
-      probe.Repeat("commits", &DiskProbe::Commit, duration / 3, &commits)
+      probe.Repeat("commits", &DiskProbe::Commit, duration / 4, &commits)
           .status());
   ASSIGN_OR_RETURN(
       const double bulk_seconds,
@@ -131,9 +155,10 @@ StatusOr<Measurement> ProbeDisk(File* file, const std::string& file_system,
   AddLatencyMetrics(&result);
   for (Metric& metric : result.metrics) metric.name = "log sync " + metric.name;
   result.metrics.push_back({"bulk writes", "MB/s", bandwidth, Better::kHigher});
-  result.checks = DiskChecks(result.all.latency(), commits.latency(), bandwidth,
-                             file_system);
+  result.checks = DiskChecks(result.all.latency(), commits.latency(),
+                             fio.latency(), bandwidth, file_system);
   result.series.push_back({"commit", std::move(commits)});
+  result.series.push_back({"fio sync", std::move(fio)});
   return result;
 }
 

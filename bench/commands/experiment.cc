@@ -55,6 +55,22 @@ Status WriteOutput(const std::string& path, const std::string& content) {
   return file.good() ? Status::Ok() : ErrnoError("cannot write " + path, errno);
 }
 
+// Keeps the measurements so far, if there are any. `rounds` is "2 of 5".
+Status EndEarly(const Status& cause, const std::string& rounds, bool partial,
+                Report* report) {
+  if (report->measurements.empty()) return cause;
+  report->interrupted = true;
+  report->error = cause;
+  const bool failed = cause.code() != Code::kCanceled;
+  std::string note = failed ? "Failed" : "Interrupted";
+  note.append(": these results are only of the ").append(rounds);
+  note.append(" rounds that were complete");
+  if (partial) note.append(", and of the finished steps of the next");
+  note.append(failed ? ". The error: " + cause.message() : ".");
+  report->conclusions.insert(report->conclusions.begin(), note);
+  return Status::Ok();
+}
+
 std::string CurrentDate() {
   const std::time_t now = std::time(nullptr);
   std::tm parts{};
@@ -68,6 +84,10 @@ std::string CurrentDate() {
 
 Status RunExperiment(const Context& context, const std::vector<Trial>& trials,
                      int rounds, Report* report) {
+  if (context.flags != nullptr) {
+    context.flags->Use({"rounds", "json", "html"});
+    RETURN_IF_ERROR(context.flags->RefuseUnused());
+  }
   // Now, so that the load average is that of the other programs.
   if (report->machine.empty()) report->machine = DescribeMachine();
   Monitor& monitor = *context.monitor;
@@ -81,18 +101,15 @@ Status RunExperiment(const Context& context, const std::vector<Trial>& trials,
       heading.append("] ").append(ForTerminal(trial.name));
       monitor.SetHeading(heading);
       monitor.Show("starting");
+      const size_t before = report->measurements.size();
       auto measurements = RunTrial(trial, round, monitor);
       monitor.Clear();
-      if (Status stop = monitor.CheckInterrupt(); !stop.ok()) {
-        if (report->measurements.empty()) return stop;
-        report->interrupted = true;
-        std::string note = "Interrupted: these results are only of the ";
-        note.append(std::to_string(started - 1)).append(" of ").append(total);
-        report->conclusions.insert(report->conclusions.begin(),
-                                   note.append(" rounds that were complete."));
-        return Status::Ok();
+      Status stop = monitor.CheckInterrupt();
+      if (stop.ok()) stop = measurements.status().WithContext(trial.name);
+      if (!stop.ok()) {
+        return EndEarly(stop, std::to_string(started - 1) + " of " + total,
+                        report->measurements.size() > before, report);
       }
-      RETURN_IF_ERROR(measurements.status().WithContext(trial.name));
       for (Measurement& measurement : *measurements) {
         measurement.round = round;
         for (const std::string& note : measurement.notes) {
@@ -141,7 +158,7 @@ line::Outcome Publish(const Context& context, const OutputOptions& options,
   *context.out << TextReport(report);
   RETURN_IF_ERROR(json);
   RETURN_IF_ERROR(html);
-  if (report.interrupted) return Status(Code::kCanceled, "interrupted");
+  RETURN_IF_ERROR(report.error);
   return line::Outcome::Silently(AllChecksPassed(report) ? 0 : 2);
 }
 

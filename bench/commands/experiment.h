@@ -26,8 +26,8 @@ struct Trial {
 // Runs every trial `rounds` times, and appends the measurements to `report`.
 // The rounds are interleaved, and every second one is in reverse order, so that
 // a drift of the machine affects all trials alike. Stops at the first error.
-// After an interrupt it succeeds if any round is complete, and marks the
-// report.
+// After that or an interrupt it succeeds if the report has any measurement, and
+// marks the report. It first refuses the flags that the command has not used.
 Status RunExperiment(const Context& context, const std::vector<Trial>& trials,
                      int rounds, Report* report);
 
@@ -42,7 +42,7 @@ void AddOutputFlags(line::Flags* flags, OutputOptions* options);
 Status CheckOutput(const OutputOptions& options);
 
 // Prints the tables, checks and conclusions, and writes the files. The exit
-// status is 2 if a check failed. Fails afterwards if the run was interrupted.
+// status is 2 if a check failed. Fails afterwards if the run ended early.
 line::Outcome Publish(const Context& context, const OutputOptions& options,
                       Report report);
 

@@ -116,26 +116,6 @@ class RunCommand {
     return engines;
   }
 
-  static bool IsSuite(const WorkloadSpec& spec) {
-    const WorkloadSpec suite = EmbeddedSuiteSpec();
-    return spec.name == suite.name && spec.about == suite.about;
-  }
-
-  Status CheckSuiteFlags(bool runs_suite) const {
-    for (const std::string name : {"rows", "cgroup"}) {
-      if (runs_suite || !command_->flags.Given(name)) continue;
-      return InvalidArgumentError("only the workload embedded takes --" + name +
-                                  "; run that, or remove the flag");
-    }
-    // The report would state these settings, but the suite has its own.
-    for (const std::string name : {"sync", "rate", "concurrency"}) {
-      if (!runs_suite || !command_->flags.Given(name)) continue;
-      return InvalidArgumentError("the workload embedded does not take --" +
-                                  name + "; remove it, or run put or get");
-    }
-    return Status::Ok();
-  }
-
   static void DescribeEngine(const std::string& engine,
                              const StoreOptions& store,
                              const std::vector<WorkloadSpec>& workloads,
@@ -176,14 +156,11 @@ class RunCommand {
     ASSIGN_OR_RETURN(
         const auto workloads,
         flags_.Workloads(context.arguments, engines.empty() ? 64 : 1));
-    if (command_->flags.Given("set") &&
-        JoinCommas(engines).find("strata") == std::string::npos) {
-      return InvalidArgumentError(
-          "--set applies only to --engine strata; add that, or remove --set");
-    }
+    RETURN_IF_ERROR(flags_.Use(workloads, engines, context.flags));
     const auto suite = std::ranges::find_if(workloads, IsSuite);
     const bool runs_suite = suite != workloads.end();
-    RETURN_IF_ERROR(CheckSuiteFlags(runs_suite));
+    context.flags->Use({"engine"});
+    if (runs_suite) context.flags->Use({"rows", "cgroup"});
     Report report{
         .title = "stratabench: " + text::Joined(context.arguments, ", "),
         .settings = {flags_.DescribeRounds()}};

@@ -119,6 +119,8 @@ class SweepCommand {
   StatusOr<Report> Measure(const Context& context) const {
     ASSIGN_OR_RETURN(const auto workloads,
                      flags_.Workloads(context.arguments, /*concurrency=*/1));
+    RETURN_IF_ERROR(flags_.Use(workloads, {"strata"}, context.flags));
+    context.flags->Use({"vary", "metric"});
     ASSIGN_OR_RETURN(const auto scratch,
                      ScratchDirectory::Create(flags_.options.directory,
                                               SpaceNeeded(workloads)));
@@ -130,7 +132,7 @@ class SweepCommand {
     report.settings.push_back({"engine", DescribeStore("strata", store)});
     std::vector<Trial> trials;
     for (const WorkloadSpec& spec : workloads) {
-      if (spec.about == EmbeddedSuiteSpec().about) {
+      if (IsSuite(spec)) {
         return InvalidArgumentError(
             "sweep cannot run the workload embedded; use run with --set");
       }

@@ -88,7 +88,7 @@ void WorkloadFlags::AddTo(line::Flags* flags) {
   flags->AddCustom(
       "set", "",
       "NAME=VALUE: an option of the Strata engines; may be repeated. Names: " +
-          text::Joined(StrataOptionNames(), ", "),
+          text::Joined(OptionNames("strata"), ", "),
       [this](const std::string& text) {
         ASSIGN_OR_RETURN(const Setting option, SplitSetting(text));
         tuning_.push_back(option);
@@ -193,6 +193,32 @@ StatusOr<std::vector<WorkloadSpec>> WorkloadFlags::Workloads(
   return all;
 }
 
+Status WorkloadFlags::Use(const std::vector<WorkloadSpec>& workloads,
+                          const std::vector<std::string>& engines,
+                          FlagUse* use) const {
+  use->Use({"keys", "key-size", "value-size", "compressibility", "seed"});
+  if (!engines.empty()) use->Use({"dir", "set"});
+  for (const WorkloadSpec& spec : workloads) {
+    if (spec.has_batches()) use->Use({"batch"});
+    if (IsSuite(spec)) continue;
+    use->Use({"concurrency", "rate", "operations"});
+    if (!engines.empty()) use->Use({"sync"});
+    if (spec.timed()) use->Use({"duration", "warm-up"});
+    if (spec.share(Operation::kInsert) < 1) use->Use({"distribution"});
+  }
+  for (const Setting& option : tuning_) {
+    const auto has_it = [&option](const std::string& engine) {
+      return std::ranges::count(OptionNames(engine), option.name) > 0;
+    };
+    if (std::ranges::any_of(engines, has_it)) continue;
+    return InvalidArgumentError(
+        "--set " + option.name +
+        " has no effect, because no engine of this run has that option; remove "
+        "it, or change --engine");
+  }
+  return Status::Ok();
+}
+
 StoreOptions WorkloadFlags::StoreOptionsIn(const std::string& scratch) const {
   return {.directory = JoinPath(scratch, "store"),
           .sync = sync_,
@@ -233,7 +259,7 @@ std::vector<Setting> WorkloadFlags::DescribeStorage() const {
   std::error_code ignored;
   return {{"directory",
            std::filesystem::canonical(options.directory, ignored).string() +
-               " (" + FileSystemOf(options.directory) + ")"},
+               " (" + MountOf(options.directory).type + ")"},
           {"durability",
            sync_ ? "every engine syncs each write before it returns"
                  : "no engine syncs a write before it returns, unless the "

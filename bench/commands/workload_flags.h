@@ -30,6 +30,11 @@ class WorkloadFlags {
   StatusOr<std::vector<WorkloadSpec>> Workloads(
       const std::vector<std::string>& names, uint64_t concurrency) const;
 
+  // Marks the flags that have an effect on any of these workloads and embedded
+  // engines. Fails if no engine has an option of --set.
+  Status Use(const std::vector<WorkloadSpec>& workloads,
+             const std::vector<std::string>& engines, FlagUse* use) const;
+
   // For a store inside `scratch`.
   StoreOptions StoreOptionsIn(const std::string& scratch) const;
   Trial MakeTrial(const TargetSpec& target, const WorkloadSpec& spec,

@@ -69,14 +69,13 @@ class PhaseRunner {
     RETURN_IF_ERROR(status);
     Sample();
     const Clock::time_point last = result_.tally.last_completion;
-    result_.seconds = Seconds((timed() ? std::max(last, phase_.end) : last) -
-                              phase_.measure_from);
+    result_.seconds =
+        Seconds((spec_.timed() ? std::max(last, phase_.end) : last) -
+                phase_.measure_from);
     return std::move(result_);
   }
 
  private:
-  bool timed() const { return spec_.operations == 0 && !spec_.one_pass; }
-
   void AddWorker(const WorkloadSpec* spec, const Worker::Options& options) {
     workers_.push_back(std::make_unique<Worker>(spec, options, &phase_));
   }
@@ -93,7 +92,7 @@ class PhaseRunner {
   void Schedule() {
     phase_.start = phase_.measure_from = sampled_ = Clock::now();
     phase_.end = phase_.give_up = Clock::time_point::max();
-    if (!timed()) return;
+    if (!spec_.timed()) return;
     warming_up_ = options_.warm_up > Duration::zero();
     phase_.measure_from += options_.warm_up;
     phase_.end = phase_.measure_from + options_.duration;
@@ -121,8 +120,9 @@ class PhaseRunner {
     const double elapsed = Seconds(now - phase_.start);
     const uint64_t all =
         spec_.operations > 0 ? spec_.operations : spec_.keys / spec_.batch + 1;
-    const double part = timed() ? elapsed / Seconds(phase_.end - phase_.start)
-                                : done / static_cast<double>(all);
+    const double part = spec_.timed()
+                            ? elapsed / Seconds(phase_.end - phase_.start)
+                            : done / static_cast<double>(all);
     round_.monitor->Show(
         (warming_up_ ? "warming up" : activity_) + ", " +
         std::to_string(std::min(100, static_cast<int>(part * 100))) + "%, " +

@@ -587,6 +587,11 @@ WorkloadSpec EmbeddedSuiteSpec() {
   return spec;
 }
 
+bool IsSuite(const WorkloadSpec& spec) {
+  const WorkloadSpec suite = EmbeddedSuiteSpec();
+  return spec.name == suite.name && spec.about == suite.about;
+}
+
 std::string DescribeEmbeddedSuite(const WorkloadSpec& spec,
                                   const SuiteOptions& suite) {
   return FormatNumber(static_cast<double>(spec.keys)) + " keys of " +

@@ -24,6 +24,7 @@ struct SuiteOptions {
 // The workload "embedded": the mean cost of each basic call. Only its sizes,
 // batch and compressibility are used.
 WorkloadSpec EmbeddedSuiteSpec();
+bool IsSuite(const WorkloadSpec& spec);
 std::string DescribeEmbeddedSuite(const WorkloadSpec& spec,
                                   const SuiteOptions& suite);
 // `options`, with the peers tuned as in this workload.

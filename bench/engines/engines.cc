@@ -28,6 +28,15 @@ BackendKind BackendOf(const std::string& engine) {
   return engine == "strata-mem" ? BackendKind::kMem : BackendKind::kBtree;
 }
 
+// `options` without the tuning that is for other engines.
+StoreOptions OwnOptions(const std::string& engine, StoreOptions options) {
+  const std::vector<std::string> names = OptionNames(engine);
+  std::erase_if(options.tuning, [&names](const Setting& option) {
+    return std::ranges::count(names, option.name) == 0;
+  });
+  return options;
+}
+
 class EmbeddedSession : public TargetSession {
  public:
   EmbeddedSession(Store* store, std::unique_ptr<StoreReader> reader,
@@ -122,10 +131,15 @@ std::vector<std::string> StoreNames() {
           "leveldb", "rocksdb",        "lmdb",       "sqlite"};
 }
 
+std::vector<std::string> OptionNames(const std::string& engine) {
+  if (!engine.starts_with("strata")) return {};
+  return StrataOptionNames(BackendOf(engine));
+}
+
 StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
                                            const StoreOptions& options) {
   if (engine.starts_with("strata")) {
-    StoreOptions own = options;
+    StoreOptions own = OwnOptions(engine, options);
     own.zstd = engine == "strata-zstd";
     return OpenStrataDb(BackendOf(engine), own);
   }
@@ -151,7 +165,8 @@ std::string DescribeStore(const std::string& engine,
       (zstd || dash == std::string::npos ? "btree" : engine.substr(dash + 1)) +
       " backend, durability " + (options.sync ? "kEachWrite" : "kNone") +
       ", keeps history" + (zstd ? ", zstd compression" : "");
-  for (const Setting& option : options.tuning) {
+  const StoreOptions own = OwnOptions(engine, options);
+  for (const Setting& option : own.tuning) {
     text += ", " + option.name + "=" + option.value;
   }
   return text;

@@ -23,8 +23,10 @@ Status SyncFiles(const std::string& directory, bool evict);
 // The values of --engine.
 std::vector<std::string> StoreNames();
 
-// REQUIRES, for these three: `engine` is one of StoreNames()
+// REQUIRES, for the rest: `engine` is one of StoreNames()
 
+// The names of its options, for --set.
+std::vector<std::string> OptionNames(const std::string& engine);
 // Creates the directory and the store if they are missing.
 StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
                                            const StoreOptions& options);

@@ -21,7 +21,7 @@ struct StoreOptions {
   // If true, a write is on the disk when it returns. Otherwise it is in the
   // page cache.
   bool sync = false;
-  // For Strata's engines: options of StrataOptionNames().
+  // OpenStore applies those that are among the engine's OptionNames().
   std::vector<Setting> tuning = {};
   // For db_bench. Sets the block cache of LevelDB and RocksDB, and tunes each
   // engine for ascending keys as Strata's backends are.

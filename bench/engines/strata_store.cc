@@ -27,13 +27,15 @@ void AddEnumOption(line::Flags* flags, const std::string& name, Enum* target,
 
 line::Flags TunableOptions(DbOptions* options) {
   line::Flags flags;
-  BtreeOptions& btree = options->btree;
-  AddEnumOption(&flags, "freelist-type", &btree.freelist_type,
-                {"array", "map"});
-  flags.Add("freelist-sync", &btree.freelist_sync, "");
-  AddEnumOption(&flags, "mmap-populate", &btree.mmap_populate,
-                {"off", "on", "auto"});
-  flags.AddSize("page-size", &btree.page_size, "");
+  if (options->backend == BackendKind::kBtree) {
+    BtreeOptions& btree = options->btree;
+    AddEnumOption(&flags, "freelist-type", &btree.freelist_type,
+                  {"array", "map"});
+    flags.Add("freelist-sync", &btree.freelist_sync, "");
+    AddEnumOption(&flags, "mmap-populate", &btree.mmap_populate,
+                  {"off", "on", "auto"});
+    flags.AddSize("page-size", &btree.page_size, "");
+  }
   flags.Add("batch-interval", &options->batch_interval, "");
   flags.Add("batch-changes", &options->batch_changes, "");
   flags.Add("keep-revisions", &options->auto_compaction.keep_revisions, "");
@@ -143,8 +145,9 @@ StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
   return std::make_unique<StrataDbStore>(std::move(db));
 }
 
-std::vector<std::string> StrataOptionNames() {
+std::vector<std::string> StrataOptionNames(BackendKind backend) {
   DbOptions options;
+  options.backend = backend;
   return TunableOptions(&options).Names();
 }
 

@@ -17,7 +17,7 @@ StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
                                               const StoreOptions& options);
 
 // The options that StoreOptions::tuning may set, such as "page-size".
-std::vector<std::string> StrataOptionNames();
+std::vector<std::string> StrataOptionNames(BackendKind backend);
 // Returns InvalidArgument for an unknown option or an invalid value.
 Status CheckStrataOption(const Setting& option);
 

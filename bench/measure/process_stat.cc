@@ -80,23 +80,23 @@ uint64_t AllocatedBytes(const std::string& directory) {
   return bytes;
 }
 
-std::string FileSystemOf(const std::string& path) {
+Mount MountOf(const std::string& path) {
   std::error_code error;
   const std::string inside =
       std::filesystem::canonical(path, error).string() + "/";
   std::ifstream mounts("/proc/self/mounts");
-  std::string found = "unknown";
+  Mount found;
   size_t longest = 0;
   for (std::string line; !error && std::getline(mounts, line);) {
-    std::string device, point, type;
-    std::istringstream(line) >> device >> point >> type;
+    std::string device, point, type, options;
+    std::istringstream(line) >> device >> point >> type >> options;
     for (size_t at = 0; (at = point.find("\\040", at)) != std::string::npos;) {
       point.replace(at, 4, " ");
     }
     if (point != "/") point += "/";
     if (!inside.starts_with(point) || point.size() < longest) continue;
     longest = point.size();
-    found = type;
+    found = {type, options};
   }
   return found;
 }

@@ -21,8 +21,12 @@ uint64_t DirectoryBytes(const std::string& directory);
 // The same, but the space that the files occupy on the disk.
 uint64_t AllocatedBytes(const std::string& directory);
 
-// "ext4", or "unknown".
-std::string FileSystemOf(const std::string& path);
+struct Mount {
+  std::string type = "unknown";  // "ext4"
+  std::string options = {};      // "rw,noatime"
+};
+// The mount that contains `path`.
+Mount MountOf(const std::string& path);
 
 // "AMD EPYC ..., 2 cores, Linux 6.1.0, load 0.5"
 std::string DescribeMachine();

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/status.h"
 #include "bench/measure/recorder.h"
 
 namespace strata::bench {
@@ -92,8 +93,10 @@ struct Report {
   std::vector<Measurement> measurements = {};
   // Sentences that answer the command's question.
   std::vector<std::string> conclusions = {};
-  // The measurements are only those that were complete at an interrupt.
+  // The measurements are only those that were complete at an interrupt or an
+  // error.
   bool interrupted = false;
+  Status error = {};  // what ended it; the files have it as a conclusion
 };
 
 }  // namespace strata::bench

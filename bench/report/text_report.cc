@@ -144,29 +144,37 @@ std::string TextReport(const Report& report) {
 }
 
 std::string TextComparison(const std::vector<Comparison>& rows) {
-  constexpr const char* kVerdicts[] = {"needs 2 rounds", "within noise",
-                                       "better", "worse", "changed"};
+  constexpr const char* kVerdicts[] = {
+      "needs 2 rounds", "within noise", "better", "worse", "changed", "none"};
+  std::string obstacles;
   std::vector<TextRow> table = {{"workload", "target", "metric", "A", "B",
                                  "change", "95% interval", "p", "verdict"}};
   for (const Comparison& row : rows) {
     const auto& [before, after, uncertainty, p] = row.ratio;
+    const std::string obstacle = Paragraph(
+        "", row.workload + ": no verdict, because " + row.obstacle + ".");
+    if (!row.obstacle.empty() && obstacles.find(obstacle) == std::string::npos)
+      obstacles += obstacle;
     // It would be significant if it were the only row.
     const bool unclear =
         row.verdict == Verdict::kNoise && uncertainty.has_value() &&
         std::max(after / before, before / after) > *uncertainty;
     table.push_back(
         {row.workload, row.target, row.metric, FormatNumber(before),
-         FormatNumber(after), before == 0 ? "-" : ChangeText(after / before),
+         FormatNumber(after),
+         before == 0 || !row.obstacle.empty() ? "-"
+                                              : ChangeText(after / before),
          uncertainty.has_value()
              ? ChangeText(after / before / *uncertainty) + " to " +
                    ChangeText(after / before * *uncertainty)
              : "-",
-         row.verdict == Verdict::kTooFewRounds ? "-"
-         : p < 0.001                           ? "<0.001"
-                                               : FormatNumber(p),
+         !row.tested() ? "-"
+         : p < 0.001   ? "<0.001"
+                       : FormatNumber(p),
          unclear ? "unclear" : kVerdicts[static_cast<int>(row.verdict)]});
   }
-  return Aligned(table, "lllrrrrrl") + "\n" +
+  return Aligned(table, "lllrrrrrl") + "\n" + obstacles +
+         (obstacles.empty() ? "" : "\n") +
          Paragraph("",
                    "Geometric means of the rounds. p is from Welch's t-test on "
                    "their logarithms. "

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "bench/measure/format.h"
 #include "bench/measure/statistics.h"
+#include "bench/report/loads.h"
 #include "bench/report/summary.h"
 #include "cmd/text/strings.h"
 
@@ -85,6 +86,7 @@ Comparison CompareMetric(const MetricSummary& before,
 void CompareWorkload(const WorkloadSummary& before,
                      const WorkloadSummary& after,
                      const std::vector<std::string>& selection,
+                     const std::string& load_difference,
                      std::vector<Comparison>* rows) {
   const bool single = before.targets.size() == 1 && after.targets.size() == 1;
   for (const TargetSummary& a : before.targets) {
@@ -98,6 +100,11 @@ void CompareWorkload(const WorkloadSummary& before,
       Comparison& row = rows->emplace_back(CompareMetric(metric, *other));
       row.workload = before.name;
       row.target = a.name == b->name ? a.name : a.name + " to " + b->name;
+      if (!load_difference.empty())
+        row.obstacle = "the load differs: " + load_difference;
+      if (row.obstacle.empty()) continue;
+      row.ratio = {row.ratio.first, row.ratio.second};
+      row.verdict = Verdict::kNotComparable;
     }
   }
 }
@@ -151,23 +158,26 @@ StatusOr<std::vector<Comparison>> CompareReports(
   for (const WorkloadSummary& workload : Summarize(before)) {
     const auto other =
         std::ranges::find(later, workload.name, &WorkloadSummary::name);
-    if (other != later.end()) CompareWorkload(workload, *other, metrics, &rows);
+    if (other == later.end()) continue;
+    CompareWorkload(workload, *other, metrics,
+                    LoadDifference(before, after, workload.name), &rows);
   }
   if (rows.empty()) {
     return InvalidArgumentError(
         "the reports have no workload, target and metric in common; compare "
         "two runs of the same workloads, and check --metric");
   }
-  std::vector<double> p_values(rows.size());
-  std::ranges::transform(rows, p_values.begin(),
-                         [](const Comparison& row) { return row.ratio.p; });
+  std::vector<Comparison*> tested;
+  std::vector<double> p_values;
+  for (Comparison& row : rows) {
+    if (!row.tested()) continue;
+    tested.push_back(&row);
+    p_values.push_back(row.ratio.p);
+  }
   p_values = HolmCorrected(p_values);
-  for (size_t i = 0; i < rows.size(); ++i) {
-    rows[i].ratio.p = p_values[i];
-    if (rows[i].verdict != Verdict::kTooFewRounds &&
-        rows[i].ratio.p >= kSignificance) {
-      rows[i].verdict = Verdict::kNoise;
-    }
+  for (size_t i = 0; i < tested.size(); ++i) {
+    tested[i]->ratio.p = p_values[i];
+    if (p_values[i] >= kSignificance) tested[i]->verdict = Verdict::kNoise;
   }
   return rows;
 }

@@ -15,7 +15,14 @@ namespace strata::bench {
 // is each workload's first.
 void AddWinners(const std::string& metric, Report* report);
 
-enum class Verdict { kTooFewRounds, kNoise, kBetter, kWorse, kChanged };
+enum class Verdict {
+  kTooFewRounds,
+  kNoise,
+  kBetter,
+  kWorse,
+  kChanged,
+  kNotComparable
+};
 
 // One metric in two reports.
 struct Comparison {
@@ -24,12 +31,19 @@ struct Comparison {
   std::string metric = {};  // with its unit
   Ratio ratio = {};         // its p is corrected for the number of comparisons
   Verdict verdict = Verdict::kTooFewRounds;
+  std::string obstacle = {};  // for kNotComparable: why
+
+  bool tested() const {
+    return verdict != Verdict::kTooFewRounds &&
+           verdict != Verdict::kNotComparable;
+  }
 };
 
 // Compares the targets of the same name in the workloads of the same name. If
 // each report has one target, their names may differ. Without `metrics` it uses
 // throughput, p99 and CPU time, or all metrics of a workload that has none of
-// those; "all" selects all. Fails if nothing can be compared.
+// those; "all" selects all. Fails if they have nothing in common. A workload
+// whose load differs gets no verdict.
 StatusOr<std::vector<Comparison>> CompareReports(
     const Report& before, const Report& after,
     const std::vector<std::string>& metrics);

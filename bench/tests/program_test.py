@@ -121,7 +121,10 @@ class ProgramTest(unittest.TestCase):
             if line.startswith("stratabench "):
                 command = line.split()[1]
                 # A busy machine may miss a rate, or a criterion for disks.
-                said[command] = self.bench(f"{line.split(maxsplit=1)[1]} {smaller[command]}", (0, 2))
+                small = smaller[command]
+                if " embedded " in line or "--duration" in line:
+                    small = small.replace("--operations 40", "" if " embedded " in line else "--duration 20ms")
+                said[command] = self.bench(f"{line.split(maxsplit=1)[1]} {small}", (0, 2))
         self.assertRegex(said["disk"], "(Yes: this disk is|No: this disk is not) good enough")
         self.assertIn("needs 2 rounds", said["compare"])
         self.assertIn("by page-size: ", said["sweep"])
@@ -141,6 +144,40 @@ class ProgramTest(unittest.TestCase):
         (self.folder / "more.json").write_text(json.dumps(report))
         self.assertIn("Not compared: B has no put on lmdb.", self.bench("compare more.json b.json"))
 
+    def test_compare_gives_no_verdict_on_different_loads(self) -> None:
+        line = "run put --engine lmdb --keys 20 --duration 10ms --warm-up 0 --rounds 2"
+        self.bench(f"{line} --json a.json")
+        for flags, difference in (("--keys 30", "30 keys"), ("--rate 1k", "1,000 ops/s"), ("--sync", "syncs each"),
+                                  ("--duration 20ms", "20ms"), ("--concurrency 2", "2 in flight")):
+            self.bench(f"{line} {flags} --json b.json", (0, 2))
+            said = " ".join(self.bench("compare a.json b.json --fail-if-worse", (1,)).split())
+            self.assertRegex(said, f'put: no verdict, because the load differs: .* B has "[^"]*{difference}')
+            self.assertRegex(said, r"throughput, ops/s \S+ \S+ - - - none")
+        self.bench(f"{line} --seed 2 --rounds 3 --json b.json")
+        self.assertNotIn("no verdict", self.bench("compare a.json b.json"))
+
+    def test_a_flag_without_effect_is_refused(self) -> None:
+        for line in ("put --client=grpc", "put --connections=4", "put --members=3", "put --nodes=5", "get --rows=get",
+                     "get --batch=2", "fillseq --duration=1s", "put --operations=5 --warm-up=1s", "embedded --sync",
+                     "embedded --distribution=hot", "large --server=none --compressibility=0%",
+                     "large --server=none --batch=10", "large --server=none --keys=5 --size=1MB",
+                     "kubernetes --server=none --max-steps=2", "kubernetes --server=none --engine=lmdb",
+                     "put --server=none --sync", "put --server=none --user=a:b"):
+            self.assertIn(f"{line.split()[-1].split('=')[0]} has no effect", self.bench(f"run {line}", (1,)))
+        said = self.bench(f"run put --engine strata-mem,strata --set page-size=16KiB {SMALL}")
+        self.assertEqual(said.count("page-size"), 1)
+
+    def test_disk_recognizes_memory_behind_an_overlay(self) -> None:
+        private = ["unshare", "--map-root-user", "--mount", "sh", "-ec"]
+        mount = ("mkdir -p memory lower root; mount -t tmpfs none memory; mkdir memory/upper memory/work; "
+                 "mount -t overlay -o lowerdir=lower,upperdir=memory/upper,workdir=memory/work none root")
+        if subprocess.run([*private, mount], cwd=self.folder, check=False).returncode:
+            self.skipTest("this user cannot mount an overlay")
+        done = subprocess.run([*private, f'{mount}; "$0" disk root --duration 30ms --rounds 1', PROGRAM],
+                              cwd=self.folder, capture_output=True, text=True, check=False)
+        self.assertIn("FAIL  persistent file system: overlay in memory", done.stdout)
+        self.assertEqual(done.returncode, 2)
+
     def test_mistakes_are_named(self):
         for line, message in (("run", "name a workload"),
                               ("run ycsb-g", "did you mean"),
@@ -155,10 +192,9 @@ class ProgramTest(unittest.TestCase):
                               ("run get --html missing/a.html", "cannot write --html"),
                               ("run get --duration 0", "--duration must be"),
                               ("run get --set pagesize=1", "choose from"),
-                              ("run get --set page-size=8KiB --engine lmdb", "only to --engine strata"),
-                              ("run embedded --keys 50 --sync", "does not take --sync"),
+                              ("run get --set page-size=8KiB --engine lmdb", "--set page-size has no effect"),
+                              ("run put --set page-size=16KiB --engine strata-mem", "--set page-size has no effect"),
                               ("run embedded --rows gett", 'unknown row "gett"'),
-                              ("run get --rows get", "only the workload embedded"),
                               ("run put --keys 1G --value-size 16MiB --concurrency 4096", "exceeds 4"),
                               ("sweep --vary page-size=4KiB", "two values"),
                               ("compare stratabench-mine stratabench-mine",

@@ -71,6 +71,12 @@ struct WorkloadSpec {
   double share(Operation operation) const {
     return shares[static_cast<size_t>(operation)];
   }
+  bool timed() const { return operations == 0 && !one_pass; }
+  // Whether it has an operation that `batch` applies to.
+  bool has_batches() const {
+    return share(Operation::kUpdate) > 0 || share(Operation::kInsert) > 0 ||
+           share(Operation::kDelete) > 0;
+  }
   // The number of different keys that a round can write.
   uint64_t capacity() const {
     return keys + (share(Operation::kInsert) > 0 ? kMaxInserts : 0);

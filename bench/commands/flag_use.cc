@@ -1,0 +1,28 @@
+#include "bench/commands/flag_use.h"
+
+#include "base/text.h"
+
+namespace strata::bench {
+
+void FlagUse::Use(std::initializer_list<std::string> names) {
+  used_.insert(names);
+}
+
+void FlagUse::UseGroup(const std::string& group) {
+  for (const line::Flag& flag : flags_->all()) {
+    if (flag.group == group) used_.insert(flag.name);
+  }
+}
+
+Status FlagUse::RefuseUnused() const {
+  for (const line::Flag& flag : flags_->all()) {
+    if (!flag.given || used_.contains(flag.name)) continue;
+    return InvalidArgumentError(
+        "--" + flag.name +
+        " has no effect on these workloads and targets; remove it, or see " +
+        Quoted(flag.group) + " in --help");
+  }
+  return Status::Ok();
+}
+
+}  // namespace strata::bench

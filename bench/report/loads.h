@@ -1,0 +1,21 @@
+#ifndef STRATA_BENCH_REPORT_LOADS_H_
+#define STRATA_BENCH_REPORT_LOADS_H_
+
+#include <string>
+
+#include "bench/measure/result.h"
+
+namespace strata::bench {
+
+// What differs between the loads that two reports put on `workload`, such as
+// `A has "100 keys", and B has "200 keys"`. Empty if they are the same.
+//
+// The load is what the targets are asked to do: the operations, data, pace,
+// time and durability. The targets, their options, the seed and the number of
+// rounds are not part of it.
+std::string LoadDifference(const Report& a, const Report& b,
+                           const std::string& workload);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_REPORT_LOADS_H_
