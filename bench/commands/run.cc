@@ -153,9 +153,8 @@ class RunCommand {
       ASSIGN_OR_RETURN(others, extension_.targets(context, flags_.options));
     }
     ASSIGN_OR_RETURN(const auto engines, Engines(!others.empty()));
-    ASSIGN_OR_RETURN(
-        const auto workloads,
-        flags_.Workloads(context.arguments, engines.empty() ? 64 : 1));
+    ASSIGN_OR_RETURN(const auto workloads,
+                     flags_.Workloads(context, engines.empty() ? 64 : 1));
     RETURN_IF_ERROR(flags_.Use(workloads, engines, context.flags));
     const auto suite = std::ranges::find_if(workloads, IsSuite);
     const bool runs_suite = suite != workloads.end();

@@ -118,7 +118,7 @@ class SweepCommand {
 
   StatusOr<Report> Measure(const Context& context) const {
     ASSIGN_OR_RETURN(const auto workloads,
-                     flags_.Workloads(context.arguments, /*concurrency=*/1));
+                     flags_.Workloads(context, /*concurrency=*/1));
     RETURN_IF_ERROR(flags_.Use(workloads, {"strata"}, context.flags));
     context.flags->Use({"vary", "metric"});
     ASSIGN_OR_RETURN(const auto scratch,

@@ -15,6 +15,7 @@
 #include "bench/engines/strata_store.h"
 #include "bench/measure/format.h"
 #include "bench/measure/process_stat.h"
+#include "bench/report/text_report.h"
 #include "bench/workloads/workload_file.h"
 #include "cmd/text/byte_size.h"
 #include "cmd/text/strings.h"
@@ -159,7 +160,13 @@ Status WorkloadFlags::Validate() const {
 }
 
 Status WorkloadFlags::Override(WorkloadSpec* spec) const {
-  if (flags_->Given("duration")) spec->operations = 0;  // overrides a file
+  // Flags override a file.
+  if (flags_->Given("duration")) {
+    spec->operations = 0;
+    spec->time_limit = {};
+  }
+  if (flags_->Given("rate")) spec->rate = 0;
+  if (options.value_bytes != 0) spec->varying_fields = 0;
   for (const auto& [given, field] :
        {std::pair{options.keys, &spec->keys},
         {options.key_bytes, &spec->key_bytes},
@@ -175,9 +182,9 @@ Status WorkloadFlags::Override(WorkloadSpec* spec) const {
 }
 
 StatusOr<std::vector<WorkloadSpec>> WorkloadFlags::Workloads(
-    const std::vector<std::string>& names, uint64_t concurrency) const {
+    const Context& context, uint64_t concurrency) const {
   std::vector<WorkloadSpec> all;
-  for (const std::string& name : names) {
+  for (const std::string& name : context.arguments) {
     ASSIGN_OR_RETURN(std::vector<WorkloadSpec> found, FindWorkloads(name));
     for (WorkloadSpec& spec : found) {
       if (spec.concurrency == 0) spec.concurrency = concurrency;
@@ -187,6 +194,8 @@ StatusOr<std::vector<WorkloadSpec>> WorkloadFlags::Workloads(
                                     Quoted(spec.name) +
                                     "; remove or rename one");
       }
+      for (const std::string& warning : spec.warnings)
+        *context.err << ForTerminal(warning) << "\n";
       all.push_back(std::move(spec));
     }
   }

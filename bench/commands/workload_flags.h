@@ -25,10 +25,10 @@ class WorkloadFlags {
   // Checks the values and the output files.
   Status Validate() const;
 
-  // Looks up workloads, groups of them and files, and applies the flags.
-  // `concurrency` is the default.
-  StatusOr<std::vector<WorkloadSpec>> Workloads(
-      const std::vector<std::string>& names, uint64_t concurrency) const;
+  // Looks up the arguments, which are workloads, groups of them and files,
+  // applies the flags, and prints any warnings. `concurrency` is the default.
+  StatusOr<std::vector<WorkloadSpec>> Workloads(const Context& context,
+                                                uint64_t concurrency) const;
 
   // Marks the flags that have an effect on any of these workloads and embedded
   // engines. Fails if no engine has an option of --set.

@@ -26,6 +26,8 @@ WorkloadSpec UnmeasuredPhase(const WorkloadSpec& spec, Operation operation,
 Status Preload(const Round& round, const WorkloadSpec& spec, uint64_t seed) {
   WorkloadSpec load = UnmeasuredPhase(spec, Operation::kUpdate, *round.target);
   load.one_pass = true;
+  if (spec.insert_order != InsertOrder::kAppended)
+    load.distribution = Distribution::kSequential;
   // Within etcd's default limits for a transaction.
   load.batch = std::clamp<uint64_t>((512 << 10) / spec.value_bytes, 1, 100);
   return RunPhase(round, load, {.seed = seed}, "loading").status();
@@ -134,10 +136,10 @@ StatusOr<Measurement> MeasureRound(const Round& round, const WorkloadSpec& spec,
     return FailedPreconditionError(
         "no operation completed after the warm-up; use a longer --duration");
   }
-  AddResourceMetrics(
-      run, settled,
-      round.ledger->live_keys() * (spec.key_bytes + spec.value_bytes),
-      &measurement);
+  AddResourceMetrics(run, settled,
+                     round.ledger->live_keys() *
+                         (spec.key_bytes + round.dataset->mean_value_bytes()),
+                     &measurement);
   if (options.rate > 0) AddRateResults(options.rate, run, &measurement);
   return measurement;
 }
@@ -163,7 +165,7 @@ std::vector<std::string> MetricNames(const WorkloadSpec& spec,
     names.push_back(name + " p99");
   };
   for (const Series& series : sample.series) add_series(series.name);
-  if (options.rate > 0) add_series("service time");
+  if (options.rate > 0 || spec.rate > 0) add_series("service time");
   return names;
 }
 
@@ -174,8 +176,10 @@ StatusOr<Measurement> RunRound(const TargetSpec& target,
   const Dataset dataset(spec, options.seed);
   ASSIGN_OR_RETURN(const auto ledger, Ledger::Create(spec.capacity()));
   ASSIGN_OR_RETURN(const std::unique_ptr<Target> opened, target.open());
+  DriveOptions paced = options;
+  if (spec.rate > 0) paced.rate = spec.rate;
   StatusOr<Measurement> measurement = MeasureRound(
-      {opened.get(), &dataset, ledger.get(), monitor}, spec, options);
+      {opened.get(), &dataset, ledger.get(), monitor}, spec, paced);
   const Status closed = opened->Close();
   if (!measurement.ok() && !closed.ok()) {
     return closed.WithContext(measurement.status().message());
@@ -183,6 +187,7 @@ StatusOr<Measurement> RunRound(const TargetSpec& target,
   if (!measurement.ok()) return measurement;
   RETURN_IF_ERROR(closed);
   measurement->target = target.name;
+  measurement->notes = spec.warnings;
   return measurement;
 }
 

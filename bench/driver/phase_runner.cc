@@ -92,6 +92,9 @@ class PhaseRunner {
   void Schedule() {
     phase_.start = phase_.measure_from = sampled_ = Clock::now();
     phase_.end = phase_.give_up = Clock::time_point::max();
+    if (spec_.time_limit > Duration::zero()) {
+      phase_.end = phase_.give_up = phase_.start + spec_.time_limit;
+    }
     if (!spec_.timed()) return;
     warming_up_ = options_.warm_up > Duration::zero();
     phase_.measure_from += options_.warm_up;
@@ -120,9 +123,9 @@ class PhaseRunner {
     const double elapsed = Seconds(now - phase_.start);
     const uint64_t all =
         spec_.operations > 0 ? spec_.operations : spec_.keys / spec_.batch + 1;
-    const double part = spec_.timed()
-                            ? elapsed / Seconds(phase_.end - phase_.start)
-                            : done / static_cast<double>(all);
+    const bool counted = spec_.operations > 0 || spec_.one_pass;
+    const double part = std::max(elapsed / Seconds(phase_.end - phase_.start),
+                                 counted ? done / static_cast<double>(all) : 0);
     round_.monitor->Show(
         (warming_up_ ? "warming up" : activity_) + ", " +
         std::to_string(std::min(100, static_cast<int>(part * 100))) + "%, " +

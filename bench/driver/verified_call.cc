@@ -1,5 +1,6 @@
 #include "bench/driver/verified_call.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "base/text.h"
@@ -19,14 +20,14 @@ void VerifiedCall::PrepareGet(uint32_t number) {
   key = key_;
   limit = 1;
   number_ = number;
-  end_ = int64_t{number} + 1;
+  missing_ = false;
   began_ = ledger_->Now();
 }
 
 void VerifiedCall::PrepareMissingGet(uint32_t number) {
   PrepareGet(number);
   key = key_ += '.';
-  end_ = number;
+  missing_ = true;
 }
 
 void VerifiedCall::PrepareScan(uint32_t number, uint64_t length,
@@ -35,7 +36,7 @@ void VerifiedCall::PrepareScan(uint32_t number, uint64_t length,
   kind = Kind::kScan;
   limit = length;
   reverse = descending;
-  end_ = descending ? -1 : static_cast<int64_t>(end);
+  records_ = end;
 }
 
 void VerifiedCall::PrepareWrite(const std::vector<uint32_t>& numbers,
@@ -82,27 +83,42 @@ Status VerifiedCall::Finish() {
 }
 
 Status VerifiedCall::CheckRows() const {
+  // A scan may return keys that were inserted after it began.
+  uint64_t highest = std::max<uint64_t>(number_ + 1, records_);
+  for (const FoundRow& row : rows_)
+    highest = std::max<uint64_t>(highest, row.number + 1);
+  const uint64_t layers = dataset_->LayersBelow(highest);
+  const auto position_of = [&](uint32_t number) {
+    return static_cast<int64_t>(dataset_->PositionOf(number, layers));
+  };
   const int64_t step = reverse ? -1 : 1;
-  int64_t next = number_;
-  const auto skip_to = [&](int64_t number) {
-    for (; (number - next) * step > 0; next += step) {
-      if (!ledger_->Allows(static_cast<uint32_t>(next), std::nullopt, began_)) {
-        return Wrong(next, "is missing, although its put was acknowledged");
+  int64_t next = position_of(number_);
+  const auto skip_to = [&](int64_t position) {
+    for (; (position - next) * step > 0; next += step) {
+      const auto number = static_cast<uint32_t>(
+          dataset_->NumberAt(static_cast<uint64_t>(next), layers));
+      if (!ledger_->Allows(number, std::nullopt, began_)) {
+        return Wrong(number, "is missing, although its put was acknowledged");
       }
     }
     return Status::Ok();
   };
   for (const FoundRow& row : rows_) {
-    RETURN_IF_ERROR(skip_to(row.number));
-    if (row.number != next) return Wrong(row.number, "is out of order");
+    const int64_t position = position_of(row.number);
+    RETURN_IF_ERROR(skip_to(position));
+    if (position != next) return Wrong(row.number, "is out of order");
     if (!ledger_->Allows(row.number, row.version, began_)) {
-      return Wrong(next,
+      return Wrong(row.number,
                    "has a stale value: a later write was acknowledged before "
                    "the read began");
     }
     next += step;
   }
-  return rows_.size() < limit ? skip_to(end_) : Status::Ok();
+  if (rows_.size() == limit || missing_) return Status::Ok();
+  if (kind == Kind::kGet) return skip_to(next + 1);
+  return skip_to(
+      reverse ? -1
+              : static_cast<int64_t>(dataset_->EndPosition(records_, layers)));
 }
 
 Status VerifiedCall::Wrong(int64_t number, std::string_view what) const {

@@ -23,7 +23,7 @@ class VerifiedCall : public Call {
   void PrepareGet(uint32_t number);
   // A get of a key that is never written.
   void PrepareMissingGet(uint32_t number);
-  // No key from `end` on has been written yet.
+  // No record from `end` on has been written yet.
   void PrepareScan(uint32_t number, uint64_t length, bool descending,
                    uint64_t end);
   void PrepareWrite(const std::vector<uint32_t>& numbers, bool erase);
@@ -56,7 +56,8 @@ class VerifiedCall : public Call {
 
   std::string key_;
   uint32_t number_ = 0;
-  int64_t end_ = 0;  // the first key number past the range, in its direction
+  uint64_t records_ = 0;  // a scan's `end`
+  bool missing_ = false;  // the key of a get is never written
   uint32_t began_ = 0;
   std::vector<FoundRow> rows_;
   Status wrong_;

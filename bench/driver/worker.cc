@@ -45,7 +45,9 @@ Worker::Worker(const WorkloadSpec* spec, const Options& options, Phase* phase)
       options_(options),
       phase_(phase),
       random_(Random(phase->seed).Next() + options.index),
-      chooser_(spec->distribution, spec->keys, phase->seed) {
+      chooser_(spec, phase->seed),
+      scan_lengths_(spec->scan_lengths, spec->min_scan_length,
+                    spec->scan_length) {
   for (uint64_t i = 0; i < options.depth; ++i) {
     idle_.push_back(slots_.emplace_back(std::make_unique<Slot>(this)).get());
   }
@@ -111,7 +113,7 @@ uint64_t Worker::TakePositions(uint64_t count) {
 }
 
 uint32_t Worker::ChooseKey(uint64_t position) {
-  return static_cast<uint32_t>(
+  return phase_->dataset->NumberOfRecord(
       chooser_.Next(position, phase_->inserts_done, &random_));
 }
 
@@ -131,7 +133,7 @@ bool Worker::Prepare(Slot* slot) {
     case Operation::kScan: {
       const uint64_t length = spec_.fixed_scan_length
                                   ? spec_.scan_length
-                                  : random_.Between(1, spec_.scan_length);
+                                  : scan_lengths_.Next(&random_);
       const uint64_t position = TakePositions(length) % spec_.keys;
       slot->PrepareScan(
           ChooseKey(spec_.reverse ? spec_.keys - 1 - position : position),
@@ -161,7 +163,8 @@ bool Worker::PrepareWrite(Slot* slot) {
   }
   numbers_.clear();
   for (uint64_t i = first; i < first + count; ++i) {
-    auto number = insert ? static_cast<uint32_t>(spec_.keys + i) : ChooseKey(i);
+    uint32_t number =
+        insert ? phase_->dataset->NumberOfRecord(spec_.keys + i) : ChooseKey(i);
     // A batch must not have a key twice.
     while (!insert && !chooser_.ordered() &&
            std::ranges::find(numbers_, number) != numbers_.end()) {

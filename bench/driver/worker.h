@@ -93,6 +93,7 @@ class Worker {
   Phase* const phase_;
   Random random_;
   KeyChooser chooser_;
+  LengthChooser scan_lengths_;
   std::vector<std::unique_ptr<Slot>> slots_;
   std::vector<Slot*> idle_;
   std::vector<Slot*> modifying_;   // their read is done, their write is not

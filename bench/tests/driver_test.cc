@@ -146,6 +146,7 @@ WorkloadSpec Small(const std::string& name) {
   const std::vector<WorkloadSpec> all = BuiltInWorkloads();
   WorkloadSpec spec = *std::ranges::find(all, name, &WorkloadSpec::name);
   spec.keys = 200;
+  spec.key_bytes = 16;
   spec.value_bytes = 100;
   spec.scan_length = std::min<uint64_t>(spec.scan_length, 10);
   spec.concurrency = 16;
@@ -177,6 +178,30 @@ TEST(Driver, AcceptsAnyOrderOfConcurrentCalls) {
   for (const Series& series : result->series) {
     EXPECT_NEAR(series.recorder.operations(), 10'000 / 7.0, 150) << series.name;
   }
+}
+
+TEST(Driver, VerifiesScansInEveryInsertOrder) {
+  using enum InsertOrder;
+  for (const InsertOrder order : {kAppended, kOrdered, kHashed}) {
+    WorkloadSpec spec = Small("ycsb-e");
+    spec.insert_order = order;
+    spec.keys = 7;
+    spec.scan_length = 100;
+    spec.share(Operation::kScan) = spec.share(Operation::kInsert) = 0.5;
+    MapStore sound, faulty{.fault = Fault::kLosesInsert};
+    EXPECT_EQ(RunOn(&sound, spec).status(), Status::Ok());
+    EXPECT_THAT(RunOn(&faulty, spec).status().message(), HasSubstr("missing"));
+  }
+}
+
+TEST(Driver, ObeysAWorkloadsRateAndTimeLimit) {
+  WorkloadSpec spec = Small("readrandom");
+  spec.rate = 10;
+  spec.time_limit = milliseconds(1000);
+  MapStore store;
+  const auto result = RunOn(&store, spec);
+  ASSERT_TRUE(result.ok()) << result.status();
+  EXPECT_LE(result->all.operations(), 10U);
 }
 
 TEST(Driver, FailsOnWrongResults) {

@@ -53,6 +53,18 @@ class ProgramTest(unittest.TestCase):
             for metric in ("throughput", "p50", "p99.9", "CPU time", "memory", "space amp", "delete p99"):
                 self.assertGreater(metrics[metric], 0, (name, metric))
 
+    def test_a_file_of_ycsb_runs_with_its_defaults(self) -> None:
+        (self.folder / "scans").write_text("! mine\nrecordcount 2000\noperationcount: 200\nreadproportion=0\n"
+                                           "updateproportion=0\nscanproportion=1\ntable=usertable\n")
+        metrics, = self.summary("run scans --rounds 1").values()
+        self.assertGreater(metrics["keys"] / metrics["throughput"], 250)
+        self.assertIn("are ignored: table.", json.loads((self.folder / "out.json").read_text())["conclusions"][0])
+
+    def test_compare_gives_no_verdict_against_the_earlier_zipfian(self) -> None:
+        self.bench(f"run get --distribution zipfian {SMALL} --rounds 2 --json new.json")
+        (self.folder / "old.json").write_text((self.folder / "new.json").read_text().replace("scrambled ", ""))
+        self.assertIn("no verdict", self.bench("compare old.json new.json"))
+
     def test_db_bench_has_its_workloads(self):
         self.assertEqual(len(self.summary("run db_bench --engine lmdb --keys 120 --operations 40 --rounds 1")), 15)
 

@@ -24,41 +24,68 @@ class Permutation {
   std::array<uint64_t, 4> keys_ = {};
 };
 
-// Draws ranks from 0, with probabilities proportional to 1 / (rank + 1)^0.99,
-// as YCSB does. It is exact and takes constant time: rejection-inversion, by
-// Hörmann and Derflinger (1996). Used by one thread.
+// The sum of 1 / k^0.99 for k from 1 to `count`, in constant time.
+double Zeta(uint64_t count);
+
+// Draws ranks from 0, with probabilities of about 1 / (rank + 1)^0.99, by the
+// method that YCSB uses: Gray et al., "Quickly Generating Billion-Record
+// Synthetic Databases" (1994). Only the first two ranks have exactly that
+// probability. Used by one thread.
 class Zipfian {
  public:
-  static constexpr double kExponent = 0.99;
+  // `count` is the number of ranks at first.
+  explicit Zipfian(uint64_t count) : first_count_(count) {}
 
-  // Returns a rank below `count`, which may differ from call to call.
+  // Returns a rank below `count`, which may grow from call to call.
   uint64_t Next(uint64_t count, Random* random);
 
  private:
+  const uint64_t first_count_;
   uint64_t count_ = 0;
-  double low_ = 0;  // the range of the integral, for count_
-  double high_ = 0;
+  double zeta_ = 0;  // for count_
+  double eta_ = 0;
 };
 
-// Chooses key numbers. All choosers with one `seed` agree on the popular keys
-// and on the shuffled order. Used by one thread.
+// Draws lengths from `low` to `high`. Used by one thread.
+class LengthChooser {
+ public:
+  // REQUIRES: low <= high
+  LengthChooser(LengthDistribution distribution, uint64_t low, uint64_t high)
+      : distribution_(distribution),
+        low_(low),
+        high_(high),
+        zipfian_(high - low + 1) {}
+
+  uint64_t Next(Random* random);
+
+ private:
+  const LengthDistribution distribution_;
+  const uint64_t low_;
+  const uint64_t high_;
+  Zipfian zipfian_;
+};
+
+// Chooses records. All choosers with one `seed` agree on the shuffled order.
+// Used by one thread.
 class KeyChooser {
  public:
-  // `keys` is the number of keys before any insert.
-  KeyChooser(Distribution distribution, uint64_t keys, uint64_t seed)
-      : distribution_(distribution), keys_(keys), permutation_(keys, seed) {}
+  // `spec` must outlive the chooser.
+  KeyChooser(const WorkloadSpec* spec, uint64_t seed);
 
   // Whether Next uses `position` instead of `random`.
   bool ordered() const {
-    return distribution_ == Distribution::kSequential ||
-           distribution_ == Distribution::kShuffled;
+    return spec_.distribution == Distribution::kSequential ||
+           spec_.distribution == Distribution::kShuffled;
   }
-  // Only kUniform and kLatest choose among the `inserted` keys too.
+  // `inserted` is the number of records that were added to spec->keys.
   uint64_t Next(uint64_t position, uint64_t inserted, Random* random);
 
  private:
-  const Distribution distribution_;
-  const uint64_t keys_;
+  uint64_t NextScrambled(uint64_t all, Random* random);
+  uint64_t NextOfHotspot(Random* random) const;
+  uint64_t NextAge(uint64_t all, Random* random) const;
+
+  const WorkloadSpec& spec_;
   const Permutation permutation_;
   Zipfian zipfian_;
 };

@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/text.h"
 #include "bench/measure/format.h"
 
 namespace strata::bench {
@@ -44,7 +45,13 @@ std::vector<WorkloadSpec> YcsbWorkloads() {
           {{kScan, 0.95}, {kInsert, 0.05}}),
       Mix("ycsb-f", "50% reads, 50% read-modify-writes", kZipfian,
           {{kRead, 0.5}, {kReadModifyWrite, 0.5}})};
-  for (WorkloadSpec& spec : all) spec.value_bytes = 1000;  // ten fields of 100
+  const WorkloadSpec defaults = YcsbDefaults();
+  for (WorkloadSpec& spec : all) {
+    spec.insert_order = defaults.insert_order;
+    spec.key_bytes = defaults.key_bytes;
+    spec.value_bytes = defaults.value_bytes;
+    spec.compressibility = defaults.compressibility;
+  }
   return all;
 }
 
@@ -93,7 +100,64 @@ void AddDbBenchWorkloads(std::vector<WorkloadSpec>* all) {
       true;
 }
 
+// `compare` tells loads apart by these texts. Earlier versions called other
+// distributions "zipfian" and "latest", so those names must not return.
+std::string DescribeDistribution(const WorkloadSpec& spec) {
+  const auto skew = [](double operations, const char* which, double keys) {
+    return FormatNumber(100 * operations) + "% on the " + which +
+           FormatNumber(100 * keys) + "%";
+  };
+  switch (spec.distribution) {
+    case Distribution::kZipfian:
+      return "scrambled zipfian";
+    case Distribution::kLatest:
+      return "skewed latest";
+    case Distribution::kHotspot:
+      return "hotspot, " +
+             skew(spec.hotspot_operations, "oldest ", spec.hotspot_keys);
+    case Distribution::kExponential:
+      return "exponential, " + skew(spec.exponential_operations, "newest ",
+                                    spec.exponential_keys);
+    default:
+      return std::string(
+          kDistributionNames[static_cast<size_t>(spec.distribution)]);
+  }
+}
+
+const char* ZipfianSuffix(LengthDistribution lengths) {
+  return lengths == LengthDistribution::kZipfian ? " (zipfian)" : "";
+}
+
+std::string DescribeValues(const WorkloadSpec& spec) {
+  if (spec.varying_fields == 0) return FormatBytes(spec.value_bytes);
+  return std::to_string(spec.varying_fields) + " fields of " +
+         std::to_string(spec.min_field_bytes) + " to " +
+         FormatBytes(spec.value_bytes / spec.varying_fields) +
+         ZipfianSuffix(spec.field_lengths);
+}
+
+std::string DescribeScanLength(const WorkloadSpec& spec) {
+  if (spec.scan_length == 1) return "1 key";
+  std::string most = std::to_string(spec.scan_length) + " keys";
+  if (spec.fixed_scan_length) return most;
+  return (spec.min_scan_length == 1 ? "up"
+                                    : std::to_string(spec.min_scan_length)) +
+         " to " + most + ZipfianSuffix(spec.scan_lengths);
+}
+
 }  // namespace
+
+WorkloadSpec YcsbDefaults() {
+  WorkloadSpec spec =
+      Mix("", "", Distribution::kUniform,
+          {{Operation::kRead, 0.95}, {Operation::kUpdate, 0.05}});
+  spec.insert_order = InsertOrder::kHashed;
+  spec.key_bytes = 23;      // "user", and a hash of 19 digits
+  spec.value_bytes = 1000;  // ten fields of 100
+  spec.compressibility = 0;
+  spec.scan_length = 1000;
+  return spec;
+}
 
 Status ValidateWorkload(const WorkloadSpec& spec) {
   constexpr uint64_t kMaxValueBytes = 16 << 20;
@@ -101,15 +165,17 @@ Status ValidateWorkload(const WorkloadSpec& spec) {
   constexpr uint64_t kMaxBytesInFlight = uint64_t{4} << 30;
   RETURN_IF_ERROR(RequireRange("keys", spec.keys, 1, kMaxKeys));
   // A key has room for its number. LMDB's keys have at most 511 bytes.
+  const uint64_t numbers =
+      spec.insert_order == InsertOrder::kHashed ? spec.keys : spec.capacity();
   RETURN_IF_ERROR(RequireRange("key-size", spec.key_bytes,
-                               std::to_string(spec.capacity() - 1).size(),
-                               500));
-  RETURN_IF_ERROR(
-      RequireRange("value-size", spec.value_bytes, 8, kMaxValueBytes));
+                               std::to_string(numbers - 1).size(), 500));
+  RETURN_IF_ERROR(RequireRange("value-size", spec.value_bytes, kMinValueBytes,
+                               kMaxValueBytes));
   RETURN_IF_ERROR(RequireRange(
       "batch", spec.batch, 1,
       std::min<uint64_t>(10'000, kMaxWriteBytes / spec.value_bytes)));
-  RETURN_IF_ERROR(RequireRange("scan-length", spec.scan_length, 1, 1'000'000));
+  RETURN_IF_ERROR(RequireRange("scan-length", spec.scan_length,
+                               spec.min_scan_length, 1'000'000));
   RETURN_IF_ERROR(
       RequireRange("concurrency", spec.concurrency, 1, kMaxConcurrency));
   if (spec.concurrency * spec.batch * spec.value_bytes > kMaxBytesInFlight) {
@@ -137,22 +203,30 @@ std::string DescribeWorkload(const WorkloadSpec& spec) {
     text += fills ? "put" : kOperationNames[i];
   }
   text += "; ";
-  text += kDistributionNames[static_cast<size_t>(spec.distribution)];
+  text += DescribeDistribution(spec);
+  if (spec.insert_order != InsertOrder::kAppended) {
+    text += spec.insert_order == InsertOrder::kHashed ? "; hashed inserts"
+                                                      : "; ordered inserts";
+  }
   text += "; " + FormatNumber(static_cast<double>(spec.keys)) + " keys of " +
-          FormatBytes(spec.key_bytes) + ", values of " +
-          FormatBytes(spec.value_bytes) + ", " +
-          FormatNumber(spec.compressibility * 100) + "% compressible";
+          FormatBytes(spec.key_bytes) + ", values of " + DescribeValues(spec) +
+          ", " + FormatNumber(spec.compressibility * 100) + "% compressible";
   if (!spec.preload) text += "; starts empty";
   if (spec.share(Operation::kScan) > 0) {
     text += std::string(spec.reverse ? "; descending" : ";") + " scans of " +
-            (spec.fixed_scan_length || spec.scan_length == 1 ? "" : "up to ") +
-            std::to_string(spec.scan_length);
-    text += spec.scan_length == 1 ? " key" : " keys";
+            DescribeScanLength(spec);
   }
   if (spec.batch > 1) text += "; batches of " + std::to_string(spec.batch);
   if (spec.sync) text += "; every write is synced";
   if (spec.background_writer) text += "; one more thread writes";
   text += "; " + std::to_string(spec.concurrency) + " in flight";
+  if (spec.rate > 0) {
+    text += "; " + FormatNumber(static_cast<double>(spec.rate)) +
+            " ops/s instead of a closed loop";
+  }
+  if (spec.time_limit > Duration::zero()) {
+    text += "; at most " + DurationText(spec.time_limit) + " of operations";
+  }
   if (spec.operations > 0) {
     text += "; " + FormatNumber(static_cast<double>(spec.operations)) +
             " operations";

@@ -7,12 +7,13 @@
 #include <numeric>
 #include <optional>
 #include <set>
-#include <sstream>
 #include <utility>
 #include <vector>
 
 #include "base/strings.h"
 #include "base/text.h"
+#include "bench/workloads/properties.h"
+#include "bench/workloads/ycsb.h"
 #include "cmd/text/byte_size.h"
 #include "cmd/text/encoding.h"
 #include "cmd/text/strings.h"
@@ -36,26 +37,6 @@ const FieldsOf<uint64_t> kSizeFields = {
 const FieldsOf<bool> kSwitchFields = {{"preload", &WorkloadSpec::preload},
                                       {"sync", &WorkloadSpec::sync}};
 
-// YCSB's properties, and the fields that they set.
-const std::map<std::string, std::string> kYcsbFields = {
-    {"recordcount", "keys"},
-    {"operationcount", "operations"},
-    {"threadcount", "concurrency"},
-    {"readproportion", "read"},
-    {"updateproportion", "update"},
-    {"insertproportion", "insert"},
-    {"scanproportion", "scan"},
-    {"readmodifywriteproportion", "read-modify-write"},
-    {"requestdistribution", "distribution"},
-    {"maxscanlength", "scan-length"}};
-
-// One setting of a file.
-struct FileEntry {
-  std::string field;
-  std::string value;
-  int line = 0;
-};
-
 // A number that is not negative, and the text after it.
 std::optional<std::pair<double, std::string>> SplitNumber(
     std::string_view text) {
@@ -66,16 +47,6 @@ std::optional<std::pair<double, std::string>> SplitNumber(
     return std::nullopt;
   }
   return std::pair(number, Trimmed(std::string_view(parsed.ptr, end)));
-}
-
-// "0.5" or "50%". With `any_scale`, a bare number may be above 1.
-StatusOr<double> ParseFraction(const std::string& text, bool any_scale) {
-  if (const auto split = SplitNumber(text)) {
-    const auto& [number, unit] = *split;
-    if (unit == "%" && number <= 100) return number / 100;
-    if (unit.empty() && number <= (any_scale ? 100 : 1)) return number;
-  }
-  return InvalidArgumentError("expected a fraction such as 0.5 or 50%");
 }
 
 std::vector<std::string> FieldNames() {
@@ -106,33 +77,17 @@ bool IsOperation(const std::string& field) {
   return std::ranges::count(kOperationNames, field) > 0;
 }
 
-// Whether the first setting has the form NAME=VALUE.
-bool IsPropertyFile(const std::string& text) {
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
-    line = Trimmed(line);
-    if (line.empty() || line[0] == '#') continue;
-    return line.find('=') < line.find(':');
-  }
-  return false;
-}
-
-StatusOr<std::vector<FileEntry>> PropertyEntries(const text::YamlFile& file) {
-  std::vector<FileEntry> entries;
-  std::istringstream lines(file.text);
-  int number = 0;
-  for (std::string line; std::getline(lines, line);) {
-    ++number;
-    line = Trimmed(line.substr(0, line.find('#')));
-    if (line.empty()) continue;
-    const size_t equals = line.find('=');
-    if (equals == std::string::npos) {
-      return file.Error(number, "expected NAME=VALUE");
-    }
-    entries.push_back({Trimmed(line.substr(0, equals)),
-                       Trimmed(line.substr(equals + 1)), number});
-  }
-  return entries;
+// "NAME: VALUE" is both a property and YAML, and means the same in both.
+bool IsPropertyFile(const std::string& text,
+                    const std::vector<FileEntry>& entries) {
+  const bool ycsb =
+      std::ranges::any_of(entries, IsYcsbProperty, &FileEntry::field);
+  const auto is_not_yaml = [ycsb](const FileEntry& entry) {
+    return entry.separator == "=" ||
+           (ycsb && entry.separator != ": " && !entry.value.empty());
+  };
+  return std::ranges::any_of(entries, is_not_yaml) ||
+         (ycsb && (text.starts_with('!') || text.find("\n!") != text.npos));
 }
 
 StatusOr<std::vector<FileEntry>> YamlEntries(const text::YamlFile& file) {
@@ -149,71 +104,70 @@ StatusOr<std::vector<FileEntry>> YamlEntries(const text::YamlFile& file) {
   return entries;
 }
 
-// Applies the entries of one file to a workload.
-class WorkloadBuilder {
- public:
-  explicit WorkloadBuilder(const std::string& name) { spec_.name = name; }
-
-  Status Apply(std::string field, const std::string& value) {
-    if (!seen_.insert(field).second) {
-      return InvalidArgumentError("is set twice; remove one of the lines");
-    }
-    if (field == "base") return SetBase(Lower(value));
-    if (field == "fieldcount" || field == "fieldlength") {
-      ASSIGN_OR_RETURN(const uint64_t count, ParseCount(value));
-      (field == "fieldcount" ? fields_ : field_bytes_) =
-          std::min<uint64_t>(count, 1 << 30);
-      ycsb_ = true;
-      return Status::Ok();
-    }
-    // These have no effect on a store whose records are single values.
-    if (field == "workload" || field == "readallfields" ||
-        field == "writeallfields" ||
-        (field == "scanlengthdistribution" && value == "uniform")) {
-      return Status::Ok();
-    }
-    if (kYcsbFields.contains(field)) {
-      field = kYcsbFields.at(field);
-      ycsb_ = true;
-    }
-    // A file's mix replaces that of its base.
-    if (IsOperation(field) && !std::exchange(has_mix_, true)) {
-      spec_.shares = {};
-      spec_.one_pass = false;
-    }
-    return SetWorkloadField(field, value, &spec_);
+Status SetBase(const std::string& base, WorkloadSpec* spec) {
+  for (WorkloadSpec& known : BuiltInWorkloads()) {
+    if (known.name != base) continue;
+    known.name = spec->name;
+    *spec = std::move(known);
+    return Status::Ok();
   }
+  return InvalidArgumentError(
+      "unknown workload; 'stratabench run --help' lists them");
+}
 
-  WorkloadSpec Finish() {
-    if (ycsb_ && !seen_.contains("value-size")) {
-      spec_.value_bytes = fields_ * field_bytes_;
-    }
-    // Percentages without their sign.
-    if (std::accumulate(spec_.shares.begin(), spec_.shares.end(), 0.0) > 10) {
-      for (double& share : spec_.shares) share /= 100;
-    }
-    return spec_;
+// Applies stratabench's own settings.
+Status ApplyFields(const text::YamlFile& file,
+                   const std::vector<FileEntry>& entries, WorkloadSpec* spec) {
+  std::set<std::string> seen;
+  for (const FileEntry& entry : entries) {
+    const Status applied =
+        !seen.insert(entry.field).second
+            ? InvalidArgumentError("is set twice; remove one of the lines")
+        : entry.field == "base"
+            ? SetBase(Lower(entry.value), spec)
+            : SetWorkloadField(entry.field, entry.value, spec);
+    if (!applied.ok()) return file.Error(entry.line, applied.message());
   }
+  return Status::Ok();
+}
 
- private:
-  Status SetBase(const std::string& base) {
-    for (WorkloadSpec& spec : BuiltInWorkloads()) {
-      if (spec.name != base) continue;
-      spec.name = spec_.name;
-      spec_ = std::move(spec);
-      return Status::Ok();
-    }
-    return InvalidArgumentError(
-        "unknown workload; 'stratabench run --help' lists them");
+// A file may have both YCSB's properties and stratabench's settings. The latter
+// win.
+StatusOr<WorkloadSpec> BuildWorkload(const text::YamlFile& file,
+                                     const std::vector<FileEntry>& entries,
+                                     const std::string& name) {
+  const bool ycsb =
+      std::ranges::any_of(entries, IsYcsbProperty, &FileEntry::field);
+  std::vector<FileEntry> base, mix, properties, others;
+  for (const FileEntry& entry : entries) {
+    const bool own = !ycsb || std::ranges::count(FieldNames(), entry.field) > 0;
+    (entry.field == "base"      ? base
+     : IsOperation(entry.field) ? mix
+     : own                      ? others
+                                : properties)
+        .push_back(entry);
   }
-
-  WorkloadSpec spec_;
-  std::set<std::string> seen_;
-  bool has_mix_ = false;
-  bool ycsb_ = false;
-  uint64_t fields_ = 10;  // YCSB's defaults
-  uint64_t field_bytes_ = 100;
-};
+  WorkloadSpec spec = ycsb ? YcsbDefaults() : WorkloadSpec();
+  spec.name = name;
+  RETURN_IF_ERROR(ApplyFields(file, base, &spec));
+  // A file's mix replaces that of its base.
+  const auto is_proportion = [](const FileEntry& entry) {
+    return entry.field.ends_with("proportion");
+  };
+  if (!mix.empty() ||
+      (!base.empty() && std::ranges::any_of(properties, is_proportion))) {
+    spec.shares = {};
+    spec.one_pass = false;
+  }
+  RETURN_IF_ERROR(ApplyFields(file, mix, &spec));
+  // Percentages without their sign.
+  if (std::accumulate(spec.shares.begin(), spec.shares.end(), 0.0) > 10) {
+    for (double& share : spec.shares) share /= 100;
+  }
+  if (ycsb) RETURN_IF_ERROR(ApplyYcsbProperties(file, properties, &spec));
+  RETURN_IF_ERROR(ApplyFields(file, others, &spec));
+  return spec;
+}
 
 }  // namespace
 
@@ -241,6 +195,15 @@ StatusOr<uint64_t> ParseCount(std::string_view text) {
       "expected a whole number such as 250000, 250k or 1M");
 }
 
+StatusOr<double> ParseFraction(const std::string& text, bool any_scale) {
+  if (const auto split = SplitNumber(text)) {
+    const auto& [number, unit] = *split;
+    if (unit == "%" && number <= 100) return number / 100;
+    if (unit.empty() && number <= (any_scale ? 100 : 1)) return number;
+  }
+  return InvalidArgumentError("expected a fraction such as 0.5 or 50%");
+}
+
 Status SetWorkloadField(const std::string& field, const std::string& value,
                         WorkloadSpec* spec) {
   if (value.empty()) return InvalidArgumentError("the value is missing");
@@ -248,6 +211,7 @@ Status SetWorkloadField(const std::string& field, const std::string& value,
     ASSIGN_OR_RETURN(spec->*kCountFields.at(field), ParseCount(value));
   } else if (kSizeFields.contains(field)) {
     ASSIGN_OR_RETURN(spec->*kSizeFields.at(field), text::ParseByteSize(value));
+    if (field == "value-size") spec->varying_fields = 0;
   } else if (kSwitchFields.contains(field)) {
     const std::optional<bool> on = text::YamlBoolean(value);
     if (!on.has_value()) return InvalidArgumentError("expected true or false");
@@ -285,26 +249,20 @@ StatusOr<WorkloadSpec> ParseWorkloadFile(std::string_view bytes,
   if (file.text.find('\n') == std::string::npos) {
     std::ranges::replace(file.text, '\r', '\n');
   }
-  const bool properties = IsPropertyFile(file.text);
-  if (!properties) {
+  std::vector<FileEntry> entries = ParseProperties(file.text);
+  if (!IsPropertyFile(file.text, entries)) {
     ASSIGN_OR_RETURN(file, text::ParseYaml(bytes));
+    ASSIGN_OR_RETURN(entries, YamlEntries(file));
   }
-  ASSIGN_OR_RETURN(std::vector<FileEntry> entries,
-                   properties ? PropertyEntries(file) : YamlEntries(file));
   for (FileEntry& entry : entries) {
-    entry.field = Lower(entry.field);
-    std::ranges::replace(entry.field, '_', '-');
-    std::ranges::replace(entry.field, ' ', '-');
+    std::string field = Lower(entry.field);
+    std::ranges::replace(field, '_', '-');
+    std::ranges::replace(field, ' ', '-');
+    // A warning names any other as it is written.
+    if (IsYcsbProperty(field) || std::ranges::count(FieldNames(), field) > 0)
+      entry.field = field;
   }
-  std::stable_partition(
-      entries.begin(), entries.end(),
-      [](const FileEntry& entry) { return entry.field == "base"; });
-  WorkloadBuilder builder(name);
-  for (const FileEntry& entry : entries) {
-    const Status applied = builder.Apply(entry.field, entry.value);
-    if (!applied.ok()) return file.Error(entry.line, applied.message());
-  }
-  return builder.Finish();
+  return BuildWorkload(file, entries, name);
 }
 
 }  // namespace strata::bench

@@ -13,6 +13,9 @@ namespace strata::bench {
 // "1000000", "1,000,000", "1_000_000", "1e6", "1M" or "1000k".
 StatusOr<uint64_t> ParseCount(std::string_view text);
 
+// "0.5" or "50%". With `any_scale`, a bare number may be above 1.
+StatusOr<double> ParseFraction(const std::string& text, bool any_scale);
+
 // Sets one field by its name in a workload file, such as "value-size".
 Status SetWorkloadField(const std::string& field, const std::string& value,
                         WorkloadSpec* spec);
