@@ -33,6 +33,7 @@ Examples:
     stratabench run ycsb-b --rate 20k --duration 30s --json b.json
     stratabench run fillrandom readrandom --engine all --keys 1M
     stratabench run embedded --engine strata,lmdb --rows get,seek,steady
+    stratabench run ycsb-c --engine rocksdb --set rocksdb.compression=zstd
     stratabench run my-workload.yaml)";
 
 // The indentation keeps packaging/manual.py from taking these for commands.
@@ -116,25 +117,9 @@ class RunCommand {
     return engines;
   }
 
-  static void DescribeEngine(const std::string& engine,
-                             const StoreOptions& store,
-                             const std::vector<WorkloadSpec>& workloads,
-                             std::vector<Setting>* settings) {
-    const std::string tuned = DescribeStore(engine, TunedForSuite(store));
-    const std::string usual = std::ranges::all_of(workloads, IsSuite)
-                                  ? tuned
-                                  : DescribeStore(engine, store);
-    settings->push_back({engine, usual});
-    if (tuned != usual && std::ranges::any_of(workloads, IsSuite)) {
-      settings->push_back({engine + " in embedded", tuned});
-    }
-  }
-
-  Trial EngineTrial(const std::string& engine, StoreOptions store,
+  Trial EngineTrial(const std::string& engine, const StoreOptions& store,
                     const WorkloadSpec& spec, Monitor* monitor) const {
-    store.sync = store.sync || spec.sync;
-    Trial trial =
-        flags_.MakeTrial(EmbeddedTarget(engine, store), spec, monitor);
+    Trial trial = flags_.MakeEngineTrial(engine, engine, store, spec, monitor);
     if (!IsSuite(spec)) return trial;
     trial.run = [engine, store, spec, monitor, suite = suite_,
                  seed = flags_.options.drive.seed](
@@ -177,7 +162,7 @@ class RunCommand {
         settings.push_back(one);
     }
     for (const std::string& engine : engines) {
-      DescribeEngine(engine, store, workloads, &settings);
+      settings.push_back({engine, DescribeStore(engine, store)});
     }
     for (const TargetSpec& target : others) {
       settings.push_back({target.name, target.settings});

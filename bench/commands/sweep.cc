@@ -14,7 +14,6 @@
 #include "bench/driver/driver.h"
 #include "bench/engines/embedded_suite.h"
 #include "bench/engines/engines.h"
-#include "bench/engines/strata_store.h"
 #include "bench/report/verdicts.h"
 #include "cmd/text/strings.h"
 
@@ -22,10 +21,12 @@ namespace strata::bench {
 namespace {
 
 constexpr char kSweepNotes[] =
-    R"(The workload is ycsb-a unless you name others, as for run. Without --vary:
+    R"(The workload is ycsb-a unless you name others, as for run. Without --vary,
+it varies those of these options that the engine has:
 
     --vary freelist-type=array,map --vary mmap-populate=off,on
     --vary page-size=4KiB,16KiB,64KiB --vary batch-interval=10ms,100ms,1s
+    --vary tuning=documented,default --vary cache-size=8MiB,2GiB
 
 Pages become free only through compaction, so the freelist matters most with
 --set keep-revisions. mmap-populate matters most with --warm-up 0.
@@ -33,9 +34,10 @@ Pages become free only through compaction, so the freelist matters most with
 Examples:
 
     stratabench sweep --dir /mnt/ssd --html sweep.html
-    stratabench sweep overwrite --vary page-size=4KiB,8KiB --metric p99)";
+    stratabench sweep overwrite --vary page-size=4KiB,8KiB --metric p99
+    stratabench sweep --engine rocksdb --vary rocksdb.compaction=level,universal)";
 
-// An option of Strata, and the values to try.
+// An option of the engine, and the values to try.
 struct Variation {
   std::string option;
   std::vector<std::string> values;
@@ -48,6 +50,8 @@ class SweepCommand {
         "vary", "",
         "NAME=A,B,...: an option of --set, and its values; may be repeated",
         [this](const std::string& text) { return AddVariation(text); });
+    command->flags.AddChoice("engine", &engine_, StoreNames(),
+                             "The engine whose options vary");
     command->flags.Add("metric", &metric_,
                        "The row of the table that decides (default: "
                        "throughput, or p99 with --rate)");
@@ -59,11 +63,24 @@ class SweepCommand {
   line::Outcome Run(Context& context) {
     RETURN_IF_ERROR(flags_.Validate());
     if (context.arguments.empty()) context.arguments = {"ycsb-a"};
+    const auto is_foreign = [this](const Variation& one) {
+      return std::ranges::count(OptionNames(engine_), one.option) == 0;
+    };
     if (variations_.empty()) {
       variations_ = {{"freelist-type", {"array", "map"}},
                      {"mmap-populate", {"off", "on"}},
                      {"page-size", {"4KiB", "16KiB", "64KiB"}},
-                     {"batch-interval", {"10ms", "100ms", "1s"}}};
+                     {"batch-interval", {"10ms", "100ms", "1s"}},
+                     {"tuning", {"documented", "default"}},
+                     {"cache-size", {"8MiB", "2GiB"}}};
+      std::erase_if(variations_, is_foreign);
+    }
+    if (const auto foreign = std::ranges::find_if(variations_, is_foreign);
+        foreign != variations_.end()) {
+      return InvalidArgumentError("--vary " + foreign->option +
+                                  " has no effect on " + engine_ +
+                                  "; change --engine, or choose from " +
+                                  text::Joined(OptionNames(engine_), ", "));
     }
     ASSIGN_OR_RETURN(Report report, Measure(context));
     AddWinners(metric_, &report);
@@ -78,7 +95,7 @@ class SweepCommand {
     }
     Variation variation{given.name, {}};
     for (const std::string& value : text::ParseList(given.value)) {
-      RETURN_IF_ERROR(CheckStrataOption({given.name, value}));
+      RETURN_IF_ERROR(CheckOption({given.name, value}));
       if (std::ranges::count(variation.values, value) > 0) continue;
       variation.values.push_back(value);
     }
@@ -107,11 +124,9 @@ class SweepCommand {
       spec.name += " by " + variation.option;
       for (const std::string& value : variation.values) {
         StoreOptions store = base;
-        store.sync = store.sync || spec.sync;
         store.tuning.push_back({variation.option, value});
-        TargetSpec target = EmbeddedTarget("strata", store);
-        target.name = value;
-        trials->push_back(flags_.MakeTrial(target, spec, monitor));
+        trials->push_back(
+            flags_.MakeEngineTrial(engine_, value, store, spec, monitor));
       }
     }
   }
@@ -119,8 +134,8 @@ class SweepCommand {
   StatusOr<Report> Measure(const Context& context) const {
     ASSIGN_OR_RETURN(const auto workloads,
                      flags_.Workloads(context, /*concurrency=*/1));
-    RETURN_IF_ERROR(flags_.Use(workloads, {"strata"}, context.flags));
-    context.flags->Use({"vary", "metric"});
+    RETURN_IF_ERROR(flags_.Use(workloads, {engine_}, context.flags));
+    context.flags->Use({"vary", "metric", "engine"});
     ASSIGN_OR_RETURN(const auto scratch,
                      ScratchDirectory::Create(flags_.options.directory,
                                               SpaceNeeded(workloads)));
@@ -129,7 +144,7 @@ class SweepCommand {
                            text::Joined(context.arguments, ", "),
                   .settings = flags_.DescribeStorage()};
     report.settings.push_back(flags_.DescribeRounds());
-    report.settings.push_back({"engine", DescribeStore("strata", store)});
+    report.settings.push_back({"engine", DescribeStore(engine_, store)});
     std::vector<Trial> trials;
     for (const WorkloadSpec& spec : workloads) {
       if (IsSuite(spec)) {
@@ -146,6 +161,7 @@ class SweepCommand {
   }
 
   std::vector<Variation> variations_;
+  std::string engine_ = "strata";
   std::string metric_;
   WorkloadFlags flags_;
 };
@@ -155,7 +171,7 @@ class SweepCommand {
 void AddSweep(Command* root) {
   Command* const command =
       root->Add("sweep [WORKLOAD...] [flags]",
-                "Vary Strata's options, and report which setting wins");
+                "Vary an engine's options, and report which setting wins");
   command->notes = kSweepNotes;
   // Shared, because a std::function must be copyable.
   command->run = [sweep = std::make_shared<SweepCommand>(command)](

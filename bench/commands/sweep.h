@@ -5,7 +5,7 @@
 
 namespace strata::bench {
 
-// Adds the command `sweep`, which varies Strata's options one at a time.
+// Adds the command `sweep`, which varies an engine's options one at a time.
 void AddSweep(Command* root);
 
 }  // namespace strata::bench

@@ -12,7 +12,6 @@
 #include "bench/driver/driver.h"
 #include "bench/engines/embedded_suite.h"
 #include "bench/engines/engines.h"
-#include "bench/engines/strata_store.h"
 #include "bench/measure/format.h"
 #include "bench/measure/process_stat.h"
 #include "bench/report/text_report.h"
@@ -88,12 +87,12 @@ void WorkloadFlags::AddTo(line::Flags* flags) {
   flags->Add("sync", &sync_, "Sync every write before it returns");
   flags->AddCustom(
       "set", "",
-      "NAME=VALUE: an option of the Strata engines; may be repeated. Names: " +
-          text::Joined(OptionNames("strata"), ", "),
+      "NAME=VALUE: an option of an engine; may be repeated. Names: " +
+          text::Joined(AllOptionNames(), ", "),
       [this](const std::string& text) {
         ASSIGN_OR_RETURN(const Setting option, SplitSetting(text));
         tuning_.push_back(option);
-        return CheckStrataOption(option);
+        return CheckOption(option);
       });
   DriveOptions& drive = options.drive;
   flags->Group("Method");
@@ -231,7 +230,20 @@ Status WorkloadFlags::Use(const std::vector<WorkloadSpec>& workloads,
 StoreOptions WorkloadFlags::StoreOptionsIn(const std::string& scratch) const {
   return {.directory = JoinPath(scratch, "store"),
           .sync = sync_,
-          .tuning = tuning_};
+          .tuning = tuning_,
+          .tuned_cache_bytes = kTunedCacheBytes};
+}
+
+Trial WorkloadFlags::MakeEngineTrial(const std::string& engine,
+                                     const std::string& name,
+                                     StoreOptions store,
+                                     const WorkloadSpec& spec,
+                                     Monitor* monitor) const {
+  store.sync = store.sync || spec.sync;
+  store.row_bytes = spec.key_bytes + spec.value_bytes;
+  TargetSpec target = EmbeddedTarget(engine, store, monitor);
+  target.name = name;
+  return MakeTrial(target, spec, monitor);
 }
 
 Trial WorkloadFlags::MakeTrial(const TargetSpec& target,

@@ -37,6 +37,10 @@ class WorkloadFlags {
 
   // For a store inside `scratch`.
   StoreOptions StoreOptionsIn(const std::string& scratch) const;
+  // `name` is the trial's column in the tables.
+  Trial MakeEngineTrial(const std::string& engine, const std::string& name,
+                        StoreOptions store, const WorkloadSpec& spec,
+                        Monitor* monitor) const;
   Trial MakeTrial(const TargetSpec& target, const WorkloadSpec& spec,
                   Monitor* monitor) const;
 

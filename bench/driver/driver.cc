@@ -59,6 +59,14 @@ void AddResourceMetrics(const PhaseResult& run, const Usage& settled,
   add("CPU time", "µs/op",
       Increase(run.after_warm_up.cpu_seconds, run.at_end.cpu_seconds),
       static_cast<double>(measurement->all.operations()) / 1e6);
+  const auto deferred =
+      Increase(run.at_end.settle_seconds, settled.settle_seconds);
+  if (deferred.has_value()) {
+    add("deferred time", "s", deferred, 1);
+    add("deferred CPU", "µs/op",
+        Increase(run.at_end.cpu_seconds, settled.cpu_seconds),
+        static_cast<double>(run.tally.operations) / 1e6);
+  }
   add("memory", "MiB", run.at_end.memory_bytes, kMebibyte);
   add("mapped", "MiB", run.at_end.mapped_bytes, kMebibyte);
   // Stores defer writes, so these cover the warm-up and the settling too.
@@ -151,7 +159,8 @@ std::vector<std::string> MetricNames(const WorkloadSpec& spec,
   PhaseResult run;
   run.seconds = 1;
   const Measurement sample = ToMeasurement(spec, run);
-  std::vector<std::string> names = {"CPU time", "memory", "mapped", "disk",
+  std::vector<std::string> names = {"CPU time", "deferred time", "deferred CPU",
+                                    "memory",   "mapped",        "disk",
                                     "space amp"};
   for (const Metric& metric : sample.metrics) names.push_back(metric.name);
   if (spec.background_writer || spec.share(Operation::kUpdate) > 0 ||

@@ -68,6 +68,7 @@ class TargetSession {
 struct Usage {
   // Counters; only their differences are used.
   std::optional<double> cpu_seconds = {};
+  std::optional<double> settle_seconds = {};   // of Settle's work
   std::optional<uint64_t> written_bytes = {};  // to the disk
   // Current values.
   std::optional<uint64_t> memory_bytes = {};

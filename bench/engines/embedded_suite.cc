@@ -45,7 +45,7 @@ uint64_t SuitePoolBytes(const WorkloadSpec& spec) {
 // Works on one store at a time. It is closed between the Measure methods.
 class EmbeddedSuite {
  public:
-  EmbeddedSuite(std::string engine, const StoreOptions& options,
+  EmbeddedSuite(std::string engine, StoreOptions options,
                 const WorkloadSpec& spec, const SuiteOptions& suite,
                 uint64_t seed, Monitor* monitor)
       : engine_(std::move(engine)),
@@ -58,7 +58,7 @@ class EmbeddedSuite {
                             seed)),
         seed_(seed),
         monitor_(monitor),
-        options_(TunedForSuite(options)),
+        options_(std::move(options)),
         rows_(suite.rows) {}
 
   StatusOr<Measurement> Run() {
@@ -214,29 +214,17 @@ class EmbeddedSuite {
     return WithStore([&] { return Write(0, data_->keys(), batch); });
   }
 
-  // Waits up to two minutes for background writes to stop. Once there have been
-  // some, it takes a longer pause, because a compaction may be in a sync.
-  Status AwaitQuiet() {
-    constexpr uint64_t kNoiseBytes = 64 << 10;  // such as an engine's info log
-    const Clock::time_point deadline = Clock::now() + std::chrono::minutes(2);
-    std::chrono::milliseconds pause(DiskBytes() < (4 << 20) ? 5 : 100);
-    while (Clock::now() < deadline) {
-      const uint64_t before = ReadProcessStat().written_bytes;
-      std::this_thread::sleep_for(pause);
-      RETURN_IF_ERROR(monitor_->CheckInterrupt());
-      if (ReadProcessStat().written_bytes <= before + kNoiseBytes) {
-        return Status::Ok();
-      }
-      pause = std::chrono::seconds(1);
-    }
-    notes_.push_back(engine_ + " was still writing two minutes after a load.");
-    return Status::Ok();
-  }
-
   // Lets an LSM tree turn its log into tables and finish its compactions, which
   // would otherwise be charged to later rows.
   Status Settle() {
-    RETURN_IF_ERROR(WithStore([&] { return AwaitQuiet(); }));
+    RETURN_IF_ERROR(WithStore([&] {
+      ASSIGN_OR_RETURN(const Duration busy,
+                       AwaitQuiet(options_.directory, *monitor_));
+      if (busy >= kLongestSettling)
+        notes_.push_back(engine_ +
+                         " was still writing two minutes after a load.");
+      return Status::Ok();
+    }));
     return SyncFiles(options_.directory, /*evict=*/false);
   }
 
@@ -603,11 +591,6 @@ std::string DescribeEmbeddedSuite(const WorkloadSpec& spec,
          "; batches of " + std::to_string(spec.batch) +
          "; means for each key or seek; only put-sync and create sync each "
          "write, and the other writes include Open and Close";
-}
-
-StoreOptions TunedForSuite(StoreOptions options) {
-  options.tuned_cache_bytes = uint64_t{2} << 30;
-  return options;
 }
 
 uint64_t SuiteSpaceNeeded(const WorkloadSpec& spec, const SuiteOptions& suite) {

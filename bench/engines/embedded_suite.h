@@ -27,8 +27,6 @@ WorkloadSpec EmbeddedSuiteSpec();
 bool IsSuite(const WorkloadSpec& spec);
 std::string DescribeEmbeddedSuite(const WorkloadSpec& spec,
                                   const SuiteOptions& suite);
-// `options`, with the peers tuned as in this workload.
-StoreOptions TunedForSuite(StoreOptions options);
 // The free space that it needs.
 uint64_t SuiteSpaceNeeded(const WorkloadSpec& spec, const SuiteOptions& suite);
 

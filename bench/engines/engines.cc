@@ -4,14 +4,19 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <filesystem>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "base/env.h"
+#include "base/text.h"
+#include "bench/engines/peer_options.h"
 #include "bench/engines/strata_store.h"
 #include "bench/measure/format.h"
 #include "bench/measure/process_stat.h"
+#include "cmd/text/strings.h"
 #include "strata/version.h"
 
 namespace strata::bench {
@@ -72,8 +77,10 @@ class EmbeddedSession : public TargetSession {
 
 class StoreTarget : public Target {
  public:
-  StoreTarget(std::string engine, StoreOptions options)
-      : engine_(std::move(engine)), options_(std::move(options)) {
+  StoreTarget(std::string engine, StoreOptions options, const Monitor* monitor)
+      : engine_(std::move(engine)),
+        options_(std::move(options)),
+        monitor_(monitor) {
     malloc_trim(0);
     baseline_ = ReadProcessStat();
   }
@@ -93,6 +100,7 @@ class StoreTarget : public Target {
     };
     Usage usage{
         .cpu_seconds = now.cpu_seconds,
+        .settle_seconds = Seconds(settling_),
         .memory_bytes = above(now.rss_anon_bytes, baseline_.rss_anon_bytes),
         .mapped_bytes = above(now.rss_file_bytes, baseline_.rss_file_bytes),
         .disk_bytes = AllocatedBytes(options_.directory)};
@@ -102,12 +110,17 @@ class StoreTarget : public Target {
   }
 
   // Opens the store, after closing it if it is open. That is the one way to
-  // flush that all engines have.
+  // flush that all engines have. An LSM tree then resumes its compactions.
   Status Settle() override {
+    const Clock::time_point start = Clock::now();
     store_.reset();
     malloc_trim(0);
     RETURN_IF_ERROR(SyncFiles(options_.directory, /*evict=*/false));
     ASSIGN_OR_RETURN(store_, OpenStore(engine_, options_));
+    settling_ += Clock::now() - start;
+    ASSIGN_OR_RETURN(const Duration busy,
+                     AwaitQuiet(options_.directory, *monitor_));
+    settling_ += busy;
     return Status::Ok();
   }
 
@@ -119,7 +132,9 @@ class StoreTarget : public Target {
  private:
   const std::string engine_;
   const StoreOptions options_;
+  const Monitor* const monitor_;
   ProcessStat baseline_;
+  Duration settling_ = {};
   std::unique_ptr<Store> store_;
   std::atomic<bool> disk_full_ = false;
 };
@@ -132,8 +147,29 @@ std::vector<std::string> StoreNames() {
 }
 
 std::vector<std::string> OptionNames(const std::string& engine) {
-  if (!engine.starts_with("strata")) return {};
+  if (!engine.starts_with("strata")) return PeerOptionNames(engine);
   return StrataOptionNames(BackendOf(engine));
+}
+
+std::vector<std::string> AllOptionNames() {
+  std::vector<std::string> all;
+  for (const std::string& engine : StoreNames()) {
+    for (const std::string& name : OptionNames(engine)) {
+      if (std::ranges::count(all, name) == 0) all.push_back(name);
+    }
+  }
+  return all;
+}
+
+Status CheckOption(const Setting& option) {
+  for (const std::string& engine : StoreNames()) {
+    if (std::ranges::count(OptionNames(engine), option.name) == 0) continue;
+    return engine.starts_with("strata") ? CheckStrataOption(option)
+                                        : CheckPeerOption(engine, option);
+  }
+  return InvalidArgumentError("unknown option " + Quoted(option.name) +
+                              "; choose from " +
+                              text::Joined(AllOptionNames(), ", "));
 }
 
 StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
@@ -169,7 +205,7 @@ std::string DescribeStore(const std::string& engine,
   for (const Setting& option : own.tuning) {
     text += ", " + option.name + "=" + option.value;
   }
-  return text;
+  return text + ", built with assertions, as always";
 }
 
 Status SyncFiles(const std::string& directory, bool evict) {
@@ -185,10 +221,35 @@ Status SyncFiles(const std::string& directory, bool evict) {
   return Status::Ok();
 }
 
+// Once there have been writes, it takes a longer pause, because a compaction
+// may be in a sync.
+StatusOr<Duration> AwaitQuiet(const std::string& directory,
+                              const Monitor& monitor) {
+  using std::chrono::milliseconds;
+  constexpr uint64_t kNoiseBytes = 64 << 10;  // such as an engine's info log
+  Duration pause =
+      milliseconds(AllocatedBytes(directory) < (4 << 20) ? 5 : 100);
+  uint64_t written = ReadProcessStat().written_bytes;
+  const Clock::time_point start = Clock::now();
+  Clock::time_point last_write = start;
+  while (Clock::now() - last_write < pause) {
+    if (last_write - start >= kLongestSettling) return kLongestSettling;
+    std::this_thread::sleep_for(std::min<Duration>(pause, milliseconds(20)));
+    RETURN_IF_ERROR(monitor.CheckInterrupt());
+    const uint64_t now_written = ReadProcessStat().written_bytes;
+    if (now_written <= written + kNoiseBytes) continue;
+    written = now_written;
+    last_write = Clock::now();
+    pause = std::chrono::seconds(1);
+  }
+  return Duration(last_write - start);
+}
+
 TargetSpec EmbeddedTarget(const std::string& engine,
-                          const StoreOptions& options) {
-  const auto open = [engine, options]() -> StatusOr<std::unique_ptr<Target>> {
-    auto target = std::make_unique<StoreTarget>(engine, options);
+                          const StoreOptions& options, const Monitor* monitor) {
+  const auto open = [engine, options,
+                     monitor]() -> StatusOr<std::unique_ptr<Target>> {
+    auto target = std::make_unique<StoreTarget>(engine, options, monitor);
     RETURN_IF_ERROR(target->Settle());
     return target;
   };

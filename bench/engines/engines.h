@@ -1,6 +1,7 @@
 #ifndef STRATA_BENCH_ENGINES_ENGINES_H_
 #define STRATA_BENCH_ENGINES_ENGINES_H_
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -9,6 +10,7 @@
 #include "base/status.h"
 #include "bench/driver/target.h"
 #include "bench/engines/store.h"
+#include "bench/measure/monitor.h"
 
 namespace strata::bench {
 
@@ -19,6 +21,17 @@ inline constexpr uint64_t kReservedBytes = 256 << 20;
 // cache. Linux counts a write when a clean page becomes dirty, so a measurement
 // must start with clean pages.
 Status SyncFiles(const std::string& directory, bool evict);
+
+inline constexpr Duration kLongestSettling = std::chrono::minutes(2);
+// Waits until this process has stopped writing in the background to the store
+// in `directory`. Returns how long it wrote, or kLongestSettling if it goes on.
+StatusOr<Duration> AwaitQuiet(const std::string& directory,
+                              const Monitor& monitor);
+
+// The options of all engines.
+std::vector<std::string> AllOptionNames();
+// Returns InvalidArgument if no engine has the option, or its value is invalid.
+Status CheckOption(const Setting& option);
 
 // The values of --engine.
 std::vector<std::string> StoreNames();
@@ -36,7 +49,7 @@ std::string DescribeStore(const std::string& engine,
 // The engine as a target. Its usage is that of the process, so it runs in a
 // child. Closing it removes options.directory.
 TargetSpec EmbeddedTarget(const std::string& engine,
-                          const StoreOptions& options);
+                          const StoreOptions& options, const Monitor* monitor);
 
 }  // namespace strata::bench
 

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "bench/engines/peer_options.h"
 #include "bench/engines/store.h"
 #include "bench/workloads/spec.h"
 
@@ -24,10 +25,6 @@ MDB_val ToVal(std::string_view bytes) {
 
 std::string_view FromVal(const MDB_val& value) {
   return {static_cast<const char*>(value.mv_data), value.mv_size};
-}
-
-bool UsesWriteMap(const StoreOptions& options) {
-  return options.tuned_cache_bytes.has_value() && !options.sync;
 }
 
 // Unless it is a snapshot, it holds its transaction only during a call, so that
@@ -94,9 +91,10 @@ class LmdbReader : public WalkingReader<LmdbReader> {
 
 class LmdbStore : public PeerStore {
  public:
-  explicit LmdbStore(StoreOptions options) : options_(std::move(options)) {}
+  explicit LmdbStore(StoreOptions options)
+      : options_(std::move(options)), peer_(PeerOptionsOf("lmdb", options_)) {}
   ~LmdbStore() override {
-    if (written_ && UsesWriteMap(options_)) mdb_env_sync(env_, 1);
+    if (written_ && peer_.write_map) mdb_env_sync(env_, 1);
     mdb_env_close(env_);
   }
 
@@ -107,8 +105,8 @@ class LmdbStore : public PeerStore {
     RETURN_IF_ERROR(
         FromLmdb(mdb_env_set_maxreaders(env_, kMaxConcurrency + 2)));
     const unsigned flags = MDB_NOTLS | (options_.sync ? 0 : MDB_NOSYNC) |
-                           (UsesWriteMap(options_) ? MDB_WRITEMAP : 0) |
-                           (appends() ? MDB_NORDAHEAD : 0);
+                           (peer_.write_map ? MDB_WRITEMAP : 0) |
+                           (appends() || !peer_.read_ahead ? MDB_NORDAHEAD : 0);
     RETURN_IF_ERROR(
         FromLmdb(mdb_env_open(env_, options_.directory.c_str(), flags, 0600)));
     MDB_txn* txn = nullptr;
@@ -179,6 +177,7 @@ class LmdbStore : public PeerStore {
   }
 
   const StoreOptions options_;
+  const PeerOptions peer_;
   MDB_env* env_ = nullptr;
   MDB_dbi table_ = 0;
   // Guarded by the write transaction.
@@ -195,11 +194,14 @@ StatusOr<std::unique_ptr<PeerStore>> OpenLmdb(const StoreOptions& options) {
 }
 
 std::string DescribeLmdb(const StoreOptions& options) {
+  const PeerOptions peer = PeerOptionsOf("lmdb", options);
   return "LMDB " + std::to_string(MDB_VERSION_MAJOR) + "." +
          std::to_string(MDB_VERSION_MINOR) + "." +
          std::to_string(MDB_VERSION_PATCH) +
          (options.sync ? ", synced commits" : ", MDB_NOSYNC") +
-         (UsesWriteMap(options) ? ", MDB_WRITEMAP, a sync at close" : "");
+         (peer.write_map ? ", MDB_WRITEMAP, a sync at close" : "") +
+         (peer.read_ahead ? "" : ", MDB_NORDAHEAD") +
+         DescribeAssertions("liblmdb", "Assertion '%s' failed");
 }
 
 }  // namespace strata::bench

@@ -9,19 +9,26 @@
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
+#include <map>
 #include <utility>
 
+#include "base/strings.h"
+#include "bench/engines/peer_options.h"
 #include "bench/engines/store.h"
 #include "bench/measure/format.h"
 
 namespace strata::bench {
 namespace {
 
-constexpr int kBloomBitsPerKey = 10;
-constexpr size_t kLsmWriteBufferBytes = 64 << 20;
+// Leaves the library's default if `value` is 0.
+template <typename Number>
+void SetIfGiven(uint64_t value, Number* option) {
+  if (value != 0) *option = static_cast<Number>(value);
+}
 
 // LevelDB and RocksDB have nearly the same API. These hold the differences.
 struct LevelDbApi {
+  static constexpr char kName[] = "leveldb";
   using Db = leveldb::DB;
   using Options = leveldb::Options;
   using ReadOptions = leveldb::ReadOptions;
@@ -36,11 +43,18 @@ struct LevelDbApi {
     options->block_cache = cache.get();
     options->write_buffer_size = 16 << 20;
   }
-  void Tune(uint64_t cache_bytes, Options* options) {
-    cache.reset(leveldb::NewLRUCache(cache_bytes));
-    filter.reset(leveldb::NewBloomFilterPolicy(kBloomBitsPerKey));
+  void Tune(const PeerOptions& peer, Options* options) {
+    if (peer.cache_bytes != 0)
+      cache.reset(leveldb::NewLRUCache(peer.cache_bytes));
+    if (peer.bloom_bits != 0)
+      filter.reset(
+          leveldb::NewBloomFilterPolicy(static_cast<int>(peer.bloom_bits)));
     options->block_cache = cache.get();
     options->filter_policy = filter.get();
+    SetIfGiven(peer.block_bytes, &options->block_size);
+    SetIfGiven(peer.file_bytes, &options->max_file_size);
+    if (peer.compression == "none")
+      options->compression = leveldb::kNoCompression;
   }
   static void Flush(Db* /*db*/) {
   }  // it has no such call; its next Open does it
@@ -63,6 +77,7 @@ struct LevelDbApi {
 };
 
 struct RocksDbApi {
+  static constexpr char kName[] = "rocksdb";
   using Db = rocksdb::DB;
   using Options = rocksdb::Options;
   using ReadOptions = rocksdb::ReadOptions;
@@ -77,12 +92,24 @@ struct RocksDbApi {
     table.block_cache = rocksdb::NewLRUCache(cache_bytes);
     options->table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   }
-  static void Tune(uint64_t cache_bytes, Options* options) {
+  static void Tune(const PeerOptions& peer, Options* options) {
     rocksdb::BlockBasedTableOptions table;
-    table.block_cache = rocksdb::NewLRUCache(cache_bytes);
-    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kBloomBitsPerKey));
+    if (peer.cache_bytes != 0)
+      table.block_cache = rocksdb::NewLRUCache(peer.cache_bytes);
+    if (peer.bloom_bits != 0)
+      table.filter_policy.reset(
+          rocksdb::NewBloomFilterPolicy(static_cast<double>(peer.bloom_bits)));
+    SetIfGiven(peer.block_bytes, &table.block_size);
     options->table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-    options->compression = rocksdb::kLZ4Compression;
+    SetIfGiven(peer.file_bytes, &options->target_file_size_base);
+    SetIfGiven(peer.background_jobs, &options->max_background_jobs);
+    if (peer.compaction == "universal")
+      options->compaction_style = rocksdb::kCompactionStyleUniversal;
+    options->compression =
+        peer.compression == "none"   ? rocksdb::kNoCompression
+        : peer.compression == "lz4"  ? rocksdb::kLZ4Compression
+        : peer.compression == "zstd" ? rocksdb::kZSTD
+                                     : rocksdb::kSnappyCompression;
   }
   // After a failure the writes are still in the log.
   static void Flush(Db* db) { db->Flush({}).PermitUncheckedError(); }
@@ -166,16 +193,15 @@ class LsmStore : public PeerStore {
     auto store = std::make_unique<LsmStore>();
     typename Api::Options options;
     options.create_if_missing = true;
+    const PeerOptions peer = PeerOptionsOf(Api::kName, given);
+    store->api_.Tune(peer, &options);
+    SetIfGiven(peer.write_buffer_bytes, &options.write_buffer_size);
     if (given.backend_cache_bytes.has_value()) {
       store->api_.TuneAsBackend(*given.backend_cache_bytes, &options);
     }
-    if (given.tuned_cache_bytes.has_value()) {
-      store->api_.Tune(*given.tuned_cache_bytes, &options);
-      options.write_buffer_size = kLsmWriteBufferBytes;
-    }
     RETURN_IF_ERROR(OpenLsm(options, given.directory, &store->db_));
     store->write_.sync = given.sync;
-    store->flush_at_close_ = given.tuned_cache_bytes.has_value();
+    store->flush_at_close_ = peer.tuned;
     return store;
   }
   ~LsmStore() override {
@@ -212,15 +238,28 @@ class LsmStore : public PeerStore {
 };
 
 std::string DescribeLsm(const std::string& name, int major, int minor,
-                        const std::string& compression,
                         const StoreOptions& options) {
+  const std::map<std::string, std::string> compressions = {
+      {"none", "no"}, {"snappy", "Snappy"}, {"lz4", "LZ4"}, {"zstd", "zstd"}};
+  const PeerOptions peer = PeerOptionsOf(Lower(name), options);
   std::string text = name + " " + std::to_string(major) + "." +
-                     std::to_string(minor) + ", " + compression +
+                     std::to_string(minor) + ", " +
+                     compressions.at(peer.compression) +
                      " compression, sync=" + (options.sync ? "true" : "false");
-  if (!options.tuned_cache_bytes.has_value()) return text;
-  return text + ", Bloom filters, a cache of " +
-         FormatBytes(*options.tuned_cache_bytes) + ", a write buffer of " +
-         FormatBytes(kLsmWriteBufferBytes);
+  if (peer.bloom_bits != 0) text += ", Bloom filters";
+  if (peer.bloom_bits != 0 && peer.bloom_bits != 10)
+    text += " of " + std::to_string(peer.bloom_bits) + " bits per key";
+  for (const auto& [what, bytes] :
+       {std::pair{", a cache of ", peer.cache_bytes},
+        {", a write buffer of ", peer.write_buffer_bytes},
+        {", blocks of ", peer.block_bytes},
+        {", files of ", peer.file_bytes}}) {
+    if (bytes != 0) text += what + FormatBytes(bytes);
+  }
+  if (peer.compaction == "universal") text += ", universal compaction";
+  if (peer.background_jobs != 0)
+    text += ", " + std::to_string(peer.background_jobs) + " background jobs";
+  return text;
 }
 
 // rocksdb::SyncPoint::GetInstance is compiled only without NDEBUG.
@@ -240,14 +279,13 @@ StatusOr<std::unique_ptr<PeerStore>> OpenRocksDb(const StoreOptions& options) {
 
 std::string DescribeLevelDb(const StoreOptions& options) {
   return DescribeLsm("LevelDB", leveldb::kMajorVersion, leveldb::kMinorVersion,
-                     "Snappy", options);
+                     options) +
+         DescribeAssertions("libleveldb", "__assert_fail");
 }
 
 std::string DescribeRocksDb(const StoreOptions& options) {
-  return DescribeLsm("RocksDB", ROCKSDB_MAJOR, ROCKSDB_MINOR,
-                     options.tuned_cache_bytes ? "LZ4" : "Snappy", options) +
-         (RocksDbHasAssertions() ? ", built with assertions, which slow it down"
-                                 : ", built without assertions");
+  return DescribeLsm("RocksDB", ROCKSDB_MAJOR, ROCKSDB_MINOR, options) +
+         DescribeAssertions(RocksDbHasAssertions());
 }
 
 }  // namespace strata::bench

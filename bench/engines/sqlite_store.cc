@@ -5,11 +5,16 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "bench/engines/peer_options.h"
 #include "bench/engines/store.h"
 #include "bench/measure/format.h"
 
 namespace strata::bench {
 namespace {
+
+uint64_t SqlitePageBytes(const PeerOptions& peer) {
+  return peer.page_bytes != 0 ? peer.page_bytes : 4096;
+}
 
 // A connection and its prepared statements. Used by one thread at a time.
 class SqliteConnection {
@@ -31,13 +36,19 @@ class SqliteConnection {
       return Error();
     }
     sqlite3_busy_timeout(db_, kBusyTimeoutMs);
-    if (!options.tuned_cache_bytes.has_value()) return Status::Ok();
-    // A negative cache size is in KiB. The log gets as long as LevelDB's.
-    const uint64_t bytes = *options.tuned_cache_bytes;
-    const std::string pragmas =
-        "PRAGMA wal_autocheckpoint = 16384; PRAGMA mmap_size = " +
-        std::to_string(bytes) + "; PRAGMA cache_size = -" +
-        std::to_string(bytes >> 10);
+    const PeerOptions peer = PeerOptionsOf("sqlite", options);
+    std::string pragmas;
+    const auto set = [&pragmas](const char* assignment, uint64_t value) {
+      if (value == 0) return;
+      pragmas.append("PRAGMA ")
+          .append(assignment)
+          .append(std::to_string(value))
+          .append(";");
+    };
+    set("page_size = ", peer.page_bytes);
+    set("wal_autocheckpoint = ", peer.checkpoint_bytes / SqlitePageBytes(peer));
+    set("mmap_size = ", peer.mmap_bytes);
+    set("cache_size = -", peer.cache_bytes >> 10);  // a negative size is in KiB
     const int result =
         sqlite3_exec(db_, pragmas.c_str(), nullptr, nullptr, nullptr);
     return result == SQLITE_OK ? Status::Ok() : Error();
@@ -115,9 +126,11 @@ class SqliteReader : public WalkingReader<SqliteReader> {
 // busy handler, which sleeps.
 class SqliteStore : public Store {
  public:
-  explicit SqliteStore(StoreOptions options) : options_(std::move(options)) {}
+  explicit SqliteStore(StoreOptions options)
+      : options_(std::move(options)),
+        peer_(PeerOptionsOf("sqlite", options_)) {}
   ~SqliteStore() override {
-    if (!options_.tuned_cache_bytes.has_value()) return;
+    if (!peer_.tuned) return;
     // The checkpoint at close then syncs the file.
     const MutexLock lock(&mutex_);
     writer_.Run("PRAGMA synchronous = FULL").IgnoreError();
@@ -130,7 +143,9 @@ class SqliteStore : public Store {
                                               : "PRAGMA synchronous = OFF"));
     RETURN_IF_ERROR(writer_.Run("PRAGMA journal_mode = WAL"));
     // SQLite advises WITHOUT ROWID for rows of up to a twentieth of a page.
-    if (options_.tuned_cache_bytes && options_.row_bytes <= 4096 / 20) {
+    const bool small = options_.row_bytes <= SqlitePageBytes(peer_) / 20;
+    if (peer_.without_rowid == "always" ||
+        (peer_.without_rowid == "small" && small)) {
       return writer_.Run(
           "CREATE TABLE IF NOT EXISTS kv (key BLOB PRIMARY KEY, value BLOB) "
           "WITHOUT ROWID");
@@ -170,6 +185,7 @@ class SqliteStore : public Store {
   }
 
   const StoreOptions options_;
+  const PeerOptions peer_;
   Mutex mutex_;
   SqliteConnection writer_ GUARDED_BY(mutex_);
 };
@@ -186,11 +202,20 @@ std::string DescribeSqlite(const StoreOptions& options) {
   std::string text =
       std::string("SQLite ") + sqlite3_libversion() +
       ", journal_mode=WAL, synchronous=" + (options.sync ? "FULL" : "OFF");
-  if (!options.tuned_cache_bytes.has_value()) return text;
-  return text + ", cache_size and mmap_size of " +
-         FormatBytes(*options.tuned_cache_bytes) +
-         ", checkpoints after 64 MiB, WITHOUT ROWID for small rows, a sync at "
-         "close";
+  const PeerOptions peer = PeerOptionsOf("sqlite", options);
+  const bool same = peer.cache_bytes == peer.mmap_bytes;
+  for (const auto& [what, bytes] :
+       {std::pair{same ? ", cache_size and mmap_size of " : ", cache_size of ",
+                  peer.cache_bytes},
+        {", mmap_size of ", same ? 0 : peer.mmap_bytes},
+        {", pages of ", peer.page_bytes},
+        {", checkpoints after ", peer.checkpoint_bytes}}) {
+    if (bytes != 0) text += what + FormatBytes(bytes);
+  }
+  if (peer.without_rowid != "never") text += ", WITHOUT ROWID";
+  if (peer.without_rowid == "small") text += " for small rows";
+  if (peer.tuned) text += ", a sync at close";
+  return text + DescribeAssertions(sqlite3_compileoption_used("DEBUG") != 0);
 }
 
 }  // namespace strata::bench

@@ -16,6 +16,8 @@
 
 namespace strata::bench {
 
+inline constexpr uint64_t kTunedCacheBytes = uint64_t{2} << 30;
+
 struct StoreOptions {
   std::string directory = {};  // it exists; empty, or the store's own
   // If true, a write is on the disk when it returns. Otherwise it is in the
@@ -26,8 +28,8 @@ struct StoreOptions {
   // For db_bench. Sets the block cache of LevelDB and RocksDB, and tunes each
   // engine for ascending keys as Strata's backends are.
   std::optional<uint64_t> backend_cache_bytes = {};
-  // For the workload "embedded". Tunes each peer as its documentation advises,
-  // with a cache of this size.
+  // Tunes each peer as its documentation advises, with a cache of this size,
+  // unless `tuning` says otherwise.
   std::optional<uint64_t> tuned_cache_bytes = {};
   // The size of a key and its value, by which a tuned SQLite chooses its table.
   uint64_t row_bytes = 0;

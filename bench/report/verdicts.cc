@@ -83,6 +83,15 @@ Comparison CompareMetric(const MetricSummary& before,
   return row;
 }
 
+// Reports without "deferred time" did not wait for an engine's compactions.
+bool CountsDifferently(const std::string& metric, const TargetSummary& a,
+                       const TargetSummary& b) {
+  const std::set<std::string> settled = {"written", "write amp", "disk",
+                                         "space amp"};
+  return settled.contains(metric) && (a.Find("deferred time") == nullptr) !=
+                                         (b.Find("deferred time") == nullptr);
+}
+
 void CompareWorkload(const WorkloadSummary& before,
                      const WorkloadSummary& after,
                      const std::vector<std::string>& selection,
@@ -100,6 +109,9 @@ void CompareWorkload(const WorkloadSummary& before,
       Comparison& row = rows->emplace_back(CompareMetric(metric, *other));
       row.workload = before.name;
       row.target = a.name == b->name ? a.name : a.name + " to " + b->name;
+      if (CountsDifferently(metric.name, a, *b))
+        row.obstacle =
+            "only one run counts the writes and space of deferred compactions";
       if (!load_difference.empty())
         row.obstacle = "the load differs: " + load_difference;
       if (row.obstacle.empty()) continue;

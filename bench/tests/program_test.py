@@ -50,7 +50,8 @@ class ProgramTest(unittest.TestCase):
                             "--rounds 1")
         self.assertEqual(len(rows), 16)
         for name, metrics in rows.items():
-            for metric in ("throughput", "p50", "p99.9", "CPU time", "memory", "space amp", "delete p99"):
+            for metric in ("throughput", "p50", "p99.9", "CPU time", "memory", "space amp", "delete p99",
+                           "deferred time", "deferred CPU"):
                 self.assertGreater(metrics[metric], 0, (name, metric))
 
     def test_a_file_of_ycsb_runs_with_its_defaults(self) -> None:
@@ -93,11 +94,50 @@ class ProgramTest(unittest.TestCase):
         self.assertLess(self.summary(line)["embedded", "rocksdb"]["disk-1kb"], 700)
         self.assertGreater(self.summary(line + " --compressibility 0%")["embedded", "rocksdb"]["disk-1kb"], 1000)
 
-    def test_the_report_says_whether_rocksdb_has_assertions(self) -> None:
-        library, = re.findall(r"=> (\S*librocksdb\S*)", subprocess.check_output(["ldd", PROGRAM], text=True))
-        asserts = b"__assert_fail" in pathlib.Path(library).read_bytes()
-        said = " ".join(self.bench("run embedded --engine rocksdb --keys 1 --rounds 1 --rows get").split())
-        self.assertIn("built with assertions" if asserts else "built without assertions", said)
+    def settings(self) -> dict[str, str]:
+        return {one["name"]: one["value"] for one in json.loads((self.folder / "out.json").read_text())["settings"]}
+
+    def test_the_report_says_which_engines_have_assertions(self) -> None:
+        self.summary(f"run get --engine all {SMALL}")
+        for engine in ("strata", "lmdb", "sqlite"):
+            self.assertRegex(self.settings()[engine], "built with(out)? assertions")
+        for engine in ("leveldb", "rocksdb"):
+            library, = re.findall(rf"=> (\S*lib{engine}\S*)", subprocess.check_output(["ldd", PROGRAM], text=True))
+            asserts = b"__assert_fail" in pathlib.Path(library).read_bytes()
+            self.assertIn("built with assertions" if asserts else "built without assertions", self.settings()[engine])
+
+    def test_peers_are_tuned_unless_told_otherwise(self) -> None:
+        for flags, tuned in (("", True), ("--set tuning=default", False)):
+            self.summary(f"run get --engine leveldb,rocksdb,lmdb,sqlite {SMALL} {flags}")
+            for engine, sign in (("leveldb", "2 GiB"), ("rocksdb", "2 GiB"), ("lmdb", "WRITEMAP"), ("sqlite", "2 GiB")):
+                self.assertEqual(sign in self.settings()[engine], tuned, engine)
+
+    def test_the_options_of_peers_reach_them(self) -> None:
+        line = "--keys 2000 --value-size 1100 --compressibility 90% --operations 10 --rounds 1"
+        for engine, option, small, large in (("leveldb", "compression", "snappy", "none"),
+                                             ("rocksdb", "compression", "zstd", "none"),
+                                             ("sqlite", "without-rowid", "never", "always")):
+            rows = self.summary(f"sweep get --engine {engine} --vary {engine}.{option}={small},{large} {line}")
+            sizes = {target: metrics["disk"] for (_, target), metrics in rows.items()}
+            self.assertGreater(sizes[large] - sizes[small], 1, engine)
+
+    def test_every_option_is_accepted_and_reported(self) -> None:
+        names = self.bench("run get --set none=1", (1,)).split("choose from ")[1].splitlines()[0].split(", ")
+        values = {"compression": "none", "compaction": "universal", "without-rowid": "always", "write-map": "false",
+                  "read-ahead": "false", "bloom-bits": "7", "background-jobs": "3", "page-size": "8KiB"}
+        line = f"run put {SMALL} --engine"
+        self.summary(f"{line} leveldb,rocksdb,lmdb,sqlite")
+        usual = self.settings()
+        for engine, option in (name.split(".") for name in names if "." in name):
+            self.assertIn(f"`{option}`", MANUAL)
+            self.summary(f"{line} {engine} --set {engine}.{option}={values.get(option, '3MiB')}")
+            self.assertNotEqual(self.settings()[engine], usual[engine], option)
+
+    def test_a_sweep_varies_what_its_engine_has(self) -> None:
+        for engine, options in (("strata-mem", {"batch-interval"}), ("sqlite", {"tuning", "cache-size"}),
+                                ("strata", {"freelist-type", "mmap-populate", "page-size", "batch-interval"})):
+            rows = self.summary(f"sweep --engine {engine} {SMALL}")
+            self.assertEqual({name.split()[-1] for name, _ in rows}, options)
 
     def test_the_low_memory_scan_joins_a_cgroup_or_says_why_not(self) -> None:
         line = "run embedded --engine lmdb --rounds 1 --rows low-memory"
@@ -139,7 +179,7 @@ class ProgramTest(unittest.TestCase):
                 said[command] = self.bench(f"{line.split(maxsplit=1)[1]} {small}", (0, 2))
         self.assertRegex(said["disk"], "(Yes: this disk is|No: this disk is not) good enough")
         self.assertIn("needs 2 rounds", said["compare"])
-        self.assertIn("by page-size: ", said["sweep"])
+        self.assertIn("by tuning: ", said["sweep"])
 
     def test_compare_can_fail_a_script(self):
         self.bench(f"run get --engine lmdb {SMALL} --rounds 2 --json a.json")
@@ -208,6 +248,11 @@ class ProgramTest(unittest.TestCase):
                               ("run put --set page-size=16KiB --engine strata-mem", "--set page-size has no effect"),
                               ("run embedded --rows gett", 'unknown row "gett"'),
                               ("run put --keys 1G --value-size 16MiB --concurrency 4096", "exceeds 4"),
+                              ("run get --set lmdb.write-map=false", "--set lmdb.write-map has no effect"),
+                              ("run get --engine leveldb --set leveldb.compression=zstd", "snappy"),
+                              ("run get --engine sqlite --set sqlite.page-size=3000", "power of two"),
+                              ("run get --engine leveldb --set leveldb.block-size=1", "must be from 1 KiB"),
+                              ("sweep --engine lmdb --vary page-size=4KiB,8KiB", "has no effect on lmdb"),
                               ("sweep --vary page-size=4KiB", "two values"),
                               ("compare stratabench-mine stratabench-mine",
                                "not a report of stratabench --json: invalid")):

@@ -99,6 +99,17 @@ TEST(Compare, FindsARealDifference) {
   EXPECT_EQ(VerdictsAt(2, 1, &random), std::vector(3, kTooFewRounds));
 }
 
+TEST(Compare, GivesNoVerdictOnWritesThatAreCountedDifferently) {
+  const Measurement old{.workload = "w",
+                        .metrics = {{"p99", "", 1}, {"written", "", 1}}};
+  Report before{.measurements = {old, old}}, after = before;
+  for (Measurement& one : after.measurements)
+    one.metrics.push_back({"deferred time", "s", 1});
+  const auto rows = CompareReports(before, after, {"all"}).value();
+  EXPECT_EQ(rows.at(0).verdict, Verdict::kNoise);
+  EXPECT_EQ(rows.at(1).verdict, Verdict::kNotComparable);
+}
+
 TEST(Compare, DoesNotCallAnUndecidedChangeNoise) {
   const auto text = [](double uncertainty) {
     return TextComparison(
